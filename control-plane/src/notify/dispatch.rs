@@ -233,8 +233,10 @@ impl Notifier {
             return Ok(());
         }
         let opened = Arc::new(OpenChannel::open(&self.shared.keys, &channel, now));
+        let channel = Arc::new(channel);
         for known in gathered {
-            self.spawn(key, Attempt::new(&self.shared, &channel, opened.clone(), known));
+            let (channel, opened) = (channel.clone(), opened.clone());
+            self.spawn(key, move |shared| Attempt::new(shared, &channel, opened, known));
         }
         Ok(())
     }
@@ -257,13 +259,20 @@ impl Notifier {
         Ok(None)
     }
 
-    fn spawn(&mut self, key: ChannelKey, attempt: Attempt) {
+    /// Starts an attempt. Its own task composes the message, so that no other message waits for that.
+    fn spawn(
+        &mut self,
+        key: ChannelKey,
+        compose: impl FnOnce(&Shared) -> Attempt + Send + 'static,
+    ) {
         *self.busy.entry(key).or_default() += 1;
         let (shared, senders) = (self.shared.clone(), self.senders.clone());
         let outcomes = self.outcomes.clone();
         let (pace, cut_off) = (self.pace, self.cut_off.clone());
         self.running.spawn(async move {
-            let run = attempt::run(&shared, &senders, &outcomes, attempt, pace, &cut_off);
+            let run = async {
+                attempt::run(&shared, &senders, &outcomes, compose(&shared), pace, &cut_off).await
+            };
             // Release the channel's place even if the attempt panics.
             AssertUnwindSafe(run).catch_unwind().await.unwrap_or_else(|_| {
                 tracing::error!(channel = %key.1, "an attempt failed inside; its lease will end");

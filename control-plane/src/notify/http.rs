@@ -161,7 +161,9 @@ pub(crate) async fn fetch(
 }
 
 async fn connect(connector: &Connector, url: &Url) -> Result<Link, String> {
-    let (stream, peer) = connector.to_url(url).await.map_err(|error| error.to_string())?;
+    // Boxed: the state of a TLS handshake is large, and most messages reuse a connection.
+    let (stream, peer) =
+        Box::pin(connector.to_url(url)).await.map_err(|error| error.to_string())?;
     let handshake = http1::Builder::new()
         .max_buf_size(RECEIVER_ANSWER_BYTES)
         .handshake(TokioIo::new(stream))

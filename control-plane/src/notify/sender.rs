@@ -88,7 +88,8 @@ impl Senders {
             Payload::Http(request) => {
                 http::post(&self.connector, channel, outgoing, request, progress).await
             }
-            Payload::Mail => self.email.send(outgoing, progress).await,
+            // Boxed, or every attempt would carry and copy the state of an SMTP session.
+            Payload::Mail => Box::pin(self.email.send(outgoing, progress)).await,
         }
     }
 

@@ -7,6 +7,7 @@
 //! SQLITE_BUSY would be neither. Temporary data stays in memory: a container with
 //! a read-only root has no folder for it. The file is readable by its owner alone.
 
+mod log;
 mod results;
 mod unused;
 mod users;
@@ -14,6 +15,7 @@ mod users;
 pub use unused::Overwritten;
 pub(crate) use users::user;
 
+use self::log::Log;
 use super::held::Held;
 use super::tx::{Tx, TxKind};
 use super::{StoreError, Value};
@@ -41,14 +43,15 @@ pub(super) struct Database {
     writer: SqlitePool,
     turn: Arc<Mutex<()>>,
     readers: SqlitePool,
+    log: Arc<Log>,
 }
 
 /// A transaction; a writing one holds the writer's turn.
 #[derive(Debug)]
 pub(super) struct Transaction {
     held: Held<Sqlite>,
-    // Released after `held`, whose field comes first.
-    _turn: Option<OwnedMutexGuard<()>>,
+    // The turn is released after `held`, whose field comes first.
+    writing: Option<(OwnedMutexGuard<()>, Arc<Log>)>,
 }
 
 impl Database {
@@ -81,15 +84,13 @@ impl Database {
     }
 
     async fn connect(options: SqliteConnectOptions) -> Result<Self, StoreError> {
-        let writer = SqlitePoolOptions::new()
-            .max_connections(1)
-            .connect_with(options.clone())
-            .await
-            .map_err(StoreError::Open)?;
-        let readers = SqlitePoolOptions::new()
-            .max_connections(READERS)
-            .connect_lazy_with(options.read_only(true));
-        Ok(Self { writer, turn: Arc::default(), readers })
+        // A connection to a file cannot break while it is idle, and a test costs two thread switches.
+        let pool = |size| SqlitePoolOptions::new().max_connections(size).test_before_acquire(false);
+        let writer = pool(1).connect_with(options.clone()).await.map_err(StoreError::Open)?;
+        let readers = pool(READERS).connect_lazy_with(options.read_only(true));
+        let turn = Arc::default();
+        let log = Log::new(writer.clone(), Arc::clone(&turn));
+        Ok(Self { writer, turn, readers, log })
     }
 
     async fn take_turn(&self) -> Result<OwnedMutexGuard<()>, StoreError> {
@@ -100,12 +101,12 @@ impl Database {
     pub(super) async fn begin(&self) -> Result<Tx, StoreError> {
         let turn = self.take_turn().await?;
         let held = Held::begin(self.writer.acquire().await?, "BEGIN IMMEDIATE").await?;
-        Ok(Tx(TxKind::Sqlite(Transaction { held, _turn: Some(turn) })))
+        Ok(Tx(TxKind::Sqlite(Transaction { held, writing: Some((turn, self.log.clone())) })))
     }
 
     pub(super) async fn read(&self) -> Result<Tx, StoreError> {
         let held = Held::begin(self.readers.acquire().await?, "BEGIN").await?;
-        Ok(Tx(TxKind::Sqlite(Transaction { held, _turn: None })))
+        Ok(Tx(TxKind::Sqlite(Transaction { held, writing: None })))
     }
 
     pub(super) async fn close(&self) {
@@ -146,7 +147,12 @@ impl Transaction {
     }
 
     pub(super) async fn commit(self) -> Result<(), StoreError> {
-        Ok(self.held.commit().await?)
+        self.held.commit().await?;
+        if let Some((turn, log)) = self.writing {
+            drop(turn);
+            log.committed();
+        }
+        Ok(())
     }
 
     async fn run(&mut self, query: Query<'_, Sqlite, SqliteArguments>) -> Result<u64, StoreError> {

@@ -109,7 +109,7 @@ impl Database {
         let options = options.disable_statement_logging();
         let pool = SqlitePoolOptions::new().max_connections(1);
         let writer = pool.connect_with(options).await.map_err(StoreError::Open)?;
-        Ok(Self { writer, turn: self.turn.clone(), readers: self.readers.clone() })
+        Ok(Self { writer, ..self.clone() })
     }
 
     async fn look(&self, pass: Pass, place: u32) -> Result<Found, StoreError> {

@@ -1,0 +1,83 @@
+//! Copies commits from SQLite's log into the file while nobody writes.
+//!
+//! SQLite itself copies within the commit that finds 1,000 pages in the log. That commit takes several times as long, and
+//! a notification may be waiting for it. Small copies in pauses leave this to writers that never pause.
+//!
+//! A copy holds the writer's turn. Beside a writer it would never reach the end of the log, so the log would grow.
+
+use crate::limits::{SQLITE_LOG_COMMITS, SQLITE_PAUSE};
+use sqlx::SqlitePool;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use tokio::sync::Mutex;
+
+/// The write-ahead log of one file.
+#[derive(Debug)]
+pub(super) struct Log {
+    writer: SqlitePool,
+    turn: Arc<Mutex<()>>,
+    /// Commits since the last copy.
+    commits: AtomicU64,
+}
+
+impl Log {
+    pub(super) fn new(writer: SqlitePool, turn: Arc<Mutex<()>>) -> Arc<Self> {
+        Arc::new(Self { writer, turn, commits: AtomicU64::new(0) })
+    }
+
+    /// Counts a commit. If enough have gathered and a pause follows, they are copied.
+    pub(super) fn committed(self: Arc<Self>) {
+        let commits = self.commits.fetch_add(1, Ordering::Relaxed) + 1;
+        if commits < SQLITE_LOG_COMMITS {
+            return;
+        }
+        tokio::spawn(async move {
+            tokio::time::sleep(SQLITE_PAUSE).await;
+            if let Err(error) = self.copy_if_idle(commits).await {
+                tracing::debug!(%error, "SQLite's log is not copied; its commits are safe in it");
+            }
+        });
+    }
+
+    async fn copy_if_idle(&self, commits: u64) -> Result<(), sqlx::Error> {
+        if self.commits.load(Ordering::Relaxed) != commits {
+            return Ok(());
+        }
+        let Ok(_turn) = self.turn.try_lock() else { return Ok(()) };
+        self.commits.store(0, Ordering::Relaxed);
+        let mut connection = self.writer.acquire().await?;
+        let copied = sqlx::query("PRAGMA wal_checkpoint(PASSIVE)").execute(&mut *connection).await;
+        // After a full disk, the connection may be unable to write.
+        copied.map(drop).inspect_err(|_| connection.close_on_drop())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::Database;
+    use super::*;
+    use crate::params;
+    use std::time::Duration;
+
+    #[tokio::test]
+    async fn a_pause_brings_small_commits_into_the_file() {
+        const MARK: &str = "written to the log first";
+        let dir = tempfile::tempdir().unwrap();
+        let file = dir.path().join("log.db");
+        let database = Database::open(&format!("sqlite://{}", file.display())).await.unwrap();
+        let is_in_file = || String::from_utf8_lossy(&std::fs::read(&file).unwrap()).contains(MARK);
+        for number in 0..SQLITE_LOG_COMMITS {
+            assert!(!is_in_file(), "copied after {number} commits");
+            let mut tx = database.begin().await.unwrap();
+            let insert = "INSERT INTO upkeep (name, position) VALUES ($1, 0)";
+            tx.execute(insert, params![format!("{MARK} {number}")]).await.unwrap();
+            tx.commit().await.unwrap();
+        }
+        let copied = async {
+            while !is_in_file() {
+                tokio::task::yield_now().await;
+            }
+        };
+        tokio::time::timeout(Duration::from_secs(30), copied).await.expect("the log is copied");
+    }
+}
