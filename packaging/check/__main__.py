@@ -12,12 +12,15 @@ import pathlib
 import sys
 
 from apt_and_rpm import RELEASE, Apt, Manager, Rpm
+from emulated import check_arm64
+from goals import check_exposure, check_sizes, check_starts
 from product import USERS, Product
 from root import FOLDER, Root, fail, say
 
 STATE = {"control-plane": "var/lib/hyperverge", "agent": "var/lib/hyperverge-agent"}
 SPOOLED_BATCHES = 5
 SPOOLED_SECONDS = 60
+IS_OPTIMISED = os.environ.get("HYPERVERGE_PACKAGE_PROFILE") != "dev"
 
 
 def check_owners(root: Root) -> None:
@@ -76,6 +79,9 @@ def check(kind: type[Apt] | type[Rpm], released: pathlib.Path | None) -> None:
         if released:
             upgrade(product, manager)
             check_owners(root)
+        check_exposure(root)
+        if IS_OPTIMISED:
+            check_starts(product)
         product.stop("agent")
         product.stop("control-plane")
     remove(root, manager)
@@ -90,6 +96,9 @@ def main() -> None:
     released = pathlib.Path(sys.argv[1]).resolve() if len(sys.argv) > 1 else None
     for kind in (Apt, Rpm):
         check(kind, released)
+    if IS_OPTIMISED:
+        check_sizes()
+        check_arm64()
 
 
 main()

@@ -5,6 +5,7 @@ import pathlib
 import shutil
 import subprocess
 import sys
+from typing import NoReturn
 
 TREE = pathlib.Path(__file__).resolve().parents[2]
 TARGET = pathlib.Path(os.environ.get("CARGO_TARGET_DIR", TREE / "target")).resolve()
@@ -16,7 +17,7 @@ def say(text: str) -> None:
     print(f"package-check: {text}", flush=True)
 
 
-def fail(text: str) -> None:
+def fail(text: str) -> NoReturn:
     sys.exit(f"package-check: FAILED: {text}")
 
 
