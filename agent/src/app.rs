@@ -91,7 +91,7 @@ pub async fn run<P: Prober>(
         _ = &mut engine => true,
     };
     if crashed {
-        error!("the engine ended by itself");
+        error!("the engine stopped unexpectedly");
     } else {
         info!("stopping");
         stop_engine(&inputs_tx, engine).await;
@@ -102,7 +102,7 @@ pub async fn run<P: Prober>(
     server_stop.cancel();
     server.abort();
     if crashed {
-        bail!("the engine ended by itself");
+        bail!("the engine stopped unexpectedly");
     }
     info!("stopped");
     Ok(())

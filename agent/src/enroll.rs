@@ -22,9 +22,9 @@ use hyperverge_protocol::wire::{EnrollRequest, Enrolled, agent_frame, control_fr
 pub enum EnrollError {
     #[error("the token is not usable")]
     Token(#[from] TokenError),
-    #[error("the agent's key cannot be made or kept")]
+    #[error("cannot create or store the agent's key")]
     Identity(#[from] IdentityError),
-    #[error("the spool cannot be made")]
+    #[error("cannot create the spool")]
     Spool(#[from] SpoolError),
     #[error("the control plane cannot be reached")]
     Connect(#[from] ConnectError),

@@ -26,7 +26,7 @@ pub enum IdentityError {
     #[error("{path} is damaged: {rule}; enrol again")]
     Record { path: PathBuf, rule: String },
     #[error(
-        "{path} is open to others than its owner; chmod 600 it, and enrol anew if it may have leaked"
+        "{path} is accessible to other users; chmod 600 it, and enrol again if it may have leaked"
     )]
     Exposed { path: PathBuf },
 }
@@ -147,7 +147,7 @@ pub fn load_enrollment(
         serde_json::from_slice(&json).map_err(|error| damaged(error.to_string()))?;
     let enrolled = record.keys().map_err(damaged)?;
     if enrolled.agent_id != identity::fingerprint(key) {
-        return Err(damaged("it names another agent than agent.key".to_owned()));
+        return Err(damaged("it does not match agent.key".to_owned()));
     }
     Ok(Some(enrolled))
 }

@@ -12,7 +12,7 @@ pub const ROWS_WAITING: usize = 50_000;
 pub const ENGINE_QUEUE: usize = 64;
 /// Orders for confirmation checks that wait for a set in preparation.
 pub const BURSTS_WAITING: usize = 256;
-/// Checks of monitors that nobody has saved, at once.
+/// Concurrent checks of unsaved monitors.
 pub const TRIALS: usize = 16;
 /// Commands that wait for the spool's thread.
 pub const SPOOL_QUEUE: usize = 256;

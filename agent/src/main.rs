@@ -48,7 +48,7 @@ enum Command {
 
 fn main() -> ExitCode {
     let arguments = Arguments::parse();
-    // Fails only when somebody installed one before, which is just as good.
+    // Fails only if a provider is already installed, which is harmless.
     let _installed = rustls::crypto::ring::default_provider().install_default();
     match execute(arguments) {
         Ok(code) => code,

@@ -53,7 +53,7 @@ pub async fn serve(
     let finished = tokio::time::timeout(limits::SHUTDOWN, tasks.all_end()).await;
     app.shared.store.close().await;
     match (early, finished) {
-        (Some(name), _) => bail!("the {name} task ended by itself"),
+        (Some(name), _) => bail!("the {name} task stopped unexpectedly"),
         (None, Err(_)) => {
             tracing::warn!(waited = ?limits::SHUTDOWN, "stopped before all work was finished");
             Ok(())
@@ -139,7 +139,7 @@ impl App {
             let delivering = notify::run(shared.clone(), tasks.stop.clone());
             tasks.spawn("delivery", async {
                 if let Err(error) = delivering.await {
-                    tracing::error!(%error, "notices cannot be delivered");
+                    tracing::error!(%error, "notifications cannot be delivered");
                 }
             });
         }
@@ -187,7 +187,11 @@ impl Tasks {
         self.set.spawn(async move {
             let ended = AssertUnwindSafe(task).catch_unwind().await;
             if ended.is_err() || !stop.is_cancelled() {
-                tracing::error!(task = name, panicked = ended.is_err(), "a task ended by itself");
+                tracing::error!(
+                    task = name,
+                    panicked = ended.is_err(),
+                    "a task stopped unexpectedly"
+                );
             }
             name
         });

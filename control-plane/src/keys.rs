@@ -7,8 +7,8 @@
 //! | session | access tokens | api |
 //! | wrapping | stored secrets (XChaCha20-Poly1305) | every role |
 //!
-//! They are separate, so that a stolen key of one role does not reveal the others. Whoever has the
-//! assignment key decides what agents do.
+//! They are separate, so that a stolen key of one role does not reveal the others. Anyone with the
+//! assignment key controls what agents do.
 //!
 //! | file | does |
 //! |---|---|

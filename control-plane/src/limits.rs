@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-/// How long a shutdown may take before what is left is abandoned.
+/// The timeout of a shutdown. Unfinished work is then abandoned.
 pub const SHUTDOWN: Duration = Duration::from_secs(10);
 /// How long `/ready` waits for the database.
 pub const READY_PROBE: Duration = Duration::from_secs(2);
@@ -15,15 +15,15 @@ pub const STUCK_CHECK: Duration = Duration::from_secs(10);
 pub const STUCK_AFTER: Duration = Duration::from_secs(300);
 /// How often a gateway looks for newer sets and revocations of its sessions.
 pub const GATEWAY_POLL: Duration = Duration::from_secs(1);
-/// Until the first frame of a session is there.
+/// The timeout for the first frame of a session.
 pub const FIRST_FRAME: Duration = Duration::from_secs(10);
-/// How often an agent sends a heartbeat; after three missed it is lost.
+/// How often an agent sends a heartbeat. It is offline after it misses three.
 pub const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(10);
-/// A connection on the link on which nothing arrives for this long is gone.
+/// The idle timeout of a connection on the link.
 pub const LINK_IDLE: Duration = Duration::from_secs(45);
 /// A session with no frame at all for this long is closed.
 pub const SESSION_SILENCE: Duration = Duration::from_secs(45);
-/// How long an agent may leave a frame of ours unread.
+/// The timeout for writing a frame to an agent.
 pub const FRAME_WRITE: Duration = Duration::from_secs(20);
 /// How long the last frames of a session may take to be received.
 pub const FAREWELL: Duration = Duration::from_millis(1_500);
@@ -35,13 +35,13 @@ pub const SQLITE_LOG_COMMITS: u64 = 32;
 pub const SQLITE_PAUSE: Duration = Duration::from_millis(1);
 /// How long an upgrade waits for control planes of the older version to end.
 pub const OLDER_WAIT: Duration = Duration::from_secs(30);
-/// After how long the log names them.
+/// How long the upgrade waits before it logs those control planes.
 pub const OLDER_GRACE: Duration = Duration::from_secs(1);
-/// How often it does so again.
+/// How often the upgrade repeats that log line.
 pub const OLDER_REMINDER: Duration = Duration::from_secs(10);
-/// How long overwriting unused bytes reads from one snapshot, which keeps the log from being emptied.
+/// How long the search for unused bytes holds one snapshot, which blocks truncating SQLite's log.
 pub const UNUSED_LOOK: Duration = Duration::from_millis(100);
-/// How long it writes in one turn, before the commit.
+/// How long one transaction overwrites unused bytes before it commits.
 pub const UNUSED_TURN: Duration = Duration::from_millis(15);
 /// How long emptying the log may keep writers waiting for readers.
 pub const UNUSED_TRUNCATE: Duration = Duration::from_millis(100);
@@ -49,22 +49,22 @@ pub const UNUSED_TRUNCATE: Duration = Duration::from_millis(100);
 pub const POSTGRES_CONNECTIONS: u32 = 16;
 /// How long a transaction waits for one of them.
 pub const POSTGRES_ACQUIRE: Duration = Duration::from_secs(5);
-/// How long one PostgreSQL server may take to be connected to, or to answer a ping.
+/// The timeout for connecting to one PostgreSQL server, or for a ping.
 pub const POSTGRES_CONNECT: Duration = Duration::from_secs(3);
 /// How long PostgreSQL may take to answer a statement before it counts as gone.
 pub const POSTGRES_STATEMENT: Duration = Duration::from_secs(23);
 /// How long a connection may take to undo a transaction before it is closed.
 pub const ROLLBACK: Duration = Duration::from_secs(10);
-/// How long the answer that no server can be used stands.
+/// How long the result of a search for a usable server is cached.
 pub const POSTGRES_LOOK: Duration = Duration::from_secs(1);
-/// Tries of a transaction that met another.
+/// Attempts of a transaction that conflicts with another.
 pub const TRANSACTION_ATTEMPTS: u32 = 5;
 /// Result batches of one session between arrival and answer.
 pub const SESSION_BATCHES: usize = 4;
 /// The highest number of a batch that a Hello may name. At ten batches a second an agent
 /// needs 28 million years to get there.
 pub const HELLO_BATCH_NUMBER: u64 = 1 << 53;
-/// Backlog batches an agent may have under way.
+/// Unacknowledged backlog batches that an agent may send.
 pub const BACKLOG_CREDIT: u32 = 4;
 /// Connections whose handshake or first frame is under way.
 pub const PENDING_SESSIONS: usize = 4_096;
@@ -72,13 +72,13 @@ pub const PENDING_SESSIONS: usize = 4_096;
 pub const RETRY_ABOVE: usize = 256;
 /// Enrolment attempts with an unknown token that one address may make per minute.
 pub const UNKNOWN_TOKENS_PER_MINUTE: u32 = 10;
-/// Addresses that are remembered for that.
+/// Addresses whose attempts with unknown tokens are counted.
 pub const UNKNOWN_TOKEN_ADDRESSES: usize = 4_096;
-/// How long a request may take before it is given up.
+/// The timeout of a request.
 pub const REQUEST: Duration = Duration::from_secs(30);
-/// What is read of a refused request's body, so that its connection stays good, bytes.
+/// Bytes that are drained from a refused request's body, so that its connection can be reused.
 pub const BODY_REST_BYTES: u64 = 64 * 1024;
-/// How long that may take.
+/// The timeout for draining that body.
 pub const BODY_REST: Duration = Duration::from_secs(5);
 /// How long the body of a request may take to arrive; less than [`REQUEST`].
 pub const REQUEST_BODY: Duration = Duration::from_secs(25);
@@ -94,21 +94,21 @@ pub const MONITORS_SEARCHED: i64 = 2_000;
 pub const SEARCH_CHARS: usize = 200;
 /// Labels that a list may be filtered by at once.
 pub const LABEL_FILTERS: usize = 16;
-/// How long a password that was right needs no other comparison, for programs that send it with every request.
+/// How long a verified password is cached, for programs that send it with every request.
 pub const RECENT_PASSWORD: Duration = Duration::from_secs(300);
-/// Such passwords.
+/// Entries in the cache of verified passwords.
 pub const RECENT_PASSWORDS: usize = 1_024;
 /// Scrapes of the newest results that are answered at once; each holds some 10 MB.
 pub const PROBE_SCRAPES: usize = 2;
 /// Monitors per query of a scrape.
 pub const SCRAPED_MONITORS: i64 = 1_000;
-/// Items on a page of a list, when nobody says, and at most.
+/// The default and the largest number of items on a page of a list.
 pub const PAGE_DEFAULT: i64 = 50;
 /// See [`PAGE_DEFAULT`].
 pub const PAGE_MAX: i64 = 200;
-/// The longest cursor that is looked at.
+/// The longest valid cursor.
 pub const CURSOR_BYTES: usize = 512;
-/// A password, from and to.
+/// The shortest and longest password.
 pub const PASSWORD_MIN_CHARS: usize = 8;
 /// See [`PASSWORD_MIN_CHARS`].
 pub const PASSWORD_MAX_BYTES: usize = 1_024;
@@ -124,13 +124,13 @@ pub const THROTTLE_ENTRIES: usize = 10_000;
 pub const KNOWN_ADDRESSES: i64 = 32;
 /// Networks in `server.trusted_proxies`.
 pub const TRUSTED_PROXIES: usize = 256;
-/// How long somebody stays signed in without coming back.
+/// How long an inactive user stays signed in.
 pub const REFRESH_LIFETIME: Duration = Duration::from_secs(30 * 24 * 3_600);
 /// Regions of one organisation.
 pub const REGIONS_PER_ORGANISATION: i64 = 256;
 /// Enrolment tokens of one organisation that could still be used.
 pub const OPEN_ENROLLMENT_TOKENS: i64 = 1_000;
-/// An enrolment token's life, when nobody says, at least and at most.
+/// The default, shortest and longest lifetime of an enrolment token.
 pub const ENROLLMENT_TOKEN_DEFAULT: Duration = Duration::from_secs(3_600);
 /// See [`ENROLLMENT_TOKEN_DEFAULT`].
 pub const ENROLLMENT_TOKEN_MIN: Duration = Duration::from_secs(60);
@@ -145,33 +145,34 @@ pub const HTTP_IDLE: Duration = Duration::from_secs(15);
 pub const HTTP_KEPT_ALIVE: Duration = Duration::from_secs(75);
 /// The same while the process stops.
 pub const HTTP_FAREWELL: Duration = Duration::from_secs(1);
-/// How often the files of the server's certificate are looked at.
+/// How often the server checks its certificate files for changes.
 pub const CERTIFICATE_LOOK: Duration = Duration::from_secs(60);
 /// Bytes of a certificate's file that are compared to notice a new one.
 pub const CERTIFICATE_BYTES: u64 = 1024 * 1024;
-/// How long a claimed delivery is its claimer's, from the attempt's start.
+/// How long a process owns a delivery that it claimed, from the start of the attempt.
 pub const DELIVERY_LEASE: Duration = Duration::from_secs(60);
-/// The hard end of one delivery attempt; well within the lease.
+/// The timeout of one delivery attempt. It is well within the lease.
 pub const DELIVERY_ATTEMPT: Duration = Duration::from_secs(30);
-/// An attempt by mail, whose steps have limits of their own. The lease is renewed meanwhile.
+/// The timeout of an attempt by mail. Each step has its own timeout too, and the lease is renewed.
 pub const MAIL_ATTEMPT: Duration = Duration::from_secs(1_800);
-/// How often the outbox is looked at when nobody hints.
+/// How often the notifier polls the outbox if nothing wakes it.
 pub const DELIVERY_POLL: Duration = Duration::from_secs(1);
-/// How long a shutdown lets attempts finish; less than [`SHUTDOWN`], so that the rest can be given back.
+/// How long a shutdown waits for attempts. Less than [`SHUTDOWN`], to leave time to release the
+/// rest.
 pub const DELIVERY_GRACE: Duration = Duration::from_secs(6);
-/// Attempts under way in one process, and to one channel of it.
+/// Concurrent attempts of one process: in total, and to one channel.
 pub const DELIVERIES: usize = 256;
 /// See [`DELIVERIES`].
 pub const CHANNEL_DELIVERIES: usize = 16;
-/// Channels with due deliveries that one look at the outbox takes up.
+/// Channels with due deliveries that one poll of the outbox reads.
 pub const DUE_CHANNELS: i64 = 256;
-/// How long recording an attempt's outcome is tried again while the database fails.
+/// How long the notifier retries storing an attempt's outcome while the database fails.
 pub const DELIVERY_RECORD: Duration = Duration::from_secs(20);
-/// How long a connection to a receiver waits for the next message. Receivers close idle ones after seconds at the earliest.
+/// How long an idle connection to a receiver stays open. Receivers allow at least some seconds.
 pub const IDLE_RECEIVER_KEPT: Duration = Duration::from_millis(500);
-/// Connections that wait so.
+/// Idle connections to receivers.
 pub const IDLE_RECEIVERS: usize = 64;
-/// Until one address of a receiver has taken the connection.
+/// The timeout for connecting to one address of a receiver.
 pub const DELIVERY_CONNECT: Duration = Duration::from_secs(10);
 /// Addresses of one receiver that are tried.
 pub const DELIVERY_ADDRESSES: usize = 4;
@@ -179,19 +180,19 @@ pub const DELIVERY_ADDRESSES: usize = 4;
 pub const RECEIVER_ANSWER_BYTES: usize = 64 * 1024;
 /// Incidents that a channel is reminded of at once.
 pub const REMINDERS: i64 = 2_000;
-/// What follows an accepted message must be done within this time.
+/// The timeout for updating an earlier message after a new one is accepted.
 pub const FOLLOW_UP: Duration = Duration::from_secs(5);
-/// From this attempt on, a message stands alone: the one that it would answer may be deleted.
+/// From this attempt on, a message is not sent as a reply, because the original may be deleted.
 pub const ANSWERING_ATTEMPTS: u32 = 4;
 /// How long a webhook's old secret may sign beside the new one, ms: 30 days.
 pub const OLD_SECRET_MS: i64 = 30 * 86_400_000;
-/// How long a link in a notification lets its reader act.
+/// The lifetime of an action link in a notification.
 pub const ACTION_LINK: Duration = Duration::from_secs(3 * 86_400);
 /// Characters of an error that are kept with a delivery.
 pub const DELIVERY_ERROR_CHARS: usize = 200;
-/// How long trying a channel out may take; less than [`REQUEST`].
+/// The timeout of a channel test. It is less than [`REQUEST`].
 pub const CHANNEL_TEST: Duration = Duration::from_secs(20);
-/// Channels tried out at once by one process.
+/// Concurrent channel tests in one process.
 pub const CHANNEL_TESTS: usize = 8;
 /// How often the outbox is counted for the metrics.
 pub const OUTBOX_COUNT: Duration = Duration::from_secs(10);
@@ -205,9 +206,9 @@ pub const STATUS_PAGES: i64 = 100;
 pub const STATUS_POSTS: i64 = 10_000;
 /// Posts that a status page shows.
 pub const SHOWN_POSTS: i64 = 100;
-/// A status page is made anew after this time.
+/// How long a status page is cached.
 pub const STATUS_PAGE_AGE: Duration = Duration::from_secs(15);
-/// Until a status page that cannot be made shows older data.
+/// The timeout for building a status page. The page then shows older data.
 pub const STATUS_PAGE_MAKING: Duration = Duration::from_secs(3);
 /// Status pages in the memory of a process.
 pub const STATUS_PAGES_KEPT: usize = 1_000;
@@ -215,15 +216,15 @@ pub const STATUS_PAGES_KEPT: usize = 1_000;
 pub const STATUS_SUBSCRIBERS: i64 = 20_000;
 /// How long a link that confirms a subscription works.
 pub const STATUS_CONFIRM: Duration = Duration::from_secs(86_400);
-/// Updates that were made longer ago are not told to subscribers.
+/// Subscribers are not notified of updates older than this.
 pub const STATUS_NEWS: Duration = Duration::from_secs(86_400);
 /// How long one message to a subscriber may take.
 pub const STATUS_LETTER: Duration = Duration::from_secs(30);
 /// Messages to subscribers that one process sends at once.
 pub const STATUS_LETTERS: usize = 8;
-/// Messages to subscribers that it takes at once: what it can send before their lease ends.
+/// Messages to subscribers that a process claims at once. It must send them within their lease.
 pub const STATUS_LETTERS_TAKEN: i64 = 16;
-/// How often a process looks for messages to subscribers without a hint.
+/// How often a process polls for messages to subscribers if nothing wakes it.
 pub const STATUS_LETTER_POLL: Duration = Duration::from_secs(15);
 /// Silences of one organisation that are not over.
 pub const SILENCES: i64 = 500;
@@ -245,7 +246,7 @@ pub const INGEST_QUEUE_BATCHES: usize = 256;
 pub const INGEST_GROUP_BATCHES: usize = 64;
 /// See [`INGEST_GROUP_BATCHES`].
 pub const INGEST_GROUP_ROWS: usize = 20_000;
-/// Times a transaction that met another is tried.
+/// Attempts of an ingest transaction that conflicts with another.
 pub const INGEST_ATTEMPTS: u32 = 4;
 /// When an agent whose batch could not be stored may send it again.
 pub const INGEST_RETRY_AFTER: Duration = Duration::from_millis(1_000);
@@ -273,7 +274,7 @@ pub const UPTIME_DAYS: i64 = 400;
 pub const PAST_MAINTENANCE_WINDOWS: i64 = 10_000;
 /// Results of each region that are shown beside an incident.
 pub const LANE_RESULTS: usize = 20_000;
-/// How old a check is when it is packed, and how long a series waits between two times.
+/// The age at which a check is packed, and the time between two compactions of a series.
 pub const COMPACTED_AFTER: Duration = Duration::from_secs(3_600);
 /// See [`COMPACTED_AFTER`].
 pub const COMPACTION_INTERVAL: Duration = Duration::from_secs(6 * 3_600);
@@ -287,48 +288,48 @@ pub const CONVERTED_RESULTS: i64 = 2_000;
 pub const PLANNED_CHANGES: i64 = 5_000;
 /// Monitors that are planned, and written, in one transaction.
 pub const PLANNED_MONITORS: usize = 250;
-/// Orders of bursts that one round signs.
+/// Orders for confirmation checks that one round signs.
 pub const BURST_ORDERS_SIGNED: i64 = 1_000;
-/// How often a scheduler looks for orders to sign when nobody hints.
+/// How often a scheduler polls for orders to sign if nothing wakes it.
 pub const BURST_POLL: Duration = Duration::from_millis(500);
 /// Monitors that one request may change.
 pub const CHANGED_MONITORS: usize = 1_000;
 /// How many of them change in one transaction.
 pub const CHANGED_AT_ONCE: usize = 25;
-/// Orders to check what nobody has saved that one round signs.
+/// Orders for trials (checks of unsaved monitors) that one round signs.
 pub const TRIAL_ORDERS_SIGNED: i64 = 200;
-/// Such checks that a person may ask for in a minute.
+/// Trials that a person may ask for in a minute.
 pub const TRIALS_A_MINUTE: i64 = 20;
-/// What a session keeps of the name that a browser or program gives itself.
+/// Characters of a browser's or program's name that a session stores.
 pub const CLIENT_CHARS: usize = 200;
-/// How long a link for a new password is good, ms.
+/// The lifetime of a password reset link, ms.
 pub const RESET_LIFE_MS: i64 = 3_600_000;
-/// How long an invitation is good, ms.
+/// The lifetime of an invitation, ms.
 pub const INVITATION_LIFE_MS: i64 = 7 * 86_400_000;
 /// People and open invitations of an organisation.
 pub const PEOPLE: usize = 2_000;
 /// API tokens of an organisation.
 pub const API_TOKENS: usize = 1_000;
-/// How long somebody may be at the sign-in provider.
+/// How long a user may take to sign in at the provider.
 pub const JOURNEY: Duration = Duration::from_secs(600);
 /// The longest answer of the sign-in provider, bytes.
 pub const FETCHED_BYTES: usize = 1024 * 1024;
-/// What one `POST /apply` may bring, bytes.
+/// The largest body of `POST /apply`, bytes.
 pub const APPLY_BYTES: u32 = 32 * 1024 * 1024;
 /// Entries of the audit log in one export.
 pub const AUDIT_EXPORT: i64 = 100_000;
 /// Checks of saved monitors that the people of an organisation may ask for in a minute.
 pub const CHECKS_A_MINUTE: i64 = 300;
-/// Newest results among which theirs are looked for.
+/// How many of the newest results are searched for the answers to such a check.
 pub const CHECKED_RESULTS: i64 = 500;
 /// How long after the monitor's timeout its regions may still answer: processes that do not share a
 /// machine look for orders once a second.
 pub const TRIAL_GRACE: Duration = Duration::from_secs(3);
 /// How often the API request looks for answers.
 pub const TRIAL_POLL: Duration = Duration::from_millis(40);
-/// Open orders of bursts that one look of a gateway reads, for all its sessions.
+/// Open orders for confirmation checks that one poll of a gateway reads, for all its sessions.
 pub const BURST_ORDERS_READ: i64 = 20_000;
-/// Bursts that are settled at once because they have expired.
+/// Expired rounds of confirmation checks that are settled at once.
 pub const BURSTS_EXPIRED: i64 = 1_000;
 /// Results, and missed ranges, that the explanation of one moment reads.
 pub const EXPLAIN_RESULTS: usize = 50_000;
@@ -342,15 +343,15 @@ pub const CORRELATED_INTENTS: i64 = 20_000;
 pub const CORRELATED_INCIDENTS: i64 = 10_000;
 /// See [`CORRELATED_INTENTS`].
 pub const CORRELATED_GROUPS: i64 = 1_000;
-/// Monitors that the evidence of an agent's own fault holds.
+/// Monitors in the evidence about a distrusted agent.
 pub const EVIDENCE_WATCHES: usize = 200;
-/// Agents that the evidence of a region's silence holds.
+/// Agents in the evidence about an offline region.
 pub const EVIDENCE_AGENTS: usize = 100;
-/// The passphrase of a backup, from and to.
+/// The shortest and longest passphrase of a backup.
 pub const PASSPHRASE_MIN_CHARS: usize = 12;
 /// See [`PASSPHRASE_MIN_CHARS`].
 pub const PASSPHRASE_MAX_BYTES: usize = 1_024;
-/// What a backup needs on the disk beside the data.
+/// Free disk space that a backup needs in addition to its data.
 pub const BACKUP_SPARE_BYTES: u64 = 1024 * 1024;
 /// Notifications that `restore` prints one by one.
 pub const UNSENT_PRINTED: i64 = 200;
@@ -360,7 +361,7 @@ pub const SESSIONS_END: Duration = Duration::from_secs(5);
 pub const JOB_REPORTS: i64 = 100;
 /// The end of a job's log that is kept.
 pub const JOB_LOG_BYTES: usize = 4_096;
-/// Of a longer log, nothing more is read.
+/// Bytes of a job's log that are read. The rest is ignored.
 pub const JOB_LOG_READ_BYTES: usize = 16 * 1024 * 1024;
 /// Monitors whose regions are compared in one round.
 pub const COMPARED: i64 = 250;

@@ -103,7 +103,7 @@ impl SettingsArgs {
     fn source(&self) -> anyhow::Result<Source> {
         let mut flags = Vec::new();
         for pair in &self.set {
-            let (key, text) = pair.split_once('=').context("--set wants SECTION.KEY=VALUE")?;
+            let (key, text) = pair.split_once('=').context("--set needs SECTION.KEY=VALUE")?;
             flags.push(Override::new(key.trim(), text, "--set"));
         }
         let environment = settings::process_environment();

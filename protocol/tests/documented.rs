@@ -45,7 +45,7 @@ fn every_assertion_in_the_documentation_is_accepted() {
     }
 }
 
-/// Whoever adds a fact tells people about it.
+/// A new fact must be documented.
 #[test]
 fn every_name_of_an_expression_is_documented() {
     let text = page("assertions");

@@ -1,5 +1,5 @@
-//! Random expressions: what ours makes of them is what CEL's own evaluator
-//! makes of them, and nothing that can be written panics or runs on.
+//! Random expressions: this crate and CEL's own evaluator give the same results.
+//! No expression panics or runs forever.
 
 use cel::{Context, Env, Value};
 use hyperverge_protocol::expression::{Expression, Facts};

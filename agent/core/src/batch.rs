@@ -95,7 +95,7 @@ impl Batcher {
         self.waiting_since_ms.get_or_insert(boot_ms);
     }
 
-    /// Somebody waits for the row that was handed in last.
+    /// Marks the newest row as urgent, so that its batch is sealed sooner.
     pub fn handle_news(&mut self, boot_ms: i64) {
         self.news_since_ms.get_or_insert(boot_ms);
     }

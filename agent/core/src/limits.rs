@@ -53,7 +53,7 @@ pub const CLOCK_ROUNDING_US: i64 = 2_000;
 
 /// The longest time that a result waits until its batch is sealed.
 pub const SEAL_EVERY_MS: i64 = 1_000;
-/// The same for results that somebody waits for ([`crate::batch::Batcher::handle_news`]). Results
+/// The same for urgent results ([`crate::batch::Batcher::handle_news`]). Results
 /// that arrive in this time join their batch.
 pub const SEAL_NEWS_MS: i64 = 100;
 /// The shortest time between two such batches. A large outage has news all the time, and the live

@@ -33,13 +33,13 @@ pub use order::{OrderError, Trial};
 pub enum SetError {
     #[error("the set's manifest carries no envelope")]
     NoEnvelope,
-    #[error("the set's signature is not believed: {0}")]
+    #[error("the set's signature is invalid: {0}")]
     Signature(#[from] EnvelopeError),
     #[error("the set's manifest or a part does not decode")]
     Malformed,
     #[error("the set is for another agent")]
     OtherAgent,
-    #[error("set version {offered} is not higher than {held}, which is held")]
+    #[error("set version {offered} is not higher than the current version {held}")]
     Rollback { offered: u64, held: u64 },
     #[error("the set has {parts} parts, more than the limit of {SET_PARTS}")]
     TooManyParts { parts: usize },
@@ -47,7 +47,7 @@ pub enum SetError {
     PartTooLarge { index: u32 },
     #[error("part {index} does not have the hash its manifest names")]
     PartHash { index: u32 },
-    #[error("part {index} of version {version} belongs to no manifest that is awaited")]
+    #[error("part {index} of version {version} belongs to no pending manifest")]
     StrayPart { version: u64, index: u32 },
 }
 

@@ -14,7 +14,7 @@ use uuid::Uuid;
 /// Why an order is refused.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum OrderError {
-    #[error("the order's signature is not believed: {0}")]
+    #[error("the order's signature is invalid: {0}")]
     Signature(#[from] EnvelopeError),
     #[error("the order does not decode")]
     Malformed,

@@ -45,7 +45,7 @@ pub enum Input {
     Set(Arc<HeldSet>, Life),
     /// An order for confirmation checks with a valid signature.
     Burst(Burst),
-    /// An order to check a monitor that nobody has saved, and where to send the answer.
+    /// An order to check an unsaved monitor, and where to send the answer.
     Trial(Trial, mpsc::Sender<TrialAnswer>),
     /// An answered request. Both times are those of the boot clock.
     Sample { sent_us: i64, received_us: i64, control_ms: i64 },
@@ -84,7 +84,7 @@ pub struct Engine<P: Prober> {
     next_set: Option<(Arc<HeldSet>, Life)>,
     /// Orders for monitors that may be in the set in preparation.
     bursts_waiting: Vec<Burst>,
-    /// Places for checks of monitors that nobody has saved.
+    /// Places for checks of unsaved monitors.
     trials: Arc<Semaphore>,
     sealing: Option<oneshot::Receiver<SealReport>>,
     stopping: Option<(oneshot::Sender<()>, i64)>,
@@ -330,7 +330,7 @@ impl<P: Prober> Engine<P> {
             }
             Err(refusal) => {
                 let (Burst { id, monitor, revision, .. }, reason) = (burst, refusal.as_str());
-                info!(burst = %id, %monitor, revision, reason, "an order of a burst is dropped");
+                info!(burst = %id, %monitor, revision, reason, "dropped an order for confirmation checks");
                 reason
             }
         };
@@ -349,7 +349,7 @@ impl<P: Prober> Engine<P> {
         self.prober.handle_offset(after);
         match before {
             None => {
-                info!("control-plane time is known; the schedule starts in it");
+                info!("control-plane time is known; the schedule starts");
                 self.schedule.reset(self.around.resume.clone());
                 self.apply_set();
                 self.persist();
@@ -416,7 +416,7 @@ impl<P: Prober> Engine<P> {
             if let Some(life) = life
                 && let Err(error) = store::save_life(&state_dir, &life)
             {
-                warn!(%error, "the set's life cannot be stored");
+                warn!(%error, "cannot store the used lifetime of the assignment set");
             }
         });
     }

@@ -91,7 +91,7 @@ pub(super) async fn prepared<P: Prober>(
     match (&mut preparing.task).await {
         Ok(ready) => ready.map(Box::new),
         Err(error) => {
-            error!(%error, "an assignment set cannot be prepared and is not put in force");
+            error!(%error, "cannot prepare an assignment set, so it is not applied");
             None
         }
     }

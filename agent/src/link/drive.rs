@@ -316,7 +316,7 @@ impl LinkTask {
             Some(control_frame::Body::Trial(envelope)) => {
                 match self.assembler.open_trial(&envelope) {
                     Ok(trial) => self.tell(Input::Trial(trial, self.trials.0.clone())).await?,
-                    Err(error) => warn!(%error, "order of a trial refused"),
+                    Err(error) => warn!(%error, "refused an order for a trial check"),
                 }
             }
             // A newer control plane may send messages that this version does not know.
@@ -330,7 +330,7 @@ impl LinkTask {
             Ok(burst) => self.tell(Input::Burst(burst)).await,
             Err(error) => {
                 self.metrics.burst_orders_total.with_label_values(&[BURST_FORGED]).inc();
-                warn!(%error, "order of a burst refused");
+                warn!(%error, "refused an order for confirmation checks");
                 Ok(())
             }
         }
@@ -363,7 +363,7 @@ impl LinkTask {
                 post(wires, agent_frame::Body::SetAccepted(SetAccepted { version }))
             }
             Ok(Err(error)) => {
-                error!(%error, "the assignment set cannot be stored and is not taken");
+                error!(%error, "cannot store the assignment set, so it is not applied");
                 Ok(())
             }
             Err(_) => Ok(()),
@@ -400,7 +400,8 @@ fn post(wires: &Wires, body: agent_frame::Body) -> Result<(), Ended> {
 /// Queues a message. If the queue is full, the connection has been stuck for several heartbeats.
 fn queue(wires: &Wires, frame: Result<Bytes, FrameError>) -> Result<(), Ended> {
     let frame = frame.map_err(LinkIoError::from)?;
-    wires.outgoing.try_send(frame).map_err(|_| {
-        LinkIoError::Lost("the connection does not take what is sent".to_owned()).into()
-    })
+    wires
+        .outgoing
+        .try_send(frame)
+        .map_err(|_| LinkIoError::Lost("the connection accepts no more data".to_owned()).into())
 }

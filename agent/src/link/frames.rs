@@ -13,7 +13,7 @@ pub enum LinkIoError {
     Closed,
     #[error("the connection was lost: {0}")]
     Lost(String),
-    #[error("the control plane sent what is not a frame: {0}")]
+    #[error("the control plane sent an invalid frame: {0}")]
     Frame(#[from] FrameError),
 }
 

@@ -165,7 +165,7 @@ fn report(error: &ConnectError) {
     let cause = error.source().map(ToString::to_string).unwrap_or_default();
     match error {
         ConnectError::WrongPin { .. } => {
-            error!(%error, "the control plane is not the one enrolled with")
+            error!(%error, "the control plane's key does not match this agent's enrolment")
         }
         _ => warn!(%error, cause, "cannot connect"),
     }

@@ -214,7 +214,7 @@ mod tests {
         assert_eq!(of(Failure::target(Reason::ConnectRefused, "x")), Ok(()));
         assert_eq!(of(Failure::degraded(Reason::Latency, "x")), Err(Reason::Inverted));
         assert_eq!(inverted(Ok(())), Err(Failure::succeeded()));
-        // About us, and about nothing that the target did.
+        // These failures come from the agent, not from the target.
         for failure in [
             Failure::policy(Reason::PolicyAddress, "x"),
             Failure::unsupported(Reason::AgentFault, "x"),

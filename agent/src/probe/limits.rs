@@ -67,9 +67,9 @@ pub const SLEPT: Duration = Duration::from_secs(1);
 pub const CHAIN_CERTIFICATES: usize = 16;
 /// Host names in the message about a certificate for another host.
 pub const NAMES_SHOWN: usize = 3;
-/// The number of shared TLS configurations from which those of removed monitors are cleaned up.
+/// With this many shared TLS configurations, the agent drops those of removed monitors.
 pub const TLS_SWEEP: usize = 64;
-/// Certificate chains whose facts are remembered, and the largest that is.
+/// Certificate chains whose facts are cached, and the size of the largest cached chain.
 pub const TLS_CHAINS: usize = 256;
 /// See [`TLS_CHAINS`].
 pub const TLS_CHAIN_BYTES: usize = 16 * 1024;

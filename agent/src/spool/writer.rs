@@ -338,7 +338,7 @@ impl Writer {
             let kind = if is_success { FOLDED_SUCCESS } else { FOLDED_FAILURE };
             self.metrics.spool.results_folded_total.with_label_values(&[kind]).inc();
         }
-        warn!(rows = lost, "the spool takes no more; results are given up");
+        warn!(rows = lost, "the spool accepts no more batches; results are dropped");
         if !undated {
             report.missed.extend(gaps);
         }
@@ -413,7 +413,7 @@ impl Writer {
                 Reconciled::SkippedAhead { from, to } => {
                     info!(
                         lane = lane.as_str(),
-                        from, to, "numbering goes on where the control plane is"
+                        from, to, "batch numbers continue from the control plane's position"
                     );
                     outcome.begin.push((lane, to));
                 }
@@ -447,7 +447,7 @@ impl Writer {
             match self.append_as(lane, number, &mut Draft::default(), 0, None) {
                 Ok((place, envelope)) => sealed.push((place, envelope, Draft::default())),
                 Err(error) => {
-                    error!(%error, "a number cannot be filled");
+                    error!(%error, "cannot replace a lost batch with an empty one");
                     break;
                 }
             }

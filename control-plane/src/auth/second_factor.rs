@@ -62,7 +62,7 @@ pub fn recovery_codes(rng: &mut impl rand::Rng) -> Vec<String> {
     (0..RECOVERY_CODES).map(|_| code()).collect()
 }
 
-/// The hash under which a recovery code is stored. A fast hash is enough: whoever has the database
+/// The hash under which a recovery code is stored. A fast hash is enough: anyone with the database
 /// has more than these codes.
 pub fn recovery_hash(code: &str) -> Vec<u8> {
     let plain: String = code.chars().filter(char::is_ascii_alphanumeric).collect();

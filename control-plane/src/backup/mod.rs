@@ -56,7 +56,7 @@ pub enum BackupError {
         .0.display()
     )]
     Exists(PathBuf),
-    #[error("another backup writes {} at this moment", .0.display())]
+    #[error("another backup is writing {}", .0.display())]
     Twice(PathBuf),
     #[error(
         "the backup needs about {} MiB and {} has {} MiB free", .needed >> 20, .dir.display(), .free >> 20

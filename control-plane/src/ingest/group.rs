@@ -80,7 +80,7 @@ async fn store(shared: &Shared, mut group: Vec<Waiting>) {
 /// Why nothing was stored.
 #[derive(Debug, thiserror::Error)]
 enum Failed {
-    #[error("the database gives no transaction")]
+    #[error("cannot start a database transaction")]
     Begin(#[source] StoreError),
     #[error("the transaction failed")]
     Within(#[source] StoreError),
@@ -200,7 +200,7 @@ fn refuse(group: impl IntoIterator<Item = Waiting>, failed: &Failed) {
                 refusal
             }
             Failed::Begin(_) | Failed::Within(_) => {
-                IngestRefusal::busy("the database takes no results now")
+                IngestRefusal::busy("the database cannot store results now")
             }
         };
         let _gone = waiting.answer.send(Err(refusal));

@@ -15,7 +15,7 @@ const NONCE_BYTES: usize = 24;
 pub enum SealError {
     #[error("sealed secret is of an unknown scheme")]
     Scheme,
-    #[error("sealed secret does not open: wrong wrapping key, wrong row, or damaged")]
+    #[error("cannot decrypt the secret: wrong wrapping key, wrong row, or damaged")]
     Open,
 }
 

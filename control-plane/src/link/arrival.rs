@@ -147,7 +147,7 @@ async fn admit(gateway: &Gateway, key: &VerifyingKey, hello: &Hello) -> Result<A
     if gateway.registry.len() >= gateway.shared.settings().limits.sessions as usize {
         let wait = Duration::from_secs(30);
         return Err(End::Refused(refusal::busy(
-            "this gateway holds all the sessions it may",
+            "this gateway has reached its session limit",
             wait,
         )));
     }

@@ -124,11 +124,11 @@ impl Gateway {
         sessions.wait().await;
         after_sessions.cancel();
         if let Err(error) = rounds.await {
-            tracing::error!(%error, "the gateway's rounds failed");
+            tracing::error!(%error, "the gateway's polling task failed");
         }
         gateway.endpoint.close(VarInt::from_u32(0), b"the control plane is stopping");
         if tokio::time::timeout(SHUTDOWN / 2, gateway.endpoint.wait_idle()).await.is_err() {
-            tracing::debug!("some agents did not hear that the link closed");
+            tracing::debug!("some agents did not confirm that the link closed");
         }
     }
 

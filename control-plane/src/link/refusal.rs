@@ -38,7 +38,7 @@ pub(super) fn barred(state: AgentState, reason: Option<&str>) -> Refusal {
 
 /// The control plane failed. The log has the error; the agent learns only that it must retry.
 pub(super) fn internal(error: &StoreError) -> Refusal {
-    tracing::error!(error = telemetry::chain(error), "the link could not ask the database");
+    tracing::error!(error = telemetry::chain(error), "the link cannot query the database");
     let wait = Duration::from_secs(5);
     Refusal {
         code: RefusalCode::Internal.into(),

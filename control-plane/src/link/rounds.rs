@@ -26,9 +26,9 @@ pub(super) async fn run(gateway: &Gateway, stop: CancellationToken) {
         match (&outcome, failing) {
             (Err(error), false) => {
                 let error = telemetry::chain(error);
-                tracing::error!(error, "the gateway's rounds fail; sessions stay");
+                tracing::error!(error, "the gateway cannot poll the database; sessions stay open");
             }
-            (Ok(()), true) => tracing::info!("the gateway's rounds reach the database again"),
+            (Ok(()), true) => tracing::info!("the gateway can poll the database again"),
             _ => {}
         }
         failing = outcome.is_err();

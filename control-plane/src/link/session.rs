@@ -43,7 +43,7 @@ pub(super) enum End {
     Left(String),
     #[error("this process is stopping")]
     Stopping,
-    #[error("nothing was heard for too long")]
+    #[error("the agent sent nothing for too long")]
     Silent,
     #[error("{0}")]
     Ordered(Ending),

@@ -176,7 +176,9 @@ async fn keep_lease(shared: &Shared, claimed: &Claimed, lease: Duration) {
         match renew.await {
             Ok(true) => {}
             Ok(false) => return,
-            Err(error) => tracing::warn!(error = error_chain(&error), "a lease is not renewed"),
+            Err(error) => {
+                tracing::warn!(error = error_chain(&error), "cannot renew a delivery's lease")
+            }
         }
     }
 }
@@ -195,7 +197,7 @@ async fn send(
     let why = tokio::select! {
         result = sending.catch_unwind() => match result {
             Ok(result) => return Run::Ended(result),
-            Err(_) => "the sender failed inside".to_owned(),
+            Err(_) => "the sender had an internal error".to_owned(),
         },
         () = tokio::time::sleep(deadline) => format!("no answer within {} s", deadline.as_secs_f64()),
         () = cut_off.cancelled() => {
@@ -270,7 +272,7 @@ async fn give_back(shared: &Shared, claimed: &Claimed) {
     };
     if let Err(error) = release.await {
         let error = error_chain(&error);
-        tracing::warn!(delivery = %claimed.delivery.id, error, "a delivery could not be given back; its lease will end");
+        tracing::warn!(delivery = %claimed.delivery.id, error, "cannot release a delivery; its lease will expire");
     }
 }
 

@@ -171,7 +171,7 @@ async fn connect(connector: &Connector, url: &Url) -> Result<Link, String> {
     let (sender, connection) = handshake.map_err(|error| format!("no HTTP: {error}"))?;
     let driver = AbortOnDropHandle::new(tokio::spawn(async move {
         if let Err(error) = connection.await {
-            tracing::debug!(%error, "a receiver's connection ended badly");
+            tracing::debug!(%error, "a receiver's connection ended with an error");
         }
     }));
     Ok(Link { sender, _driver: driver, peer })

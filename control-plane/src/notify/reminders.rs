@@ -22,7 +22,7 @@ const CALL: Duration = Duration::from_secs(20);
 pub(super) async fn run(shared: Arc<Shared>, stop: CancellationToken) {
     while stop.run_until_cancelled(tokio::time::sleep(PERIOD)).await.is_some() {
         if let Err(error) = remind(&shared).await {
-            tracing::warn!(%error, "channels that forget are not reminded");
+            tracing::warn!(%error, "cannot refresh alerts in channels where they expire");
         }
     }
 }
@@ -52,7 +52,7 @@ pub async fn remind(shared: &Shared) -> Result<(), StoreError> {
     let senders = match Senders::new(&shared.settings(), shared.roots()) {
         Ok(senders) => senders,
         Err(error) => {
-            tracing::warn!(%error, "channels that forget are not reminded");
+            tracing::warn!(%error, "cannot refresh alerts in channels where they expire");
             return Ok(());
         }
     };
@@ -63,8 +63,10 @@ pub async fn remind(shared: &Shared) -> Result<(), StoreError> {
             let post = http::send(connector, &channel, clock::new_id(), request, &progress);
             match tokio::time::timeout(CALL, post).await {
                 Ok(AttemptResult::Accepted) => {}
-                Ok(result) => tracing::warn!(channel = name, ?result, "a channel was not reminded"),
-                Err(_) => tracing::warn!(channel = name, "a channel was not reminded in time"),
+                Ok(result) => {
+                    tracing::warn!(channel = name, ?result, "cannot refresh a channel's alerts")
+                }
+                Err(_) => tracing::warn!(channel = name, "refreshing a channel's alerts timed out"),
             }
         }
     });

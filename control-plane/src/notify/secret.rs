@@ -22,7 +22,7 @@ pub struct SigningSecret(Vec<u8>);
 pub enum SecretError {
     #[error("the channel has no signing secret")]
     Missing,
-    #[error("the channel's signing secret does not open")]
+    #[error("cannot decrypt the channel's signing secret")]
     Sealed(#[from] SealError),
 }
 

@@ -103,7 +103,7 @@ impl Senders {
             result => tracing::info!(
                 channel = outgoing.channel_name,
                 ?result,
-                "an earlier message was not changed"
+                "cannot update an earlier message"
             ),
         }
     }

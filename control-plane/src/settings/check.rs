@@ -114,7 +114,11 @@ fn database_and_keys(settings: &Settings, checker: &mut Checker<'_>) {
     let known =
         ["sqlite:", "postgres:", "postgresql:"].iter().any(|scheme| url.starts_with(scheme));
     checker.require(known, "database.url", "must begin with sqlite:// or postgres://");
-    checker.require(!url.contains(":memory:"), "database.url", "must name a file: memory forgets");
+    checker.require(
+        !url.contains(":memory:"),
+        "database.url",
+        "must name a file: an in-memory database loses its data",
+    );
     if known {
         checker.judge(connects(url), "database.url");
     }

@@ -17,7 +17,7 @@ pub enum StoreError {
     #[error("a row with this key exists")]
     Conflict,
     /// Two transactions conflicted. The caller may run the whole transaction again.
-    #[error("the transaction met another and can be tried again")]
+    #[error("the transaction conflicted with another and can be retried")]
     Busy(#[source] sqlx::Error),
     /// The disk is full, or the server does not answer. Nothing was stored, and a later attempt may
     /// succeed.
@@ -31,7 +31,7 @@ pub enum StoreError {
     Nul,
     #[error("the database failed")]
     Database(#[source] sqlx::Error),
-    #[error("column {column} holds what this program cannot read")]
+    #[error("column {column} has a value that this program cannot read")]
     Column {
         column: &'static str,
         #[source]

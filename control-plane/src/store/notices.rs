@@ -22,7 +22,7 @@ pub async fn target(
     Ok(specs.into_values().next().map(|spec| spec.target))
 }
 
-/// The channels that already have deliveries about these incidents. Whoever is notified of a
+/// The channels that already have deliveries about these incidents. A channel notified of a
 /// beginning is also notified of its end.
 pub async fn told_channels(
     tx: &mut Tx,

@@ -5,7 +5,7 @@ use crate::params;
 use hyperverge_control_core::watchdog::{LATE_MS, Pulse};
 use uuid::Uuid;
 
-/// An agent is online if it was heard this recently, ms.
+/// An agent is online if it reported within this time, ms.
 const ONLINE_MS: i64 = 30_000;
 
 /// Reads the state at `now`. The process checks its own outbox itself.

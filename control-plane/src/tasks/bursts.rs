@@ -21,11 +21,11 @@ use tokio_util::sync::CancellationToken;
 /// Why a run of this task failed.
 #[derive(Debug, thiserror::Error)]
 pub enum BurstError {
-    #[error("the database did not do it")]
+    #[error("a database operation failed")]
     Store(#[from] StoreError),
     #[error("this process holds no assignment key")]
     NoKey,
-    #[error("an agent has a name that is no fingerprint")]
+    #[error("an agent's id is not a fingerprint")]
     AgentId(#[from] IdentityError),
 }
 

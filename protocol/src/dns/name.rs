@@ -25,7 +25,7 @@ pub enum NameRule {
     LongName,
     #[error("must be a domain name: the character {0:?} has to be written as an escape")]
     Character(char),
-    #[error("must be a domain name: a backslash wants a character or three digits (000 to 255)")]
+    #[error("must be a domain name: a backslash needs a character or three digits (000 to 255)")]
     Escape,
     #[error("must be a domain name: its international characters cannot be encoded (IDNA)")]
     Idna,

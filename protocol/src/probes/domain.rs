@@ -64,7 +64,7 @@ fn check(spec: &MonitorSpec, found: &mut Problems) {
     found.unless(
         spec.interval.0 >= INTERVAL_MIN,
         "interval",
-        "must be at least 1h when kind is domain: registries refuse who asks more often",
+        "must be at least 1h when kind is domain: registries block clients that ask more often",
     );
     for (field, days) in [
         ("domain.expect_days", spec.domain.expect_days),

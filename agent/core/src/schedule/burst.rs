@@ -50,17 +50,17 @@ pub struct BurstCheck {
 /// Why an order is refused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error, strum::VariantArray)]
 pub enum BurstRefusal {
-    #[error("this order was taken before")]
+    #[error("this order was already accepted")]
     Known,
     #[error("this order has expired")]
     Expired,
-    #[error("the order's times lie too far ahead")]
+    #[error("the order's times are too far in the future")]
     TooFar,
     #[error("failures must be 1 to {STREAK_MAX}")]
     Failures,
     #[error("the present set does not hold the monitor at this revision")]
     NotHeld,
-    #[error("too many bursts are active, or remembered")]
+    #[error("too many rounds of confirmation checks are active or remembered")]
     Full,
 }
 

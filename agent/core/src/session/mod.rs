@@ -81,7 +81,7 @@ pub enum Disconnect {
     NoWelcome,
     #[error("heartbeats stay unanswered")]
     NoHeartbeatReply,
-    #[error("the control plane expects a batch that is not held")]
+    #[error("the control plane expects a batch that is not in the spool")]
     Numbering,
     /// A new attempt will fail too, until somebody acts at the control plane.
     #[error("refused: {message}")]

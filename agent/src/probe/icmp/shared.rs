@@ -342,7 +342,7 @@ mod tests {
     #[tokio::test]
     async fn what_the_kernel_took_in_after_the_end_is_no_answer() {
         let flavour = Flavour { version: Version::V4, ttl: None, dont_fragment: false };
-        // Where nobody may ping there is nothing to be heard.
+        // Skip the test if this host does not allow pings.
         let Ok(socket) = PingSocket::open(flavour) else { return };
         let to: IpAddr = [192, 0, 2, 1].into();
         let sent = clock::monotonic();

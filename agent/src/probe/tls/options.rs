@@ -21,7 +21,7 @@ use std::sync::Arc;
 pub enum TlsOptionsError {
     #[error("tls.ca must hold 1 to {} certificates in PEM form", CERTIFICATES)]
     Ca,
-    #[error("tls.certificate must be certificates in PEM form, ours first")]
+    #[error("tls.certificate must be certificates in PEM form, the client's first")]
     Certificate,
     #[error(
         "tls.key must be a private key in PEM form: PKCS#8, PKCS#1 or SEC1, without a password"

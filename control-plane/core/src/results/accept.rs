@@ -75,7 +75,7 @@ impl RowValidator {
     pub fn missed(&self, missed: &MissedSlots) -> Result<AcceptedRange, RejectedRow> {
         let monitor_id = monitor_id(&missed.monitor_id)?;
         let (first_slot, last_slot) = (missed.first_slot, missed.last_slot);
-        unless(first_slot <= last_slot, "last_slot", "must not lie before first_slot")?;
+        unless(first_slot <= last_slot, "last_slot", "must not be before first_slot")?;
         let (revision, _) = self.owned(monitor_id, missed.revision, first_slot, last_slot)?;
         let has_reason = missed.reason() != MissedReason::Unspecified;
         unless(has_reason, "reason", "must say why slots were missed")?;
@@ -112,7 +112,7 @@ impl RowValidator {
         unless(
             row.started_us >= asked_us,
             "started_us",
-            "must not lie before the burst was asked",
+            "must not be before the confirmation checks were ordered",
         )?;
         Ok(Some(BurstMark { id, index: row.burst_index }))
     }
@@ -153,7 +153,7 @@ impl RowValidator {
             return Err(RejectedRow { field: "slot", rule: "must be one this agent owned" });
         };
         let due = one.slots.due(last_slot);
-        unless(due <= self.now.saturating_add(SKEW_MS), "slot", "must not lie in the future")?;
+        unless(due <= self.now.saturating_add(SKEW_MS), "slot", "must not be in the future")?;
         Ok((revision, due.saturating_mul(1_000)))
     }
 
@@ -191,10 +191,10 @@ impl RowValidator {
         unless(
             row.started_us >= row.due_us.saturating_sub(tolerance),
             "started_us",
-            "must not lie before due_us",
+            "must not be before due_us",
         )?;
         let latest = self.now.saturating_mul(1_000).saturating_add(tolerance);
-        unless(row.ended_us <= latest, "ended_us", "must not lie in the future")
+        unless(row.ended_us <= latest, "ended_us", "must not be in the future")
     }
 }
 

@@ -18,7 +18,7 @@ const ONE_CLICK: &str = "List-Unsubscribe=One-Click";
 /// Why a mail cannot be written.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum LetterError {
-    #[error("the recipient is no mail address")]
+    #[error("the recipient is not a mail address")]
     Recipient(#[from] lettre::address::AddressError),
     #[error("{0}")]
     Build(#[from] lettre::error::Error),

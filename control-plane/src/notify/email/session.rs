@@ -81,7 +81,7 @@ pub(super) async fn send(
     match answer {
         Ok(_) => {
             if tokio::time::timeout(QUIT_WAIT, connection.command(Quit)).await.is_err() {
-                tracing::debug!("the mail server did not say goodbye");
+                tracing::debug!("the mail server did not answer QUIT");
             }
             AttemptResult::Accepted
         }
@@ -203,7 +203,7 @@ impl AsyncRead for Capped {
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
         if self.left == 0 {
-            return Poll::Ready(Err(io::Error::other("the server says too much")));
+            return Poll::Ready(Err(io::Error::other("the server's answer is too long")));
         }
         let before = buffer.filled().len();
         ready!(Pin::new(&mut self.inner).poll_read(cx, buffer))?;

@@ -111,7 +111,7 @@ pub async fn mark_found(
     Ok(tx.execute(SQL, params![organisation_id, agent_id]).await? == 1)
 }
 
-/// When an agent was last heard, and whether it is offline.
+/// When an agent last reported, and whether it is offline.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Heartbeat {
     pub id: String,

@@ -130,7 +130,7 @@ impl Servers {
         let number = current.number + 1;
         let next = Current { pool: pool(server), number, server: server.clone() };
         let old = std::mem::replace(&mut *current, next.clone());
-        tracing::warn!(server = name(server), "connecting to the database anew");
+        tracing::warn!(server = name(server), "reconnecting to the database");
         // Open transactions finish on the old connections.
         tokio::spawn(end(old.pool));
         next

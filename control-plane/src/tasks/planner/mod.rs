@@ -42,7 +42,7 @@ const RENEW_AFTER_MS: i64 = 3_600_000;
 /// Why a round failed.
 #[derive(Debug, thiserror::Error)]
 pub enum PlannerError {
-    #[error("the database did not do it")]
+    #[error("a database operation failed")]
     Store(#[from] StoreError),
     #[error("an assignment set cannot be built")]
     Set(#[from] sets::SetError),

@@ -23,11 +23,11 @@ const LIFETIME_MS: u64 = 24 * 3_600_000;
 /// Why a set cannot be built.
 #[derive(Debug, thiserror::Error)]
 pub enum SetError {
-    #[error("the database did not do it")]
+    #[error("a database operation failed")]
     Store(#[from] StoreError),
     #[error("this process holds no assignment key")]
     NoKey,
-    #[error("agent {agent} has a name that is no fingerprint")]
+    #[error("the id of agent {agent} is not a fingerprint")]
     AgentId {
         agent: String,
         #[source]

@@ -30,7 +30,7 @@ pub(super) fn check(spec: &MonitorSpec, found: &mut Problems) {
     found.unless(
         !is_secured || rules.security.contains(&login.security),
         "login.security",
-        "must be a way that this protocol has",
+        "must be a mode that this protocol supports",
     );
     for (field, text) in [
         ("login.username", &login.username),

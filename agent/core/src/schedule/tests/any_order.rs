@@ -55,7 +55,7 @@ struct Ledger {
     bursts: Confirmations,
 }
 
-/// The last slot that a set made now leaves to whoever had them.
+/// The last slot that a set made now leaves to the previous agent.
 fn last_before(assigned: &Assigned<()>, now_ms: i64) -> i64 {
     assigned.slot_at(now_ms + assigned.interval_ms.min(2_000))
 }

@@ -12,7 +12,7 @@ use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-/// On an open server, whoever knows the topic can read and write, so it is secret.
+/// On an open server, anyone who knows the topic can read and write, so it is secret.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct NtfyConfig {
