@@ -172,7 +172,7 @@ pub const DELIVERY_RECORD: Duration = Duration::from_secs(20);
 pub const IDLE_RECEIVER_KEPT: Duration = Duration::from_millis(500);
 /// Idle connections to receivers.
 pub const IDLE_RECEIVERS: usize = 64;
-/// The timeout for connecting to one address of a receiver.
+/// The timeout for connecting to a receiver, divided equally among the addresses tried.
 pub const DELIVERY_CONNECT: Duration = Duration::from_secs(10);
 /// Addresses of one receiver that are tried.
 pub const DELIVERY_ADDRESSES: usize = 4;

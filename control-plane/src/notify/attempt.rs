@@ -177,7 +177,7 @@ async fn keep_lease(shared: &Shared, claimed: &Claimed, lease: Duration) {
             Ok(true) => {}
             Ok(false) => return,
             Err(error) => {
-                tracing::warn!(error = error_chain(&error), "cannot renew a delivery's lease")
+                tracing::warn!(error = error_chain(&error), "cannot renew a delivery's lease");
             }
         }
     }

@@ -64,7 +64,7 @@ pub async fn remind(shared: &Shared) -> Result<(), StoreError> {
             match tokio::time::timeout(CALL, post).await {
                 Ok(AttemptResult::Accepted) => {}
                 Ok(result) => {
-                    tracing::warn!(channel = name, ?result, "cannot refresh a channel's alerts")
+                    tracing::warn!(channel = name, ?result, "cannot refresh a channel's alerts");
                 }
                 Err(_) => tracing::warn!(channel = name, "refreshing a channel's alerts timed out"),
             }
