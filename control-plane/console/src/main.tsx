@@ -98,7 +98,7 @@ function Silence(): JSX.Element | null {
   useEffect(() => {
     document.body.classList.toggle("silent", since !== null);
   }, [since]);
-  return since === null ? null : <p class="silence" role="alert">Not live: the control plane does not answer. What is shown was true at {clock(since)}.</p>;
+  return since === null ? null : <p class="silence" role="alert">Not live: the control plane does not answer. This page shows the state at {clock(since)}.</p>;
 }
 
 function App(): JSX.Element | null {
@@ -111,7 +111,7 @@ function App(): JSX.Element | null {
   if (!signedIn.value) return <SignIn />;
   return (
     <>
-      <a class="skip" href="#content">To the content</a>
+      <a class="skip" href="#content">Skip to content</a>
       <Navigation />
       <main id="content" tabIndex={-1}>
         <Silence />

@@ -13,7 +13,7 @@ export const STATE: Record<State, string> = {
 export const ORDER: State[] = ["down", "degraded", "unknown", "up", "paused"];
 
 /** What became of an incident. */
-export const EVENT: Record<string, string> = { opened: "Opened", widened: "Widened", narrowed: "Narrowed", changed: "Changed", resolved: "Resolved", paged: "Notified", held: "Held back", grouped: "Grouped" };
+export const EVENT: Record<string, string> = { opened: "Opened", widened: "Widened", narrowed: "Narrowed", changed: "Changed", resolved: "Resolved", paged: "Notified", held: "Suppressed", grouped: "Grouped" };
 
 export const SCOPE: Record<string, string> = { global: "everywhere", regional: "in some regions", local: "in few regions" };
 

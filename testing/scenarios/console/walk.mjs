@@ -75,7 +75,7 @@ async function firstRun(page) {
   await page.getByRole("button", { name: "Acknowledge" }).click();
   await page.getByText(`acknowledged by ${EMAIL}`).waitFor(WITHIN);
   await fetch(new URL("switch/good", TARGET), { method: "POST" });
-  await page.locator(".head .badge", { hasText: "Over" }).waitFor(WITHIN);
+  await page.locator(".head .badge", { hasText: "Resolved" }).waitFor(WITHIN);
   return { monitor, incident: new URL(page.url()).pathname };
 }
 

@@ -64,26 +64,34 @@ impl std::fmt::Display for Summary {
         let judged = &self.judged;
         writeln!(f, "{} seeds broke an invariant.\n", self.broken.len())?;
         writeln!(f, "| | |\n|---|---|")?;
-        writeln!(f, "| seeds | {}, {hours} hours of virtual time |", self.seeds)?;
-        writeln!(f, "| checks | {}, {} of them in bursts |", self.checks, self.burst_checks)?;
-        writeln!(f, "| transactions | {}, {} tried again |", self.transactions, self.conflicts)?;
+        writeln!(f, "| seeds | {}, {hours} hours of simulated time |", self.seeds)?;
+        writeln!(
+            f,
+            "| checks | {}, {} of them confirmation checks |",
+            self.checks, self.burst_checks
+        )?;
+        writeln!(f, "| transactions | {}, {} retried |", self.transactions, self.conflicts)?;
         writeln!(
             f,
             "| incidents | {}: {} about agents, {} about regions; {} groups |",
             self.incidents, self.agent_incidents, self.region_incidents, self.groups
         )?;
-        writeln!(f, "| notices | {} sent, {} held |", self.pages, self.held)?;
-        writeln!(f, "| votes lost | {} |", self.votes_lost)?;
-        writeln!(f, "| bursts kept by a cap | {} |", self.capped)?;
         writeln!(
             f,
-            "| clean faults, each monitor for itself | {} judged tightly, {} slowly, {} skipped |",
+            "| notifications | {} sent, {} suppressed or delayed |",
+            self.pages, self.held
+        )?;
+        writeln!(f, "| agents distrusted | {} |", self.votes_lost)?;
+        writeln!(f, "| rounds of confirmation checks refused by a limit | {} |", self.capped)?;
+        writeln!(
+            f,
+            "| faults of one target, by monitor | {} checked tightly, {} slowly, {} skipped |",
             judged.tightly, judged.slowly, judged.skipped
         )?;
-        writeln!(f, "| of them told, seen to be over | {}, {} |", judged.told, judged.recovered)?;
+        writeln!(f, "| of them notified, recovery seen | {}, {} |", judged.told, judged.recovered)?;
         writeln!(
             f,
-            "| agents at fault, silent regions noticed | {}, {} |",
+            "| faulty agents and offline regions found | {}, {} |",
             judged.agents, judged.regions
         )?;
         writeln!(f, "| verdicts recounted | {} |", judged.verdicts)?;

@@ -18,7 +18,7 @@ use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-/// A whole HyperVerge fleet in one thread, on virtual time.
+/// Simulate a HyperVerge installation with agents, control plane, targets and failures.
 #[derive(Debug, Parser)]
 #[command(name = "hyperverge-sim", version)]
 pub struct Arguments {
@@ -28,56 +28,59 @@ pub struct Arguments {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Runs a scenario and says what happened.
+    /// Run a scenario and print what happens.
     Run {
-        /// A scenario file; docs/simulation.md says what it may hold.
+        /// The scenario file. docs/simulation.md describes its format.
         scenario: PathBuf,
-        /// Another seed than the file's.
+        /// Seed of the random numbers. The default is `seed` in the file, or 1.
         #[arg(long)]
         seed: Option<u64>,
-        /// JSON instead of a table.
+        /// Print JSON instead of a table.
         #[arg(long)]
         json: bool,
     },
-    /// Checks scenario files without running them.
+    /// Check scenario files without running them.
     Check {
+        /// The scenario files.
         #[arg(required = true)]
         scenarios: Vec<PathBuf>,
     },
-    /// Makes scenarios up and checks that no invariant is broken.
+    /// Generate scenarios and check that no invariant is broken.
     Seeds {
-        /// How many.
+        /// Number of scenarios, one for each seed.
         #[arg(long, default_value_t = 100)]
         count: u64,
-        /// The first.
+        /// The first seed.
         #[arg(long, default_value_t = 1)]
         from: u64,
-        /// Where to put the scenarios of seeds that fail, as small as they still fail.
+        /// Write a minimal version of each failing scenario to this folder.
         #[arg(long)]
         keep: Option<PathBuf>,
-        /// Writes the scenario of the first seed instead of running any.
+        /// Print the scenario of the first seed, and run nothing.
         #[arg(long)]
         show: bool,
     },
-    /// Runs scenarios and writes what people and programs are sent, a page for each.
+    /// Run scenarios and write their mails and webhooks, one Markdown file for each scenario.
     Notifications {
+        /// The scenario files.
         #[arg(required = true)]
         scenarios: Vec<PathBuf>,
-        /// The folder for the pages.
+        /// Folder for the Markdown files. It must exist.
         #[arg(long)]
         into: PathBuf,
     },
-    /// Judges the product's pages beside other systems' rules over labelled faults.
+    /// Compare HyperVerge with the alert rules of other systems on generated faults.
     Compare {
-        /// How many faults.
+        /// Number of faults.
         #[arg(long, default_value_t = 600)]
         faults: u64,
+        /// Seed of the random numbers.
         #[arg(long, default_value_t = 1)]
         seed: u64,
-        /// JSON instead of tables.
+        /// Print JSON instead of tables.
         #[arg(long)]
         json: bool,
-        /// Writes the scenario of this one fault instead of running any.
+        /// Print the scenario of the fault with this number, and run nothing.
         #[arg(long)]
         show: Option<u64>,
     },
@@ -199,7 +202,7 @@ fn seeds(
 }
 
 fn made_up(source: Unreadable) -> CommandError {
-    CommandError::Scenario { path: "a fault that was made up".to_owned(), source }
+    CommandError::Scenario { path: "a generated fault".to_owned(), source }
 }
 
 /// Runs a scenario under the product's rule.

@@ -100,7 +100,7 @@ fn a_run_is_a_table_in_the_order_of_time() {
         .map(|line| line.trim_start().split_once("  ").unwrap())
         .collect();
     assert!(lines.iter().map(|(time, _)| *time).is_sorted(), "{table}");
-    for word in ["fault ", "verdict ", "incident ", "PAGE ", "held "] {
+    for word in ["fault ", "verdict ", "incident ", "ALERT ", "suppressed "] {
         assert!(lines.iter().any(|(_, line)| line.starts_with(word)), "no {word}in {table}");
     }
     assert!(table.contains("as expected: opened 1 (wanted 1)"), "{table}");

@@ -150,44 +150,44 @@ fn a_fault_hits_somebody() {
     for (fault, wanted) in [
         (
             of("refuse", "monitors = [\"shops*\"]"),
-            "faults[0].monitors names `shops*`, which is no monitor's beginning",
+            "faults[0].monitors names `shops*`, which matches no monitor",
         ),
         (
             of("refuse", "networks = [\"203.0.113.\", \"192.0.2.\"]"),
-            "faults[0].networks names `203.0.113.`, which is no address's beginning",
+            "faults[0].networks names `203.0.113.`, which matches no address",
         ),
         (
             of("certificate", "monitors = [\"door\"]"),
-            "faults[0].monitors names `door`, which `certificate` does not hurt: no TLS is spoken",
+            "faults[0].monitors names `door`, which `certificate` does not affect: no TLS is spoken",
         ),
         (
             of("certificate", "monitors = [\"shop\", \"door\"]"),
-            "faults[0].monitors names `door`, which `certificate` does not hurt",
+            "faults[0].monitors names `door`, which `certificate` does not affect",
         ),
         (
             of("certificate", "monitors = [\"door*\"]"),
-            "faults[0].kind hurts none of the monitors it names: no TLS is spoken to `door`",
+            "faults[0].kind affects none of the monitors it names: no TLS is spoken to `door`",
         ),
         (
             of("certificate", "networks = [\"192.0.2.\"]"),
-            "faults[0].kind hurts none of the monitors it names",
+            "faults[0].kind affects none of the monitors it names",
         ),
         (
             of("name", "monitors = [\"door\"]"),
-            "faults[0].monitors names `door`, which `name` does not hurt: the target of `door` is an",
+            "faults[0].monitors names `door`, which `name` does not affect: the target of `door` is an",
         ),
         (
             of("slow", "monitors = [\"shop\"]\nlatency = \"2s\""),
-            "faults[0].monitors names `shop`, which `slow` does not hurt: `latency` crosses neither",
+            "faults[0].monitors names `shop`, which `slow` does not affect: `latency` crosses neither",
         ),
         (of("refuse", "monitors = [\"*\"]\nregions = [\"us-east\"]\n"), ""),
         (
             of("refuse", "monitors = [\"door\"]\nregions = [\"eu-west\", \"us-east\"]"),
-            "faults[0].regions names `us-east`, from where none of its monitors is watched",
+            "faults[0].regions names `us-east`, which checks none of the fault's monitors",
         ),
         (
             of("refuse", "monitors = [\"shop\", \"door\"]\nregions = [\"us-east\"]"),
-            "faults[0].monitors names `door`, which is not watched from where this fault is",
+            "faults[0].monitors names `door`, which no region of this fault checks",
         ),
     ] {
         if wanted.is_empty() { accepted(&fault) } else { refused(&fault, wanted) }
@@ -208,7 +208,7 @@ fn a_fault_hurts_only_what_has_what_it_breaks() {
     };
     let ping = monitor("kind = \"icmp\"\ntarget = \"www.example.com\"");
     for kind in ["refuse", "reset", "status", "certificate"] {
-        let wanted = format!("faults[0].monitors names `a`, which `{kind}` does not hurt");
+        let wanted = format!("faults[0].monitors names `a`, which `{kind}` does not affect");
         refused(&format!("{ping}{}", fault(kind)), &wanted);
     }
     accepted(&format!("{ping}{}", fault("hang")));

@@ -33,7 +33,7 @@ export function IncidentPage({ id }: { id: string }): JSX.Element {
   };
   return (
     <Page title={incident.subject.name} under={["Incidents", "/incidents"]}
-      badge={<Badge state={state}>{isOver ? "Over" : `${STATE[state]} ${SCOPE[incident.scope] ?? ""}`}</Badge>}
+      badge={<Badge state={state}>{isOver ? "Resolved" : `${STATE[state]} ${SCOPE[incident.scope] ?? ""}`}</Badge>}
       actions={
         <>
           {incident.state === "open" && <Action by="a" class="button main" act={acknowledge}>Acknowledge</Action>}

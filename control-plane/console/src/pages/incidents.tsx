@@ -10,7 +10,7 @@ import { Time } from "../parts/time";
 import { href, narrow, query } from "../routes";
 import { span } from "../time";
 
-const STATES = [["", "All"], ["unresolved", "Open"], ["resolved", "Over"]] as const;
+const STATES = [["", "All"], ["unresolved", "Open"], ["resolved", "Resolved"]] as const;
 const SUBJECTS = [["", "Everything"], ["monitor", "Monitors"], ["agent", "Agents"], ["region", "Regions"], ["database", "Database"]] as const;
 
 const dayOf = (incident: Incident): string =>

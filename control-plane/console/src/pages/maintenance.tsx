@@ -20,7 +20,7 @@ interface Held {
   one: Silence | MaintenanceWindow;
 }
 
-const STATES: [string, string][] = [["active", "Now"], ["pending", "To come"], ["over", "Over"]];
+const STATES: [string, string][] = [["active", "Now"], ["pending", "Upcoming"], ["over", "Over"]];
 
 const stateOf = ({ one }: Held): string => (one.state === "expired" ? "over" : one.state);
 

@@ -1,4 +1,4 @@
-// "Why was I not woken?": how a monitor stood at a time, and who was notified then.
+// "Why was I not notified?": how a monitor stood at a time, and who was notified then.
 import type { JSX } from "preact";
 import { now } from "../api/client";
 import { useLoad } from "../api/load";

@@ -121,7 +121,7 @@ function Uptime({ id }: { id: string }): JSX.Element {
           <DayStrip days={item.days} watchedSince={item.watched_since} now={now()} count={isNarrow ? 45 : 90} />
           <div class="ends"><span>{isNarrow ? 45 : 90} days ago</span><span>today</span></div>
         </>
-      ) : <Nothing error={error} loaded={data !== undefined}>It was never watched.</Nothing>}
+      ) : <Nothing error={error} loaded={data !== undefined}>It was never checked.</Nothing>}
     </Card>
   );
 }
@@ -145,7 +145,7 @@ function Incidents({ id }: { id: string }): JSX.Element {
         </ul>
       ) : <Nothing error={error} loaded={data !== undefined}>None so far.</Nothing>}
       <div class="sunken">
-        <b>Why was I not woken?</b>
+        <b>Why was I not notified?</b>
         <p>Choose a time to see what each region said then, and who was notified.</p>
         <When choose={(at) => momentOf(id, at)} />
       </div>

@@ -37,7 +37,7 @@ function standing(agent: Agent): [State, string] {
   if (agent.state !== "enrolled") return ["paused", agent.state_reason ?? agent.state];
   if (!agent.last_heartbeat_at) return ["unknown", "never connected"];
   const silent = span(now() - Date.parse(agent.last_heartbeat_at));
-  return agent.lost_at ? ["down", `offline for ${silent}`] : ["up", `heard ${silent} ago`];
+  return agent.lost_at ? ["down", `offline for ${silent}`] : ["up", `last seen ${silent} ago`];
 }
 
 export function Regions(): JSX.Element {

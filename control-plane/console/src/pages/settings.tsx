@@ -15,7 +15,7 @@ import { narrow, query } from "../routes";
 import { bytes, showUtc, utc } from "../time";
 
 const STORE = "hyperverge-colours";
-const COLOURS = [["", "As the system"], ["light", "Light"], ["dark", "Dark"]] as const;
+const COLOURS = [["", "System theme"], ["light", "Light"], ["dark", "Dark"]] as const;
 type Colours = (typeof COLOURS)[number][0];
 
 export const colours = signal((localStorage.getItem(STORE) ?? "") as Colours);
@@ -49,7 +49,7 @@ const Display = (): JSX.Element => (
     <div class="inline">
       <Tabs label="Colours" value={colours.value} options={COLOURS} choose={(word) => { colours.value = word; }} />
       <Tabs label="Times" value={utc.value ? "utc" : "local"} options={[["local", "Local time"], ["utc", "UTC"]]} choose={(word) => showUtc(word === "utc")} />
-      <label><input type="checkbox" checked={letters.value} onChange={() => { letters.value = !letters.value; }} /> Letters are shortcuts</label>
+      <label><input type="checkbox" checked={letters.value} onChange={() => { letters.value = !letters.value; }} /> Single-key shortcuts</label>
     </div>
   </Card>
 );

@@ -42,7 +42,7 @@ function Password(): JSX.Element {
   };
   return (
     <Card title="Password">
-      <Field label="Present password" name="old" problems={problems}>
+      <Field label="Current password" name="old" problems={problems}>
         <input type="password" autocomplete="current-password" value={old} onInput={(event) => setOld(event.currentTarget.value)} />
       </Field>
       <Field label="New password" name="new" problems={problems} hint="At least 8 characters">

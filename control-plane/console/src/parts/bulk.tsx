@@ -91,7 +91,7 @@ export function BulkBar(): JSX.Element {
         <input aria-label="Label" placeholder="team:payments" size={14} value={text} onInput={(event) => setText(event.currentTarget.value)} />
         <Action act={() => label(ids, text)} disabled={!/[:=]./.test(text)}>Add label</Action>
       </span>
-      <button type="button" class="button" onClick={chooseNone}>Choose none</button>
+      <button type="button" class="button" onClick={chooseNone}>Clear selection</button>
     </div>
   );
 }

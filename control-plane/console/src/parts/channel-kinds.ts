@@ -52,7 +52,7 @@ export const ENTRIES: Record<Kind, Entry[]> = {
   ],
   alertmanager: [
     { name: "url", label: "Server", example: "https://alertmanager.example.com" },
-    { name: "token", label: "Token", example: "", hint: "Only if it wants one." },
+    { name: "token", label: "Token", example: "", hint: "Only if it requires one." },
   ],
   webhook: [{ ...ADDRESS, hint: "It gets signed JSON." }],
   custom: [

@@ -89,7 +89,7 @@ function Chart({ regions, from, step, zoom }: ChartProps): JSX.Element {
         <Lane key={region.region} region={region} top={top} shown={place === null ? undefined : region.points[place]} pointed={pointed} pressed={pressed} />
       ))}
       <Axis from={from} to={Math.min(now(), from + length)} />
-      <p class="hint">{place === null ? `Each chart reaches to ${millis(top)}. Drag over a time to see it closer.` : full(from + place * step)}</p>
+      <p class="hint">{place === null ? `The scale ends at ${millis(top)}. Drag over a time range to zoom in.` : full(from + place * step)}</p>
       <Numbers regions={regions} />
     </div>
   );
@@ -113,7 +113,7 @@ function Lane({ region, top, shown, pointed, pressed }: LaneProps): JSX.Element 
       <div class="lane-name">
         <Glyph state={toState(newest?.state ?? "unknown")} label />
         <b>{region.region}</b>
-        <small>{uptime === null ? "no checks" : `${percent(uptime)} of checks good`}</small>
+        <small>{uptime === null ? "no checks" : `${percent(uptime)} of checks passed`}</small>
       </div>
       <svg class="chart" viewBox={`0 0 ${WIDTH} ${HEIGHT}`} preserveAspectRatio="none" role="img"
         aria-label={`${region.region}: median ${millis(newest?.p50)}, 95 % within ${millis(newest?.p95)}`}>

@@ -24,7 +24,7 @@ const LOGIN = ["smtp", "imap", "postgres", "mysql", "redis"];
 
 export const SECTIONS: Section[] = [
   {
-    title: "It is well when",
+    title: "Up when",
     options: [
       { at: "expect.status", label: "Status", kinds: ["http"], as: "list", placeholder: "200-299" },
       { at: "expect.body", label: "The body contains", kinds: ["http"], placeholder: "anything" },
@@ -64,7 +64,7 @@ export const SECTIONS: Section[] = [
     title: "Degraded when",
     options: [
       { at: "warn.latency", label: "Slower than", kinds: [], placeholder: "never" },
-      { at: "warn.certificate_days", label: "Certificate ends within, days", kinds: TLS, as: "number", placeholder: "never" },
+      { at: "warn.certificate_days", label: "Certificate expires within, days", kinds: TLS, as: "number", placeholder: "never" },
       { at: "agree", label: "Regions see a different", kinds: ["http"], as: "list", placeholder: "certificate, http_version, body" },
       { at: "agree", label: "Regions see a different", kinds: TLS.filter((kind) => kind !== "http"), as: ["", "certificate"] },
       { at: "agree", label: "Regions see different", kinds: ["dns"], as: ["", "answers"] },

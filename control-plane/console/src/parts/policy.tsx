@@ -6,7 +6,7 @@ import { plural } from "../time";
 import { Field } from "./form";
 import { type FieldsProps, text } from "./monitor-fields";
 
-const QUORUM = [["majority", "most regions say so"], ["all", "all regions say so"], ["any", "one region says so"]] as const;
+const QUORUM = [["majority", "most regions fail"], ["all", "all regions fail"], ["any", "one region fails"]] as const;
 
 export function Policy({ spec, problems, change }: FieldsProps): JSX.Element {
   const regions = live.value?.regions ?? [];

@@ -16,12 +16,12 @@ fn write(text: &mut String, report: &Report) -> std::fmt::Result {
     let mut lines = lines(report);
     lines.sort_by_key(|(at, _, _)| *at);
     for (at, what, line) in lines {
-        writeln!(text, "{:>11}  {what:<9} {line}", time(at))?;
+        writeln!(text, "{:>11}  {what:<10} {line}", time(at))?;
     }
     if !report.detections.is_empty() {
         writeln!(
             text,
-            "\nfault          from        known      verdict after (least/median/most)   page after + group wait  pages"
+            "\nfault          from        detected   verdict after (least/median/most)     alert after + group wait alerts"
         )?;
     }
     for it in &report.detections {
@@ -44,7 +44,7 @@ fn write(text: &mut String, report: &Report) -> std::fmt::Result {
     let counts = &report.counts;
     writeln!(
         text,
-        "\n{} checks, {} of them in bursts; {} batches; {} transactions, {} tried again; {} events",
+        "\n{} checks, {} of them confirmation checks; {} batches; {} transactions, {} retried; {} events",
         counts.checks,
         counts.burst_checks,
         counts.batches,
@@ -92,10 +92,14 @@ fn lines(report: &Report) -> Vec<(i64, &'static str, String)> {
             it.channels.join(", "),
             it.summary
         );
-        lines.push((it.at_ms, "PAGE", line));
+        lines.push((it.at_ms, "ALERT", line));
     }
     for it in &report.held {
-        lines.push((it.at_ms, "held", format!("#{} {}: {}", it.incident, it.kind, it.reason)));
+        lines.push((
+            it.at_ms,
+            "suppressed",
+            format!("#{} {}: {}", it.incident, it.kind, it.reason),
+        ));
     }
     lines
 }

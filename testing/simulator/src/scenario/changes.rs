@@ -88,8 +88,7 @@ pub(super) fn resolve(
             changes.push(Change { at: ms(entry.at), monitor, spec: next.clone(), entry: index });
             *known = next;
         }
-        let rule =
-            "change nothing: no monitor of these names is there by then, or it is so already";
+        let rule = "change nothing: the monitors do not exist then, or already have these values";
         problems.unless(changes.len() > before, format!("{place}.monitors"), rule);
         check_parents(&present, &place, &mut problems);
     }

@@ -47,7 +47,7 @@ fn least_of(scenario: &Scenario) -> Least {
     let ours = truth.extents.iter().any(is_felt);
     let mut least = match (ours, scenario.changes.is_empty()) {
         (true, _) => {
-            Least { time: HOLD_MS, why: format!("an agent's vote stays lost for {HOLD_MS} ms") }
+            Least { time: HOLD_MS, why: format!("an agent stays distrusted for {HOLD_MS} ms") }
         }
         (false, false) => {
             Least { time: SLACK_MS, why: "agents must get the monitors that changed".to_owned() }

@@ -101,12 +101,12 @@ fn check_target(
     let field = |key: &str| format!("{place}.{key}");
     let begins = |pattern: &str| cast.monitors.iter().any(|it| it.name().starts_with(pattern));
     for pattern in fault.monitors.iter().filter_map(|name| name.strip_suffix('*')) {
-        let rule = format!("names `{pattern}*`, which is no monitor's beginning");
+        let rule = format!("names `{pattern}*`, which matches no monitor");
         problems.unless(begins(pattern), field("monitors"), rule);
     }
     for network in &fault.networks {
         let mut addresses = cast.monitors.iter().map(|it| &it.monitor.address);
-        let rule = format!("names `{network}`, which is no address's beginning");
+        let rule = format!("names `{network}`, which matches no address");
         let any = addresses.any(|address| address.starts_with(network.as_str()));
         problems.unless(any, field("networks"), rule);
     }
@@ -120,7 +120,7 @@ fn check_target(
     for monitor in named.iter().filter(|it| whole(it) && !hurt(it)) {
         let watched = &cast.monitors[*monitor].monitor;
         let rule = format!(
-            "names `{}`, which `{kind}` does not hurt: {}",
+            "names `{}`, which `{kind}` does not affect: {}",
             watched.name(),
             why_not(fault, watched)
         );
@@ -128,7 +128,7 @@ fn check_target(
     }
     if let (Some(first), false) = (named.first(), named.iter().any(&hurt)) {
         let why = why_not(fault, &cast.monitors[*first].monitor);
-        let rule = format!("hurts none of the monitors it names: {why}");
+        let rule = format!("affects none of the monitors it names: {why}");
         problems.unless(named.iter().any(&whole), field("kind"), rule);
         return;
     }
@@ -150,7 +150,7 @@ fn check_where(
         seats.any(|seat| cast.regions[*seat].name == *region)
     };
     for region in &fault.regions {
-        let rule = format!("names `{region}`, from where none of its monitors is watched");
+        let rule = format!("names `{region}`, which checks none of the fault's monitors");
         problems.unless(watched_from(region), format!("{place}.regions"), rule);
     }
     let whole = hurting
@@ -159,18 +159,18 @@ fn check_where(
     for monitor in whole {
         let seen = extents.iter().any(|extent| is_watched(cast, extent, *monitor));
         let name = cast.monitors[*monitor].name();
-        let rule = format!("names `{name}`, which is not watched from where this fault is");
+        let rule = format!("names `{name}`, which no region of this fault checks");
         problems.unless(seen, format!("{place}.monitors"), rule);
     }
     let anybody = hurting.iter().any(|it| extents.iter().any(|at| is_watched(cast, at, *it)));
     problems.unless(
         anybody || hurting.is_empty() || fault.providers.is_empty(),
         format!("{place}.providers"),
-        "name regions from which none of its monitors is watched",
+        "name regions that check none of the fault's monitors",
     );
 }
 
-/// Why a fault does not hurt a monitor that it names.
+/// Why a fault does not affect a monitor that it names.
 fn why_not(fault: &Fault, monitor: &Monitor) -> String {
     let name = monitor.name();
     match fault.kind {
