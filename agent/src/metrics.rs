@@ -152,24 +152,24 @@ impl Metrics {
             missed_slots_forgotten_total: counter(
                 r,
                 "agent_missed_slots_forgotten_total",
-                "Slots without a result of which nobody is told, because too many wait.",
+                "Missed checks that are not reported, because too many reports wait.",
             ),
-            assignments: gauge(r, "agent_assignments", "Monitors of the set in force."),
+            assignments: gauge(r, "agent_assignments", "Monitors assigned to this agent."),
             assignment_set_version: gauge(
                 r,
                 "agent_assignment_set_version",
-                "Set in force, 0: none.",
+                "Version of the assignments in use; 0 without any.",
             ),
             assignment_sets_refused_total: counter(
                 r,
                 "agent_assignment_sets_refused_total",
-                "Sets forged, broken or old.",
+                "Assignment sets refused as forged, damaged or outdated.",
             ),
             burst_orders_total: counters(
                 r,
                 "agent_burst_orders_total",
                 ("result", &bursts),
-                "Orders of bursts, by what became of them.",
+                "Requests for confirmation checks, by result.",
             ),
             link_up: gauge(r, "agent_link_up", "1 while a session is established."),
             link_connects_total: counter(
@@ -240,7 +240,7 @@ impl SpoolMetrics {
                 r,
                 "agent_results_folded_total",
                 ("kind", &[FOLDED_SUCCESS, FOLDED_FAILURE, FOLDED_WAITING]),
-                "Results given up.",
+                "Results replaced by counts to stay within the spool's limits.",
             ),
             bytes: gauge(r, "agent_spool_bytes", "Bytes of the spool's segment files."),
             batches: gauges(

@@ -104,7 +104,7 @@ impl<'a> Conversation<'a> {
         let room = limits::CONVERSATION_BYTES.saturating_sub(self.heard.len());
         if room == 0 {
             let message = format!(
-                "{} said more than the {} bytes that are listened to",
+                "{} sent more than the limit of {} bytes",
                 self.shown,
                 limits::CONVERSATION_BYTES
             );

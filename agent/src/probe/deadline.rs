@@ -48,7 +48,7 @@ impl Phase {
         match self {
             Self::Resolve => (Reason::TimeoutResolve, "resolving the name"),
             Self::Connect => (Reason::TimeoutConnect, "connecting"),
-            Self::Tls => (Reason::TimeoutTls, "shaking hands in TLS"),
+            Self::Tls => (Reason::TimeoutTls, "making the TLS handshake"),
             Self::Processing => (Reason::TimeoutProcessing, "waiting for the first byte"),
             Self::Transfer => (Reason::TimeoutTransfer, "reading the answer"),
         }

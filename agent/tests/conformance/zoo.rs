@@ -186,7 +186,7 @@ async fn each_broken_certificate_has_its_own_reason() {
         (
             Keeper::beast(leaf(NAME), &hers, &[]),
             Some(Reason::TlsIncompleteChain),
-            "\"Her Intermediate\", whom the server did not send",
+            "\"Her Intermediate\", which the server did not send",
         ),
         (
             Keeper::beast(leaf(NAME), &old, &[&old]),

@@ -81,7 +81,7 @@ async fn a_private_authority_is_trusted_by_file_and_by_the_hosts_store() {
             assert_eq!(row.outcome, Outcome::Ok as i32, "{variable}: {}", row.message);
         } else {
             assert_eq!(row.reason, "tls_incomplete_chain");
-            let remedy = "\"The Company\", whom the server did not send and we do not have; \
+            let remedy = "\"The Company\", which the server did not send and the agent does not have; \
                           to trust it, set tls.ca or add it to the agent's host";
             assert!(row.message.ends_with(remedy), "{}", row.message);
         }

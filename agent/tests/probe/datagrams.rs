@@ -284,7 +284,7 @@ async fn a_connection_that_falls_silent_is_no_reset() {
         let server = Server::showing(tls, transport, answer);
         let seen = check_at(&authority, server.address, json!({ "timeout": "20s" })).await;
         failed(&seen, reason);
-        assert!(seen.message.ends_with("fell silent on the connection"), "{}", seen.message);
+        assert!(seen.message.ends_with("stopped answering on the connection"), "{}", seen.message);
     }
 }
 

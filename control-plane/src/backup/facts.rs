@@ -71,7 +71,7 @@ impl Facts {
     pub(super) async fn read(path: &Path) -> Result<Self, BackupError> {
         let unusable = |why: &str| BackupError::Unusable { path: path.into(), why: why.into() };
         std::fs::File::open(path).map_err(super::io_error(path))?;
-        let no_backup = |_| unusable("is no backup of HyperVerge, or it is damaged");
+        let no_backup = |_| unusable("is not a HyperVerge backup, or it is damaged");
         let mut file = open(path).await.map_err(no_backup)?;
         let row = sqlx::query("SELECT * FROM hyperverge_backup").fetch_one(&mut file).await;
         let row = row.map_err(no_backup)?;

@@ -43,7 +43,7 @@ pub(super) fn lock_parent(path: &Path) -> Result<File, BackupError> {
     match handle.try_lock() {
         Ok(()) => Ok(handle),
         Err(TryLockError::WouldBlock) => Err(BackupError::Refused(format!(
-            "another restore works in {} at this moment",
+            "another restore is running in {} at this moment",
             dir.display()
         ))),
         Err(TryLockError::Error(source)) => Err(io_error(dir)(source)),

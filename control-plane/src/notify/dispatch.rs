@@ -275,7 +275,7 @@ impl Notifier {
             };
             // Release the channel's place even if the attempt panics.
             AssertUnwindSafe(run).catch_unwind().await.unwrap_or_else(|_| {
-                tracing::error!(channel = %key.1, "an attempt failed inside; its lease will end");
+                tracing::error!(channel = %key.1, "an attempt had an internal error; it is repeated when its lease ends");
                 Ended { channel: key, quiet: None }
             })
         });

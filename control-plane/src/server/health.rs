@@ -62,7 +62,10 @@ impl Readiness {
         let writable = match tokio::time::timeout(READY_PROBE, write(store)).await {
             Ok(Ok(())) => true,
             Ok(Err(error)) => {
-                tracing::warn!(error = telemetry::chain(&error), "the database takes no write");
+                tracing::warn!(
+                    error = telemetry::chain(&error),
+                    "the database does not accept writes"
+                );
                 false
             }
             Err(_) => {

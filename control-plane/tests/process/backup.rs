@@ -172,7 +172,7 @@ fn a_restore_checks_everything_before_it_touches_anything() {
     let said = elsewhere.refuses(&["restore", &file], &wrong);
     assert!(said.contains("b: the passphrase is wrong"), "{said}");
     let said = elsewhere.refuses(&["restore", &place.at("cp.db")], &[PASSPHRASE]);
-    assert!(said.contains("cp.db: is no backup of HyperVerge"), "{said}");
+    assert!(said.contains("cp.db: is not a HyperVerge backup"), "{said}");
 
     let whole = fs::read(&file).unwrap();
     let mut damaged = whole.clone();
@@ -216,7 +216,7 @@ fn a_restore_spares_what_runs_and_keeps_what_was_there() {
     let restoring = fs::File::open(other.path()).unwrap();
     restoring.try_lock().unwrap();
     let said = other.refuses(&["restore", "--replace", &file], &[PASSPHRASE]);
-    assert!(said.contains("another restore works in "), "{said}");
+    assert!(said.contains("another restore is running in "), "{said}");
     drop(restoring);
     let said = other.refuses(&["restore", &file], &[PASSPHRASE]);
     assert!(said.contains("cp.db exists; add --replace to keep it aside"), "{said}");

@@ -133,7 +133,7 @@ async fn listen(
             Ok(false) => return Err(talk.ended()),
             // A complete but wrong answer is not a timeout.
             Err(failure) if is_timeout(&failure) && wanted.was_missed(talk.answer()) => {
-                return Err(wrong(at, "fell silent", talk));
+                return Err(wrong(at, "stopped answering", talk));
             }
             Err(failure) => return Err(failure),
         }

@@ -190,9 +190,10 @@ impl<'a> Chain<'a> {
             // If there is only a leaf, an intermediate is missing almost always. Otherwise the
             // chain is complete, because servers do not send the root.
             let (reason, whom) = match self.0.len() {
-                1 => {
-                    (Reason::TlsIncompleteChain, "whom the server did not send and we do not have")
-                }
+                1 => (
+                    Reason::TlsIncompleteChain,
+                    "which the server did not send and the agent does not have",
+                ),
                 _ => (Reason::TlsUnknownIssuer, "an authority that is not trusted"),
             };
             return Refusal::target(reason, format!("leads to {issuer:?}, {whom}{TO_TRUST}"));

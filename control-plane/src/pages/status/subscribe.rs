@@ -100,7 +100,7 @@ async fn subscribe(
     // Somebody else's address must not get many of these mails.
     let origin = Origin { account: address.clone(), network, is_known: false };
     if let Err(wait) = api.mails.attempt(&origin, clock::monotonic()) {
-        let why = format!("That was often. Try again in {} s.", wait.as_secs() + 1);
+        let why = format!("Too many requests. Try again in {} s.", wait.as_secs() + 1);
         return Ok(refused(StatusCode::TOO_MANY_REQUESTS, &why));
     }
     let life = i64::try_from(STATUS_CONFIRM.as_millis()).unwrap_or(i64::MAX);
@@ -112,7 +112,7 @@ async fn subscribe(
     }
     Ok(match kind {
         SubscriberKind::Email => {
-            said("Look into your mail", "Open the link in it, and you are subscribed.")
+            said("Check your mail", "Open the link in it, and you are subscribed.")
         }
         SubscriberKind::Webhook => said(
             "Look at what your webhook got",

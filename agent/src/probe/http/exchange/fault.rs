@@ -78,7 +78,7 @@ impl Fault<'_> {
             Progress::Asked => Reason::TimeoutProcessing,
             Progress::Head | Progress::Body => Reason::TimeoutTransfer,
         };
-        self.target(reason, "fell silent on the connection")
+        self.target(reason, "stopped answering on the connection")
     }
 
     /// The failure if the server ended the connection or the request. `how` is a phrase such as
