@@ -22,10 +22,10 @@ pub(super) fn misses(number: u64, case: &Case, label: &Label, scores: &[Scored])
     let Some(Scored { score, .. }) = scores.first() else { return Vec::new() };
     let due = label.due == Due::Page;
     let rules = [
-        (due && score.right == 0, "no page came", 0),
-        (due && score.late(), "the first page came too late", score.right),
-        (score.right > 1, "told more than once", score.right),
-        (score.wrong > 0, "wrongly told", score.wrong),
+        (due && score.right == 0, "no alert", 0),
+        (due && score.late(), "first alert too late", score.right),
+        (score.right > 1, "more than one alert", score.right),
+        (score.wrong > 0, "wrong alert", score.wrong),
     ];
     let kind = case.kind.name();
     let missed = rules.into_iter().filter(|(missed, _, _)| *missed);

@@ -65,8 +65,8 @@ impl Watchers {
 }
 
 fn everybody() -> Vec<(Box<dyn Rule>, CheckReport, &'static str)> {
-    let one_place = "the first region's, in a row";
-    let newest = "every region's, the newest of each";
+    let one_place = "all of the first region";
+    let newest = "the latest of each region";
     let (one, all) = (CheckReport::OnePlace, CheckReport::Everywhere);
     vec![
         (Box::new(InARow::uptime_kuma()), one, one_place),
@@ -74,7 +74,7 @@ fn everybody() -> Vec<(Box<dyn Rule>, CheckReport, &'static str)> {
         (Box::new(Half::default()), all, newest),
         (Box::new(Agreement::of_majority()), all, newest),
         (Box::new(Agreement::of_all()), all, newest),
-        (Box::new(Reporting::default()), all, "every region's, in a row"),
-        (Box::new(Prometheus::default()), all, "every agent's, the newest of each every 15 s"),
+        (Box::new(Reporting::default()), all, "all of each region"),
+        (Box::new(Prometheus::default()), all, "the latest of each agent, every 15 s"),
     ]
 }

@@ -18,18 +18,19 @@ fn write(text: &mut String, comparison: &Comparison) -> Result {
     main_table(text, own, &comparison.standings)?;
     writeln!(
         text,
-        "\nThe others shown the product's own observations, bursts included; *probes* are those each made use of:\n"
+        "\nThe other rules get HyperVerge's results, including confirmation checks. \
+         *Checks* counts the results that each rule used.\n"
     )?;
     main_table(text, own, &comparison.shown)?;
     writeln!(
         text,
-        "\nBy kind: faults paged in time of those due; faults with a wrong page of all of the kind.\n"
+        "\nEach cell shows detected faults/due faults, then faults with a wrong alert/all faults.\n"
     )?;
     kinds(text, &comparison.standings, |tally| {
         let all = tally.due + tally.not_due + tally.between;
         format!("{}/{} · {}/{all}", tally.paged, tally.due, tally.wronged)
     })?;
-    writeln!(text, "\nBy kind: median delay; pages for each fault that was paged.\n")?;
+    writeln!(text, "\nEach cell shows the median delay, then the alerts per detected fault.\n")?;
     kinds(text, &comparison.standings, |tally| {
         format!("{} · {}", seconds(tally.delay_median_ms), number(tally.pages_per_fault()))
     })?;
@@ -46,16 +47,16 @@ fn head(text: &mut String, comparison: &Comparison, own: &Standing) -> Result {
     let bursts = percent(share(comparison.burst_probes, own.probes));
     writeln!(
         text,
-        "{which}: {} for which a page is due, {} for which none may come, {} between; the rest are agents' that make a \
-         quorum by themselves, and in no column but the last. Of the product's {} probes, {} were \
-         bursts ({bursts}).{}\n",
+        "{which}. An alert is due for {}, wrong for {} and optional for {}. \
+         The rest are faulty quorums, which count only in the last column. \
+         HyperVerge made {} checks, including {} confirmation checks ({bursts}).{}\n",
         own.total.due,
         own.total.not_due,
         own.total.between,
         own.probes,
         comparison.burst_probes,
         if own.campaigns.len() > 1 {
-            " In brackets: the least and the most of a seed."
+            " Brackets show the lowest and highest value among the seeds."
         } else {
             ""
         },
@@ -66,27 +67,27 @@ fn head(text: &mut String, comparison: &Comparison, own: &Standing) -> Result {
 type Column = (&'static str, fn(&Standing, &Standing) -> String);
 
 const COLUMNS: [Column; 14] = [
-    ("probes", |it, own| number(share(it.probes, own.probes))),
+    ("checks", |it, own| number(share(it.probes, own.probes))),
     ("precision", |it, _| ranged(it, Tally::precision, percent)),
     ("recall", |it, _| ranged(it, Tally::recall, percent)),
     ("median delay", |it, _| ranged(it, |tally| tally.delay_median_ms, seconds)),
     ("p95 delay", |it, _| ranged(it, |tally| tally.delay_p95_ms, seconds)),
     ("group wait", |it, _| seconds(it.total.wait_median_ms)),
-    ("pages/fault", |it, _| ranged(it, Tally::pages_per_fault, number)),
-    ("notices", |it, _| it.total.notices.to_string()),
+    ("alerts/fault", |it, _| ranged(it, Tally::pages_per_fault, number)),
+    ("notifications", |it, _| it.total.notices.to_string()),
     ("warnings", |it, _| it.total.warnings.to_string()),
     ("too late", |it, _| it.total.late.to_string()),
-    ("wrong pages", |it, _| it.total.wrong.to_string()),
-    ("agents' faults", |it, _| it.agents_pages.to_string()),
-    ("our losses", |it, _| it.our_pages.to_string()),
-    ("agents' quorums", |it, _| it.quorum_pages.to_string()),
+    ("wrong alerts", |it, _| it.total.wrong.to_string()),
+    ("agent faults", |it, _| it.agents_pages.to_string()),
+    ("control plane faults", |it, _| it.our_pages.to_string()),
+    ("faulty quorums", |it, _| it.quorum_pages.to_string()),
 ];
 
 fn main_table(text: &mut String, own: &Standing, standings: &[Standing]) -> Result {
     let shown = standings.iter().any(|standing| standing.saw.is_some());
     let saw = |what: &str| if shown { format!(" {what} |") } else { String::new() };
     let titles = COLUMNS.map(|(title, _)| title).join(" | ");
-    writeln!(text, "| rule |{} {titles} |", saw("saw of ours"))?;
+    writeln!(text, "| rule |{} {titles} |", saw("results used"))?;
     writeln!(text, "|---|{}", "---|".repeat(COLUMNS.len() + usize::from(shown)))?;
     for standing in standings {
         let cells = COLUMNS.map(|(_, cell)| cell(standing, own)).join(" | ");

@@ -25,28 +25,28 @@ fn goals(text: &mut String, own: &Standing) -> Result {
         let tallies = kinds.filter_map(|kind| own.kinds.get(kind.name()));
         let (wronged, all) = tallies
             .fold((0, 0), |(wronged, all), tally| (wronged + tally.wronged, all + tally.not_due));
-        format!("{wronged} of {all} faults")
+        format!("alerts for {wronged} of {all} faults")
     };
     let total = &own.total;
     let again = (total.right.saturating_sub(total.paged)).to_string();
-    writeln!(text, "\nWhat is wanted of ours, and what came of it:\n")?;
-    writeln!(text, "| wanted | came |\n|---|---|")?;
+    writeln!(text, "\nHyperVerge has these goals:\n")?;
+    writeln!(text, "| goal | result |\n|---|---|")?;
     let came = |what: &Punctual| {
         format!("{} of {} ({})", what.within, what.pages, portion(what.within, what.pages))
     };
     let rows = [
+        ("no alert if faulty agents are below quorum", of_agents(false)),
+        ("no alert if faulty agents reach the quorum", of_agents(true)),
         (
-            "no page for an agent's fault, where fewer are at fault than make a quorum",
-            of_agents(false),
-        ),
-        ("no page for agents' faults that make a quorum by themselves", of_agents(true)),
-        (
-            "a page for every fault that is due",
+            "an alert for every due fault",
             format!("{} of {} ({})", total.paged, total.due, percent(total.recall())),
         ),
-        ("one page for each of them", format!("{again} more over {} faults", total.paged)),
-        ("in time, where it fails at once", came(&total.punctuality.at_once)),
-        ("in time, where its checks take time to fail", came(&total.punctuality.hanging)),
+        (
+            "only one alert for each due fault",
+            format!("{again} extra alerts for {} faults", total.paged),
+        ),
+        ("within the delay goal, if checks fail at once", came(&total.punctuality.at_once)),
+        ("within the delay goal, if checks fail slowly", came(&total.punctuality.hanging)),
     ];
     rows.into_iter().try_for_each(|(wanted, came)| writeln!(text, "| {wanted} | {came} |"))
 }
@@ -59,10 +59,14 @@ fn portion(part: usize, whole: usize) -> String {
 fn delays(text: &mut String, own: &Standing) -> Result {
     writeln!(
         text,
-        "\nDelay less what is wanted: interval/regions + 2 s, of the regions that truly hurt, and `fail_after` checks where \
-         they take time to fail. *Within* all: if the regions that see it well counted too.\n"
+        "\n*Median* and *p95* show the delay minus the goal. The goal is interval/failing regions + 2 s, \
+         plus the time of `fail_after` checks if they fail slowly. \
+         The *strict goal* divides the interval by all regions.\n"
     )?;
-    writeln!(text, "| fails | kind | pages | median | p95 | within | within all |")?;
+    writeln!(
+        text,
+        "| checks fail | kind | alerts | median | p95 | within goal | within strict goal |"
+    )?;
     writeln!(text, "|---|---|---|---|---|---|---|")?;
     let every = |sort: &'static str, of: fn(&Standing, Option<Kind>) -> Option<&Punctual>| {
         let kinds = Kind::ALL.into_iter().map(Some).chain([None]);
@@ -71,9 +75,8 @@ fn delays(text: &mut String, own: &Standing) -> Result {
     let at_once = every("at once", |own, kind| {
         punctuality(own, kind).map(|punctuality| &punctuality.at_once)
     });
-    let hanging = every("after its timeout, or slowly", |own, kind| {
-        punctuality(own, kind).map(|punctuality| &punctuality.hanging)
-    });
+    let hanging =
+        every("slowly", |own, kind| punctuality(own, kind).map(|punctuality| &punctuality.hanging));
     for (sort, kind, punctual) in at_once.chain(hanging) {
         writeln!(
             text,
@@ -106,8 +109,11 @@ fn missed(text: &mut String, misses: &[Miss]) -> Result {
     if alike.is_empty() {
         return Ok(());
     }
-    writeln!(text, "\nFaults of which ours missed what is wanted (`--show` writes one):\n")?;
-    writeln!(text, "| kind | what | faults | pages | which |\n|---|---|---|---|---|")?;
+    writeln!(
+        text,
+        "\nHyperVerge missed a goal for these faults. `--show N` prints the scenario of fault N.\n"
+    )?;
+    writeln!(text, "| kind | problem | faults | alerts | fault numbers |\n|---|---|---|---|---|")?;
     for ((kind, what), misses) in alike {
         let pages: u64 = misses.iter().map(|miss| miss.pages).sum();
         let named: Vec<String> =

@@ -161,10 +161,10 @@ fn delays_of_what_hangs_are_compared_by_kind_too() {
         text.contains("| at once | global, fails at once | 1 | -1.0 s | -1.0 s | 1 | 0 |"),
         "{text}"
     );
-    let hanging = "| after its timeout, or slowly | global, hangs | 2 | -2.0 s | 3.0 s | 1 | 1 |";
+    let hanging = "| slowly | global, hangs | 2 | -2.0 s | 3.0 s | 1 | 1 |";
     assert!(text.contains(hanging), "{text}");
     assert!(
-        text.contains("| in time, where its checks take time to fail | 1 of 2 (50.0 %) |"),
+        text.contains("| within the delay goal, if checks fail slowly | 1 of 2 (50.0 %) |"),
         "{text}"
     );
 }

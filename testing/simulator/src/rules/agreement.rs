@@ -34,7 +34,7 @@ pub struct Agreement {
 impl Agreement {
     /// As it comes: all connected probes must agree.
     pub fn of_all() -> Self {
-        Self::new("OneUptime, as it comes", false)
+        Self::new("OneUptime, default", false)
     }
 
     /// Told to require more than half of the probes.
