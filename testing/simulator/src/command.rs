@@ -65,7 +65,7 @@ enum Command {
         /// The scenario files.
         #[arg(required = true)]
         scenarios: Vec<PathBuf>,
-        /// Folder for the Markdown files. It must exist.
+        /// Folder for the Markdown files. It is created if it does not exist.
         #[arg(long)]
         into: PathBuf,
     },
@@ -137,9 +137,10 @@ impl Arguments {
             Command::Check { scenarios } => {
                 for path in scenarios {
                     let scenario = load(&path)?;
-                    let (monitors, faults) = (scenario.monitors.len(), scenario.faults.len());
+                    let monitors = plural(scenario.monitors.len(), "monitor");
+                    let faults = plural(scenario.faults.len(), "fault");
                     let path = path.display();
-                    writeln!(out, "{path}: good, {monitors} monitors, {faults} faults")?;
+                    writeln!(out, "{path}: good, {monitors}, {faults}")?;
                 }
                 Ok(Ended::Well)
             }
@@ -153,6 +154,10 @@ impl Arguments {
             }
             Command::Seeds { count, from, keep, .. } => seeds(count, from, keep.as_deref(), out),
             Command::Notifications { scenarios, into } => {
+                std::fs::create_dir_all(&into).map_err(|source| CommandError::File {
+                    path: into.display().to_string(),
+                    source,
+                })?;
                 for path in scenarios {
                     let name = path.file_stem().unwrap_or_default().to_string_lossy();
                     let page = into.join(format!("{name}.md"));
@@ -199,6 +204,11 @@ fn seeds(
         }
     }
     Ok(if summary.broken.is_empty() { Ended::Well } else { Ended::Broken })
+}
+
+fn plural(count: usize, noun: &str) -> String {
+    let ending = if count == 1 { "" } else { "s" };
+    format!("{count} {noun}{ending}")
 }
 
 fn made_up(source: Unreadable) -> CommandError {

@@ -331,7 +331,7 @@ fn check_says_what_it_read() {
     let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios");
     let output = sim(&["check", dir.join("global.toml").to_str().unwrap()]);
     assert_eq!(output.status.code(), Some(0));
-    assert!(text(&output.stdout).contains("good, 1 monitors, 1 faults"));
+    assert!(text(&output.stdout).contains("good, 1 monitor, 1 fault\n"));
 }
 
 /// What is made up and shown is a file like any other.
