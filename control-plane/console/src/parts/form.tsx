@@ -53,10 +53,12 @@ interface ActionProps {
   disabled?: boolean;
   /** The key that presses it. */
   by?: string;
+  /** With "submit", Enter in a field of the enclosing form presses it. */
+  type?: "button" | "submit";
 }
 
 /** A button that shows that it works, and why it did not. */
-export function Action({ act, children, class: kind, sure, disabled, by }: ActionProps): JSX.Element {
+export function Action({ act, children, class: kind, sure, disabled, by, type = "button" }: ActionProps): JSX.Element {
   const [busy, setBusy] = useState(false);
   const [error, setError] = useState("");
   const press = async (): Promise<void> => {
@@ -73,7 +75,7 @@ export function Action({ act, children, class: kind, sure, disabled, by }: Actio
   };
   return (
     <span class="action">
-      <button type="button" class={kind ?? "button"} disabled={busy || disabled} aria-busy={busy} data-key={by} onClick={press}>
+      <button type={type} class={kind ?? "button"} disabled={busy || disabled} aria-busy={busy} data-key={by} onClick={press}>
         {children}
       </button>
       {error && <span class="rule" role="alert">{error}</span>}

@@ -27,21 +27,23 @@ export function NewChannel({ reload }: { reload: () => void }): JSX.Element {
   return (
     <details class="sunken">
       <summary>Add a channel</summary>
-      <Tabs label="Kind" value={kind} options={KINDS} choose={setKind} />
-      <div class="grid">
-        <Field label="Name" name="name" problems={problems}>
-          <input placeholder="on-call" value={name} onInput={(event) => setName(event.currentTarget.value)} />
-        </Field>
-        {ENTRIES[kind].map(({ name: entry, label, example, hint, isLong }, index) => (
-          <Field key={entry} label={label} name={`config.${entry}`} also={index === 0 && problems.config ? ["config"] : []} problems={problems} hint={hint ?? ""}>
-            {isLong
-              ? <textarea rows={3} placeholder={example} value={typed[entry] ?? ""} onInput={(event) => setTyped({ ...typed, [entry]: event.currentTarget.value })} />
-              : <input placeholder={example} value={typed[entry] ?? ""} onInput={(event) => setTyped({ ...typed, [entry]: event.currentTarget.value })} />}
+      <form onSubmit={(event) => event.preventDefault()}>
+        <Tabs label="Kind" value={kind} options={KINDS} choose={setKind} />
+        <div class="grid">
+          <Field label="Name" name="name" problems={problems}>
+            <input placeholder="on-call" value={name} onInput={(event) => setName(event.currentTarget.value)} />
           </Field>
-        ))}
-      </div>
-      <Rest problems={problems} shown={["name", "config"]} />
-      <Action class="button main" act={add}>Add</Action>
+          {ENTRIES[kind].map(({ name: entry, label, example, hint, isLong }, index) => (
+            <Field key={entry} label={label} name={`config.${entry}`} also={index === 0 && problems.config ? ["config"] : []} problems={problems} hint={hint ?? ""}>
+              {isLong
+                ? <textarea rows={3} placeholder={example} value={typed[entry] ?? ""} onInput={(event) => setTyped({ ...typed, [entry]: event.currentTarget.value })} />
+                : <input placeholder={example} value={typed[entry] ?? ""} onInput={(event) => setTyped({ ...typed, [entry]: event.currentTarget.value })} />}
+            </Field>
+          ))}
+        </div>
+        <Rest problems={problems} shown={["name", "config"]} />
+        <Action type="submit" class="button main" act={add}>Add</Action>
+      </form>
       {secret && <p role="status">The webhook's secret, which is shown only now: <code>{secret}</code></p>}
     </details>
   );
