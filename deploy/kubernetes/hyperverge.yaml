@@ -4,6 +4,7 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: hyperverge-control-plane
+  namespace: "hyperverge"
   labels:
     app.kubernetes.io/name: hyperverge
     app.kubernetes.io/instance: hyperverge
@@ -28,6 +29,7 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: hyperverge-agents
+  namespace: "hyperverge"
   labels:
     app.kubernetes.io/name: hyperverge
     app.kubernetes.io/instance: hyperverge
@@ -47,6 +49,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: hyperverge-control-plane
+  namespace: "hyperverge"
   labels:
     app.kubernetes.io/name: hyperverge
     app.kubernetes.io/instance: hyperverge
@@ -67,6 +70,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: hyperverge-link
+  namespace: "hyperverge"
   labels:
     app.kubernetes.io/name: hyperverge
     app.kubernetes.io/instance: hyperverge
@@ -88,6 +92,7 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: hyperverge-control-plane
+  namespace: "hyperverge"
   labels:
     app.kubernetes.io/name: hyperverge
     app.kubernetes.io/instance: hyperverge

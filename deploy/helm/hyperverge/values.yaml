@@ -1,7 +1,7 @@
-# What most installations set: controlPlane.publicUrl, controlPlane.advertise, and agents.
+# What most installations set: image.registry, controlPlane.publicUrl, controlPlane.advertise, and agents.
 
 image:
-  # Such as registry.example.com/tools/
+  # Such as registry.example.com/tools
   registry: ""
   # The chart's own version when empty.
   tag: ""
@@ -20,7 +20,7 @@ controlPlane:
     size: 10Gi
     className: ""
   database:
-    # A secret with the key `url`, such as postgres://hyperverge:…@db/hyperverge. SQLite when empty.
+    # A secret with the key `url`, such as postgres://hyperverge:…@db/hyperverge. It needs keys.secret. SQLite when empty.
     secret: ""
   keys:
     # A secret with the files link, assignment, session and wrapping. docs/kubernetes.md says how to make it.
@@ -43,12 +43,13 @@ controlPlane:
   ingress:
     enabled: false
     className: ""
-    host: status.example.com
+    # The host of publicUrl when empty.
+    host: ""
     # A secret with a certificate.
     tlsSecret: ""
     annotations: {}
 
-# One agent each, by any name. A region may have several.
+# One agent each, named with lower-case letters, digits and hyphens. A region may have several.
 agents: {}
 #  eu-west-1:
 #    # A secret with the key `token`: an enrolment token of the region.
@@ -66,5 +67,5 @@ agent:
     limits: { memory: 512Mi }
 
 networkPolicy:
-  # Only the ports below are open then. What goes out is free, because checks and notifications go anywhere.
+  # Opens only ports 4000 and 4433 of the control plane. Outgoing traffic is not restricted, because checks and notifications go anywhere.
   enabled: true

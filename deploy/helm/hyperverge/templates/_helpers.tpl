@@ -1,5 +1,6 @@
 {{- define "hyperverge.image" -}}
-{{ .root.Values.image.registry }}hyperverge-{{ .program }}:{{ .root.Values.image.tag | default .root.Chart.AppVersion }}
+{{ with .root.Values.image.registry }}{{ trimSuffix "/" . }}/{{ end -}}
+hyperverge-{{ .program }}:{{ .root.Values.image.tag | default .root.Chart.AppVersion }}
 {{- end }}
 
 {{- define "hyperverge.selector" -}}

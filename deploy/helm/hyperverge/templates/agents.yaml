@@ -1,23 +1,32 @@
 {{- $root := . }}
 {{- range $name, $agent := .Values.agents }}
 {{- $names := dict "root" $root "component" "agent" }}
+{{- $fullName := printf "%s-agent-%s" $root.Release.Name $name }}
+{{- /* Kubernetes accepts a StatefulSet with a longer name, but cannot create its pods. */}}
+{{- if not (regexMatch "^[a-z0-9-]{1,51}[a-z0-9]$" $fullName) }}
+{{- fail (printf "agents.%s: the name %s must have at most 52 lower-case letters, digits and inner hyphens" $name $fullName) }}
+{{- end }}
+{{- if not ($agent).tokenSecret }}
+{{- fail (printf "agents.%s.tokenSecret must name a secret with an enrolment token" $name) }}
+{{- end }}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: {{ $root.Release.Name }}-agent-{{ $name }}
+  name: {{ $fullName }}
+  namespace: {{ $root.Release.Namespace | quote }}
   labels: {{- include "hyperverge.labels" $names | nindent 4 }}
 spec:
-  serviceName: {{ $root.Release.Name }}-agent-{{ $name }}
+  serviceName: {{ $fullName }}
   # Each agent has a key of its own. For a second one in the region, add it to the list.
   replicas: 1
   selector:
     matchLabels: {{- include "hyperverge.selector" $names | nindent 6 }}
-      hyperverge/agent: {{ $name }}
+      hyperverge/agent: {{ $name | quote }}
   template:
     metadata:
       labels: {{- include "hyperverge.labels" $names | nindent 8 }}
-        hyperverge/agent: {{ $name }}
+        hyperverge/agent: {{ $name | quote }}
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false

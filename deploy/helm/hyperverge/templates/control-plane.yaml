@@ -3,10 +3,17 @@
 {{- if and (gt (int $plane.replicas) 1) (not (and $plane.database.secret $plane.keys.secret)) }}
 {{- fail "controlPlane.replicas above 1 needs controlPlane.database.secret and controlPlane.keys.secret" }}
 {{- end }}
+{{- if and $plane.database.secret (not $plane.keys.secret) }}
+{{- fail "controlPlane.database.secret needs controlPlane.keys.secret, or each new pod loses the keys. See docs/kubernetes.md" }}
+{{- end }}
+{{- if not (kindIs "slice" $plane.advertise) }}
+{{- fail "controlPlane.advertise must be a list, such as [agents.example.com:4433]" }}
+{{- end }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ .Release.Name }}-control-plane
+  namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "hyperverge.labels" $names | nindent 4 }}
 spec:
   serviceName: {{ .Release.Name }}-control-plane
@@ -58,7 +65,8 @@ spec:
             {{- end }}
             {{- end }}
             {{- range $name, $value := $plane.env }}
-            - { name: {{ $name }}, value: {{ $value | quote }} }
+            {{- /* Without toJson, Helm writes 2097152 as 2.097152e+06. */}}
+            - { name: {{ $name }}, value: {{ kindIs "float64" $value | ternary (toJson $value) $value | quote }} }
             {{- end }}
           ports:
             - { name: http, containerPort: 4000 }
@@ -73,6 +81,11 @@ spec:
           readinessProbe:
             httpGet: { path: /ready, port: http }
             periodSeconds: 5
+          {{- if and (gt (int $plane.replicas) 1) (semverCompare ">=1.30.0-0" .Capabilities.KubeVersion.Version) }}
+          # The service still sends requests for a moment after a pod begins to stop.
+          lifecycle:
+            preStop: { sleep: { seconds: 5 } }
+          {{- end }}
           resources: {{- toYaml $plane.resources | nindent 12 }}
           volumeMounts:
             - { name: data, mountPath: /var/lib/hyperverge }
@@ -98,6 +111,7 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: {{ .Release.Name }}-control-plane
+  namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "hyperverge.labels" $names | nindent 4 }}
 spec:
   maxUnavailable: 1

@@ -3,6 +3,7 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: {{ .Release.Name }}-control-plane
+  namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "hyperverge.labels" (dict "root" . "component" "control-plane") | nindent 4 }}
 spec:
   podSelector:
@@ -18,6 +19,7 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: {{ .Release.Name }}-agents
+  namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "hyperverge.labels" (dict "root" . "component" "agent") | nindent 4 }}
 spec:
   podSelector:

@@ -4,6 +4,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ .Release.Name }}-control-plane
+  namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "hyperverge.labels" $names | nindent 4 }}
 spec:
   selector: {{- include "hyperverge.selector" $names | nindent 4 }}
@@ -15,6 +16,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ .Release.Name }}-link
+  namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "hyperverge.labels" $names | nindent 4 }}
   {{- with $plane.link.annotations }}
   annotations: {{- toYaml . | nindent 4 }}
@@ -26,11 +28,16 @@ spec:
   ports:
     - { name: link, port: 4433, targetPort: link, protocol: UDP }
 {{- if $plane.ingress.enabled }}
+{{- $host := $plane.ingress.host | default (urlParse $plane.publicUrl).hostname }}
+{{- if regexMatch "^[0-9.]*$|:" $host }}
+{{- fail "controlPlane.ingress needs a host name in controlPlane.publicUrl, such as https://hyperverge.example.com" }}
+{{- end }}
 ---
 apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata:
   name: {{ .Release.Name }}-control-plane
+  namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "hyperverge.labels" $names | nindent 4 }}
   {{- with $plane.ingress.annotations }}
   annotations: {{- toYaml . | nindent 4 }}
@@ -41,11 +48,11 @@ spec:
   {{- end }}
   {{- with $plane.ingress.tlsSecret }}
   tls:
-    - hosts: [{{ $plane.ingress.host }}]
+    - hosts: [{{ $host | quote }}]
       secretName: {{ . }}
   {{- end }}
   rules:
-    - host: {{ $plane.ingress.host }}
+    - host: {{ $host | quote }}
       http:
         paths:
           - path: /
