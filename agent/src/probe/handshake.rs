@@ -2,6 +2,7 @@
 
 use nix::sys::socket::{GetSockOpt, sockopt::GetStruct};
 use std::os::fd::AsFd;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::time::Duration;
 
 /// The beginning of the kernel's `struct tcp_info` (linux/tcp.h). New fields are only added at its
@@ -33,7 +34,14 @@ nix::getsockopt_impl!(
 /// kernel does not report it, or if the SYN was sent again: then the round trip is not the time of
 /// the connection.
 pub(super) fn round_trip(socket: &impl AsFd) -> Option<Duration> {
-    let info = TcpInfoOption.get(socket).ok()?;
+    /// QEMU's user mode answers with four bytes, and nix panics at that. It is not asked again.
+    static IS_TRUNCATED: AtomicBool = AtomicBool::new(false);
+    if IS_TRUNCATED.load(Relaxed) {
+        return None;
+    }
+    let socket = socket.as_fd();
+    let answer = std::panic::catch_unwind(|| TcpInfoOption.get(&socket));
+    let info = answer.inspect_err(|_| IS_TRUNCATED.store(true, Relaxed)).ok()?.ok()?;
     let measured = info.rtt > 0 && info.total_retrans == 0;
     measured.then(|| Duration::from_micros(info.rtt.into()))
 }
