@@ -113,8 +113,9 @@ fn told(answer: &Value) {
     let head = ["NOTIFICATION", "FIRST FAILED CHECK", "SENT AFTER", "PROPOSED AFTER", "WHY"];
     print::table(&head, &rows);
     print::line("");
+    let outages = if answer["present"]["paged"] == 1 { "outage" } else { "outages" };
     print::line(&format!(
-        "The present policy would notify people of {} outages in the same {} results.",
+        "The present policy would notify people of {} {outages} in the same {} results.",
         answer["present"]["paged"], answer["read"]["results"]
     ));
     for said in print::list(answer, "/unknown") {

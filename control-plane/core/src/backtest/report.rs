@@ -65,8 +65,9 @@ fn summary(proposed: &[Outage], sent: &[Outage], compared: &[Compared]) -> Strin
     let paged =
         |outages: &[Outage]| outages.iter().filter(|outage| outage.paged_at().is_some()).count();
     let of = |difference| count(compared, difference);
+    let outages = if paged(proposed) == 1 { "outage" } else { "outages" };
     format!(
-        "This policy would notify people of {} outages, and they were notified of {}: \
+        "This policy would notify people of {} {outages}, and they were notified of {}: \
          {} the same, {} saved, {} new, {} missed.",
         paged(proposed),
         paged(sent),
