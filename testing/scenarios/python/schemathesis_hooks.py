@@ -8,6 +8,9 @@ from other_forms import is_other_form
 from schemathesis.core.failures import AcceptedNegativeData, Failure
 
 OWNER = os.environ["HYPERVERGE_TEST_EMAIL"]
+# These ask the signed-in account for its password again.
+ASK_FOR_PASSWORD = ("/api/v1/me/password", "/api/v1/me/second-factor")
+OTHER_CLIENT = {"X-Forwarded-For": "198.51.100.1"}
 number = itertools.count(1)
 
 
@@ -19,8 +22,10 @@ def before_call(
 
     With an `Idempotency-Key` that was used before, the API answers as it did then, although the thing
     may be gone: each valid create gets a key of its own. After a wrong password, an account has to wait:
-    nobody guesses that of the account which the test signs in with.
+    nobody guesses that of the account which the test signs in with, or only as another client.
     """
+    if case.operation.path.startswith(ASK_FOR_PASSWORD):
+        case.headers.update(OTHER_CLIENT)
     if isinstance(case.body, dict) and "password" in case.body:
         email = case.body.get("email")
         if isinstance(email, str) and email.strip().lower() == OWNER:

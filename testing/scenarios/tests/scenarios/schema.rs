@@ -31,6 +31,8 @@ async fn every_answer_to_generated_data_is_documented() -> Result<()> {
     let longest = Duration::from_secs(seconds.parse().context("HYPERVERGE_TEST_SECONDS")?) + GRACE;
     let (mut bed, _) = installation::open(Path::new(INSTALLATION)).await?;
     bed.control_plane.set_roles(Some(API_ONLY));
+    // The hooks send wrong passwords as another client, so that the test can always sign in again.
+    bed.control_plane.set_variable("HYPERVERGE_SERVER__TRUSTED_PROXIES", "127.0.0.1");
     bed.control_plane.start().await?;
 
     let folder = tempfile::tempdir()?;
