@@ -45,7 +45,7 @@ async function firstRun(page) {
   // What was refused stays, with the rule beside it.
   await page.locator(".field.refused").waitFor(WITHIN);
   await page.getByLabel("URL").fill(WEBHOOK);
-  await page.getByRole("button", { name: "Add", exact: true }).click();
+  await page.getByLabel("URL").press("Enter");
   // The receiver wants to know what the webhook signs with.
   writeFileSync(SECRET_FILE, await page.getByRole("status").locator("code").innerText(WITHIN));
   await page.getByText("on-call", { exact: true }).waitFor(WITHIN);
