@@ -29,7 +29,7 @@ pub const FRAME_WRITE: Duration = Duration::from_secs(20);
 pub const FAREWELL: Duration = Duration::from_millis(1_500);
 /// How long a transaction waits for its turn to write to SQLite.
 pub const SQLITE_TURN: Duration = Duration::from_secs(30);
-/// How many commits gather in SQLite's log before a pause is used to copy them into the file.
+/// After this many commits, SQLite's log is copied into the file at the next pause.
 pub const SQLITE_LOG_COMMITS: u64 = 32;
 /// How long nobody must write to SQLite for such a pause.
 pub const SQLITE_PAUSE: Duration = Duration::from_millis(1);
