@@ -7,13 +7,15 @@ use std::fmt::Write;
 use std::path::{Path, PathBuf};
 use std::{env, fs, io};
 
+const CONSOLE: &str = "console";
 const DIST: &str = "console/dist";
 
 fn main() -> io::Result<()> {
     println!("cargo::rerun-if-changed=../migrations");
-    println!("cargo::rerun-if-changed={DIST}");
     println!("cargo::rerun-if-env-changed=HYPERVERGE_CONSOLE");
     let root = PathBuf::from(env::var("CARGO_MANIFEST_DIR").map_err(io::Error::other)?).join(DIST);
+    // Cargo takes a missing path for a changed one, and would build the control plane on every call.
+    println!("cargo::rerun-if-changed={}", if root.is_dir() { DIST } else { CONSOLE });
     let mut files = Vec::new();
     if root.join("index.html").is_file() {
         list(&root, &mut files)?;

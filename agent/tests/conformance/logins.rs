@@ -94,16 +94,23 @@ async fn stays_well(context: &ProbeContext, kind: &str, port: u16, ways: [(Value
 }
 
 #[tokio::test]
-async fn mail_servers() {
+async fn imap_checks_agree_with_dovecot() {
     let authority = Authority::new();
-    let (_dovecot, [imap, imaps, auth]) = logins::dovecot(&authority);
+    let (_dovecot, [imap, imaps, _]) = logins::dovecot(&authority);
+    let context = context(trusted(authority.pem().as_bytes()));
+    shows_each_fault(&authority, "imap", imap, "starttls").await;
+    stays_well(&context, "imap", imap, ways("imap", "starttls")).await;
+    assert_eq!(reason(&context, "imap", imaps, login("imap", "tls", PASSWORD)).await, "");
+}
+
+#[tokio::test]
+async fn smtp_checks_agree_with_postfix() {
+    let authority = Authority::new();
+    let (_dovecot, [_, _, auth]) = logins::dovecot(&authority);
     let postfix = Postfix::start(&authority, auth);
     let context = context(trusted(authority.pem().as_bytes()));
-    for (kind, port) in [("imap", imap), ("smtp", postfix.port)] {
-        shows_each_fault(&authority, kind, port, "starttls").await;
-        stays_well(&context, kind, port, ways(kind, "starttls")).await;
-    }
-    assert_eq!(reason(&context, "imap", imaps, login("imap", "tls", PASSWORD)).await, "");
+    shows_each_fault(&authority, "smtp", postfix.port, "starttls").await;
+    stays_well(&context, "smtp", postfix.port, ways("smtp", "starttls")).await;
 }
 
 #[tokio::test]

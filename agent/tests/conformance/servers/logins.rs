@@ -1,10 +1,11 @@
 //! Servers that want a login: postfix, dovecot, OpenSSH, PostgreSQL, MariaDB and Redis, as Debian has them.
 //!
-//! Most of them start as root alone, and give up what they do not need of that.
+//! They run as the caller. Only postfix needs root, and PostgreSQL refuses it.
 
 use super::{Authority, Daemon, reserved_port};
 use crate::http_site::NAME;
 use std::net::SocketAddr;
+use std::path::PathBuf;
 use std::process::Command;
 use tempfile::TempDir;
 
@@ -15,6 +16,15 @@ fn at(port: u16) -> SocketAddr {
     SocketAddr::from(([127, 0, 0, 1], port))
 }
 
+fn is_root() -> bool {
+    rustix::process::geteuid().is_root()
+}
+
+/// The name of the caller (`-un`) or of the caller's group (`-gn`).
+fn caller(option: &str) -> String {
+    run(Command::new("id").arg(option))
+}
+
 /// A folder with a certificate, which servers without rights can enter.
 fn folder(authority: &Authority) -> TempDir {
     let dir = tempfile::tempdir().expect("a folder");
@@ -23,12 +33,14 @@ fn folder(authority: &Authority) -> TempDir {
     dir
 }
 
-fn run(command: &mut Command) {
+/// Runs a command that must succeed, and returns its output.
+fn run(command: &mut Command) -> String {
     let output = command.output().unwrap_or_else(|error| {
         panic!("{command:?} cannot be started ({error}); run scripts/set-up servers")
     });
     let says = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "{command:?}: {says}");
+    String::from_utf8_lossy(&output.stdout).trim().to_owned()
 }
 
 /// Dovecot: its ports for IMAP, for IMAP over TLS, and for others that ask who may log in.
@@ -39,16 +51,21 @@ pub(crate) fn dovecot(authority: &Authority) -> (Daemon, [u16; 3]) {
     std::fs::create_dir(&home).expect("a home");
     run(Command::new("chmod").arg("777").arg(&home));
     let [plain, tls, auth] = ports;
+    let (user, group) = match is_root() {
+        true => ("nobody".to_owned(), "nogroup".to_owned()),
+        false => (caller("-un"), caller("-gn")),
+    };
     let config = format!(
-        "base_dir = {root}/run\nstate_dir = {root}/run\nprotocols = imap\nlisten = 127.0.0.1\n\
+        "default_login_user = {user}\ndefault_internal_user = {user}\ndefault_internal_group = {group}\n\
+        base_dir = {root}/run\nstate_dir = {root}/run\nprotocols = imap\nlisten = 127.0.0.1\n\
         log_path = /dev/stderr\nssl = yes\nssl_cert = <{root}/cert.pem\nssl_key = <{root}/key.pem\n\
         auth_mechanisms = plain login\nmail_location = maildir:~/mail\nfirst_valid_uid = 1\n\
         auth_failure_delay = 0\n\
         passdb {{\n driver = static\n args = password={PASSWORD}\n}}\n\
-        userdb {{\n driver = static\n args = uid=nobody gid=nogroup home={root}/home\n}}\n\
-        service imap-login {{\n inet_listener imap {{\n  port = {plain}\n }}\n \
+        userdb {{\n driver = static\n args = uid={user} gid={group} home={root}/home\n}}\n\
+        service imap-login {{\n chroot =\n inet_listener imap {{\n  port = {plain}\n }}\n \
         inet_listener imaps {{\n  port = {tls}\n  ssl = yes\n }}\n}}\n\
-        service anvil {{\n unix_listener anvil-auth-penalty {{\n  mode = 0\n }}\n}}\n\
+        service anvil {{\n chroot =\n unix_listener anvil-auth-penalty {{\n  mode = 0\n }}\n}}\n\
         service auth {{\n inet_listener {{\n  port = {auth}\n }}\n}}\n"
     );
     std::fs::write(dir.path().join("dovecot.conf"), config).expect("a configuration");
@@ -106,10 +123,11 @@ pub(crate) fn sshd(kind: &str) -> (Daemon, u16, String) {
     let (dir, port) = (tempfile::tempdir().expect("a folder"), reserved_port());
     let key = dir.path().join("key");
     run(Command::new("ssh-keygen").args(["-q", "-t", kind, "-N", "", "-f"]).arg(&key));
-    let shown = Command::new("ssh-keygen").arg("-lf").arg(&key).output().expect("a fingerprint");
-    let shown = String::from_utf8_lossy(&shown.stdout).into_owned();
+    let shown = run(Command::new("ssh-keygen").arg("-lf").arg(&key));
     let fingerprint = shown.split_whitespace().nth(1).expect("a fingerprint").to_owned();
-    std::fs::create_dir_all("/run/sshd").expect("where it gives up its rights");
+    if is_root() {
+        std::fs::create_dir_all("/run/sshd").expect("where it gives up its rights");
+    }
     let options = [
         "ListenAddress=127.0.0.1:".to_owned() + &port.to_string(),
         format!("HostKey={}", key.display()),
@@ -124,7 +142,7 @@ pub(crate) fn sshd(kind: &str) -> (Daemon, u16, String) {
 pub(crate) fn mariadb(authority: &Authority) -> (Daemon, u16) {
     let (dir, port) = (folder(authority), reserved_port());
     let root = dir.path().display().to_string();
-    let user = std::env::var("USER").unwrap_or_else(|_| "root".to_owned());
+    let user = caller("-un");
     run(Command::new("mariadb-install-db").args([
         "--no-defaults",
         "--auth-root-authentication-method=normal",
@@ -184,18 +202,18 @@ pub(crate) fn redis(authority: &Authority) -> (Daemon, [u16; 2]) {
 /// PostgreSQL with TLS, whose one user is [`USER`]. It does not run as root.
 pub(crate) fn postgres(authority: &Authority) -> (Daemon, u16) {
     let (dir, port) = (folder(authority), reserved_port());
-    let programs = std::fs::read_dir("/usr/lib/postgresql").expect("PostgreSQL of Debian");
-    let programs = programs.filter_map(Result::ok).map(|entry| entry.path().join("bin"));
-    let programs = programs.max().expect("PostgreSQL of Debian");
+    let find = concat!(env!("CARGO_MANIFEST_DIR"), "/../scripts/with-postgres");
+    let programs = PathBuf::from(run(Command::new(find).arg("--find")));
     let data = dir.path().join("data");
     std::fs::write(dir.path().join("password"), PASSWORD).expect("a password");
-    run(Command::new("chown").arg("-R").arg("postgres").arg(dir.path()));
+    let mut ids = Vec::new();
+    if is_root() {
+        run(Command::new("chown").arg("-R").arg("postgres").arg(dir.path()));
+        ids.extend(["--reuid=postgres", "--regid=postgres", "--clear-groups"].map(str::to_owned));
+    }
     run(Command::new("chmod").arg("600").arg(dir.path().join("key.pem")));
     let initdb = programs.join("initdb").display().to_string();
-    let as_owner = |program: &str| {
-        let ids = ["--reuid=postgres", "--regid=postgres", "--clear-groups"];
-        ids.map(str::to_owned).into_iter().chain([program.to_owned()]).collect::<Vec<_>>()
-    };
+    let as_owner = |program: &str| [&ids[..], &[program.to_owned()]].concat();
     let options = ["--username=monitor", "--pwfile=password", "--auth=scram-sha-256", "--no-sync"];
     run(Command::new("setpriv")
         .args(as_owner(&initdb))
