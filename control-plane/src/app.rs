@@ -7,6 +7,7 @@
 //! Stop: new connections are refused, commits under way are finished and acknowledged, and sessions
 //! get the reason. All of this takes at most [`limits::SHUTDOWN`].
 
+use crate::console;
 use crate::ingest::{self, IngestHandle};
 use crate::keys::{self, Absent};
 use crate::limits;
@@ -17,7 +18,7 @@ use crate::roles::{Role, Roles};
 use crate::server::{self, Certificate, Readiness};
 use crate::settings::{Bound, with_port};
 use crate::shared::Shared;
-use crate::startup::Configured;
+use crate::startup::{self, Configured};
 use crate::store::{Store, sealing};
 use crate::tasks::{
     bursts, capacity, census, channels, compaction, correlator, liveness, planner, provider,
@@ -71,6 +72,7 @@ struct App {
     listener: Option<TcpListener>,
     reload: Option<Reload>,
     link: Option<quinn::Endpoint>,
+    has_upkeep: bool,
 }
 
 impl App {
@@ -88,7 +90,14 @@ impl App {
         if sealed > 0 {
             tracing::info!(rows = sealed, "stored secrets are encrypted");
         }
-        upkeep::begin(&store).await;
+        let has_upkeep = store.can_overwrite_unused().await?;
+        if has_upkeep {
+            upkeep::begin(&store).await;
+        }
+        let lacks_console = roles.has(Role::Api) && !console::IS_BUILT;
+        if let Some(advice) = startup::advice_on_build(lacks_console, !has_upkeep) {
+            tracing::info!("{advice}");
+        }
         let listen = match sources.is_set("server.listen") {
             true => settings.server.listen.clone(),
             false => with_port(&settings.server.listen, roles.default_port()),
@@ -117,7 +126,7 @@ impl App {
             "listening"
         );
         let reload = Some(Reload { source, settings, certificate, bound, hangups });
-        Ok(Self { shared, readiness, listener: Some(listener), reload, link })
+        Ok(Self { shared, readiness, listener: Some(listener), reload, link, has_upkeep })
     }
 
     async fn spawn(&mut self, roles: &Roles, tasks: &mut Tasks) -> anyhow::Result<()> {
@@ -156,7 +165,9 @@ impl App {
             tasks.spawn("channels", channels::run(shared.clone(), stop.clone()));
             tasks.spawn("compaction", compaction::run(shared.clone(), stop.clone()));
             tasks.spawn("retention", retention::run(shared.clone(), stop.clone()));
-            tasks.spawn("upkeep", upkeep::run(shared.clone(), stop));
+            if self.has_upkeep {
+                tasks.spawn("upkeep", upkeep::run(shared.clone(), stop));
+            }
         }
         if let Some(endpoint) = self.link.take() {
             let (ingest, ingesting) = ingest::ingest(shared.clone(), tasks.stop.clone());

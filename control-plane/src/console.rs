@@ -13,8 +13,11 @@ use http::header::{CACHE_CONTROL, CONTENT_TYPE};
 
 /// Path and content of each file.
 const FILES: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/console.rs"));
+/// Whether this program has the console.
+pub(crate) const IS_BUILT: bool = !FILES.is_empty();
 const ABSENT: &str = "<!doctype html><title>HyperVerge</title><p>This program was built without the console. \
-    Run <code>scripts/console</code> and build it again.";
+    The API and the command line work. For the console, install a package, or run <code>scripts/console</code> in a clone of the source \
+    and build there.";
 const HTML: &str = "text/html; charset=utf-8";
 
 /// The console's routes.

@@ -4,6 +4,9 @@
 //! This creates and changes nothing, and reports all problems together.
 
 mod key_files;
+mod missing_parts;
+
+pub use missing_parts::advice_on_build;
 
 use crate::keys::KeyFileError;
 use crate::roles::{Role, Roles};

@@ -264,6 +264,14 @@ impl Store {
         Ok(Self { backend })
     }
 
+    /// Whether this build can run [`Self::overwrite_unused`]. If not, the work waits for a build that can.
+    pub async fn can_overwrite_unused(&self) -> Result<bool, StoreError> {
+        match &self.backend {
+            Backend::Sqlite(database) => database.can_overwrite_unused().await,
+            Backend::Postgres(_) => Ok(true),
+        }
+    }
+
     /// Overwrites remains of deleted rows in a SQLite file, for about `budget`. Each call continues
     /// where the last one ended, until all is done.
     pub async fn overwrite_unused(&self, budget: Duration) -> Result<Overwritten, StoreError> {

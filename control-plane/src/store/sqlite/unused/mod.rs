@@ -67,6 +67,12 @@ impl Limit {
 }
 
 impl Database {
+    /// Whether SQLite was compiled with the options of `.cargo/config.toml`, which `cargo install --git` does not read.
+    pub(in crate::store) async fn can_overwrite_unused(&self) -> Result<bool, StoreError> {
+        let query = sqlx::query_scalar("SELECT sqlite_compileoption_used('ENABLE_DBPAGE_VTAB')");
+        Ok(query.fetch_one(&self.readers).await?)
+    }
+
     /// Works for about `budget`. The next call goes on, also after a restart.
     pub(in crate::store) async fn overwrite_unused(
         &self,
