@@ -12,12 +12,16 @@ help: ## this list
 run: ## the product on this machine: control plane, three agents, a target to break (ARGS=… go to `hyperverge demo`)
 	scripts/set-up rust
 	scripts/console
-	cargo build --locked --package hyperverge-control-plane --package hyperverge-agent --package hyperverge-cli
+	cargo build --locked --workspace --bin hyperverge --bin hyperverge-agent --bin hyperverge-control-plane
 	$(TARGET_DIR)/debug/hyperverge demo $(ARGS)
 
 .PHONY: test
 test: ## everything that must pass before a change lands; does its own set-up, says what it runs
 	scripts/test
+
+.PHONY: check
+check: ## after an edit: the lints, and the quick tests that need neither root nor installed servers
+	scripts/test --quick
 
 .PHONY: lint
 lint: ## lints of scripts, format, clippy and documentation, warnings are errors
@@ -25,7 +29,7 @@ lint: ## lints of scripts, format, clippy and documentation, warnings are errors
 	scripts/lint-scripts
 	cargo fmt --all --check
 	cargo clippy --locked --workspace --all-targets -- --deny warnings
-	RUSTDOCFLAGS="--deny warnings --allow rustdoc::private_intra_doc_links" cargo doc --locked --workspace --no-deps --document-private-items
+	scripts/code-docs
 
 .PHONY: packages
 packages: ## deb and rpm of agent, control plane and command line, into target/packages (ARCH="amd64 arm64" for both)
@@ -53,7 +57,7 @@ screenshots: ## the pictures of the README and the docs, from a running demo
 
 .PHONY: notifications
 notifications: ## typical notifications as pages under docs/notifications
-	cargo run --locked --quiet --package hyperverge-sim -- notifications testing/simulator/notifications/*.toml --into docs/notifications
+	cargo run --locked --quiet --bin hyperverge-sim -- notifications testing/simulator/notifications/*.toml --into docs/notifications
 
 .PHONY: audit
 audit: ## dependencies: bans, licences, sources, and advisories where their database can be had

@@ -14,6 +14,10 @@ where
     story(store.clone()).await;
     store.close().await;
 
+    // `make check` needs no installed server.
+    if std::env::var("HYPERVERGE_TEST_POSTGRES_URL").is_ok_and(|server| server == "none") {
+        return;
+    }
     let url = fresh_postgres().await;
     let store = Store::open(&url).await.unwrap();
     story(store.clone()).await;
