@@ -70,6 +70,7 @@ pub mod users;
 
 mod error;
 mod held;
+mod migrator;
 mod older;
 mod postgres;
 mod sqlite;

@@ -3,15 +3,15 @@
 //! The lock has the number that sqlx uses for its session lock. So this program and one that
 //! migrates with sqlx wait for each other.
 
-use crate::store::StoreError;
 use crate::store::older::{SEALED, Wait};
+use crate::store::{StoreError, migrator};
 use sqlx::migrate::MigrateError;
 use sqlx::postgres::PgConnectOptions;
 use sqlx::{ConnectOptions, Connection, PgConnection};
 
 /// Applies the missing migrations.
 pub(super) async fn run(server: &PgConnectOptions) -> Result<(), StoreError> {
-    let mut migrations = sqlx::migrate!("../migrations/postgres");
+    let mut migrations = migrator::postgres();
     migrations.set_locking(false);
     // Without a cache, statements get no name. Another session of the pooler would not know a name.
     let server = server.clone().statement_cache_capacity(0);

@@ -18,7 +18,7 @@ pub(crate) use users::user;
 use self::log::Log;
 use super::held::Held;
 use super::tx::{Tx, TxKind};
-use super::{StoreError, Value};
+use super::{StoreError, Value, migrator};
 use crate::limits::SQLITE_TURN;
 use sqlx::error::ErrorKind;
 use sqlx::query::Query;
@@ -31,8 +31,6 @@ use std::str::FromStr;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::{Mutex, OwnedMutexGuard};
-
-static MIGRATIONS: sqlx::migrate::Migrator = sqlx::migrate!("../migrations/sqlite");
 
 const READERS: u32 = 8;
 const BUSY_TIMEOUT: Duration = Duration::from_secs(5);
@@ -73,7 +71,7 @@ impl Database {
         let database = Self::connect(options).await?;
         // One that starts at the same time waits for the lock, and finds the work done.
         let mut tx = database.writer.begin_with("BEGIN IMMEDIATE").await?;
-        MIGRATIONS.run(&mut *tx).await.map_err(StoreError::Migrate)?;
+        migrator::sqlite().run(&mut *tx).await.map_err(StoreError::Migrate)?;
         tx.commit().await?;
         require_durability(&database.writer).await?;
         Ok(database)

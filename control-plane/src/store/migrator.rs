@@ -1,0 +1,30 @@
+//! The migrations of each database, which `build.rs` embeds.
+//!
+//! sqlx's macro does the same, but compiles sqlx, SQLite and sixty more crates a second time.
+
+use sqlx::SqlStr;
+use sqlx::migrate::{Migration, MigrationType, Migrator};
+
+pub(super) fn sqlite() -> Migrator {
+    migrator(include!(concat!(env!("OUT_DIR"), "/sqlite.rs")))
+}
+
+pub(super) fn postgres() -> Migrator {
+    migrator(include!(concat!(env!("OUT_DIR"), "/postgres.rs")))
+}
+
+fn migrator(files: &[(&str, &'static str)]) -> Migrator {
+    Migrator::with_migrations(files.iter().map(|(name, sql)| migration(name, sql)).collect())
+}
+
+fn migration(file_name: &str, sql: &'static str) -> Migration {
+    const FORM: &str = "the file of a migration is named like 0001_first_tables.sql";
+    let (version, description) = file_name.trim_end_matches(".sql").split_once('_').expect(FORM);
+    Migration::new(
+        version.parse().expect(FORM),
+        description.replace('_', " ").into(),
+        MigrationType::Simple,
+        SqlStr::from_static(sql),
+        false,
+    )
+}
