@@ -34,16 +34,7 @@ pub async fn run<P: Prober>(
     let metrics = Arc::new(Metrics::new());
     let status = Arc::new(Status::default());
     let boot_id = clock::kernel_boot_id();
-    let listener = TcpListener::bind(config.listen()?)
-        .await
-        .with_context(|| format!("cannot listen on {}", config.server.listen))?;
-    info!(
-        agent = %enrolled.agent_id,
-        region = enrolled.region,
-        listen = %listener.local_addr()?,
-        version = env!("CARGO_PKG_VERSION"),
-        "agent starts"
-    );
+    let listener = listen(config, &enrolled).await?;
     let spool_limits = SpoolLimits {
         bytes: config.limits.spool_bytes,
         age_ms: i64::try_from(config.limits.spool_age.as_millis()).unwrap_or(i64::MAX),
@@ -106,6 +97,21 @@ pub async fn run<P: Prober>(
     }
     info!("stopped");
     Ok(())
+}
+
+/// Opens the port for health and metrics, and logs the start with its address.
+async fn listen(config: &Config, enrolled: &Enrolled) -> anyhow::Result<TcpListener> {
+    let listener = TcpListener::bind(config.listen()?)
+        .await
+        .with_context(|| format!("cannot listen on {}", config.server.listen))?;
+    info!(
+        agent = %enrolled.agent_id,
+        region = enrolled.region,
+        listen = %listener.local_addr()?,
+        version = env!("CARGO_PKG_VERSION"),
+        "agent starts"
+    );
+    Ok(listener)
 }
 
 /// The key and the enrolment. Without them, the error says what to do.

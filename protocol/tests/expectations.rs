@@ -40,13 +40,22 @@ fn problems(kind: Kind, section: &str, field: &str, value: &Value) -> Vec<String
     }
 }
 
+const REGEX_BOMB: &str = "(a{1000}){1000}";
+
+/// Each case has a kind, a section, a field, its value, and the problem that names the rule.
+fn assert_refused<const N: usize>(cases: [(Kind, &str, &str, Value, &str); N]) {
+    for (kind, section, field, value, sentence) in cases {
+        let found = problems(kind, section, field, &value);
+        assert!(
+            found.iter().any(|problem| problem == sentence),
+            "{section}.{field}: wanted {sentence:?}, found {found:?}"
+        );
+    }
+}
+
 #[test]
-fn a_value_out_of_range_is_refused_with_its_rule() {
-    let long = "x".repeat(limits::PATTERN_BYTES + 1);
-    let many: Value =
-        (0..65).map(|n| (format!("x-{n}"), json!("1"))).collect::<serde_json::Map<_, _>>().into();
-    let bomb = "(a{1000}){1000}";
-    for (kind, section, field, value, sentence) in [
+fn number_out_of_range_is_refused_with_its_rule() {
+    assert_refused([
         (
             Kind::Http,
             "expect",
@@ -83,6 +92,44 @@ fn a_value_out_of_range_is_refused_with_its_rule() {
             json!("11s"),
             "warn.latency must be at most the timeout (10s)",
         ),
+        (
+            Kind::Http,
+            "expect",
+            "certificate_days",
+            json!(0),
+            "expect.certificate_days must be 1 to 3650",
+        ),
+        (Kind::Tls, "expect", "chain_days", json!(3_651), "expect.chain_days must be 1 to 3650"),
+        (
+            Kind::Tls,
+            "warn",
+            "certificate_days",
+            json!(-1),
+            "warn.certificate_days must be a whole number of 0 to 4294967295",
+        ),
+        (Kind::Icmp, "expect", "loss", json!(100), "expect.loss must be 0 to 99"),
+        (
+            Kind::Icmp,
+            "expect",
+            "loss",
+            json!(256),
+            "expect.loss must be a whole number of 0 to 255",
+        ),
+        (Kind::Icmp, "warn", "jitter", json!("0s"), "warn.jitter must be more than 0"),
+        (
+            Kind::Icmp,
+            "expect",
+            "certificate_days",
+            json!(7),
+            "expect.certificate_days must be absent where no TLS is spoken",
+        ),
+    ]);
+}
+
+#[test]
+fn bad_body_pattern_is_refused_with_its_rule() {
+    let long = "x".repeat(limits::PATTERN_BYTES + 1);
+    assert_refused([
         (Kind::Http, "expect", "body", json!(""), "expect.body must be 1 to 1024 bytes"),
         (Kind::Http, "expect", "body", json!(long), "expect.body must be 1 to 1024 bytes"),
         (
@@ -117,14 +164,22 @@ fn a_value_out_of_range_is_refused_with_its_rule() {
             Kind::Http,
             "expect",
             "body_regex",
-            json!(bomb),
+            json!(REGEX_BOMB),
             "expect.body_regex must be a smaller regular expression: its repetitions multiply",
         ),
+    ]);
+}
+
+#[test]
+fn bad_header_pattern_is_refused_with_its_rule() {
+    let many: Value =
+        (0..65).map(|n| (format!("x-{n}"), json!("1"))).collect::<serde_json::Map<_, _>>().into();
+    assert_refused([
         (
             Kind::Http,
             "expect",
             "headers",
-            json!({ "x": bomb }),
+            json!({ "x": REGEX_BOMB }),
             "expect.headers.x must be a smaller regular expression: its repetitions multiply",
         ),
         (
@@ -149,37 +204,12 @@ fn a_value_out_of_range_is_refused_with_its_rule() {
             "expect.headers.x-a must not repeat a header in other letters",
         ),
         (Kind::Http, "expect", "headers", many, "expect.headers must be at most 64 headers"),
-        (
-            Kind::Http,
-            "expect",
-            "certificate_days",
-            json!(0),
-            "expect.certificate_days must be 1 to 3650",
-        ),
-        (Kind::Tls, "expect", "chain_days", json!(3_651), "expect.chain_days must be 1 to 3650"),
-        (
-            Kind::Tls,
-            "warn",
-            "certificate_days",
-            json!(-1),
-            "warn.certificate_days must be a whole number of 0 to 4294967295",
-        ),
-        (Kind::Icmp, "expect", "loss", json!(100), "expect.loss must be 0 to 99"),
-        (
-            Kind::Icmp,
-            "expect",
-            "loss",
-            json!(256),
-            "expect.loss must be a whole number of 0 to 255",
-        ),
-        (Kind::Icmp, "warn", "jitter", json!("0s"), "warn.jitter must be more than 0"),
-        (
-            Kind::Icmp,
-            "expect",
-            "certificate_days",
-            json!(7),
-            "expect.certificate_days must be absent where no TLS is spoken",
-        ),
+    ]);
+}
+
+#[test]
+fn bad_assertion_is_refused_with_its_rule() {
+    assert_refused([
         (
             Kind::Http,
             "assert",
@@ -225,13 +255,7 @@ fn a_value_out_of_range_is_refused_with_its_rule() {
             "assert[0] must have at most 256 names, values, operators and calls",
         ),
         (Kind::Http, "assert", "", json!({}), "assert must be a list, not an object"),
-    ] {
-        let found = problems(kind, section, field, &value);
-        assert!(
-            found.iter().any(|problem| problem == sentence),
-            "{section}.{field}: wanted {sentence:?}, found {found:?}"
-        );
-    }
+    ]);
 }
 
 #[test]

@@ -90,9 +90,14 @@ fn login() -> Value {
 }
 
 pub(crate) fn rows() -> Vec<Row> {
+    let parts = [about_set_up(), about_outages(), about_people(), about_resources()];
+    parts.into_iter().flatten().collect()
+}
+
+fn about_set_up() -> Vec<Row> {
     use Role::{Admin, Editor, Viewer};
     let (get, post) = (Method::GET, Method::POST);
-    let mut rows = vec![
+    vec![
         public(get.clone(), "/api/v1/openapi.json", nothing, 200),
         row(post.clone(), "/api/v1/auth/logout", Viewer, nothing, 204),
         row(get.clone(), "/api/v1/regions", Viewer, nothing, 200),
@@ -138,8 +143,13 @@ pub(crate) fn rows() -> Vec<Row> {
         row(post.clone(), "/api/v1/dead-letters/{id}/replay", Editor, nothing, 200),
         row(post.clone(), "/api/v1/dead-letters/replay", Editor, || json!({}), 200),
         row(post.clone(), "/api/v1/dead-letters/{id}/discard", Editor, nothing, 204),
-    ];
-    rows.extend([
+    ]
+}
+
+fn about_outages() -> Vec<Row> {
+    use Role::{Admin, Editor, Viewer};
+    let (get, post) = (Method::GET, Method::POST);
+    vec![
         row(get.clone(), "/api/v1/overview", Viewer, nothing, 200),
         row(get.clone(), "/api/v1/me", Viewer, nothing, 200),
         row(get.clone(), "/api/v1/board", Viewer, nothing, 200),
@@ -185,8 +195,14 @@ pub(crate) fn rows() -> Vec<Row> {
             || json!({ "state": "over", "text": "it works again" }),
             200,
         ),
-    ]);
-    rows.extend(about_people());
+    ]
+}
+
+/// Resources that have the same routes, and routes that have two paths.
+fn about_resources() -> Vec<Row> {
+    use Role::{Editor, Viewer};
+    let (get, post) = (Method::GET, Method::POST);
+    let mut rows = Vec::new();
     type Body = fn() -> Value;
     let plain: [(&str, &str, Body); 5] = [
         ("/api/v1/routes", "/api/v1/routes/{id}", route),

@@ -24,7 +24,11 @@ pub(crate) struct Provider {
     link: &'static str,
 }
 
-pub(crate) fn providers() -> [Provider; 9] {
+pub(crate) fn providers() -> Vec<Provider> {
+    chats().into_iter().chain(alerting_systems()).collect()
+}
+
+fn chats() -> [Provider; 5] {
     [
         Provider {
             kind: ChannelKind::Slack,
@@ -33,25 +37,6 @@ pub(crate) fn providers() -> [Provider; 9] {
             answer: (200, r#"{"ok":true,"channel":"C1","ts":"17.1"}"#),
             headline: "/blocks/0/text/text",
             link: "/blocks/1/text/text",
-        },
-        Provider {
-            kind: ChannelKind::Alertmanager,
-            config: json!({ "url": "URL" }),
-            line: "POST /api/v2/alerts HTTP/1.1",
-            answer: (200, ""),
-            headline: "/0/annotations/summary",
-            link: "/0/generatorURL",
-        },
-        Provider {
-            kind: ChannelKind::Custom,
-            config: json!({
-                "url": "URL/x", "method": "put", "headers": { "X-Api-Key": "k1" },
-                "body": { "text": "{{headline}}", "link": "{{incident_url}}", "regions": "{{regions}}", "what": "{{target}}" },
-            }),
-            line: "PUT /x HTTP/1.1",
-            answer: (200, ""),
-            headline: "/text",
-            link: "/link",
         },
         Provider {
             kind: ChannelKind::Discord,
@@ -85,6 +70,30 @@ pub(crate) fn providers() -> [Provider; 9] {
             headline: "/title",
             link: "/click",
         },
+    ]
+}
+
+fn alerting_systems() -> [Provider; 4] {
+    [
+        Provider {
+            kind: ChannelKind::Alertmanager,
+            config: json!({ "url": "URL" }),
+            line: "POST /api/v2/alerts HTTP/1.1",
+            answer: (200, ""),
+            headline: "/0/annotations/summary",
+            link: "/0/generatorURL",
+        },
+        Provider {
+            kind: ChannelKind::Custom,
+            config: json!({
+                "url": "URL/x", "method": "put", "headers": { "X-Api-Key": "k1" },
+                "body": { "text": "{{headline}}", "link": "{{incident_url}}", "regions": "{{regions}}", "what": "{{target}}" },
+            }),
+            line: "PUT /x HTTP/1.1",
+            answer: (200, ""),
+            headline: "/text",
+            link: "/link",
+        },
         Provider {
             kind: ChannelKind::Pagerduty,
             config: json!({ "routing_key": "R0123", "url": "URL" }),
@@ -113,6 +122,23 @@ impl Provider {
 
 fn text<'a>(message: &'a Value, place: &str) -> &'a str {
     message.pointer(place).and_then(Value::as_str).unwrap_or_else(|| panic!("{place}: {message}"))
+}
+
+fn assert_links_and_credentials(provider: &Provider, first: &Received) {
+    let message = first.json();
+    // Links without an account, where the provider has none of its own.
+    let has_own = [ChannelKind::Pagerduty, ChannelKind::Opsgenie, ChannelKind::Alertmanager];
+    let has_links = message.to_string().contains("/acknowledge/");
+    let is_custom = provider.kind == ChannelKind::Custom;
+    assert_eq!(has_links, !has_own.contains(&provider.kind) && !is_custom, "{message}");
+    let (authorization, topic) = match provider.kind {
+        ChannelKind::Ntfy => ("Bearer tk_1", json!("ops-x8k2")),
+        ChannelKind::Opsgenie => ("GenieKey k1", Value::Null),
+        ChannelKind::Slack => ("Bearer xoxb-1", Value::Null),
+        _ => ("", Value::Null),
+    };
+    assert_eq!(first.header("authorization"), authorization);
+    assert_eq!(message["topic"], topic);
 }
 
 #[tokio::test]
@@ -178,19 +204,7 @@ async fn each_provider_gets_an_incident_in_its_own_form() {
             }
             _ => assert!(changes.is_empty(), "{}", provider.kind),
         }
-        // Links without an account, where the provider has none of its own.
-        let has_own = [ChannelKind::Pagerduty, ChannelKind::Opsgenie, ChannelKind::Alertmanager];
-        let has_links = message.to_string().contains("/acknowledge/");
-        let is_custom = provider.kind == ChannelKind::Custom;
-        assert_eq!(has_links, !has_own.contains(&provider.kind) && !is_custom, "{message}");
-        let (authorization, topic) = match provider.kind {
-            ChannelKind::Ntfy => ("Bearer tk_1", json!("ops-x8k2")),
-            ChannelKind::Opsgenie => ("GenieKey k1", Value::Null),
-            ChannelKind::Slack => ("Bearer xoxb-1", Value::Null),
-            _ => ("", Value::Null),
-        };
-        assert_eq!(received[0].header("authorization"), authorization);
-        assert_eq!(message["topic"], topic);
+        assert_links_and_credentials(&provider, &received[0]);
 
         let channel = stage.channel(channel).await;
         let tested = send_test(&stage.shared, &channel).await.unwrap();

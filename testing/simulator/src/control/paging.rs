@@ -78,15 +78,7 @@ pub(super) fn snapshot(db: &Database, cast: &Cast, now: i64) -> PagingSnapshot {
     let mut monitors: BTreeMap<Uuid, MonitorFacts> = monitors.collect();
     let incidents: BTreeMap<Uuid, Incident> =
         rows().map(|(id, row)| (id_of(id), row.stored(cast, id))).collect();
-    for incident in incidents.values().filter(|incident| is_about_certificate(incident)) {
-        let monitor = incident.monitor_id().and_then(|id| {
-            let index = *cast.monitor_by_id.get(&id)?;
-            Some((monitors.get_mut(&id)?, index))
-        });
-        if let Some((facts, index)) = monitor {
-            facts.certificate = Some(cast.monitors[index].monitor.certificate.clone());
-        }
-    }
+    add_certificates(cast, &incidents, &mut monitors);
     let named: BTreeSet<String> =
         monitors.values().flat_map(|monitor| monitor.spec.depends_on.iter().cloned()).collect();
     let parents = named.into_iter().filter_map(|name| {
@@ -113,6 +105,22 @@ pub(super) fn snapshot(db: &Database, cast: &Cast, now: i64) -> PagingSnapshot {
         incidents,
         monitors,
         groups,
+    }
+}
+
+fn add_certificates(
+    cast: &Cast,
+    incidents: &BTreeMap<Uuid, Incident>,
+    monitors: &mut BTreeMap<Uuid, MonitorFacts>,
+) {
+    for incident in incidents.values().filter(|incident| is_about_certificate(incident)) {
+        let monitor = incident.monitor_id().and_then(|id| {
+            let index = *cast.monitor_by_id.get(&id)?;
+            Some((monitors.get_mut(&id)?, index))
+        });
+        if let Some((facts, index)) = monitor {
+            facts.certificate = Some(cast.monitors[index].monitor.certificate.clone());
+        }
     }
 }
 
