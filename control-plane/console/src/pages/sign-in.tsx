@@ -1,5 +1,6 @@
 import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
+import { asksForPassword } from "../access";
 import { call, join, signIn } from "../api/client";
 import { useLoad } from "../api/load";
 import type { SignInMethods } from "../api/types";
@@ -49,7 +50,7 @@ function Entrance(): JSX.Element {
     }
   };
   const [wantsPassword, setWantsPassword] = useState(false);
-  if (methods?.passwords === false && !wantsPassword) {
+  if (!asksForPassword(methods, wantsPassword)) {
     return (
       <div class="card">
         <h1>HyperVerge</h1>

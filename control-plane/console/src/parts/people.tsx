@@ -1,6 +1,7 @@
 // Who belongs to the organisation, and what they may do.
 import { Fragment, type JSX } from "preact";
 import { useState } from "preact/hooks";
+import { mayChange } from "../access";
 import { call, now } from "../api/client";
 import { useLoad } from "../api/load";
 import type { Invitation, Me, People as Everybody } from "../api/types";
@@ -38,7 +39,7 @@ export function People({ me }: { me: Me }): JSX.Element {
               <li class="channel">
                 <span class="grow"><b>{person.email}</b> {person.second_factor && <small>with a second factor</small>} <Standing person={person} /></span>
                 <small>{person.seen_at ? <>here <Time at={person.seen_at} now={now()} /></> : "never signed in"}</small>
-                {person.id === me.id || (person.role === "owner" && me.role !== "owner") ? <span>{person.role}{person.id === me.id && ", you"}</span> : (
+                {!mayChange(me, person) ? <span>{person.role}{person.id === me.id && ", you"}</span> : (
                   <>
                     <RoleChoice label={`Role of ${person.email}`} value={person.role} most={me.role} choose={(role) => void change(person.id, role).catch(reload)} />
                     <button type="button" class="button small" aria-expanded={open === person.id} onClick={() => setOpen(open === person.id ? "" : person.id)}>Access and removal</button>

@@ -1,6 +1,7 @@
 // API tokens: how CI, scripts and the command line sign in.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
+import { mayTakeOver } from "../access";
 import { call, now } from "../api/client";
 import { useLoad } from "../api/load";
 import type { ApiTokens as Tokens, MadeApiToken, Me } from "../api/types";
@@ -25,7 +26,7 @@ export function ApiTokens(): JSX.Element {
               <span class="grow"><b>{token.name}</b> <code>{token.prefix}…</code> <small>{token.role}, of {token.person ?? "somebody who left"}</small> {token.paused && <small class="rule">paused</small>}</span>
               <small>{token.used_at ? <>used <Time at={token.used_at} now={now()} /></> : "never used"}</small>
               <small>{token.expires_at ? <>until <Time at={token.expires_at} now={now()} /></> : "no end"}</small>
-              {me && token.person !== me.email && <TakeOver id={token.id} name={token.name} reload={reload} />}
+              {mayTakeOver(me, token.person) && <TakeOver id={token.id} name={token.name} reload={reload} />}
               <Action class="button small" sure={`Revoke ${token.name}? Programs that use it are refused at once.`}
                 act={async () => { await call("DELETE", `/api-tokens/${token.id}`); reload(); }}>Revoke</Action>
             </li>
