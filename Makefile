@@ -47,6 +47,26 @@ package-check: ## installs the packages of `make release` in Debian roots of the
 images: ## both container images (BASE=… for a base of your own; needs podman or docker)
 	scripts/images "$(BASE)"
 
+.PHONY: image-archives
+image-archives: ## both container images as files, into target/image-archives (needs podman)
+	scripts/image-archives
+
+.PHONY: scan-images
+scan-images: ## looks for known vulnerabilities in the files of `make image-archives`
+	scripts/scan-images
+
+.PHONY: archives
+archives: ## the command line as a static program, into target/archives
+	scripts/archives
+
+.PHONY: chart
+chart: ## the Helm chart, into target/chart (REGISTRY=… where its images are)
+	scripts/chart "$(REGISTRY)"
+
+.PHONY: publish
+publish: ## uploads a version to GitHub, as the workflow for a tag does (TAG=… KEY=…)
+	scripts/publish "$$TAG" "$$KEY"
+
 .PHONY: console
 console: ## the web console, which the next build of the control plane embeds
 	scripts/console

@@ -1,0 +1,87 @@
+# Builds and publishes the version of a tag. docs/releases.md has the steps.
+name: Release
+
+on:
+  push:
+    tags: ["v*"]
+
+permissions:
+  contents: read
+
+concurrency:
+  group: release-${{ github.ref }}
+
+jobs:
+  # Refuses a wrong tag or key before anything compiles.
+  check:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 5
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - run: scripts/version "$GITHUB_REF_NAME"
+      - run: scripts/signing-key
+        env:
+          SIGNING_KEY: ${{ secrets.SIGNING_KEY }}
+
+  test:
+    needs: check
+    uses: ./.github/workflows/test.yaml
+
+  archives:
+    needs: check
+    uses: ./.github/workflows/archives.yaml
+
+  packages:
+    needs: check
+    runs-on: ubuntu-24.04
+    timeout-minutes: 150
+    # Packages built on Debian 12 run with glibc 2.34 or newer.
+    container:
+      image: rust:1.95-bookworm
+      options: --init
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - run: scripts/set-up container
+      - run: scripts/signing-key >>"$GITHUB_ENV"
+        env:
+          SIGNING_KEY: ${{ secrets.SIGNING_KEY }}
+      - run: make release
+      - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
+        with:
+          name: release-tree
+          path: target/release-tree
+          if-no-files-found: error
+          retention-days: 7
+
+  # The only job that may write. It compiles nothing.
+  publish:
+    needs: [test, archives, packages]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    permissions:
+      contents: write
+      packages: write
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
+        with:
+          pattern: files-*
+          merge-multiple: true
+          path: target
+      - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
+        with:
+          name: release-tree
+          path: target/release-tree
+      - run: scripts/signing-key >>"$GITHUB_ENV"
+        env:
+          SIGNING_KEY: ${{ secrets.SIGNING_KEY }}
+      - run: scripts/publish "$GITHUB_REF_NAME" "$KEY"
+        env:
+          GH_TOKEN: ${{ github.token }}
+          REGISTRY: ghcr.io
