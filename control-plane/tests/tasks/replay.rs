@@ -48,6 +48,27 @@ impl Asked {
         self.scene.round().await;
     }
 
+    /// A backtest takes these as the notifications that were really sent.
+    async fn assert_history_has_notifications(&self, monitors: [Uuid; 2]) {
+        let opened = self.scene.incident("two").await.opened_at;
+        for monitor in monitors {
+            let now = self.scene.fixture.shared.store.now().await.unwrap();
+            let span = Span {
+                organisation_id: self.scene.organisation(),
+                monitor_id: monitor,
+                from: opened,
+                until: now,
+            };
+            let mut tx = self.scene.fixture.shared.store.read().await.unwrap();
+            let outages = history::outages(&mut tx, span, 9).await.unwrap();
+            let pages = &outages[0].pages;
+            let kinds: Vec<NoticeKind> = pages.iter().map(|page| page.kind).collect();
+            assert_eq!(kinds, [NoticeKind::Opened, NoticeKind::Resolved]);
+            assert!(outages[0].paged_at().is_some_and(|at| at >= outages[0].opened_at));
+            assert_eq!(pages[0].regions, ["eu-west"]);
+        }
+    }
+
     /// What was explained of one group while it was there is in both explanations.
     async fn tells_of_the_group(&self, [one, two, three]: [Uuid; 3]) {
         let id = async |name: &str| self.scene.incident(name).await.id;
@@ -84,24 +105,7 @@ impl Asked {
             of_lead["deliveries"].as_array().unwrap().iter().all(|one| one["through"].is_null())
         );
 
-        // At the time, and in what a backtest takes as really sent.
-        let opened = self.scene.incident("two").await.opened_at;
-        for monitor in [two, three] {
-            let now = self.scene.fixture.shared.store.now().await.unwrap();
-            let span = Span {
-                organisation_id: self.scene.organisation(),
-                monitor_id: monitor,
-                from: opened,
-                until: now,
-            };
-            let mut tx = self.scene.fixture.shared.store.read().await.unwrap();
-            let outages = history::outages(&mut tx, span, 9).await.unwrap();
-            let pages = &outages[0].pages;
-            let kinds: Vec<NoticeKind> = pages.iter().map(|page| page.kind).collect();
-            assert_eq!(kinds, [NoticeKind::Opened, NoticeKind::Resolved]);
-            assert!(outages[0].paged_at().is_some_and(|at| at >= outages[0].opened_at));
-            assert_eq!(pages[0].regions, ["eu-west"]);
-        }
+        self.assert_history_has_notifications([two, three]).await;
         let over = self.scene.incident("two").await.resolved_at.unwrap();
         let asked = async |monitor: Uuid, at: i64| {
             let at = self::at(at);
