@@ -7,6 +7,10 @@
 //! Stop: new connections are refused, commits under way are finished and acknowledged, and sessions
 //! get the reason. All of this takes at most [`limits::SHUTDOWN`].
 
+mod routes;
+
+pub use routes::api_router;
+
 use crate::console;
 use crate::ingest::{self, IngestHandle};
 use crate::keys::{self, Absent};
@@ -18,7 +22,7 @@ use crate::roles::{Role, Roles};
 use crate::server::{self, Certificate, Readiness};
 use crate::settings::{Bound, with_port};
 use crate::shared::Shared;
-use crate::startup::{self, Configured};
+use crate::startup::{self, Configured, known_keys};
 use crate::store::{Store, sealing};
 use crate::tasks::{
     bursts, capacity, census, channels, compaction, correlator, liveness, planner, provider,
@@ -79,13 +83,13 @@ impl App {
     async fn start(configured: Configured, roles: &Roles, hangups: Signal) -> anyhow::Result<Self> {
         let Configured { source, settings, sources, certificate, roots } = configured;
         let store = Store::open(settings.database.url.expose()).await.context("database.url")?;
-        let absent = match keys::are_known(&store).await? {
+        let absent = match known_keys::are_known(&store).await? {
             true => Absent::Refuse,
             false => Absent::Make,
         };
         let keys = keys::open(&settings, roles.signs_assignments(), absent)?;
-        let keys = keys::after_rotation(&store, &settings, keys).await?;
-        keys::require_known(&store, &keys).await?;
+        let keys = known_keys::after_rotation(&store, &settings, keys).await?;
+        known_keys::require_known(&store, &keys).await?;
         let sealed = sealing::seal_stored(&store, &keys).await?;
         if sealed > 0 {
             tracing::info!(rows = sealed, "stored secrets are encrypted");
@@ -133,7 +137,7 @@ impl App {
         let shared = &self.shared;
         if let (Some(listener), Some(reload)) = (self.listener.take(), self.reload.take()) {
             let tls = watch::Sender::new(reload.certificate.as_ref().map(Certificate::acceptor));
-            let router = server::router(shared, roles, self.readiness.clone());
+            let router = routes::router(shared, roles, self.readiness.clone());
             let serving = server::serve(listener, tls.subscribe(), router, tasks.stop.clone());
             tasks.spawn("server", serving);
             tasks.spawn("reload", reload.run(shared.clone(), tls, tasks.stop.clone()));

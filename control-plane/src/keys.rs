@@ -13,18 +13,16 @@
 //! | file | does |
 //! |---|---|
 //! | `keys/files.rs` | reads key files, and creates them at the first start |
-//! | `keys/known.rs` | compares the keys with the database |
 //! | `keys/next.rs` | replaces the wrapping key |
+//! | `startup/known_keys.rs` | compares the keys with the database |
 
 mod files;
-mod known;
 mod next;
 pub(crate) mod seal;
 mod texts;
 
 pub use files::{Absent, KeyFileError, given, open};
-pub use known::{KeyMismatch, are_known, require_known};
-pub use next::{NextKey, after_rotation};
+pub use next::NextKey;
 pub use seal::SealError;
 pub use texts::{KeyFile, KeyTexts};
 
@@ -112,8 +110,12 @@ impl Keys {
             ("link", identity::fingerprint(&self.link).to_string()),
             ("assignment", Fingerprint::of(&self.assignment_public).to_string()),
             ("session", identity::fingerprint(&self.session).to_string()),
-            ("wrapping", wrapping_fingerprint(&self.wrapping)),
+            ("wrapping", self.wrapping_fingerprint()),
         ]
+    }
+
+    pub(crate) fn wrapping_fingerprint(&self) -> String {
+        wrapping_fingerprint(&self.wrapping)
     }
 }
 

@@ -25,6 +25,7 @@ pub mod server;
 pub mod settings;
 pub mod shared;
 pub mod startup;
+mod status;
 pub mod store;
 pub mod tasks;
 pub mod telemetry;

@@ -1,15 +1,14 @@
 //! `hyperverge-control-plane`: the command line.
 
-mod maintenance;
 mod people_command;
 
 use anyhow::Context;
-use clap::{Args, CommandFactory, Parser, Subcommand};
+use clap::{CommandFactory, Parser, Subcommand};
+use hyperverge_control_plane::backup::commands;
 use hyperverge_control_plane::roles::{Role, Roles};
-use hyperverge_control_plane::settings::{self, Settings, Source};
+use hyperverge_control_plane::settings::SettingsArgs;
 use hyperverge_control_plane::store::Store;
 use hyperverge_control_plane::{api, app, clock, limits, server, startup, telemetry, tenants};
-use hyperverge_protocol::settings::Override;
 use rand::RngExt;
 use std::io::{BufRead, IsTerminal, Read, Write};
 use std::path::PathBuf;
@@ -54,9 +53,9 @@ enum Command {
     #[command(hide = true)]
     Man { folder: PathBuf },
     /// Back up the database and the keys, while the control plane runs.
-    Backup(maintenance::BackupArgs),
+    Backup(commands::BackupArgs),
     /// Restore a backup. Stop the control plane first.
-    Restore(maintenance::RestoreArgs),
+    Restore(commands::RestoreArgs),
     /// Encrypt all stored credentials with a new key. Stop every control plane first: the
     /// command refuses while one runs.
     RotateWrappingKey {
@@ -94,34 +93,6 @@ enum OrganisationCommand {
     },
 }
 
-/// Where settings come from. The environment overrides the file, and `--set` overrides both.
-#[derive(Debug, Args)]
-struct SettingsArgs {
-    /// Configuration file (TOML).
-    #[arg(long, value_name = "FILE", env = "HYPERVERGE_CONFIG")]
-    config: Option<PathBuf>,
-    /// Sets one key, and overrides the file and the environment.
-    #[arg(long = "set", value_name = "SECTION.KEY=VALUE")]
-    set: Vec<String>,
-}
-
-impl SettingsArgs {
-    fn source(&self) -> anyhow::Result<Source> {
-        let mut flags = Vec::new();
-        for pair in &self.set {
-            let (key, text) = pair.split_once('=').context("--set needs SECTION.KEY=VALUE")?;
-            flags.push(Override::new(key.trim(), text, "--set"));
-        }
-        let environment = settings::process_environment();
-        Ok(Source { file: self.config.clone(), environment, flags })
-    }
-
-    fn load(&self) -> anyhow::Result<Settings> {
-        let (settings, _) = self.source()?.read()?.into_result()?;
-        Ok(settings)
-    }
-}
-
 #[tokio::main]
 async fn main() -> ExitCode {
     let cli = Cli::parse();
@@ -150,9 +121,11 @@ async fn run(command: Command) -> anyhow::Result<()> {
         Command::Openapi => openapi(),
         Command::Metrics => metrics(),
         Command::Man { folder } => Ok(clap_mangen::generate_to(Cli::command(), folder)?),
-        Command::Backup(args) => maintenance::backup(args).await,
-        Command::Restore(args) => maintenance::restore(args).await,
-        Command::RotateWrappingKey { source } => maintenance::rotate_wrapping_key(&source).await,
+        Command::Backup(args) => print(&commands::backup(args).await?),
+        Command::Restore(args) => print(&commands::restore(args).await?),
+        Command::RotateWrappingKey { source } => {
+            print(&commands::rotate_wrapping_key(&source).await?)
+        }
         Command::Organisation { command } => organisation(command).await,
         Command::People { command } => command.run().await,
         Command::Healthcheck { source } => healthcheck(&source).await,

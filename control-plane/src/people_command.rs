@@ -1,10 +1,11 @@
 //! The commands `people recover` and `people link`.
 
-use super::{SettingsArgs, password, print};
+use super::{password, print};
 use anyhow::Context;
 use clap::Subcommand;
 use hyperverge_control_plane::recovery;
 use hyperverge_control_plane::settings::Settings;
+use hyperverge_control_plane::settings::SettingsArgs;
 use hyperverge_control_plane::store::Store;
 
 #[derive(Debug, Subcommand)]

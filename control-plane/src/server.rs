@@ -7,11 +7,9 @@
 //! | `server/connection.rs` | serves one connection |
 //! | `server/room.rs` | limits the number of connections and their idle time |
 //! | `server/health.rs` | answers health checks |
-//! | `server/bulk.rs` | keeps bulk requests from failing them |
 //!
-//! Everything else is in `crate::api`.
+//! `app/routes.rs` adds the other routes.
 
-mod bulk;
 mod connection;
 mod health;
 mod leftover;
@@ -22,33 +20,24 @@ mod room;
 mod stuck;
 mod tls;
 
-pub(crate) use bulk::BulkWrites;
 pub use health::Readiness;
 pub use listen::serve;
 pub use probe::{ProbeError, probe};
 pub use stuck::Stuck;
 pub use tls::{Certificate, TlsError};
 
-use crate::api;
-use crate::roles::{Role, Roles};
 use crate::shared::Shared;
 use axum::Router;
 use axum::routing::get;
 use std::sync::Arc;
 
-/// Everything that this process serves over TCP.
-pub fn router(shared: &Arc<Shared>, roles: &Roles, readiness: Arc<Readiness>) -> Router {
-    let bulk_writes = readiness.bulk_writes.clone();
-    let operations = Router::new()
+/// The routes for health and metrics.
+pub(crate) fn operations(shared: &Arc<Shared>, readiness: Arc<Readiness>) -> Router {
+    let routes = Router::new()
         .route("/health", get(health::alive))
         .route("/live", get(health::alive))
         .route("/ready", get(health::ready))
         .route("/metrics", get(health::metrics))
         .with_state(health::Health { shared: shared.clone(), readiness });
-    let operations = observe::around(operations, shared);
-    let router = match roles.has(Role::Api) {
-        true => operations.merge(api::routes(shared.clone(), bulk_writes)),
-        false => operations,
-    };
-    api::around(router, shared)
+    observe::around(routes, shared)
 }

@@ -5,14 +5,18 @@
 //! `settings/check.rs`. Secrets are [`Secret`]s, so that no log shows one. Each may also come from
 //! a file (`HYPERVERGE_DATABASE__URL_FILE`).
 
+mod args;
 mod bound;
 mod check;
 mod error;
 mod load;
 mod oidc;
 mod origin;
+pub(crate) mod postgres_urls;
 mod secret;
+pub mod smtp_url;
 
+pub use args::SettingsArgs;
 pub use bound::Bound;
 pub use check::SettingProblem;
 pub use error::LoadError;

@@ -5,8 +5,8 @@
 
 use crate::keys::Keys;
 use crate::metrics::Metrics;
-use crate::pages::KeptPages;
 use crate::settings::Settings;
+use crate::status::PageCache;
 use crate::store::Store;
 use crate::store::status_subscribers::Queue;
 use hyperverge_trust::Roots;
@@ -20,7 +20,7 @@ pub struct Shared {
     pub keys: Keys,
     pub metrics: Metrics,
     pub wake: Wake,
-    pub(crate) status_pages: KeptPages,
+    pub(crate) status_pages: PageCache,
     settings: watch::Sender<Arc<Settings>>,
     roots: watch::Sender<Arc<Roots>>,
 }
@@ -31,7 +31,7 @@ impl Shared {
     pub fn new(store: Store, keys: Keys, settings: Settings) -> Self {
         let settings = watch::Sender::new(Arc::new(settings));
         let (metrics, wake, roots) = (Metrics::new(), Wake::default(), watch::Sender::default());
-        Self { store, keys, metrics, wake, status_pages: KeptPages::default(), settings, roots }
+        Self { store, keys, metrics, wake, status_pages: PageCache::default(), settings, roots }
     }
 
     /// The present settings. A reload may change them at any time, so read them once for each piece

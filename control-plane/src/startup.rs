@@ -1,9 +1,11 @@
 //! Checks the configuration for `serve`, `check-config` and each reload: the settings, the files
 //! that they name, and this machine.
 //!
-//! This creates and changes nothing, and reports all problems together.
+//! This creates and changes nothing, and reports all problems together. Once the database is open,
+//! [`known_keys`] checks the keys against it.
 
 mod key_files;
+pub mod known_keys;
 mod missing_parts;
 
 pub use missing_parts::advice_on_build;

@@ -5,10 +5,10 @@
 //! from the command line, nobody else can register as the owner.
 
 use crate::auth::password::{self, PasswordError, Passwords};
-use crate::auth::{Role, email};
 use crate::clock;
 use crate::store::users::{self, User};
 use crate::store::{Store, StoreError, organisations};
+use hyperverge_control_core::people::{Role, email};
 use hyperverge_protocol::problem::FieldProblem;
 use uuid::Uuid;
 

@@ -15,7 +15,8 @@ use hyperverge_control_core::correlation::{
     CheckReport, Evaluation, Newest, Scope, Seat, SeatAssignment, SlotReport, StateRow,
     StreakCounter, Thresholds, Verdict, evaluate, view,
 };
-use hyperverge_control_core::incident::{self, SubjectKind, flap};
+use hyperverge_control_core::incident::{self, flap};
+use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::{paging, vantage};
 use hyperverge_protocol::monitor::Quorum;
 use hyperverge_protocol::outcome::Outcome;

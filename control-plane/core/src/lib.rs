@@ -8,7 +8,7 @@
 //! | 2 assignment | [`assignment`], [`liveness`] |
 //! | 4 result | [`results`] |
 //! | 5 correlation | [`correlation`], [`vantage`], [`agreement`], [`heartbeat`] |
-//! | 6 incident | [`incident`]; [`evaluation`] takes a monitor through steps 5 and 6 |
+//! | 6 incident | [`incident`], [`subject`], [`severity`]; [`evaluation`] takes a monitor through steps 5 and 6 |
 //! | 7 notification | [`paging`], [`notification`] |
 //!
 //! | other modules | have |
@@ -19,10 +19,11 @@
 //! | [`series`], [`uptime`], [`capacity`] | stored results, time by verdict, disk space |
 //! | [`probe_metrics`], [`watchdog`] | metrics of checks, and whether the steps above work |
 //! | [`secrets`], [`audit`], [`client_address`] | secrets, the audit log, clients behind proxies |
-//! | [`people`] | roles, and whom a sign-in provider admits |
+//! | [`people`] | roles, callers, second factors, and whom a sign-in provider admits |
 //! | [`rate_limit`] | how much of the API one client may use |
 //! | [`trial`] | the result of a monitor that is not saved yet |
 //! | [`sqlite_file`] | the unused bytes of a SQLite file |
+//! | [`time_text`] | times and durations for people |
 //!
 //! Each planner takes an input that can be written as JSON, and returns a plan with its reasons. So
 //! a report of a wrong decision can become a test.
@@ -49,8 +50,11 @@ pub mod rate_limit;
 pub mod results;
 pub mod secrets;
 pub mod series;
+pub mod severity;
 pub mod sqlite_file;
 pub mod status_page;
+pub mod subject;
+pub mod time_text;
 pub mod trial;
 pub mod uptime;
 pub mod vantage;

@@ -1,9 +1,9 @@
 //! Streaks, views and votes.
 
-use hyperverge_control_core::assignment::Slots;
+use hyperverge_control_core::assignment::{Slots, seat_names};
 use hyperverge_control_core::correlation::{
     BurstMark, CheckReport, Newest, RegionState, RegionView, Scope, Seat, SeatAssignment,
-    SlotReport, StateRow, StreakCounter, Taken, Thresholds, Verdict, evaluate, seat_names, view,
+    SlotReport, StateRow, StreakCounter, Taken, Thresholds, Verdict, evaluate, view,
 };
 use hyperverge_protocol::monitor::Quorum;
 use hyperverge_protocol::outcome::Outcome;

@@ -1,13 +1,13 @@
 //! What becomes of what waits: groups, holds, notices.
 
 use hyperverge_control_core::correlation::{Scope, Verdict};
-use hyperverge_control_core::incident::SubjectKind;
 use hyperverge_control_core::notification::NoticeKind::{self, Opened, Resolved, Widened};
 use hyperverge_control_core::notification::hold::{Hold, HoldKind};
 use hyperverge_control_core::paging::{
     Candidate, Cause, CauseKind, EvidenceSelector, Group, GroupRef, Input, Parent, ParentState,
     Plan, Reach, Traits, Waiting, plan, shared,
 };
+use hyperverge_control_core::subject::SubjectKind;
 use proptest::prelude::*;
 use std::collections::BTreeSet;
 use uuid::Uuid;

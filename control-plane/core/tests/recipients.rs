@@ -3,7 +3,6 @@
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use hyperverge_control_core::correlation::{Scope, Verdict};
-use hyperverge_control_core::incident::{Severity, SubjectKind};
 use hyperverge_control_core::notification::Labels;
 use hyperverge_control_core::notification::hold::{Hold, HoldKind, Matchers, Suppression, held};
 use hyperverge_control_core::notification::limits::{
@@ -12,6 +11,8 @@ use hyperverge_control_core::notification::limits::{
 use hyperverge_control_core::notification::route::{
     Facts, Match, Recipients, Route, matching, recipients,
 };
+use hyperverge_control_core::severity::Severity;
+use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_protocol::problem::FieldProblem;
 use proptest::prelude::*;
 use serde_json::{Value, json};

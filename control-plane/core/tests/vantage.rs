@@ -1,6 +1,6 @@
 //! Which agents are at fault themselves.
 
-use hyperverge_control_core::incident::SubjectKind;
+use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::vantage::{Agent, FRESH_MS, HOLD_MS, Input, Look, Plan, Watch, plan};
 use std::collections::BTreeSet;
 

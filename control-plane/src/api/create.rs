@@ -6,7 +6,6 @@
 
 use super::precondition::etag;
 use super::{Api, Problem};
-use crate::auth::Caller;
 use crate::store::audit::{self, Act};
 use crate::store::{Tx, idempotency};
 use axum::extract::FromRequestParts;
@@ -17,6 +16,7 @@ use http::header::{CONTENT_TYPE, ETAG, HeaderName, LOCATION};
 use http::request::Parts;
 use http::{HeaderValue, StatusCode};
 use hyperverge_control_core::audit::changes;
+use hyperverge_control_core::people::Caller;
 use serde::Serialize;
 use serde_json::Value;
 use sha2::{Digest, Sha256};

@@ -4,7 +4,7 @@ use super::caching::Kept;
 use super::cors::Origins;
 use super::page::NextCursor;
 use super::{Api, Problem, client};
-use crate::pages::BADGE_TYPE;
+use crate::status::BADGE_TYPE;
 use axum::body::Body;
 use axum::extract::{MatchedPath, Request, State};
 use axum::middleware::Next;

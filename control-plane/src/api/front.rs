@@ -5,8 +5,8 @@
 //! attacker chose. Their compressed size would then reveal something about the secret.
 
 use crate::limits::COMPRESSED_FROM;
-use crate::pages::at_own_host;
 use crate::shared::Shared;
+use crate::status::at_own_host;
 use axum::Router;
 use axum::body::Body;
 use axum::extract::{OriginalUri, Request};
@@ -23,8 +23,9 @@ use tower_http::normalize_path::NormalizePath;
 /// Adds both to `router`, and serves status pages at their own hosts.
 pub(crate) fn around(router: Router, shared: &Arc<Shared>) -> Router {
     let shared = shared.clone();
-    let router =
-        router.map_request(move |request| at_own_host(&shared, forget_original_uri(request)));
+    let router = router.map_request(move |request| {
+        at_own_host(&shared.status_pages, &shared.settings().server, forget_original_uri(request))
+    });
     Router::new()
         .fallback_service(NormalizePath::trim_trailing_slash(router))
         .layer(from_fn(compress))

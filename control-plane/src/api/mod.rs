@@ -1,4 +1,4 @@
-//! The REST API, and the routes of the console and of status pages.
+//! The REST API. The console and the public pages use its state and layers too.
 //!
 //! A simple resource is one file under `v1/`, and uses the handlers of `resource`. Other resources are a
 //! folder, with a file for each endpoint. `#[utoipa::path]` has the path and the documentation of an
@@ -10,7 +10,7 @@
 //! 2. Add a row to the matrix in `tests/api/tenancy.rs`.
 //! 3. Run `hyperverge-control-plane openapi > docs/openapi.json`.
 //!
-//! [`crate::auth`] checks who may call a handler. These modules do the rest:
+//! [`caller`] checks who may call a handler. These modules do the rest:
 //!
 //! | module | gives |
 //! |---|---|
@@ -31,6 +31,7 @@
 mod admission;
 mod body;
 mod caching;
+pub mod caller;
 pub mod client;
 mod cors;
 pub mod create;
@@ -58,8 +59,8 @@ use crate::auth::password::Passwords;
 use crate::auth::recent::RecentPasswords;
 use crate::auth::throttle::Throttle;
 use crate::limits;
-use crate::server::BulkWrites;
 use crate::shared::Shared;
+use crate::store::BulkWrites;
 use axum::Router;
 use axum::middleware::from_fn_with_state;
 use axum::response::{IntoResponse, Response};
@@ -110,19 +111,17 @@ impl Api {
     }
 }
 
-/// All HTTP routes except health and metrics. Serve it with
-/// `into_make_service_with_connect_info::<SocketAddr>()`, because the limits on sign-ins need the
-/// client's address.
-pub fn router(shared: Arc<Shared>) -> Router {
-    around(routes(shared.clone(), Arc::default()), &shared)
-}
-
-/// The routes of [`router`] without [`around`], so that other routes can be added first.
-pub(crate) fn routes(shared: Arc<Shared>, bulk_writes: Arc<BulkWrites>) -> Router {
+/// The routes of the API and `others`, with the same state and layers. [`around`] is still missing,
+/// so that more routes can be added first.
+pub(crate) fn routes(
+    shared: Arc<Shared>,
+    bulk_writes: Arc<BulkWrites>,
+    others: Router<Api>,
+) -> Router {
     let (routes, _) = v1::routes().split_for_parts();
     layered(
         Api { bulk_writes, ..Api::new(shared) },
-        routes.merge(crate::console::router()).merge(crate::pages::router()).merge(ping::router()),
+        routes.merge(others).merge(ping::router()),
         limits::REQUEST,
     )
 }

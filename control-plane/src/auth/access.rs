@@ -4,8 +4,8 @@
 //! checks form, issuer, audience and expiry. ed25519-dalek verifies the signature strictly, as the
 //! library's crypto provider, because the library's own one includes RSA and older curves.
 
-use crate::auth::Role;
 use ed25519_dalek::{Signature, Signer as _, SigningKey, VerifyingKey};
+use hyperverge_control_core::people::Role;
 use hyperverge_protocol::identity;
 use jsonwebtoken::crypto::{CryptoProvider, JwtSigner, JwtVerifier, KeyUtils};
 use jsonwebtoken::errors::{Error, ErrorKind};

@@ -1,9 +1,10 @@
 //! Which ways to sign in an account has.
 
-use super::{Role, oidc};
+use super::oidc;
 use crate::settings::OidcSettings;
 use crate::store::users::User;
 use crate::store::{StoreError, Tx, accounts, identities};
+use hyperverge_control_core::people::Role;
 use uuid::Uuid;
 
 /// Whether the provider serves this organisation.

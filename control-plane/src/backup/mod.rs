@@ -7,6 +7,7 @@
 //!
 //! | file | does |
 //! |---|---|
+//! | `commands` | the options and the output of the commands |
 //! | `passphrase` | reads the passphrase |
 //! | `keys` | encrypts the keys |
 //! | `facts` | reads and writes the table `hyperverge_backup` |
@@ -19,6 +20,7 @@
 //! | `rotate` | `rotate-wrapping-key`: encrypts stored credentials with another key |
 
 mod alone;
+pub mod commands;
 mod create;
 mod facts;
 mod keys;

@@ -2,7 +2,8 @@
 //! [`crate::store::Store::open`] would.
 
 use super::{BackupError, database_error};
-use crate::store::{postgres_urls, writable_postgres};
+use crate::settings::postgres_urls;
+use crate::store::writable_postgres;
 use sqlx::postgres::PgConnection;
 use sqlx::{Connection, Row};
 use std::path::Path;

@@ -11,6 +11,7 @@ use super::sealed::{Rekey, everything};
 use crate::keys::{self, Absent, NextKey};
 use crate::params;
 use crate::settings::Settings;
+use crate::startup::known_keys;
 use crate::store::{Dialect, Store, Tx, sealing};
 use std::path::PathBuf;
 
@@ -35,11 +36,13 @@ pub async fn rotate_wrapping_key(settings: &Settings) -> Result<Rotated, BackupE
     let store = Store::open(&labelled(settings.database.url.expose())).await?;
     let keys = keys::open(settings, false, Absent::Refuse).map_err(|error| refused(&error))?;
     let keys = match settings.keys.wrapping.is_empty() {
-        true => keys::after_rotation(&store, settings, keys).await.map_err(|e| refused(&e))?,
+        true => {
+            known_keys::after_rotation(&store, settings, keys).await.map_err(|e| refused(&e))?
+        }
         // The key of the last rotation may exist only in its file, which this would replace.
         false => keys,
     };
-    keys::require_known(&store, &keys).await.map_err(|error| refused(&error))?;
+    known_keys::require_known(&store, &keys).await.map_err(|error| refused(&error))?;
     sealing::seal_stored(&store, &keys).await?;
     make_parent(&settings.keys_dir().join("key"))?;
     let next = NextKey::make(settings).map_err(|error| refused(&error))?;

@@ -5,11 +5,10 @@
 use super::rotate::Rotated;
 use crate::api::create::sealed_answer_place;
 use crate::keys::{Keys, NextKey, SealError};
-use crate::notify::{
-    sealed_config_place, sealed_previous_place, sealed_secret_place, sealed_signer_place,
-};
+use crate::notify::{sealed_previous_place, sealed_secret_place, sealed_signer_place};
 use crate::params;
 use crate::store::assignments::sealed_part_place;
+use crate::store::channel_secrets::sealed_config_place;
 use crate::store::heartbeats::sealed_key_place;
 use crate::store::identities::sealed_refresh_place;
 use crate::store::second_factors::sealed_factor_place;

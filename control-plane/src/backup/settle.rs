@@ -18,7 +18,9 @@ use crate::limits::UNSENT_PRINTED;
 use crate::store::incidents::{self, Subject};
 use crate::store::restored::{self, Untold};
 use crate::store::{Store, StoreError, Tx, monitors};
-use hyperverge_control_core::incident::{Change, Ending, EventKind, SILENT, SubjectKind};
+use hyperverge_control_core::correlation::SILENT;
+use hyperverge_control_core::incident::{Change, Ending, EventKind};
+use hyperverge_control_core::subject::SubjectKind;
 
 pub use crate::store::restored::Unsent;
 

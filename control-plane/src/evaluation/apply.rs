@@ -4,7 +4,7 @@ use super::{EvaluationSummary, LoadedMonitor};
 use crate::store::incidents::{self, NewChange, Subject};
 use crate::store::states::{self, Place};
 use crate::store::{StoreError, Tx};
-use hyperverge_control_core::incident::SubjectKind;
+use hyperverge_control_core::subject::SubjectKind;
 use uuid::Uuid;
 
 /// Writes region states, verdicts and incidents. Takes the incident changes out of `monitors`, and

@@ -5,7 +5,8 @@ use crate::store::incidents::{self, Subject};
 use crate::store::states::{self, MonitorState};
 use crate::store::{StoreError, Tx, bursts, uptime};
 use hyperverge_control_core::correlation::Verdict;
-use hyperverge_control_core::incident::{Ending, SubjectKind, end as end_incident};
+use hyperverge_control_core::incident::{Ending, end as end_incident};
+use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_protocol::monitor::MonitorSpec;
 use uuid::Uuid;
 

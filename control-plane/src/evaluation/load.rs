@@ -4,7 +4,7 @@ use crate::store::incidents::{self, Incident};
 use crate::store::states::{self, MonitorState};
 use crate::store::{StoreError, Tx};
 use hyperverge_control_core::evaluation::{MonitorChanges, MonitorSnapshot};
-use hyperverge_control_core::incident::SubjectKind;
+use hyperverge_control_core::subject::SubjectKind;
 use std::collections::BTreeMap;
 use uuid::Uuid;
 

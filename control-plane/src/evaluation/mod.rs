@@ -12,6 +12,7 @@
 //! Verdict, incident, timeline and pending notification are committed together or not at all.
 
 mod apply;
+mod channels;
 mod end;
 mod jobs;
 mod load;
@@ -23,6 +24,7 @@ use hyperverge_control_core::evaluation as core;
 use uuid::Uuid;
 
 pub(crate) use apply::apply;
+pub(crate) use channels::{evaluate_channel, report_no_more};
 pub use end::end;
 pub use jobs::evaluate_jobs;
 pub(crate) use load::{LoadedMonitor, load};

@@ -3,14 +3,12 @@
 //! A rotation writes the new key to `wrapping.key.next`, encrypts everything again in one
 //! transaction, and renames the file to `wrapping.key`. The transaction also stores the fingerprint
 //! of the new key. So after a crash, the database shows which of the two files counts, and
-//! [`after_rotation`] finishes the rotation at the next start.
+//! [`crate::startup::known_keys::after_rotation`] finishes the rotation at the next start.
 
 use super::files::{KeyFileError, failed, thirty_two, write_new};
 use super::seal::{self, SealError};
 use super::{Keys, wrapping_fingerprint};
-use crate::params;
 use crate::settings::Settings;
-use crate::store::{Store, StoreError};
 use rand::RngExt;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -34,7 +32,7 @@ impl NextKey {
     }
 
     /// The key that an interrupted rotation left.
-    fn find(settings: &Settings) -> Result<Option<Self>, KeyFileError> {
+    pub(crate) fn find(settings: &Settings) -> Result<Option<Self>, KeyFileError> {
         let path = settings.keys_dir().join(NEXT);
         match fs::read_to_string(&path) {
             Ok(text) => Ok(thirty_two(&text).map(|key| Self { key, path })),
@@ -86,41 +84,4 @@ impl std::fmt::Debug for NextKey {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("NextKey").field("path", &self.path).finish_non_exhaustive()
     }
-}
-
-/// Why an interrupted rotation cannot be finished.
-#[derive(Debug, thiserror::Error)]
-pub enum RotationError {
-    #[error(transparent)]
-    File(#[from] KeyFileError),
-    #[error(transparent)]
-    Store(#[from] StoreError),
-}
-
-/// Uses the next wrapping key if the database is already encrypted with it.
-pub async fn after_rotation(
-    store: &Store,
-    settings: &Settings,
-    keys: Keys,
-) -> Result<Keys, RotationError> {
-    const KNOWN: &str = "SELECT fingerprint FROM key_fingerprints WHERE name = 'wrapping'";
-    let mut tx = store.read().await?;
-    let row = tx.fetch_optional(KNOWN, params![]).await?;
-    let known: Option<String> = row.map(|row| row.get("fingerprint")).transpose()?;
-    drop(tx);
-    // If all keys come from the environment, this process may be unable to read their folder.
-    if known.is_none() || known == Some(wrapping_fingerprint(&keys.wrapping)) {
-        return Ok(keys);
-    }
-    let next = NextKey::find(settings)?.filter(|next| known == Some(next.fingerprint()));
-    let Some(next) = next else { return Ok(keys) };
-    if next.put_in_place(settings)? {
-        tracing::info!("the rotation of the wrapping key is finished");
-    } else {
-        tracing::warn!(
-            file = %next.path().display(),
-            "keys.wrapping is the key before the last rotation; put the text of this file in its place"
-        );
-    }
-    Ok(Keys { wrapping: next.key, ..keys })
 }

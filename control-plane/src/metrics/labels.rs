@@ -6,9 +6,9 @@
 
 use hyperverge_control_core::correlation::Scope;
 use hyperverge_control_core::correlation::burst::SkipReason;
-use hyperverge_control_core::incident::SubjectKind;
 use hyperverge_control_core::notification::ChannelKind;
 use hyperverge_control_core::paging::{CauseKind, HoldReason};
+use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_protocol::wire::{MissedReason, Outcome, RefusalCode};
 use strum::{AsRefStr, IntoStaticStr, VariantArray};
 

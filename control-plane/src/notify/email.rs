@@ -5,17 +5,14 @@
 //! thread.
 
 mod letter;
-mod server;
 mod session;
-
-pub use server::{SmtpUrlRule, judge_smtp_url};
 
 use super::connect::Connector;
 use super::sender::{NotifyError, Progress};
 use crate::settings::MailSettings;
+use crate::settings::smtp_url::SmtpServer;
 use hyperverge_control_core::notification::{AttemptResult, Outgoing};
 use lettre::message::Mailbox;
-use server::SmtpServer;
 
 /// Sends mail.
 #[derive(Debug)]

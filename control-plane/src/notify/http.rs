@@ -19,9 +19,8 @@ use hyper::body::Incoming;
 use hyper::client::conn::http1;
 use hyper_util::rt::TokioIo;
 use hyperverge_control_core::notification::{
-    AttemptResult, ChannelConfig, HttpAnswer, HttpRequest, Outgoing,
+    AttemptResult, ChannelConfig, HttpAnswer, HttpRequest, Outgoing, redact_answer,
 };
-use hyperverge_control_core::secrets::redact_answer;
 use hyperverge_protocol::egress::parse_url;
 use std::time::Duration;
 use tokio_util::task::AbortOnDropHandle;

@@ -2,10 +2,11 @@
 
 use super::config::OpenChannel;
 use super::connect::{ConnectError, Connector};
-use super::email::{EmailSender, SmtpUrlRule};
+use super::email::EmailSender;
 use super::http;
 use crate::limits::FOLLOW_UP;
 use crate::settings::Settings;
+use crate::settings::smtp_url::SmtpUrlRule;
 use hyperverge_control_core::notification::{AttemptResult, Outgoing, Payload};
 use hyperverge_trust::Roots;
 use serde_json::Value;

@@ -7,7 +7,6 @@ use super::action::{acknowledge, silence};
 use super::page;
 use crate::api::client::ClientNetwork;
 use crate::api::{Api, Problem};
-use crate::auth::{Caller, Role};
 use crate::notify::ActionTicket;
 use crate::store::channels::{self, Channel};
 use crate::store::incidents::{self, Incident};
@@ -15,7 +14,9 @@ use axum::extract::{Form, Path, State};
 use axum::response::Response;
 use axum::{Router, routing::get};
 use http::StatusCode;
-use hyperverge_control_core::incident::{IncidentState, SubjectKind};
+use hyperverge_control_core::incident::IncidentState;
+use hyperverge_control_core::people::{Caller, Role};
+use hyperverge_control_core::subject::SubjectKind;
 use maud::{Markup, html};
 use serde::Deserialize;
 

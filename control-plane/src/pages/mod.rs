@@ -4,8 +4,6 @@ mod action;
 mod incident_link;
 mod status;
 
-pub(crate) use status::{BADGE_TYPE, KeptPages, at_own_host, keep, post_for_programs, preview};
-
 use crate::api::Api;
 use crate::limits::FORM_BYTES;
 use axum::Router;

@@ -9,14 +9,13 @@
 //! The check really writes, because a full disk or a standby still answers reads. Its result is
 //! kept for a second, so that frequent requests do not load the database.
 
-use super::bulk::BulkWrites;
 use super::stuck::Stuck;
 use crate::clock;
 use crate::limits::{READY_BEHIND_BULK, READY_PROBE};
 use crate::params;
 use crate::roles::Roles;
 use crate::shared::Shared;
-use crate::store::{Store, StoreError};
+use crate::store::{BulkWrites, Store, StoreError};
 use crate::telemetry;
 use axum::Json;
 use axum::extract::State;
@@ -37,7 +36,7 @@ pub struct Readiness {
     roles: Vec<&'static str>,
     stopping: AtomicBool,
     last: Mutex<Option<(Instant, bool)>>,
-    pub(super) bulk_writes: Arc<BulkWrites>,
+    pub(crate) bulk_writes: Arc<BulkWrites>,
     /// Whether only a restart helps.
     pub stuck: Stuck,
 }

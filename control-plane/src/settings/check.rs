@@ -3,10 +3,10 @@
 //! If another part of the program parses a value, its parser is also used here. So a value that is
 //! accepted at start is never refused later.
 
+use super::postgres_urls;
+use super::smtp_url::judge_smtp_url;
 use super::{Settings, Sources, origin};
 use crate::limits::{CORS_ORIGINS, PAGE_HOSTS, TRUSTED_PROXIES};
-use crate::notify::judge_smtp_url;
-use crate::store::postgres_urls;
 use hyperverge_protocol::egress::{Cidr, parse_endpoint, parse_url};
 use sqlx::sqlite::SqliteConnectOptions;
 use std::net::SocketAddr;

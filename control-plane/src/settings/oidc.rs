@@ -2,7 +2,7 @@
 
 use super::Secret;
 use super::check::Checker;
-use crate::auth::email::is_domain;
+use hyperverge_control_core::people::email::is_domain;
 use hyperverge_control_core::people::{Policy, Role};
 use hyperverge_protocol::egress::parse_url;
 use serde::{Deserialize, Serialize};

@@ -14,8 +14,8 @@ use super::links::{self, INVITATION, Link, RESET};
 use super::tokens::{self, EnrollmentToken};
 use super::users::{self, User};
 use super::{StoreError, Tx, api_tokens, login_sessions};
-use crate::auth::Role;
 use crate::params;
+use hyperverge_control_core::people::Role;
 use uuid::Uuid;
 
 /// What a person issued, by themselves or with one of their API tokens, and what still works.

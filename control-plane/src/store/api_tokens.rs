@@ -1,8 +1,8 @@
 //! API tokens for programs. The database has only their hashes.
 
 use super::{Row, StoreError, Tx};
-use crate::auth::Role;
 use crate::{from_row, params};
+use hyperverge_control_core::people::Role;
 use std::collections::BTreeSet;
 use uuid::Uuid;
 

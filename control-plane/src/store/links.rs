@@ -1,8 +1,8 @@
 //! Links for invitations and new passwords. Each works once.
 
 use super::{Row, StoreError, Tx};
-use crate::auth::Role;
 use crate::{from_row, params};
+use hyperverge_control_core::people::Role;
 use uuid::Uuid;
 
 /// The purposes of links, as they are stored.

@@ -4,8 +4,8 @@
 //! appears again, its family ends, together with the access tokens that name it.
 
 use super::{Row, StoreError, Tx};
-use crate::auth::Role;
 use crate::{from_row, params};
+use hyperverge_control_core::people::Role;
 use uuid::Uuid;
 
 /// A refresh token.

@@ -2,8 +2,8 @@
 
 use super::{StoreError, Tx, monitors};
 use crate::params;
-use hyperverge_control_core::incident::SubjectKind;
 use hyperverge_control_core::paging::NotifiedChannels;
+use hyperverge_control_core::subject::SubjectKind;
 use std::collections::BTreeMap;
 use uuid::Uuid;
 

@@ -3,7 +3,7 @@
 
 use super::{Row, StoreError, Tx};
 use crate::{from_row, params};
-use hyperverge_control_core::incident::SubjectKind;
+use hyperverge_control_core::subject::SubjectKind;
 use uuid::Uuid;
 
 /// A notification in the backup that was not sent.

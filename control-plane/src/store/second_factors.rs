@@ -1,9 +1,9 @@
 //! Second factors: the encrypted secret of a person's authenticator, and recovery codes.
 
 use super::{StoreError, Tx};
-use crate::auth::second_factor::SecondFactor;
 use crate::keys::Keys;
 use crate::params;
+use hyperverge_control_core::people::second_factor::SecondFactor;
 use uuid::Uuid;
 
 /// The encryption binds a secret to its person.

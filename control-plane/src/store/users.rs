@@ -1,8 +1,8 @@
 //! People, and their role in their organisation. Each person belongs to one.
 
 use super::{Row, StoreError, Tx};
-use crate::auth::Role;
 use crate::{among, from_row, params};
+use hyperverge_control_core::people::Role;
 use uuid::Uuid;
 
 /// In place of the hash, for an account without a password.

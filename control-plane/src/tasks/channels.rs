@@ -2,14 +2,9 @@
 
 use super::reconcile;
 use crate::clock;
+use crate::evaluation::evaluate_channel;
 use crate::shared::Shared;
-use crate::store::channels::{self, Channel};
-use crate::store::incidents::{self, Subject};
-use crate::store::{StoreError, Tx, deliveries, leases, organisations};
-use hyperverge_control_core::incident::{
-    CHANNEL_FAILS_MS, SubjectKind, channel_fails, channel_works,
-};
-use serde_json::json;
+use crate::store::{StoreError, channels, leases, organisations};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::Notify;
@@ -36,7 +31,7 @@ pub async fn round(shared: &Shared, holder: Uuid) -> Result<(), StoreError> {
     let mut has_changed = false;
     for organisation in organisations::ids(&mut tx).await? {
         for channel in channels::all(&mut tx, organisation).await? {
-            has_changed |= look(&mut tx, &channel, now).await?;
+            has_changed |= evaluate_channel(&mut tx, &channel, now).await?;
         }
     }
     tx.commit().await?;
@@ -44,34 +39,4 @@ pub async fn round(shared: &Shared, holder: Uuid) -> Result<(), StoreError> {
         shared.wake.correlator.notify_one();
     }
     Ok(())
-}
-
-/// Resolves the incident of a channel that is being deleted.
-pub(crate) async fn report_no_more(
-    tx: &mut Tx,
-    channel: &Channel,
-    now: i64,
-) -> Result<(), StoreError> {
-    look(tx, &Channel { failing_since: None, ..channel.clone() }, now).await.map(drop)
-}
-
-/// Opens or resolves the incident of a channel. Returns whether it did.
-async fn look(tx: &mut Tx, channel: &Channel, now: i64) -> Result<bool, StoreError> {
-    let (organisation, name) = (channel.organisation_id, &channel.name);
-    let (kind, id) = (SubjectKind::Channel, channel.id.to_string());
-    let failing = channel.failing_since.filter(|_| channel.is_wanted());
-    let open = incidents::open_of(tx, organisation, kind, &id).await?;
-    let (known, change) = match (open, failing) {
-        (None, Some(since)) if channel.disabled.is_some() || now - since >= CHANNEL_FAILS_MS => {
-            let last = deliveries::last_error(tx, organisation, channel.id).await?;
-            let why = channel.disabled.clone().or(last).unwrap_or_default();
-            (None, channel_fails(name, since, &why, now))
-        }
-        (Some((incident, open)), None) => (Some(incident), channel_works(&open, name, now)),
-        _ => return Ok(false),
-    };
-    let subject = Subject { kind, id, name: name.clone() };
-    tracing::warn!(summary = change.summary, "a channel");
-    incidents::record(tx, organisation, &subject, known.as_ref(), &change, &json!({}), now).await?;
-    Ok(true)
 }

@@ -2,14 +2,19 @@
 
 use super::reconcile;
 use crate::limits::STATUS_PAGE_AGE;
-use crate::pages::keep;
 use crate::shared::Shared;
+use crate::store::StoreError;
 use std::sync::Arc;
 use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 
 /// Runs until stopped.
 pub async fn run(shared: Arc<Shared>, stop: CancellationToken) {
-    reconcile("status_pages", &shared, &Notify::new(), STATUS_PAGE_AGE, stop, || keep(&shared))
+    reconcile("status_pages", &shared, &Notify::new(), STATUS_PAGE_AGE, stop, || round(&shared))
         .await;
+}
+
+async fn round(shared: &Shared) -> Result<(), StoreError> {
+    let settings = shared.settings();
+    shared.status_pages.refresh(&shared.store, &settings.server).await
 }

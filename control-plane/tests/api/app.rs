@@ -6,13 +6,14 @@ use axum::extract::connect_info::MockConnectInfo;
 use http::header::{AUTHORIZATION, CONTENT_TYPE};
 use http::{HeaderMap, Method, Request, StatusCode};
 use http_body_util::BodyExt;
-use hyperverge_control_plane::auth::{Role, password::Passwords};
+use hyperverge_control_core::people::Role;
+use hyperverge_control_plane::auth::password::Passwords;
 use hyperverge_control_plane::keys::Keys;
 use hyperverge_control_plane::settings::{Secret, Settings};
 use hyperverge_control_plane::shared::Shared;
 use hyperverge_control_plane::store::users::User;
 use hyperverge_control_plane::store::{Store, organisations, users};
-use hyperverge_control_plane::{api, clock};
+use hyperverge_control_plane::{app, clock};
 use serde_json::{Value, json};
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -98,7 +99,7 @@ impl App {
     fn of(shared: Shared) -> Self {
         let shared = Arc::new(shared);
         let peer = MockConnectInfo(SocketAddr::from(([192, 0, 2, 1], 1)));
-        let router = api::router(Arc::clone(&shared)).layer(peer);
+        let router = app::api_router(&shared).layer(peer);
         Self { router, shared, _dir: None }
     }
 

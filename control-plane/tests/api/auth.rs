@@ -1,7 +1,7 @@
 //! Registering, signing in, staying signed in, and being signed out.
 
 use crate::app::{App, PASSWORD};
-use hyperverge_control_plane::auth::Role;
+use hyperverge_control_core::people::Role;
 use hyperverge_control_plane::store::users;
 use serde_json::{Value, json};
 

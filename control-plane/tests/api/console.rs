@@ -5,7 +5,7 @@ use crate::channels::{dead_letter, webhook};
 use axum::body::Body;
 use http::Request;
 use http::header::{CONTENT_TYPE, COOKIE, SET_COOKIE};
-use hyperverge_control_plane::auth::Role;
+use hyperverge_control_core::people::Role;
 use serde_json::{Value, json};
 
 /// Asks for the board until it shows something new.

@@ -3,8 +3,8 @@
 use crate::app::App;
 use crate::back_ends::on_both;
 use crate::scene::Scene;
+use hyperverge_control_core::people::Role;
 use hyperverge_control_plane::api::Timestamp;
-use hyperverge_control_plane::auth::Role;
 use hyperverge_control_plane::store::Store;
 use serde_json::json;
 use uuid::Uuid;

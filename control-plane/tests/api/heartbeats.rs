@@ -4,7 +4,7 @@ use crate::app::App;
 use crate::back_ends::on_both;
 use axum::body::Body;
 use http::{Method, Request};
-use hyperverge_control_plane::auth::Role;
+use hyperverge_control_core::people::Role;
 use hyperverge_control_plane::tasks::liveness;
 use hyperverge_control_plane::{clock, params};
 use serde_json::{Value, json};

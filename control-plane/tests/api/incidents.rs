@@ -3,8 +3,10 @@
 use crate::app::App;
 use http::Method;
 use hyperverge_control_core::correlation::{RegionState, RegionView, Scope, Verdict};
-use hyperverge_control_core::incident::{Change, EventKind, Severity, SubjectKind};
-use hyperverge_control_plane::auth::Role;
+use hyperverge_control_core::incident::{Change, EventKind};
+use hyperverge_control_core::people::Role;
+use hyperverge_control_core::severity::Severity;
+use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_plane::clock;
 use hyperverge_control_plane::store::incidents::{self, Subject};
 use hyperverge_control_plane::store::states::{self, MonitorState};

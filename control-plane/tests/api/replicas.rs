@@ -6,7 +6,7 @@ use crate::back_ends::on_both;
 use axum::body::Body;
 use futures_util::future::join_all;
 use http::Request;
-use hyperverge_control_plane::auth::Role;
+use hyperverge_control_core::people::Role;
 use hyperverge_control_plane::store::Store;
 use serde_json::{Value, json};
 

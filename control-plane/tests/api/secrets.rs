@@ -2,8 +2,8 @@
 
 use crate::app::App;
 use http::Method;
-use hyperverge_control_plane::auth::Role;
-use hyperverge_control_plane::notify::whole_config;
+use hyperverge_control_core::people::Role;
+use hyperverge_control_plane::store::channel_secrets::whole_config;
 use hyperverge_control_plane::store::channels;
 use serde_json::{Value, json};
 use uuid::Uuid;

@@ -6,7 +6,7 @@ use crate::fleet::{Fleet, row};
 use hyperverge_control_core::backtest::Question;
 use hyperverge_control_core::correlation::{Evaluation, RegionState, Verdict};
 use hyperverge_control_core::history::{Asked, Replay};
-use hyperverge_control_core::incident::SubjectKind;
+use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_plane::backtest::backtest;
 use hyperverge_control_plane::clock;
 use hyperverge_control_plane::params;

@@ -5,10 +5,11 @@ use hyperverge_control_core::notification::{
     SlackWebhookConfig, WebhookConfig,
 };
 use hyperverge_control_plane::keys::Keys;
-use hyperverge_control_plane::notify::{Notifier, Pace, Senders, SigningSecret, conceal};
+use hyperverge_control_plane::notify::{Notifier, Pace, Senders, SigningSecret};
 use hyperverge_control_plane::settings::{Secret, Settings};
 use hyperverge_control_plane::shared::Shared;
 use hyperverge_control_plane::store::Store;
+use hyperverge_control_plane::store::channel_secrets::conceal;
 use hyperverge_control_plane::store::channels::{self, Channel};
 use hyperverge_control_plane::store::deliveries::{self, Delivery, NewDelivery};
 use hyperverge_control_plane::{clock, params};

@@ -5,6 +5,7 @@ use crate::program::{Output, Place};
 use hyperverge_control_plane::keys::{self, Absent, Keys};
 use hyperverge_control_plane::params;
 use hyperverge_control_plane::settings::{Secret, Settings};
+use hyperverge_control_plane::startup::known_keys;
 use hyperverge_control_plane::store::Store;
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -48,7 +49,7 @@ impl Place {
         settings.keys.dir = self.at("keys");
         let store = Store::open(database).await.unwrap();
         let keys = keys::open(&settings, true, Absent::Make).unwrap();
-        keys::require_known(&store, &keys).await.unwrap();
+        known_keys::require_known(&store, &keys).await.unwrap();
         store.close().await;
         (settings, keys)
     }

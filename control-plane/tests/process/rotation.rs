@@ -3,11 +3,12 @@
 use crate::back_ends::fresh_postgres;
 use crate::program::Place;
 use hyperverge_control_core::notification::{ChannelConfig, WebhookConfig};
+use hyperverge_control_core::people::Role;
 use hyperverge_control_core::status_page::SubscriberKind;
-use hyperverge_control_plane::auth::Role;
 use hyperverge_control_plane::keys::{self, Absent, Keys};
 use hyperverge_control_plane::notify::SigningSecret;
 use hyperverge_control_plane::settings::Settings;
+use hyperverge_control_plane::startup::known_keys;
 use hyperverge_control_plane::store::Store;
 use hyperverge_control_plane::store::channels::{self, Channel};
 use hyperverge_control_plane::store::identities::{self, Identity, sealed_refresh_place};
@@ -73,8 +74,8 @@ impl Installation {
     async fn starts_and_reads_the_credential(&self) -> Keys {
         let store = Store::open(self.settings.database.url.expose()).await.unwrap();
         let keys = keys::open(&self.settings, true, Absent::Refuse).unwrap();
-        let keys = keys::after_rotation(&store, &self.settings, keys).await.unwrap();
-        keys::require_known(&store, &keys).await.unwrap();
+        let keys = known_keys::after_rotation(&store, &self.settings, keys).await.unwrap();
+        known_keys::require_known(&store, &keys).await.unwrap();
         let mut tx = store.read().await.unwrap();
         let channel = channels::get(&mut tx, self.organisation, self.channel).await.unwrap();
         drop(tx);

@@ -2,7 +2,8 @@
 
 use crate::back_ends::on_both;
 use hyperverge_control_plane::clock;
-use hyperverge_control_plane::keys::{self, KeyMismatch, Keys};
+use hyperverge_control_plane::keys::Keys;
+use hyperverge_control_plane::startup::known_keys::{self, KeyMismatch};
 
 /// For what is sealed, in tests that open nothing.
 pub(crate) fn keys() -> Keys {
@@ -13,12 +14,12 @@ pub(crate) fn keys() -> Keys {
 async fn a_replica_with_other_keys_is_told_which_one_differs() {
     on_both(async |store| {
         let ours = Keys::generate(&mut clock::rng());
-        keys::require_known(&store, &ours).await.unwrap();
-        keys::require_known(&store, &ours).await.unwrap();
+        known_keys::require_known(&store, &ours).await.unwrap();
+        known_keys::require_known(&store, &ours).await.unwrap();
         let others = Keys::generate(&mut clock::rng());
-        let refused = keys::require_known(&store, &others).await.unwrap_err();
+        let refused = known_keys::require_known(&store, &others).await.unwrap_err();
         assert!(matches!(refused, KeyMismatch::Differs { name: "link", .. }), "{refused}");
-        keys::require_known(&store, &ours).await.unwrap();
+        known_keys::require_known(&store, &ours).await.unwrap();
     })
     .await;
 }
@@ -27,11 +28,13 @@ async fn a_replica_with_other_keys_is_told_which_one_differs() {
 async fn of_two_that_start_at_once_with_different_keys_one_is_refused() {
     on_both(async |store| {
         let [a, b] = [(); 2].map(|()| Keys::generate(&mut clock::rng()));
-        let (first, second) =
-            tokio::join!(keys::require_known(&store, &a), keys::require_known(&store, &b));
+        let (first, second) = tokio::join!(
+            known_keys::require_known(&store, &a),
+            known_keys::require_known(&store, &b)
+        );
         assert_ne!(first.is_ok(), second.is_ok(), "{first:?} {second:?}");
         let winner = if first.is_ok() { &a } else { &b };
-        keys::require_known(&store, winner).await.unwrap();
+        known_keys::require_known(&store, winner).await.unwrap();
     })
     .await;
 }

@@ -2,7 +2,7 @@
 
 use crate::back_ends::on_both;
 use hyperverge_control_core::client_address::Network;
-use hyperverge_control_plane::auth::Role;
+use hyperverge_control_core::people::Role;
 use hyperverge_control_plane::store::users::{self, User};
 use hyperverge_control_plane::store::{Tx, known_addresses};
 use hyperverge_control_plane::{clock, limits, params};

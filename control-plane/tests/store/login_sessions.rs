@@ -1,7 +1,7 @@
 //! Refresh tokens: good once, in families that end together.
 
 use crate::back_ends::on_both;
-use hyperverge_control_plane::auth::Role;
+use hyperverge_control_core::people::Role;
 use hyperverge_control_plane::clock;
 use hyperverge_control_plane::store::login_sessions::{self, LoginSession, Use};
 use hyperverge_control_plane::store::users::{self, User};

@@ -1,7 +1,7 @@
 //! Organisations, people, and the one who came first.
 
 use crate::back_ends::on_both;
-use hyperverge_control_plane::auth::Role;
+use hyperverge_control_core::people::Role;
 use hyperverge_control_plane::clock;
 use hyperverge_control_plane::store::users::{self, User};
 use hyperverge_control_plane::store::{Store, StoreError, organisations};

@@ -3,9 +3,9 @@
 use crate::back_ends::on_both;
 use crate::scene::{Scene, failed};
 use hyperverge_control_core::correlation::{RegionState, StateRow};
-use hyperverge_control_core::incident::SubjectKind;
 use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::notification::route::Match;
+use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_plane::params;
 use hyperverge_control_plane::store::agents::{self, AgentState};
 use hyperverge_control_plane::store::incidents::Incident;

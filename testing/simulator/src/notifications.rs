@@ -5,8 +5,9 @@ use crate::scenario::Scenario;
 use crate::world::{Options, World};
 use hyperverge_control_core::notification::{
     ChannelConfig, ChannelKind, Circumstances, Content, Notice, NoticeKind, Outgoing, Payload,
-    compose, utc,
+    compose,
 };
+use hyperverge_control_core::time_text::utc;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use uuid::Uuid;

@@ -1,6 +1,6 @@
 //! What one check saw.
 
-use crate::notification::utc;
+use crate::time_text::utc;
 use hyperverge_protocol::monitor::Aspect;
 use hyperverge_protocol::outcome::Details;
 

@@ -12,6 +12,7 @@
 mod monitors_without_votes;
 pub mod parts;
 mod plan;
+mod regions;
 mod slots;
 
 use hyperverge_protocol::monitor::{Kind, MonitorSpec, Quorum};
@@ -21,6 +22,7 @@ use uuid::Uuid;
 
 pub use monitors_without_votes::monitors_without_votes;
 pub use plan::plan;
+pub use regions::seat_names;
 pub use slots::Slots;
 
 /// Everything an organisation's assignments depend on.

@@ -5,8 +5,7 @@
 //! no data. A monitor that stays up through its other regions is listed only once, when a region
 //! loses its agent.
 
-use super::{Agent, Input, Monitor, Plan};
-use crate::correlation::seat_names;
+use super::{Agent, Input, Monitor, Plan, seat_names};
 use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 

@@ -2,9 +2,10 @@
 
 use super::{Outage, Page};
 use crate::correlation::{Evaluation, RegionState, RegionView, Verdict};
-use crate::incident::{Change, Ending, EventKind, Input, Open, Plan, SubjectKind, end, flap, plan};
+use crate::incident::{Change, Ending, EventKind, Input, Open, Plan, end, flap, plan};
 use crate::notification::NoticeKind;
 use crate::paging::{self, Candidate, Send, Traits, Waiting};
+use crate::subject::SubjectKind;
 use hyperverge_protocol::monitor::MonitorSpec;
 use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;

@@ -26,8 +26,7 @@ pub use streak::{
 };
 pub use verdict::{Evaluation, evaluate};
 pub use view::{
-    DISTRUSTED, LastObservation, RegionView, Seat, SeatAssignment, last_observation, seat_names,
-    view,
+    DISTRUSTED, LastObservation, RegionView, SILENT, Seat, SeatAssignment, last_observation, view,
 };
 
 /// The state of one monitor in one region.

@@ -4,11 +4,13 @@ use super::{RegionState, StateRow, is_inconclusive};
 use crate::agreement::Differing;
 use crate::assignment::Slots;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeSet;
 use uuid::Uuid;
 
 /// The reason for the state `unknown` of a region whose agent is distrusted.
 pub const DISTRUSTED: &str = "discredited";
+/// The reason for the state `unknown` of a region whose agent is offline. Also the cause of the
+/// incident about that agent or region.
+pub const SILENT: &str = "silent";
 
 /// One region of a monitor, with its assignment and stored state.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -52,16 +54,6 @@ pub struct RegionView {
     pub message: Option<String>,
 }
 
-/// The names of a monitor's regions. All of them count for the quorum, with or without data.
-/// `known` are the regions that have had an agent and were not retired; `*` stands for them.
-pub fn seat_names<'a>(
-    named: impl Iterator<Item = &'a str>,
-    known: impl Iterator<Item = &'a str>,
-) -> BTreeSet<String> {
-    let named: BTreeSet<String> = named.map(str::to_owned).collect();
-    if named.contains("*") { known.map(str::to_owned).collect() } else { named }
-}
-
 /// The state of `seat` at `now`.
 pub fn view(seat: &Seat, stale_after_ms: i64, now: i64) -> RegionView {
     let view = alone(seat, stale_after_ms, now);
@@ -96,7 +88,7 @@ fn alone(seat: &Seat, stale_after_ms: i64, now: i64) -> RegionView {
     let own = held.complete_through.filter(|through| *through >= begun);
     let Some(through) = own.or(held.predecessor_through) else { return unknown("pending", None) };
     if !is_fresh(through, stale_after_ms, now) {
-        return unknown("silent", Some(through.saturating_add(stale_after_ms).min(now)));
+        return unknown(SILENT, Some(through.saturating_add(stale_after_ms).min(now)));
     }
     let Some(row) = seat.row.as_ref().filter(|row| row.revision == held.revision) else {
         return tells(RegionState::Up, None, None);

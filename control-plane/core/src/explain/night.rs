@@ -1,6 +1,7 @@
 //! Describes an incident in one sentence, for a person who was woken at night.
 
-use crate::notification::{DeliveryState, elapsed, utc};
+use crate::notification::DeliveryState;
+use crate::time_text::{elapsed, utc};
 
 /// The parts of the sentence.
 #[derive(Debug, Clone)]

@@ -5,12 +5,10 @@
 //! decides now.
 
 use super::Stored;
-use crate::incident::{
-    Change, Ending, Input, Open, SubjectKind, end, fall_silent, hear_again, leave_distrusted,
-    lose_trust, plan, regain_trust,
-};
+use crate::incident::{Change, Ending, Input, Open, end, fall_silent, hear_again, plan};
 use crate::liveness::{self, SilentRegion};
-use crate::vantage::{self, Fault};
+use crate::subject::SubjectKind;
+use crate::vantage::{self, Fault, leave_distrusted, lose_trust, regain_trust};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;

@@ -1,8 +1,7 @@
 //! Explains the state of each region, or why it has no data.
 
 use crate::correlation::{DISTRUSTED, RegionState, RegionView};
-use crate::incident::phrase;
-use crate::notification::in_words;
+use crate::notification::{in_words, phrase};
 use serde::{Deserialize, Serialize};
 
 /// One region of a monitor.

@@ -8,8 +8,8 @@ mod schedule;
 
 use crate::assignment::Slots;
 use crate::correlation::{RegionState, Seat, SeatAssignment, StateRow};
-use crate::notification::utc;
 use crate::secrets::MARKER;
+use crate::time_text::utc;
 use crate::words::words;
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::probes::ReasonInfo;

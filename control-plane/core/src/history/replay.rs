@@ -1,9 +1,10 @@
 //! Replays a history, moment by moment.
 
 use super::{Arrival, History, Mark, Revision, Through};
+use crate::assignment::seat_names;
 use crate::correlation::{
     Evaluation, Newest, RegionState, Seat, SeatAssignment, SlotReport, StateRow, Thresholds,
-    Verdict, seat_names,
+    Verdict,
 };
 use crate::evaluation::{count_reports, vote};
 use crate::incident::Ending;

@@ -1,8 +1,10 @@
 //! An incident about a channel that accepts no notifications. Other channels are notified of it.
 
-use super::{Change, EventKind, Intent, Open, Severity};
+use super::{Change, EventKind, Intent, Open};
 use crate::correlation::{Scope, Verdict};
-use crate::notification::{NoticeKind, clean, elapsed};
+use crate::notification::{NoticeKind, clean};
+use crate::severity::Severity;
+use crate::time_text::elapsed;
 
 /// The cause of such an incident.
 pub const CHANNEL_FAILS: &str = "channel_fails";

@@ -1,8 +1,9 @@
 //! An incident about the database: its disk will be full soon.
 
-use super::{Change, EventKind, Intent, Open, Severity};
+use super::{Change, EventKind, Intent, Open};
 use crate::correlation::{Scope, Verdict};
 use crate::notification::NoticeKind;
+use crate::severity::Severity;
 
 /// The cause of such an incident.
 pub const DISK: &str = "disk_full_soon";

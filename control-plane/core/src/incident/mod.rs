@@ -17,7 +17,7 @@
 //! | monitor | [`plan()`]; [`end`] if the monitor is deleted, disabled or changed |
 //! | region | [`fall_silent`], [`stay_silent`], [`hear_again`] |
 //! | agent | [`stay_offline`], [`back_online`] |
-//! | distrusted agent or region | [`lose_trust`], [`regain_trust`], [`leave_distrusted`] |
+//! | distrusted agent or region | see [`crate::vantage`] |
 //!
 //! Every change has a sentence for people, its reasons, and the notification that it asks for
 //! ([`Intent`]). When that is due, [`crate::paging`] decides who is notified.
@@ -31,10 +31,10 @@ mod region;
 mod sentence;
 mod severity;
 mod stored;
-mod vantage;
 
 use crate::correlation::{Evaluation, RegionView, Scope, Verdict};
 use crate::notification::NoticeKind;
+use crate::severity::Severity;
 use crate::words::words;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -43,30 +43,9 @@ pub use channel::{CHANNEL_FAILS, CHANNEL_FAILS_MS, channel_fails, channel_works}
 pub use disk::{DISK, fills_up, has_room};
 pub use finding::{Finding, NO_DATA_AFTER_MS, UNCONFIRMED_AFTER_MS};
 pub use plan::{Ending, end, plan};
-pub use region::{SILENT, back_online, fall_silent, hear_again, stay_offline, stay_silent};
-pub use sentence::phrase;
+pub use region::{back_online, fall_silent, hear_again, stay_offline, stay_silent};
 pub use severity::{SEVERITY_LABEL, severity};
 pub use stored::Incident;
-pub use vantage::{leave_distrusted, lose_trust, regain_trust};
-
-/// What an incident is about.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::VariantArray)]
-pub enum SubjectKind {
-    Monitor,
-    Agent,
-    Region,
-    Database,
-    Channel,
-}
-words!(
-    SubjectKind,
-    "kind of subject",
-    Monitor = "monitor",
-    Agent = "agent",
-    Region = "region",
-    Database = "database",
-    Channel = "channel"
-);
 
 /// The state of an incident.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -82,15 +61,6 @@ words!(
     Acknowledged = "acknowledged",
     Resolved = "resolved"
 );
-
-/// How severe an incident is.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Severity {
-    Info,
-    Warning,
-    Critical,
-}
-words!(Severity, "severity", Info = "info", Warning = "warning", Critical = "critical");
 
 /// The kind of an event in the timeline.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -4,6 +4,7 @@ use super::severity::severity;
 use super::{Change, EventKind, Finding, Input, Intent, Open, Plan, flap, sentence};
 use crate::correlation::{DISTRUSTED, Evaluation, RegionState, RegionView, Scope, Verdict};
 use crate::notification::NoticeKind;
+use crate::time_text::elapsed;
 use hyperverge_protocol::monitor::MonitorSpec;
 use serde::{Deserialize, Serialize};
 use std::cmp::Ordering;
@@ -117,7 +118,7 @@ fn unseen<'a>(open: &Open, evaluation: &'a Evaluation) -> Vec<&'a RegionView> {
 
 /// Delays the resolution, and changes nothing else.
 fn held(input: &Input, open: &Open, now: i64) -> Change {
-    let settle = sentence::span(input.flap.settle_ms);
+    let settle = elapsed(input.flap.settle_ms);
     Change {
         kind: EventKind::Held,
         verdict: open.verdict,
@@ -141,7 +142,7 @@ fn held(input: &Input, open: &Open, now: i64) -> Change {
 
 /// Why it counts as flapping.
 fn too_many(input: &Input, open: &Open, now: i64) -> String {
-    let within = sentence::span(input.flap.within_ms);
+    let within = elapsed(input.flap.within_ms);
     let next = flap::Turn { at: now, loud: open.is_loud() };
     match (input.flap.counted(&input.turns, next), input.flap.changes) {
         (counted, changes) if counted + 1 >= changes as usize => format!(
@@ -277,7 +278,7 @@ fn altered(input: &Input, open: &Open, (kind, finding): (EventKind, Finding), no
     let started_at = began.unwrap_or(open.started_at);
     let mut change = change(input, (kind, finding), started_at, intent, held);
     if let Some(before) = began.map(|began| began - open.started_at).filter(|before| *before > 0) {
-        let before = sentence::span(before);
+        let before = elapsed(before);
         change.reasons.push(format!("before that, it failed below its quorum for {before}"));
     }
     change

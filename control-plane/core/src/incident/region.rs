@@ -7,17 +7,16 @@
 //!
 //! With the scope `global`, the default channels are notified too.
 
-use super::{Change, EventKind, Intent, Open, Severity, sentence};
-use crate::correlation::{RegionState, RegionView, Scope, Verdict};
+use super::{Change, EventKind, Intent, Open};
+use crate::correlation::{RegionState, RegionView, SILENT, Scope, Verdict};
 use crate::liveness::SilentRegion;
 use crate::notification::NoticeKind;
-
-/// The cause of such an incident.
-pub const SILENT: &str = "silent";
+use crate::severity::Severity;
+use crate::time_text::elapsed;
 
 /// Opens the incident of a region whose agents are all offline.
 pub fn fall_silent(name: &str, region: &SilentRegion, group_wait_ms: i64, now: i64) -> Change {
-    let quiet_for = sentence::span(now - region.last_heard_at);
+    let quiet_for = elapsed(now - region.last_heard_at);
     let agents = match region.agents {
         1 => "its only agent".to_owned(),
         count => format!("its {count} agents"),
@@ -52,7 +51,7 @@ pub fn fall_silent(name: &str, region: &SilentRegion, group_wait_ms: i64, now: i
 
 /// Widens the incident of a region that has been offline for minutes.
 pub fn stay_silent(name: &str, open: &Open, now: i64) -> Change {
-    let quiet_for = sentence::span(now - open.started_at);
+    let quiet_for = elapsed(now - open.started_at);
     Change {
         kind: EventKind::Widened,
         summary: format!("region {name} has had no agent online for {quiet_for}"),
@@ -63,7 +62,7 @@ pub fn stay_silent(name: &str, open: &Open, now: i64) -> Change {
 /// Opens the incident of an agent that has been offline for minutes while others of its region are
 /// online.
 pub fn stay_offline(name: &str, region: &str, last_heard_at: i64, now: i64) -> Change {
-    let quiet_for = sentence::span(now - last_heard_at);
+    let quiet_for = elapsed(now - last_heard_at);
     let place = RegionView {
         region: region.to_owned(),
         region_id: None,
@@ -98,7 +97,7 @@ fn offline(started_at: i64, regions: &[RegionView], now: i64) -> Change {
 
 /// Resolves the incident of an agent. `known`: the agent is still enrolled.
 pub fn back_online(name: &str, known: bool, open: &Open, now: i64) -> Change {
-    let after = sentence::span(now - open.started_at);
+    let after = elapsed(now - open.started_at);
     let summary = match known {
         true => format!("agent {name} is online again after {after}"),
         false => format!("agent {name} was offline for {after}, and was then removed"),
@@ -119,7 +118,7 @@ pub fn back_online(name: &str, known: bool, open: &Open, now: i64) -> Change {
 /// Resolves the incident of a region. `anybody`: the region still has agents. `told`: a
 /// notification of its beginning was sent or waits.
 pub fn hear_again(name: &str, anybody: bool, started_at: i64, told: bool, now: i64) -> Change {
-    let after = sentence::span(now - started_at);
+    let after = elapsed(now - started_at);
     let (summary, why) = match anybody {
         true => (
             format!("region {name} is online again after {after}"),

@@ -1,11 +1,10 @@
 //! The sentences about incidents that people read.
 
 use super::{Finding, Open};
-use crate::agreement;
 use crate::correlation::{DISTRUSTED, Evaluation, RegionState, RegionView};
 use crate::heartbeat::JOB;
 use crate::notification::{in_words, seen};
-use hyperverge_protocol::outcome::Reason;
+use crate::time_text::elapsed;
 
 /// `checkout-api is down in 3 of 3 regions: connection refused`.
 pub(super) fn hurts(name: &str, finding: Finding, evaluation: &Evaluation) -> String {
@@ -69,7 +68,7 @@ fn because(cause: &str, regions: &[RegionView]) -> String {
 /// `checkout-api is up again after 3m 20s; it was: connection refused`. `recovered_at`: when the
 /// target was up again, which may be some time ago.
 pub(super) fn recovered(name: &str, open: &Open, recovered_at: i64) -> String {
-    let after = span(recovered_at - open.started_at);
+    let after = elapsed(recovered_at - open.started_at);
     if Finding::stored(open.verdict, open.scope) == Finding::NoData && open.widest_down.is_none() {
         return format!("{name} is checked again after {after}, and is up");
     }
@@ -85,7 +84,7 @@ pub(super) fn recovered(name: &str, open: &Open, recovered_at: i64) -> String {
 /// `checkout-api is no longer seen failing after 5m: eu-west has no data (no agent online); it was:
 /// connection refused`. `regions`: those that saw it fail and have no data now.
 pub(super) fn unseen(name: &str, open: &Open, regions: &[&RegionView], now: i64) -> String {
-    let after = span(now - open.started_at);
+    let after = elapsed(now - open.started_at);
     let why = |region: &RegionView| region.reason.as_deref().and_then(no_data);
     let all: Vec<String> = regions
         .iter()
@@ -114,93 +113,4 @@ fn no_data(reason: &str) -> Option<&'static str> {
         DISTRUSTED => "its agent is distrusted",
         _ => return None,
     })
-}
-
-/// A duration in its two largest units.
-pub(super) fn span(ms: i64) -> String {
-    let seconds = ms.max(0) / 1_000;
-    let parts = [
-        (seconds / 86_400, "d"),
-        (seconds / 3_600 % 24, "h"),
-        (seconds / 60 % 60, "m"),
-        (seconds % 60, "s"),
-    ];
-    let said: Vec<String> = parts
-        .iter()
-        .skip_while(|(count, _)| *count == 0)
-        .take(2)
-        .filter(|(count, _)| *count > 0)
-        .map(|(count, unit)| format!("{count}{unit}"))
-        .collect();
-    if said.is_empty() { "0s".to_owned() } else { said.join(" ") }
-}
-
-/// A reason in words for people.
-pub fn phrase(reason: &str) -> String {
-    let ours = match reason {
-        "silent" => Some("no agent online"),
-        "unassigned" => Some("no agent can make this check"),
-        "pending" => Some("no result yet"),
-        DISTRUSTED => Some("its agent fails what others see healthy"),
-        _ => None,
-    };
-    if let Some(ours) = ours.or_else(|| agreement::meaning(reason)) {
-        return ours.to_owned();
-    }
-    let words = match Reason::parse(reason) {
-        Some(Reason::DnsNxdomain) => "the name does not exist",
-        Some(Reason::DnsNoAddress) => "the name has no address",
-        Some(Reason::DnsServfail) => "the name servers fail",
-        Some(Reason::DnsTimeout | Reason::TimeoutResolve) => "timeout resolving the name",
-        Some(Reason::ConnectRefused) => "connection refused",
-        Some(Reason::ConnectReset) => "connection reset",
-        Some(Reason::ConnectUnreachable) => "host unreachable",
-        Some(Reason::TimeoutConnect) => "timeout connecting",
-        Some(Reason::TimeoutTls) => "timeout in the TLS handshake",
-        Some(Reason::TimeoutProcessing) => "timeout waiting for the answer",
-        Some(Reason::TimeoutTransfer) => "timeout reading the answer",
-        Some(Reason::TlsExpired) => "certificate expired",
-        Some(Reason::TlsNotYetValid) => "certificate not valid yet",
-        Some(Reason::TlsWrongHost) => "certificate for another host",
-        Some(Reason::TlsUnknownIssuer) => "certificate of an unknown issuer",
-        Some(Reason::TlsSelfSigned) => "self-signed certificate",
-        Some(Reason::TlsHandshake) => "TLS handshake failed",
-        Some(Reason::CertificateDays) => "certificate expires soon",
-        Some(Reason::ResetProcessing) => "connection closed before the answer",
-        Some(Reason::ResetTransfer) => "connection closed within the answer",
-        Some(Reason::HttpMalformed) => "malformed answer",
-        Some(Reason::Status) => "unexpected status",
-        Some(Reason::Body) => "unexpected body",
-        Some(Reason::Latency) => "too slow",
-        _ => return reason.replace('_', " "),
-    };
-    words.to_owned()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn spans_say_their_two_largest_units() {
-        for (ms, said) in [
-            (0, "0s"),
-            (999, "0s"),
-            (1_000, "1s"),
-            (200_000, "3m 20s"),
-            (3_600_000, "1h"),
-            (3_605_000, "1h"),
-            (90_061_000, "1d 1h"),
-            (-5, "0s"),
-        ] {
-            assert_eq!(span(ms), said, "{ms}");
-        }
-    }
-
-    #[test]
-    fn a_reason_reads_as_words() {
-        assert_eq!(phrase("connect_refused"), "connection refused");
-        assert_eq!(phrase("tls_weak"), "tls weak");
-        assert_eq!(phrase("from_the_future"), "from the future");
-    }
 }

@@ -1,7 +1,7 @@
 //! The severity of an incident.
 
-use super::Severity;
 use crate::correlation::{Scope, Verdict};
+use crate::severity::Severity;
 use std::collections::BTreeMap;
 
 /// The label that limits the severity of a monitor's incidents.

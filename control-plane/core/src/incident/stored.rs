@@ -1,9 +1,11 @@
 //! An incident as it is stored.
 
-use super::{Finding, IncidentState, Severity, SubjectKind};
+use super::{Finding, IncidentState};
 use crate::correlation::{Scope, Verdict};
 use crate::notification::route::Facts;
 use crate::notification::{NoticeRegion, seen_by};
+use crate::severity::Severity;
+use crate::subject::SubjectKind;
 use std::collections::BTreeMap;
 use uuid::Uuid;
 

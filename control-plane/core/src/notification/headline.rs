@@ -3,11 +3,12 @@
 //! It says enough to decide whether to get up. After the bracket, all messages of an incident have
 //! the same text, so that mail programs keep them together.
 
-use super::message::{clean, elapsed};
+use super::message::clean;
 use super::reasons::seen_by;
 use super::{Notice, NoticeKind};
+use crate::correlation::SILENT;
 use crate::heartbeat::JOB;
-use crate::incident::SILENT;
+use crate::time_text::elapsed;
 
 /// `opening`: the notification of the incident's beginning that the recipient got.
 pub(super) fn headline(notice: &Notice, opening: Option<&Notice>) -> String {

@@ -6,7 +6,7 @@
 use super::labels::{self, ANY, Labels};
 use super::limits::{HOLD_LONGEST_MS, HOLD_MONITORS, HOLD_TEXT_CHARS};
 use super::route::{Facts, repeated};
-use crate::incident::SubjectKind;
+use crate::subject::SubjectKind;
 use crate::words::words;
 use hyperverge_protocol::names::is_slug;
 use hyperverge_protocol::problem::FieldProblem;

@@ -32,12 +32,12 @@ pub use channels::*;
 pub use labels::{ANY, LabelMismatch, Labels, check as check_labels};
 pub use lane::{DeliveryState, LanePlan, LaneRow, UnknownDeliveryState, plan_lane};
 pub(crate) use message::clean;
-pub use message::{Circumstances, Fact, Link, Message, Standing, compose, elapsed, utc};
+pub use message::{Circumstances, Fact, Link, Message, Standing, compose};
 pub use notice::{
     Notice, NoticeAffected, NoticeCollected, NoticeGroup, NoticeKind, NoticeMember, NoticeRegion,
     NoticeSubject, UnknownNoticeKind,
 };
 pub use outgoing::{Content, HttpAnswer, HttpRequest, Outgoing, Payload, Subscription};
-pub use reasons::{in_words, seen, seen_by};
+pub use reasons::{in_words, phrase, seen, seen_by};
 pub use sample::{Preview, previews};
 pub use template::Templates;

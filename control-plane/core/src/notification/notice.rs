@@ -5,7 +5,6 @@
 //! can read them. Times are ms of the database's clock.
 
 use crate::correlation::RegionView;
-use crate::paging::AffectedMonitors;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use uuid::Uuid;
@@ -165,12 +164,6 @@ pub struct NoticeAffected {
     pub monitors: Vec<String>,
     /// How many there are.
     pub count: usize,
-}
-
-impl From<&AffectedMonitors> for NoticeAffected {
-    fn from(affected: &AffectedMonitors) -> Self {
-        Self { monitors: affected.without_data.clone(), count: affected.count }
-    }
 }
 
 /// Incidents of one cause, in one notification.

@@ -2,7 +2,7 @@
 
 use super::NoticeRegion;
 use crate::agreement;
-use crate::incident::phrase;
+use crate::correlation::DISTRUSTED;
 use hyperverge_protocol::outcome::Reason;
 
 /// How many characters the subject of a message has for what was seen.
@@ -131,4 +131,58 @@ pub(super) fn remedy(reason: &str) -> Option<&'static str> {
         }
         _ => return None,
     })
+}
+
+/// A reason in words for people.
+pub fn phrase(reason: &str) -> String {
+    let ours = match reason {
+        "silent" => Some("no agent online"),
+        "unassigned" => Some("no agent can make this check"),
+        "pending" => Some("no result yet"),
+        DISTRUSTED => Some("its agent fails what others see healthy"),
+        _ => None,
+    };
+    if let Some(ours) = ours.or_else(|| agreement::meaning(reason)) {
+        return ours.to_owned();
+    }
+    let words = match Reason::parse(reason) {
+        Some(Reason::DnsNxdomain) => "the name does not exist",
+        Some(Reason::DnsNoAddress) => "the name has no address",
+        Some(Reason::DnsServfail) => "the name servers fail",
+        Some(Reason::DnsTimeout | Reason::TimeoutResolve) => "timeout resolving the name",
+        Some(Reason::ConnectRefused) => "connection refused",
+        Some(Reason::ConnectReset) => "connection reset",
+        Some(Reason::ConnectUnreachable) => "host unreachable",
+        Some(Reason::TimeoutConnect) => "timeout connecting",
+        Some(Reason::TimeoutTls) => "timeout in the TLS handshake",
+        Some(Reason::TimeoutProcessing) => "timeout waiting for the answer",
+        Some(Reason::TimeoutTransfer) => "timeout reading the answer",
+        Some(Reason::TlsExpired) => "certificate expired",
+        Some(Reason::TlsNotYetValid) => "certificate not valid yet",
+        Some(Reason::TlsWrongHost) => "certificate for another host",
+        Some(Reason::TlsUnknownIssuer) => "certificate of an unknown issuer",
+        Some(Reason::TlsSelfSigned) => "self-signed certificate",
+        Some(Reason::TlsHandshake) => "TLS handshake failed",
+        Some(Reason::CertificateDays) => "certificate expires soon",
+        Some(Reason::ResetProcessing) => "connection closed before the answer",
+        Some(Reason::ResetTransfer) => "connection closed within the answer",
+        Some(Reason::HttpMalformed) => "malformed answer",
+        Some(Reason::Status) => "unexpected status",
+        Some(Reason::Body) => "unexpected body",
+        Some(Reason::Latency) => "too slow",
+        _ => return reason.replace('_', " "),
+    };
+    words.to_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_reason_reads_as_words() {
+        assert_eq!(phrase("connect_refused"), "connection refused");
+        assert_eq!(phrase("tls_weak"), "tls weak");
+        assert_eq!(phrase("from_the_future"), "from the future");
+    }
 }

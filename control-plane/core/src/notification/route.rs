@@ -13,7 +13,8 @@
 use super::labels::{self, LabelMismatch, Labels};
 use super::limits::ROUTE_CHANNELS;
 use crate::correlation::{Scope, Verdict};
-use crate::incident::{Severity, SubjectKind};
+use crate::severity::Severity;
+use crate::subject::SubjectKind;
 use hyperverge_protocol::names::{NAME_RULE, is_slug};
 use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};

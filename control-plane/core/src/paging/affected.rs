@@ -1,6 +1,7 @@
 //! The monitors that an offline agent or region should check.
 
 use crate::correlation::Verdict;
+use crate::notification::NoticeAffected;
 use crate::notification::limits::NOTICE_MEMBERS;
 use hyperverge_protocol::monitor::MonitorSpec;
 use std::collections::BTreeSet;
@@ -39,5 +40,11 @@ impl AffectedMonitors {
             }
         }
         affected
+    }
+}
+
+impl From<&AffectedMonitors> for NoticeAffected {
+    fn from(affected: &AffectedMonitors) -> Self {
+        Self { monitors: affected.without_data.clone(), count: affected.count }
     }
 }

@@ -38,9 +38,9 @@ mod snapshot;
 mod stage;
 
 use crate::correlation::{Scope, Verdict};
-use crate::incident::SubjectKind;
 use crate::notification::NoticeKind;
 use crate::notification::hold::Hold;
+use crate::subject::SubjectKind;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;

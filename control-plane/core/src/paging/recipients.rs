@@ -1,8 +1,9 @@
 //! Which channels are notified of an incident.
 
 use super::{AffectedMonitors, PagingSnapshot};
-use crate::incident::{Incident, SubjectKind};
+use crate::incident::Incident;
 use crate::notification::route::{Facts, NO_ROUTE, Recipients, Route, matching, recipients};
+use crate::subject::SubjectKind;
 use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
@@ -166,7 +167,8 @@ impl RecipientResolver {
 mod tests {
     use super::*;
     use crate::correlation::{Scope, Verdict};
-    use crate::incident::{IncidentState, Severity};
+    use crate::incident::IncidentState;
+    use crate::severity::Severity;
 
     fn nobody(verdict: Verdict, scope: Scope) -> &'static str {
         let id = Uuid::from_u128(1);

@@ -3,9 +3,9 @@
 use super::parents::Graph;
 use super::{Candidate, HoldReason, RECHECK_MS, Waiting};
 use crate::correlation::Verdict;
-use crate::incident::SubjectKind;
 use crate::notification::NoticeKind;
 use crate::notification::hold::HoldKind;
+use crate::subject::SubjectKind;
 use uuid::Uuid;
 
 /// How long a notification waits until the only region of a monitor has checked another target, ms.

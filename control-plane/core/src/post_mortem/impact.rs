@@ -3,8 +3,8 @@
 use super::markdown::{head, inline, row};
 use super::{Event, Record};
 use crate::correlation::RegionState;
-use crate::incident::phrase;
-use crate::notification::{elapsed, utc};
+use crate::notification::phrase;
+use crate::time_text::{elapsed, utc};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The worst verdict and scope, after "was" or "has been".

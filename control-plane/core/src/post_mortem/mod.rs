@@ -9,7 +9,7 @@ mod impact;
 mod markdown;
 
 use crate::correlation::RegionView;
-use crate::notification::{elapsed, utc};
+use crate::time_text::{elapsed, utc};
 use markdown::{head, inline, quote, row};
 
 /// An incident with everything that is stored about it. Times are ms.

@@ -6,7 +6,6 @@
 //! sends after a login was asked for. People see [`MARKER`] in their place, and send it back to
 //! keep them. A stored secret is only sent where it was sent before ([`destination`]).
 
-mod channel;
 mod destination;
 mod dialogue;
 mod json;
@@ -19,12 +18,12 @@ mod places;
 mod span;
 mod text;
 
-pub use channel::{redact_answer, redact_channel, restore_channel};
 use hyperverge_protocol::limits::REQUEST_BODY_BYTES;
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::probes::flow::FlowStep;
 use hyperverge_protocol::problem::FieldProblem;
 pub use messages::redact_message;
+pub(crate) use names::percent_decoded;
 pub use places::Form;
 use span::{Place, Span, redacted, replaced};
 use std::collections::BTreeMap;
@@ -36,14 +35,14 @@ pub const MARKER: &str = "__redacted__";
 /// The specification with the marker in place of each secret.
 pub fn redact(spec: &MonitorSpec) -> MonitorSpec {
     let mut shown = spec.clone();
-    places::visit(&mut shown, |_, form, text| *text = redacted(text, &form.spans(text)));
+    places::visit(&mut shown, |_, form, text| *text = form.redact(text));
     shown.tcp.steps = dialogue::redact(&spec.tcp.steps);
     shown
 }
 
 /// Puts the marker in place of each secret of a flow.
 pub fn redact_steps(steps: &mut [FlowStep]) {
-    places::visit_steps(steps, |_, form, text| *text = redacted(text, &form.spans(text)));
+    places::visit_steps(steps, |_, form, text| *text = form.redact(text));
 }
 
 /// A target without its secrets, for messages.
@@ -110,7 +109,7 @@ fn filled(mut new: MonitorSpec, stored: &MonitorSpec) -> MonitorSpec {
 
 /// Puts the secrets of `known` in place of the markers in `text`. In a structured text, each
 /// returns to its own place. Any other text must not have changed.
-fn with_secrets(form: Form, text: &str, known: &str) -> String {
+pub(crate) fn with_secrets(form: Form, text: &str, known: &str) -> String {
     if !text.contains(MARKER) || text.len() > REQUEST_BODY_BYTES {
         return text.to_owned();
     }

@@ -111,7 +111,7 @@ fn words(name: &str) -> Vec<String> {
 }
 
 /// Reads `%5B` as `[`, and `+` as a space. Everything else stays, also escapes that are not ASCII.
-pub(super) fn percent_decoded(text: &str) -> String {
+pub(crate) fn percent_decoded(text: &str) -> String {
     let text = text.replace('+', " ");
     let mut parts = text.split('%');
     let mut out = parts.next().unwrap_or_default().to_owned();

@@ -3,7 +3,7 @@
 //! If a new section has secrets, add its texts to [`visit`].
 
 use super::placeholders::only_passes_on;
-use super::span::{Place, Span};
+use super::span::{Place, Span, redacted};
 use super::{MARKER, json, names, pairs, text};
 use hyperverge_protocol::monitor::{Auth, MonitorSpec};
 use hyperverge_protocol::probes::flow::FlowStep;
@@ -86,6 +86,16 @@ pub(super) fn visit_steps(steps: &mut [FlowStep], mut see: impl FnMut(String, Fo
 }
 
 impl Form {
+    /// `text` with the marker in place of each secret.
+    pub(crate) fn redact(self, text: &str) -> String {
+        redacted(text, &self.spans(text))
+    }
+
+    /// The secrets of `text` as they are written, with their quotes.
+    pub(crate) fn secrets(self, text: &str) -> impl Iterator<Item = &str> {
+        self.spans(text).into_iter().map(|span| &text[span.range])
+    }
+
     /// The secrets of `text`, in order.
     pub(super) fn spans(self, text: &str) -> Vec<Span> {
         match self {

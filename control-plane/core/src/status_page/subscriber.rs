@@ -1,7 +1,8 @@
 //! Subscribers to posts, and what they get.
 
 use super::{Post, PostKind, StatusPage, Update};
-use crate::notification::{Fact, Message, check_webhook_url, is_address, utc};
+use crate::notification::{Fact, Message, check_webhook_url, is_address};
+use crate::time_text::utc;
 use crate::words::words;
 
 /// Characters of an address.

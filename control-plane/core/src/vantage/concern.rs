@@ -5,7 +5,7 @@
 //! comparison then has the same result, and only its counts are smaller.
 
 use super::{Agent, Input, Look, Watch};
-use crate::incident::SubjectKind;
+use crate::subject::SubjectKind;
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 

@@ -1,12 +1,15 @@
 //! Decides which agents of an organisation are trusted, and which incidents about agents and
 //! regions follow.
 
+use super::incidents::{leave_distrusted, lose_trust, regain_trust};
 use super::{Agent, Fault, Input, Look, Plan, Watch, plan, settles_ms};
+use crate::assignment::seat_names;
 use crate::correlation::{
     DISTRUSTED, LastObservation, RegionState, Seat, SeatAssignment, StateRow, Thresholds,
-    last_observation, seat_names,
+    last_observation,
 };
-use crate::incident::{Change, Open, SubjectKind, leave_distrusted, lose_trust, regain_trust};
+use crate::incident::{Change, Open};
+use crate::subject::SubjectKind;
 use hyperverge_protocol::monitor::MonitorSpec;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

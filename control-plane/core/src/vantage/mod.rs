@@ -34,9 +34,10 @@
 mod compare;
 mod concern;
 mod decide;
+mod incidents;
 
 use crate::correlation::LastObservation;
-use crate::incident::SubjectKind;
+use crate::subject::SubjectKind;
 use compare::{Comparison, Seen, unrelated};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -44,6 +45,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
 pub use decide::{AgentSeat, AgentTrust, FleetMonitor, FleetSnapshot, TrustChanges, decide};
+pub use incidents::{leave_distrusted, lose_trust, regain_trust};
 
 /// Observations up to this age are the newest, ms.
 pub const SUDDEN_MS: i64 = 15_000;

@@ -4,12 +4,12 @@
 
 use super::lock;
 use crate::api::{Api, Problem};
-use crate::auth::Caller;
 use crate::clock;
 use crate::limits::{RATE_CLIENTS, RATE_TOKEN_KNOWN};
 use axum::extract::FromRequestParts;
 use http::header::AUTHORIZATION;
 use http::request::Parts;
+use hyperverge_control_core::people::Caller;
 use sha2::{Digest, Sha256};
 use std::collections::HashMap;
 use std::sync::Mutex;

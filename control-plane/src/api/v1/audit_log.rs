@@ -1,8 +1,8 @@
 //! `GET /audit-log`: lists who changed what, or exports it as a file.
 
+use crate::api::caller::Admin;
 use crate::api::page::{Page, PageQuery};
 use crate::api::{Api, Problem, Timestamp, input::Params};
-use crate::auth::Admin;
 use crate::limits::{AUDIT_EXPORT, PAGE_MAX};
 use crate::store::StoreError;
 use crate::store::audit::{self, Entry, Filter};

@@ -1,7 +1,7 @@
 //! `GET /capacity`: returns the size of the database, and how it grows.
 
+use crate::api::caller::Admin;
 use crate::api::{Api, Problem, input::Params};
-use crate::auth::Admin;
 use crate::store::size::{self, Size};
 use axum::Json;
 use axum::extract::State;

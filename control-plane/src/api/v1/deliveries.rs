@@ -1,9 +1,9 @@
 //! `GET /deliveries`: lists the notifications of all incidents.
 
+use crate::api::caller::Viewer;
 use crate::api::page::{Page, PageQuery};
 use crate::api::v1::named;
 use crate::api::{Api, Problem, Timestamp, input::Params};
-use crate::auth::Viewer;
 use crate::store::deliveries::{self, Delivery, DeliveryFilter};
 use axum::extract::State;
 use hyperverge_control_core::notification::{DeliveryState, NoticeKind};

@@ -1,7 +1,7 @@
 //! `GET /history`: returns the uptime of monitors, exact to the millisecond.
 
+use crate::api::caller::Viewer;
 use crate::api::{Api, Problem, Timestamp, input::Params};
-use crate::auth::Viewer;
 use crate::limits::{UPTIME_DAYS, UPTIME_MONITORS};
 use crate::store::{Tx, charts, monitors, suppressions, uptime};
 use axum::Json;

@@ -4,13 +4,13 @@ use super::apply::{Applied, Put};
 use super::suppressions::{
     self, Change, MatchersBody, New, RepeatsBody, Shared, SuppressionView, SuppressionsQuery,
 };
+use crate::api::caller::{Editor, Viewer};
 use crate::api::create::CreateRequest;
 use crate::api::documentation::inputs;
 use crate::api::input::{Id, JsonBody, Params};
 use crate::api::page::Page;
 use crate::api::precondition::IfMatch;
 use crate::api::{Api, Problem, Timestamp, resource, returned};
-use crate::auth::{Caller, Editor, Viewer};
 use crate::store::Tx;
 use crate::store::suppressions::MAINTENANCE_WINDOWS;
 use crate::{limits, params};
@@ -18,6 +18,7 @@ use axum::extract::State;
 use axum::response::Response;
 use http::StatusCode;
 use hyperverge_control_core::notification::hold::HoldKind;
+use hyperverge_control_core::people::Caller;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use utoipa_axum::router::OpenApiRouter;

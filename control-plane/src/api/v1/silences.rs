@@ -3,13 +3,13 @@
 use super::suppressions::{
     self, Change, MatchersBody, New, Shared, SuppressionView, SuppressionsQuery,
 };
+use crate::api::caller::{Editor, Viewer};
 use crate::api::create::CreateRequest;
 use crate::api::documentation::inputs;
 use crate::api::input::{Id, JsonBody, Params};
 use crate::api::page::Page;
 use crate::api::precondition::IfMatch;
 use crate::api::{Api, Problem, Timestamp, resource, returned};
-use crate::auth::{Editor, Viewer};
 use axum::extract::State;
 use axum::response::Response;
 use http::StatusCode;

@@ -1,6 +1,7 @@
 //! Status pages for customers.
 
 use super::apply::{Applied, Put};
+use crate::api::caller::{Editor, Viewer};
 use crate::api::create::CreateRequest;
 use crate::api::documentation::inputs;
 use crate::api::input::{Id, JsonBody, Params};
@@ -9,14 +10,14 @@ use crate::api::precondition::{IfMatch, etag};
 use crate::api::resource::{self, Context, View};
 use crate::api::returned::Seen;
 use crate::api::{Api, Problem, Timestamp, returned};
-use crate::auth::{Caller, Editor, Viewer};
 use crate::store::status_pages::{self, STATUS_PAGES, StoredPage};
 use crate::store::{StoreError, Table, Tx, monitors};
-use crate::{limits, pages};
+use crate::{limits, status};
 use axum::Json;
 use axum::extract::State;
 use axum::response::Response;
 use http::{HeaderValue, StatusCode};
+use hyperverge_control_core::people::Caller;
 use hyperverge_control_core::status_page::{Group, Part, PartWord, StatusPage};
 use hyperverge_protocol::egress::Cidr;
 use hyperverge_protocol::json::Draft;
@@ -328,7 +329,8 @@ async fn preview(
         return Err(Problem::invalid(problems));
     }
     let mut tx = api.shared.store.read().await?;
-    let html = pages::preview(&api.shared, &mut tx, caller.organisation, &page).await?;
+    let public_url = &api.shared.settings().server.public_url;
+    let html = status::preview(&mut tx, caller.organisation, &page, public_url).await?;
     Ok(Json(PreviewView { html }))
 }
 

@@ -1,5 +1,6 @@
 //! Posts on status pages, about incidents and planned work.
 
+use crate::api::caller::{Editor, Viewer};
 use crate::api::create::CreateRequest;
 use crate::api::documentation::inputs;
 use crate::api::input::{Id, JsonBody, Params};
@@ -7,7 +8,6 @@ use crate::api::page::{Page, PageQuery};
 use crate::api::precondition::{IfMatch, etag};
 use crate::api::resource::{self, Context, View};
 use crate::api::{Api, Problem, Timestamp, returned};
-use crate::auth::{Editor, Viewer};
 use crate::limits;
 use crate::store::status_pages::{self, STATUS_PAGES, STATUS_POSTS, StoredPost};
 use crate::store::{StoreError, Table, status_subscribers};

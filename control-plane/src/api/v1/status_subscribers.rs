@@ -1,10 +1,10 @@
 //! The subscribers of status pages.
 
+use crate::api::caller::Editor;
 use crate::api::input::{Id, Params};
 use crate::api::page::{Page, PageQuery};
 use crate::api::resource::record;
 use crate::api::{Api, Problem, Timestamp};
-use crate::auth::Editor;
 use crate::store::status_subscribers;
 use axum::extract::State;
 use http::StatusCode;

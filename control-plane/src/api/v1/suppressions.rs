@@ -5,7 +5,6 @@ use crate::api::page::{Page, PageQuery};
 use crate::api::precondition::{IfMatch, etag_in_state};
 use crate::api::resource::{self, Context, View};
 use crate::api::{Api, Problem, Timestamp};
-use crate::auth::Caller;
 use crate::store::suppressions::{MAINTENANCE_WINDOWS, SILENCES, StoredSuppression};
 use crate::store::{StoreError, Table, Tx, Value, monitors};
 use crate::{limits, params};
@@ -14,6 +13,7 @@ use hyperverge_control_core::notification::hold::{HoldKind, Matchers, Suppressio
 use hyperverge_control_core::notification::limits::HOLD_MONITORS;
 use hyperverge_control_core::notification::repeat::{Day, NEVER, Repeats};
 use hyperverge_control_core::notification::{ANY, Labels};
+use hyperverge_control_core::people::Caller;
 use hyperverge_protocol::names::slugs;
 use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};

@@ -3,7 +3,6 @@
 use super::linking::link;
 use super::standing::{apply, keep_refresh_token};
 use super::statement::Statement;
-use crate::auth::email;
 use crate::limits::PEOPLE;
 use crate::notify::AccountMail;
 use crate::settings::OidcSettings;
@@ -16,7 +15,7 @@ use crate::store::users::{self, User};
 use crate::store::{StoreError, Tx};
 use hyperverge_control_core::client_address::Network;
 use hyperverge_control_core::people::{
-    Decision, LocalAccount, Membership, Proof, Refusal, RoleSource,
+    Decision, LocalAccount, Membership, Proof, Refusal, RoleSource, email,
 };
 use uuid::Uuid;
 

@@ -1,6 +1,5 @@
 //! Applies the provider's decision to a person's account, and writes it to the audit log.
 
-use crate::auth::Role;
 use crate::limits::PROVIDER_CHECK_MS;
 use crate::notify::AccountMail;
 use crate::settings::OidcSettings;
@@ -9,7 +8,7 @@ use crate::store::audit::{self, Author, fields};
 use crate::store::identities::{self, Identity, sealed_refresh_place};
 use crate::store::users::User;
 use crate::store::{StoreError, Tx, access, organisations};
-use hyperverge_control_core::people::{Decision, Membership};
+use hyperverge_control_core::people::{Decision, Membership, Role};
 use uuid::Uuid;
 
 /// The organisation that the provider serves.

@@ -3,11 +3,11 @@
 //! The steps are separate because a failure means different things. Before the final dot of the
 //! message, nothing has arrived. After it, only the server's answer shows whether it has.
 
-use super::server::{SmtpServer, Tls};
 use crate::limits::{DELIVERY_ERROR_CHARS, RECEIVER_ANSWER_BYTES};
 use crate::notify::attempt::one_line;
 use crate::notify::connect::{ConnectError, Connector, Stream, is_untrusted};
 use crate::notify::sender::Progress;
+use crate::settings::smtp_url::{SmtpServer, Tls};
 use hyperverge_control_core::notification::AttemptResult;
 use hyperverge_trust::Roots;
 use lettre::Message;

@@ -1,21 +1,11 @@
 //! Public status pages. Visitors get them from memory, so they stay available without the database.
 
-mod facts;
-mod feed;
-mod html;
-mod kept;
-mod own_host;
 mod subscribe;
-
-pub(crate) use feed::post as post_for_programs;
-pub(crate) use kept::{KeptPages, keep};
-pub(crate) use own_host::at_own_host;
 
 use super::page;
 use crate::api::client::ClientAddress;
 use crate::api::{Api, Problem};
-use crate::shared::Shared;
-use crate::store::{StoreError, Tx, status_pages};
+use crate::status::Form;
 use axum::extract::{Path, State};
 use axum::response::{IntoResponse, Response};
 use axum::{Router, routing::get};
@@ -23,50 +13,10 @@ use http::header::{
     ACCEPT_ENCODING, CACHE_CONTROL, CONTENT_ENCODING, CONTENT_TYPE, ETAG, IF_NONE_MATCH, VARY,
 };
 use http::{HeaderMap, StatusCode};
-use hyperverge_control_core::status_page::StatusPage;
 use maud::html;
-use uuid::Uuid;
 
-/// Only badges have this type.
-pub(crate) const BADGE_TYPE: &str = "image/svg+xml";
 const STYLE: &str = include_str!("status.css");
 const SCRIPT: &str = include_str!("status.js");
-
-/// The forms of a page. Links between them are relative, so that they work on any host.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Form {
-    Html,
-    Json,
-    Atom,
-    /// An image for other pages.
-    Badge,
-    /// The JSON that shields.io reads.
-    Shields,
-}
-
-impl Form {
-    /// The ending of the page's path, and the content type.
-    const ALL: [(Self, &str, &str); 5] = [
-        (Self::Html, "", "text/html; charset=utf-8"),
-        (Self::Json, ".json", "application/json"),
-        (Self::Atom, ".atom", "application/atom+xml; charset=utf-8"),
-        (Self::Badge, ".svg", BADGE_TYPE),
-        (Self::Shields, ".shields.json", "application/json"),
-    ];
-}
-
-/// A page as visitors would see it, before it is saved.
-pub(crate) async fn preview(
-    shared: &Shared,
-    tx: &mut Tx,
-    organisation: Uuid,
-    page: &StatusPage,
-) -> Result<String, StoreError> {
-    let stored = status_pages::by_name(tx, &page.name).await?;
-    let stored = stored.filter(|(owner, _)| *owner == organisation).map(|(_, stored)| stored.id);
-    let standing = facts::now(tx, organisation, (page, stored)).await?;
-    Ok(html::page(page, &standing, &shared.settings().server.public_url))
-}
 
 pub(super) fn router() -> Router<Api> {
     Router::new().route("/status/{file}", get(show)).merge(subscribe::router())
@@ -99,7 +49,8 @@ async fn show(
     let nothing = || Problem::not_found("status page");
     let form = Form::ALL.into_iter().find(|(_, known, _)| *known == ending);
     let (form, _, kind) = form.ok_or_else(nothing)?;
-    let found = api.shared.status_pages.get(&api.shared, name).await?;
+    let (shared, settings) = (&api.shared, api.shared.settings());
+    let found = shared.status_pages.get(&shared.store, &settings.server, name).await?;
     let Some(page) = found.filter(|found| found.page.admits(visitor)) else {
         return if form == Form::Html { Ok(nowhere()) } else { Err(nothing()) };
     };

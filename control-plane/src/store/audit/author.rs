@@ -1,8 +1,8 @@
 //! Who caused an entry of the audit log.
 
-use crate::auth::Caller;
 use crate::store::users::User;
 use hyperverge_control_core::client_address::Network;
+use hyperverge_control_core::people::Caller;
 use uuid::Uuid;
 
 /// A person, a program, the sign-in provider, or a command on the host.

@@ -7,9 +7,9 @@ pub use author::Author;
 pub use people::{about_person, fields, refused_sign_in, role_change, sign_in};
 
 use super::{Row, StoreError, Tx};
-use crate::auth::Caller;
 use crate::{from_row, params};
 pub use hyperverge_control_core::audit::Changes;
+use hyperverge_control_core::people::Caller;
 use uuid::Uuid;
 
 /// What somebody did.

@@ -1,13 +1,13 @@
 //! Entries about people: sign-ins, and changes of their accounts.
 
 use super::{Act, Author, Changes, write};
-use crate::auth::Role;
 use crate::limits::REFUSALS_AN_HOUR;
 use crate::params;
 use crate::store::users::User;
 use crate::store::{StoreError, Tx};
 use hyperverge_control_core::audit::changes;
 use hyperverge_control_core::client_address::Network;
+use hyperverge_control_core::people::Role;
 use serde_json::json;
 
 const SIGN_IN: &str = "sign-in";

@@ -9,8 +9,10 @@ mod reach;
 use super::{Row, StoreError, Tx, users};
 use crate::{from_row, params};
 use hyperverge_control_core::correlation::{Scope, Verdict};
-use hyperverge_control_core::incident::{IncidentState, Severity, SubjectKind};
+use hyperverge_control_core::incident::IncidentState;
 use hyperverge_control_core::paging::LastDown;
+use hyperverge_control_core::severity::Severity;
+use hyperverge_control_core::subject::SubjectKind;
 use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 

@@ -10,12 +10,12 @@
 mod migrations;
 mod results;
 pub(crate) mod servers;
-pub(crate) mod urls;
 
 use super::held::Held;
 use super::tx::{Tx, TxKind};
 use super::{StoreError, Value};
 use crate::limits::POSTGRES_STATEMENT;
+use crate::settings::postgres_urls;
 use servers::{Current, Servers};
 use sqlx::postgres::{PgArguments, PgRow};
 use sqlx::query::Query;
@@ -58,7 +58,7 @@ pub(super) struct Transaction {
 
 impl Database {
     pub(super) async fn open(urls: &str) -> Result<Self, StoreError> {
-        let options = urls::servers(urls).map_err(StoreError::Open)?;
+        let options = postgres_urls::servers(urls).map_err(StoreError::Open)?;
         let (servers, writable) = Servers::find(options).await?;
         migrations::run(&writable).await?;
         Ok(Self { servers: Arc::new(servers) })

@@ -1,8 +1,8 @@
 //! Encrypts what channels, jobs and subscribers are reached by.
 
 use crate::keys::Keys;
-use crate::notify::conceal;
 use crate::params;
+use crate::store::channel_secrets::conceal;
 use crate::store::{Row, StoreError, Tx, channels, heartbeats, status_subscribers};
 use hyperverge_control_core::heartbeat::redact_log;
 

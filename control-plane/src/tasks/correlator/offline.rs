@@ -2,9 +2,10 @@
 //! monitor that is down, and which monitors nobody checks while a region is offline.
 
 use crate::store::{StoreError, Tx, assignments, incidents, monitors, sightings, states};
-use hyperverge_control_core::correlation::{Scope, Verdict};
-use hyperverge_control_core::incident::{Finding, Incident, SILENT, SubjectKind};
+use hyperverge_control_core::correlation::{SILENT, Scope, Verdict};
+use hyperverge_control_core::incident::{Finding, Incident};
 use hyperverge_control_core::paging::AffectedMonitors;
+use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::vantage::FleetSnapshot;
 use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;

@@ -9,11 +9,12 @@ use crate::store::assignments::{self, Fleet};
 use crate::store::incidents::{self, Subject};
 use crate::store::leases::Lease;
 use crate::store::{StoreError, Tx};
-use hyperverge_control_core::correlation::Scope;
+use hyperverge_control_core::correlation::{SILENT, Scope};
 use hyperverge_control_core::incident::{
-    SILENT, SubjectKind, back_online, fall_silent, hear_again, stay_offline, stay_silent,
+    back_online, fall_silent, hear_again, stay_offline, stay_silent,
 };
 use hyperverge_control_core::liveness::{Agent, Input, Plan, Settings, SilentRegion, plan};
+use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::vantage::AgentTrust;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;

@@ -4,7 +4,7 @@ use super::provider::{Company, OWNER};
 use super::{NEXT, mail_server, sign_in, subject_of, turn_on_second_factor};
 use crate::app::{App, PASSWORD};
 use http::Method;
-use hyperverge_control_plane::auth::Role;
+use hyperverge_control_core::people::Role;
 use hyperverge_control_plane::limits::REFUSALS_AN_HOUR;
 use hyperverge_control_plane::store::audit::{self, Author};
 use serde_json::{Value, json};

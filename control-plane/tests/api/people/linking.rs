@@ -5,7 +5,7 @@ use super::{mail_server, sign_in, subject_of, turn_on_second_factor};
 use crate::app::{App, PASSWORD};
 use crate::back_ends::on_both;
 use http::Method;
-use hyperverge_control_plane::auth::Role;
+use hyperverge_control_core::people::Role;
 use serde_json::{Value, json};
 
 fn stranger(email: &str, verified: Value) -> Value {

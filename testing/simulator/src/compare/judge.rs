@@ -14,8 +14,8 @@ use super::label::{Due, Label};
 use crate::control::note::Note;
 use crate::world::World;
 use crate::world::cast::MonitorIndex;
-use hyperverge_control_core::incident::SubjectKind;
 use hyperverge_control_core::notification::NoticeKind;
+use hyperverge_control_core::subject::SubjectKind;
 
 /// So long after a fault's end a page about it is still about it, ms: as long as the
 /// longest interval, since before its next check no place can know that it is over.

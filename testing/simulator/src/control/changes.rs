@@ -7,7 +7,8 @@ use super::note::{Changed, Note};
 use crate::world::cast::{Cast, MonitorIndex};
 use hyperverge_control_core::correlation::{Verdict, evaluate};
 use hyperverge_control_core::evaluation::MonitorState;
-use hyperverge_control_core::incident::{Ending, SubjectKind, end as end_incident};
+use hyperverge_control_core::incident::{Ending, end as end_incident};
+use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_protocol::monitor::MonitorSpec;
 
 /// Changes a monitor; without a specification it is deleted.

@@ -8,9 +8,10 @@ use hyperverge_agent_core::Lane;
 use hyperverge_control_core::assignment::Slots;
 use hyperverge_control_core::correlation::{Newest, RegionView, Scope, StateRow, Verdict};
 use hyperverge_control_core::evaluation::MonitorState;
-use hyperverge_control_core::incident::{Severity, SubjectKind};
 use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::paging::StoredGroup;
+use hyperverge_control_core::severity::Severity;
+use hyperverge_control_core::subject::SubjectKind;
 use std::sync::Arc;
 
 /// An incident's number, in the order of opening.

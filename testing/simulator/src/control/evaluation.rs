@@ -9,7 +9,7 @@ use hyperverge_control_core::correlation::{Seat, SeatAssignment};
 use hyperverge_control_core::evaluation::{
     MonitorChanges, MonitorSnapshot, RegionReports, WatchedMonitor, evaluate as decide,
 };
-use hyperverge_control_core::incident::SubjectKind;
+use hyperverge_control_core::subject::SubjectKind;
 use std::sync::Arc;
 
 /// Evaluates a monitor: what its regions reported, or what time alone changes.

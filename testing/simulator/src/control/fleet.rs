@@ -10,11 +10,12 @@ use crate::world::cast::{AgentIndex, Cast, MonitorIndex};
 use hyperverge_control_core::assignment::{
     self, Assign, Current, Ended, Health, Monitor, Plan, Region,
 };
-use hyperverge_control_core::correlation::{Scope, Verdict};
+use hyperverge_control_core::correlation::{SILENT, Scope, Verdict};
 use hyperverge_control_core::incident::{
-    SILENT, SubjectKind, back_online, fall_silent, hear_again, stay_offline, stay_silent,
+    back_online, fall_silent, hear_again, stay_offline, stay_silent,
 };
 use hyperverge_control_core::liveness::{self, Settings};
+use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_protocol::monitor::Kind;
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -4,10 +4,9 @@ use super::database::{Database, IncidentId, IncidentRow, IntentRow, Subject};
 use super::note::Note;
 use crate::world::cast::Cast;
 use hyperverge_control_core::correlation::Verdict;
-use hyperverge_control_core::incident::{
-    Change, EventKind, Incident, IncidentState, Open, SubjectKind,
-};
+use hyperverge_control_core::incident::{Change, EventKind, Incident, IncidentState, Open};
 use hyperverge_control_core::notification::{NoticeKind, NoticeRegion};
+use hyperverge_control_core::subject::SubjectKind;
 use uuid::Uuid;
 
 /// How an incident or a group is called where the product wants an id.

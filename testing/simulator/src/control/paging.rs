@@ -4,8 +4,8 @@ use super::database::{Database, IncidentId, IncidentRow};
 use super::incidents::{id_of, number_of, platform_incidents};
 use super::{bursts, evaluation, trust};
 use crate::world::cast::{Cast, MonitorIndex};
-use hyperverge_control_core::correlation::{Scope, Verdict};
-use hyperverge_control_core::incident::{Incident, SILENT, SubjectKind};
+use hyperverge_control_core::correlation::{SILENT, Scope, Verdict};
+use hyperverge_control_core::incident::Incident;
 use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::paging::{
     AffectedMonitors, Cause, ChannelTarget, GroupMember, GroupMembers, GroupRef, Input, LastDown,
@@ -13,6 +13,7 @@ use hyperverge_control_core::paging::{
     RecipientResolver, StoredGroup, Surroundings, Waiting, WaitingIntent, causes_to_count,
     is_about_certificate, population,
 };
+use hyperverge_control_core::subject::SubjectKind;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use uuid::Uuid;

@@ -8,7 +8,8 @@ use crate::control::database::{IncidentRow, Subject};
 use crate::scenario::{FaultKind, Scenario};
 use crate::world::cast::{AgentIndex, Cast, RegionIndex};
 use crate::world::truth::Extent;
-use hyperverge_control_core::incident::{EventKind, SubjectKind};
+use hyperverge_control_core::incident::EventKind;
+use hyperverge_control_core::subject::SubjectKind;
 
 /// How soon it is known that an agent is at fault, once it could be, ms: the others say how far
 /// they are complete every ten seconds at least, and what failed before as it truly did takes

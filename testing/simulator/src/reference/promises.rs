@@ -9,9 +9,10 @@ use crate::control::database::IncidentId;
 use crate::control::note::Told;
 use crate::world::cast::{Cast, MonitorIndex};
 use hyperverge_control_core::correlation::Verdict;
-use hyperverge_control_core::incident::{NO_DATA_AFTER_MS, SubjectKind, UNCONFIRMED_AFTER_MS};
+use hyperverge_control_core::incident::{NO_DATA_AFTER_MS, UNCONFIRMED_AFTER_MS};
 use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::paging::GROUP_UPDATE_MS;
+use hyperverge_control_core::subject::SubjectKind;
 use std::collections::BTreeMap;
 
 /// For the rounds that notice silence, and the notification's own way, ms.

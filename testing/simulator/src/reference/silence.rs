@@ -3,7 +3,7 @@
 use super::At;
 use crate::scenario::FaultKind;
 use crate::world::cast::{AgentIndex, Cast, MonitorIndex};
-use hyperverge_control_core::incident::SubjectKind;
+use hyperverge_control_core::subject::SubjectKind;
 
 /// How long an agent seals nothing at most, and a batch is on its way, ms.
 const SLACK_MS: i64 = 30_000;

@@ -9,7 +9,8 @@ use crate::control::database::{IncidentId, IncidentRow, Subject};
 use crate::control::note::Note;
 use crate::world::World;
 use crate::world::cast::Cast;
-use hyperverge_control_core::incident::{EventKind, SubjectKind};
+use hyperverge_control_core::incident::EventKind;
+use hyperverge_control_core::subject::SubjectKind;
 use std::collections::BTreeMap;
 
 /// The report of a run.

@@ -6,8 +6,8 @@ use crate::world::World;
 use crate::world::cast::MonitorIndex;
 use crate::world::truth::{Extent, Hurt};
 use hyperverge_control_core::correlation::Verdict;
-use hyperverge_control_core::incident::SubjectKind;
 use hyperverge_control_core::notification::NoticeKind;
+use hyperverge_control_core::subject::SubjectKind;
 use std::collections::BTreeMap;
 
 /// Monitors that are named when they were missed.

@@ -9,8 +9,9 @@ use super::{Fault, FaultKind, File, Monitor, Scenario, Side, ms, rest, rests_fro
 use crate::world::cast::{Cast, MonitorIndex};
 use crate::world::truth::{Extent, Truth, is_named};
 use hyperverge_control_core::correlation::{Scope, Verdict};
-use hyperverge_control_core::incident::{Severity, SubjectKind};
 use hyperverge_control_core::notification::route::{Facts, Match};
+use hyperverge_control_core::severity::Severity;
+use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::problem::FieldProblem;
 

@@ -3,7 +3,8 @@
 use crate::control::EPOCH_MS;
 use crate::random::{Random, Stream};
 use crate::scenario::{HoldEntry, Monitor, Scenario, ms};
-use hyperverge_control_core::correlation::{Thresholds, seat_names};
+use hyperverge_control_core::assignment::seat_names;
+use hyperverge_control_core::correlation::Thresholds;
 use hyperverge_control_core::notification::hold::{HoldKind, Suppression};
 use hyperverge_control_core::notification::route::Route;
 use hyperverge_control_core::paging::network_of;

@@ -9,6 +9,7 @@ mod architecture;
 mod file_length;
 mod file_names;
 mod ignored_tests;
+mod layers;
 mod links;
 mod metric_names;
 mod migrations;
@@ -16,6 +17,7 @@ mod module_head;
 mod promql;
 mod pure_dependencies;
 mod pure_imports;
+mod root_paths;
 mod runbooks;
 mod tree;
 
@@ -29,12 +31,13 @@ const PURE_CRATES: [&str; 3] = ["protocol", "control-plane/core", "agent/core"];
 type Check = fn(&Tree) -> Vec<Finding>;
 
 /// Every rule, by the name that its findings carry.
-pub(crate) const RULES: [(&str, Check); 11] = [
+pub(crate) const RULES: [(&str, Check); 12] = [
     ("file-length", file_length::check),
     ("file-names", file_names::check),
     ("module-head", module_head::check),
     ("pure-dependencies", pure_dependencies::check),
     ("pure-imports", pure_imports::check),
+    ("layers", layers::check),
     ("ignored-tests", ignored_tests::check),
     ("architecture", architecture::check),
     ("links", links::check),

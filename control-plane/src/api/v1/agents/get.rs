@@ -1,8 +1,8 @@
 //! `GET /agents/{id}`.
 
 use super::AgentView;
+use crate::api::caller::Viewer;
 use crate::api::{Api, Problem};
-use crate::auth::Viewer;
 use crate::store::agents;
 use axum::Json;
 use axum::extract::{Path, State};

@@ -1,9 +1,9 @@
 //! `GET /agents`.
 
 use super::AgentView;
+use crate::api::caller::Viewer;
 use crate::api::page::{Page, PageQuery};
 use crate::api::{Api, Problem, input::Params};
-use crate::auth::Viewer;
 use crate::store::agents;
 use axum::extract::State;
 

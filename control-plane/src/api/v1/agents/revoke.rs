@@ -1,8 +1,8 @@
 //! `POST /agents/{id}/revoke`.
 
 use super::AgentView;
+use crate::api::caller::Admin;
 use crate::api::{Api, Problem};
-use crate::auth::Admin;
 use crate::store::agents::{self, AgentState};
 use crate::store::audit;
 use axum::Json;

@@ -1,13 +1,15 @@
 //! `POST /api-tokens`.
 
+use crate::api::caller::Admin;
 use crate::api::create::{Begun, Create, CreateRequest};
 use crate::api::v1::people::Grantor;
 use crate::api::{Api, Problem, Timestamp, input::JsonBody};
-use crate::auth::{Admin, Role, opaque};
+use crate::auth::opaque;
 use crate::limits::API_TOKENS;
 use crate::store::api_tokens::{self, ApiToken};
 use axum::extract::State;
 use axum::response::Response;
+use hyperverge_control_core::people::Role;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 

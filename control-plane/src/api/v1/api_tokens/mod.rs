@@ -3,13 +3,14 @@
 mod create;
 mod take_over;
 
+use crate::api::caller::Admin;
 use crate::api::{Api, Problem, Timestamp, input::Id};
-use crate::auth::{Admin, Role};
 use crate::store::api_tokens::{self, ApiToken};
 use crate::store::{Tx, audit, users};
 use axum::Json;
 use axum::extract::State;
 use http::StatusCode;
+use hyperverge_control_core::people::Role;
 use serde::Serialize;
 use std::collections::BTreeMap;
 use utoipa_axum::router::OpenApiRouter;

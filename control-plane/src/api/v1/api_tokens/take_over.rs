@@ -1,8 +1,8 @@
 //! `POST /api-tokens/{id}/take-over`.
 
+use crate::api::caller::Admin;
 use crate::api::v1::people::Grantor;
 use crate::api::{Api, Problem, input::Id};
-use crate::auth::Admin;
 use crate::store::audit::{self, Act};
 use crate::store::{api_tokens, users};
 use axum::extract::State;

@@ -7,10 +7,10 @@ use crate::api::v1::monitors::Monitors;
 use crate::api::v1::routes::Routes;
 use crate::api::v1::status_pages::StatusPages;
 use crate::api::{Api, Problem, input::JsonBody};
-use crate::auth::Caller;
 use crate::limits::{CHANNELS, MAINTENANCE_WINDOWS, ROUTES, STATUS_PAGES};
 use crate::settings::LimitsSettings;
 use crate::store::Tx;
+use hyperverge_control_core::people::Caller;
 use strum::{AsRefStr, EnumString, VariantArray};
 use uuid::Uuid;
 

@@ -9,14 +9,15 @@ mod request;
 mod work;
 
 use crate::api::admission::Memory;
+use crate::api::caller::Editor;
 use crate::api::{Api, Problem, body, input::JsonBody};
-use crate::auth::{Caller, Editor};
 use crate::limits::APPLY_BYTES;
 use crate::store::Tx;
 use crate::store::audit::Changes;
 use answer::{Answer, Came};
 use axum::extract::{Request, State};
 use axum::response::Response;
+use hyperverge_control_core::people::Caller;
 use kind::Kind;
 use serde::Deserialize;
 use serde::de::IgnoredAny;

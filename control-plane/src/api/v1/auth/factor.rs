@@ -1,10 +1,10 @@
 //! Checks the second factor of a sign-in.
 
 use crate::api::{Api, Problem};
-use crate::auth::second_factor::recovery_hash;
 use crate::auth::throttle::Origin;
 use crate::store::second_factors;
 use crate::store::users::User;
+use hyperverge_control_core::people::second_factor::recovery_hash;
 use std::net::{IpAddr, Ipv4Addr};
 
 /// The result of the check.

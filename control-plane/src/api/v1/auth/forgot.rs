@@ -4,13 +4,14 @@ use crate::api::client::ClientNetwork;
 use crate::api::input::JsonBody;
 use crate::api::{Api, Problem};
 use crate::auth::throttle::Origin;
-use crate::auth::{email, methods, opaque};
+use crate::auth::{methods, opaque};
 use crate::limits::RESET_LIFE_MS;
 use crate::notify::{AccountMail, send_account_mail_later};
 use crate::store::links::{self, Link, RESET};
 use crate::store::users;
 use axum::extract::State;
 use http::StatusCode;
+use hyperverge_control_core::people::email;
 use serde::Deserialize;
 
 /// The account with the forgotten password.

@@ -1,8 +1,8 @@
 //! `POST /auth/logout`: ends the session.
 
 use super::cookie;
+use crate::api::caller::SignedIn;
 use crate::api::{Api, Problem};
-use crate::auth::SignedIn;
 use crate::store::login_sessions;
 use axum::extract::State;
 use http::{HeaderMap, StatusCode};

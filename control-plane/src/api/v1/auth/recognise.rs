@@ -3,12 +3,13 @@
 use super::Credentials;
 use super::factor::{self, Code};
 use crate::api::{Api, Problem};
+use crate::auth::methods;
 use crate::auth::throttle::{Origin, Throttle};
-use crate::auth::{email, methods};
 use crate::store::audit::{self, Author, fields};
 use crate::store::users::User;
 use crate::store::{Tx, known_addresses, users};
 use hyperverge_control_core::client_address::Network;
+use hyperverge_control_core::people::email;
 
 /// Returns the account if the password is correct, and remembers the network. `throttle` counts
 /// wrong passwords.

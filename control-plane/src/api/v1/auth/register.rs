@@ -4,13 +4,14 @@ use super::Credentials;
 use crate::api::client::ClientNetwork;
 use crate::api::input::JsonBody;
 use crate::api::{Api, Problem, Timestamp};
+use crate::auth::password;
 use crate::auth::throttle::Origin;
-use crate::auth::{Role, email, password};
 use crate::store::users::{self, User};
 use crate::store::{StoreError, organisations};
 use axum::Json;
 use axum::extract::State;
 use http::StatusCode;
+use hyperverge_control_core::people::{Role, email};
 use serde::Serialize;
 use uuid::Uuid;
 

@@ -1,9 +1,9 @@
 //! `POST /backtests`.
 
 use super::views::BacktestView;
+use crate::api::caller::Viewer;
 use crate::api::v1::monitors::merge;
 use crate::api::{Api, Problem, Timestamp, input::JsonBody};
-use crate::auth::Viewer;
 use crate::backtest::{BacktestError, backtest};
 use crate::limits;
 use crate::store::{Tx, history, monitors};

@@ -7,8 +7,8 @@ mod read;
 
 pub(crate) use kept::Boards;
 
+use crate::api::caller::Viewer;
 use crate::api::{Api, Problem, Timestamp, input::Params};
-use crate::auth::Viewer;
 use axum::Json;
 use axum::extract::State;
 use hyperverge_protocol::monitor::Kind;

@@ -1,20 +1,20 @@
 //! `POST /channels`.
 
 use super::{ChannelView, name_problem, name_taken};
+use crate::api::caller::Editor;
 use crate::api::create::{Begun, Create, CreateRequest};
 use crate::api::documentation::inputs;
 use crate::api::{Api, Problem, input::JsonBody, returned};
-use crate::auth::Editor;
 use crate::limits;
-use crate::notify::{conceal, renew_keys};
+use crate::notify::renew_keys;
 use crate::store::Tx;
+use crate::store::channel_secrets::conceal;
 use crate::store::channels::{self, Channel, DISABLED_BY_HAND, Signing};
 use axum::extract::State;
 use axum::response::Response;
 use hyperverge_control_core::notification::{
-    ChannelConfig, ChannelKind, Templates, UnknownChannelKind,
+    ChannelConfig, ChannelKind, Templates, UnknownChannelKind, restore_channel,
 };
-use hyperverge_control_core::secrets::restore_channel;
 use hyperverge_protocol::json::{Draft, joined};
 use hyperverge_protocol::names::slugs;
 use hyperverge_protocol::problem::FieldProblem;

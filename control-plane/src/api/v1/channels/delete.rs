@@ -1,14 +1,15 @@
 //! `DELETE /channels/{id}`.
 
 use super::{locked, require_unnamed};
+use crate::api::caller::Editor;
 use crate::api::precondition::IfMatch;
 use crate::api::{Api, Problem, input::Id};
-use crate::auth::{Caller, Editor};
+use crate::evaluation::report_no_more;
 use crate::store::channels::{self, Channel};
 use crate::store::{Tx, audit, deliveries};
-use crate::tasks::channels::report_no_more;
 use axum::extract::State;
 use http::StatusCode;
+use hyperverge_control_core::people::Caller;
 
 /// Deletes a channel with its waiting notifications and dead letters. Refused while a monitor or a
 /// route names it.

@@ -1,8 +1,8 @@
 //! `GET /channels/{id}`.
 
 use super::ChannelView;
+use crate::api::caller::Viewer;
 use crate::api::{Api, Problem, input::Id};
-use crate::auth::Viewer;
 use crate::store::channels;
 use axum::Json;
 use axum::extract::State;

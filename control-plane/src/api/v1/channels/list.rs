@@ -1,9 +1,9 @@
 //! `GET /channels`.
 
 use super::ChannelView;
+use crate::api::caller::Viewer;
 use crate::api::page::{Page, PageQuery};
 use crate::api::{Api, Problem, input::Params};
-use crate::auth::Viewer;
 use crate::store::channels;
 use axum::extract::State;
 

@@ -1,22 +1,22 @@
 //! `PATCH /channels/{id}`.
 
 use super::{ChannelView, locked, name_problem, name_taken, require_unnamed};
+use crate::api::caller::Editor;
 use crate::api::documentation::inputs;
 use crate::api::precondition::IfMatch;
 use crate::api::{Api, Problem, input::Id, input::JsonBody, returned};
-use crate::auth::{Caller, Editor};
 use crate::keys::Keys;
-use crate::notify::{conceal, whole_config};
 use crate::store::Tx;
 use crate::store::audit::{self, Act, Changes};
+use crate::store::channel_secrets::{conceal, whole_config};
 use crate::store::channels::{self, Channel, DISABLED_BY_HAND};
 use axum::Json;
 use axum::extract::State;
 use axum::response::{IntoResponse, Response};
 use http::header::ETAG;
 use hyperverge_control_core::audit::changes;
-use hyperverge_control_core::notification::{ChannelConfig, Templates};
-use hyperverge_control_core::secrets::restore_channel;
+use hyperverge_control_core::notification::{ChannelConfig, Templates, restore_channel};
+use hyperverge_control_core::people::Caller;
 use hyperverge_protocol::json::{Draft, joined};
 use hyperverge_protocol::names::slugs;
 use hyperverge_protocol::problem::FieldProblem;

@@ -1,8 +1,8 @@
 //! `POST /channels/preview`.
 
+use crate::api::caller::Editor;
 use crate::api::documentation::inputs;
 use crate::api::{Api, Problem, input::JsonBody};
-use crate::auth::Editor;
 use axum::Json;
 use axum::extract::State;
 use hyperverge_control_core::notification::{

@@ -1,8 +1,8 @@
 //! `POST /channels/{id}/rotate-secret`.
 
 use super::locked;
+use crate::api::caller::Editor;
 use crate::api::{Api, Problem, input::Id, input::Params};
-use crate::auth::Editor;
 use crate::limits;
 use crate::notify::renew_keys;
 use crate::store::{audit, channels};

@@ -1,7 +1,7 @@
 //! `POST /channels/{id}/test`.
 
+use crate::api::caller::Editor;
 use crate::api::{Api, Problem, input::Id};
-use crate::auth::Editor;
 use crate::notify::{self, TestError};
 use crate::store::channels;
 use axum::Json;

@@ -1,7 +1,7 @@
 //! `POST /dead-letters/{id}/discard`.
 
+use crate::api::caller::Editor;
 use crate::api::{Api, Problem, input::Id};
-use crate::auth::Editor;
 use axum::extract::State;
 use http::StatusCode;
 

@@ -1,9 +1,9 @@
 //! `GET /dead-letters`.
 
 use super::{DeadLetterView, channel_of};
+use crate::api::caller::Viewer;
 use crate::api::page::{Page, PageQuery};
 use crate::api::{Api, Problem, input::Params};
-use crate::auth::Viewer;
 use crate::store::channels::Channel;
 use crate::store::deliveries;
 use axum::extract::State;

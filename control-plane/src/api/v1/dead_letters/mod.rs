@@ -7,11 +7,11 @@ mod replay;
 mod replay_all;
 
 use crate::api::{Api, Problem, Timestamp};
-use crate::auth::Caller;
 use crate::store::channels::{self, Channel};
 use crate::store::deliveries::{self, Delivery};
 use crate::store::{StoreError, Tx, audit};
 use hyperverge_control_core::notification::NoticeKind;
+use hyperverge_control_core::people::Caller;
 use serde::Serialize;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;

@@ -1,8 +1,8 @@
 //! `POST /dead-letters/{id}/replay`.
 
 use super::{DeadLetterView, channel_of, not_found};
+use crate::api::caller::Editor;
 use crate::api::{Api, Problem, input::Id};
-use crate::auth::Editor;
 use crate::store::{audit, deliveries};
 use axum::Json;
 use axum::extract::State;

@@ -1,7 +1,7 @@
 //! `POST /dead-letters/replay`.
 
+use crate::api::caller::Editor;
 use crate::api::{Api, Problem, Timestamp, input::JsonBody};
-use crate::auth::Editor;
 use crate::store::audit::{self, Act};
 use crate::store::{channels, deliveries};
 use axum::Json;

@@ -1,10 +1,10 @@
 //! `POST /enrollment-tokens`.
 
+use crate::api::caller::Admin;
 use crate::api::create::{Begun, Create, CreateRequest};
 use crate::api::documentation::inputs;
 use crate::api::v1::people::Grantor;
 use crate::api::{Api, Problem, Timestamp, input::JsonBody};
-use crate::auth::Admin;
 use crate::limits;
 use crate::store::regions::Region;
 use crate::store::tokens::NewToken;

@@ -1,7 +1,7 @@
 //! `DELETE /enrollment-tokens/{id}`.
 
+use crate::api::caller::Admin;
 use crate::api::{Api, Problem, input::Id};
-use crate::auth::Admin;
 use crate::store::{audit, tokens};
 use axum::extract::State;
 use http::StatusCode;

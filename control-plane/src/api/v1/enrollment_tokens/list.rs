@@ -1,8 +1,8 @@
 //! `GET /enrollment-tokens`.
 
+use crate::api::caller::Admin;
 use crate::api::page::{Page, PageQuery};
 use crate::api::{Api, Problem, Timestamp, input::Params};
-use crate::auth::Admin;
 use crate::store::tokens::{self, EnrollmentToken};
 use axum::extract::State;
 use serde::Serialize;

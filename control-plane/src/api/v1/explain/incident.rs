@@ -4,9 +4,9 @@ use super::bursts::{BurstView, NotAskedView};
 use super::group::{GroupView, group};
 use super::told::waiting;
 use super::views::{CheckView, DeliveryView, EvaluationView, IntentView};
+use crate::api::caller::Viewer;
 use crate::api::v1::incidents::{IncidentView, view};
 use crate::api::{Api, Problem, Timestamp, input::Id};
-use crate::auth::Viewer;
 use crate::store::bursts::{self, Confirmation};
 use crate::store::channels::{self, Channel};
 use crate::store::history::{self, Check, Span, StoredIntent, Telling, tells_the_beginning};
@@ -18,7 +18,7 @@ use hyperverge_control_core::correlation::{Evaluation, RegionState};
 use hyperverge_control_core::explain::{
     Night, NoticeStands, Stored, asked, decided_again, incident_headline,
 };
-use hyperverge_control_core::incident::SubjectKind;
+use hyperverge_control_core::subject::SubjectKind;
 use serde::Serialize;
 use std::collections::BTreeSet;
 use uuid::Uuid;

@@ -9,8 +9,8 @@ use crate::store::history::{self, Span, StoredIntent, Telling, tells_the_beginni
 use crate::store::incidents::{self, Event, Incident};
 use hyperverge_control_core::correlation::{Evaluation, Verdict};
 use hyperverge_control_core::explain::{Told, asked};
-use hyperverge_control_core::notification::utc;
 use hyperverge_control_core::paging::Plan;
+use hyperverge_control_core::time_text::utc;
 
 /// How many events of a timeline are read, the newest first.
 const EVENTS: i64 = 200;

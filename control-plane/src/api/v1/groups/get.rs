@@ -1,8 +1,8 @@
 //! `GET /groups/{id}`.
 
 use super::{GroupView, views};
+use crate::api::caller::Viewer;
 use crate::api::{Api, Problem, input::Id};
-use crate::auth::Viewer;
 use crate::limits;
 use crate::store::groups;
 use axum::Json;

@@ -1,10 +1,10 @@
 //! `GET /groups`.
 
 use super::{GroupView, views};
+use crate::api::caller::Viewer;
 use crate::api::page::{Page, PageQuery};
 use crate::api::v1::named;
 use crate::api::{Api, Problem, input::Params};
-use crate::auth::Viewer;
 use crate::limits;
 use crate::store::groups;
 use axum::extract::State;

@@ -1,8 +1,8 @@
 //! `POST /incidents/{id}/acknowledge`.
 
 use super::{IncidentView, view};
+use crate::api::caller::Editor;
 use crate::api::{Api, Problem, input::Id};
-use crate::auth::Editor;
 use crate::store::{audit, incidents};
 use axum::Json;
 use axum::extract::State;

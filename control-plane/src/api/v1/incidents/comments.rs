@@ -1,10 +1,10 @@
 //! `GET` and `POST /incidents/{id}/comments`.
 
 use super::people::{People, PersonView};
+use crate::api::caller::{Editor, Viewer};
 use crate::api::create::{Begun, Create, CreateRequest};
 use crate::api::page::{Page, PageQuery};
 use crate::api::{Api, Problem, Timestamp, input::Id, input::JsonBody, input::Params};
-use crate::auth::{Editor, Viewer};
 use crate::limits;
 use crate::store::comments::{self, Comment};
 use crate::store::incidents;

@@ -1,8 +1,8 @@
 //! `GET /incidents/{id}`.
 
 use super::{IncidentView, view};
+use crate::api::caller::Viewer;
 use crate::api::{Api, Problem, input::Id};
-use crate::auth::Viewer;
 use crate::store::incidents;
 use axum::Json;
 use axum::extract::State;

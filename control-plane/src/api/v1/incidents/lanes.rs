@@ -1,7 +1,7 @@
 //! `GET /incidents/{id}/lanes`.
 
+use crate::api::caller::Viewer;
 use crate::api::{Api, Problem, Timestamp, input::Id};
-use crate::auth::Viewer;
 use crate::limits::{LANE_RESULTS, POST_MORTEM_EVENTS};
 use crate::store::incidents::{self, Event, Incident};
 use crate::store::results::{self, Direction};

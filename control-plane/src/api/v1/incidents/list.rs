@@ -1,13 +1,14 @@
 //! `GET /incidents`.
 
 use super::{IncidentView, views};
+use crate::api::caller::Viewer;
 use crate::api::page::{Page, PageQuery};
 use crate::api::v1::named;
 use crate::api::{Api, Problem, Timestamp, input::Params};
-use crate::auth::Viewer;
 use crate::store::incidents::{self, Filter};
 use axum::extract::State;
-use hyperverge_control_core::incident::{IncidentState, SubjectKind};
+use hyperverge_control_core::incident::IncidentState;
+use hyperverge_control_core::subject::SubjectKind;
 use serde::Deserialize;
 use std::str::FromStr;
 use uuid::Uuid;

@@ -1,8 +1,8 @@
 //! `GET /incidents/{id}/post-mortem`.
 
 use super::people::People;
+use crate::api::caller::Viewer;
 use crate::api::{Api, Problem, input::Id};
-use crate::auth::Viewer;
 use crate::limits;
 use crate::store::history::{self, Telling};
 use crate::store::incidents::{self, Event, Incident};

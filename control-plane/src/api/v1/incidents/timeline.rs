@@ -1,8 +1,8 @@
 //! `GET /incidents/{id}/timeline`.
 
+use crate::api::caller::Viewer;
 use crate::api::page::{Page, PageQuery};
 use crate::api::{Api, Problem, Timestamp, input::Id, input::Params};
-use crate::auth::Viewer;
 use crate::store::incidents::{self, Event};
 use axum::extract::State;
 use serde::Serialize;

@@ -5,14 +5,16 @@ mod provider;
 mod second_factor;
 mod sessions;
 
+use crate::api::caller::Viewer;
 use crate::api::v1::auth::{Code, require_code};
 use crate::api::{Api, Problem};
+use crate::auth::methods;
 use crate::auth::throttle::Origin;
-use crate::auth::{Caller, Role, Viewer, methods};
 use crate::store::users::User;
 use crate::store::{accounts, api_tokens, identities, organisations, users};
 use axum::Json;
 use axum::extract::State;
+use hyperverge_control_core::people::{Caller, Role};
 use serde::Serialize;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;

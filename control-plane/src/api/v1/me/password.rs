@@ -1,7 +1,8 @@
 //! `POST /me/password`.
 
+use crate::api::caller::SignedIn;
 use crate::api::{Api, Problem, input::JsonBody};
-use crate::auth::{SignedIn, password};
+use crate::auth::password;
 use crate::notify::{AccountMail, send_account_mail_later};
 use crate::store::{access, audit};
 use axum::extract::State;

@@ -1,10 +1,10 @@
 //! `POST /me/provider`: links your account to the sign-in provider.
 
 use super::{own, require_password, require_second_factor};
+use crate::api::caller::SignedIn;
 use crate::api::v1::auth::begin_journey;
 use crate::api::v1::people::require_provider;
 use crate::api::{Api, Problem, input::JsonBody};
-use crate::auth::SignedIn;
 use axum::Json;
 use axum::extract::State;
 use http::HeaderMap;

@@ -1,15 +1,15 @@
 //! Adds an authenticator to your account, or removes it.
 
 use super::{own, require_password, require_second_factor};
+use crate::api::caller::SignedIn;
 use crate::api::v1::auth::count_code;
 use crate::api::{Api, Problem, input::JsonBody};
-use crate::auth::SignedIn;
-use crate::auth::second_factor::{SecondFactor, recovery_codes, recovery_hash};
 use crate::notify::{AccountMail, send_account_mail_later};
 use crate::store::{audit, second_factors};
 use axum::Json;
 use axum::extract::State;
 use http::StatusCode;
+use hyperverge_control_core::people::second_factor::{SecondFactor, recovery_codes, recovery_hash};
 use qrcodegen::{QrCode, QrCodeEcc};
 use serde::{Deserialize, Serialize};
 

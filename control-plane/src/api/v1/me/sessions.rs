@@ -1,7 +1,7 @@
 //! Your sessions: where you are signed in.
 
+use crate::api::caller::SignedIn;
 use crate::api::{Api, Problem, Timestamp, input::Id};
-use crate::auth::SignedIn;
 use crate::store::login_sessions;
 use axum::Json;
 use axum::extract::State;

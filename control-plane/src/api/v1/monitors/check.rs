@@ -2,8 +2,8 @@
 
 use super::asked::{CheckView, absent};
 use super::trial::{MINUTE, millis};
+use crate::api::caller::Editor;
 use crate::api::{Api, Problem, input::Id};
-use crate::auth::Editor;
 use crate::clock;
 use crate::limits::{CHECKED_RESULTS, CHECKS_A_MINUTE, TRIAL_GRACE, TRIAL_POLL};
 use crate::store::bursts::{self, NewBurst};

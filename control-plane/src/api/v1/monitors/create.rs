@@ -1,9 +1,9 @@
 //! `POST /monitors`.
 
 use super::{MonitorView, ability, heartbeat, judge, name_taken, references, wake};
+use crate::api::caller::Editor;
 use crate::api::create::{Begun, Create, CreateRequest};
 use crate::api::{Api, Problem, input::JsonBody, returned};
-use crate::auth::Editor;
 use crate::store::Tx;
 use crate::store::comparisons;
 use crate::store::monitors::{self, Monitor};

@@ -1,15 +1,16 @@
 //! `DELETE /monitors/{id}`.
 
 use super::{references, wake};
+use crate::api::caller::Editor;
 use crate::api::precondition::IfMatch;
 use crate::api::{Api, Problem, input::Id};
-use crate::auth::{Caller, Editor};
 use crate::evaluation;
 use crate::store::monitors::{self, Monitor};
 use crate::store::{Tx, audit};
 use axum::extract::State;
 use http::StatusCode;
 use hyperverge_control_core::incident::Ending;
+use hyperverge_control_core::people::Caller;
 
 /// Deletes a monitor. Its incident resolves with a notification. Its results and incidents stay.
 /// Refused while other monitors depend on it.

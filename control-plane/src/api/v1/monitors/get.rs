@@ -1,8 +1,8 @@
 //! `GET /monitors/{id}`.
 
 use super::MonitorView;
+use crate::api::caller::Viewer;
 use crate::api::{Api, Problem, input::Id};
-use crate::auth::Viewer;
 use crate::store::monitors;
 use axum::Json;
 use axum::extract::State;

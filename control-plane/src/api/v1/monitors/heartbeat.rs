@@ -1,13 +1,14 @@
 //! `/monitors/{id}/heartbeat`: returns the reports of a job, and replaces its key.
 
+use crate::api::caller::{Editor, Viewer};
 use crate::api::{Api, Problem, Timestamp, input::Id};
-use crate::auth::{Editor, Role, Viewer};
 use crate::clock;
 use crate::store::monitors::{self, Monitor};
 use crate::store::{StoreError, Tx, audit, heartbeats};
 use axum::Json;
 use axum::extract::State;
 use hyperverge_control_core::heartbeat::standing;
+use hyperverge_control_core::people::Role;
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 use rand::RngExt;
 use serde::Serialize;

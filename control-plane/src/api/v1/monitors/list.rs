@@ -2,9 +2,9 @@
 
 use super::MonitorView;
 use super::filter::MonitorsQuery;
+use crate::api::caller::Viewer;
 use crate::api::page::Page;
 use crate::api::{Api, Problem, input::Params};
-use crate::auth::Viewer;
 use axum::extract::State;
 
 /// Lists monitors, sorted by name.

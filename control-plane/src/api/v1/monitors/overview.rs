@@ -2,9 +2,9 @@
 
 use super::filter::MonitorsQuery;
 use super::seats::MonitorRegionsView;
+use crate::api::caller::Viewer;
 use crate::api::page::Page;
 use crate::api::{Api, Problem, input::Params};
-use crate::auth::Viewer;
 use crate::store::monitors::Monitor;
 use crate::store::states;
 use axum::extract::State;

@@ -2,9 +2,9 @@
 
 use super::MonitorView;
 use super::put::replace;
+use crate::api::caller::Editor;
 use crate::api::precondition::IfMatch;
 use crate::api::{Api, Problem, input::Id, input::JsonBody, returned};
-use crate::auth::Editor;
 use axum::extract::State;
 use axum::response::Response;
 use hyperverge_protocol::json::{Draft, joined};

@@ -3,8 +3,8 @@
 use super::patch::patched;
 use super::put::revise;
 use super::wake;
+use crate::api::caller::Editor;
 use crate::api::{Api, Problem, input::JsonBody};
-use crate::auth::Editor;
 use crate::limits::{BULK_ERRORS, CHANGED_AT_ONCE, CHANGED_MONITORS};
 use crate::store::monitors;
 use crate::store::monitors_found::{self, Filter};

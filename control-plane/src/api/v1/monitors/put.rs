@@ -1,10 +1,10 @@
 //! `PUT /monitors/{id}`: replaces a monitor.
 
 use super::{MonitorView, ability, heartbeat, judge, name_taken, references, wake};
+use crate::api::caller::Editor;
 use crate::api::precondition::IfMatch;
 use crate::api::returned::{self, Seen};
 use crate::api::{Api, Problem, input::Id, input::JsonBody};
-use crate::auth::{Caller, Editor};
 use crate::evaluation;
 use crate::store::Tx;
 use crate::store::audit::{self, Act};
@@ -17,6 +17,7 @@ use axum::response::{IntoResponse, Response};
 use http::header::ETAG;
 use hyperverge_control_core::audit::changes;
 use hyperverge_control_core::incident::Ending;
+use hyperverge_control_core::people::Caller;
 use hyperverge_protocol::json::Draft;
 use hyperverge_protocol::monitor::MonitorSpec;
 use uuid::Uuid;

@@ -1,8 +1,8 @@
 //! `GET /monitors/{id}/regions`.
 
 use super::seats::MonitorRegionsView;
+use crate::api::caller::Viewer;
 use crate::api::{Api, Problem, input::Id};
-use crate::auth::Viewer;
 use crate::store::states;
 use axum::Json;
 use axum::extract::State;

@@ -1,10 +1,10 @@
 //! `GET /monitors/{id}/results`.
 
 use super::seats::{PhasesView, read_details};
+use crate::api::caller::Viewer;
 use crate::api::page::{Page, PageQuery};
 use crate::api::v1::named;
 use crate::api::{Api, Problem, Timestamp, input::Id, input::Params};
-use crate::auth::Viewer;
 use crate::store::monitors;
 use crate::store::results::{self, Position, StoredResult};
 use axum::extract::State;

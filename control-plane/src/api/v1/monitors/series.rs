@@ -1,9 +1,9 @@
 //! `GET /monitors/{id}/series`.
 
 use super::seats::PhasesView;
+use crate::api::caller::Viewer;
 use crate::api::v1::named;
 use crate::api::{Api, Problem, Timestamp, input::Id, input::Params};
-use crate::auth::Viewer;
 use crate::limits::CHART_POINTS;
 use crate::store::{charts, monitors, series};
 use axum::Json;

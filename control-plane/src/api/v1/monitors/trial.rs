@@ -5,8 +5,8 @@
 
 use super::asked::{Asked, CheckView, LINES, MissingRegion, absent, takes_lines};
 use super::{judge, references};
+use crate::api::caller::Editor;
 use crate::api::{Api, Problem, input::JsonBody, returned};
-use crate::auth::Editor;
 use crate::clock;
 use crate::limits::{TRIAL_GRACE, TRIALS_A_MINUTE};
 use crate::store::assignments::{self, Fleet};

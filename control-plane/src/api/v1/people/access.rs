@@ -1,10 +1,10 @@
 //! `GET /people/{id}/access`: what ends when a person is removed.
 
 use super::list::Invited;
+use crate::api::caller::Admin;
 use crate::api::v1::api_tokens::{self, ApiTokenView};
 use crate::api::v1::enrollment_tokens::EnrollmentTokenView;
 use crate::api::{Api, Problem, input::Id};
-use crate::auth::Admin;
 use crate::store::access::{self, Issued};
 use crate::store::{self, login_sessions, users};
 use axum::Json;

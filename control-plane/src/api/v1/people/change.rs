@@ -1,11 +1,12 @@
 //! `PATCH /people/{id}`: changes the role of a person.
 
 use super::{governed, require_another_owner};
+use crate::api::caller::Admin;
 use crate::api::{Api, Problem, input::Id, input::JsonBody};
-use crate::auth::{Admin, Role};
 use crate::store::{access, audit, identities};
 use axum::extract::State;
 use http::StatusCode;
+use hyperverge_control_core::people::Role;
 use serde::Deserialize;
 
 /// The new role.

@@ -1,8 +1,9 @@
 //! `POST /people` and `DELETE /people/invitations/{email}`.
 
 use super::Grantor;
+use crate::api::caller::Admin;
 use crate::api::{Api, Problem, Timestamp, input::JsonBody};
-use crate::auth::{Admin, Role, email, methods, opaque};
+use crate::auth::{methods, opaque};
 use crate::limits::{INVITATION_LIFE_MS, PEOPLE};
 use crate::notify::{AccountMail, send_account_mail};
 use crate::store::audit::{self, Act};
@@ -11,6 +12,7 @@ use crate::store::{accounts, organisations, users};
 use axum::Json;
 use axum::extract::{Path, State};
 use http::StatusCode;
+use hyperverge_control_core::people::{Role, email};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 

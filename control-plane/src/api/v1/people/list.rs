@@ -1,13 +1,15 @@
 //! `GET /people`.
 
+use crate::api::caller::Admin;
 use crate::api::{Api, Problem, Timestamp};
-use crate::auth::{Admin, Role, methods};
+use crate::auth::methods;
 use crate::limits::CONFIRMED_FOR_MS;
 use crate::store::accounts::{self, Account};
 use crate::store::identities::{self, Identity};
 use crate::store::links::{self, Link};
 use axum::Json;
 use axum::extract::State;
+use hyperverge_control_core::people::Role;
 use serde::Serialize;
 use std::collections::BTreeMap;
 use uuid::Uuid;

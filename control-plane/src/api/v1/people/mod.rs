@@ -11,9 +11,9 @@ mod second_factor;
 pub(super) use provider::require_provider;
 
 use crate::api::{Api, Problem};
-use crate::auth::{Caller, Role};
 use crate::store::users::User;
 use crate::store::{Tx, api_tokens, organisations, users};
+use hyperverge_control_core::people::{Caller, Role};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 use uuid::Uuid;

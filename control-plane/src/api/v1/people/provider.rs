@@ -1,13 +1,15 @@
 //! `PUT` and `DELETE /people/{id}/provider`: an admin links an account to the sign-in provider.
 
 use super::governed_other;
+use crate::api::caller::Admin;
 use crate::api::{Api, Problem, input::Id, input::JsonBody};
-use crate::auth::{Admin, Caller, methods, oidc};
+use crate::auth::{methods, oidc};
 use crate::notify::send_account_mail_later;
 use crate::settings::OidcSettings;
 use crate::store::{Tx, access, audit, identities};
 use axum::extract::State;
 use http::StatusCode;
+use hyperverge_control_core::people::Caller;
 use serde::Deserialize;
 
 /// An account at the sign-in provider.

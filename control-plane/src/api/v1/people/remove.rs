@@ -1,8 +1,8 @@
 //! `DELETE /people/{id}`.
 
 use super::{governed, require_another_owner};
+use crate::api::caller::Admin;
 use crate::api::{Api, Problem, input::Id};
-use crate::auth::Admin;
 use crate::store::{access, audit};
 use axum::extract::State;
 use http::StatusCode;

@@ -1,8 +1,8 @@
 //! `DELETE /people/{id}/second-factor`.
 
 use super::governed_other;
+use crate::api::caller::Admin;
 use crate::api::{Api, Problem, input::Id};
-use crate::auth::Admin;
 use crate::notify::{AccountMail, send_account_mail_later};
 use crate::store::{access, accounts, audit, second_factors};
 use axum::extract::State;

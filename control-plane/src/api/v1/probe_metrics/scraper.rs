@@ -1,10 +1,10 @@
 //! Signs in Prometheus. It can send its password with each scrape, because access tokens expire
 //! after minutes.
 
+use crate::api::caller::Viewer;
 use crate::api::client::ClientNetwork;
 use crate::api::v1::auth::{Credentials, password_barrier, recognise};
 use crate::api::{Api, Problem};
-use crate::auth::{Viewer, email};
 use crate::store::users::{self, User};
 use axum::extract::FromRequestParts;
 use base64::Engine;
@@ -12,6 +12,7 @@ use base64::engine::general_purpose::STANDARD;
 use http::header::AUTHORIZATION;
 use http::request::Parts;
 use hyperverge_control_core::client_address::Network;
+use hyperverge_control_core::people::email;
 use uuid::Uuid;
 
 /// The organisation of a caller with a token or with HTTP basic authentication.

@@ -1,10 +1,10 @@
 //! `POST /regions`.
 
 use super::RegionView;
+use crate::api::caller::Admin;
 use crate::api::create::{Begun, Create, CreateRequest};
 use crate::api::documentation::inputs;
 use crate::api::{Api, Problem, input::JsonBody};
-use crate::auth::Admin;
 use crate::limits;
 use crate::store::regions;
 use axum::extract::State;

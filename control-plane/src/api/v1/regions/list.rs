@@ -1,9 +1,9 @@
 //! `GET /regions`.
 
 use super::RegionView;
+use crate::api::caller::Viewer;
 use crate::api::page::{Page, PageQuery};
 use crate::api::{Api, Problem, input::Params};
-use crate::auth::Viewer;
 use crate::store::regions;
 use axum::extract::State;
 

@@ -3,6 +3,7 @@
 mod test;
 
 use super::apply::{Applied, Put};
+use crate::api::caller::{Editor, Viewer};
 use crate::api::create::CreateRequest;
 use crate::api::documentation::inputs;
 use crate::api::input::{Id, JsonBody, Params};
@@ -10,7 +11,6 @@ use crate::api::page::{Page, PageQuery};
 use crate::api::precondition::{IfMatch, etag};
 use crate::api::resource::{self, Context, View};
 use crate::api::{Api, Problem, Timestamp, returned};
-use crate::auth::{Caller, Editor, Viewer};
 use crate::limits;
 use crate::store::routes::{self, ROUTES, StoredRoute};
 use crate::store::{StoreError, Table, Tx, channels};
@@ -18,9 +18,11 @@ use axum::extract::State;
 use axum::response::Response;
 use http::{HeaderValue, StatusCode};
 use hyperverge_control_core::correlation::Scope;
-use hyperverge_control_core::incident::{Severity, SubjectKind};
 use hyperverge_control_core::notification::Labels;
 use hyperverge_control_core::notification::route::{Match, Route};
+use hyperverge_control_core::people::Caller;
+use hyperverge_control_core::severity::Severity;
+use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_protocol::json::joined;
 use hyperverge_protocol::names::{slugs, to_slug};
 use hyperverge_protocol::problem::FieldProblem;

@@ -1,16 +1,18 @@
 //! `POST /routes/test`.
 
+use crate::api::caller::Viewer;
 use crate::api::documentation::inputs;
 use crate::api::{Api, Problem, Timestamp, input::JsonBody};
-use crate::auth::Viewer;
 use crate::store::{Tx, channels, monitors, routes, suppressions};
 use axum::Json;
 use axum::extract::State;
 use hyperverge_control_core::correlation::{Scope, Verdict};
-use hyperverge_control_core::incident::{Severity, SubjectKind, severity};
+use hyperverge_control_core::incident::severity;
 use hyperverge_control_core::notification::hold::{Hold, held};
 use hyperverge_control_core::notification::route::{Facts, Recipients, Route, recipients};
 use hyperverge_control_core::notification::{Labels, check_labels};
+use hyperverge_control_core::severity::Severity;
+use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_protocol::json::Draft;
 use hyperverge_protocol::names::slugs;
 use hyperverge_protocol::problem::FieldProblem;

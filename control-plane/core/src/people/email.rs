@@ -31,7 +31,7 @@ pub fn normalise(text: &str) -> Result<String, FieldProblem> {
 }
 
 /// Whether an address can have this domain.
-pub(crate) fn is_domain(domain: &str) -> bool {
+pub fn is_domain(domain: &str) -> bool {
     domain.split('.').all(|label| {
         (1..=63).contains(&label.len())
             && label.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'-')

@@ -2,10 +2,12 @@
 //!
 //! Only routes that name agents or regions are notified of them.
 
-use super::{Change, EventKind, Intent, Severity};
+use super::Fault;
 use crate::correlation::{DISTRUSTED, Scope, Verdict};
+use crate::incident::{Change, EventKind, Intent};
 use crate::notification::NoticeKind;
-use crate::vantage::Fault;
+use crate::severity::Severity;
+use crate::time_text::elapsed;
 
 /// Opens the incident of an agent or region that becomes distrusted.
 pub fn lose_trust(name: &str, fault: &Fault, group_wait_ms: i64, now: i64) -> Change {
@@ -27,7 +29,7 @@ pub fn lose_trust(name: &str, fault: &Fault, group_wait_ms: i64, now: i64) -> Ch
 
 /// Resolves the incident of an agent or region that is trusted again.
 pub fn regain_trust(name: &str, started_at: i64, told: bool, now: i64) -> Change {
-    let after = super::sentence::span(now - started_at);
+    let after = elapsed(now - started_at);
     Change {
         summary: format!("{name} agrees with the other regions again after {after}"),
         started_at,
@@ -39,7 +41,7 @@ pub fn regain_trust(name: &str, started_at: i64, told: bool, now: i64) -> Change
 
 /// Resolves the incident because the agent, or every agent of the region, is not enrolled any more.
 pub fn leave_distrusted(name: &str, started_at: i64, told: bool, now: i64) -> Change {
-    let after = super::sentence::span(now - started_at);
+    let after = elapsed(now - started_at);
     Change {
         summary: format!("{name} was distrusted for {after}, and was then removed or quarantined"),
         reasons: vec!["it was revoked, quarantined or removed".to_owned()],

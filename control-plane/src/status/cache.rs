@@ -1,12 +1,12 @@
-//! Keeps rendered pages in memory. Each is rendered at most once in [`STATUS_PAGE_AGE`], however
+//! Caches rendered pages in memory. Each is rendered at most once in [`STATUS_PAGE_AGE`], however
 //! many visitors it has.
 
 use super::own_host::Hosts;
 use super::{Form, facts, feed, html};
 use crate::clock;
 use crate::limits::{STATUS_PAGE_AGE, STATUS_PAGE_MAKING, STATUS_PAGES_KEPT};
-use crate::shared::Shared;
-use crate::store::{StoreError, organisations, status_pages};
+use crate::settings::ServerSettings;
+use crate::store::{Store, StoreError, organisations, status_pages};
 use bytes::Bytes;
 use flate2::Compression;
 use flate2::write::GzEncoder;
@@ -19,10 +19,10 @@ use std::time::Instant;
 
 /// A rendered page.
 #[derive(Debug)]
-pub(super) struct Made {
-    pub(super) page: StatusPage,
+pub(crate) struct Made {
+    pub(crate) page: StatusPage,
     /// Changes whenever the content does.
-    pub(super) tag: String,
+    pub(crate) tag: String,
     /// In the order of [`Form::ALL`], each plain and compressed.
     forms: Vec<(Bytes, Bytes)>,
 }
@@ -44,7 +44,7 @@ impl Made {
         }
     }
 
-    pub(super) fn form(&self, form: Form) -> (Bytes, Bytes) {
+    pub(crate) fn form(&self, form: Form) -> (Bytes, Bytes) {
         let place = Form::ALL.iter().position(|(one, _, _)| *one == form).unwrap_or(0);
         self.forms[place].clone()
     }
@@ -59,12 +59,12 @@ fn packed(text: &str) -> Bytes {
 
 /// One page, and a lock for rendering it.
 #[derive(Debug, Default)]
-struct Kept {
+struct CacheEntry {
     made: Mutex<Option<(Option<Arc<Made>>, Instant)>>,
     making: tokio::sync::Mutex<()>,
 }
 
-impl Kept {
+impl CacheEntry {
     fn last(&self) -> Option<(Option<Arc<Made>>, Instant)> {
         self.made.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
@@ -72,42 +72,43 @@ impl Kept {
 
 /// The pages of this process.
 #[derive(Debug, Default)]
-pub(crate) struct KeptPages {
-    pages: Mutex<HashMap<String, Arc<Kept>>>,
+pub(crate) struct PageCache {
+    pages: Mutex<HashMap<String, Arc<CacheEntry>>>,
     hosts: RwLock<Hosts>,
 }
 
-impl KeptPages {
+impl PageCache {
     /// The page with this name, if it is published. Returns the last version if the database is not
     /// available.
-    pub(super) async fn get(
+    pub(crate) async fn get(
         &self,
-        shared: &Shared,
+        store: &Store,
+        server: &ServerSettings,
         name: &str,
     ) -> Result<Option<Arc<Made>>, StoreError> {
-        let kept = self.kept(name);
+        let entry = self.entry(name);
         let is_fresh = |at: Instant| clock::monotonic() - at < STATUS_PAGE_AGE;
-        let last = kept.last();
+        let last = entry.last();
         if let Some((made, _)) = last.clone().filter(|(_, at)| is_fresh(*at)) {
             return Ok(made);
         }
         // If there is an older version, a visitor gets that instead of waiting.
         let _making = match last {
-            Some((made, _)) => match kept.making.try_lock() {
+            Some((made, _)) => match entry.making.try_lock() {
                 Ok(making) => making,
                 Err(_) => return Ok(made),
             },
-            None => kept.making.lock().await,
+            None => entry.making.lock().await,
         };
-        if let Some((made, _)) = kept.last().filter(|(_, at)| is_fresh(*at)) {
+        if let Some((made, _)) = entry.last().filter(|(_, at)| is_fresh(*at)) {
             return Ok(made);
         }
-        let made = tokio::time::timeout(STATUS_PAGE_MAKING, make(shared, name)).await;
+        let made = tokio::time::timeout(STATUS_PAGE_MAKING, make(store, server, name)).await;
         let made = match made
             .unwrap_or_else(|_| Err(StoreError::NoServer("no answer in time".to_owned())))
         {
             Ok(made) => made,
-            Err(error) => match kept.last() {
+            Err(error) => match entry.last() {
                 Some((old, _)) => {
                     tracing::warn!(%error, page = name, "a status page shows older data");
                     old
@@ -115,17 +116,35 @@ impl KeptPages {
                 None => return Err(error),
             },
         };
-        *kept.made.lock().unwrap_or_else(PoisonError::into_inner) =
+        *entry.made.lock().unwrap_or_else(PoisonError::into_inner) =
             Some((made.clone(), clock::monotonic()));
         Ok(made)
+    }
+
+    /// Renders every published page, so that it is available while the database is not.
+    pub(crate) async fn refresh(
+        &self,
+        store: &Store,
+        server: &ServerSettings,
+    ) -> Result<(), StoreError> {
+        let mut tx = store.read().await?;
+        let pages = status_pages::hosts(&mut tx).await?;
+        let hosts = Hosts { pages, organisations: organisations::ids(&mut tx).await?.len() };
+        let names = status_pages::published(&mut tx).await?;
+        drop(tx);
+        *self.hosts.write().unwrap_or_else(PoisonError::into_inner) = hosts;
+        for name in names.into_iter().take(STATUS_PAGES_KEPT) {
+            self.get(store, server, &name).await?;
+        }
+        Ok(())
     }
 
     /// Marks every page as too old, so that the next visitor gets a new version. Other processes
     /// render theirs when their age ends.
     pub(crate) fn outdate(&self) {
         let all = self.pages.lock().unwrap_or_else(PoisonError::into_inner);
-        for kept in all.values() {
-            let mut made = kept.made.lock().unwrap_or_else(PoisonError::into_inner);
+        for entry in all.values() {
+            let mut made = entry.made.lock().unwrap_or_else(PoisonError::into_inner);
             if let Some((_, at)) = made.as_mut() {
                 *at = at.checked_sub(STATUS_PAGE_AGE).unwrap_or(*at);
             }
@@ -136,34 +155,23 @@ impl KeptPages {
         self.hosts.read().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn kept(&self, name: &str) -> Arc<Kept> {
+    fn entry(&self, name: &str) -> Arc<CacheEntry> {
         let mut all = self.pages.lock().unwrap_or_else(PoisonError::into_inner);
         if all.len() >= STATUS_PAGES_KEPT && !all.contains_key(name) {
             // Remove names without a page first.
-            all.retain(|_, kept| matches!(kept.last(), Some((Some(_), _))));
+            all.retain(|_, entry| matches!(entry.last(), Some((Some(_), _))));
         }
         all.entry(name.to_owned()).or_default().clone()
     }
 }
 
-async fn make(shared: &Shared, name: &str) -> Result<Option<Arc<Made>>, StoreError> {
-    let found = facts::standing_of(shared, name).await?;
-    let server = &shared.settings().server;
+async fn make(
+    store: &Store,
+    server: &ServerSettings,
+    name: &str,
+) -> Result<Option<Arc<Made>>, StoreError> {
+    let found = facts::standing_of(store, name).await?;
     Ok(found.map(|(page, standing)| {
         Arc::new(Made::new(server.served(&page), &standing, &server.public_url))
     }))
-}
-
-/// Renders every published page, so that it is available while the database is not.
-pub(crate) async fn keep(shared: &Shared) -> Result<(), StoreError> {
-    let mut tx = shared.store.read().await?;
-    let pages = status_pages::hosts(&mut tx).await?;
-    let hosts = Hosts { pages, organisations: organisations::ids(&mut tx).await?.len() };
-    let names = status_pages::published(&mut tx).await?;
-    drop(tx);
-    *shared.status_pages.hosts.write().unwrap_or_else(PoisonError::into_inner) = hosts;
-    for name in names.into_iter().take(STATUS_PAGES_KEPT) {
-        shared.status_pages.get(shared, &name).await?;
-    }
-    Ok(())
 }

@@ -12,8 +12,8 @@
 //!
 //! Reports of jobs and health checks work at every name.
 
+use super::PageCache;
 use crate::settings::ServerSettings;
-use crate::shared::Shared;
 use axum::extract::Request;
 use http::Uri;
 use http::header::HOST;
@@ -55,15 +55,19 @@ impl Hosts {
 }
 
 /// Redirects a request for such a host to its page, inside this process.
-pub(crate) fn at_own_host(shared: &Shared, mut request: Request) -> Request {
-    let hosts = shared.status_pages.hosts();
+pub(crate) fn at_own_host(
+    cache: &PageCache,
+    settings: &ServerSettings,
+    mut request: Request,
+) -> Request {
+    let hosts = cache.hosts();
     if hosts.pages.is_empty() {
         return request;
     }
     let named = request.headers().get(HOST).and_then(|host| host.to_str().ok());
     let named = named.or(request.uri().host()).unwrap_or_default();
     let host = named.split(':').next().unwrap_or_default().trim_end_matches('.').to_lowercase();
-    let page = hosts.find(&host, &shared.settings().server);
+    let page = hosts.find(&host, settings);
     let Some(path) = page.and_then(|(name, usage)| directed(request.uri().path(), name, usage))
     else {
         return request;

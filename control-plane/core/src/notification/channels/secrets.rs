@@ -1,9 +1,7 @@
 //! Secrets of a channel. Its kind says which texts hold them.
 
-use super::names::percent_decoded;
-use super::span::redacted;
-use super::{MARKER, with_secrets};
-use crate::notification::ChannelConfig;
+use super::ChannelConfig;
+use crate::secrets::{MARKER, percent_decoded, with_secrets};
 use hyperverge_protocol::egress::parse_url;
 use hyperverge_protocol::problem::FieldProblem;
 use hyperverge_protocol::redaction::Redactor;
@@ -18,7 +16,7 @@ const PART_BYTES: usize = 8;
 pub fn redact_channel(config: &ChannelConfig) -> ChannelConfig {
     let mut shown = config.clone();
     for secret in shown.secrets() {
-        *secret.text = redacted(secret.text, &secret.form.spans(secret.text));
+        *secret.text = secret.form.redact(secret.text);
     }
     shown
 }
@@ -31,8 +29,8 @@ pub fn redact_answer(config: &ChannelConfig, answer: &str) -> String {
     }
     let mut found = Vec::new();
     for secret in config.clone().secrets() {
-        for span in secret.form.spans(secret.text) {
-            let whole = secret.text[span.range].trim_matches('"');
+        for whole in secret.form.secrets(secret.text) {
+            let whole = whole.trim_matches('"');
             let parts = whole.split(SEPARATORS).filter(|part| part.len() >= PART_BYTES);
             for part in parts.chain([whole]) {
                 found.extend([part.to_owned(), percent_decoded(part)]);

@@ -72,6 +72,8 @@ pub fn recovery_hash(code: &str) -> Vec<u8> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use rand::SeedableRng;
+    use rand::rngs::StdRng;
 
     /// RFC 6238, appendix B, shortened to six digits.
     #[test]
@@ -85,7 +87,7 @@ mod tests {
 
     #[test]
     fn recovery_codes_may_be_typed_as_people_do() {
-        let codes = recovery_codes(&mut crate::clock::rng());
+        let codes = recovery_codes(&mut StdRng::seed_from_u64(1));
         assert_eq!(codes.len(), RECOVERY_CODES);
         let typed = format!(" {}-{} ", codes[0][..5].to_uppercase(), &codes[0][5..]);
         assert_eq!(recovery_hash(&typed), recovery_hash(&codes[0]));

@@ -1,13 +1,13 @@
 //! The commands `backup`, `restore` and `rotate-wrapping-key`: their options and output.
 
-use crate::{SettingsArgs, print};
+use super::{Passphrase, Unsent};
+use crate::settings::SettingsArgs;
 use clap::Args;
-use hyperverge_control_plane::backup::{self, Passphrase, Unsent};
 use std::path::PathBuf;
 
 /// Options of `backup`.
 #[derive(Debug, Args)]
-pub(crate) struct BackupArgs {
+pub struct BackupArgs {
     #[command(flatten)]
     source: SettingsArgs,
     /// The file for the backup, in SQLite format.
@@ -21,7 +21,7 @@ pub(crate) struct BackupArgs {
 
 /// Options of `restore`.
 #[derive(Debug, Args)]
-pub(crate) struct RestoreArgs {
+pub struct RestoreArgs {
     #[command(flatten)]
     source: SettingsArgs,
     /// The backup.
@@ -41,26 +41,28 @@ struct PassphraseArgs {
     passphrase_file: Option<PathBuf>,
 }
 
-pub(crate) async fn backup(args: BackupArgs) -> anyhow::Result<()> {
+/// Writes a backup. Returns the text to print.
+pub async fn backup(args: BackupArgs) -> anyhow::Result<String> {
     let settings = args.source.load()?;
     let passphrase = Passphrase::read(args.passphrase.passphrase_file.as_deref(), true)?;
-    let made = backup::create(&settings, &args.file, args.overwrite, &passphrase).await?;
+    let made = super::create(&settings, &args.file, args.overwrite, &passphrase).await?;
     let holds = match made.dump {
         None => format!("database and keys, {}", size(made.bytes)),
         Some(dump) => {
             format!("keys. They are of no use without the database; dump it now:\n  {dump}")
         }
     };
-    print(&format!(
+    Ok(format!(
         "{}: {holds}\nOnly the passphrase opens the keys. Keep it in another place than the backup.\n",
         args.file.display()
     ))
 }
 
-pub(crate) async fn restore(args: RestoreArgs) -> anyhow::Result<()> {
+/// Restores a backup. Returns the text to print.
+pub async fn restore(args: RestoreArgs) -> anyhow::Result<String> {
     let settings = args.source.load()?;
     let passphrase = Passphrase::read(args.passphrase.passphrase_file.as_deref(), false)?;
-    let restored = backup::restore(&settings, &args.file, args.replace, &passphrase).await?;
+    let restored = super::restore(&settings, &args.file, args.replace, &passphrase).await?;
     let mut text = vec![format!("Restored the backup of {}.", restored.made_at)];
     let kept = |file: &PathBuf| format!("Kept what was there before: {}", file.display());
     text.extend(restored.kept.iter().map(kept));
@@ -75,12 +77,13 @@ pub(crate) async fn restore(args: RestoreArgs) -> anyhow::Result<()> {
         text.push("Those with a channel are dead letters: resend what is still true.".into());
     }
     text.push("Start the control plane now. Everybody has to sign in again.\n".into());
-    print(&text.join("\n"))
+    Ok(text.join("\n"))
 }
 
-pub(crate) async fn rotate_wrapping_key(source: &SettingsArgs) -> anyhow::Result<()> {
+/// Replaces the wrapping key. Returns the text to print.
+pub async fn rotate_wrapping_key(source: &SettingsArgs) -> anyhow::Result<String> {
     let settings = source.load()?;
-    let rotated = backup::rotate_wrapping_key(&settings).await?;
+    let rotated = super::rotate_wrapping_key(&settings).await?;
     let resealed = rotated.resealed;
     let mut text = vec![format!("Stored credentials encrypted with a new key: {resealed}")];
     let unreadable = |name| format!("Not readable with the old key, and left as it is: {name}");
@@ -96,7 +99,7 @@ pub(crate) async fn rotate_wrapping_key(source: &SettingsArgs) -> anyhow::Result
             settings.keys_dir().join("wrapping.key").display()
         ),
     });
-    print(&text.join("\n"))
+    Ok(text.join("\n"))
 }
 
 fn line(unsent: &Unsent) -> String {

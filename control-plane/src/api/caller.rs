@@ -1,27 +1,20 @@
 //! The caller of a request, from its `Authorization: Bearer` header: a person with an access token,
 //! or a program with an API token.
+//!
+//! Each request's [`Caller`] is checked against the database. So a changed role, a changed password
+//! or a sign-out takes effect at once, on every replica. Handlers name the role that they need in
+//! their signature: [`Viewer`], [`Editor`] or [`Admin`].
 
 use crate::api::client::ClientNetwork;
 use crate::api::{Api, Problem};
-use crate::auth::{Role, access::AccessError, opaque};
+use crate::auth::{access::AccessError, opaque};
 use crate::store::{api_tokens, login_sessions};
 use axum::extract::FromRequestParts;
 use http::header::AUTHORIZATION;
 use http::request::Parts;
 use hyperverge_control_core::client_address::Network;
+use hyperverge_control_core::people::{Caller, Role};
 use uuid::Uuid;
-
-/// A signed-in caller, as the database knows them at the moment.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Caller {
-    pub organisation: Uuid,
-    /// The person, or the API token.
-    pub user: Uuid,
-    pub role: Role,
-    /// The family of refresh tokens of this sign-in. A program has none.
-    pub family: Option<Uuid>,
-    pub network: Network,
-}
 
 /// A signed-in person.
 #[derive(Debug, Clone, Copy)]
@@ -106,17 +99,15 @@ fn bearer(parts: &Parts) -> Option<&str> {
     scheme.eq_ignore_ascii_case("bearer").then(|| token.trim())
 }
 
-impl Caller {
-    fn at_least(self, role: Role) -> Result<Self, Problem> {
-        if self.role >= role {
-            return Ok(self);
-        }
-        Err(Problem::forbidden(format!(
-            "this needs the role {} and yours is {}",
-            role.as_str(),
-            self.role.as_str()
-        )))
+fn at_least(caller: Caller, role: Role) -> Result<Caller, Problem> {
+    if caller.role >= role {
+        return Ok(caller);
     }
+    Err(Problem::forbidden(format!(
+        "this needs the role {} and yours is {}",
+        role.as_str(),
+        caller.role.as_str()
+    )))
 }
 
 macro_rules! role_extractor {
@@ -126,7 +117,7 @@ macro_rules! role_extractor {
 
             async fn from_request_parts(parts: &mut Parts, api: &Api) -> Result<Self, Problem> {
                 let caller = Caller::from_request_parts(parts, api).await?;
-                caller.at_least(Role::$name).map(Self)
+                at_least(caller, Role::$name).map(Self)
             }
         }
     )*};

@@ -30,13 +30,13 @@ pub enum SmtpUrlRule {
 ///
 /// # Errors
 /// Returns the rule that the URL breaks.
-pub fn judge_smtp_url(text: &str) -> Result<(), SmtpUrlRule> {
+pub(super) fn judge_smtp_url(text: &str) -> Result<(), SmtpUrlRule> {
     SmtpServer::parse(text).map(drop)
 }
 
 /// When TLS begins.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Tls {
+pub(crate) enum Tls {
     Never,
     IfOffered,
     Upgraded,
@@ -44,11 +44,11 @@ pub(super) enum Tls {
 }
 
 #[derive(Clone)]
-pub(super) struct SmtpServer {
-    pub(super) url: Url,
-    pub(super) port: u16,
-    pub(super) tls: Tls,
-    pub(super) credentials: Option<Credentials>,
+pub(crate) struct SmtpServer {
+    pub(crate) url: Url,
+    pub(crate) port: u16,
+    pub(crate) tls: Tls,
+    pub(crate) credentials: Option<Credentials>,
 }
 
 impl std::fmt::Debug for SmtpServer {
@@ -58,7 +58,7 @@ impl std::fmt::Debug for SmtpServer {
 }
 
 impl SmtpServer {
-    pub(super) fn parse(text: &str) -> Result<Self, SmtpUrlRule> {
+    pub(crate) fn parse(text: &str) -> Result<Self, SmtpUrlRule> {
         let url = Url::parse(text).map_err(|_| SmtpUrlRule::NotUrl)?;
         if !matches!(url.scheme(), "smtp" | "smtps") || url.host().is_none() {
             return Err(SmtpUrlRule::NotUrl);
@@ -72,7 +72,7 @@ impl SmtpServer {
         Ok(Self { url, port, tls, credentials })
     }
 
-    pub(super) fn host(&self) -> &str {
+    pub(crate) fn host(&self) -> &str {
         self.url.host_str().unwrap_or_default()
     }
 }

@@ -3,8 +3,8 @@
 //! SQLite has one writer. While such a transaction is that writer, the write of `/ready` must wait.
 //! The database is then busy and not broken, so `/ready` needs to know.
 
+use super::{Dialect, Store, StoreError, Tx};
 use crate::limits::BULK_TRANSACTIONS;
-use crate::store::{Dialect, Store, StoreError, Tx};
 use tokio::sync::{Semaphore, SemaphorePermit, watch};
 
 /// The bulk transactions of this process.
@@ -42,7 +42,7 @@ impl BulkWrites {
     }
 
     /// Returns when a bulk transaction is SQLite's writer.
-    pub(super) async fn block_others(&self) {
+    pub(crate) async fn block_others(&self) {
         self.writers.subscribe().wait_for(|count| *count > 0).await.ok();
     }
 }

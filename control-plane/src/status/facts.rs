@@ -1,7 +1,6 @@
 //! Reads the data of a status page from the database.
 
-use crate::shared::Shared;
-use crate::store::{StoreError, Tx, monitors, states, status_pages, suppressions, uptime};
+use crate::store::{Store, StoreError, Tx, monitors, states, status_pages, suppressions, uptime};
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::status_page::{DAYS, MonitorFacts, Standing, StatusPage, standing};
 use hyperverge_control_core::uptime::joined;
@@ -11,10 +10,10 @@ const DAY_MS: i64 = 86_400_000;
 
 /// The published page with this name, and its present state.
 pub(super) async fn standing_of(
-    shared: &Shared,
+    store: &Store,
     name: &str,
 ) -> Result<Option<(StatusPage, Standing)>, StoreError> {
-    let mut tx = shared.store.read().await?;
+    let mut tx = store.read().await?;
     let found = status_pages::by_name(&mut tx, name).await?;
     let Some((organisation, stored)) = found.filter(|(_, stored)| stored.page.published) else {
         return Ok(None);

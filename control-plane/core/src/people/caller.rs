@@ -1,0 +1,17 @@
+//! Who makes a request: a person, or a program with an API token.
+
+use super::Role;
+use crate::client_address::Network;
+use uuid::Uuid;
+
+/// A signed-in caller, as the database knows them at the moment.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Caller {
+    pub organisation: Uuid,
+    /// The person, or the API token.
+    pub user: Uuid,
+    pub role: Role,
+    /// The family of refresh tokens of this sign-in. A program has none.
+    pub family: Option<Uuid>,
+    pub network: Network,
+}

@@ -1,0 +1,22 @@
+//! The kinds of things that can have an incident. Routes and suppressions match on them.
+
+use crate::words::words;
+
+/// What an incident is about.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::VariantArray)]
+pub enum SubjectKind {
+    Monitor,
+    Agent,
+    Region,
+    Database,
+    Channel,
+}
+words!(
+    SubjectKind,
+    "kind of subject",
+    Monitor = "monitor",
+    Agent = "agent",
+    Region = "region",
+    Database = "database",
+    Channel = "channel"
+);

@@ -1,0 +1,50 @@
+//! Times and durations as text for people.
+
+/// `2026-01-02 03:04:05 UTC`.
+pub fn utc(ms: i64) -> String {
+    chrono::DateTime::from_timestamp_millis(ms)
+        .map_or_else(|| format!("{ms} ms"), |at| at.format("%Y-%m-%d %H:%M:%S UTC").to_string())
+}
+
+/// `45s`, `12m 5s`, `3h 20m`, `2d 4h`: the two largest units.
+pub fn elapsed(ms: i64) -> String {
+    let seconds = (ms / 1_000).max(0);
+    let parts = [
+        (seconds / 86_400, "d"),
+        (seconds / 3_600 % 24, "h"),
+        (seconds / 60 % 60, "m"),
+        (seconds % 60, "s"),
+    ];
+    let largest = parts.iter().position(|(count, _)| *count > 0).unwrap_or(3);
+    let words: Vec<String> = parts[largest..]
+        .iter()
+        .take(2)
+        .filter(|(count, unit)| *count > 0 || largest == 3 && *unit == "s")
+        .map(|(count, unit)| format!("{count}{unit}"))
+        .collect();
+    words.join(" ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn spans_in_two_units() {
+        for (ms, text) in [
+            (0, "0s"),
+            (999, "0s"),
+            (1_000, "1s"),
+            (45_000, "45s"),
+            (725_000, "12m 5s"),
+            (3_600_000, "1h"),
+            (3_605_000, "1h"),
+            (12_000_000, "3h 20m"),
+            (187_200_000, "2d 4h"),
+            (90_061_000, "1d 1h"),
+            (-5, "0s"),
+        ] {
+            assert_eq!(elapsed(ms), text);
+        }
+    }
+}

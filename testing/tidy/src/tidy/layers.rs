@@ -1,0 +1,190 @@
+//! The top modules of the control plane and of its core import only from lower layers.
+//!
+//! So they form no circle, and a module can be read without those above it. A new top module needs
+//! a place in the lists below. If a module needs something from above, move that thing down.
+
+use super::root_paths::root_paths;
+use super::{Finding, Tree};
+use std::collections::BTreeMap;
+
+/// The lowest layer comes first. Modules of one layer do not import each other.
+type Layers = &'static [&'static [&'static str]];
+
+const CONTROL_PLANE: Layers = &[
+    &["clock", "limits", "roles"],
+    &["settings"],
+    &["keys", "telemetry"],
+    &["store"],
+    &["backtest", "metrics", "status"],
+    &["evaluation", "shared"],
+    &["ingest", "notify", "server"],
+    &["auth", "link", "startup"],
+    &["api", "recovery", "reload", "tasks", "tenants"],
+    &["backup", "console", "pages"],
+    &["app"],
+];
+
+const CORE: Layers = &[
+    &["time_text", "words"],
+    &["audit", "capacity", "client_address", "probe_metrics", "rate_limit", "sqlite_file"],
+    &["liveness", "secrets", "severity", "subject", "watchdog"],
+    &["agreement", "assignment", "people"],
+    &["correlation"],
+    &["heartbeat", "results", "trial", "uptime"],
+    &["notification"],
+    &["incident", "status_page"],
+    &["evaluation", "paging", "post_mortem", "vantage"],
+    &["explain", "history"],
+    &["backtest", "series"],
+];
+
+pub(super) fn check(tree: &Tree) -> Vec<Finding> {
+    [("control-plane/src", CONTROL_PLANE), ("control-plane/core/src", CORE)]
+        .into_iter()
+        .filter(|(folder, _)| tree.exists(folder))
+        .flat_map(|(folder, layers)| check_crate(tree, folder, layers))
+        .collect()
+}
+
+/// A file of a library.
+struct Source<'a> {
+    path: &'a str,
+    text: &'a str,
+    /// The top module that it belongs to.
+    top: &'a str,
+    /// How many levels its module is below the root.
+    depth: usize,
+}
+
+fn check_crate(tree: &Tree, folder: &str, layers: Layers) -> Vec<Finding> {
+    let sources = sources(tree, folder);
+    let macros = exported_macros(&sources);
+    let mut findings: Vec<Finding> =
+        sources.iter().flat_map(|source| check_file(source, layers, &macros)).collect();
+    let is_gone = |name: &&&str| sources.iter().all(|source| source.top != **name);
+    let gone = layers.iter().copied().flatten().filter(is_gone);
+    findings
+        .extend(gone.map(|name| Finding::of(folder, format!("`{name}` has a layer but no file"))));
+    findings
+}
+
+/// The files of the library. `main.rs` and its modules are another crate, above all layers.
+fn sources<'a>(tree: &'a Tree, folder: &'a str) -> Vec<Source<'a>> {
+    let main = tree.text(&format!("{folder}/main.rs")).unwrap_or_default();
+    let of_program = |top: &str| main.lines().any(|line| line == format!("mod {top};"));
+    tree.below(folder)
+        .filter_map(|(path, text)| {
+            let module = path[folder.len() + 1..].strip_suffix(".rs")?.trim_end_matches("/mod");
+            let top = module.split('/').next()?;
+            Some(Source { path, text, top, depth: module.split('/').count() })
+        })
+        .filter(|source| !matches!(source.top, "lib" | "main") && !of_program(source.top))
+        .collect()
+}
+
+/// The top module of each exported macro. Rust puts the names of such macros at the root.
+fn exported_macros<'a>(sources: &[Source<'a>]) -> BTreeMap<&'a str, &'a str> {
+    let mut macros = BTreeMap::new();
+    for source in sources {
+        let definitions = source.text.split("#[macro_export]\nmacro_rules! ").skip(1);
+        let names = definitions.filter_map(|definition| definition.split_whitespace().next());
+        macros.extend(names.map(|name| (name, source.top)));
+    }
+    macros
+}
+
+fn check_file(source: &Source<'_>, layers: Layers, macros: &BTreeMap<&str, &str>) -> Vec<Finding> {
+    let Source { path, text, top, depth } = *source;
+    let layer_of = |name: &str| layers.iter().position(|layer| layer.contains(&name));
+    let Some(own) = layer_of(top) else {
+        return vec![Finding::of(path, format!("`{top}` has no layer; add it to {}", file!()))];
+    };
+    let imports = match root_paths(text, depth) {
+        Ok(imports) => imports,
+        Err(error) => return vec![Finding::of(path, format!("not Rust: {error}"))],
+    };
+    let refused = imports.iter().filter_map(|import| {
+        let name = macros.get(import.name.as_str()).copied().unwrap_or(&import.name);
+        let message = match layer_of(name) {
+            Some(layer) if layer < own || name == top => return None,
+            Some(_) => format!("`{top}` imports `{name}`, which is not in a lower layer"),
+            None => format!("`crate::{name}` has no layer; import from a top module that has one"),
+        };
+        Some(Finding::at(path, import.line, message))
+    });
+    refused.collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The findings in a crate of four empty modules, after `files` are written into it.
+    fn findings(files: &[(&str, &str)]) -> Vec<String> {
+        let empty = ["src/clock.rs", "src/store/mod.rs", "src/api/mod.rs", "src/tasks.rs"];
+        let tree = Tree::of(&[&empty.map(|path| (path, "")), files].concat());
+        let found = check_crate(&tree, "src", &[&["clock"], &["store"], &["api", "tasks"]]);
+        found.iter().map(|one| format!("{}:{}: {}", one.path, one.line, one.message)).collect()
+    }
+
+    #[test]
+    fn imports_from_below_and_from_the_own_module_pass() {
+        let files = [
+            (
+                "src/api/v1/list.rs",
+                "use crate::{api::Api, clock, store};\nuse super::super::tasks;",
+            ),
+            ("src/main.rs", "mod commands;\nuse crate::commands::run;"),
+            ("src/commands.rs", "use crate::print;"),
+        ];
+        assert_eq!(findings(&files), [""; 0]);
+    }
+
+    #[test]
+    fn imports_from_above_and_from_the_same_layer_are_refused() {
+        let files = [
+            ("src/store/mod.rs", "use super::tasks;"),
+            ("src/store/tx.rs", "use crate::{\n    clock,\n    api::Api,\n};"),
+            ("src/tasks.rs", "fn run() { crate::api::run() }"),
+        ];
+        assert_eq!(
+            findings(&files),
+            [
+                "src/store/mod.rs:1: `store` imports `tasks`, which is not in a lower layer",
+                "src/store/tx.rs:3: `store` imports `api`, which is not in a lower layer",
+                "src/tasks.rs:1: `tasks` imports `api`, which is not in a lower layer",
+            ]
+        );
+    }
+
+    #[test]
+    fn exported_macro_has_the_layer_of_its_module() {
+        let files = [
+            ("src/store/mod.rs", "#[macro_export]\nmacro_rules! params { () => {} }"),
+            ("src/tasks.rs", "use crate::params;"),
+            ("src/clock.rs", "use crate::params;"),
+        ];
+        assert_eq!(
+            findings(&files),
+            ["src/clock.rs:1: `clock` imports `store`, which is not in a lower layer"]
+        );
+    }
+
+    #[test]
+    fn export_at_the_root_cannot_hide_an_import() {
+        let files = [("src/lib.rs", "pub use api::Api;"), ("src/clock.rs", "use crate::Api;")];
+        let found = findings(&files);
+        assert!(
+            matches!(&found[..], [one] if one.contains("`crate::Api` has no layer")),
+            "{found:?}"
+        );
+    }
+
+    #[test]
+    fn layers_list_exactly_the_top_modules() {
+        let found = findings(&[("src/mail/send.rs", "")]);
+        assert!(matches!(&found[..], [one] if one.contains("`mail` has no layer")), "{found:?}");
+        let found = check_crate(&Tree::of(&[("src/clock.rs", "")]), "src", &[&["clock", "mail"]]);
+        assert_eq!(found, [Finding::of("src", "`mail` has a layer but no file")]);
+    }
+}

@@ -1,0 +1,156 @@
+//! Finds the paths in a Rust file that start at the root of its crate.
+//!
+//! It reads tokens, not a syntax tree. So it also sees paths in macros, and never those in comments.
+
+use proc_macro2::{Delimiter, Group, LexError, TokenStream, TokenTree};
+
+/// The first name of a path after the root: `store` in `crate::store::Tx`.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct RootPath {
+    /// `*` or `self` if the path takes the whole root.
+    pub(super) name: String,
+    pub(super) line: usize,
+}
+
+/// The paths of a file whose module is `depth` levels below the root.
+pub(super) fn root_paths(text: &str, depth: usize) -> Result<Vec<RootPath>, LexError> {
+    let mut found = Vec::new();
+    scan(text.parse()?, depth, &mut found);
+    Ok(found)
+}
+
+fn scan(stream: TokenStream, depth: usize, found: &mut Vec<RootPath>) {
+    let tokens: Vec<TokenTree> = stream.into_iter().collect();
+    let mut rest = tokens.as_slice();
+    while let [first, after @ ..] = rest {
+        rest = match (first, after) {
+            (TokenTree::Ident(word), [_, TokenTree::Group(body), after @ ..]) if word == "mod" => {
+                scan(body.stream(), depth + 1, found);
+                after
+            }
+            (TokenTree::Ident(word), _) if word == "crate" => follow(after, 0, found),
+            (TokenTree::Ident(word), _) if word == "super" => {
+                follow(after, depth.saturating_sub(1), found)
+            }
+            (TokenTree::Group(group), _) => {
+                scan(group.stream(), depth, found);
+                after
+            }
+            (TokenTree::Punct(sign), [TokenTree::Literal(text), ..]) if sign.as_char() == '=' => {
+                scan_quoted(&text.to_string(), text.span().start().line, depth, found);
+                after
+            }
+            _ => after,
+        };
+    }
+}
+
+/// Attributes name paths in quotes: `#[serde(with = "crate::clock")]`.
+fn scan_quoted(literal: &str, line: usize, depth: usize, found: &mut Vec<RootPath>) {
+    let text = literal.trim_matches('"');
+    if text.starts_with("crate::") || text.starts_with("super::") {
+        let paths = root_paths(text, depth).unwrap_or_default();
+        found.extend(paths.into_iter().map(|path| RootPath { line, ..path }));
+    }
+}
+
+/// Continues a path that has reached a module `depth` levels below the root. Returns the tokens
+/// that it did not read.
+fn follow<'a>(tokens: &'a [TokenTree], depth: usize, found: &mut Vec<RootPath>) -> &'a [TokenTree] {
+    match tokens {
+        [TokenTree::Punct(one), TokenTree::Punct(two), after @ ..]
+            if one.as_char() == ':' && two.as_char() == ':' =>
+        {
+            segment(after, depth, found)
+        }
+        [TokenTree::Ident(word), ..] if word == "as" && depth == 0 => {
+            found.push(RootPath { name: "self".to_owned(), line: word.span().start().line });
+            tokens
+        }
+        _ => tokens,
+    }
+}
+
+fn segment<'a>(
+    tokens: &'a [TokenTree],
+    depth: usize,
+    found: &mut Vec<RootPath>,
+) -> &'a [TokenTree] {
+    let [first, after @ ..] = tokens else { return tokens };
+    match first {
+        TokenTree::Ident(word) if word == "super" => {
+            return follow(after, depth.saturating_sub(1), found);
+        }
+        TokenTree::Group(group) if group.delimiter() == Delimiter::Brace => {
+            branches(group, depth, found);
+        }
+        _ if depth == 0 => {
+            found.push(RootPath { name: first.to_string(), line: first.span().start().line });
+        }
+        _ => {}
+    }
+    after
+}
+
+/// Reads each path of `{a, b::c}`.
+fn branches(group: &Group, depth: usize, found: &mut Vec<RootPath>) {
+    let tokens: Vec<TokenTree> = group.stream().into_iter().collect();
+    let is_comma =
+        |token: &TokenTree| matches!(token, TokenTree::Punct(sign) if sign.as_char() == ',');
+    for branch in tokens.split(is_comma) {
+        segment(branch, depth, found);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn names(text: &str, depth: usize) -> Vec<String> {
+        root_paths(text, depth).expect("Rust").into_iter().map(|path| path.name).collect()
+    }
+
+    #[test]
+    fn grouped_import_gives_each_name_with_its_line() {
+        let text = "use crate::{\n    api,\n    store::{tasks, Tx},\n    {link as gateway},\n};";
+        let found = root_paths(text, 1).expect("Rust");
+        let found: Vec<_> = found.iter().map(|path| (path.name.as_str(), path.line)).collect();
+        assert_eq!(found, [("api", 2), ("store", 3), ("link", 4)]);
+    }
+
+    #[test]
+    fn paths_count_in_code_macros_and_attributes() {
+        for text in [
+            "fn f() -> Vec<crate::api::Api> {}",
+            "fn f() { info!(\"{}\", crate::api::name()); }",
+            "macro_rules! m { () => { $crate::api::name() }; }",
+            "struct S { #[serde(with = \"crate::api::time\")] at: i64 }",
+        ] {
+            assert_eq!(names(text, 1), ["api"], "{text}");
+        }
+    }
+
+    #[test]
+    fn super_counts_when_it_reaches_the_root() {
+        for (text, depth, expected) in [
+            ("use super::api;", 1, &["api"][..]),
+            ("use super::api;", 2, &[]),
+            ("use super::super::api;", 2, &["api"]),
+            ("use super::super::api;", 3, &[]),
+            ("use super::{tx, super::api};", 2, &["api"]),
+            ("mod tests { use super::*; }", 1, &[]),
+            ("mod tests { use super::super::api; } use super::link;", 1, &["api", "link"]),
+            ("use super::*;", 1, &["*"]),
+            ("use crate as root;", 2, &["self"]),
+        ] {
+            assert_eq!(names(text, depth), expected, "{text} at depth {depth}");
+        }
+    }
+
+    #[test]
+    fn comments_texts_and_visibility_do_not_count() {
+        let text = "//! [`crate::api`]\n/// crate::api\n/* crate::api */\n\
+            pub(crate) fn f() { g(\"crate::api\"); } // crate::api\npub(super) struct S;";
+        assert_eq!(names(text, 1), [""; 0]);
+    }
+}
