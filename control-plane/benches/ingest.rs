@@ -164,8 +164,8 @@ impl Bench {
             ids.push(id);
         }
         tx.execute("UPDATE monitor_states SET verdict = 'up'", params![]).await.unwrap();
-        let bursts = "UPDATE agents SET capabilities = '[\"burst:1\"]'";
-        tx.execute(bursts, params![]).await.unwrap();
+        let confirmations = "UPDATE agents SET capabilities = '[\"burst:1\"]'";
+        tx.execute(confirmations, params![]).await.unwrap();
         tx.commit().await.unwrap();
         let (ingest, running) = ingest(shared.clone(), CancellationToken::new());
         tokio::spawn(running);

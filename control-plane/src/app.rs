@@ -25,7 +25,7 @@ use crate::shared::Shared;
 use crate::startup::{self, Configured, known_keys};
 use crate::store::{Store, sealing};
 use crate::tasks::{
-    bursts, capacity, census, channels, compaction, correlator, liveness, planner, provider,
+    capacity, census, channels, compaction, confirmations, correlator, liveness, planner, provider,
     retention, status_pages, trials, upkeep,
 };
 use anyhow::{Context, bail};
@@ -161,7 +161,7 @@ impl App {
             let stop = tasks.stop.clone();
             tasks.spawn("census", census::run(shared.clone(), stop.clone()));
             tasks.spawn("planner", planner::run(shared.clone(), stop.clone()));
-            tasks.spawn("bursts", bursts::run(shared.clone(), stop.clone()));
+            tasks.spawn("bursts", confirmations::run(shared.clone(), stop.clone()));
             tasks.spawn("trials", trials::run(shared.clone(), stop.clone()));
             tasks.spawn("liveness", liveness::run(shared.clone(), stop.clone()));
             tasks.spawn("correlator", correlator::run(shared.clone(), stop.clone()));

@@ -291,9 +291,9 @@ pub const PLANNED_CHANGES: i64 = 5_000;
 /// Monitors that are planned, and written, in one transaction.
 pub const PLANNED_MONITORS: usize = 250;
 /// Orders for confirmation checks that one round signs.
-pub const BURST_ORDERS_SIGNED: i64 = 1_000;
+pub const CONFIRMATION_ORDERS_SIGNED: i64 = 1_000;
 /// How often a scheduler polls for orders to sign if nothing wakes it.
-pub const BURST_POLL: Duration = Duration::from_millis(500);
+pub const CONFIRMATION_POLL: Duration = Duration::from_millis(500);
 /// Orders for trials (checks of unsaved monitors) that one round signs.
 pub const TRIAL_ORDERS_SIGNED: i64 = 200;
 /// Trials that a person may ask for in a minute.
@@ -310,9 +310,9 @@ pub const TRIAL_GRACE: Duration = Duration::from_secs(3);
 /// How often the API request looks for answers.
 pub const TRIAL_POLL: Duration = Duration::from_millis(40);
 /// Open orders for confirmation checks that one poll of a gateway reads, for all its sessions.
-pub const BURST_ORDERS_READ: i64 = 20_000;
+pub const CONFIRMATION_ORDERS_READ: i64 = 20_000;
 /// Expired rounds of confirmation checks that are settled at once.
-pub const BURSTS_EXPIRED: i64 = 1_000;
+pub const CONFIRMATIONS_EXPIRED: i64 = 1_000;
 /// Results, and missed ranges, that the explanation of one moment reads.
 pub const EXPLAIN_RESULTS: usize = 50_000;
 /// See [`EXPLAIN_RESULTS`].

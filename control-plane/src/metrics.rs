@@ -126,7 +126,7 @@ impl Metrics {
             conversion_monitors_left: c.gauge("hyperverge_conversion_monitors_left", "Monitors whose results of version 0.1.0 are not all converted; 0 when there are none."),
 
             bursts_asked_total: c.counter("hyperverge_bursts_asked_total", "Rounds of confirmation checks requested, each from all regions of a monitor."),
-            bursts_kept_back_total: c.counters("hyperverge_bursts_kept_back_total", "First failures without confirmation checks, by reason.", [("reason", labels::burst_reasons())]),
+            bursts_kept_back_total: c.counters("hyperverge_bursts_kept_back_total", "First failures without confirmation checks, by reason.", [("reason", labels::confirmation_skip_reasons())]),
             burst_orders_signed_total: c.counter("hyperverge_burst_orders_signed_total", "Requests for confirmation checks that were signed."),
             burst_orders_sent_total: c.counter("hyperverge_burst_orders_sent_total", "Requests for confirmation checks that were sent to agents."),
 
@@ -135,7 +135,7 @@ impl Metrics {
             incidents_open: c.gauges("hyperverge_incidents_open", "Incidents not resolved, by scope; the same from every replica.", ("scope", labels::scopes())),
             correlator_duration_seconds: c.histogram("hyperverge_correlator_duration_seconds", "Duration of one correlator run.", WORK_SECONDS),
             page_intents_settled_total: c.counters("hyperverge_page_intents_settled_total", "Planned notifications, by outcome: sent, nobody, joined or folded.", [("outcome", labels::words::<labels::Settled>())]),
-            page_intents_held_total: c.counters("hyperverge_page_intents_held_total", "Planned notifications that were suppressed or delayed, by reason: silence, maintenance, parent, votes or group.", [("reason", labels::hold_reasons())]),
+            page_intents_held_total: c.counters("hyperverge_page_intents_held_total", "Planned notifications that were suppressed or delayed, by reason: silence, maintenance, parent, votes or group.", [("reason", labels::suppression_reasons())]),
             incident_groups_total: c.counters("hyperverge_incident_groups_total", "Groups formed of incidents that began together, by what they share.", [("cause", labels::causes())]),
             vantage_faults_total: c.counters("hyperverge_vantage_faults_total", "Agents and regions that became distrusted, because their checks failed while those of others succeeded.", [("subject", labels::voters())]),
 

@@ -5,18 +5,18 @@
 //! |---|---|
 //! | `server/listen.rs` | accepts connections |
 //! | `server/connection.rs` | serves one connection |
-//! | `server/room.rs` | limits the number of connections and their idle time |
+//! | `server/connection_limit.rs` | limits the number of connections and their idle time |
 //! | `server/health.rs` | answers health checks |
 //!
 //! `app/routes.rs` adds the other routes.
 
 mod connection;
+mod connection_limit;
 mod health;
 mod leftover;
 mod listen;
 mod observe;
 mod probe;
-mod room;
 mod stuck;
 mod tls;
 

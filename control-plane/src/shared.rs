@@ -73,7 +73,7 @@ pub struct Wake {
     /// Results were stored, or a notification became due.
     pub correlator: Notify,
     /// Confirmation checks were asked for.
-    pub bursts: Notify,
+    pub confirmations: Notify,
     /// Somebody waits for a trial check.
     pub trials: Notify,
     /// There are deliveries in the outbox.

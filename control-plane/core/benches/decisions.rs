@@ -40,7 +40,7 @@ fn sight(slots_ago: i64, outcome: Outcome) -> SlotReport {
     let slot = NOW / INTERVAL_MS - slots_ago;
     SlotReport::Check(CheckReport {
         slot,
-        burst: None,
+        confirmation: None,
         started_at: slot * INTERVAL_MS,
         outcome,
         reason: (outcome != Outcome::Ok).then(|| "connect_refused".to_owned()),
@@ -67,7 +67,7 @@ fn vote(rows: [Option<StateRow>; 3]) -> Evaluation {
             slots: slots(),
             predecessor_through: None,
             complete_through: Some(NOW),
-            discredited: false,
+            distrusted: false,
         };
         let seat = Seat {
             region: (*region).to_owned(),
@@ -90,7 +90,7 @@ fn decide(name: &str, evaluation: Evaluation) -> Option<incident::Change> {
         labels: BTreeMap::new(),
         flap: flap::Rule { changes: 4, within_ms: 1_800_000, settle_ms: 600_000 },
         turns: Vec::new(),
-        hold_until: None,
+        settle_until: None,
         unknown_since: None,
     };
     incident::plan(&input, NOW).change
@@ -137,11 +137,11 @@ fn candidate(
         started_at: change.started_at,
         resolved: false,
         paged: false,
-        told_quietly: false,
-        told_alone: false,
-        told_at: None,
+        notified_quietly: false,
+        notified_alone: false,
+        notified_at: None,
         others_healthy_at: None,
-        told_by_region: false,
+        notified_by_region: false,
         before_upgrade: false,
         group: None,
         waiting: vec![paging::Waiting {
@@ -160,7 +160,7 @@ fn candidate(
         parents: Vec::new(),
         interval_ms: INTERVAL_MS,
         recheck_ms: INTERVAL_MS + 10_000,
-        hold: None,
+        suppression: None,
     }
 }
 
@@ -194,7 +194,7 @@ fn outage() -> usize {
     let agents = REGIONS.iter().map(|region| vantage::Agent {
         id: (*region).to_owned(),
         region_id: (*region).to_owned(),
-        discredited_at: None,
+        distrusted_at: None,
         assigned: true,
     });
     let fleet = vantage::Input {

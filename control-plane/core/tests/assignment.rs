@@ -23,7 +23,7 @@ fn agent(n: u128, region: u128, health: Health, able: bool) -> Agent {
         health,
         capabilities,
         complete_through: None,
-        discredited: false,
+        distrusted: false,
     }
 }
 
@@ -125,7 +125,7 @@ fn a_hand_over_goes_on_where_the_last_agent_ends() {
 }
 
 #[test]
-fn what_an_agent_at_fault_saw_is_not_handed_over() {
+fn successor_ignores_results_of_distrusted_agent() {
     for health in [Health::Silent, Health::Barred] {
         let mut input = three_regions();
         let first = plan(&input, 1_000_000);
@@ -134,7 +134,7 @@ fn what_an_agent_at_fault_saw_is_not_handed_over() {
         for agent in &mut input.agents {
             agent.complete_through = Some(1_400_000);
             if agent.id == before {
-                (agent.health, agent.discredited) = (health, true);
+                (agent.health, agent.distrusted) = (health, true);
             }
         }
         let second = plan(&input, 1_500_000);
@@ -367,7 +367,7 @@ fn a_monitor_is_mute_when_those_who_have_nobody_could_make_a_quorum() {
     // One of the two that are left lost its vote: what is said then says nothing.
     let mut doubted = input.clone();
     for agent in &mut doubted.agents {
-        agent.discredited = agent.region_id == Uuid::from_u128(101);
+        agent.distrusted = agent.region_id == Uuid::from_u128(101);
     }
     assert_eq!(monitors_without_votes(&doubted, &Plan::default()), monitor_1);
     // Regions that join a set of every one and have nobody outweigh those that have.

@@ -9,7 +9,7 @@ use hyperverge_control_core::backtest::{
 };
 use hyperverge_control_core::correlation::{CheckReport, Scope, SlotReport, Verdict};
 use hyperverge_control_core::history::{
-    Arrival, Asked, History, Mark, Place, Replay, Revision, Tenure, Through,
+    Arrival, History, Mark, Place, Replay, ReplayPolicy, Revision, Tenure, Through,
 };
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::Outcome;
@@ -82,7 +82,7 @@ fn seen(index: usize, slot: i64, outcome: Outcome) -> Arrival {
         revision: 1,
         step: SlotReport::Check(CheckReport {
             slot: FIRST_SLOT + slot,
-            burst: None,
+            confirmation: None,
             started_at: due + 10,
             outcome,
             reason: reason.map(str::to_owned),
@@ -112,7 +112,7 @@ fn story(lines: [&str; 3]) -> Vec<Arrival> {
 
 fn outages(lines: [&str; 3], policy: serde_json::Value) -> Vec<Outage> {
     let proposed = spec(policy);
-    run(&history(story(lines)), Asked::By(&proposed), GROUP_WAIT_MS, i64::MAX)
+    run(&history(story(lines)), ReplayPolicy::By(&proposed), GROUP_WAIT_MS, i64::MAX)
 }
 
 fn due(slot: i64) -> i64 {
@@ -134,7 +134,7 @@ fn an_outage_is_one_page_after_the_group_wait_and_one_word_when_it_is_over() {
 }
 
 #[test]
-fn a_policy_decides_who_is_told() {
+fn policy_decides_who_is_notified() {
     let blip = ["..xx.....", "..xx.....", "........."];
     let pages = |policy| -> Vec<bool> {
         outages(blip, policy).iter().map(|outage| outage.paged_at().is_some()).collect()
@@ -167,7 +167,7 @@ fn what_came_too_late_is_history() {
     }
     arrivals.sort_by_key(|arrival| arrival.received_at);
     let proposed = spec(json!({ "fail_after": 1 }));
-    assert!(run(&history(arrivals), Asked::By(&proposed), 0, i64::MAX).is_empty());
+    assert!(run(&history(arrivals), ReplayPolicy::By(&proposed), 0, i64::MAX).is_empty());
 }
 
 #[test]
@@ -178,7 +178,7 @@ fn a_monitor_that_is_disabled_ends_its_incident() {
     let created_at = due(5) + 5_000;
     past.revisions.push(Revision { number: 2, spec: off, created_at, deleted: false });
     let present = spec(json!({}));
-    let found = run(&past, Asked::By(&present), 0, i64::MAX);
+    let found = run(&past, ReplayPolicy::By(&present), 0, i64::MAX);
     assert_eq!(found[0].resolved_at, Some(created_at));
     assert!(found[0].summary.contains("disabled"), "{}", found[0].summary);
 }
@@ -245,11 +245,11 @@ fn marks_and_forgotten_batches_keep_an_agent_fresh() {
         received_at: late,
         through: late,
     });
-    let mut replay = Replay::new(&past, Asked::AsThen);
+    let mut replay = Replay::new(&past, ReplayPolicy::AsThen);
     replay.go_through(late);
     assert_eq!(replay.evaluation().unwrap().silent, 3);
     past.marks = marks.collect();
-    let mut replay = Replay::new(&past, Asked::AsThen);
+    let mut replay = Replay::new(&past, ReplayPolicy::AsThen);
     replay.go_through(late);
     assert_eq!(replay.evaluation().unwrap().up, 3);
 }
@@ -271,8 +271,8 @@ proptest! {
         let policy = json!({ "fail_after": fail_after, "recover_after": recover_after });
         let rule = spec(policy);
         let past = history(story([&ap, &eu, &us]));
-        let mut sparing = Replay::new(&past, Asked::By(&rule));
-        let mut every = Replay::new(&past, Asked::By(&rule));
+        let mut sparing = Replay::new(&past, ReplayPolicy::By(&rule));
+        let mut every = Replay::new(&past, ReplayPolicy::By(&rule));
         let mut last = None;
         while let Some(now) = sparing.next_moment() {
             sparing.go(now);
@@ -316,7 +316,7 @@ fn a_target_that_flaps_is_one_outage_that_settles() {
 }
 
 #[test]
-fn a_held_resolution_waits_on_where_nobody_can_tell() {
+fn delayed_resolution_keeps_waiting_without_data() {
     let signs = "..xx..xx..".to_owned();
     let rule = json!({ "flap": { "changes": 2, "within": "30m", "settle": "1m" } });
     let found = outages([&signs, &signs, &signs], rule);

@@ -2,7 +2,7 @@
 
 use hyperverge_control_core::assignment::{Slots, seat_names};
 use hyperverge_control_core::correlation::{
-    BurstMark, CheckReport, Newest, RegionState, RegionView, Scope, Seat, SeatAssignment,
+    CheckReport, ConfirmationMark, Newest, RegionState, RegionView, Scope, Seat, SeatAssignment,
     SlotReport, StateRow, StreakCounter, Taken, Thresholds, Verdict, evaluate, view,
 };
 use hyperverge_protocol::monitor::Quorum;
@@ -23,7 +23,7 @@ fn sight(slot: i64, outcome: Outcome) -> SlotReport {
     };
     SlotReport::Check(CheckReport {
         slot,
-        burst: None,
+        confirmation: None,
         started_at: slot * STEP_MS,
         outcome,
         reason: reason.map(str::to_owned),
@@ -93,30 +93,38 @@ fn late_and_disordered_steps_are_history() {
 }
 
 #[test]
-fn checks_of_a_burst_count_once_and_take_no_slot_away() {
-    let burst = |id: u128, index, started_at, outcome| {
+fn confirmation_checks_count_once_and_take_no_slot() {
+    let confirmation = |id: u128, index, started_at, outcome| {
         let SlotReport::Check(sight) = sight(10, outcome) else { unreachable!() };
-        let burst = Some(BurstMark { id: Uuid::from_u128(id), index });
-        SlotReport::Check(CheckReport { burst, started_at, ..sight })
+        let confirmation = Some(ConfirmationMark { id: Uuid::from_u128(id), index });
+        SlotReport::Check(CheckReport { confirmation, started_at, ..sight })
     };
     let newest = Newest { slot: 10, started_at: 100_000 };
     let mut track = StreakCounter::new(1, POLICY, None, Some(newest));
     let step = |track: &mut StreakCounter, step: SlotReport| track.step(&step, 115_000);
     let fail = Outcome::Fail;
-    assert_eq!(step(&mut track, burst(1, 1, 99_999, fail)), Taken::History, "asked before it");
-    assert_eq!(step(&mut track, burst(1, 1, 102_000, fail)), Taken::Counted);
-    assert_eq!(step(&mut track, burst(1, 1, 103_000, fail)), Taken::History, "a second copy");
+    assert_eq!(
+        step(&mut track, confirmation(1, 1, 99_999, fail)),
+        Taken::History,
+        "asked before it"
+    );
+    assert_eq!(step(&mut track, confirmation(1, 1, 102_000, fail)), Taken::Counted);
+    assert_eq!(
+        step(&mut track, confirmation(1, 1, 103_000, fail)),
+        Taken::History,
+        "a second copy"
+    );
     assert_eq!(track.clone().into_row().unwrap().state, RegionState::Up);
-    assert_eq!(step(&mut track, burst(1, 2, 103_000, fail)), Taken::Counted);
+    assert_eq!(step(&mut track, confirmation(1, 2, 103_000, fail)), Taken::Counted);
     let row = track.clone().into_row().unwrap();
     assert_eq!((row.state, row.since), (RegionState::Down, Some(102_000)));
     assert_eq!((row.newest_slot, row.newest_at), (10, Some(103_000)));
-    assert_eq!(step(&mut track, burst(2, 1, 104_000, Outcome::Ok)), Taken::Counted);
+    assert_eq!(step(&mut track, confirmation(2, 1, 104_000, Outcome::Ok)), Taken::Counted);
     // The slot's own check comes after bursts that ran while its predecessor was newest.
     assert_eq!(step(&mut track, sight(11, Outcome::Ok)), Taken::Counted);
     assert_eq!(track.into_row().unwrap().state, RegionState::Up);
     let mut steady = StreakCounter::new(1, POLICY, None, Some(newest));
-    assert_eq!(step(&mut steady, burst(1, 1, 102_000, Outcome::Ok)), Taken::Counted);
+    assert_eq!(step(&mut steady, confirmation(1, 1, 102_000, Outcome::Ok)), Taken::Counted);
     assert_eq!(steady.into_row(), None, "steady success writes no row");
 }
 
@@ -124,8 +132,8 @@ fn checks_of_a_burst_count_once_and_take_no_slot_away() {
 fn what_comes_together_counts_in_the_order_of_its_starts() {
     let SlotReport::Check(own) = sight(11, Outcome::Ok) else { unreachable!() };
     let own = CheckReport { started_at: 110_400, ..own };
-    let burst = Some(BurstMark { id: Uuid::from_u128(1), index: 2 });
-    let asked = CheckReport { burst, started_at: 110_300, ..own.clone() };
+    let confirmation = Some(ConfirmationMark { id: Uuid::from_u128(1), index: 2 });
+    let asked = CheckReport { confirmation, started_at: 110_300, ..own.clone() };
     // The slot was due before both, and its own check began after the burst's.
     let mut steps = [SlotReport::Check(own), SlotReport::Check(asked)];
     steps.sort_by_key(SlotReport::order);
@@ -147,7 +155,7 @@ fn a_gap_or_another_revision_ends_a_streak() {
         newest_slot: 10,
         newest_at: None,
         broken_at: None,
-        burst: None,
+        confirmation: None,
         observed_at: Some(100_000),
         reason: Some("connect_refused".into()),
         message: None,
@@ -187,14 +195,14 @@ fn seat(complete_through: Option<i64>, row: Option<StateRow>) -> Seat {
             slots: Slots { anchor_ms: 0, interval_ms: STEP_MS },
             predecessor_through: None,
             complete_through,
-            discredited: false,
+            distrusted: false,
         }),
         row,
         differs: None,
     }
 }
 
-fn told(seat: &Seat, now: i64) -> (RegionState, Option<String>) {
+fn judged(seat: &Seat, now: i64) -> (RegionState, Option<String>) {
     let view = view(seat, POLICY.stale_after_ms, now);
     (view.state, view.reason)
 }
@@ -203,23 +211,23 @@ fn told(seat: &Seat, now: i64) -> (RegionState, Option<String>) {
 fn nobody_looked_is_never_up() {
     let unknown = |reason: &str| (RegionState::Unknown, Some(reason.to_owned()));
     let nobody = Seat { held: None, ..seat(None, None) };
-    assert_eq!(told(&nobody, 0), unknown("unassigned"));
-    assert_eq!(told(&seat(None, None), 100_000), unknown("pending"));
-    assert_eq!(told(&seat(Some(99_999), None), 100_000), unknown("pending"));
-    assert_eq!(told(&seat(Some(100_000), None), 190_000), (RegionState::Up, None));
-    assert_eq!(told(&seat(Some(100_000), None), 190_001), unknown("silent"));
+    assert_eq!(judged(&nobody, 0), unknown("unassigned"));
+    assert_eq!(judged(&seat(None, None), 100_000), unknown("pending"));
+    assert_eq!(judged(&seat(Some(99_999), None), 100_000), unknown("pending"));
+    assert_eq!(judged(&seat(Some(100_000), None), 190_000), (RegionState::Up, None));
+    assert_eq!(judged(&seat(Some(100_000), None), 190_001), unknown("silent"));
     // A successor's first slot is not due yet, but the agent before had looked.
     let mut handed = seat(Some(99_999), None);
     handed.held.as_mut().unwrap().predecessor_through = Some(95_000);
-    assert_eq!(told(&handed, 100_000), (RegionState::Up, None));
-    assert_eq!(told(&handed, 185_001), unknown("silent"));
+    assert_eq!(judged(&handed, 100_000), (RegionState::Up, None));
+    assert_eq!(judged(&handed, 185_001), unknown("silent"));
 }
 
 #[test]
 fn what_a_clock_that_was_set_back_dated_later_than_now_says_nothing() {
-    let told = |now| told(&seat(Some(400_000), None), now);
-    assert_eq!(told(310_000), (RegionState::Up, None));
-    assert_eq!(told(309_999), (RegionState::Unknown, Some("silent".to_owned())));
+    let judged = |now| judged(&seat(Some(400_000), None), now);
+    assert_eq!(judged(310_000), (RegionState::Up, None));
+    assert_eq!(judged(309_999), (RegionState::Unknown, Some("silent".to_owned())));
 }
 
 #[test]
@@ -228,12 +236,12 @@ fn missed_slots_make_a_region_unknown_once_the_last_look_is_stale() {
     let mut track = StreakCounter::new(1, POLICY, None, Some(newest));
     track.step(&SlotReport::Missed { last_slot: 25, reason: "missed_overload".into() }, 250_000);
     let row = track.clone().into_row();
-    let at = |now| told(&seat(Some(now), row.clone()), now);
+    let at = |now| judged(&seat(Some(now), row.clone()), now);
     assert_eq!(at(190_000), (RegionState::Up, None));
     assert_eq!(at(190_001), (RegionState::Unknown, Some("missed".into())));
     track.step(&sight(26, Outcome::Ok), 260_000);
     let row = track.into_row();
-    assert_eq!(told(&seat(Some(260_000), row), 260_000).0, RegionState::Up);
+    assert_eq!(judged(&seat(Some(260_000), row), 260_000).0, RegionState::Up);
 }
 
 #[test]
@@ -269,8 +277,8 @@ fn verdicts_scopes_and_when_they_began() {
         (vec![], Verdict::Unknown, None),
     ] {
         let regions = states.iter().map(|state| region(*state, None)).collect();
-        let told = evaluate(regions, Quorum::Majority);
-        assert_eq!((told.verdict, told.scope), (verdict, scope), "{states:?}");
+        let judged = evaluate(regions, Quorum::Majority);
+        assert_eq!((judged.verdict, judged.scope), (verdict, scope), "{states:?}");
     }
     let began = [region(D, Some(30)), region(D, Some(10)), region(D, Some(20))];
     assert_eq!(evaluate(began.to_vec(), Quorum::Majority).since, Some(20));
@@ -295,20 +303,24 @@ fn what_each_quorum_needs() {
     ] {
         for down in 0..=4u32 {
             let state = |index: u32| region(if index < down { D } else { O }, None);
-            let told = evaluate((0..4).map(state).collect(), quorum);
+            let judged = evaluate((0..4).map(state).collect(), quorum);
             let verdict = if down >= needed { Verdict::Down } else { Verdict::Up };
-            assert_eq!((told.needed, told.verdict), (needed, verdict), "{quorum:?}, {down} down");
+            assert_eq!(
+                (judged.needed, judged.verdict),
+                (needed, verdict),
+                "{quorum:?}, {down} down"
+            );
             // A seat that casts no vote may be down, and counts for nothing until then.
             let mut dark: Vec<RegionView> = (0..4).map(state).collect();
             dark[3].state = U;
             let votes = down.min(3);
-            let told = evaluate(dark, quorum);
+            let judged = evaluate(dark, quorum);
             let verdict = match (votes >= needed, votes + 1 >= needed) {
                 (true, _) => Verdict::Down,
                 (false, true) => Verdict::Unknown,
                 (false, false) => Verdict::Up,
             };
-            assert_eq!((told.down, told.verdict), (votes, verdict), "{quorum:?}, {down} down");
+            assert_eq!((judged.down, judged.verdict), (votes, verdict), "{quorum:?}, {down} down");
         }
     }
 }

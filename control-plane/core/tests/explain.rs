@@ -6,8 +6,8 @@ use hyperverge_control_core::correlation::{
     Evaluation, RegionState, RegionView, Scope, Verdict, evaluate,
 };
 use hyperverge_control_core::explain::{
-    At, Night, NoticeStands, Replayed, Stored, Told, decided_again, incident_headline, votes,
-    why_at,
+    At, HeadlineInput, NoticeStands, NotificationState, Replayed, Stored, decided_again,
+    incident_headline, votes, why_at,
 };
 use hyperverge_control_core::incident::{
     Change, Ending, Input, Open, end, fall_silent, flap, plan,
@@ -52,7 +52,7 @@ fn input(states: &[RegionState], open: Option<Open>) -> Input {
         labels: BTreeMap::new(),
         flap: flap::Rule::default(),
         turns: Vec::new(),
-        hold_until: None,
+        settle_until: None,
         unknown_since: None,
     }
 }
@@ -87,11 +87,11 @@ fn open(verdict: Verdict, scope: Scope, paged: bool) -> Open {
         changed_at: NOW - 60_000,
         paged,
         opening_waits: false,
-        opening_held: false,
+        opening_suppressed: false,
         widening_waits: false,
-        told: paged.then_some(scope),
+        notified: paged.then_some(scope),
         flaps: false,
-        told_quietly: false,
+        notified_quietly: false,
         widest_down: paged.then_some(scope),
     }
 }
@@ -113,13 +113,13 @@ proptest! {
         paged: bool, is_open: bool,
         scope in prop_oneof![Just(Scope::Local), Just(Scope::Regional), Just(Scope::Global)],
         turns in proptest::collection::vec(NOW - 1_000_000..NOW, 0..6),
-        hold in proptest::option::of(NOW - 10..NOW + 10),
+        settle_until in proptest::option::of(NOW - 10..NOW + 10),
     ) {
         let verdict = if paged { Verdict::Down } else { Verdict::Up };
         let mut asked = input(&states, is_open.then(|| open(verdict, scope, paged)));
         asked.flap = flap::Rule { changes: 4, within_ms: 1_800_000, settle_ms: 600_000 };
         asked.turns = turns.into_iter().map(|at| flap::Turn { at, loud: true }).collect();
-        asked.hold_until = hold;
+        asked.settle_until = settle_until;
         if let Some(change) = plan(&asked, NOW).change {
             let kept = evidence(&asked, &change);
             let again = decided_again(&stored(&change, &kept));
@@ -232,40 +232,45 @@ fn shop() -> MonitorSpec {
 }
 
 /// The sentence about a monitor whose regions have these states.
-fn why(states: &[RegionState], told: Told<'_>) -> String {
+fn why(states: &[RegionState], notified: NotificationState<'_>) -> String {
     let (spec, evaluation) = (shop(), vote(states));
     let (spec, evaluation) = (Some(&spec), Some(&evaluation));
-    why_at(&At { name: "shop", spec, evaluation, seats: &[], told })
+    why_at(&At { name: "shop", spec, evaluation, seats: &[], notified })
 }
 
 #[test]
 fn a_moment_says_why_nobody_was_notified() {
     use RegionState::{Down, Unknown, Up};
     let up = "No notification: shop was up in 3 of 3 regions.";
-    assert_eq!(why(&[Up; 3], Told::NoIncident), up);
+    assert_eq!(why(&[Up; 3], NotificationState::NoIncident), up);
     let unconfirmed = "No notification yet: shop was down in 1 of 3 regions, and its quorum is 2; \
                        region region-2 had no data (no agent online).";
-    assert_eq!(why(&[Down, Up, Unknown], Told::NoIncident), unconfirmed);
+    assert_eq!(why(&[Down, Up, Unknown], NotificationState::NoIncident), unconfirmed);
     let waits = "No notification yet: shop was down in 3 of 3 regions; the notification waited: x.";
-    assert_eq!(why(&[Down; 3], Told::Waits { why: "x" }), waits);
+    assert_eq!(why(&[Down; 3], NotificationState::Waits { why: "x" }), waits);
     let nobody = "Nobody was notified: shop was down in 3 of 3 regions; x.";
-    assert_eq!(why(&[Down; 3], Told::Nobody { why: "x" }), nobody);
-    let told = "People had been notified at 12:00; shop was down in 3 of 3 regions.";
-    assert_eq!(why(&[Down; 3], Told::Paged { at: "12:00" }), told);
+    assert_eq!(why(&[Down; 3], NotificationState::Nobody { why: "x" }), nobody);
+    let notified = "People had been notified at 12:00; shop was down in 3 of 3 regions.";
+    assert_eq!(why(&[Down; 3], NotificationState::Paged { at: "12:00" }), notified);
     let local = "Only a low-priority notification had been sent, at 12:00: shop was down in 1 of 3 \
                  regions, and its quorum is 2.";
-    assert_eq!(why(&[Down, Up, Up], Told::Quietly { at: "12:00" }), local);
+    assert_eq!(why(&[Down, Up, Up], NotificationState::Quietly { at: "12:00" }), local);
 
     let spec = shop();
-    let gone =
-        At { name: "shop", spec: None, evaluation: None, seats: &[], told: Told::NoIncident };
+    let gone = At {
+        name: "shop",
+        spec: None,
+        evaluation: None,
+        seats: &[],
+        notified: NotificationState::NoIncident,
+    };
     assert_eq!(why_at(&gone), "No notification: shop was disabled or did not exist.");
-    for (told, begins) in [
-        (Told::NoIncident, "No notification: no incident of shop was open."),
-        (Told::Paged { at: "12:00" }, "People had been notified of shop at 12:00."),
-        (Told::Nobody { why: "x" }, "Nobody was notified of shop: x."),
+    for (notified, begins) in [
+        (NotificationState::NoIncident, "No notification: no incident of shop was open."),
+        (NotificationState::Paged { at: "12:00" }, "People had been notified of shop at 12:00."),
+        (NotificationState::Nobody { why: "x" }, "Nobody was notified of shop: x."),
     ] {
-        let said = why_at(&At { spec: Some(&spec), told, ..gone });
+        let said = why_at(&At { spec: Some(&spec), notified, ..gone });
         assert_eq!(said, format!("{begins} The results of that time are deleted."));
     }
 }
@@ -279,16 +284,16 @@ fn people_are_notified_of_a_monitor_that_is_degraded_or_has_too_little_data() {
         ([Down, Unknown, Up], "shop was down in 1 of 3 regions, and its quorum is 2"),
         ([Unknown, Unknown, Up], "shop had no data in 2 of 3 regions"),
     ] {
-        let said = why(&states, Told::Quietly { at: "12:00" });
+        let said = why(&states, NotificationState::Quietly { at: "12:00" });
         assert!(said.starts_with(&format!("People had been notified at 12:00; {seen}")), "{said}");
-        let said = why(&states, Told::Nobody { why: "there is no channel to notify" });
+        let said = why(&states, NotificationState::Nobody { why: "there is no channel to notify" });
         assert!(said.starts_with(&format!("Nobody was notified: {seen}")), "{said}");
         assert!(said.ends_with("; there is no channel to notify."), "{said}");
     }
 }
 
 #[test]
-fn a_night_in_one_sentence() {
+fn headline_describes_incident_in_one_sentence() {
     let notice = NoticeStands {
         channel: "on-call",
         state: DeliveryState::Delivered,
@@ -304,7 +309,7 @@ fn a_night_in_one_sentence() {
         last_error: Some("mailbox full"),
         ..notice
     };
-    let mut night = Night {
+    let mut input = HeadlineInput {
         summary: "shop is down in 3 of 3 regions: connection refused",
         started_at: NOW - 20_000,
         opened_at: NOW,
@@ -313,7 +318,7 @@ fn a_night_in_one_sentence() {
         notices: &[notice, dead],
         nobody: None,
     };
-    let said = incident_headline(&night);
+    let said = incident_headline(&input);
     for words in [
         "was detected 20s later",
         "on-call was notified 26s after",
@@ -323,16 +328,16 @@ fn a_night_in_one_sentence() {
     }
     let with = |settled_at| NoticeStands { through: Some("gateway"), settled_at, ..notice };
     let notices = [with(Some(NOW + 6_000)), with(Some(NOW - 90_000))];
-    night.notices = &notices;
-    let said = incident_headline(&night);
+    input.notices = &notices;
+    let said = incident_headline(&input);
     assert!(said.contains("on-call was notified with gateway 26s after it began"), "{said}");
     assert!(said.contains("on-call was notified of gateway before it began"), "{said}");
     let quiet = [NoticeStands { quiet: true, ..notice }];
-    (night.notices, night.nobody) = (&quiet, Some("suppressed by the silence deploy"));
-    let said = incident_headline(&night);
+    (input.notices, input.nobody) = (&quiet, Some("suppressed by the silence deploy"));
+    let said = incident_headline(&input);
     let words = "on-call was notified 26s after it began; nobody was notified that it was down \
                  (suppressed by the silence deploy)";
     assert!(said.contains(words), "{said}");
-    (night.notices, night.nobody) = (&[], Some("no route names it"));
-    assert!(incident_headline(&night).contains("nobody was notified (no route names it)"));
+    (input.notices, input.nobody) = (&[], Some("no route names it"));
+    assert!(incident_headline(&input).contains("nobody was notified (no route names it)"));
 }

@@ -42,7 +42,7 @@ fn input(open: Option<Open>, evaluation: Evaluation) -> Input {
         labels: BTreeMap::new(),
         flap: Rule::default(),
         turns: Vec::new(),
-        hold_until: None,
+        settle_until: None,
         unknown_since: None,
     }
 }
@@ -68,21 +68,21 @@ fn apply(open: Option<&Open>, change: &Change, now: i64) -> Option<Open> {
         changed_at: now,
         paged: open.is_some_and(|open| open.paged),
         opening_waits: opening(false) || open.is_some_and(|open| open.opening_waits),
-        opening_held: open.is_some_and(|open| open.opening_held),
+        opening_suppressed: open.is_some_and(|open| open.opening_suppressed),
         widening_waits: open.is_some_and(|open| open.widening_waits)
             || change.intent.is_some_and(|intent| intent.kind == NoticeKind::Widened),
-        told: open.and_then(|open| open.told).filter(|_| change.verdict == Verdict::Down),
+        notified: open.and_then(|open| open.notified).filter(|_| change.verdict == Verdict::Down),
         flaps: change.flaps(open.is_some_and(|open| open.flaps)),
-        told_quietly: opening(true) || open.is_some_and(|open| open.told_quietly),
+        notified_quietly: opening(true) || open.is_some_and(|open| open.notified_quietly),
         widest_down: widest.max(down),
     })
 }
 
 /// What the correlator makes of it: what is down is told as it stands.
-fn told(open: &mut Open) {
+fn notified(open: &mut Open) {
     let down = open.verdict == Verdict::Down;
     if down && (open.opening_waits || open.widening_waits) {
-        open.told = open.told.max(Some(open.scope));
+        open.notified = open.notified.max(Some(open.scope));
         open.paged |= open.opening_waits;
     }
     (open.opening_waits, open.widening_waits) = (false, false);
@@ -93,7 +93,7 @@ fn told(open: &mut Open) {
 struct Life {
     open: Option<Open>,
     turns: Vec<Turn>,
-    hold_until: Option<i64>,
+    settle_until: Option<i64>,
     /// Nobody is told yet.
     silenced: bool,
 }
@@ -103,24 +103,24 @@ impl Life {
         let input = Input {
             flap: FLAP,
             turns: self.turns.clone(),
-            hold_until: self.hold_until,
+            settle_until: self.settle_until,
             ..input(self.open.clone(), vote(states))
         };
         let planned = plan(&input, now);
-        (self.turns, self.hold_until) = (planned.turns, planned.hold_until);
+        (self.turns, self.settle_until) = (planned.turns, planned.settle_until);
         if let Some(change) = &planned.change {
             self.open = apply(self.open.as_ref(), change, now);
         }
         if let Some(open) = &mut self.open {
             match self.silenced {
-                true => open.opening_held = open.opening_waits,
-                false => told(open),
+                true => open.opening_suppressed = open.opening_waits,
+                false => notified(open),
             }
         }
         planned.change
     }
 
-    fn told_of(&mut self, states: &[RegionState], now: i64) -> Option<NoticeKind> {
+    fn notified_of(&mut self, states: &[RegionState], now: i64) -> Option<NoticeKind> {
         let intent = self.see(states, now)?.intent?;
         (!intent.quiet).then_some(intent.kind)
     }
@@ -130,7 +130,7 @@ const MINUTE: i64 = 60_000;
 const DAY: i64 = 1_440 * MINUTE;
 
 #[test]
-fn a_second_outage_of_an_open_incident_is_told() {
+fn second_outage_of_open_incident_notifies() {
     use NoticeKind::{Opened, Resolved, Widened};
     for (first, between, again) in [
         ([D, D, D], [D, O, O], [D, D, D]),
@@ -138,25 +138,25 @@ fn a_second_outage_of_an_open_incident_is_told() {
         ([D, D, O], [D, O, O], [O, D, D]),
     ] {
         let mut life = Life::default();
-        assert_eq!(life.told_of(&first, 0), Some(Opened));
-        assert_eq!(life.told_of(&between, MINUTE), None, "{between:?}");
-        let back = life.told_of(&again, DAY);
+        assert_eq!(life.notified_of(&first, 0), Some(Opened));
+        assert_eq!(life.notified_of(&between, MINUTE), None, "{between:?}");
+        let back = life.notified_of(&again, DAY);
         assert_eq!(back, Some(Widened), "{first:?} {between:?} {again:?}");
-        assert_eq!(life.told_of(&[O, O, O], DAY + MINUTE), Some(Resolved));
+        assert_eq!(life.notified_of(&[O, O, O], DAY + MINUTE), Some(Resolved));
     }
 }
 
 #[test]
-fn what_keeps_coming_back_over_the_quorum_is_told_as_often_as_flapping_allows() {
+fn repeated_quorum_notifies_as_often_as_flapping_allows() {
     let mut life = Life::default();
     let mut notices = 0;
     for minute in 0..30 {
         let states = if minute % 2 == 0 { [D, D, D] } else { [D, O, O] };
-        notices += i64::from(life.told_of(&states, minute * MINUTE).is_some());
+        notices += i64::from(life.notified_of(&states, minute * MINUTE).is_some());
     }
     assert_eq!(notices, 3, "the fourth turn within half an hour is one too many");
     life.see(&[D, O, O], 30 * MINUTE);
-    assert_eq!(life.told_of(&[D, D, D], DAY), Some(NoticeKind::Widened), "another day");
+    assert_eq!(life.notified_of(&[D, D, D], DAY), Some(NoticeKind::Widened), "another day");
 }
 
 #[test]
@@ -175,7 +175,7 @@ fn it_began_with_the_quorum_and_not_with_the_first_region() {
     assert_eq!(wide.started_at, DAY, "when the second region of two that are needed failed");
     assert!(wide.reasons.iter().any(|reason| reason.contains("23h 59m")), "{:?}", wide.reasons);
     let mut open = apply(open.as_ref(), &wide, later).unwrap();
-    told(&mut open);
+    notified(&mut open);
     let narrow = plan(&input(Some(open.clone()), at([Some(1_000), None, None])), later + 1);
     let open = apply(Some(&open), &narrow.change.unwrap(), later + 1).unwrap();
     let again = at([Some(1_000), None, Some(2 * DAY)]);
@@ -184,16 +184,16 @@ fn it_began_with_the_quorum_and_not_with_the_first_region() {
 }
 
 #[test]
-fn everywhere_is_told_when_it_was_not_told_though_it_was_so() {
+fn global_scope_notifies_unless_it_was_notified_before() {
     let mut life = Life::default();
     life.see(&[D, D, O], 0);
     // The notice goes out as it narrows again.
     let mut open = life.open.clone().unwrap();
     open.widest_down = Some(Scope::Global);
     life.open = Some(open);
-    assert_eq!(life.told_of(&[D, D, D], 2), Some(NoticeKind::Widened));
-    assert_eq!(life.told_of(&[D, D, O], 3), None);
-    assert_eq!(life.told_of(&[D, D, D], 4), None, "people know");
+    assert_eq!(life.notified_of(&[D, D, D], 2), Some(NoticeKind::Widened));
+    assert_eq!(life.notified_of(&[D, D, O], 3), None);
+    assert_eq!(life.notified_of(&[D, D, D], 4), None, "people know");
 }
 
 #[test]
@@ -210,8 +210,8 @@ fn a_cause_stands_while_no_region_that_is_down_gives_one() {
 fn one_region_then_all_then_none() {
     let quiet = ask(None, &[D, O, O], 10_000).unwrap();
     assert_eq!((quiet.kind, quiet.scope), (EventKind::Opened, Scope::Local));
-    let told = Intent { kind: NoticeKind::Opened, due_at: 15_000, quiet: true };
-    assert_eq!(quiet.intent, Some(told), "for routes that name local incidents");
+    let notified = Intent { kind: NoticeKind::Opened, due_at: 15_000, quiet: true };
+    assert_eq!(quiet.intent, Some(notified), "for routes that name local incidents");
     assert_eq!(quiet.summary, "shop fails in 1 of 3 regions (region-0): connection refused");
     assert_eq!(quiet.started_at, 1_000);
     let open = apply(None, &quiet, 10_000);
@@ -261,11 +261,11 @@ fn a_paged_incident_that_becomes_global_says_so_once() {
     let mut open = apply(None, &first, 0).unwrap();
     let while_waiting = ask(Some(open.clone()), &[D, D, D], 1).unwrap();
     assert_eq!(while_waiting.intent, None, "the opening will tell it");
-    told(&mut open);
+    notified(&mut open);
     let wider = ask(Some(open.clone()), &[D, D, D], 1).unwrap();
     assert_eq!(wider.intent.unwrap().kind, NoticeKind::Widened);
     let mut open = apply(Some(&open), &wider, 1).unwrap();
-    told(&mut open);
+    notified(&mut open);
     let narrower = ask(Some(open.clone()), &[D, D, O], 2).unwrap();
     assert_eq!((narrower.kind, narrower.intent), (EventKind::Narrowed, None));
     let open = apply(Some(&open), &narrower, 2).unwrap();
@@ -286,14 +286,14 @@ fn unknown_opens_nothing_and_a_slow_region_alone_neither() {
 fn an_ended_monitor_tells_only_who_was_or_will_be_paged() {
     let local = apply(None, &ask(None, &[D, O, O], 0).unwrap(), 0).unwrap();
     let ended = |open: &Open, ending| end("shop", &BTreeMap::new(), open, ending, 9);
-    let untold = Open { told_quietly: false, ..local.clone() };
-    let quiet = ended(&untold, Ending::Disabled);
+    let unnotified = Open { notified_quietly: false, ..local.clone() };
+    let quiet = ended(&unnotified, Ending::Disabled);
     assert_eq!((quiet.kind, quiet.intent), (EventKind::Resolved, None));
     assert!(ended(&local, Ending::Disabled).intent.is_some_and(|intent| intent.quiet));
     let waiting = apply(None, &ask(None, &[D, D, O], 0).unwrap(), 0).unwrap();
-    let told = ended(&waiting, Ending::Deleted);
-    assert_eq!(told.intent.unwrap().kind, NoticeKind::Resolved);
-    assert_eq!(told.summary, "shop was deleted while its incident was open");
+    let notified = ended(&waiting, Ending::Deleted);
+    assert_eq!(notified.intent.unwrap().kind, NoticeKind::Resolved);
+    assert_eq!(notified.summary, "shop was deleted while its incident was open");
 }
 
 fn any_state() -> impl Strategy<Value = RegionState> {
@@ -304,7 +304,7 @@ const FLAP: Rule = Rule { changes: 4, within_ms: 1_800_000, settle_ms: 600_000 }
 
 #[test]
 fn a_flapping_monitor_resolves_when_it_has_settled() {
-    use EventKind::{Held, Opened, Resolved};
+    use EventKind::{Delayed, Opened, Resolved};
     let mut life = Life::default();
     let kinds: Vec<EventKind> = [[D, D, D], [O, O, O], [D, D, D], [O, O, O], [D, D, D], [O, O, O]]
         .iter()
@@ -314,22 +314,22 @@ fn a_flapping_monitor_resolves_when_it_has_settled() {
         .collect();
     assert_eq!(
         kinds,
-        [Opened, Resolved, Opened, Held, EventKind::Changed, Held],
+        [Opened, Resolved, Opened, Delayed, EventKind::Changed, Delayed],
         "down again within the incident"
     );
-    assert_eq!(life.hold_until, Some(16 * MINUTE), "from when it was well again");
+    assert_eq!(life.settle_until, Some(16 * MINUTE), "from when it was well again");
     assert_eq!(life.see(&[O, O, O], 16 * MINUTE - 1), None);
-    assert_eq!(life.hold_until, Some(16 * MINUTE));
+    assert_eq!(life.settle_until, Some(16 * MINUTE));
     assert_eq!(life.see(&[O, O, O], 16 * MINUTE).unwrap().kind, Resolved);
 }
 
 #[test]
-fn what_flaps_for_a_day_is_told_a_handful_of_times() {
+fn day_of_flapping_notifies_a_few_times() {
     let mut life = Life::default();
     let mut notices = Vec::new();
     for minute in (0..1_440).step_by(2) {
         let states = if minute % 4 == 0 { [D, D, D] } else { [O, O, O] };
-        notices.extend(life.told_of(&states, minute * MINUTE));
+        notices.extend(life.notified_of(&states, minute * MINUTE));
     }
     assert_eq!(notices.len(), 3, "{notices:?}");
     // Nor does it settle by being well for a while and not known for the rest.
@@ -337,14 +337,14 @@ fn what_flaps_for_a_day_is_told_a_handful_of_times() {
     let well = DAY + MINUTE;
     life.see(&[O, O, O], well);
     life.see(&[U, U, D], well + MINUTE);
-    assert_eq!(life.see(&[O, O, O], well + 9 * MINUTE).unwrap().kind, EventKind::Held);
+    assert_eq!(life.see(&[O, O, O], well + 9 * MINUTE).unwrap().kind, EventKind::Delayed);
     assert_eq!(life.see(&[O, O, O], well + 10 * MINUTE), None);
-    let over = life.told_of(&[O, O, O], well + 19 * MINUTE);
+    let over = life.notified_of(&[O, O, O], well + 19 * MINUTE);
     assert_eq!(over, Some(NoticeKind::Resolved));
 }
 
 #[test]
-fn a_held_resolution_counts_what_turned_within_the_window() {
+fn delayed_resolution_counts_turns_within_the_window() {
     let turns = vec![Turn { at: 0, loud: true }; 9];
     let mut life = Life { turns, ..Life::default() };
     let now = 10 * DAY;
@@ -361,12 +361,12 @@ fn what_a_silence_kept_from_people_makes_nothing_flap() {
     life.see(&[D, D, D], 0);
     assert_eq!(life.see(&[O, O, O], MINUTE).unwrap().kind, EventKind::Resolved);
     life.silenced = false;
-    assert_eq!(life.told_of(&[D, D, D], 2 * MINUTE), Some(NoticeKind::Opened));
-    assert_eq!(life.told_of(&[O, O, O], 3 * MINUTE), Some(NoticeKind::Resolved));
+    assert_eq!(life.notified_of(&[D, D, D], 2 * MINUTE), Some(NoticeKind::Opened));
+    assert_eq!(life.notified_of(&[O, O, O], 3 * MINUTE), Some(NoticeKind::Resolved));
 }
 
 #[test]
-fn what_falls_below_the_quorum_before_it_is_told_is_a_quiet_incident_then() {
+fn incident_below_quorum_before_notification_gets_low_priority() {
     let opens = ask(None, &[D, D, O], 1_000).unwrap();
     let open = apply(None, &opens, 1_000).unwrap();
     let below = ask(Some(open.clone()), &[D, O, O], 2_000).unwrap();
@@ -405,7 +405,7 @@ proptest! {
     /// of an incident without a quorum, everybody told of one hears its end, and
     /// each incident opens and ends at most once.
     #[test]
-    fn who_is_told_of_the_beginning_is_told_of_the_end(
+    fn recipients_of_opening_get_the_resolution(
         rounds in proptest::collection::vec((proptest::collection::vec(any_state(), 3), prop::bool::ANY), 1..40),
     ) {
         let mut open: Option<Open> = None;
@@ -427,8 +427,8 @@ proptest! {
                     None => {}
                 }
                 if change.kind == EventKind::Resolved {
-                    let told = open.as_ref().is_some_and(|open| open.paged || open.opening_waits);
-                    prop_assert_eq!(loud.is_some(), told);
+                    let notified = open.as_ref().is_some_and(|open| open.paged || open.opening_waits);
+                    prop_assert_eq!(loud.is_some(), notified);
                     prop_assert!(change.intent.is_some(), "routes were told of it quietly at least");
                     prop_assert!(states.iter().all(|state| *state != D));
                 }
@@ -440,7 +440,7 @@ proptest! {
             }
             let down = vote(&states).verdict == Verdict::Down;
             let heard = |open: &Open| {
-                open.opening_waits || open.widening_waits || open.told.is_some()
+                open.opening_waits || open.widening_waits || open.notified.is_some()
             };
             prop_assert!(!down || open.as_ref().is_some_and(heard), "nobody is told of an outage");
             prop_assert!(!down || open.as_ref().is_some_and(|open| open.paged || open.opening_waits));
@@ -450,7 +450,7 @@ proptest! {
                     // Told when it ends, whatever it was when it was due.
                     open.paged = true;
                 }
-                told(open);
+                notified(open);
             }
         }
     }

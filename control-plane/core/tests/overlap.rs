@@ -1,7 +1,7 @@
 //! Checks that ran side by side, in whatever order they come.
 
 use hyperverge_control_core::correlation::{
-    BurstMark, CheckReport, Newest, RegionState, SlotReport, StateRow, StreakCounter, Taken,
+    CheckReport, ConfirmationMark, Newest, RegionState, SlotReport, StateRow, StreakCounter, Taken,
     Thresholds,
 };
 use hyperverge_protocol::outcome::Outcome;
@@ -16,7 +16,7 @@ fn track() -> StreakCounter {
     StreakCounter::new(1, POLICY, None, Some(Newest { slot: 9, started_at: 90_000 }))
 }
 
-fn check(burst: Option<u32>, started_at: i64, outcome: Outcome) -> SlotReport {
+fn check(confirmation: Option<u32>, started_at: i64, outcome: Outcome) -> SlotReport {
     let reason = match outcome {
         Outcome::Ok => None,
         Outcome::Policy => Some("policy_address"),
@@ -24,7 +24,7 @@ fn check(burst: Option<u32>, started_at: i64, outcome: Outcome) -> SlotReport {
     };
     SlotReport::Check(CheckReport {
         slot: started_at / 10_000,
-        burst: burst.map(|index| BurstMark { id: Uuid::from_u128(1), index }),
+        confirmation: confirmation.map(|index| ConfirmationMark { id: Uuid::from_u128(1), index }),
         started_at,
         outcome,
         reason: reason.map(str::to_owned),
@@ -134,15 +134,15 @@ proptest! {
     fn failures_in_a_row_are_counted_by_their_start(checks in checks()) {
         let mut index = 0;
         let mut coming: Vec<(usize, usize, SlotReport)> = Vec::new();
-        for (at, (outcome, of_burst, late)) in checks.iter().enumerate() {
+        for (at, (outcome, of_confirmation, late)) in checks.iter().enumerate() {
             let started_at = 91_000 + at as i64 * 1_500;
-            index += u32::from(*of_burst);
-            let mut step = check(of_burst.then_some(index), started_at, *outcome);
+            index += u32::from(*of_confirmation);
+            let mut step = check(of_confirmation.then_some(index), started_at, *outcome);
             // Each slot's own check has a slot of its own, and they come in their order.
             if let SlotReport::Check(sight) = &mut step {
                 sight.slot = 10 + at as i64;
             }
-            let late = if *of_burst { *late } else { 0 };
+            let late = if *of_confirmation { *late } else { 0 };
             coming.push((at + late, at, step));
         }
         coming.sort_by_key(|(comes, at, _)| (*comes, *at));

@@ -2,7 +2,7 @@
 
 use hyperverge_control_core::correlation::{Scope, Verdict};
 use hyperverge_control_core::notification::NoticeKind::{self, Opened, Resolved, Widened};
-use hyperverge_control_core::notification::hold::{Hold, HoldKind};
+use hyperverge_control_core::notification::suppression::{ActiveSuppression, SuppressionKind};
 use hyperverge_control_core::paging::{
     Candidate, Cause, CauseKind, EvidenceSelector, Group, GroupRef, Input, Parent, ParentState,
     Plan, Reach, Traits, Waiting, plan, shared,
@@ -33,11 +33,11 @@ fn down(number: u128, host: &str) -> Candidate {
         started_at: NOW - 6_000,
         resolved: false,
         paged: false,
-        told_quietly: false,
-        told_alone: false,
-        told_at: None,
+        notified_quietly: false,
+        notified_alone: false,
+        notified_at: None,
         others_healthy_at: None,
-        told_by_region: false,
+        notified_by_region: false,
         before_upgrade: false,
         group: None,
         waiting: vec![waits(1, Opened, NOW)],
@@ -45,7 +45,7 @@ fn down(number: u128, host: &str) -> Candidate {
         parents: Vec::new(),
         interval_ms: 60_000,
         recheck_ms: 70_000,
-        hold: None,
+        suppression: None,
     }
 }
 
@@ -59,7 +59,7 @@ fn child(number: u128, parent: u128, state: ParentState) -> Candidate {
 }
 
 #[test]
-fn strangers_are_told_one_by_one() {
+fn unrelated_incidents_notify_one_by_one() {
     let plan = decide(vec![down(1, "a.example"), down(2, "b.example")]);
     assert_eq!(plan.sends.len(), 2);
     assert!(plan.forms.is_empty() && plan.sends.iter().all(|send| send.group.is_none()));
@@ -102,17 +102,17 @@ fn an_old_incident_keeps_nobody_from_being_grouped() {
 }
 
 #[test]
-fn who_was_told_alone_is_over_alone() {
-    let told =
+fn incident_notified_alone_resolves_alone() {
+    let notified =
         |number| Candidate { paged: true, waiting: Vec::new(), ..down(number, "edge.example") };
-    let plan = decide(vec![told(1), told(2), down(3, "edge.example")]);
+    let plan = decide(vec![notified(1), notified(2), down(3, "edge.example")]);
     assert_eq!((plan.forms[0].lead, &plan.forms[0].members), (id(1), &vec![id(3)]));
 }
 
 #[test]
 fn who_comes_late_joins_quietly() {
-    let told = Candidate { paged: true, waiting: Vec::new(), ..down(1, "edge.example") };
-    let first = decide(vec![told, down(2, "edge.example")]);
+    let notified = Candidate { paged: true, waiting: Vec::new(), ..down(1, "edge.example") };
+    let first = decide(vec![notified, down(2, "edge.example")]);
     assert!(first.sends.is_empty(), "the first was told already");
     assert!(first.widens(&first.forms[0]), "of the second nobody knows");
     assert_eq!((first.forms[0].lead, first.joins[0].incident_id), (id(1), id(2)));
@@ -124,9 +124,9 @@ fn who_comes_late_joins_quietly() {
         newest_started_at: NOW - 60_000,
         interval_ms: 60_000,
         quiet: false,
-        told_global: true,
+        notified_global: true,
         unresolved: 2,
-        told_at: None,
+        notified_at: None,
     };
     let input = Input {
         candidates: vec![down(3, "edge.example")],
@@ -153,7 +153,7 @@ fn who_comes_late_joins_quietly() {
     };
     let waiting = plan(&one_left, NOW);
     assert!(waiting.sends.is_empty() && waiting.closes.is_empty());
-    assert_eq!((waiting.holds[0].incident_id, waiting.folds[0].incident_id), (id(1), id(2)));
+    assert_eq!((waiting.suppressions[0].incident_id, waiting.folds[0].incident_id), (id(1), id(2)));
     let none_left = Input { groups: vec![Group { unresolved: 0, ..group }], ..one_left };
     let ended = plan(&none_left, NOW);
     assert_eq!((ended.sends.len(), ended.sends[0].kind), (1, Resolved));
@@ -162,23 +162,27 @@ fn who_comes_late_joins_quietly() {
 
 #[test]
 fn who_fails_within_a_minute_of_the_first_is_named_at_its_end() {
-    let told_at = Some(NOW - 10_000);
-    let first = Candidate { paged: true, told_at, waiting: Vec::new(), ..down(1, "edge.example") };
+    let notified_at = Some(NOW - 10_000);
+    let first =
+        Candidate { paged: true, notified_at, waiting: Vec::new(), ..down(1, "edge.example") };
     let soon = decide(vec![first.clone(), down(2, "edge.example"), down(3, "other.example")]);
     assert!(soon.forms.is_empty());
     assert_eq!(soon.sends.len(), 1, "a stranger does not wait");
-    assert_eq!((soon.holds[0].incident_id, soon.holds[0].until), (id(2), NOW + 50_000));
+    assert_eq!(
+        (soon.suppressions[0].incident_id, soon.suppressions[0].until),
+        (id(2), NOW + 50_000)
+    );
     // People know that one fails, and not yet that it is down.
-    let quietly = Candidate { told_quietly: true, told_at, ..down(2, "edge.example") };
+    let quietly = Candidate { notified_quietly: true, notified_at, ..down(2, "edge.example") };
     let worse = decide(vec![quietly, down(4, "edge.example")]);
-    assert!(worse.holds.is_empty() && worse.sends.len() == 1);
-    let first = Candidate { told_at: Some(NOW - 60_000), ..first };
+    assert!(worse.suppressions.is_empty() && worse.sends.len() == 1);
+    let first = Candidate { notified_at: Some(NOW - 60_000), ..first };
     let later = decide(vec![first, down(2, "edge.example")]);
-    assert!(later.holds.is_empty() && later.widens(&later.forms[0]));
+    assert!(later.suppressions.is_empty() && later.widens(&later.forms[0]));
 }
 
 #[test]
-fn a_neighbour_in_a_network_is_told_by_itself() {
+fn neighbour_in_a_network_notifies_alone() {
     let seen = |number: u128, paged| {
         let networks = BTreeSet::from(["192.0.2.0/24".to_owned()]);
         let traits = Traits { networks, ..Traits::default() };
@@ -195,11 +199,11 @@ fn a_neighbour_in_a_network_is_told_by_itself() {
 }
 
 #[test]
-fn who_was_told_by_itself_is_told_of_its_own_end() {
-    let over = |told_alone| Candidate {
+fn incident_notified_alone_notifies_its_own_end() {
+    let over = |notified_alone| Candidate {
         resolved: true,
         paged: true,
-        told_alone,
+        notified_alone,
         group: Some(id(77)),
         verdict: Verdict::Up,
         waiting: vec![waits(5, Resolved, NOW)],
@@ -212,30 +216,30 @@ fn who_was_told_by_itself_is_told_of_its_own_end() {
         newest_started_at: NOW,
         interval_ms: 60_000,
         quiet: false,
-        told_global: true,
+        notified_global: true,
         unresolved: 1,
-        told_at: None,
+        notified_at: None,
     };
-    let ends = |told_alone| {
+    let ends = |notified_alone| {
         let groups = vec![group.clone()];
-        plan(&Input { candidates: vec![over(told_alone)], groups, ..Input::default() }, NOW)
+        plan(&Input { candidates: vec![over(notified_alone)], groups, ..Input::default() }, NOW)
     };
     assert_eq!((ends(true).sends[0].incident_id, ends(true).folds.len()), (id(2), 0));
     assert_eq!((ends(false).sends.len(), ends(false).folds.len()), (0, 1));
 }
 
 #[test]
-fn who_was_told_quietly_by_itself_is_over_by_itself_though_it_was_down_for_a_moment() {
-    let told = Candidate { paged: true, waiting: Vec::new(), ..down(1, "edge.example") };
+fn low_priority_incident_resolves_alone_after_a_short_outage() {
+    let notified = Candidate { paged: true, waiting: Vec::new(), ..down(1, "edge.example") };
     let over = Candidate {
         resolved: true,
-        told_quietly: true,
-        told_alone: true,
+        notified_quietly: true,
+        notified_alone: true,
         verdict: Verdict::Up,
         waiting: vec![waits(3, Opened, NOW), waits(5, Resolved, NOW)],
         ..down(2, "edge.example")
     };
-    let plan = decide(vec![told, over]);
+    let plan = decide(vec![notified, over]);
     let sent: Vec<_> =
         plan.sends.iter().map(|send| (send.incident_id, send.kind, send.group)).collect();
     assert_eq!(sent, [(id(2), Resolved, None)]);
@@ -261,16 +265,16 @@ fn a_region_of_which_most_is_well_is_no_cause() {
 #[test]
 fn children_wait_for_their_parent_and_are_listed_with_it() {
     let parent = down(1, "gateway.example");
-    let held = decide(vec![parent.clone(), child(2, 1, ParentState::Down)]);
-    assert_eq!((held.sends.len(), held.sends[0].incident_id), (1, id(1)));
-    assert_eq!(held.holds[0].why, "it depends on monitor-1, which is down");
-    assert_eq!(held.forms[0].held, [id(2)]);
+    let suppressed = decide(vec![parent.clone(), child(2, 1, ParentState::Down)]);
+    assert_eq!((suppressed.sends.len(), suppressed.sends[0].incident_id), (1, id(1)));
+    assert_eq!(suppressed.suppressions[0].why, "it depends on monitor-1, which is down");
+    assert_eq!(suppressed.forms[0].suppressed, [id(2)]);
     assert_eq!(
-        held.forms[0].summary,
+        suppressed.forms[0].summary,
         "monitor-1 is down, and with it 1 monitor that depends on it"
     );
     let confirming = decide(vec![child(2, 1, ParentState::Confirming { until: NOW + 9_000 })]);
-    assert!(confirming.sends.is_empty() && confirming.holds[0].until <= NOW + 1_000);
+    assert!(confirming.sends.is_empty() && confirming.suppressions[0].until <= NOW + 1_000);
     let back = child(2, 1, ParentState::Well { since: NOW - 1_000, seen_at: None });
     assert!(decide(vec![back]).sends.is_empty(), "it has not looked again yet");
     let still = child(2, 1, ParentState::Well { since: NOW - 70_000, seen_at: None });
@@ -289,13 +293,16 @@ fn children_wait_for_their_parent_and_are_listed_with_it() {
 }
 
 #[test]
-fn a_parent_that_was_lost_sight_of_holds_for_a_while_what_began_before() {
+fn parent_without_data_suppresses_earlier_failures_for_a_while() {
     let of = |since| decide(vec![child(2, 1, ParentState::Lost { since })]);
     // The child began 6 s ago.
-    let held = of(NOW - 5_999);
-    assert_eq!(held.sends.len(), 0);
-    assert_eq!(held.holds[0].why, "it depends on monitor-1, which was down when it was last seen");
-    assert!(held.holds[0].until <= NOW - 5_999 + 120_000);
+    let suppressed = of(NOW - 5_999);
+    assert_eq!(suppressed.sends.len(), 0);
+    assert_eq!(
+        suppressed.suppressions[0].why,
+        "it depends on monitor-1, which was down when it was last seen"
+    );
+    assert!(suppressed.suppressions[0].until <= NOW - 5_999 + 120_000);
     assert_eq!(of(NOW - 6_000).sends.len(), 1, "it began when nobody saw the parent any more");
     let old = |since| {
         let child = child(2, 1, ParentState::Lost { since });
@@ -307,7 +314,7 @@ fn a_parent_that_was_lost_sight_of_holds_for_a_while_what_began_before() {
 }
 
 #[test]
-fn a_circle_holds_only_who_began_later() {
+fn dependency_circle_suppresses_only_the_later_failure() {
     let first = Candidate { started_at: NOW - 9_000, ..child(1, 2, ParentState::Down) };
     let plan = decide(vec![first, child(2, 1, ParentState::Down)]);
     assert_eq!((plan.sends.len(), plan.sends[0].incident_id), (1, id(1)));
@@ -316,7 +323,7 @@ fn a_circle_holds_only_who_began_later() {
 #[test]
 fn a_quorum_that_is_not_there_any_more_pages_nobody() {
     let with = |verdict| decide(vec![Candidate { verdict, ..down(1, "a.example") }]);
-    assert_eq!(with(Verdict::Unknown).holds.len(), 1);
+    assert_eq!(with(Verdict::Unknown).suppressions.len(), 1);
     for verdict in [Verdict::Up, Verdict::Degraded] {
         let plan = with(verdict);
         assert_eq!((plan.sends.len(), plan.folds.len()), (0, 1));
@@ -324,7 +331,7 @@ fn a_quorum_that_is_not_there_any_more_pages_nobody() {
 }
 
 #[test]
-fn what_falls_below_the_quorum_untold_is_told_to_who_hears_of_such() {
+fn unnotified_incident_below_quorum_notifies_low_priority_routes() {
     let fell = Candidate {
         verdict: Verdict::Up,
         waiting: vec![
@@ -346,21 +353,21 @@ fn what_falls_below_the_quorum_untold_is_told_to_who_hears_of_such() {
 }
 
 #[test]
-fn a_lead_that_is_down_again_speaks_for_its_group_whatever_that_was_told() {
+fn lead_that_is_down_again_notifies_for_its_group() {
     let widens = |number| Candidate {
         paged: true,
         group: Some(id(77)),
         waiting: vec![waits(4, Widened, NOW)],
         ..down(number, "edge.example")
     };
-    let group = Group { quiet: false, told_global: true, ..quiet_group(2) };
+    let group = Group { quiet: false, notified_global: true, ..quiet_group(2) };
     let plan = beside(vec![widens(1), widens(2)], group);
     assert_eq!((plan.sends.len(), plan.sends[0].incident_id), (1, id(1)));
     assert_eq!(plan.folds[0].incident_id, id(2));
 }
 
 #[test]
-fn the_first_of_a_group_to_hurt_everywhere_says_so_if_its_lead_does_not() {
+fn first_member_to_fail_globally_notifies_if_its_lead_does_not() {
     let widens = |number, scope| Candidate {
         paged: true,
         group: Some(id(77)),
@@ -368,8 +375,8 @@ fn the_first_of_a_group_to_hurt_everywhere_says_so_if_its_lead_does_not() {
         scope,
         ..down(number, "edge.example")
     };
-    let of = |all: Vec<Candidate>, told_global| {
-        let groups = vec![Group { quiet: false, told_global, ..quiet_group(3) }];
+    let of = |all: Vec<Candidate>, notified_global| {
+        let groups = vec![Group { quiet: false, notified_global, ..quiet_group(3) }];
         let input = Input { candidates: all, groups, ..Input::default() };
         let plan = plan(&input, NOW);
         for one in &input.candidates {
@@ -377,8 +384,8 @@ fn the_first_of_a_group_to_hurt_everywhere_says_so_if_its_lead_does_not() {
             let about = plan.about(one.incident_id);
             assert!(self::plan(&part, NOW).has(&about, false), "{about:?}");
         }
-        let told = plan.sends.iter().map(|send| send.incident_id).collect::<Vec<_>>();
-        (told, plan.folds.len())
+        let notified = plan.sends.iter().map(|send| send.incident_id).collect::<Vec<_>>();
+        (notified, plan.folds.len())
     };
     let regional = Candidate { waiting: Vec::new(), ..widens(1, Scope::Regional) };
     let others = || vec![regional.clone(), widens(2, Scope::Global), widens(3, Scope::Global)];
@@ -422,7 +429,7 @@ fn a_parent_that_was_well_all_along_is_no_cause() {
 }
 
 #[test]
-fn what_has_hurt_for_long_does_not_count_among_those_that_began_together() {
+fn old_failure_does_not_count_among_those_that_began_together() {
     let network = |number, started_at| Candidate {
         started_at,
         traits: Traits { networks: ["192.0.2.0/24".to_owned()].into(), ..Traits::default() },
@@ -437,12 +444,16 @@ fn what_has_hurt_for_long_does_not_count_among_those_that_began_together() {
 }
 
 #[test]
-fn what_is_held_is_told_when_the_hold_ends_and_not_if_it_was_over_by_then() {
-    let hold =
-        Hold { until: NOW + 60_000, kind: HoldKind::Silence, id: id(9), name: "work".into() };
-    let silenced = Candidate { hold: Some(hold), ..down(1, "a.example") };
+fn suppressed_incident_notifies_afterwards_unless_resolved() {
+    let suppression = ActiveSuppression {
+        until: NOW + 60_000,
+        kind: SuppressionKind::Silence,
+        id: id(9),
+        name: "work".into(),
+    };
+    let silenced = Candidate { suppression: Some(suppression), ..down(1, "a.example") };
     let plan = decide(vec![silenced.clone()]);
-    assert_eq!(plan.holds[0].why, "suppressed by the silence work");
+    assert_eq!(plan.suppressions[0].why, "suppressed by the silence work");
     let over = Candidate {
         resolved: true,
         waiting: vec![waits(1, Opened, NOW), waits(2, Resolved, NOW)],
@@ -451,15 +462,15 @@ fn what_is_held_is_told_when_the_hold_ends_and_not_if_it_was_over_by_then() {
     let plan = decide(vec![over.clone()]);
     assert_eq!((plan.sends.len(), plan.folds[0].events.len()), (0, 2));
     // Who was told quietly before hears the end; a hold that is about to end changes nothing.
-    let quietly = decide(vec![Candidate { told_quietly: true, ..over.clone() }]);
+    let quietly = decide(vec![Candidate { notified_quietly: true, ..over.clone() }]);
     assert!(quietly.sends[0].quiet && quietly.sends[0].kind == Resolved);
     let almost = Candidate {
         waiting: vec![waits(1, Opened, NOW + 2_000), waits(2, Resolved, NOW)],
         ..over.clone()
     };
     assert_eq!(decide(vec![almost]).sends.len(), 0);
-    let told = decide(vec![Candidate { hold: None, ..over.clone() }]);
-    assert!(told.sends[0].opening_included && told.sends[0].kind == Resolved);
+    let notified = decide(vec![Candidate { suppression: None, ..over.clone() }]);
+    assert!(notified.sends[0].opening_included && notified.sends[0].kind == Resolved);
     // Whoever was told of the beginning hears the end, silence or not.
     let paged = Candidate { paged: true, waiting: vec![waits(2, Resolved, NOW)], ..over };
     assert_eq!(decide(vec![paged]).sends.len(), 1);
@@ -467,7 +478,7 @@ fn what_is_held_is_told_when_the_hold_ends_and_not_if_it_was_over_by_then() {
 
 /// It got worse just before it was over: that is not told any more, but its end is.
 #[test]
-fn who_heard_of_a_failure_hears_its_end_though_worse_waited_to_be_told() {
+fn notified_failure_notifies_its_end_though_a_worse_one_waited() {
     let over = Candidate {
         resolved: true,
         verdict: Verdict::Up,
@@ -478,7 +489,7 @@ fn who_heard_of_a_failure_hears_its_end_though_worse_waited_to_be_told() {
         ..down(1, "a.example")
     };
     assert_eq!(decide(vec![over.clone()]).sends.len(), 0, "nobody heard of it");
-    let heard = decide(vec![Candidate { told_quietly: true, told_alone: true, ..over }]);
+    let heard = decide(vec![Candidate { notified_quietly: true, notified_alone: true, ..over }]);
     let sent = &heard.sends[0];
     assert_eq!((sent.kind, sent.quiet, &*sent.folded), (Resolved, true, &[2][..]));
 }
@@ -498,8 +509,8 @@ fn quiet_incidents_never_lead_loud_ones() {
 }
 
 /// Down on a quiet group's host, told of it with the others of the group.
-fn told_quietly(number: u128) -> Candidate {
-    Candidate { told_quietly: true, group: Some(id(77)), ..down(number, "edge.example") }
+fn notified_quietly(number: u128) -> Candidate {
+    Candidate { notified_quietly: true, group: Some(id(77)), ..down(number, "edge.example") }
 }
 
 /// The group of those, led by the first, with this many that are not over.
@@ -511,9 +522,9 @@ fn quiet_group(unresolved: u32) -> Group {
         newest_started_at: NOW - 6_000,
         interval_ms: 60_000,
         quiet: true,
-        told_global: false,
+        notified_global: false,
         unresolved,
-        told_at: None,
+        notified_at: None,
     }
 }
 
@@ -522,18 +533,18 @@ fn beside(candidates: Vec<Candidate>, group: Group) -> Plan {
 }
 
 #[test]
-fn what_was_told_quietly_leaves_its_group_when_it_is_told_with_a_quorum() {
-    let together = beside(vec![told_quietly(1), told_quietly(2)], quiet_group(2));
+fn low_priority_member_leaves_its_group_when_notified_with_quorum() {
+    let together = beside(vec![notified_quietly(1), notified_quietly(2)], quiet_group(2));
     assert_eq!(together.leaves, [id(1), id(2)]);
     assert_eq!((together.sends.len(), together.sends[0].quiet), (1, false));
     let form = &together.forms[0];
     assert_eq!((form.lead, &form.members, form.quiet), (id(1), &vec![id(2)], false));
     assert!(together.closes.is_empty(), "it has members until this was carried out");
-    let alone = beside(vec![told_quietly(1)], quiet_group(2));
+    let alone = beside(vec![notified_quietly(1)], quiet_group(2));
     assert_eq!((alone.leaves.len(), alone.forms.len(), alone.sends[0].group), (1, 0, None));
     let child = child(9, 1, ParentState::Down);
-    let with_child = beside(vec![told_quietly(1), child], quiet_group(2));
-    assert_eq!((&with_child.forms[0].held, with_child.joins.len()), (&vec![id(9)], 0));
+    let with_child = beside(vec![notified_quietly(1), child], quiet_group(2));
+    assert_eq!((&with_child.forms[0].suppressed, with_child.joins.len()), (&vec![id(9)], 0));
 }
 
 #[test]
@@ -548,22 +559,23 @@ fn what_is_quiet_comes_into_no_group_that_people_are_paged_for() {
     let plan = beside(vec![quiet], paged.clone());
     assert!(plan.joins.is_empty() && plan.sends[0].quiet, "{plan:?}");
     // It is down later: it comes in like any other that is late.
-    let told = Candidate { told_quietly: true, told_alone: true, ..down(3, "edge.example") };
-    let plan = beside(vec![told], paged);
+    let notified =
+        Candidate { notified_quietly: true, notified_alone: true, ..down(3, "edge.example") };
+    let plan = beside(vec![notified], paged);
     assert_eq!((plan.joins[0].group, plan.sends.len()), (GroupRef::Known(id(77)), 0));
 }
 
 #[test]
-fn the_end_of_a_quiet_group_is_told_though_its_lead_is_gone() {
+fn low_priority_group_notifies_its_end_without_its_lead() {
     let over = |number| Candidate {
         resolved: true,
         verdict: Verdict::Up,
         waiting: vec![Waiting { quiet: true, ..waits(5, Resolved, NOW) }],
-        ..told_quietly(number)
+        ..notified_quietly(number)
     };
     // The first of those that are over waits beside the lead, the others need not.
     let waiting = beside(vec![over(2), over(3)], quiet_group(1));
-    assert_eq!((waiting.holds[0].incident_id, waiting.folds[0].incident_id), (id(2), id(3)));
+    assert_eq!((waiting.suppressions[0].incident_id, waiting.folds[0].incident_id), (id(2), id(3)));
     assert!(waiting.sends.is_empty() && waiting.closes.is_empty());
     let tells = |plan: &Plan| plan.sends.iter().map(|send| send.incident_id).collect::<Vec<_>>();
     let all = beside(vec![over(1), over(2)], quiet_group(0));
@@ -578,7 +590,7 @@ fn the_end_of_a_quiet_group_is_told_though_its_lead_is_gone() {
     // A lead that is told of both at once by itself does not speak for the others.
     let mut lead = over(1);
     lead.waiting = vec![waits(3, Opened, NOW), waits(5, Resolved, NOW)];
-    lead.told_alone = true;
+    lead.notified_alone = true;
     let both = beside(vec![lead, over(2)], quiet_group(0));
     assert_eq!(tells(&both).len(), 2, "{both:?}");
 }
@@ -622,7 +634,15 @@ fn thousands_at_once_are_one_notice() {
 fn any_candidate() -> impl Strategy<Value = Candidate> {
     let waiting = prop::collection::vec((0u8..3, -10i64..10, any::<bool>()), 0..4);
     (0u128..40, 0u8..3, waiting, any::<[bool; 4]>(), 0usize..4, -200i64..0, 0u8..6).prop_map(
-        |(number, host, waiting, [resolved, paged, grouped, held], verdict, began, parent)| {
+        |(
+            number,
+            host,
+            waiting,
+            [resolved, paged, grouped, suppressed],
+            verdict,
+            began,
+            parent,
+        )| {
             let verdict =
                 [Verdict::Down, Verdict::Up, Verdict::Unknown, Verdict::Degraded][verdict];
             let waiting = (1..).zip(waiting).map(|(event, (kind, due, quiet))| Waiting {
@@ -647,9 +667,9 @@ fn any_candidate() -> impl Strategy<Value = Candidate> {
                 waiting: waiting.collect(),
                 started_at: NOW + began * 1_000,
                 parents: parents.into_iter().collect(),
-                hold: held.then(|| Hold {
+                suppression: suppressed.then(|| ActiveSuppression {
                     until: NOW + 9_000,
-                    kind: HoldKind::Maintenance,
+                    kind: SuppressionKind::Maintenance,
                     id: id(5),
                     name: "window".into(),
                 }),
@@ -676,9 +696,9 @@ proptest! {
             newest_started_at: NOW - 50_000,
             interval_ms: 60_000,
             quiet,
-            told_global: false,
+            notified_global: false,
             unresolved,
-            told_at: None,
+            notified_at: None,
         };
         let input = Input { candidates, groups: vec![group], ..Input::default() };
         let plan = plan(&input, NOW);
@@ -694,12 +714,12 @@ proptest! {
             let one = input.candidates.iter().find(|one| one.incident_id == send.incident_id).unwrap();
             if matches!(send.kind, Opened | Widened) && !send.quiet {
                 prop_assert_eq!(one.verdict, Verdict::Down);
-                prop_assert!(one.hold.is_none());
+                prop_assert!(one.suppression.is_none());
             }
         }
         for (incident, events) in plan.folds.iter().map(|fold| (fold.incident_id, &fold.events))
             .chain(plan.joins.iter().map(|join| (join.incident_id, &join.events)))
-            .chain(plan.holds.iter().map(|hold| (hold.incident_id, &hold.events))) {
+            .chain(plan.suppressions.iter().map(|suppression| (suppression.incident_id, &suppression.events))) {
             for event in events {
                 let fresh = settle(incident, *event);
                 prop_assert!(fresh, "{incident} {event}");

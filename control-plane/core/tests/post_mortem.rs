@@ -1,7 +1,9 @@
 //! A post-mortem holds what is on record, and stays a document whatever that says.
 
 use hyperverge_control_core::correlation::{RegionState, RegionView};
-use hyperverge_control_core::post_mortem::{Comment, Event, Group, Member, Record, Told, compose};
+use hyperverge_control_core::post_mortem::{
+    Comment, DeliveryRecord, Event, Group, Member, Record, compose,
+};
 use proptest::prelude::*;
 use pulldown_cmark::{Event as Markdown, Options, Parser, Tag};
 
@@ -35,16 +37,17 @@ fn event(number: i64, at: i64, kind: &str, scope: &str, regions: Vec<RegionView>
 /// An incident whose every foreign text is `text`.
 fn record(text: &str) -> Record {
     use RegionState::{Down, Up};
-    let told = |kind: &str, number: i64, state: &str, settled_at: Option<i64>| Told {
-        event_number: number,
-        kind: kind.into(),
-        channel: "on-call".into(),
-        recipient: String::new(),
-        made_at: BEGAN + 25_000,
-        state: state.into(),
-        settled_at,
-        error: (state == "dead").then(|| text.to_owned()),
-    };
+    let deliveries =
+        |kind: &str, number: i64, state: &str, settled_at: Option<i64>| DeliveryRecord {
+            event_number: number,
+            kind: kind.into(),
+            channel: "on-call".into(),
+            recipient: String::new(),
+            made_at: BEGAN + 25_000,
+            state: state.into(),
+            settled_at,
+            error: (state == "dead").then(|| text.to_owned()),
+        };
     Record {
         id: "01890000-0000-7000-8000-000000000000".into(),
         subject: ("monitor".into(), text.into()),
@@ -77,9 +80,9 @@ fn record(text: &str) -> Record {
                 vec![region("eu", Up, BEGAN + 700_000, ""), region("us", Up, BEGAN + 720_000, "")],
             ),
         ],
-        told: vec![
-            told("opened", 2, "delivered", Some(BEGAN + 27_000)),
-            told("resolved", 4, "dead", None),
+        deliveries: vec![
+            deliveries("opened", 2, "delivered", Some(BEGAN + 27_000)),
+            deliveries("resolved", 4, "dead", None),
         ],
         comments: vec![Comment { at: BEGAN + 100_000, author: text.into(), text: text.into() }],
         group: Some(Group {
@@ -143,10 +146,10 @@ fn it_says_what_happened() {
 }
 
 #[test]
-fn an_open_incident_that_nobody_was_told_of() {
+fn open_incident_without_notification_is_explained() {
     let record = Record {
         resolved_at: None,
-        told: Vec::new(),
+        deliveries: Vec::new(),
         comments: Vec::new(),
         group: None,
         acknowledged: None,

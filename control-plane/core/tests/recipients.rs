@@ -4,12 +4,14 @@
 
 use hyperverge_control_core::correlation::{Scope, Verdict};
 use hyperverge_control_core::notification::Labels;
-use hyperverge_control_core::notification::hold::{Hold, HoldKind, Matchers, Suppression, held};
 use hyperverge_control_core::notification::limits::{
-    HOLD_LONGEST_MS, HOLD_MONITORS, MATCH_LABELS, ROUTE_CHANNELS,
+    MATCH_LABELS, ROUTE_CHANNELS, SUPPRESSION_LONGEST_MS, SUPPRESSION_MONITORS,
 };
 use hyperverge_control_core::notification::route::{
     Facts, Match, Recipients, Route, matching, recipients,
+};
+use hyperverge_control_core::notification::suppression::{
+    ActiveSuppression, Matchers, Suppression, SuppressionKind, matching_suppression,
 };
 use hyperverge_control_core::severity::Severity;
 use hyperverge_control_core::subject::SubjectKind;
@@ -118,7 +120,7 @@ fn a_mismatch_says_everything_that_differs() {
 }
 
 #[test]
-fn who_is_told() {
+fn notified_channels() {
     let named = ["phone".to_owned(), "mail".to_owned()];
     let routes = [
         route(json!({ "name": "all", "channels": ["mail", "chat"] })),
@@ -142,7 +144,7 @@ fn who_is_told() {
 }
 
 #[test]
-fn a_route_that_breaks_a_rule_is_told_where() {
+fn invalid_route_names_the_field() {
     let many: Vec<String> = (0..=ROUTE_CHANNELS).map(|n| format!("c{n}")).collect();
     let wide: Labels = (0..=MATCH_LABELS).map(|n| (format!("l{n}"), "x".into())).collect();
     for (route, expected) in [
@@ -182,13 +184,18 @@ fn matchers(json: Value) -> Matchers {
     serde_json::from_value(json).unwrap()
 }
 
-fn suppression(kind: HoldKind, id: u128, matchers: Matchers, times: (i64, i64)) -> Suppression {
+fn suppression(
+    kind: SuppressionKind,
+    id: u128,
+    matchers: Matchers,
+    times: (i64, i64),
+) -> Suppression {
     let (text, (starts_at, ends_at)) = (format!("{kind} {id}"), times);
     Suppression { id: Uuid::from_u128(id), kind, text, matchers, starts_at, ends_at }
 }
 
 #[test]
-fn matchers_hold_what_they_name() {
+fn matchers_suppress_what_they_name() {
     let region = Facts { subject: SubjectKind::Region, ..down() };
     for (json, expected) in [
         (json!({}), false),
@@ -208,31 +215,31 @@ fn matchers_hold_what_they_name() {
 }
 
 #[test]
-fn of_several_holds_the_one_that_ends_last() {
+fn suppression_that_ends_last_is_chosen() {
     let every = || matchers(json!({ "monitors": ["*"] }));
     let suppressions = [
-        suppression(HoldKind::Silence, 1, every(), (0, 50)),
-        suppression(HoldKind::Silence, 2, every(), (20, 30)),
-        suppression(HoldKind::Maintenance, 3, every(), (10, 40)),
-        suppression(HoldKind::Maintenance, 4, every(), (60, 70)),
+        suppression(SuppressionKind::Silence, 1, every(), (0, 50)),
+        suppression(SuppressionKind::Silence, 2, every(), (20, 30)),
+        suppression(SuppressionKind::Maintenance, 3, every(), (10, 40)),
+        suppression(SuppressionKind::Maintenance, 4, every(), (60, 70)),
     ];
-    let at = |now| held(&suppressions, &down(), now);
-    let hold = |until, kind, id, name: &str| {
-        Some(Hold { until, kind, id: Uuid::from_u128(id), name: name.to_owned() })
+    let at = |now| matching_suppression(&suppressions, &down(), now);
+    let suppression = |until, kind, id, name: &str| {
+        Some(ActiveSuppression { until, kind, id: Uuid::from_u128(id), name: name.to_owned() })
     };
     assert_eq!(at(-1), None);
-    assert_eq!(at(0), hold(50, HoldKind::Silence, 1, "silence 1"));
-    assert_eq!(at(49), hold(50, HoldKind::Silence, 1, "silence 1"));
+    assert_eq!(at(0), suppression(50, SuppressionKind::Silence, 1, "silence 1"));
+    assert_eq!(at(49), suppression(50, SuppressionKind::Silence, 1, "silence 1"));
     assert_eq!(at(50), None, "the end is the first moment without it");
-    assert_eq!(at(60), hold(70, HoldKind::Maintenance, 4, "maintenance 4"));
-    assert_eq!(held(&suppressions[1..], &down(), 25).unwrap().until, 40);
+    assert_eq!(at(60), suppression(70, SuppressionKind::Maintenance, 4, "maintenance 4"));
+    assert_eq!(matching_suppression(&suppressions[1..], &down(), 25).unwrap().until, 40);
 }
 
 #[test]
-fn a_hold_that_breaks_a_rule_is_told_where() {
+fn invalid_suppression_names_the_field() {
     let now = 1_000;
     let good = matchers(json!({ "monitors": ["a"] }));
-    let many: Vec<String> = (0..=HOLD_MONITORS).map(|n| format!("m{n}")).collect();
+    let many: Vec<String> = (0..=SUPPRESSION_MONITORS).map(|n| format!("m{n}")).collect();
     for (matchers, starts_at, ends_at, expected) in [
         (good.clone(), 0, 2_000, vec![]),
         (matchers(json!({})), 0, 2_000, vec!["matchers"]),
@@ -242,15 +249,17 @@ fn a_hold_that_breaks_a_rule_is_told_where() {
         (matchers(json!({ "labels": { "": "x" } })), 0, 2_000, vec!["matchers.labels."]),
         (good.clone(), 2_000, 2_000, vec!["ends_at"]),
         (good.clone(), 0, 1_000, vec!["ends_at"]),
-        (good.clone(), 0, HOLD_LONGEST_MS + 1, vec!["ends_at"]),
+        (good.clone(), 0, SUPPRESSION_LONGEST_MS + 1, vec!["ends_at"]),
     ] {
-        for kind in [HoldKind::Silence, HoldKind::Maintenance] {
+        for kind in [SuppressionKind::Silence, SuppressionKind::Maintenance] {
             let one = suppression(kind, 1, matchers.clone(), (starts_at, ends_at));
             assert_eq!(fields(&one.check(now)), expected, "{one:?}");
         }
     }
     for text in ["", " ", "a\nb", &"x".repeat(501)] {
-        for (kind, field) in [(HoldKind::Silence, "comment"), (HoldKind::Maintenance, "name")] {
+        for (kind, field) in
+            [(SuppressionKind::Silence, "comment"), (SuppressionKind::Maintenance, "name")]
+        {
             let one = suppression(kind, 1, good.clone(), (0, 2_000));
             let one = Suppression { text: text.into(), ..one };
             assert_eq!(fields(&one.check(now)), [field], "{text:?}");
@@ -313,7 +322,7 @@ fn some_matchers() -> impl Strategy<Value = Matchers> {
 
 proptest! {
     #[test]
-    fn nobody_is_told_twice_and_only_whom_somebody_named(
+    fn only_named_channels_are_notified_once_each(
         notify in prop::collection::vec("[cf]", 0..3),
         routes in prop::collection::vec(some_route(), 0..4),
         facts in some_facts(),
@@ -366,7 +375,7 @@ proptest! {
     }
 
     #[test]
-    fn a_hold_is_one_that_lasts_and_none_lasts_longer(
+    fn matching_suppression_is_active_and_ends_last(
         drawn in prop::collection::vec((any::<bool>(), some_matchers(), 0i64..20, 0i64..20), 0..8),
         facts in some_facts(),
         now in 0i64..20,
@@ -374,21 +383,21 @@ proptest! {
         let suppressions: Vec<Suppression> = (1u128..)
             .zip(drawn)
             .map(|(id, (is_silence, matchers, from, to))| {
-                let kind = if is_silence { HoldKind::Silence } else { HoldKind::Maintenance };
+                let kind = if is_silence { SuppressionKind::Silence } else { SuppressionKind::Maintenance };
                 suppression(kind, id, matchers, (from, to))
             })
             .collect();
-        let hold = held(&suppressions, &facts, now);
+        let suppression = matching_suppression(&suppressions, &facts, now);
         let ends = suppressions.iter().map(|one| (one.starts_at, one.ends_at, &one.matchers))
             .filter(|(from, to, matchers)| *from <= now && now < *to && matchers.take(&facts))
             .map(|(_, to, _)| to);
-        prop_assert_eq!(hold.as_ref().map(|hold| hold.until), ends.max());
+        prop_assert_eq!(suppression.as_ref().map(|suppression| suppression.until), ends.max());
         let mut reversed = suppressions.clone();
         reversed.reverse();
-        prop_assert_eq!(&hold, &held(&reversed, &facts, now), "order of rows");
-        if let Some(hold) = hold {
-            let stored: Hold = serde_json::from_value(json!(hold)).unwrap();
-            prop_assert_eq!(stored, hold);
+        prop_assert_eq!(&suppression, &matching_suppression(&reversed, &facts, now), "order of rows");
+        if let Some(suppression) = suppression {
+            let stored: ActiveSuppression = serde_json::from_value(json!(suppression)).unwrap();
+            prop_assert_eq!(stored, suppression);
         }
     }
 }

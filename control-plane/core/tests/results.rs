@@ -2,9 +2,9 @@
 
 use bytes::Bytes;
 use hyperverge_control_core::assignment::Slots;
-use hyperverge_control_core::correlation::{BurstMark, CheckReport, SlotReport};
+use hyperverge_control_core::correlation::{CheckReport, ConfirmationMark, SlotReport};
 use hyperverge_control_core::results::{
-    AcceptedRow, AssignedSlots, BurstOrder, RejectedRow, RowValidator,
+    AcceptedRow, AssignedSlots, ConfirmationOrder, RejectedRow, RowValidator,
 };
 use hyperverge_protocol::limits::{DETAILS_BYTES, MESSAGE_BYTES, SAMPLE_BYTES};
 use hyperverge_protocol::wire::{self, MissedReason, MissedSlots, ResultRow};
@@ -20,9 +20,13 @@ fn validator(undated: bool) -> RowValidator {
         first_slot,
         last_slot,
     };
-    let ordered =
-        BurstOrder { monitor_id: Uuid::from_u128(1), revision: 3, failures: 2, asked_at: 40_600 };
-    let of_another = BurstOrder { monitor_id: Uuid::from_u128(9), ..ordered };
+    let ordered = ConfirmationOrder {
+        monitor_id: Uuid::from_u128(1),
+        revision: 3,
+        failures: 2,
+        asked_at: 40_600,
+    };
+    let of_another = ConfirmationOrder { monitor_id: Uuid::from_u128(9), ..ordered };
     let ordered = [(Uuid::from_u128(7), ordered), (Uuid::from_u128(8), of_another)].into();
     let undated = undated.then_some(Uuid::max());
     RowValidator::new([span(10, Some(20)), span(30, None)], ordered, undated, NOW)
@@ -33,7 +37,7 @@ fn undated() -> RowValidator {
 }
 
 /// The second check of burst 7.
-fn of_burst() -> ResultRow {
+fn of_confirmation() -> ResultRow {
     ResultRow {
         burst_id: Bytes::copy_from_slice(Uuid::from_u128(7).as_bytes()),
         burst_index: 2,
@@ -118,16 +122,16 @@ fn each_broken_rule_is_named() {
 }
 
 #[test]
-fn a_burst_is_believed_where_it_was_ordered_and_since() {
+fn confirmation_result_needs_an_earlier_order() {
     let rows = validator(false);
-    let fit = rows.row(&of_burst()).unwrap();
+    let fit = rows.row(&of_confirmation()).unwrap();
     assert_eq!((fit.row.burst_id, fit.row.burst_index), (Uuid::from_u128(7), 2));
-    let mark = BurstMark { id: Uuid::from_u128(7), index: 2 };
+    let mark = ConfirmationMark { id: Uuid::from_u128(7), index: 2 };
     assert!(
-        matches!(fit.report, Some(SlotReport::Check(CheckReport { burst: Some(m), .. })) if m == mark)
+        matches!(fit.report, Some(SlotReport::Check(CheckReport { confirmation: Some(m), .. })) if m == mark)
     );
     // It owns no slot: the newest that was due may be nobody's, or another's.
-    let mut first = ResultRow { slot: 25, ..of_burst() };
+    let mut first = ResultRow { slot: 25, ..of_confirmation() };
     (first.due_us, first.started_us, first.ended_us) = (25_600_000, 25_600_000, 25_600_000);
     assert_eq!(field(rows.row(&first)), Some("started_us"), "before it was asked");
     type Break = (&'static str, fn(&mut ResultRow));
@@ -146,11 +150,11 @@ fn a_burst_is_believed_where_it_was_ordered_and_since() {
         ("due_us", |row| row.due_us -= 1),
     ];
     for (wrong, break_it) in broken {
-        let mut row = of_burst();
+        let mut row = of_confirmation();
         break_it(&mut row);
         assert_eq!(field(rows.row(&row)), Some(wrong), "{row:?}");
     }
-    let nobody_knows_when = field(undated().row(&of_burst()));
+    let nobody_knows_when = field(undated().row(&of_confirmation()));
     assert_eq!(nobody_knows_when, Some("burst_id"));
 }
 

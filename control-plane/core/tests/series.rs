@@ -87,10 +87,10 @@ proptest! {
         for (found, check) in found.into_iter().zip(checks) {
             prop_assert!((0..100).contains(&(check.received_at - found.received_at)));
             match (found.through, check.through) {
-                (Through::Said(found), Through::Said(told)) => {
-                    prop_assert!((0..1_200).contains(&(told - found)), "{found} {told}");
+                (Through::Said(found), Through::Said(notified)) => {
+                    prop_assert!((0..1_200).contains(&(notified - found)), "{found} {notified}");
                 }
-                (found, told) => prop_assert_eq!(found, told),
+                (found, notified) => prop_assert_eq!(found, notified),
             }
             let (found, check) = (found.row, check.row);
             prop_assert_eq!(found.started_us, check.started_us);

@@ -1,7 +1,9 @@
 //! Which agents are at fault themselves.
 
 use hyperverge_control_core::subject::SubjectKind;
-use hyperverge_control_core::vantage::{Agent, FRESH_MS, HOLD_MS, Input, Look, Plan, Watch, plan};
+use hyperverge_control_core::vantage::{
+    Agent, FRESH_MS, Input, Look, MIN_DISTRUST_MS, Plan, Watch, plan,
+};
 use std::collections::BTreeSet;
 
 const NOW: i64 = 1_000_000;
@@ -43,7 +45,7 @@ fn succeed(look: &mut Look, since: i64, at: i64) {
 }
 
 fn trusted(id: &str, region: &str) -> Agent {
-    Agent { id: id.to_owned(), region_id: region.to_owned(), discredited_at: None, assigned: true }
+    Agent { id: id.to_owned(), region_id: region.to_owned(), distrusted_at: None, assigned: true }
 }
 
 #[test]
@@ -152,7 +154,7 @@ fn who_looks_last_when_an_outage_ends_is_not_at_fault() {
 fn one_region_that_is_well_does_not_take_the_votes_of_a_quorum() {
     // Of three regions two hurt; a was found at fault before b had looked.
     let mut outage = input(|agent, _| agent < 2);
-    outage.agents[0].discredited_at = Some(NOW - HOLD_MS);
+    outage.agents[0].distrusted_at = Some(NOW - MIN_DISTRUST_MS);
     outage.open.insert((SubjectKind::Agent, "a".to_owned()));
     let said = plan(&outage, NOW);
     assert_eq!((said.lose.len(), said.regain), (0, vec!["a".to_owned()]));
@@ -193,7 +195,7 @@ fn who_looks_last_is_not_at_fault_where_some_were_well_all_along() {
 fn who_is_at_fault_says_nothing_about_the_others() {
     // a breaks; c has lost its vote before, and has failed all it looks at for long.
     let mut broken = input(|agent, site| agent == 2 || (agent == 0 && site < 3));
-    broken.agents[2].discredited_at = Some(NOW - 1_000);
+    broken.agents[2].distrusted_at = Some(NOW - 1_000);
     broken.open.insert((SubjectKind::Agent, "c".to_owned()));
     for watch in &mut broken.watches {
         watch.seats[2].failing_since = Some(NOW - 600_000);
@@ -211,25 +213,25 @@ fn who_is_at_fault_says_nothing_about_the_others() {
 
 #[test]
 fn trust_comes_back_to_who_watches_little_or_is_blocked_here_and_there() {
-    let lost = NOW - HOLD_MS;
-    let discredited = |mut input: Input| {
-        input.agents[0].discredited_at = Some(lost);
+    let lost = NOW - MIN_DISTRUST_MS;
+    let distrusted = |mut input: Input| {
+        input.agents[0].distrusted_at = Some(lost);
         input.open.insert((SubjectKind::Agent, "a".to_owned()));
         input
     };
     // Two of its ten targets are looked at by others, and it sees both well again.
-    let mut alone = discredited(input(|_, _| false));
+    let mut alone = distrusted(input(|_, _| false));
     for watch in &mut alone.watches[2..] {
         watch.seats.truncate(1);
     }
     assert_eq!(plan(&alone, NOW).regain, ["a"]);
     // Four of ten have been blocked for it since long before its fault.
-    let mut blocked = discredited(input(|agent, site| agent == 0 && site < 4));
+    let mut blocked = distrusted(input(|agent, site| agent == 0 && site < 4));
     for watch in &mut blocked.watches[..4] {
         watch.seats[0].failing_since = Some(lost - 3_600_000);
     }
     assert_eq!(plan(&blocked, NOW).regain, ["a"]);
-    let recent = discredited(input(|agent, site| agent == 0 && site < 4));
+    let recent = distrusted(input(|agent, site| agent == 0 && site < 4));
     assert!(plan(&recent, NOW).regain.is_empty(), "these came with the fault");
 }
 
@@ -275,9 +277,9 @@ fn names_below_one_public_suffix_are_sites_of_their_own() {
 
 #[test]
 fn trust_comes_back_on_evidence_only() {
-    let lost = NOW - HOLD_MS;
+    let lost = NOW - MIN_DISTRUST_MS;
     let mut broken = input(|agent, _| agent == 0);
-    broken.agents[0].discredited_at = Some(lost);
+    broken.agents[0].distrusted_at = Some(lost);
     broken.open.insert((SubjectKind::Agent, "a".to_owned()));
     assert!(plan(&broken, NOW).is_empty());
     let mut well = input(|agent, site| agent == 0 && site < 2);
@@ -285,7 +287,7 @@ fn trust_comes_back_on_evidence_only() {
     well.open.clone_from(&broken.open);
     let healed = plan(&well, NOW);
     assert_eq!((healed.regain.len(), healed.close.len()), (1, 1));
-    well.agents[0].discredited_at = Some(lost + 1);
+    well.agents[0].distrusted_at = Some(lost + 1);
     assert!(plan(&well, NOW).is_empty(), "not so fast");
     // Looks from before say nothing, nor does silence, nor another that is at fault.
     let mut slow = input(|agent, site| agent == 0 && site < 1);
@@ -323,7 +325,7 @@ fn a_region_whose_agents_broke_together_is_one_incident() {
     let together = plan(&both, NOW);
     assert_eq!(together.lose, ["a", "a2"]);
     assert_eq!(subjects(together), [SubjectKind::Region]);
-    both.agents[0].discredited_at = Some(NOW - 5_000);
+    both.agents[0].distrusted_at = Some(NOW - 5_000);
     both.open.insert((SubjectKind::Agent, "a".to_owned()));
     let later = plan(&both, NOW);
     assert!(later.close.is_empty(), "what is told of an agent stays the agent's");

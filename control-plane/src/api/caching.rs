@@ -15,12 +15,12 @@ use sha2::{Digest, Sha256};
 const HASH_BYTES: usize = 16;
 
 /// The tags of the answers that the client has stored.
-pub(super) struct Kept {
+pub(super) struct ClientTags {
     reads: bool,
     tags: Vec<HeaderValue>,
 }
 
-impl Kept {
+impl ClientTags {
     pub(super) fn of(method: &Method, headers: &HeaderMap) -> Self {
         let tags = headers.get_all(IF_NONE_MATCH).iter().cloned().collect();
         Self { reads: *method == Method::GET, tags }

@@ -1,6 +1,6 @@
 //! Adds to every request: an id, headers, the body of errors, metrics, and a log entry.
 
-use super::caching::Kept;
+use super::caching::ClientTags;
 use super::cors::Origins;
 use super::page::NextCursor;
 use super::{Api, Problem, client};
@@ -51,7 +51,7 @@ pub(super) async fn exchange(State(api): State<Api>, request: Request, next: Nex
     let settings = api.shared.settings();
     client::warn_of_ignored_headers(&settings.server, request.headers());
     let allowed = Origins::of(&settings.server).allow(request.headers());
-    let kept = Kept::of(&method, request.headers());
+    let kept = ClientTags::of(&method, request.headers());
     async {
         let mut response = match cross_site(&request) && !allowed {
             true => Problem::forbidden(CROSS_SITE).into_response(),

@@ -292,7 +292,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_failed_inside_is_logged_and_not_told() {
+    fn internal_error_is_logged_and_not_shown() {
         let inner = std::io::Error::other("password=hunter2");
         let problem = Problem::internal(inner);
         assert!(problem.causes().expect("a cause").contains("hunter2"));

@@ -6,7 +6,7 @@
 use super::create::{Begun, Create, CreateRequest};
 use super::page::{Page, PageQuery};
 use super::precondition::{IfMatch, etag};
-use super::returned::Seen;
+use super::returned::ClientRevision;
 use super::v1::Put;
 use super::{Api, Problem};
 use crate::store::audit::{self, Act, Changes};
@@ -165,7 +165,7 @@ pub(super) async fn change<V: View>(
     caller: Caller,
     id: Uuid,
     preconditions: &IfMatch,
-    (seen, change): (Seen, Draft<V::Change>),
+    (seen, change): (ClientRevision, Draft<V::Change>),
 ) -> Result<Response, Problem> {
     let mut tx = api.shared.store.begin().await?;
     let before = lock::<V>(&mut tx, caller, id, preconditions).await?;

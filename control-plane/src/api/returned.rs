@@ -64,9 +64,9 @@ pub(super) const ALL: [Resource; 7] =
 
 /// The `revision` in the body of a request.
 #[derive(Debug, Clone, Copy)]
-pub struct Seen(Option<i64>);
+pub struct ClientRevision(Option<i64>);
 
-impl Seen {
+impl ClientRevision {
     /// Returns 412 if the client has read another revision.
     pub fn require(self, revision: i64) -> Result<(), Problem> {
         match self.0 {
@@ -101,7 +101,7 @@ impl JsonBody {
         &self,
         resource: &Resource,
         id: Uuid,
-    ) -> Result<(Seen, Draft<T>), Problem> {
+    ) -> Result<(ClientRevision, Draft<T>), Problem> {
         let mut document = self.document()?;
         let mut problems = Vec::new();
         let sent: Option<Uuid> = repeated(&mut document, "id", &mut problems);
@@ -109,7 +109,7 @@ impl JsonBody {
             problems.push(FieldProblem::new("id", "must be the id in the path, or absent"));
         }
         let revision = repeated(&mut document, "revision", &mut problems);
-        Ok((Seen(revision), read(document, resource, problems)?))
+        Ok((ClientRevision(revision), read(document, resource, problems)?))
     }
 }
 

@@ -15,15 +15,15 @@
 //! | `restore` | `restore`: checks the file and puts it in place |
 //! | `place` | moves files, and sets their owners and modes |
 //! | `settle` | prepares a restored database before it runs again |
-//! | `alone` | finds out who else uses the database |
+//! | `other_sessions` | finds out who else uses the database |
 //! | `postgres` | builds the commands for `pg_dump` and `pg_restore` |
 //! | `rotate` | `rotate-wrapping-key`: encrypts stored credentials with another key |
 
-mod alone;
 pub mod commands;
 mod create;
 mod facts;
 mod keys;
+mod other_sessions;
 mod passphrase;
 mod place;
 mod postgres;
@@ -32,8 +32,8 @@ mod rotate;
 mod sealed;
 mod settle;
 
-pub use alone::InUse;
 pub use create::{Created, create};
+pub use other_sessions::InUse;
 pub use passphrase::{Passphrase, PassphraseError};
 pub use restore::{Restored, restore};
 pub use rotate::{Rotated, rotate_wrapping_key};

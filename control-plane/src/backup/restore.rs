@@ -4,8 +4,8 @@
 //! last the database, by one rename. A control plane that starts in between refuses the keys. If
 //! the process is killed, run `restore` again.
 
-use super::alone::{Watch, require_alone};
 use super::facts::{self, Facts, Holds};
+use super::other_sessions::{Watch, require_alone};
 use super::place::{self, beside, sqlite_file};
 use super::settle::{Settled, settle};
 use super::{BackupError, Passphrase, database_error, io_error, postgres};

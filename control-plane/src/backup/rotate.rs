@@ -5,7 +5,7 @@
 //! start uses the new key.
 
 use super::BackupError;
-use super::alone::{Watch, labelled, require_alone, require_no_sessions};
+use super::other_sessions::{Watch, labelled, require_alone, require_no_sessions};
 use super::place::{give, make_parent, sqlite_file};
 use super::sealed::{Rekey, everything};
 use crate::keys::{self, Absent, NextKey};

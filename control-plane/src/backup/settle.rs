@@ -16,7 +16,7 @@
 use crate::evaluation;
 use crate::limits::UNSENT_PRINTED;
 use crate::store::incidents::{self, Subject};
-use crate::store::restored::{self, Untold};
+use crate::store::restored::{self, UnnotifiedIncident};
 use crate::store::{Store, StoreError, Tx, monitors};
 use hyperverge_control_core::correlation::SILENT;
 use hyperverge_control_core::incident::{Change, Ending, EventKind};
@@ -42,9 +42,9 @@ pub async fn settle(store: &Store) -> Result<Settled, StoreError> {
     let mut tx = store.begin().await?;
     let now = tx.now().await?;
     let (unsent, count) = restored::unsent(&mut tx, UNSENT_PRINTED).await?;
-    let untold = restored::untold(&mut tx).await?;
+    let unnotified = restored::unnotified(&mut tx).await?;
     restored::hold_back(&mut tx, WHY, now).await?;
-    for one in &untold {
+    for one in &unnotified {
         restored::unpage(&mut tx, one, now).await?;
         end(&mut tx, one, now).await?;
     }
@@ -54,10 +54,10 @@ pub async fn settle(store: &Store) -> Result<Settled, StoreError> {
 }
 
 /// Resolves an incident that nobody was notified of, without a notification.
-async fn end(tx: &mut Tx, untold: &Untold, now: i64) -> Result<(), StoreError> {
-    let organisation_id = untold.organisation_id;
-    if untold.subject_kind == SubjectKind::Monitor {
-        let Ok(monitor_id) = untold.subject_id.parse() else { return Ok(()) };
+async fn end(tx: &mut Tx, unnotified: &UnnotifiedIncident, now: i64) -> Result<(), StoreError> {
+    let organisation_id = unnotified.organisation_id;
+    if unnotified.subject_kind == SubjectKind::Monitor {
+        let Ok(monitor_id) = unnotified.subject_id.parse() else { return Ok(()) };
         let Some(monitor) = monitors::get(tx, organisation_id, monitor_id).await? else {
             return Ok(());
         };
@@ -65,16 +65,19 @@ async fn end(tx: &mut Tx, untold: &Untold, now: i64) -> Result<(), StoreError> {
         evaluation::end(tx, organisation_id, monitor_id, &monitor.spec, ending, now).await?;
         return Ok(());
     }
-    let Some(incident) = incidents::get(tx, organisation_id, untold.id).await? else {
+    let Some(incident) = incidents::get(tx, organisation_id, unnotified.id).await? else {
         return Ok(());
     };
     // Agents are compared all the time, so an incident about a distrusted agent resolves by itself.
     if incident.cause.as_deref() != Some(SILENT) {
         return Ok(());
     }
-    let name = &untold.subject_name;
-    let subject =
-        Subject { kind: untold.subject_kind, id: untold.subject_id.clone(), name: name.clone() };
+    let name = &unnotified.subject_name;
+    let subject = Subject {
+        kind: unnotified.subject_kind,
+        id: unnotified.subject_id.clone(),
+        name: name.clone(),
+    };
     let change = Change {
         kind: EventKind::Resolved,
         verdict: incident.verdict,

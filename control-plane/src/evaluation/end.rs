@@ -3,7 +3,7 @@
 use super::EvaluationSummary;
 use crate::store::incidents::{self, Subject};
 use crate::store::states::{self, MonitorState};
-use crate::store::{StoreError, Tx, bursts, uptime};
+use crate::store::{StoreError, Tx, confirmations, uptime};
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::incident::{Ending, end as end_incident};
 use hyperverge_control_core::subject::SubjectKind;
@@ -28,7 +28,7 @@ pub async fn end(
             verdict: Verdict::Unknown,
             scope: None,
             since: now,
-            hold_until: None,
+            settle_until: None,
             ..state
         };
         states::set_verdict(tx, organisation_id, &next).await?;
@@ -38,7 +38,7 @@ pub async fn end(
         summary.verdicts += 1;
     }
     states::delete_rows(tx, organisation_id, monitor_id).await?;
-    bursts::end(tx, organisation_id, monitor_id, now).await?;
+    confirmations::end(tx, organisation_id, monitor_id, now).await?;
     let subject_id = monitor_id.to_string();
     let found = incidents::open_of(tx, organisation_id, SubjectKind::Monitor, &subject_id).await?;
     let Some((incident, open)) = found else { return Ok(summary) };

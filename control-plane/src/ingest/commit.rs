@@ -5,11 +5,11 @@ use super::reports::GroupReports;
 use super::sealed::Sealed;
 use super::{Answer, BatchOutcome, IngestRefusal};
 use crate::store::agents::{self, AgentState, Batch};
-use crate::store::bursts;
+use crate::store::confirmations;
 use crate::store::results::{self, Origin};
 use crate::store::{StoreError, Tx, assignments};
 use hyperverge_control_core::results::{
-    AssignedSlots, BurstOrder, NewMissed, NewResult, RowValidator, SKEW_MS,
+    AssignedSlots, ConfirmationOrder, NewMissed, NewResult, RowValidator, SKEW_MS,
 };
 use hyperverge_protocol::wire::{RefusalCode, ResultBatch};
 use std::collections::{BTreeMap, BTreeSet};
@@ -222,7 +222,10 @@ async fn accept(
 }
 
 /// The confirmation checks that rows of this batch answer, if this agent was asked for them.
-async fn ordered(tx: &mut Tx, sealed: &Sealed) -> Result<BTreeMap<Uuid, BurstOrder>, StoreError> {
+async fn ordered(
+    tx: &mut Tx,
+    sealed: &Sealed,
+) -> Result<BTreeMap<Uuid, ConfirmationOrder>, StoreError> {
     let source = &sealed.source;
     let named = sealed.batch.rows.iter().filter(|row| !row.burst_id.is_empty());
     let ids: BTreeSet<Uuid> =
@@ -232,7 +235,7 @@ async fn ordered(tx: &mut Tx, sealed: &Sealed) -> Result<BTreeMap<Uuid, BurstOrd
     }
     let (organisation_id, region_id) = (source.organisation_id, source.region_id);
     let ids = ids.into_iter().collect();
-    bursts::ordered(tx, organisation_id, region_id, &source.agent_id, ids).await
+    confirmations::ordered(tx, organisation_id, region_id, &source.agent_id, ids).await
 }
 
 fn monitor_ids(batch: &ResultBatch) -> Vec<Uuid> {

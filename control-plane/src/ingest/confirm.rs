@@ -5,9 +5,9 @@
 
 use crate::clock;
 use crate::evaluation::LoadedMonitor;
-use crate::store::{StoreError, Tx, bursts, organisations};
-use hyperverge_control_core::correlation::burst::WINDOW_MS;
-use hyperverge_control_core::evaluation::{BurstBudget, confirm};
+use crate::store::{StoreError, Tx, confirmations, organisations};
+use hyperverge_control_core::correlation::confirmation::WINDOW_MS;
+use hyperverge_control_core::evaluation::{ConfirmationBudget, confirm};
 use std::collections::BTreeMap;
 use uuid::Uuid;
 
@@ -46,20 +46,20 @@ pub(super) async fn ask(
     }
     organisations::lock(tx, organisation_id).await?;
     let since = now.saturating_sub(WINDOW_MS);
-    let budget = BurstBudget {
-        recent: bursts::recent(tx, organisation_id, since).await?,
-        newest: bursts::newest(tx, organisation_id, ids.clone(), now).await?,
-        targets: bursts::burst_targets(tx, organisation_id, ids).await?,
+    let budget = ConfirmationBudget {
+        recent: confirmations::recent(tx, organisation_id, since).await?,
+        newest: confirmations::newest(tx, organisation_id, ids.clone(), now).await?,
+        targets: confirmations::confirmation_targets(tx, organisation_id, ids).await?,
     };
     let evaluated = began.map(|one| (&one.snapshot.monitor, &one.changes));
     let decided = confirm(evaluated, budget, &mut clock::new_id, now);
-    for (burst, regions) in &decided.asked {
-        bursts::ask(tx, organisation_id, burst, regions).await?;
+    for (confirmation, regions) in &decided.asked {
+        confirmations::ask(tx, organisation_id, confirmation, regions).await?;
         confirmed.asked += 1;
     }
     for skipped in &decided.skipped {
         *confirmed.skipped.entry(skipped.reason.as_str()).or_default() += 1;
     }
-    bursts::record_skipped(tx, organisation_id, &decided.skipped, now).await?;
+    confirmations::record_skipped(tx, organisation_id, &decided.skipped, now).await?;
     Ok(confirmed)
 }

@@ -177,7 +177,7 @@ fn tell_confirmed(shared: &Shared, confirmed: &Confirmed) {
         shared.metrics.bursts_kept_back_total.with_label_values(&[reason]).inc_by(*times);
     }
     if confirmed.asked > 0 {
-        shared.wake.bursts.notify_one();
+        shared.wake.confirmations.notify_one();
     }
     if confirmed.settled > 0 {
         shared.wake.correlator.notify_one();

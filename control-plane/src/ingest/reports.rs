@@ -6,7 +6,7 @@
 use super::Source;
 use super::confirm::{self, Confirmed};
 use crate::evaluation::{self, EvaluationSummary};
-use crate::store::bursts::{self, Answer};
+use crate::store::confirmations::{self, Answer};
 use crate::store::{StoreError, Tx, results, states};
 use hyperverge_control_core::correlation::{CheckReport, Newest, SlotReport};
 use hyperverge_control_core::evaluation::{RegionReports, WatchedMonitor, evaluate};
@@ -47,9 +47,9 @@ impl GroupReports {
             let eventful = self.eventful.entry(place).or_default();
             eventful.insert(monitor_id, source.agent_id.clone());
         }
-        if let SlotReport::Check(CheckReport { burst: Some(mark), outcome, .. }) = &report {
-            let bursts = self.answers.entry(source.organisation_id).or_default();
-            let regions = bursts.entry(mark.id).or_default();
+        if let SlotReport::Check(CheckReport { confirmation: Some(mark), outcome, .. }) = &report {
+            let confirmations = self.answers.entry(source.organisation_id).or_default();
+            let regions = confirmations.entry(mark.id).or_default();
             let answer = regions.entry(source.region_id).or_default();
             match outcome {
                 Outcome::Ok | Outcome::Degraded => answer.succeeded = true,
@@ -103,7 +103,8 @@ impl GroupReports {
                 summary.add(evaluation::apply(tx, organisation_id, &mut monitors, now).await?);
             }
             if let Some(answers) = self.answers.remove(&organisation_id) {
-                confirmed.settled += bursts::answer(tx, organisation_id, &answers, now).await?;
+                confirmed.settled +=
+                    confirmations::answer(tx, organisation_id, &answers, now).await?;
             }
             confirmed.add(confirm::ask(tx, organisation_id, &monitors, now).await?);
         }

@@ -5,7 +5,7 @@
 //! registry. [`super::rounds`] writes these reports together once a second.
 
 use crate::store::agents::AgentState;
-use crate::store::bursts::OpenOrder;
+use crate::store::confirmations::OpenOrder;
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use tokio::sync::watch;
@@ -38,14 +38,14 @@ pub(super) struct Report {
     pub(super) heartbeat_skew_ms: Option<i64>,
     pub(super) accepted_set: Option<i64>,
     /// Rounds of confirmation checks whose orders were sent.
-    pub(super) sent_bursts: Vec<Uuid>,
+    pub(super) sent_confirmations: Vec<Uuid>,
 }
 
 impl Report {
     fn is_empty(&self) -> bool {
         self.heartbeat_skew_ms.is_none()
             && self.accepted_set.is_none()
-            && self.sent_bursts.is_empty()
+            && self.sent_confirmations.is_empty()
     }
 }
 
@@ -124,7 +124,7 @@ impl Registry {
             self.note(&agent_id, session_id, |newer| {
                 newer.heartbeat_skew_ms = newer.heartbeat_skew_ms.or(report.heartbeat_skew_ms);
                 newer.accepted_set = newer.accepted_set.or(report.accepted_set);
-                newer.sent_bursts.extend(report.sent_bursts);
+                newer.sent_confirmations.extend(report.sent_confirmations);
             });
         }
     }

@@ -6,8 +6,8 @@
 
 use super::endpoint::Gateway;
 use super::registry::{Ending, Reporter};
-use crate::limits::{BURST_ORDERS_READ, GATEWAY_POLL};
-use crate::store::bursts::{self, OpenOrder};
+use crate::limits::{CONFIRMATION_ORDERS_READ, GATEWAY_POLL};
+use crate::store::confirmations::{self, OpenOrder};
 use crate::store::{StoreError, Tx, agents, assignments, gateways, trials};
 use crate::{clock, telemetry};
 use std::collections::BTreeMap;
@@ -107,9 +107,9 @@ async fn write_one(tx: &mut Tx, reporter: &Reporter, now: i64) -> Result<bool, S
     if let Some(version) = report.accepted_set {
         newest &= agents::accept_set(tx, *organisation_id, agent_id, *session_id, version).await?;
     }
-    if !report.sent_bursts.is_empty() {
-        let ids = report.sent_bursts.clone();
-        bursts::sent(tx, *organisation_id, agent_id, ids, now).await?;
+    if !report.sent_confirmations.is_empty() {
+        let ids = report.sent_confirmations.clone();
+        confirmations::sent(tx, *organisation_id, agent_id, ids, now).await?;
     }
     Ok(newest)
 }
@@ -129,7 +129,8 @@ async fn look(gateway: &Gateway) -> Result<(), StoreError> {
     }
     let now = tx.now().await?;
     let mut orders: BTreeMap<String, Vec<OpenOrder>> = BTreeMap::new();
-    let open = bursts::open_orders(&mut tx, ids.clone(), now, BURST_ORDERS_READ).await?;
+    let open =
+        confirmations::open_orders(&mut tx, ids.clone(), now, CONFIRMATION_ORDERS_READ).await?;
     let trials = trials::open_orders(&mut tx, &gateway.shared.keys, ids, now).await?;
     for order in open.into_iter().chain(trials) {
         orders.entry(order.agent_id.clone()).or_default().push(order);

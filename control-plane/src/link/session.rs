@@ -14,7 +14,7 @@ use super::{BatchSource, Submit};
 use crate::clock;
 use crate::limits::{BACKLOG_CREDIT, FAREWELL, SESSION_BATCHES, SESSION_SILENCE};
 use crate::store::assignments::{self, StoredSet};
-use crate::store::bursts::OrderKind;
+use crate::store::confirmations::OrderKind;
 use crate::store::{StoreError, trials};
 use crate::telemetry;
 use ed25519_dalek::VerifyingKey;
@@ -249,9 +249,9 @@ impl<'g> Session<'g> {
             self.sent_orders.insert(order.id);
             match order.kind {
                 OrderKind::Trial => self.send.write(Body::Trial(envelope)).await?,
-                OrderKind::Burst => {
+                OrderKind::Confirmation => {
                     self.send.write(Body::Burst(envelope)).await?;
-                    self.note(|report| report.sent_bursts.push(order.id));
+                    self.note(|report| report.sent_confirmations.push(order.id));
                     self.gateway.shared.metrics.burst_orders_sent_total.inc();
                 }
             }

@@ -5,9 +5,9 @@
 //! those of the code that counts. A new variant gets its series automatically.
 
 use hyperverge_control_core::correlation::Scope;
-use hyperverge_control_core::correlation::burst::SkipReason;
+use hyperverge_control_core::correlation::confirmation::SkipReason;
 use hyperverge_control_core::notification::ChannelKind;
-use hyperverge_control_core::paging::{CauseKind, HoldReason};
+use hyperverge_control_core::paging::{CauseKind, SuppressionReason};
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_protocol::wire::{MissedReason, Outcome, RefusalCode};
 use strum::{AsRefStr, IntoStaticStr, VariantArray};
@@ -148,12 +148,12 @@ pub(super) fn batches() -> Vec<String> {
     taken.into_iter().chain(wire(|code: RefusalCode| code.as_str_name())).collect()
 }
 
-pub(super) fn burst_reasons() -> Vec<String> {
+pub(super) fn confirmation_skip_reasons() -> Vec<String> {
     of(SkipReason::VARIANTS, SkipReason::as_str).collect()
 }
 
-pub(super) fn hold_reasons() -> Vec<String> {
-    of(HoldReason::VARIANTS, HoldReason::as_str).collect()
+pub(super) fn suppression_reasons() -> Vec<String> {
+    of(SuppressionReason::VARIANTS, SuppressionReason::as_str).collect()
 }
 
 pub(super) fn causes() -> Vec<String> {

@@ -223,7 +223,7 @@ impl Notifier {
         let recipients = channel.config.recipients();
         for claimed in deliveries::claim(&mut tx, &claim).await? {
             if !recipients.contains(&claimed.delivery.recipient) {
-                deliveries::finish(&mut tx, &claimed, &no_longer_told(&claimed), now).await?;
+                deliveries::finish(&mut tx, &claimed, &no_longer_notified(&claimed), now).await?;
                 continue;
             }
             gathered.push(attempt::gather(&mut tx, claimed, now).await?);
@@ -300,7 +300,7 @@ impl Notifier {
 }
 
 /// The recipient was removed from the channel, so the delivery becomes a dead letter.
-fn no_longer_told(claimed: &Claimed) -> AfterAttempt {
+fn no_longer_notified(claimed: &Claimed) -> AfterAttempt {
     AfterAttempt {
         next: Next::Dead,
         outcome_unknown: claimed.was_unknown,

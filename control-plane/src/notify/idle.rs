@@ -20,7 +20,7 @@ pub(super) struct Link {
 }
 
 #[derive(Debug)]
-struct Kept {
+struct IdleConnection {
     origin: String,
     since: Instant,
     link: Link,
@@ -28,13 +28,13 @@ struct Kept {
 
 /// The open connections that are not in use.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Idle(Arc<Mutex<Vec<Kept>>>);
+pub(super) struct Idle(Arc<Mutex<Vec<IdleConnection>>>);
 
 impl Idle {
     /// Takes a connection to `origin`, if there is one.
     pub(super) fn take(&self, origin: &str) -> Option<Link> {
         let mut kept = self.current();
-        let ready = |one: &Kept| one.origin == origin && one.link.sender.is_ready();
+        let ready = |one: &IdleConnection| one.origin == origin && one.link.sender.is_ready();
         let place = kept.iter().position(ready)?;
         Some(kept.swap_remove(place).link)
     }
@@ -45,7 +45,7 @@ impl Idle {
         if kept.len() >= IDLE_RECEIVERS {
             return;
         }
-        kept.push(Kept { origin, since: clock::monotonic(), link });
+        kept.push(IdleConnection { origin, since: clock::monotonic(), link });
         drop(kept);
         let all = self.clone();
         tokio::spawn(async move {
@@ -55,7 +55,7 @@ impl Idle {
     }
 
     /// Removes connections that are too old or closed, and returns the others.
-    fn current(&self) -> MutexGuard<'_, Vec<Kept>> {
+    fn current(&self) -> MutexGuard<'_, Vec<IdleConnection>> {
         let mut kept = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let now = clock::monotonic();
         kept.retain(|one| now - one.since < IDLE_RECEIVER_KEPT && !one.link.sender.is_closed());

@@ -43,7 +43,7 @@ pub use secret::{SecretError, SigningSecret};
 pub use sender::{NotifyError, Progress, Senders};
 pub use signing::renew_keys;
 pub(crate) use signing::{sealed_previous_place, sealed_signer_place};
-pub(crate) use subscribers::{Asked, Leaving, ask};
+pub(crate) use subscribers::{Leaving, PendingSubscription, ask};
 pub use test_notice::{TestError, Tested, send_test};
 
 use crate::shared::Shared;
@@ -56,8 +56,8 @@ pub async fn run(shared: Arc<Shared>, cancel: CancellationToken) -> Result<(), N
     let senders = Senders::new(&shared.settings(), shared.roots())?;
     let watching = watchdog::run(shared.clone(), cancel.clone());
     let reminding = reminders::run(shared.clone(), cancel.clone());
-    let telling = subscribers::run(shared.clone(), cancel.clone());
+    let updating = subscribers::run(shared.clone(), cancel.clone());
     let notifier = Notifier::new(shared, senders, Pace::default()).following(settings);
-    tokio::join!(notifier.run(cancel), watching, reminding, telling);
+    tokio::join!(notifier.run(cancel), watching, reminding, updating);
     Ok(())
 }

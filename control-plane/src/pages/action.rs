@@ -5,7 +5,7 @@ use super::incident_link::{Chosen, Linked, NAME_CHARS};
 use crate::api::{Api, Problem};
 use crate::store::suppressions::{SILENCES, StoredSuppression};
 use crate::store::{audit, incidents};
-use hyperverge_control_core::notification::hold::{HoldKind, Matchers, Suppression};
+use hyperverge_control_core::notification::suppression::{Matchers, Suppression, SuppressionKind};
 
 const HOUR_MS: i64 = 3_600_000;
 
@@ -42,7 +42,7 @@ pub(super) async fn silence(
     let monitors = vec![incident.subject_name.clone()];
     let suppression = Suppression {
         id: crate::clock::new_id(),
-        kind: HoldKind::Silence,
+        kind: SuppressionKind::Silence,
         text: format!("{}, silenced by {who}", incident.summary),
         matchers: Matchers { labels: Default::default(), monitors },
         starts_at: now,

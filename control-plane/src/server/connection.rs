@@ -1,10 +1,11 @@
 //! Serves one TCP connection, from its first byte to its end.
 //!
 //! hyper limits the time of some stages, but not of the first byte, of idle HTTP/2, or of a client
-//! that does not read its answer. The connection's [`Place`] limits all of them (`room.rs`).
+//! that does not read its answer. The connection's [`Place`] limits all of them
+//! (`connection_limit.rs`).
 
+use super::connection_limit::{Patience, Place};
 use super::leftover::Whole;
-use super::room::{Patience, Place};
 use crate::limits::{HTTP_BUFFER_BYTES, HTTP_FAREWELL, HTTP_IDLE, HTTP_KEPT_ALIVE};
 use axum::Router;
 use axum::body::Body;
@@ -182,7 +183,7 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Watched<S> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::room::Room;
+    use super::super::connection_limit::Room;
     use super::*;
     use axum::routing::get;
     use std::time::Duration;

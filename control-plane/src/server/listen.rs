@@ -1,10 +1,10 @@
 //! Accepts TCP connections.
 //!
 //! The framework's own loop has no limits for all connections and for idle ones, which a public
-//! listener needs (`room.rs`).
+//! listener needs (`connection_limit.rs`).
 
 use super::connection;
-use super::room::{Place, Room};
+use super::connection_limit::{Place, Room};
 use crate::limits::{HTTP_CONNECTIONS, HTTP_IDLE};
 use axum::Router;
 use rustix::process::{Resource, getrlimit};

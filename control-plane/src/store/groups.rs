@@ -113,12 +113,13 @@ pub async fn page(
 pub struct Size {
     pub members: u32,
     /// Members that its notification names. The others are only listed, and suppressed.
-    pub told: u32,
-    /// Members of `told` that are not resolved.
+    pub notified: u32,
+    /// Members of `notified` that are not resolved.
     pub unresolved: u32,
     /// All members that are not resolved.
-    pub hurting: u32,
-    /// When the first of `told` began to fail, and when the last resolved one of them was resolved.
+    pub failing: u32,
+    /// When the first of `notified` began to fail, and when the last resolved one of them was
+    /// resolved.
     pub started_at: Option<i64>,
     pub resolved_at: Option<i64>,
 }
@@ -145,9 +146,9 @@ pub async fn sizes(
         .map(|row| {
             let size = Size {
                 members: count(row, "members")?,
-                told: count(row, "told")?,
+                notified: count(row, "told")?,
                 unresolved: count(row, "unresolved")?,
-                hurting: count(row, "hurting")?,
+                failing: count(row, "hurting")?,
                 started_at: row.get("started_at")?,
                 resolved_at: row.get("resolved_at")?,
             };
@@ -171,7 +172,7 @@ pub async fn members(
             name: row.get("subject_name")?,
             started_at: row.get("started_at")?,
             resolved_at: row.get("resolved_at")?,
-            told: row.get("paged")? || row.get("told_quietly")?,
+            notified: row.get("paged")? || row.get("told_quietly")?,
             seen: seen_by(
                 row.get::<Option<String>>("cause")?.as_deref(),
                 &row.json::<Vec<_>>("regions")?,
@@ -223,7 +224,7 @@ pub async fn insert(
         new.opened_at,
         new.paged,
         new.quiet,
-        new.told_global,
+        new.notified_global,
         new.newest_started_at,
         new.interval_ms
     ];
@@ -245,7 +246,7 @@ pub async fn update(
         group.id,
         &group.summary,
         group.paged,
-        group.told_global,
+        group.notified_global,
         group.newest_started_at,
         group.interval_ms
     ];
@@ -345,14 +346,15 @@ fn row(note: &TimelineNote) -> serde_json::Value {
         "summary": note.summary,
         "evidence": note.evidence.to_string(),
         "paged": note.paged,
-        "told_quietly": note.told_quietly,
+        "told_quietly": note.notified_quietly,
     })
 }
 
 fn read(row: &Row) -> Result<StoredGroup, StoreError> {
     Ok(from_row!(row => StoredGroup {
-        get: id, summary, lead_incident_id, opened_at, resolved_at, paged, quiet, told_global,
-            newest_started_at, interval_ms;
+        get: id, summary, lead_incident_id, opened_at, resolved_at, paged, quiet, newest_started_at,
+            interval_ms;
         .. cause: Cause { kind: row.word("cause_kind")?, value: row.get("cause_value")? },
+        notified_global: row.get("told_global")?,
     }))
 }

@@ -30,7 +30,7 @@ pub struct Intent {
 pub struct Waiting {
     pub intent: Intent,
     /// Why it was last suppressed.
-    pub hold_reason: Option<String>,
+    pub suppression_reason: Option<String>,
 }
 
 /// Stores an intent. A second one for the same event changes nothing.
@@ -177,7 +177,7 @@ pub async fn postpone(
 }
 
 fn read_waiting(row: &Row) -> Result<Waiting, StoreError> {
-    Ok(Waiting { intent: read(row)?, hold_reason: row.get("hold_reason")? })
+    Ok(Waiting { intent: read(row)?, suppression_reason: row.get("hold_reason")? })
 }
 
 fn read(row: &Row) -> Result<Intent, StoreError> {

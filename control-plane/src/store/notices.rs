@@ -24,7 +24,7 @@ pub async fn target(
 
 /// The channels that already have deliveries about these incidents. A channel notified of a
 /// beginning is also notified of its end.
-pub async fn told_channels(
+pub async fn notified_channels(
     tx: &mut Tx,
     organisation_id: Uuid,
     incident_ids: Vec<Uuid>,
@@ -36,9 +36,9 @@ pub async fn told_channels(
         WHERE d.organisation_id = $1 AND d.incident_id ", uuids "$2", "
         GROUP BY d.incident_id, d.channel_id");
     let rows = tx.fetch_all(sql, params![organisation_id, incident_ids]).await?;
-    let mut told: BTreeMap<Uuid, NotifiedChannels> = BTreeMap::new();
+    let mut notified: BTreeMap<Uuid, NotifiedChannels> = BTreeMap::new();
     for row in &rows {
-        let heard = told.entry(row.get("incident_id")?).or_default();
+        let heard = notified.entry(row.get("incident_id")?).or_default();
         let channel = row.get("channel_id")?;
         heard.all.insert(channel);
         heard.at.insert(channel, row.get("at")?);
@@ -46,5 +46,5 @@ pub async fn told_channels(
             heard.quietly.insert(channel);
         }
     }
-    Ok(told)
+    Ok(notified)
 }

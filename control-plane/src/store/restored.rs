@@ -20,7 +20,7 @@ pub struct Unsent {
 
 /// An open incident that nobody was notified of.
 #[derive(Debug, Clone)]
-pub struct Untold {
+pub struct UnnotifiedIncident {
     pub organisation_id: Uuid,
     pub id: Uuid,
     pub subject_kind: SubjectKind,
@@ -62,7 +62,7 @@ fn read(row: &Row) -> Result<Unsent, StoreError> {
 
 /// Open incidents whose first notification is pending and reached nobody, neither by itself nor
 /// through the group.
-pub async fn untold(tx: &mut Tx) -> Result<Vec<Untold>, StoreError> {
+pub async fn unnotified(tx: &mut Tx) -> Result<Vec<UnnotifiedIncident>, StoreError> {
     const SQL: &str = "WITH alone AS (SELECT * FROM incidents i WHERE i.resolved_at IS NULL
             AND ((NOT i.paged AND EXISTS (SELECT 1 FROM page_intents p
                     WHERE p.organisation_id = i.organisation_id AND p.incident_id = i.id
@@ -85,7 +85,7 @@ pub async fn untold(tx: &mut Tx) -> Result<Vec<Untold>, StoreError> {
     let rows = tx.fetch_all(SQL, params![]).await?;
     rows.iter()
         .map(|row| {
-            Ok(from_row!(row => Untold {
+            Ok(from_row!(row => UnnotifiedIncident {
                 get: organisation_id, id, subject_id, subject_name;
                 word: subject_kind;
             }))
@@ -94,12 +94,16 @@ pub async fn untold(tx: &mut Tx) -> Result<Vec<Untold>, StoreError> {
 }
 
 /// Stores that nobody was notified of the incident, and closes the group that it leads.
-pub async fn unpage(tx: &mut Tx, untold: &Untold, now: i64) -> Result<(), StoreError> {
+pub async fn unpage(
+    tx: &mut Tx,
+    unnotified: &UnnotifiedIncident,
+    now: i64,
+) -> Result<(), StoreError> {
     const INCIDENT: &str = "UPDATE incidents SET paged = FALSE, told_quietly = FALSE
         WHERE organisation_id = $1 AND id = $2";
     const GROUP: &str = "UPDATE incident_groups SET state = 'resolved', resolved_at = $3
         WHERE organisation_id = $1 AND lead_incident_id = $2 AND state = 'open'";
-    let (organisation_id, id) = (untold.organisation_id, untold.id);
+    let (organisation_id, id) = (unnotified.organisation_id, unnotified.id);
     tx.execute(INCIDENT, params![organisation_id, id]).await?;
     tx.execute(GROUP, params![organisation_id, id, now]).await.map(drop)
 }

@@ -8,13 +8,13 @@ use crate::params;
 #[derive(Debug)]
 pub struct RetentionRule {
     pub name: &'static str,
-    pub kept: Kept,
+    pub kept: RetentionPeriod,
     sql: &'static str,
 }
 
 /// How long rows are kept.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Kept {
+pub enum RetentionPeriod {
     Days(u32),
     /// `[retention] results_days`.
     AsResults,
@@ -27,88 +27,88 @@ pub enum Kept {
 pub const TABLES: [&RetentionRule; 14] = [
     &RetentionRule {
         name: "missed_slots",
-        kept: Kept::AsResults,
+        kept: RetentionPeriod::AsResults,
         sql: "DELETE FROM missed_slots WHERE (organisation_id, monitor_id, region_id, revision, first_slot) IN
             (SELECT organisation_id, monitor_id, region_id, revision, first_slot
              FROM missed_slots WHERE received_at < $1 LIMIT $2)",
     },
     &RetentionRule {
         name: "audit_log",
-        kept: Kept::AsUptime,
+        kept: RetentionPeriod::AsUptime,
         sql: "DELETE FROM audit_log WHERE (organisation_id, id) IN
             (SELECT organisation_id, id FROM audit_log WHERE at < $1 LIMIT $2)",
     },
     &RetentionRule {
         name: "agent_batches",
-        kept: Kept::Days(2),
+        kept: RetentionPeriod::Days(2),
         sql: "DELETE FROM agent_batches WHERE (organisation_id, agent_id, lane, number) IN
             (SELECT organisation_id, agent_id, lane, number FROM agent_batches WHERE received_at < $1 LIMIT $2)",
     },
     &RetentionRule {
         name: "assignments",
-        kept: Kept::AsResults,
+        kept: RetentionPeriod::AsResults,
         sql: "DELETE FROM assignments WHERE (organisation_id, monitor_id, region_id, revision, agent_id, first_slot) IN
             (SELECT organisation_id, monitor_id, region_id, revision, agent_id, first_slot
              FROM assignments WHERE ended_at < $1 LIMIT $2)",
     },
     &RetentionRule {
         name: "discredits",
-        kept: Kept::AsResults,
+        kept: RetentionPeriod::AsResults,
         sql: "DELETE FROM discredits WHERE (organisation_id, agent_id, lost_at) IN
             (SELECT organisation_id, agent_id, lost_at FROM discredits WHERE regained_at < $1 LIMIT $2)",
     },
     &RetentionRule {
         name: "silences",
-        kept: Kept::AsResults,
+        kept: RetentionPeriod::AsResults,
         sql: "DELETE FROM suppressions WHERE (organisation_id, id) IN
             (SELECT organisation_id, id FROM suppressions WHERE kind = 'silence' AND ends_at < $1 LIMIT $2)",
     },
     &RetentionRule {
         name: "maintenance_windows",
-        kept: Kept::AsUptime,
+        kept: RetentionPeriod::AsUptime,
         sql: "DELETE FROM suppressions WHERE (organisation_id, id) IN
             (SELECT organisation_id, id FROM suppressions WHERE kind = 'maintenance' AND ends_at < $1 LIMIT $2)",
     },
     &RetentionRule {
         name: "trials",
-        kept: Kept::Days(1),
+        kept: RetentionPeriod::Days(1),
         sql: "DELETE FROM trials WHERE (organisation_id, id, agent_id) IN
             (SELECT organisation_id, id, agent_id FROM trials WHERE asked_at < $1 LIMIT $2)",
     },
     &RetentionRule {
         name: "burst_orders",
-        kept: Kept::AsResults,
+        kept: RetentionPeriod::AsResults,
         sql: "DELETE FROM burst_orders WHERE (organisation_id, burst_id, region_id) IN
             (SELECT organisation_id, burst_id, region_id FROM burst_orders WHERE expires_at < $1 LIMIT $2)",
     },
     &RetentionRule {
         name: "bursts",
-        kept: Kept::AsResults,
+        kept: RetentionPeriod::AsResults,
         sql: "DELETE FROM bursts WHERE (organisation_id, id) IN
             (SELECT organisation_id, id FROM bursts WHERE asked_at < $1 LIMIT $2)",
     },
     &RetentionRule {
         name: "gateways",
-        kept: Kept::Days(1),
+        kept: RetentionPeriod::Days(1),
         sql: "DELETE FROM gateways WHERE id IN
             (SELECT id FROM gateways WHERE heard_at < $1 LIMIT $2)",
     },
     &RetentionRule {
         name: "bursts_kept_back",
-        kept: Kept::AsResults,
+        kept: RetentionPeriod::AsResults,
         sql: "DELETE FROM bursts_kept_back WHERE (organisation_id, monitor_id, kept_at, region_id) IN
             (SELECT organisation_id, monitor_id, kept_at, region_id
              FROM bursts_kept_back WHERE kept_at < $1 LIMIT $2)",
     },
     &RetentionRule {
         name: "sessions",
-        kept: Kept::Days(1),
+        kept: RetentionPeriod::Days(1),
         sql: "DELETE FROM sessions WHERE (organisation_id, id) IN
             (SELECT organisation_id, id FROM sessions WHERE expires_at < $1 LIMIT $2)",
     },
     &RetentionRule {
         name: "idempotency_keys",
-        kept: Kept::Days(1),
+        kept: RetentionPeriod::Days(1),
         sql: "DELETE FROM idempotency_keys WHERE (organisation_id, idempotency_key) IN
             (SELECT organisation_id, idempotency_key FROM idempotency_keys WHERE created_at < $1 LIMIT $2)",
     },

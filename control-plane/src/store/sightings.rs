@@ -145,7 +145,7 @@ fn seat(
             slots: Slots { anchor_ms: row.get("anchor_ms")?, interval_ms: row.get("interval_ms")? },
             predecessor_through: None,
             complete_through: row.get("complete_through")?,
-            discredited: row.get::<Option<i64>>("discredited_at")?.is_some(),
+            distrusted: row.get::<Option<i64>>("discredited_at")?.is_some(),
         },
         row: states.remove(&(monitor_id, region_id)),
     })

@@ -6,8 +6,8 @@
 use super::{Record, Row, StoreError, Table, Tx, Value, json_text};
 use crate::limits;
 use crate::params;
-use hyperverge_control_core::notification::hold::Suppression;
 use hyperverge_control_core::notification::repeat::Repeats;
+use hyperverge_control_core::notification::suppression::Suppression;
 use std::ops::Range;
 use uuid::Uuid;
 

@@ -3,7 +3,7 @@
 //! An order may contain secrets, so it is stored encrypted: first the specification, then the
 //! signed envelope.
 
-use super::bursts::{OpenOrder, OrderKind};
+use super::confirmations::{OpenOrder, OrderKind};
 use super::{StoreError, Tx};
 use crate::keys::Keys;
 use crate::{from_row, params};

@@ -8,11 +8,11 @@
 //! To add a task, write a file with `pub async fn run(shared, stop)` that calls [`reconcile`], and
 //! start it with the role it belongs to.
 
-pub mod bursts;
 pub mod capacity;
 pub mod census;
 pub mod channels;
 pub mod compaction;
+pub mod confirmations;
 pub mod correlator;
 pub mod liveness;
 pub mod planner;

@@ -7,7 +7,7 @@ use crate::clock;
 use crate::shared::Shared;
 use crate::store::StoreError;
 use crate::store::leases;
-use crate::store::retention::{self, Kept};
+use crate::store::retention::{self, RetentionPeriod};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::Notify;
@@ -40,9 +40,9 @@ pub async fn round(shared: &Shared, holder: Uuid) -> Result<(), StoreError> {
     }
     for table in retention::TABLES {
         let days = match table.kept {
-            Kept::Days(days) => days,
-            Kept::AsResults => shared.settings().retention.results_days,
-            Kept::AsUptime => shared.settings().retention.uptime_days,
+            RetentionPeriod::Days(days) => days,
+            RetentionPeriod::AsResults => shared.settings().retention.results_days,
+            RetentionPeriod::AsUptime => shared.settings().retention.uptime_days,
         };
         let before = now - i64::from(days) * DAY_MS;
         for _ in 0..CHUNKS {

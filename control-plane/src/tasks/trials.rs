@@ -1,9 +1,9 @@
 //! Signs the orders for trial checks of monitors that are not saved. A person waits for the
 //! answers, so a signal starts this task at once. The timer finds orders from other processes.
 
-use super::bursts::BurstError;
+use super::confirmations::ConfirmationError;
 use super::reconcile;
-use crate::limits::{BURST_POLL, TRIAL_ORDERS_SIGNED};
+use crate::limits::{CONFIRMATION_POLL, TRIAL_ORDERS_SIGNED};
 use crate::shared::Shared;
 use crate::store::trials::{self, UnsignedTrial};
 use bytes::Bytes;
@@ -17,11 +17,12 @@ use tokio_util::sync::CancellationToken;
 
 /// Runs until stopped. Needs the assignment key.
 pub async fn run(shared: Arc<Shared>, stop: CancellationToken) {
-    reconcile("trials", &shared, &shared.wake.trials, BURST_POLL, stop, || round(&shared)).await;
+    reconcile("trials", &shared, &shared.wake.trials, CONFIRMATION_POLL, stop, || round(&shared))
+        .await;
 }
 
 /// Signs waiting orders.
-pub async fn round(shared: &Shared) -> Result<(), BurstError> {
+pub async fn round(shared: &Shared) -> Result<(), ConfirmationError> {
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
     let orders = trials::unsigned(&mut tx, &shared.keys, now, TRIAL_ORDERS_SIGNED).await?;
@@ -29,7 +30,7 @@ pub async fn round(shared: &Shared) -> Result<(), BurstError> {
     if orders.is_empty() {
         return Ok(());
     }
-    let key = shared.keys.assignment().ok_or(BurstError::NoKey)?;
+    let key = shared.keys.assignment().ok_or(ConfirmationError::NoKey)?;
     let mut tx = shared.store.begin().await?;
     for order in &orders {
         trials::put_envelope(&mut tx, &shared.keys, order, &sign(order, key)?).await?;

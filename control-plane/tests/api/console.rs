@@ -55,7 +55,7 @@ async fn the_board_has_every_monitor_and_later_only_what_changed() {
 }
 
 #[tokio::test]
-async fn a_console_that_was_away_too_long_is_told_to_start_again() {
+async fn console_starts_again_after_a_long_absence() {
     let app = App::new().await;
     let (_, token) = app.organisation().await;
     app.get("/api/v1/board?since=1", &token).await.expect(410);

@@ -23,7 +23,7 @@ pub(crate) async fn grouped(app: &App, organisation: Uuid, incidents: &[Uuid]) -
         resolved_at: None,
         paged: true,
         quiet: false,
-        told_global: true,
+        notified_global: true,
         newest_started_at: now,
         interval_ms: 60_000,
     };

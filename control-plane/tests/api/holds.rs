@@ -36,7 +36,7 @@ async fn active(app: &App, organisation: Uuid, when: i64) -> Vec<String> {
 }
 
 #[tokio::test]
-async fn one_holds_from_its_beginning_to_its_end_and_is_kept() {
+async fn suppression_is_active_from_start_to_end_and_is_kept() {
     on_both(async |store| {
         let app = App::over(store);
         for (path, text) in BOTH {
@@ -79,7 +79,7 @@ async fn one_holds_from_its_beginning_to_its_end_and_is_kept() {
 }
 
 #[tokio::test]
-async fn lists_show_the_newest_first_and_what_holds_now() {
+async fn lists_show_the_newest_first_and_what_is_active() {
     on_both(async |store| {
         let app = App::over(store);
         let (_, token) = app.organisation().await;
@@ -166,7 +166,7 @@ async fn bad_ones_are_refused_by_field_and_leave_nothing() {
 }
 
 #[tokio::test]
-async fn a_test_of_routes_tells_what_would_hold() {
+async fn route_test_names_the_suppression() {
     let app = App::new().await;
     let (_, token) = app.organisation().await;
     let monitor = json!({ "name": "shop", "target": "https://example.com/" });

@@ -52,13 +52,13 @@ async fn comments_are_kept_in_order_and_stand_in_the_timeline() {
 
         let path = format!("/api/v1/incidents/{id}/timeline");
         let timeline = app.get(&path, &owner).await.expect(200).json();
-        let told: Vec<_> = timeline["items"]
+        let notified: Vec<_> = timeline["items"]
             .as_array()
             .unwrap()
             .iter()
             .map(|event| (event["number"].as_i64().unwrap(), event["kind"].as_str().unwrap()))
             .collect();
-        assert_eq!(told, [(1, "opened"), (2, "comment"), (3, "resolved"), (4, "comment")]);
+        assert_eq!(notified, [(1, "opened"), (2, "comment"), (3, "resolved"), (4, "comment")]);
         assert_eq!(timeline["items"][1]["summary"], "the database is full\nwe make room");
     })
     .await;
@@ -143,7 +143,7 @@ async fn lists_are_filtered_by_all_that_an_incident_is() {
 }
 
 /// A delivery of the incident's opening to a new channel.
-async fn told(app: &App, owner: &str, organisation_id: Uuid, incident: &str) {
+async fn notified(app: &App, owner: &str, organisation_id: Uuid, incident: &str) {
     let hook =
         json!({ "name": "on-call", "kind": "webhook", "config": { "url": "https://a.example/" } });
     let channel = app.post("/api/v1/channels", owner, hook).await.expect(201).json();
@@ -176,7 +176,7 @@ async fn a_post_mortem_holds_what_is_on_record() {
         let app = App::over(store);
         let (organisation, owner) = app.organisation().await;
         let (id, _) = opened(&app, organisation, "checkout").await;
-        told(&app, &owner, organisation, &id).await;
+        notified(&app, &owner, organisation, &id).await;
         let path = format!("/api/v1/incidents/{id}");
         app.post(&format!("{path}/acknowledge"), &owner, Value::Null).await.expect(200);
         let hostile = json!({ "text": "# it was <b>DNS</b>\n| a | b |\n[x](javascript:alert(1))" });

@@ -36,7 +36,7 @@ pub(crate) async fn opened(app: &App, organisation: Uuid, name: &str) -> (String
         scope: Some(scope),
         since: STARTED,
         turns: Vec::new(),
-        hold_until: None,
+        settle_until: None,
     };
     states::set_verdict(&mut tx, organisation, &state).await.unwrap();
     let region = RegionView {

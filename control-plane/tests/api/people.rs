@@ -99,15 +99,15 @@ async fn removing_somebody_ends_their_sessions_and_their_tokens_at_once() {
     app.get("/api/v1/me", token).await.expect(401);
     // What they did keeps their names.
     let log = app.get("/api/v1/audit-log", &owner).await.expect(200).json();
-    let told = |entry: &Value| {
+    let described = |entry: &Value| {
         let text = |field: &str| entry[field].as_str().unwrap().to_owned();
         format!("{} {} {} {}", text("actor"), text("action"), text("kind"), text("subject"))
     };
-    let told: Vec<String> = log["items"].as_array().unwrap().iter().map(told).collect();
+    let described: Vec<String> = log["items"].as_array().unwrap().iter().map(described).collect();
     let email = me["email"].as_str().unwrap();
-    assert!(told[0].ends_with(&format!("removed person {email}")), "{told:?}");
-    assert_eq!(told[1], "token deploy created monitor shop");
-    assert_eq!(told[2], format!("{email} created api-token deploy"));
+    assert!(described[0].ends_with(&format!("removed person {email}")), "{described:?}");
+    assert_eq!(described[1], "token deploy created monitor shop");
+    assert_eq!(described[2], format!("{email} created api-token deploy"));
     assert!(!log.to_string().contains("hv_"), "no entry holds a token");
 }
 

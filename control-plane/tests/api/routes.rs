@@ -127,7 +127,7 @@ async fn bad_routes_are_refused_by_field_and_leave_nothing() {
 }
 
 #[tokio::test]
-async fn a_test_says_who_would_be_told_and_why() {
+async fn route_test_names_recipients_and_reasons() {
     let app = App::new().await;
     let (_, token) = app.organisation().await;
     for (name, default) in [("phone", false), ("chat", false), ("mail", true)] {
@@ -143,10 +143,13 @@ async fn a_test_says_who_would_be_told_and_why() {
     let test =
         async |body: Value| app.post("/api/v1/routes/test", &token, body).await.expect(200).json();
 
-    let told = test(json!({ "monitor": "shop" })).await;
-    assert_eq!((&told["told"], &told["channels"]), (&json!("channels"), &json!(["phone", "chat"])));
-    assert_eq!((&told["severity"], &told["quiet"]), (&json!("warning"), &json!(false)));
-    let [near, web] = told["routes"].as_array().unwrap().as_slice() else { panic!("{told}") };
+    let tested = test(json!({ "monitor": "shop" })).await;
+    assert_eq!(
+        (&tested["told"], &tested["channels"]),
+        (&json!("channels"), &json!(["phone", "chat"]))
+    );
+    assert_eq!((&tested["severity"], &tested["quiet"]), (&json!("warning"), &json!(false)));
+    let [near, web] = tested["routes"].as_array().unwrap().as_slice() else { panic!("{tested}") };
     assert_eq!(
         (&web["name"], &web["matches"], &web["reasons"]),
         (&json!("web"), &json!(true), &json!([]))
@@ -185,7 +188,7 @@ async fn what_another_organisation_routes_counts_for_nothing_here() {
     app.post("/api/v1/routes", &theirs, body.clone()).await.expect(422).names("channels[0]");
     channel(&app, &theirs, "c", true).await;
     route(&app, &theirs, body).await;
-    let told = app.post("/api/v1/routes/test", &ours, json!({})).await.expect(200).json();
-    assert_eq!((&told["told"], &told["routes"]), (&json!("defaults"), &json!([])));
+    let tested = app.post("/api/v1/routes/test", &ours, json!({})).await.expect(200).json();
+    assert_eq!((&tested["told"], &tested["routes"]), (&json!("defaults"), &json!([])));
     app.call(Method::DELETE, &channels, &ours, Value::Null).await.expect(204);
 }

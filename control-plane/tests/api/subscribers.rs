@@ -88,19 +88,23 @@ async fn a_visitor_confirms_hears_of_posts_and_leaves_with_one_request() {
     assert_eq!(subscribers["items"][0]["address"], "ann@example.com");
 
     let post = write(&app, &owner, "Search is slow").await;
-    let told = server.next().await;
-    assert_eq!(header(&told, "subject"), format!("{TITLE}: Search is slow. Looking into it"));
-    assert!(told.text.contains("at <it>.") && told.text.contains("Search"), "{}", told.text);
-    assert!(told.html.contains("&lt;it&gt;"), "{}", told.html);
-    assert_eq!(header(&told, "list-unsubscribe-post"), "List-Unsubscribe=One-Click");
+    let notified = server.next().await;
+    assert_eq!(header(&notified, "subject"), format!("{TITLE}: Search is slow. Looking into it"));
+    assert!(
+        notified.text.contains("at <it>.") && notified.text.contains("Search"),
+        "{}",
+        notified.text
+    );
+    assert!(notified.html.contains("&lt;it&gt;"), "{}", notified.html);
+    assert_eq!(header(&notified, "list-unsubscribe-post"), "List-Unsubscribe=One-Click");
     let updates = format!("/api/v1/status-posts/{}/updates", post["id"].as_str().unwrap());
     let over = json!({ "state": "over", "text": "It is fast again." });
     app.post(&updates, &owner, over).await.expect(200);
-    let told = server.next().await;
-    assert!(told.text.contains("It is fast again."), "{}", told.text);
+    let notified = server.next().await;
+    assert!(notified.text.contains("It is fast again."), "{}", notified.text);
 
     // As a mail program does it for its user.
-    let leave = link(header(&told, "list-unsubscribe"), "/unsubscribe/");
+    let leave = link(header(&notified, "list-unsubscribe"), "/unsubscribe/");
     assert!(app.get(&leave, "").await.expect(200).text.contains("<button>Unsubscribe"));
     assert_eq!(app.get(everybody, &owner).await.json()["items"].as_array().unwrap().len(), 1);
     press(&app, &leave, "List-Unsubscribe=One-Click").await.expect(200);
@@ -123,11 +127,14 @@ async fn a_webhook_gets_the_same_as_json() {
     assert_eq!(asked["type"], "status.confirm");
     press(&app, &link(asked["confirm_url"].as_str().unwrap(), "/confirm/"), "").await.expect(200);
     write(&app, &owner, "Search is slow").await;
-    let told = arrived(&receiver, 1).await;
-    assert_eq!((&told["type"], &told["page"]["title"]), (&json!("status.update"), &json!(TITLE)));
-    assert_eq!(told["update"], json!({ "state": "looking", "text": "We look\nat <it>." }));
-    assert_eq!(told["post"]["title"], "Search is slow");
-    press(&app, &link(told["unsubscribe_url"].as_str().unwrap(), "/unsubscribe/"), "")
+    let notified = arrived(&receiver, 1).await;
+    assert_eq!(
+        (&notified["type"], &notified["page"]["title"]),
+        (&json!("status.update"), &json!(TITLE))
+    );
+    assert_eq!(notified["update"], json!({ "state": "looking", "text": "We look\nat <it>." }));
+    assert_eq!(notified["post"]["title"], "Search is slow");
+    press(&app, &link(notified["unsubscribe_url"].as_str().unwrap(), "/unsubscribe/"), "")
         .await
         .expect(200);
     stop.cancel();

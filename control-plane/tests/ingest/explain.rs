@@ -6,7 +6,7 @@ use crate::backtest::{story, tick};
 use crate::bursts;
 use crate::fleet::{Fleet, row};
 use hyperverge_control_core::explain::asked;
-use hyperverge_control_core::history::{Asked, Replay};
+use hyperverge_control_core::history::{Replay, ReplayPolicy};
 use hyperverge_control_core::people::Role;
 use hyperverge_control_plane::api::Timestamp;
 use hyperverge_control_plane::params;
@@ -48,9 +48,9 @@ async fn an_incident_shows_each_decision_and_that_it_would_be_made_again() {
         all_see(&mut fleet, monitor, 2, Outcome::Ok).await;
         let id = fleet.incidents().await[0].id;
         let (app, token) = reader(&fleet).await;
-        let told = get(&app, &token, &format!("incidents/{id}/explain")).await;
+        let explained = get(&app, &token, &format!("incidents/{id}/explain")).await;
 
-        let decisions = told["decisions"].as_array().unwrap();
+        let decisions = explained["decisions"].as_array().unwrap();
         let kinds: Vec<_> = decisions.iter().map(|one| one["kind"].as_str().unwrap()).collect();
         assert_eq!(kinds.first(), Some(&"opened"));
         assert_eq!(kinds.last(), Some(&"resolved"));
@@ -65,12 +65,12 @@ async fn an_incident_shows_each_decision_and_that_it_would_be_made_again() {
         );
         assert_eq!(vote["votes"][0]["why"], "it sees the target down: connection refused");
 
-        let checks = told["checks"].as_array().unwrap();
+        let checks = explained["checks"].as_array().unwrap();
         assert_eq!(checks.iter().filter(|check| check["outcome"] == "fail").count(), 6);
         assert!(checks.iter().any(|check| check["outcome"] == "ok"), "what was before and after");
-        assert_eq!(told["intents"][0]["kind"], "opened");
-        assert_eq!(told["intents"][0]["settled_at"], Value::Null);
-        let summary = told["summary"].as_str().unwrap();
+        assert_eq!(explained["intents"][0]["kind"], "opened");
+        assert_eq!(explained["intents"][0]["settled_at"], Value::Null);
+        let summary = explained["summary"].as_str().unwrap();
         for words in
             ["shop is up again", "it began at", "3 of 3 regions down", "nobody was notified"]
         {
@@ -150,7 +150,7 @@ async fn what_is_rebuilt_is_what_was_decided() {
                         history::moment(&mut tx, organisation_id, monitor, event.at, depth)
                             .await
                             .unwrap();
-                    let mut replay = Replay::new(&past, Asked::AsThen);
+                    let mut replay = Replay::new(&past, ReplayPolicy::AsThen);
                     replay.go_through(event.at);
                     assert_eq!(replay.evaluation().unwrap(), input.evaluation, "{}", event.summary);
                     compared += 1;
@@ -163,7 +163,7 @@ async fn what_is_rebuilt_is_what_was_decided() {
 }
 
 #[tokio::test]
-async fn confirmation_is_told_of_an_incident_and_of_any_time() {
+async fn confirmation_is_explained_for_an_incident_and_for_any_time() {
     on_both(async |store| {
         let mut fleet = bursts::fleet(store, 3).await;
         let monitor = fleet.monitor("shop").await;
@@ -175,11 +175,14 @@ async fn confirmation_is_told_of_an_incident_and_of_any_time() {
         fleet.execute("UPDATE bursts SET asked_at = asked_at - 50000").await;
         fleet.report(1, vec![row(monitor, slot + 60, Outcome::Fail)]).await;
         let (app, token) = reader(&fleet).await;
-        let tells = |told: &Value| {
-            let burst = &told["bursts"][0];
-            assert_eq!((&burst["region"], &burst["failures"]), (&"region-0".into(), &2.into()));
-            assert_eq!(burst["orders"].as_array().unwrap().len(), 3);
-            let kept = told["not_asked"].as_array().unwrap();
+        let tells = |explained: &Value| {
+            let confirmation = &explained["bursts"][0];
+            assert_eq!(
+                (&confirmation["region"], &confirmation["failures"]),
+                (&"region-0".into(), &2.into())
+            );
+            assert_eq!(confirmation["orders"].as_array().unwrap().len(), 3);
+            let kept = explained["not_asked"].as_array().unwrap();
             assert_eq!(kept.len(), 1, "{kept:?}");
             assert_eq!(
                 (&kept[0]["region"], &kept[0]["reason"]),
@@ -212,13 +215,13 @@ async fn a_time_whose_results_are_gone_is_not_made_up() {
         let now = fleet.shared.store.now().await.unwrap();
         let ago = serde_json::to_value(Timestamp(now - 91 * 86_400_000)).unwrap();
         let path = format!("monitors/{monitor}/explain?at={}", ago.as_str().unwrap());
-        let told = get(&app, &token, &path).await;
+        let explained = get(&app, &token, &path).await;
         let said = "No notification: no incident of shop was open. The results of that time are \
             deleted.";
-        assert_eq!(told["summary"], said);
-        assert_eq!((&told["source"], &told["vote"]), (&"forgotten".into(), &Value::Null));
-        assert_eq!(told["seats"], serde_json::json!([]));
-        assert_eq!(told["rebuilt_from"], serde_json::json!([]));
+        assert_eq!(explained["summary"], said);
+        assert_eq!((&explained["source"], &explained["vote"]), (&"forgotten".into(), &Value::Null));
+        assert_eq!(explained["seats"], serde_json::json!([]));
+        assert_eq!(explained["rebuilt_from"], serde_json::json!([]));
     })
     .await;
 }
@@ -242,11 +245,11 @@ async fn a_long_timeline_shows_its_beginning_and_its_end() {
         tx.commit().await.unwrap();
         all_see(&mut fleet, monitor, 1, Outcome::Ok).await;
         let (app, token) = reader(&fleet).await;
-        let told = get(&app, &token, &format!("incidents/{id}/explain")).await;
-        let decisions = told["decisions"].as_array().unwrap();
+        let explained = get(&app, &token, &format!("incidents/{id}/explain")).await;
+        let decisions = explained["decisions"].as_array().unwrap();
         let numbers: Vec<_> = decisions.iter().map(|one| one["number"].as_i64().unwrap()).collect();
         assert_eq!((numbers[0], numbers[1], numbers.last()), (1, 52, Some(&250)));
-        let said = told["left_out"][0].as_str().unwrap();
+        let said = explained["left_out"][0].as_str().unwrap();
         assert!(said.starts_with("decisions 2 to 51: see GET /api/v1/incidents/"), "{said}");
     })
     .await;

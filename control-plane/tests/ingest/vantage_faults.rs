@@ -5,7 +5,7 @@ use crate::backtest::tick;
 use crate::fleet::{Fleet, row};
 use hyperverge_control_core::backtest::Question;
 use hyperverge_control_core::correlation::{Evaluation, RegionState, Verdict};
-use hyperverge_control_core::history::{Asked, Replay};
+use hyperverge_control_core::history::{Replay, ReplayPolicy};
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_plane::backtest::backtest;
 use hyperverge_control_plane::clock;
@@ -118,7 +118,7 @@ impl Broken {
     }
 
     /// Trust has been lost for long enough.
-    async fn hold_is_over(&self) {
+    async fn suppression_is_over(&self) {
         let sql = "UPDATE agents SET discredited_at = 1 WHERE discredited_at IS NOT NULL";
         self.fleet.execute(sql).await;
     }
@@ -139,7 +139,7 @@ async fn what_is_rebuilt_knows_whom_nobody_believed() {
         assert_eq!(about[0].subject_kind, SubjectKind::Region);
         broken.report(1, &all).await;
         let stubborn = [all[0], all[MONITORS]];
-        broken.hold_is_over().await;
+        broken.suppression_is_over().await;
         broken.report(1, &stubborn).await;
         broken.correlate().await;
         broken.report(1, &stubborn).await;
@@ -155,7 +155,7 @@ async fn what_is_rebuilt_knows_whom_nobody_believed() {
             let depth = Depth { results: 10_000, ranges: 1_000, messages: true };
             let (_, past, _) =
                 history::moment(&mut tx, organisation_id, *monitor, *at, depth).await.unwrap();
-            let mut replay = Replay::new(&past, Asked::AsThen);
+            let mut replay = Replay::new(&past, ReplayPolicy::AsThen);
             replay.go_through(*at);
             assert_eq!(replay.evaluation().as_ref(), Some(stood));
         }

@@ -3,7 +3,7 @@
 use crate::fake_agent::FakeAgent;
 use crate::site::{Site, eventually};
 use hyperverge_control_plane::clock;
-use hyperverge_control_plane::store::bursts::{self, NewBurst};
+use hyperverge_control_plane::store::confirmations::{self, NewConfirmation};
 use hyperverge_control_plane::tasks;
 use hyperverge_protocol::envelope::{self, Purpose};
 use hyperverge_protocol::wire::{BurstOrder, control_frame::Body};
@@ -15,7 +15,7 @@ async fn order(site: &Site, agents: &[&FakeAgent]) -> Uuid {
     let mut tx = site.shared.store.begin().await.unwrap();
     let now = tx.now().await.unwrap();
     let id = clock::new_id();
-    let new = NewBurst {
+    let new = NewConfirmation {
         id,
         monitor_id: clock::new_id(),
         revision: 1,
@@ -27,9 +27,9 @@ async fn order(site: &Site, agents: &[&FakeAgent]) -> Uuid {
         expires_at: now + 60_000,
     };
     let regions: Vec<_> = agents.iter().map(|agent| (clock::new_id(), agent.id())).collect();
-    bursts::ask(&mut tx, site.organisation, &new, &regions).await.unwrap();
+    confirmations::ask(&mut tx, site.organisation, &new, &regions).await.unwrap();
     tx.commit().await.unwrap();
-    tasks::bursts::round(&site.shared).await.unwrap();
+    tasks::confirmations::round(&site.shared).await.unwrap();
     id
 }
 

@@ -28,7 +28,7 @@ async fn a_welcome_says_the_time_the_region_and_the_expected_numbers() {
 }
 
 #[tokio::test]
-async fn strangers_and_those_who_may_not_take_part_are_told_so() {
+async fn unknown_and_excluded_agents_get_the_reason() {
     let site = Site::start().await;
     let stranger = FakeAgent::new(site.address, site.pin());
     let mut link = stranger.connect().await;

@@ -29,7 +29,7 @@ fn change(incident: Uuid, number: usize, event: usize) -> Notice {
 }
 
 /// Which change of which incident a request tells.
-fn told(request: &Received, incidents: &BTreeMap<String, usize>) -> (usize, usize) {
+fn notified(request: &Received, incidents: &BTreeMap<String, usize>) -> (usize, usize) {
     if let Some((_, rest)) = request.body.split_once(MARK) {
         let end = rest.find(|c: char| !c.is_ascii_alphanumeric()).unwrap();
         let (number, event) = rest[..end].split_once('e').unwrap();
@@ -100,11 +100,11 @@ async fn every_channel_gets_every_change_once_and_in_order() {
         let received = receiver.received();
         let mut next = vec![0; incidents];
         for request in received.iter().filter(|one| is_message(one)) {
-            let (number, event) = told(request, &by_id);
+            let (number, event) = notified(request, &by_id);
             assert_eq!(event, next[number], "{kind}, incident {number}");
             next[number] += 1;
         }
-        assert!(next.iter().all(|told| *told == KINDS.len()), "{kind}");
+        assert!(next.iter().all(|notified| *notified == KINDS.len()), "{kind}");
     }
     let deliveries = incidents * KINDS.len() * receivers.len();
     let rate = deliveries as f64 / took.as_secs_f64();

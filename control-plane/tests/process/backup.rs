@@ -93,9 +93,9 @@ async fn a_backup_under_load_is_one_snapshot_and_runs_elsewhere() {
     let place = Place::new();
     let running = place.serve(&[]);
     let stop = Arc::new(AtomicBool::new(false));
-    let (url, told) = (place.url(), stop.clone());
+    let (url, notified) = (place.url(), stop.clone());
     let runtime = tokio::runtime::Handle::current();
-    let writing = std::thread::spawn(move || runtime.block_on(write_all_the_time(url, told)));
+    let writing = std::thread::spawn(move || runtime.block_on(write_all_the_time(url, notified)));
     let file = place.at("daily.backup");
     for _ in 0..3 {
         place.succeeds(&["backup", "--overwrite", &file]);

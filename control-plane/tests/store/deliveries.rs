@@ -195,7 +195,7 @@ async fn one_lane_goes_in_order_and_others_beside_it() {
 }
 
 #[tokio::test]
-async fn an_opening_that_failed_for_certain_is_told_with_the_end() {
+async fn failed_opening_is_included_in_resolution() {
     on_both(async |store| {
         let outbox = Outbox::new(store);
         let incident = clock::new_id();

@@ -18,7 +18,7 @@ fn group(lead: Uuid, newest_started_at: i64) -> StoredGroup {
         resolved_at: None,
         paged: true,
         quiet: false,
-        told_global: false,
+        notified_global: false,
         newest_started_at,
         interval_ms: 60_000,
     }
@@ -62,8 +62,8 @@ async fn the_newest_come_first_and_what_is_over_is_found() {
         let mut tx = store.begin().await.unwrap();
         let old = group(clock::new_id(), 10);
         let new = group(clock::new_id(), 20);
-        let untold = StoredGroup { paged: false, ..group(clock::new_id(), 5) };
-        for one in [&old, &new, &untold] {
+        let unnotified = StoredGroup { paged: false, ..group(clock::new_id(), 5) };
+        for one in [&old, &new, &unnotified] {
             groups::insert(&mut tx, organisation, one).await.unwrap();
         }
         let first = groups::open(&mut tx, organisation, 1).await.unwrap();
@@ -71,23 +71,23 @@ async fn the_newest_come_first_and_what_is_over_is_found() {
         let member = incident(&mut tx, organisation, None).await;
         groups::tell(&mut tx, organisation, old.id, false, vec![member]).await.unwrap();
         let listed = incident(&mut tx, organisation, Some(new.id)).await;
-        let untold_one = incident(&mut tx, organisation, Some(untold.id)).await;
+        let unnotified_one = incident(&mut tx, organisation, Some(unnotified.id)).await;
         let over = |found: Vec<StoredGroup>| found.iter().map(|one| one.id).collect::<Vec<_>>();
         let found = over(groups::over(&mut tx, organisation, 9).await.unwrap());
         assert_eq!(found, [new.id], "who is only listed keeps no group that people were told of");
         let newest = incidents::open_and_down(&mut tx, organisation, 2).await.unwrap();
         let newest: Vec<Uuid> = newest.iter().map(|one| one.id).collect();
-        assert_eq!(newest, [untold_one, listed], "the newest are not cut off");
+        assert_eq!(newest, [unnotified_one, listed], "the newest are not cut off");
         let first = incidents::these(&mut tx, organisation, vec![member]).await.unwrap();
         assert_eq!(first[0].id, member);
 
         // One that nobody was told of and nobody is in goes; what people were told of stays.
-        groups::list(&mut tx, organisation, None, vec![untold_one]).await.unwrap();
-        let both = vec![new.id, untold.id];
+        groups::list(&mut tx, organisation, None, vec![unnotified_one]).await.unwrap();
+        let both = vec![new.id, unnotified.id];
         groups::close(&mut tx, organisation, both, 400).await.unwrap();
         let closed = groups::get(&mut tx, organisation, new.id).await.unwrap().unwrap();
         assert_eq!(closed.resolved_at, Some(400));
-        assert!(groups::get(&mut tx, organisation, untold.id).await.unwrap().is_none());
+        assert!(groups::get(&mut tx, organisation, unnotified.id).await.unwrap().is_none());
         assert_eq!(groups::open(&mut tx, organisation, 9).await.unwrap().len(), 1);
     })
     .await;

@@ -30,7 +30,7 @@ async fn fail(tx: &mut Tx, fleet: &SmallFleet, monitor: Uuid, region: usize, sin
         newest_slot: 50,
         newest_at: None,
         broken_at: None,
-        burst: None,
+        confirmation: None,
         observed_at: Some(50_000),
         reason: Some("connect_refused".into()),
         message: None,
@@ -116,13 +116,13 @@ async fn quiet_then_wide_then_over() {
         assert_eq!((over.state, over.resolved_at), (IncidentState::Resolved, Some(55_000)));
         assert_eq!((over.verdict, over.scope), (Verdict::Down, Scope::Global), "its worst");
         assert_eq!(over.acknowledged_by, Some(somebody));
-        let told = self::waiting(&mut tx, &fleet).await;
-        let told: Vec<_> = told.iter().map(|intent| (intent.kind, intent.quiet)).collect();
+        let recorded = self::waiting(&mut tx, &fleet).await;
+        let recorded: Vec<_> = recorded.iter().map(|intent| (intent.kind, intent.quiet)).collect();
         let (resolved, opened) = (NoticeKind::Resolved, NoticeKind::Opened);
-        assert_eq!(told, [(resolved, false), (opened, true), (opened, false)]);
+        assert_eq!(recorded, [(resolved, false), (opened, true), (opened, false)]);
         let timeline = incidents::timeline(&mut tx, organisation, over.id, 0, 9).await.unwrap();
-        let told: Vec<_> = timeline.iter().map(|e| (e.number, e.kind.as_str())).collect();
-        assert_eq!(told, [(1, "opened"), (2, "widened"), (3, "acknowledged"), (4, "resolved")]);
+        let recorded: Vec<_> = timeline.iter().map(|e| (e.number, e.kind.as_str())).collect();
+        assert_eq!(recorded, [(1, "opened"), (2, "widened"), (3, "acknowledged"), (4, "resolved")]);
         assert_eq!(timeline[1].evidence["input"]["evaluation"]["down"], 3);
 
         fail(&mut tx, &fleet, monitor, 0, 56_000).await;
@@ -165,7 +165,7 @@ async fn a_monitor_that_ends_resolves_its_incident_with_a_notice() {
 }
 
 #[tokio::test]
-async fn a_second_outage_of_an_open_incident_is_told_again() {
+async fn second_outage_of_open_incident_notifies_again() {
     on_both(async |store| {
         let (fleet, mut tx, monitor) = begin(&store).await;
         let organisation = fleet.organisation_id;
@@ -179,15 +179,15 @@ async fn a_second_outage_of_an_open_incident_is_told_again() {
         let settled =
             [SettledIntent { incident_id, event_number: 1, outcome, by: Settlement::Sent }];
         assert_eq!(intents::settle(&mut tx, organisation, &settled, 52_500).await.unwrap(), 1);
-        let told = TimelineNote {
+        let recorded = TimelineNote {
             incident_id,
             kind: "paged",
             summary: "Notified somebody (opened)".to_owned(),
             evidence: serde_json::json!({}),
             paged: true,
-            told_quietly: false,
+            notified_quietly: false,
         };
-        groups::note(&mut tx, organisation, &[told], 52_500).await.unwrap();
+        groups::note(&mut tx, organisation, &[recorded], 52_500).await.unwrap();
 
         let [_, second, third] = fleet.regions[..] else { panic!("three regions") };
         for region in [second, third] {

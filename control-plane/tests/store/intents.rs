@@ -52,7 +52,7 @@ async fn an_intent_waits_until_due_and_is_settled_once() {
         let waiting = intents::waiting(&mut tx, organisation_id, 10).await.unwrap();
         let due: Vec<_> = waiting.iter().map(|one| one.intent.due_at).collect();
         assert_eq!(due, [800, 900]);
-        assert_eq!(waiting[0].hold_reason.as_deref(), Some("a \"silence\""));
+        assert_eq!(waiting[0].suppression_reason.as_deref(), Some("a \"silence\""));
 
         let settled = |event_number| SettledIntent {
             incident_id: opened.incident_id,

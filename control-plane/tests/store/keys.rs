@@ -11,7 +11,7 @@ pub(crate) fn keys() -> Keys {
 }
 
 #[tokio::test]
-async fn a_replica_with_other_keys_is_told_which_one_differs() {
+async fn replica_with_other_keys_names_the_differing_key() {
     on_both(async |store| {
         let ours = Keys::generate(&mut clock::rng());
         known_keys::require_known(&store, &ours).await.unwrap();

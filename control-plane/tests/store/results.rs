@@ -47,8 +47,8 @@ async fn a_slot_is_stored_once_whoever_sends_it() {
         assert_eq!(results::insert(&mut tx, &origin(&fleet, 1), &more).await.unwrap(), 20);
         let twice = [result(monitor, 500), result(monitor, 500)];
         assert_eq!(results::insert(&mut tx, &first, &twice).await.unwrap(), 1);
-        let burst = NewResult { burst_id: new_id(), burst_index: 1, ..result(monitor, 500) };
-        assert_eq!(results::insert(&mut tx, &first, &[burst]).await.unwrap(), 1);
+        let confirmation = NewResult { burst_id: new_id(), burst_index: 1, ..result(monitor, 500) };
+        assert_eq!(results::insert(&mut tx, &first, &[confirmation]).await.unwrap(), 1);
         assert_eq!(results::insert(&mut tx, &first, &[]).await.unwrap(), 0);
         let missed =
             NewMissed { monitor_id: monitor, revision: 1, first_slot: 3, last_slot: 9, reason: 1 };

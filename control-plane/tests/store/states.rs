@@ -3,7 +3,9 @@
 use crate::back_ends::on_both;
 use crate::fleet::small_fleet;
 use crate::monitor::{assigned_monitor, reported};
-use hyperverge_control_core::correlation::{BurstMarks, RegionState, Scope, StateRow, Verdict};
+use hyperverge_control_core::correlation::{
+    ConfirmationMarks, RegionState, Scope, StateRow, Verdict,
+};
 use hyperverge_control_plane::params;
 use hyperverge_control_plane::store::results::{self, NewResult, Origin};
 use hyperverge_control_plane::store::states::{self, MonitorState};
@@ -21,7 +23,7 @@ fn down(newest_slot: i64) -> StateRow {
         newest_slot,
         newest_at: None,
         broken_at: None,
-        burst: None,
+        confirmation: None,
         observed_at: Some(newest_slot * 1_000),
         reason: Some("connect_refused".into()),
         message: Some("nobody listens".into()),
@@ -42,7 +44,7 @@ async fn a_row_is_written_over_and_removed() {
             observed_at: None,
             streak_began: None,
             broken_at: Some(2_900),
-            burst: Some(BurstMarks { id: monitor, index: 3, below: u64::MAX - 1 }),
+            confirmation: Some(ConfirmationMarks { id: monitor, index: 3, below: u64::MAX - 1 }),
             ..down(3)
         };
         for row in [down(2), unknown] {

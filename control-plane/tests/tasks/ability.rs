@@ -1,14 +1,14 @@
 //! A monitor that the agents cannot run yet: it is saved, nobody gets it, and the answer says so.
 
 use crate::back_ends::on_both;
-use crate::replay::Asked;
+use crate::replay::ApiScene;
 use serde_json::json;
 
 #[tokio::test]
 async fn an_answer_names_the_regions_whose_agents_are_too_old() {
     on_both(async |store| {
         // Its agent makes checks of kind http, as those of the first version do.
-        let asked = Asked::new(store, 1).await;
+        let asked = ApiScene::new(store, 1).await;
         let target = "https://shop.example/";
         let login = json!({ "username": "u", "password": "p" });
         for (name, spec, missing) in [

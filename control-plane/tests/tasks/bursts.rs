@@ -5,20 +5,20 @@ use crate::fixture::Fixture;
 use bytes::Bytes;
 use hyperverge_control_plane::clock;
 use hyperverge_control_plane::params;
-use hyperverge_control_plane::store::bursts::{self, NewBurst, OpenOrder};
+use hyperverge_control_plane::store::confirmations::{self, NewConfirmation, OpenOrder};
 use hyperverge_control_plane::tasks;
 use hyperverge_protocol::envelope::{self, Purpose};
 use hyperverge_protocol::wire::{BurstOrder, Envelope};
 use prost::Message;
 use uuid::Uuid;
 
-async fn ask(fixture: &Fixture, expires_in: i64) -> NewBurst {
+async fn ask(fixture: &Fixture, expires_in: i64) -> NewConfirmation {
     let monitor_id = fixture.monitor(&format!("m{expires_in}")).await;
     let mut tx = fixture.shared.store.begin().await.unwrap();
     let now = tx.now().await.unwrap();
     let region = tx.fetch_optional("SELECT id FROM regions", params![]).await.unwrap().unwrap();
     let region_id: Uuid = region.get("id").unwrap();
-    let new = NewBurst {
+    let new = NewConfirmation {
         id: clock::new_id(),
         monitor_id,
         revision: 1,
@@ -30,7 +30,7 @@ async fn ask(fixture: &Fixture, expires_in: i64) -> NewBurst {
         expires_at: now + expires_in,
     };
     let regions = [(region_id, fixture.agent.clone())];
-    bursts::ask(&mut tx, fixture.organisation, &new, &regions).await.unwrap();
+    confirmations::ask(&mut tx, fixture.organisation, &new, &regions).await.unwrap();
     tx.commit().await.unwrap();
     new
 }
@@ -38,7 +38,7 @@ async fn ask(fixture: &Fixture, expires_in: i64) -> NewBurst {
 async fn open(fixture: &Fixture) -> Vec<OpenOrder> {
     let mut tx = fixture.shared.store.read().await.unwrap();
     let now = tx.now().await.unwrap();
-    bursts::open_orders(&mut tx, vec![fixture.agent.clone()], now, 10).await.unwrap()
+    confirmations::open_orders(&mut tx, vec![fixture.agent.clone()], now, 10).await.unwrap()
 }
 
 #[tokio::test]
@@ -49,7 +49,7 @@ async fn an_order_is_signed_once_and_an_old_one_never() {
         let old = ask(&fixture, 0).await;
         assert!(open(&fixture).await.is_empty(), "unsigned, so nobody sends it");
         for _ in 0..2 {
-            tasks::bursts::round(&fixture.shared).await.unwrap();
+            tasks::confirmations::round(&fixture.shared).await.unwrap();
         }
         let metrics = &fixture.shared.metrics;
         assert_eq!(metrics.burst_orders_signed_total.get(), 1);
@@ -70,8 +70,9 @@ async fn an_order_is_signed_once_and_an_old_one_never() {
         let mut tx = fixture.shared.store.read().await.unwrap();
         let range = (0, i64::MAX);
         let (organisation, monitor) = (fixture.organisation, old.monitor_id);
-        let over = bursts::confirmation(&mut tx, organisation, monitor, range, 9).await.unwrap();
-        assert_eq!(over.bursts[0].outcome.as_deref(), Some("expired"));
+        let over =
+            confirmations::confirmation(&mut tx, organisation, monitor, range, 9).await.unwrap();
+        assert_eq!(over.rounds[0].outcome.as_deref(), Some("expired"));
     })
     .await;
 }

@@ -56,12 +56,12 @@ async fn monitors<const N: usize>(scene: &Scene, sites: [&str; N]) -> [Uuid; N] 
 }
 
 async fn titles(scene: &Scene) -> Vec<String> {
-    let told = scene.outbox().await.into_iter();
+    let notified = scene.outbox().await.into_iter();
     let title = |notice: hyperverge_control_core::notification::Notice| match notice.group {
         Some(group) => group.title,
         None => notice.subject.name,
     };
-    let mut titles: Vec<String> = told.map(|(_, notice)| title(notice)).collect();
+    let mut titles: Vec<String> = notified.map(|(_, notice)| title(notice)).collect();
     titles.sort_unstable();
     titles
 }
@@ -140,8 +140,8 @@ async fn one_certificate_is_a_cause_where_the_failure_is_about_it() {
         scene.round().await;
         let expected = ["2 monitors that serve the certificate abababababababab…", "c", "d"];
         assert_eq!(titles(&scene).await, expected);
-        let told = scene.outbox().await;
-        let group = told.iter().find_map(|(_, notice)| notice.group.clone()).unwrap();
+        let notified = scene.outbox().await;
+        let group = notified.iter().find_map(|(_, notice)| notice.group.clone()).unwrap();
         assert_eq!(group.cause, format!("certificate {}", "ab".repeat(32)));
     })
     .await;

@@ -16,7 +16,7 @@ async fn fails(scene: &Scene, since: Option<i64>) {
     tx.commit().await.unwrap();
 }
 
-async fn told(scene: &mut Scene, holder: uuid::Uuid) -> Vec<(String, NoticeKind)> {
+async fn notified(scene: &mut Scene, holder: uuid::Uuid) -> Vec<(String, NoticeKind)> {
     channels::round(&scene.fixture.shared, holder).await.unwrap();
     scene.everything_is_due().await;
     scene.round().await;
@@ -30,10 +30,10 @@ async fn story(store: Store) {
     scene.channel("other", false).await;
     let holder = clock::new_id();
     fails(&scene, Some(60_000)).await;
-    assert_eq!(told(&mut scene, holder).await, [], "receivers restart");
+    assert_eq!(notified(&mut scene, holder).await, [], "receivers restart");
     fails(&scene, Some(400_000)).await;
     let opened = ("other".to_owned(), NoticeKind::Opened);
-    assert_eq!(told(&mut scene, holder).await, std::slice::from_ref(&opened));
+    assert_eq!(notified(&mut scene, holder).await, std::slice::from_ref(&opened));
     let notice = scene.outbox().await.remove(0).1;
     assert!(
         notice.summary.starts_with("the channel hook has accepted no notification for 6m"),
@@ -41,7 +41,7 @@ async fn story(store: Store) {
     );
     fails(&scene, None).await;
     let resolved = ("other".to_owned(), NoticeKind::Resolved);
-    assert_eq!(told(&mut scene, holder).await, [opened, resolved]);
+    assert_eq!(notified(&mut scene, holder).await, [opened, resolved]);
 }
 
 #[tokio::test]

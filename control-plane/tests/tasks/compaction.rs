@@ -103,7 +103,7 @@ impl Watched {
     }
 }
 
-fn told(results: &[StoredResult]) -> Vec<(i64, i64, Option<&str>)> {
+fn described(results: &[StoredResult]) -> Vec<(i64, i64, Option<&str>)> {
     results.iter().map(|one| (one.due_us, one.outcome, one.reason.as_deref())).collect()
 }
 
@@ -117,7 +117,7 @@ async fn results_read_the_same_before_and_after() {
         assert!(watched.count("checks").await <= 62, "only the last hour is left as rows");
         assert!(watched.count("segments").await >= 2);
         let after = watched.listed().await;
-        assert_eq!(told(&after), told(&before));
+        assert_eq!(described(&after), described(&before));
         let mut tx = watched.fixture.shared.store.read().await.unwrap();
         let (organisation, monitor) = (watched.fixture.organisation, watched.monitor);
         let range = watched.now_us - 30 * HOUR_US..=watched.now_us;
@@ -201,10 +201,10 @@ async fn results_of_an_older_version_are_read_and_converted() {
         assert_eq!(before.len(), 2_500);
         let (holder, progress) = (clock::new_id(), Mutex::new(Progress::default()));
         assert!(compaction::round(&watched.fixture.shared, holder, &progress).await.unwrap());
-        assert_eq!(told(&watched.listed().await), told(&before), "in the middle of it");
+        assert_eq!(described(&watched.listed().await), described(&before), "in the middle of it");
         watched.compact().await;
         assert_eq!(watched.count("results").await, 0);
-        assert_eq!(told(&watched.listed().await), told(&before));
+        assert_eq!(described(&watched.listed().await), described(&before));
     })
     .await;
 }

@@ -3,7 +3,7 @@
 use crate::back_ends::on_both;
 use crate::scene::Scene;
 use hyperverge_control_core::notification::NoticeKind::{self, Opened, Resolved, Widened};
-use hyperverge_control_core::notification::hold::{HoldKind, Matchers, Suppression};
+use hyperverge_control_core::notification::suppression::{Matchers, Suppression, SuppressionKind};
 use hyperverge_control_core::paging::{self, Plan};
 use hyperverge_control_plane::clock;
 use hyperverge_control_plane::params;
@@ -19,7 +19,7 @@ fn kinds(
 }
 
 #[tokio::test]
-async fn strangers_are_told_one_by_one_from_beginning_to_end() {
+async fn unrelated_incidents_notify_one_by_one_until_resolved() {
     on_both(async |store| {
         let mut scene = Scene::new(store, 2).await;
         scene.channel("payments", false).await;
@@ -31,11 +31,11 @@ async fn strangers_are_told_one_by_one_from_beginning_to_end() {
         scene.round().await;
         scene.round().await;
         assert_eq!(kinds(&scene.outbox().await), [("payments", Opened), ("hook", Opened)]);
-        let told = scene.incident("one").await;
-        assert!(told.paged && told.group_id.is_none());
+        let notified = scene.incident("one").await;
+        assert!(notified.paged && notified.group_id.is_none());
         let notice = &scene.outbox().await[0].1;
         assert_eq!(notice.target.as_deref(), Some("https://one.example/"));
-        assert!(notice.incident_url.ends_with(&told.id.to_string()));
+        assert!(notice.incident_url.ends_with(&notified.id.to_string()));
 
         scene.see(&[one], &[0, 1]).await;
         scene.round().await;
@@ -61,16 +61,16 @@ async fn an_end_that_overtakes_its_beginning_tells_both_and_nobody_else_hears_of
         scene.see(&[brief], &[0, 1]).await;
         scene.see(&[brief, local], &[]).await;
         scene.round().await;
-        let told = scene.outbox().await;
-        assert_eq!(told.len(), 1);
-        assert_eq!((told[0].1.kind, told[0].1.opening_included), (Resolved, true));
-        assert_eq!(told[0].1.subject.name, "brief");
+        let notified = scene.outbox().await;
+        assert_eq!(notified.len(), 1);
+        assert_eq!((notified[0].1.kind, notified[0].1.opening_included), (Resolved, true));
+        assert_eq!(notified[0].1.subject.name, "brief");
     })
     .await;
 }
 
 #[tokio::test]
-async fn a_page_whose_quorum_is_gone_is_held_and_the_timeline_says_so() {
+async fn alert_without_quorum_is_suppressed_and_noted_in_timeline() {
     on_both(async |store| {
         let mut scene = Scene::new(store, 3).await;
         let narrow = scene.monitor("narrow", "narrow.example", json!({})).await;
@@ -98,11 +98,12 @@ async fn one_cause_is_one_notice_to_everybody_concerned_and_one_end() {
         let two = scene.monitor("two", "edge.example", shop.clone()).await;
         scene.see(&[one, two], &[0]).await;
         scene.round().await;
-        let told = scene.outbox().await;
-        let mut channels: Vec<&str> = told.iter().map(|(channel, _)| channel.as_str()).collect();
+        let notified = scene.outbox().await;
+        let mut channels: Vec<&str> =
+            notified.iter().map(|(channel, _)| channel.as_str()).collect();
         channels.sort_unstable();
         assert_eq!(channels, ["hook", "shop"]);
-        let group = told[0].1.group.clone().unwrap();
+        let group = notified[0].1.group.clone().unwrap();
         assert_eq!(group.summary, "2 monitors on the host edge.example are down");
         assert_eq!((group.count, group.members.len()), (2, 2));
         let lead = scene.incident("one").await;
@@ -119,11 +120,11 @@ async fn one_cause_is_one_notice_to_everybody_concerned_and_one_end() {
         assert_eq!(scene.outbox().await.len(), 2);
         scene.a_minute_passes().await;
         scene.round().await;
-        let told = scene.outbox().await;
-        assert_eq!(kinds(&told[2..]), [("late", Opened), ("hook", Widened)]);
-        assert_eq!(told[3].1.group.as_ref().unwrap().news, ["three"]);
-        let grown = told[2].1.group.clone().unwrap();
-        assert_eq!((told[2].1.incident_id, grown.count), (lead.id, 3));
+        let notified = scene.outbox().await;
+        assert_eq!(kinds(&notified[2..]), [("late", Opened), ("hook", Widened)]);
+        assert_eq!(notified[3].1.group.as_ref().unwrap().news, ["three"]);
+        let grown = notified[2].1.group.clone().unwrap();
+        assert_eq!((notified[2].1.incident_id, grown.count), (lead.id, 3));
         assert_eq!(grown.title, "3 monitors on the host edge.example");
 
         // The lead is over first; the end is told once, when all of it is over.
@@ -134,11 +135,11 @@ async fn one_cause_is_one_notice_to_everybody_concerned_and_one_end() {
         scene.round().await;
         scene.everything_is_due().await;
         scene.round().await;
-        let told = scene.outbox().await;
-        let mut ends: Vec<_> = kinds(&told[4..]);
+        let notified = scene.outbox().await;
+        let mut ends: Vec<_> = kinds(&notified[4..]);
         ends.sort_unstable();
         assert_eq!(ends, [("hook", Resolved), ("late", Resolved), ("shop", Resolved)]);
-        assert_eq!(told[4].1.group.as_ref().unwrap().count, 3);
+        assert_eq!(notified[4].1.group.as_ref().unwrap().count, 3);
         let mut tx = scene.begin().await;
         let stored = groups::get(&mut tx, scene.organisation(), group.id).await.unwrap().unwrap();
         assert!(stored.resolved_at.is_some() && stored.paged);
@@ -168,7 +169,7 @@ async fn the_evidence_of_a_notice_decides_the_same_again() {
 }
 
 #[tokio::test]
-async fn a_child_is_held_by_its_parent_and_told_when_it_still_hurts() {
+async fn child_is_suppressed_by_parent_and_notifies_if_still_failing() {
     on_both(async |store| {
         let mut scene = Scene::new(store, 1).await;
         let quick = json!({ "depends_on": ["gateway"], "interval": "1s", "timeout": "1s",
@@ -177,9 +178,9 @@ async fn a_child_is_held_by_its_parent_and_told_when_it_still_hurts() {
         let child = scene.monitor("child", "child.example", quick).await;
         scene.see(&[gateway, child], &[0]).await;
         scene.round().await;
-        let told = scene.outbox().await;
-        assert_eq!(kinds(&told), [("hook", Opened)]);
-        assert_eq!(told[0].1.subject.name, "gateway");
+        let notified = scene.outbox().await;
+        assert_eq!(kinds(&notified), [("hook", Opened)]);
+        assert_eq!(notified[0].1.subject.name, "gateway");
         let held = scene.incident("child").await;
         assert!(!held.paged && held.group_id.is_some(), "listed with its parent");
         let reasons = || async {
@@ -200,17 +201,17 @@ async fn a_child_is_held_by_its_parent_and_told_when_it_still_hurts() {
         scene.see(&[child], &[0]).await;
         scene.everything_is_due().await;
         scene.round().await;
-        let told = scene.outbox().await;
-        let child_told: Vec<_> =
-            told.iter().filter(|(_, notice)| notice.subject.name == "child").collect();
-        assert_eq!(child_told.len(), 1, "{told:?}");
+        let notified = scene.outbox().await;
+        let child_notified: Vec<_> =
+            notified.iter().filter(|(_, notice)| notice.subject.name == "child").collect();
+        assert_eq!(child_notified.len(), 1, "{notified:?}");
         assert!(scene.incident("child").await.paged);
     })
     .await;
 }
 
 #[tokio::test]
-async fn a_silence_holds_with_one_line_and_its_end_tells_what_still_hurts() {
+async fn silence_suppresses_with_one_event_and_its_end_notifies_if_still_failing() {
     on_both(async |store| {
         let mut scene = Scene::new(store, 1).await;
         let mut tx = scene.begin().await;
@@ -219,7 +220,7 @@ async fn a_silence_holds_with_one_line_and_its_end_tells_what_still_hurts() {
         let mut stored = StoredSuppression {
             suppression: Suppression {
                 id: clock::new_id(),
-                kind: HoldKind::Silence,
+                kind: SuppressionKind::Silence,
                 matchers: Matchers { monitors, ..Matchers::default() },
                 starts_at: now - 1_000,
                 ends_at: now + 3_600_000,
@@ -351,9 +352,9 @@ async fn a_shared_upstream_with_2800_monitors_is_one_notice() {
         scene.saw(&mut tx, &all, &[0]).await;
         tx.commit().await.unwrap();
         scene.round().await;
-        let told = scene.outbox().await;
-        assert_eq!(told.len(), 1, "one page");
-        let group = told[0].1.group.clone().unwrap();
+        let notified = scene.outbox().await;
+        assert_eq!(notified.len(), 1, "one page");
+        let group = notified[0].1.group.clone().unwrap();
         assert_eq!(group.title, "2800 monitors on the host upstream.example");
         let mut tx = scene.begin().await;
         let groups = groups::page(&mut tx, scene.organisation(), None, None, 9).await.unwrap();

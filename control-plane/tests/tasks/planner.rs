@@ -123,7 +123,7 @@ async fn what_an_agent_at_fault_saw_is_not_left_to_its_successor() {
             newest_slot: 1,
             newest_at: Some(now),
             broken_at: None,
-            burst: None,
+            confirmation: None,
             observed_at: Some(now),
             reason: Some("dns_servfail".to_owned()),
             message: None,

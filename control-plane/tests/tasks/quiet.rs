@@ -26,9 +26,9 @@ async fn near(store: Store) -> Scene {
 }
 
 /// What was told since there were `before`: channel, kind, and whom the notice names.
-async fn told(scene: &Scene, before: usize) -> Vec<Said> {
+async fn notified(scene: &Scene, before: usize) -> Vec<Said> {
     let outbox = scene.outbox().await.into_iter().skip(before);
-    let mut told: Vec<Said> = outbox
+    let mut notified: Vec<Said> = outbox
         .map(|(channel, notice)| {
             let mut names = notice.group.map(|group| group.members).unwrap_or_default();
             names.sort_unstable();
@@ -36,8 +36,8 @@ async fn told(scene: &Scene, before: usize) -> Vec<Said> {
             (channel, notice.kind, names)
         })
         .collect();
-    told.sort();
-    told
+    notified.sort();
+    notified
 }
 
 fn said(all: &[(&str, NoticeKind, &str)]) -> Vec<Said> {
@@ -68,40 +68,40 @@ async fn an_outage_that_one_region_sees_first_is_one_page_and_one_end() {
         assert_eq!((quiet.len(), quiet[0].quiet, quiet[0].paged), (1, true, false));
         scene.see(&[one, two], &[0, 1]).await;
         settle(&mut scene).await;
-        assert_eq!(told(&scene, 0).await, said(&[("hook", Opened, "one+two")]));
+        assert_eq!(notified(&scene, 0).await, said(&[("hook", Opened, "one+two")]));
         let groups = all_groups(&scene).await;
         assert_eq!((groups.len(), groups[0].quiet, groups[0].paged), (1, false, true));
         for incident in scene.incidents().await {
-            assert!(incident.paged && !incident.told_quietly);
+            assert!(incident.paged && !incident.notified_quietly);
             assert_eq!(incident.group_id, Some(groups[0].id));
         }
         scene.see(&[one, two], &[]).await;
         settle(&mut scene).await;
-        assert_eq!(told(&scene, 1).await, said(&[("hook", Resolved, "one+two")]));
+        assert_eq!(notified(&scene, 1).await, said(&[("hook", Resolved, "one+two")]));
         assert!(all_groups(&scene).await[0].resolved_at.is_some());
     })
     .await;
 }
 
 #[tokio::test]
-async fn who_was_told_quietly_of_a_group_is_told_of_the_outage_and_of_its_end() {
+async fn recipients_of_low_priority_group_get_outage_and_resolution() {
     on_both(async |store| {
         let mut scene = near(store).await;
         let one = scene.monitor("one", "edge.example", json!({})).await;
         let two = scene.monitor("two", "edge.example", json!({})).await;
         scene.see(&[one, two], &[0]).await;
         settle(&mut scene).await;
-        assert_eq!(told(&scene, 0).await, said(&[("near", Opened, "one+two")]));
+        assert_eq!(notified(&scene, 0).await, said(&[("near", Opened, "one+two")]));
         scene.see(&[one, two], &[0, 1]).await;
         settle(&mut scene).await;
         let both = [("hook", Opened, "one+two"), ("near", Opened, "one+two")];
-        assert_eq!(told(&scene, 1).await, said(&both));
+        assert_eq!(notified(&scene, 1).await, said(&both));
         let open = |group: &&StoredGroup| group.resolved_at.is_none();
         assert_eq!(all_groups(&scene).await.iter().filter(open).count(), 1);
         scene.see(&[one, two], &[]).await;
         settle(&mut scene).await;
         let both = [("hook", Resolved, "one+two"), ("near", Resolved, "one+two")];
-        assert_eq!(told(&scene, 3).await, said(&both));
+        assert_eq!(notified(&scene, 3).await, said(&both));
     })
     .await;
 }
@@ -120,12 +120,12 @@ async fn a_lead_of_a_quiet_group_leads_another_that_forms_around_it_later() {
         settle(&mut scene).await;
         scene.see(&[late], &[0, 1]).await;
         settle(&mut scene).await;
-        assert_eq!(told(&scene, 0).await.len(), 1, "named when a minute is over");
+        assert_eq!(notified(&scene, 0).await.len(), 1, "named when a minute is over");
         scene.a_minute_passes().await;
         settle(&mut scene).await;
         // Nobody had heard of the other yet.
         let both = [("hook", Opened, "one"), ("hook", Widened, "late+one")];
-        assert_eq!(told(&scene, 0).await, said(&both));
+        assert_eq!(notified(&scene, 0).await, said(&both));
         let lead = scene.incident("one").await;
         let groups = all_groups(&scene).await;
         let loud = groups.iter().find(|group| !group.quiet).unwrap();
@@ -133,7 +133,7 @@ async fn a_lead_of_a_quiet_group_leads_another_that_forms_around_it_later() {
         assert_eq!(scene.incident("late").await.group_id, Some(loud.id));
         scene.see(&[one, late], &[]).await;
         settle(&mut scene).await;
-        assert_eq!(told(&scene, 2).await, said(&[("hook", Resolved, "late+one")]));
+        assert_eq!(notified(&scene, 2).await, said(&[("hook", Resolved, "late+one")]));
     })
     .await;
 }
@@ -154,14 +154,14 @@ async fn a_lead_of_a_quiet_group_is_paged_with_what_depends_on_it() {
         let loud = groups.iter().find(|group| !group.quiet).unwrap();
         assert_eq!(loud.cause.kind, CauseKind::Parent);
         let paged = [("hook", Opened, "child+gateway"), ("near", Opened, "child+gateway")];
-        assert_eq!(told(&scene, 1).await, said(&paged));
+        assert_eq!(notified(&scene, 1).await, said(&paged));
         assert!(!scene.incident("child").await.paged);
     })
     .await;
 }
 
 #[tokio::test]
-async fn what_was_quiet_beside_a_page_is_told_to_its_own_channels_when_it_is_down() {
+async fn low_priority_incident_beside_an_alert_notifies_own_channels_when_down() {
     on_both(async |store| {
         let mut scene = near(store).await;
         scene.channel("shop", false).await;
@@ -173,18 +173,18 @@ async fn what_was_quiet_beside_a_page_is_told_to_its_own_channels_when_it_is_dow
         scene.see(&[three], &[2]).await;
         settle(&mut scene).await;
         let quiet = scene.incident("three").await;
-        assert!(quiet.told_quietly && !quiet.paged && quiet.group_id.is_none());
+        assert!(quiet.notified_quietly && !quiet.paged && quiet.group_id.is_none());
         let first = [("hook", Opened, "one+two"), ("near", Opened, "three")];
-        assert_eq!(told(&scene, 0).await, said(&first));
+        assert_eq!(notified(&scene, 0).await, said(&first));
         scene.see(&[three], &[1, 2]).await;
         scene.a_minute_passes().await;
         settle(&mut scene).await;
         let late = [("near", Opened, "one+three+two"), ("shop", Opened, "one+three+two")];
-        assert_eq!(told(&scene, 2).await, said(&late));
+        assert_eq!(notified(&scene, 2).await, said(&late));
         assert!(scene.incident("three").await.paged);
         scene.see(&[one, two, three], &[]).await;
         settle(&mut scene).await;
-        let ends = told(&scene, 4).await;
+        let ends = notified(&scene, 4).await;
         let of = |channel: &str| ends.iter().filter(|(to, ..)| to == channel).count();
         assert_eq!((of("hook"), of("shop")), (1, 1), "{ends:?}");
         assert!(of("near") >= 1, "{ends:?}");
@@ -207,7 +207,7 @@ async fn lead_is_paged(store: Store, other_is_over_first: bool) {
     if other_is_over_first {
         scene.see(&[other], &[]).await;
         settle(&mut scene).await;
-        assert_eq!(told(&scene, 1).await, [], "the lead still fails");
+        assert_eq!(notified(&scene, 1).await, [], "the lead still fails");
     }
     for (monitor, failing) in [(lead, &[0, 1][..]), (lead, &[]), (other, &[])] {
         scene.see(&[monitor], failing).await;
@@ -221,22 +221,22 @@ async fn lead_is_paged(store: Store, other_is_over_first: bool) {
         ("near", Resolved, other_name),
     ]);
     expected.sort();
-    assert_eq!(told(&scene, 1).await, expected);
+    assert_eq!(notified(&scene, 1).await, expected);
     assert!(all_groups(&scene).await.iter().all(|group| group.resolved_at.is_some()));
 }
 
 #[tokio::test]
-async fn the_end_of_a_quiet_group_is_told_though_its_lead_was_paged_and_is_over() {
+async fn low_priority_group_notifies_its_end_after_its_lead_alerted_and_resolved() {
     on_both(async |store| lead_is_paged(store, false).await).await;
 }
 
 #[tokio::test]
-async fn the_end_of_one_of_a_quiet_group_is_told_when_its_lead_leaves_that() {
+async fn low_priority_member_notifies_its_end_when_the_lead_leaves() {
     on_both(async |store| lead_is_paged(store, true).await).await;
 }
 
 #[tokio::test]
-async fn a_group_that_nobody_was_told_of_is_told_when_there_is_somebody() {
+async fn unnotified_group_notifies_once_it_has_a_recipient() {
     on_both(async |store| {
         let mut scene = scene(store).await;
         let mut tx = scene.begin().await;
@@ -257,19 +257,19 @@ async fn a_group_that_nobody_was_told_of_is_told_when_there_is_somebody() {
         scene.channel("hook", true).await;
         scene.see(&[one, two], &[0, 1, 2]).await;
         settle(&mut scene).await;
-        assert_eq!(told(&scene, 0).await, said(&[("hook", Opened, "one+two")]));
+        assert_eq!(notified(&scene, 0).await, said(&[("hook", Opened, "one+two")]));
         let groups = all_groups(&scene).await;
         assert_eq!((groups.len(), groups[0].paged), (1, true));
         assert!(scene.incidents().await.iter().all(|incident| incident.paged));
         scene.see(&[one, two], &[]).await;
         settle(&mut scene).await;
-        assert_eq!(told(&scene, 1).await, said(&[("hook", Resolved, "one+two")]));
+        assert_eq!(notified(&scene, 1).await, said(&[("hook", Resolved, "one+two")]));
     })
     .await;
 }
 
 #[tokio::test]
-async fn a_group_that_nobody_was_told_of_ends_with_its_last_member_and_without_a_notice() {
+async fn unnotified_group_ends_with_its_last_member_without_notification() {
     on_both(async |store| {
         let mut scene = scene(store).await;
         let one = scene.monitor("one", "edge.example", json!({})).await;
@@ -282,7 +282,7 @@ async fn a_group_that_nobody_was_told_of_ends_with_its_last_member_and_without_a
         scene.see(&[two], &[]).await;
         settle(&mut scene).await;
         assert!(all_groups(&scene).await[0].resolved_at.is_some());
-        assert_eq!(told(&scene, 0).await, []);
+        assert_eq!(notified(&scene, 0).await, []);
     })
     .await;
 }

@@ -16,13 +16,13 @@ use serde_json::{Value, json};
 use uuid::Uuid;
 
 /// A scene, and somebody who asks why.
-pub(crate) struct Asked {
+pub(crate) struct ApiScene {
     pub(crate) scene: Scene,
     app: App,
     token: String,
 }
 
-impl Asked {
+impl ApiScene {
     pub(crate) async fn new(store: Store, regions: u8) -> Self {
         let scene = Scene::new(store, regions).await;
         let app = App::over(scene.fixture.shared.store.clone());
@@ -73,8 +73,8 @@ impl Asked {
     async fn tells_of_the_group(&self, [one, two, three]: [Uuid; 3]) {
         let id = async |name: &str| self.scene.incident(name).await.id;
         let (lead, late) = (id("one").await, id("three").await);
-        let told = self.explain(late).await;
-        let group = &told["group"];
+        let reported = self.explain(late).await;
+        let group = &reported["group"];
         assert_eq!(group["cause"], json!({ "kind": "host", "value": "edge.example" }));
         assert_eq!(group["lead"], json!({ "id": lead, "name": "one" }));
         assert_eq!((&group["role"], &group["paged"]), (&json!("member"), &json!(true)));
@@ -87,7 +87,7 @@ impl Asked {
         assert!(said.starts_with("notified with one; its end is reported"), "{said}");
 
         // Told through the lead: its beginning, and its end.
-        let deliveries = told["deliveries"].as_array().unwrap();
+        let deliveries = reported["deliveries"].as_array().unwrap();
         assert!(deliveries.iter().all(|one| one["through"] == json!(lead)), "{deliveries:?}");
         let of = |kind: &str| {
             let of_it = deliveries.iter().filter(|one| one["kind"] == kind);
@@ -97,7 +97,7 @@ impl Asked {
         };
         assert_eq!(of("opened"), ["hook", "late", "shop"]);
         assert_eq!(of("resolved"), ["hook", "late", "shop"]);
-        let summary = told["summary"].as_str().unwrap();
+        let summary = reported["summary"].as_str().unwrap();
         assert!(summary.contains("is being notified with one"), "{summary}");
         let of_lead = self.explain(lead).await;
         assert_eq!(of_lead["group"]["role"], "lead");
@@ -136,8 +136,8 @@ impl Asked {
     async fn all_the_same(&self) -> Vec<String> {
         let mut said = Vec::new();
         for incident in self.scene.incidents().await {
-            let told = self.explain(incident.id).await;
-            for decision in told["decisions"].as_array().unwrap() {
+            let reported = self.explain(incident.id).await;
+            for decision in reported["decisions"].as_array().unwrap() {
                 assert_eq!(decision["replay"]["result"], "same", "{decision:#}");
                 assert_eq!(decision["replay"]["with"], json!([]), "{decision:#}");
                 let (kind, summary) = (&decision["kind"], &decision["summary"]);
@@ -167,9 +167,9 @@ fn any() -> Value {
 }
 
 #[tokio::test]
-async fn told_alone_withdrawn_and_nobody_to_tell() {
+async fn single_withdrawn_and_unrouted_notifications_are_recorded() {
     on_both(async |store| {
-        let mut asked = Asked::new(store, 3).await;
+        let mut asked = ApiScene::new(store, 3).await;
         let scene = &mut asked.scene;
         // All of one site: what one region alone fails is not its agent's fault.
         let alone = scene.monitor("alone", "alone.site.example", any()).await;
@@ -207,7 +207,7 @@ async fn told_alone_withdrawn_and_nobody_to_tell() {
 #[tokio::test]
 async fn groups_late_members_and_their_end() {
     on_both(async |store| {
-        let mut asked = Asked::new(store, 1).await;
+        let mut asked = ApiScene::new(store, 1).await;
         let scene = &mut asked.scene;
         scene.channel("shop", false).await;
         let one = scene.monitor("one", "edge.example", json!({})).await;
@@ -252,21 +252,21 @@ async fn groups_late_members_and_their_end() {
 #[tokio::test]
 async fn members_of_a_group_too_large_to_store_with_each() {
     on_both(async |store| {
-        let mut asked = Asked::new(store, 3).await;
+        let mut asked = ApiScene::new(store, 3).await;
         let mut tx = asked.scene.begin().await;
-        let (mut hurt, mut well) = (Vec::new(), Vec::new());
+        let (mut failing, mut well) = (Vec::new(), Vec::new());
         for number in 0..180 {
             let (name, host) = (format!("m{number}"), format!("m{number}.site.example"));
-            let all = if number < 130 { &mut hurt } else { &mut well };
+            let all = if number < 130 { &mut failing } else { &mut well };
             all.push(asked.scene.add(&mut tx, &name, &host, any()).await);
         }
-        asked.scene.saw(&mut tx, &hurt, &[0]).await;
+        asked.scene.saw(&mut tx, &failing, &[0]).await;
         asked.scene.saw(&mut tx, &well, &[]).await;
         tx.commit().await.unwrap();
         asked.settle().await;
-        let told = asked.scene.outbox().await;
-        assert_eq!(told.len(), 1, "{told:?}");
-        assert_eq!(told[0].1.group.as_ref().unwrap().title, "130 monitors seen from eu-west");
+        let reported = asked.scene.outbox().await;
+        assert_eq!(reported.len(), 1, "{reported:?}");
+        assert_eq!(reported[0].1.group.as_ref().unwrap().title, "130 monitors seen from eu-west");
         let said = asked.all_the_same().await;
         assert_eq!(said.iter().filter(|line| line.contains(": Notified with")).count(), 129);
     })
@@ -276,7 +276,7 @@ async fn members_of_a_group_too_large_to_store_with_each() {
 #[tokio::test]
 async fn silences_and_maintenance_windows() {
     on_both(async |store| {
-        let mut asked = Asked::new(store, 1).await;
+        let mut asked = ApiScene::new(store, 1).await;
         let noisy = asked.scene.monitor("noisy", "noisy.example", json!({})).await;
         let moved = asked.scene.monitor("moved", "moved.example", json!({})).await;
         let mut tx = asked.scene.begin().await;
@@ -311,7 +311,7 @@ async fn silences_and_maintenance_windows() {
 #[tokio::test]
 async fn children_of_a_parent_that_is_down() {
     on_both(async |store| {
-        let mut asked = Asked::new(store, 1).await;
+        let mut asked = ApiScene::new(store, 1).await;
         let child = json!({ "depends_on": ["gateway"], "interval": "1s", "timeout": "1s",
             "policy": { "recover_after": 1 } });
         let scene = &mut asked.scene;
@@ -347,7 +347,7 @@ async fn children_of_a_parent_that_is_down() {
 #[tokio::test]
 async fn a_flapping_monitor() {
     on_both(async |store| {
-        let mut asked = Asked::new(store, 1).await;
+        let mut asked = ApiScene::new(store, 1).await;
         let flap =
             json!({ "policy": { "flap": { "changes": 2, "within": "1h", "settle": "1h" } } });
         let flaps = asked.scene.monitor("flaps", "flaps.example", flap).await;
@@ -367,7 +367,7 @@ async fn a_flapping_monitor() {
 #[tokio::test]
 async fn an_agent_at_fault_and_its_return() {
     on_both(async |store| {
-        let mut asked = Asked::new(store, 3).await;
+        let mut asked = ApiScene::new(store, 3).await;
         let mut tx = asked.scene.begin().await;
         let mut all = Vec::new();
         // More than the evidence of one fault holds.
@@ -387,8 +387,8 @@ async fn an_agent_at_fault_and_its_return() {
         asked.settle().await;
         asked.settle().await;
         let about = asked.scene.incident("probe-1").await;
-        let told = asked.explain(about.id).await;
-        let decisions = told["decisions"].as_array().unwrap();
+        let reported = asked.explain(about.id).await;
+        let decisions = reported["decisions"].as_array().unwrap();
         let kinds: Vec<_> = decisions.iter().map(|one| one["kind"].as_str().unwrap()).collect();
         assert_eq!(kinds, ["opened", "held", "resolved"]);
         for decision in decisions {
@@ -403,7 +403,7 @@ async fn an_agent_at_fault_and_its_return() {
 #[tokio::test]
 async fn a_few_agents_at_fault_and_what_rested_on_them() {
     on_both(async |store| {
-        let mut asked = Asked::new(store, 3).await;
+        let mut asked = ApiScene::new(store, 3).await;
         let mut all = Vec::new();
         for number in 0..5 {
             let host = format!("www.site-{number}.example");
@@ -423,7 +423,7 @@ async fn a_few_agents_at_fault_and_what_rested_on_them() {
 #[tokio::test]
 async fn a_region_that_falls_silent_and_is_heard_again() {
     on_both(async |store| {
-        let mut asked = Asked::new(store, 1).await;
+        let mut asked = ApiScene::new(store, 1).await;
         let shared = asked.scene.fixture.shared.clone();
         let holder = clock::new_id();
         let heard = async |ago: i64| {
@@ -448,19 +448,22 @@ async fn a_region_that_falls_silent_and_is_heard_again() {
 }
 
 #[tokio::test]
-async fn who_is_only_listed_was_told_nothing() {
+async fn listed_member_has_no_notification() {
     on_both(async |store| {
-        let mut asked = Asked::new(store, 1).await;
+        let mut asked = ApiScene::new(store, 1).await;
         let child = json!({ "depends_on": ["gateway"] });
         let gateway = asked.scene.monitor("gateway", "gateway.example", json!({})).await;
         let child = asked.scene.monitor("child", "child.example", child).await;
         asked.scene.see(&[gateway, child], &[0]).await;
         asked.settle().await;
-        let told = asked.explain(asked.scene.incident("child").await.id).await;
-        assert_eq!((&told["group"]["role"], &told["deliveries"]), (&json!("listed"), &json!([])));
-        let said = told["group"]["told"].as_str().unwrap();
+        let reported = asked.explain(asked.scene.incident("child").await.id).await;
+        assert_eq!(
+            (&reported["group"]["role"], &reported["deliveries"]),
+            (&json!("listed"), &json!([]))
+        );
+        let said = reported["group"]["told"].as_str().unwrap();
         assert!(said.starts_with("listed with gateway; its own notification waits"), "{said}");
-        let summary = told["summary"].as_str().unwrap();
+        let summary = reported["summary"].as_str().unwrap();
         assert!(summary.contains("nobody was notified (it depends on gateway"), "{summary}");
         let now = asked.get(&format!("monitors/{child}/explain")).await;
         let summary = now["summary"].as_str().unwrap();

@@ -35,7 +35,7 @@ async fn restored(scene: &Scene) -> Settled {
 }
 
 #[tokio::test]
-async fn an_alert_that_waited_is_held_back_and_sent_anew_only_if_it_is_still_true() {
+async fn waiting_alert_is_withheld_and_sent_anew_only_if_still_true() {
     on_both(async |store| {
         let mut scene = Scene::new(store, 3).await;
         // One alert is in the outbox, and the other not even that far.

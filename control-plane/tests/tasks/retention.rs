@@ -2,11 +2,11 @@
 
 use crate::back_ends::on_both;
 use crate::fixture::Fixture;
-use hyperverge_control_core::correlation::burst::SkipReason;
-use hyperverge_control_core::notification::hold::{HoldKind, Matchers, Suppression};
+use hyperverge_control_core::correlation::confirmation::SkipReason;
+use hyperverge_control_core::notification::suppression::{Matchers, Suppression, SuppressionKind};
 use hyperverge_control_plane::clock;
 use hyperverge_control_plane::params;
-use hyperverge_control_plane::store::bursts::{self, NewBurst, SkippedBurst};
+use hyperverge_control_plane::store::confirmations::{self, NewConfirmation, SkippedConfirmation};
 use hyperverge_control_plane::store::suppressions::{
     self, MAINTENANCE_WINDOWS, SILENCES, StoredSuppression,
 };
@@ -15,8 +15,10 @@ use hyperverge_control_plane::tasks::retention;
 
 const DAY_MS: i64 = 86_400_000;
 /// Each with the days that it is kept: as long as results, and as long as uptime.
-const BOTH: [(&Table<StoredSuppression>, HoldKind, i64); 2] =
-    [(&SILENCES, HoldKind::Silence, 90), (&MAINTENANCE_WINDOWS, HoldKind::Maintenance, 400)];
+const BOTH: [(&Table<StoredSuppression>, SuppressionKind, i64); 2] = [
+    (&SILENCES, SuppressionKind::Silence, 90),
+    (&MAINTENANCE_WINDOWS, SuppressionKind::Maintenance, 400),
+];
 
 #[tokio::test]
 async fn what_is_older_than_the_limit_goes_and_the_rest_stays() {
@@ -44,7 +46,7 @@ async fn what_is_older_than_the_limit_goes_and_the_rest_stays() {
 }
 
 #[tokio::test]
-async fn what_held_is_remembered_as_long_as_what_it_explains() {
+async fn suppression_is_kept_as_long_as_what_it_explains() {
     on_both(async |store| {
         let fixture = Fixture::new(store).await;
         let mut tx = fixture.shared.store.begin().await.unwrap();
@@ -86,7 +88,7 @@ async fn what_held_is_remembered_as_long_as_what_it_explains() {
 }
 
 #[tokio::test]
-async fn bursts_go_with_the_results_that_answered_them() {
+async fn confirmations_are_deleted_with_their_results() {
     on_both(async |store| {
         let fixture = Fixture::new(store).await;
         let mut tx = fixture.shared.store.begin().await.unwrap();
@@ -94,7 +96,7 @@ async fn bursts_go_with_the_results_that_answered_them() {
         let regions = [(clock::new_id(), fixture.agent.clone())];
         for age in [91, 89] {
             let asked_at = now - age * DAY_MS;
-            let new = NewBurst {
+            let new = NewConfirmation {
                 id: clock::new_id(),
                 monitor_id: clock::new_id(),
                 revision: 1,
@@ -105,7 +107,7 @@ async fn bursts_go_with_the_results_that_answered_them() {
                 asked_at,
                 expires_at: asked_at + 60_000,
             };
-            bursts::ask(&mut tx, fixture.organisation, &new, &regions).await.unwrap();
+            confirmations::ask(&mut tx, fixture.organisation, &new, &regions).await.unwrap();
         }
         tx.commit().await.unwrap();
         retention::round(&fixture.shared, clock::new_id()).await.unwrap();
@@ -133,8 +135,8 @@ async fn what_explains_results_goes_with_them() {
             agents::regain_trust(&mut tx, organisation, agents, at).await.unwrap();
             let (monitor_id, region_id) = (clock::new_id(), clock::new_id());
             let (agent_id, reason) = ("it".to_owned(), SkipReason::Rested);
-            let skipped = [SkippedBurst { monitor_id, region_id, agent_id, reason }];
-            bursts::record_skipped(&mut tx, organisation, &skipped, at).await.unwrap();
+            let skipped = [SkippedConfirmation { monitor_id, region_id, agent_id, reason }];
+            confirmations::record_skipped(&mut tx, organisation, &skipped, at).await.unwrap();
             gateways::hear(&mut tx, clock::new_id(), at).await.unwrap();
         }
         let lost =

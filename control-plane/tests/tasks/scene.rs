@@ -285,7 +285,7 @@ pub(crate) fn failed(now: i64, reason: &str) -> StateRow {
         newest_slot: now / INTERVAL_MS,
         newest_at: Some(now - 10),
         broken_at: None,
-        burst: None,
+        confirmation: None,
         observed_at: Some(now - 10),
         reason: Some(reason.to_owned()),
         message: None,

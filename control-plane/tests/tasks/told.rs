@@ -1,7 +1,7 @@
 //! Why there was no page: the reason is that of the page, and of nothing else.
 
 use crate::back_ends::on_both;
-use crate::replay::{Asked, at};
+use crate::replay::{ApiScene, at};
 use hyperverge_control_core::correlation::Scope;
 use hyperverge_control_core::notification::route::{Match, Route};
 use hyperverge_control_plane::clock;
@@ -10,7 +10,7 @@ use hyperverge_control_plane::store::routes::{ROUTES, StoredRoute};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-impl Asked {
+impl ApiScene {
     /// Sends what one region alone sees to a channel of its own.
     async fn quiet_route(&self) {
         self.scene.channel("team", false).await;
@@ -34,16 +34,16 @@ impl Asked {
 
     /// The explanation of now, and its sentence.
     async fn now(&self, monitor: Uuid) -> (Value, String) {
-        let told = self.get(&format!("monitors/{monitor}/explain")).await;
-        let said = told["summary"].as_str().unwrap().to_owned();
-        (told, said)
+        let reported = self.get(&format!("monitors/{monitor}/explain")).await;
+        let said = reported["summary"].as_str().unwrap().to_owned();
+        (reported, said)
     }
 }
 
 #[tokio::test]
 async fn what_nobody_heard_quietly_is_not_why_the_page_waits() {
     on_both(async |store| {
-        let mut asked = Asked::new(store, 3).await;
+        let mut asked = ApiScene::new(store, 3).await;
         let shop = asked.scene.monitor("shop", "shop.example", json!({})).await;
         asked.scene.see(&[shop], &[0]).await;
         asked.settle().await;
@@ -60,17 +60,17 @@ async fn what_nobody_heard_quietly_is_not_why_the_page_waits() {
 }
 
 #[tokio::test]
-async fn who_was_told_quietly_was_not_paged() {
+async fn low_priority_notification_is_no_alert() {
     on_both(async |store| {
-        let mut asked = Asked::new(store, 3).await;
+        let mut asked = ApiScene::new(store, 3).await;
         asked.quiet_route().await;
         let shop = asked.scene.monitor("shop", "shop.example", json!({})).await;
         asked.scene.see(&[shop], &[0]).await;
         asked.settle().await;
-        let (told, said) = asked.now(shop).await;
+        let (reported, said) = asked.now(shop).await;
         assert!(said.starts_with("Only a low-priority notification had been sent, at"), "{said}");
         assert!(said.contains("shop was down in 1 of 3 regions, and its quorum is 2"), "{said}");
-        assert_eq!(told["deliveries"][0]["quiet"], true);
+        assert_eq!(reported["deliveries"][0]["quiet"], true);
 
         let mut tx = asked.scene.begin().await;
         let now = tx.now().await.unwrap();
@@ -83,10 +83,10 @@ async fn who_was_told_quietly_was_not_paged() {
         assert!(due.starts_with("No notification yet: shop was down in 2 of 3 regions"), "{due}");
         assert!(due.contains("the notification waited: it was due"), "{due}");
         asked.settle().await;
-        let (told, held) = asked.now(shop).await;
+        let (reported, held) = asked.now(shop).await;
         assert!(held.contains("waited: suppressed by the silence we know"), "{held}");
-        assert_eq!(told["intents"][1]["quiet"], false);
-        assert!(told["intents"][1]["held"].as_str().unwrap().contains("we know"));
+        assert_eq!(reported["intents"][1]["quiet"], false);
+        assert!(reported["intents"][1]["held"].as_str().unwrap().contains("we know"));
         let incident = asked.explain(asked.scene.incident("shop").await.id).await;
         let said = incident["summary"].as_str().unwrap();
         let words = "team is being notified; nobody was notified that it was down (suppressed by";

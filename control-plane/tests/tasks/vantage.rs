@@ -45,13 +45,16 @@ async fn what_one_agent_alone_fails_is_about_the_agent() {
         );
         let mut tx = scene.begin().await;
         let standings = agents::standings(&mut tx, scene.organisation()).await.unwrap();
-        assert_eq!(standings.iter().filter(|one| one.discredited_at.is_some()).count(), 1);
+        assert_eq!(standings.iter().filter(|one| one.distrusted_at.is_some()).count(), 1);
         drop(tx);
         scene.everything_is_due().await;
         scene.round().await;
-        let told = scene.outbox().await;
-        assert_eq!(told.len(), 1, "{told:?}");
-        assert_eq!((told[0].0.as_str(), told[0].1.subject.kind.as_str()), ("fleet", "agent"));
+        let notified = scene.outbox().await;
+        assert_eq!(notified.len(), 1, "{notified:?}");
+        assert_eq!(
+            (notified[0].0.as_str(), notified[0].1.subject.kind.as_str()),
+            ("fleet", "agent")
+        );
 
         // It sees what others see: it votes again, and its incident is over.
         scene.see(&all, &[]).await;
@@ -64,16 +67,16 @@ async fn what_one_agent_alone_fails_is_about_the_agent() {
             scene.round().await;
         }
         assert!(about(scene.incidents().await)[0].resolved_at.is_some());
-        let told = scene.outbox().await;
-        assert_eq!(told.last().unwrap().1.kind, NoticeKind::Resolved);
-        assert_eq!(told.len(), 2);
+        let notified = scene.outbox().await;
+        assert_eq!(notified.last().unwrap().1.kind, NoticeKind::Resolved);
+        assert_eq!(notified.len(), 2);
     })
     .await;
 }
 
 /// Five unrelated monitors for each of which one vote is enough, all failed by the agent
 /// of the second of three regions, which loses its vote for it.
-async fn discredited(scene: &mut Scene) -> Vec<Uuid> {
+async fn distrusted(scene: &mut Scene) -> Vec<Uuid> {
     let mut all = Vec::new();
     for number in 0..5 {
         let any = json!({ "policy": { "quorum": "any" } });
@@ -84,7 +87,7 @@ async fn discredited(scene: &mut Scene) -> Vec<Uuid> {
     scene.round().await;
     let mut tx = scene.begin().await;
     let standings = agents::standings(&mut tx, scene.organisation()).await.unwrap();
-    assert_eq!(standings.iter().filter(|one| one.discredited_at.is_some()).count(), 1);
+    assert_eq!(standings.iter().filter(|one| one.distrusted_at.is_some()).count(), 1);
     all
 }
 
@@ -99,7 +102,7 @@ async fn lost_long_ago(scene: &Scene) {
 async fn an_agent_that_is_revoked_while_at_fault_takes_its_incident_along() {
     on_both(async |store| {
         let mut scene = Scene::new(store, 3).await;
-        discredited(&mut scene).await;
+        distrusted(&mut scene).await;
         let agent = scene.seat(1).1.to_owned();
         let mut tx = scene.begin().await;
         let organisation = scene.organisation();
@@ -129,7 +132,7 @@ async fn an_agent_that_is_revoked_while_at_fault_takes_its_incident_along() {
 async fn what_comes_in_while_an_agent_is_believed_again_stays() {
     on_both(async |store| {
         let mut scene = Scene::new(store, 3).await;
-        let all = discredited(&mut scene).await;
+        let all = distrusted(&mut scene).await;
         scene.see(&all[1..], &[]).await;
         scene.see(&all[..1], &[1]).await;
         lost_long_ago(&scene).await;
@@ -156,7 +159,7 @@ async fn what_comes_in_while_an_agent_is_believed_again_stays() {
         round.await.unwrap().unwrap();
         let mut tx = store.read().await.unwrap();
         let standings = agents::standings(&mut tx, organisation).await.unwrap();
-        assert!(standings.iter().all(|one| one.discredited_at.is_none()), "believed again");
+        assert!(standings.iter().all(|one| one.distrusted_at.is_none()), "believed again");
         let rows = states::rows(&mut tx, organisation, vec![all[0]]).await.unwrap();
         assert_eq!(rows[0].2.newest_slot, newer.newest_slot, "the newest is not forgotten");
         assert_eq!(rows[0].2.state, RegionState::Unknown, "and counts no more than the others");
@@ -210,7 +213,7 @@ async fn a_region_whose_agents_are_all_at_fault_is_one_incident() {
         assert!(summary.starts_with(distrusted), "{summary}");
         let mut tx = scene.begin().await;
         let standings = agents::standings(&mut tx, scene.organisation()).await.unwrap();
-        assert_eq!(standings.iter().filter(|one| one.discredited_at.is_some()).count(), 2);
+        assert_eq!(standings.iter().filter(|one| one.distrusted_at.is_some()).count(), 2);
     })
     .await;
 }

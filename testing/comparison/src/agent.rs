@@ -8,7 +8,7 @@ use crate::monitors::{self, Workload};
 use crate::nginx::{Arrival, Nginx};
 use crate::plane::Plane;
 use crate::process::{self, PROBER_CORE, Program, on};
-use crate::tally::{Gap, Seen, Tally};
+use crate::tally::{CheckRow, Gap, Tally};
 use anyhow::Context;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -128,7 +128,7 @@ fn with_known_names(dir: &Path, program: &Path) -> anyhow::Result<tokio::process
 
 impl Run {
     /// Rows of slots that were due within the window.
-    pub(crate) fn rows(&self) -> Vec<Seen> {
+    pub(crate) fn rows(&self) -> Vec<CheckRow> {
         let within = self.from_ms * 1_000..self.to_ms * 1_000;
         self.tally.rows.iter().filter(|row| within.contains(&row.due_us)).copied().collect()
     }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 /// One row, without what no figure needs.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Seen {
+pub(crate) struct CheckRow {
     pub(crate) monitor: u32,
     pub(crate) slot: i64,
     pub(crate) due_us: i64,
@@ -19,7 +19,7 @@ pub(crate) struct Seen {
     pub(crate) transfer_us: u64,
 }
 
-impl Seen {
+impl CheckRow {
     fn of(row: &ResultRow) -> Self {
         let phases = row.phases.unwrap_or_default();
         Self {
@@ -58,7 +58,7 @@ pub(crate) struct Gap {
 /// Everything one agent reported.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Tally {
-    pub(crate) rows: Vec<Seen>,
+    pub(crate) rows: Vec<CheckRow>,
     pub(crate) gaps: Vec<Gap>,
     /// The first sentence of each reason that is not a success.
     pub(crate) sentences: BTreeMap<String, String>,
@@ -69,7 +69,7 @@ impl Tally {
     pub(crate) fn take(&mut self, batch: &ResultBatch) {
         self.batches += 1;
         for row in &batch.rows {
-            self.rows.push(Seen::of(row));
+            self.rows.push(CheckRow::of(row));
             if row.outcome() != Outcome::Ok && !self.sentences.contains_key(&row.reason) {
                 self.sentences.insert(row.reason.clone(), row.message.clone());
             }
@@ -83,7 +83,7 @@ impl Tally {
     }
 
     /// Rows by outcome.
-    pub(crate) fn outcomes(rows: &[Seen]) -> BTreeMap<&'static str, usize> {
+    pub(crate) fn outcomes(rows: &[CheckRow]) -> BTreeMap<&'static str, usize> {
         let mut counts = BTreeMap::new();
         for row in rows {
             let word = match row.outcome {

@@ -14,17 +14,17 @@ pub struct Summary {
     pub seeds: u64,
     pub virtual_ms: u64,
     pub checks: u64,
-    pub burst_checks: u64,
+    pub confirmation_checks: u64,
     pub transactions: u64,
     pub conflicts: u64,
     pub incidents: u64,
     pub pages: u64,
-    pub held: u64,
+    pub suppressed: u64,
     pub agent_incidents: u64,
     pub region_incidents: u64,
     pub groups: u64,
     pub votes_lost: u64,
-    /// Bursts that a cap kept from being asked for.
+    /// Confirmations that a cap kept from being asked for.
     pub capped: u64,
     pub judged: Judged,
     /// Seeds that broke an invariant, with what they broke first.
@@ -36,12 +36,12 @@ impl Summary {
         self.seeds += 1;
         self.virtual_ms += report.duration_ms.unsigned_abs();
         self.checks += report.counts.checks;
-        self.burst_checks += report.counts.burst_checks;
+        self.confirmation_checks += report.counts.confirmation_checks;
         self.transactions += report.counts.transactions;
         self.conflicts += report.counts.conflicts;
         self.incidents += report.incidents.len() as u64;
         self.pages += report.pages.len() as u64;
-        self.held += report.held.len() as u64;
+        self.suppressed += report.suppressed.len() as u64;
         let about = |kind: &str| {
             report.incidents.iter().filter(|it| it.subject_kind == kind).count() as u64
         };
@@ -49,7 +49,7 @@ impl Summary {
         self.region_incidents += about("region");
         self.groups += report.groups.len() as u64;
         self.votes_lost += report.votes_lost.iter().filter(|it| it.lost).count() as u64;
-        let caps = report.bursts_kept.iter().filter(|(why, _)| why.ends_with("_cap"));
+        let caps = report.confirmations_skipped.iter().filter(|(why, _)| why.ends_with("_cap"));
         self.capped += caps.map(|(_, count)| count).sum::<u64>();
         self.judged.add(&report.judged);
         if let Some(first) = report.violations.first() {
@@ -68,7 +68,7 @@ impl std::fmt::Display for Summary {
         writeln!(
             f,
             "| checks | {}, {} of them confirmation checks |",
-            self.checks, self.burst_checks
+            self.checks, self.confirmation_checks
         )?;
         writeln!(f, "| transactions | {}, {} retried |", self.transactions, self.conflicts)?;
         writeln!(
@@ -79,7 +79,7 @@ impl std::fmt::Display for Summary {
         writeln!(
             f,
             "| notifications | {} sent, {} suppressed or delayed |",
-            self.pages, self.held
+            self.pages, self.suppressed
         )?;
         writeln!(f, "| agents distrusted | {} |", self.votes_lost)?;
         writeln!(f, "| rounds of confirmation checks refused by a limit | {} |", self.capped)?;
@@ -88,7 +88,11 @@ impl std::fmt::Display for Summary {
             "| faults of one target, by monitor | {} checked tightly, {} slowly, {} skipped |",
             judged.tightly, judged.slowly, judged.skipped
         )?;
-        writeln!(f, "| of them notified, recovery seen | {}, {} |", judged.told, judged.recovered)?;
+        writeln!(
+            f,
+            "| of them notified, recovery seen | {}, {} |",
+            judged.notified, judged.recovered
+        )?;
         writeln!(
             f,
             "| faulty agents and offline regions found | {}, {} |",

@@ -19,10 +19,10 @@ pub fn page(scenario: &Scenario) -> String {
     let mut page = format!("# {}\n", scenario.description);
     let mut openings: BTreeMap<Uuid, Notice> = BTreeMap::new();
     for line in &world.lines {
-        let Note::Told(told) = &line.note else { continue };
-        let Some(notice) = &told.notice else { continue };
+        let Note::Notified(sent) = &line.note else { continue };
+        let Some(notice) = &sent.notice else { continue };
         let now = world.control.clock(line.at);
-        let channels = told.channels.iter().map(|channel| world.cast.channels[*channel].as_str());
+        let channels = sent.channels.iter().map(|channel| world.cast.channels[*channel].as_str());
         let channels: Vec<&str> = channels.collect();
         let outgoing = outgoing(notice, openings.get(&notice.incident_id), &channels, now);
         let (when, to) = (utc(now), channels.join(", "));
@@ -31,7 +31,7 @@ pub fn page(scenario: &Scenario) -> String {
         let text = outgoing.message.text("(why the reader gets it)");
         page.push_str(&format!("```text\n{}\n```\n", text.trim_end()));
         page.push_str(&format!("\n```json\n{:#}\n```\n", webhook(&outgoing)));
-        if told.kind == NoticeKind::Opened {
+        if sent.kind == NoticeKind::Opened {
             openings.insert(notice.incident_id, (**notice).clone());
         }
     }

@@ -2,13 +2,13 @@
 //!
 //! A [`Rule`] is shown every observation as it is stored, once, and the fleet as
 //! the control plane sees it, and says which pages it would send. It changes
-//! nothing: any number of rules can watch one run. Without bursts
+//! nothing: any number of rules can watch one run. Without confirmations
 //! ([`crate::world::Options::decides`] is false) the agents keep to their
 //! schedules alone, so that every rule has the same probe budget.
 //!
 //! To add one: implement [`Rule`], and hand it to [`crate::world::World::watch`].
 
-use crate::control::note::Seen;
+use crate::control::note::StoredResult;
 use crate::world::cast::{Cast, MonitorIndex};
 use hyperverge_control_core::notification::NoticeKind;
 
@@ -18,7 +18,13 @@ pub trait Rule: std::fmt::Debug {
     fn name(&self) -> &str;
 
     /// An observation was stored at `now`.
-    fn observe(&mut self, seen: &Seen, fleet: &Fleet<'_>, now: i64, pages: &mut Vec<RulePage>);
+    fn observe(
+        &mut self,
+        seen: &StoredResult,
+        fleet: &Fleet<'_>,
+        now: i64,
+        pages: &mut Vec<RulePage>,
+    );
 
     /// A second passed.
     fn tick(&mut self, fleet: &Fleet<'_>, now: i64, pages: &mut Vec<RulePage>);

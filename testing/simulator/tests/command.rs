@@ -249,8 +249,8 @@ fn detection_delays_are_as_documented() {
     after.sort_unstable();
     assert_eq!(found["verdict_delay_ms"], serde_json::json!([after[0], after[1], after[1]]));
     let (page, waited) = (&found["page_delay_ms"], &found["group_wait_ms"]);
-    let told = begin + page.as_i64().unwrap() + waited.as_i64().unwrap();
-    assert_eq!(report["pages"][0]["at_ms"], told);
+    let notified = begin + page.as_i64().unwrap() + waited.as_i64().unwrap();
+    assert_eq!(report["pages"][0]["at_ms"], notified);
     assert!(detections[1]["verdict_delay_ms"].is_null(), "one region is no quorum");
 }
 

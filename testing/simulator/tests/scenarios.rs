@@ -83,7 +83,7 @@ fn every_kind_of_fault_is_shown_where_the_manual_says() {
 
 /// What a fault does to one monitor says nothing about what it does to another.
 #[test]
-fn one_fault_hurts_each_monitor_as_it_does() {
+fn one_fault_fails_each_monitor_in_its_own_way() {
     let text = r#"
         regions = ["eu-west", "us-east", "ap-south"]
 
@@ -112,10 +112,10 @@ fn one_fault_hurts_each_monitor_as_it_does() {
         latency = "2s"
     "#;
     let report = shown(&read(text, "mixed").unwrap());
-    let truth: Vec<_> = report.truth.iter().map(|it| (it.hurt, it.monitors.clone())).collect();
+    let truth: Vec<_> = report.truth.iter().map(|it| (it.failure, it.monitors.clone())).collect();
     let one = |name: &str| vec![name.to_owned()];
     assert_eq!(truth, [(Some("down"), one("strict")), (Some("degraded"), one("patient"))]);
-    let found: Vec<_> = report.detections.iter().map(|it| (it.hurt, it.detected)).collect();
+    let found: Vec<_> = report.detections.iter().map(|it| (it.failure, it.detected)).collect();
     assert_eq!(found, [("down", 1), ("degraded", 1)]);
     let ends = report.incidents.iter().map(|it| (it.subject.as_str(), it.widest_scope.is_some()));
     assert_eq!(ends.collect::<BTreeSet<_>>(), [("patient", false), ("strict", true)].into());

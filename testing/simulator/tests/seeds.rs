@@ -8,7 +8,7 @@ fn hold(from: u64) {
     assert_eq!(summary.seeds, 60);
     for (what, count) in [
         ("notices", summary.pages),
-        ("checks of bursts", summary.burst_checks),
+        ("checks of bursts", summary.confirmation_checks),
         ("conflicts", summary.conflicts),
         ("votes lost", summary.votes_lost),
         ("incidents about agents", summary.agent_incidents),
@@ -21,7 +21,7 @@ fn hold(from: u64) {
         assert!(count > 0, "no {what}: {summary}");
     }
     assert!(summary.judged.tightly >= 10, "{summary}");
-    assert!(summary.judged.told >= 5, "{summary}");
+    assert!(summary.judged.notified >= 5, "{summary}");
 }
 
 #[test]

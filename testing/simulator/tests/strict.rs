@@ -201,7 +201,7 @@ fn a_fault_hits_somebody() {
 
 /// Each kind hurts what it can hurt, and of that only what expects otherwise.
 #[test]
-fn a_fault_hurts_only_what_has_what_it_breaks() {
+fn fault_fails_only_monitors_that_use_the_broken_part() {
     let monitor = |more: &str| format!("{REGIONS}[[monitors]]\nname = \"a\"\n{more}\n");
     let fault = |kind: &str| {
         format!("[[faults]]\nkind = \"{kind}\"\nat = \"5m\"\nfor = \"1m\"\nmonitors = [\"a\"]\n")
@@ -314,7 +314,7 @@ fn names_are_named_with_their_entry() {
 }
 
 #[test]
-fn routes_and_holds_take_somebody() {
+fn routes_and_suppressions_must_match_a_monitor() {
     let hold = |kind: &str, more: &str| {
         format!(
             "{REGIONS}{SHOP}labels = {{ team = \"shop\" }}\n[[{kind}]]\nname = \"it\"\n{more}\n"
@@ -447,11 +447,11 @@ fn the_text_of_what_is_made_up_says_nothing_in_vain() {
         assert_eq!(written.duration, made.duration, "seed {seed}");
         if written.faults != made.faults && tidied < 3 {
             tidied += 1;
-            let told = |it| {
+            let described = |it| {
                 let report = hyperverge_sim::command::simulate(it, seed);
                 serde_json::to_string(&(report.verdicts, report.incidents, report.pages)).unwrap()
             };
-            assert_eq!(told(&made), told(&written), "seed {seed}");
+            assert_eq!(described(&made), described(&written), "seed {seed}");
         }
     }
     assert_eq!(tidied, 3);

@@ -34,22 +34,23 @@ pub fn step(spec: &MonitorSpec, cached_ms: i64) -> i64 {
 pub(super) fn differ(spec: &MonitorSpec, regions: &[&RegionSights]) -> Option<i64> {
     let all = regions.iter().flat_map(|region| &region.sights);
     let span = span_ms(spec, all.map(|sight| sight.cached_ms).max()?);
-    let seen: Vec<Seen<'_>> =
-        regions.iter().filter_map(|region| Seen::over(span, region)).collect();
-    let differs = |index: usize, one: &Seen<'_>| seen[..index].iter().any(|it| it.differs(one));
+    let seen: Vec<RegionAnswers<'_>> =
+        regions.iter().filter_map(|region| RegionAnswers::over(span, region)).collect();
+    let differs =
+        |index: usize, one: &RegionAnswers<'_>| seen[..index].iter().any(|it| it.differs(one));
     let is_found = seen.iter().enumerate().any(|(index, one)| differs(index, one));
     seen.iter().map(|region| region.since).min().filter(|_| is_found)
 }
 
 /// What a region saw.
-struct Seen<'a> {
+struct RegionAnswers<'a> {
     since: i64,
     answers: BTreeSet<&'a str>,
     /// It was the same each time.
     is_steady: bool,
 }
 
-impl<'a> Seen<'a> {
+impl<'a> RegionAnswers<'a> {
     /// The answers within the last `span` ms. `None` if the region has checked for less than that.
     fn over(span: i64, region: &'a RegionSights) -> Option<Self> {
         let newest = region.sights.last()?;

@@ -107,7 +107,8 @@ pub struct Agent {
     pub complete_through: Option<i64>,
     /// The agent fails targets that others see healthy (`vantage`), so its results do not count.
     #[serde(default)]
-    pub discredited: bool,
+    #[serde(rename = "discredited")]
+    pub distrusted: bool,
 }
 
 /// Whether an agent can have monitors.

@@ -63,6 +63,6 @@ impl<'a> After<'a> {
         let region = self.regions.get(region);
         let holder = region.and_then(|id| self.holders.get(&(monitor_id, *id)));
         let agent = holder.and_then(|id| self.agents.get(id));
-        agent.is_some_and(|agent| !agent.discredited)
+        agent.is_some_and(|agent| !agent.distrusted)
     }
 }

@@ -148,7 +148,7 @@ impl<'a> Facts<'a> {
             region_id: current.region_id,
             agent_id: current.agent_id.clone(),
             last_slot,
-            doubted: holder.is_some_and(|agent| agent.discredited),
+            doubted: holder.is_some_and(|agent| agent.distrusted),
             reason,
         }
     }
@@ -191,7 +191,7 @@ fn trouble(holder: Option<&Agent>, monitor: &Monitor) -> Option<Reason> {
 
 /// How far results have arrived when the agent changes. `None` if the old agent is distrusted.
 fn reported(current: &Current, holder: Option<&Agent>) -> Option<i64> {
-    if holder.is_some_and(|agent| agent.discredited) {
+    if holder.is_some_and(|agent| agent.distrusted) {
         return None;
     }
     let own = holder.and_then(|agent| agent.complete_through);

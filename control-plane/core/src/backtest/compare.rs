@@ -40,13 +40,13 @@ pub struct Compared {
 /// first one of the other list that overlaps it and has no counterpart yet. An open outage never
 /// ends.
 pub fn compare(proposed: &[Outage], other: &[Outage]) -> Vec<Compared> {
-    let told = |outages: &[Outage]| -> Vec<(usize, i64)> {
+    let notified = |outages: &[Outage]| -> Vec<(usize, i64)> {
         let paged = outages.iter().enumerate();
         paged.filter_map(|(index, outage)| Some((index, outage.paged_at()?))).collect()
     };
-    let mut free = told(proposed);
+    let mut free = notified(proposed);
     let mut compared = Vec::new();
-    for (index, told_at) in told(other) {
+    for (index, notified_at) in notified(other) {
         let was = &other[index];
         let found = free.iter().position(|(new, _)| overlaps(&proposed[*new], was));
         let pair = found.map(|position| free.remove(position));
@@ -63,11 +63,11 @@ pub fn compare(proposed: &[Outage], other: &[Outage]) -> Vec<Compared> {
             other: Some(index),
             first_failed_at,
             proposed_delay_ms: pair.map(|(_, at)| at - first_failed_at),
-            other_delay_ms: Some(told_at - first_failed_at),
+            other_delay_ms: Some(notified_at - first_failed_at),
             why,
         });
     }
-    for (index, told_at) in free {
+    for (index, notified_at) in free {
         let outage = &proposed[index];
         let seen = other.iter().any(|was| overlaps(outage, was));
         let why = match seen {
@@ -79,7 +79,7 @@ pub fn compare(proposed: &[Outage], other: &[Outage]) -> Vec<Compared> {
             proposed: Some(index),
             other: None,
             first_failed_at: outage.first_failed_at,
-            proposed_delay_ms: Some(told_at - outage.first_failed_at),
+            proposed_delay_ms: Some(notified_at - outage.first_failed_at),
             other_delay_ms: None,
             why: why.to_owned(),
         });

@@ -19,7 +19,7 @@ pub(super) struct Line {
     /// When incidents opened or resolved.
     turns: Vec<flap::Turn>,
     /// The monitor flaps, so its incident does not resolve before this time.
-    hold_until: Option<i64>,
+    settle_until: Option<i64>,
     verdict: Verdict,
     /// When due notifications were last checked.
     looked_at: i64,
@@ -43,7 +43,7 @@ impl Line {
             name: String::new(),
             labels: BTreeMap::new(),
             turns: Vec::new(),
-            hold_until: None,
+            settle_until: None,
             verdict: Verdict::Unknown,
             looked_at: i64::MIN,
             incidents: Vec::new(),
@@ -58,7 +58,7 @@ impl Line {
     /// waits for another verdict.
     pub(super) fn next_due(&self) -> Option<i64> {
         let waiting = self.incidents.iter().flat_map(|incident| &incident.waiting);
-        let due = waiting.map(|intent| intent.due_at).chain(self.hold_until);
+        let due = waiting.map(|intent| intent.due_at).chain(self.settle_until);
         due.filter(|at| *at > self.looked_at).min()
     }
 
@@ -68,7 +68,7 @@ impl Line {
             self.name.clone_from(&spec.name);
             self.labels.clone_from(&spec.labels);
         }
-        let first_hurt = evaluation.first_hurt();
+        let first_failing = evaluation.first_failing();
         self.verdict = evaluation.verdict;
         let input = Input {
             name: self.name.clone(),
@@ -78,14 +78,14 @@ impl Line {
             labels: self.labels.clone(),
             flap: flap::Rule::of(&spec.policy.flap),
             turns: self.turns.clone(),
-            hold_until: self.hold_until,
+            settle_until: self.settle_until,
             // A backtest compares policies, so it ignores incidents about missing data.
             unknown_since: None,
         };
-        let Plan { change, hold_until, turns } = plan(&input, now);
-        (self.hold_until, self.turns) = (hold_until, turns);
+        let Plan { change, settle_until, turns } = plan(&input, now);
+        (self.settle_until, self.turns) = (settle_until, turns);
         if let Some(change) = change {
-            self.apply(change, first_hurt, now);
+            self.apply(change, first_failing, now);
         }
     }
 
@@ -93,7 +93,7 @@ impl Line {
     pub(super) fn end(&mut self, ending: Ending, now: i64) {
         let Some(open) = self.running().map(|incident| incident.open.clone()) else { return };
         let change = end(&self.name, &self.labels, &open, ending, now);
-        self.hold_until = None;
+        self.settle_until = None;
         self.apply(change, None, now);
     }
 
@@ -132,18 +132,18 @@ impl Line {
             started_at: incident.open.started_at,
             resolved,
             paged: incident.open.paged,
-            told_quietly: incident.open.told_quietly,
-            told_alone: incident.open.paged || incident.open.told_quietly,
-            told_at: None,
+            notified_quietly: incident.open.notified_quietly,
+            notified_alone: incident.open.paged || incident.open.notified_quietly,
+            notified_at: None,
             group: None,
             waiting: incident.waiting.clone(),
             traits: Traits::default(),
             parents: Vec::new(),
             interval_ms: 0,
             recheck_ms: 0,
-            hold: None,
+            suppression: None,
             others_healthy_at: None,
-            told_by_region: false,
+            notified_by_region: false,
             before_upgrade: false,
         }
     }
@@ -152,12 +152,12 @@ impl Line {
         self.incidents.last().filter(|incident| incident.outage.resolved_at.is_none())
     }
 
-    fn apply(&mut self, change: Change, first_hurt: Option<i64>, now: i64) {
+    fn apply(&mut self, change: Change, first_failing: Option<i64>, now: i64) {
         if change.kind == EventKind::Opened {
             self.incidents.push(Incident::opened(&change, now));
         }
         if let Some(incident) = self.incidents.last_mut() {
-            incident.change(change, first_hurt, now);
+            incident.change(change, first_failing, now);
         }
     }
 }
@@ -175,11 +175,11 @@ impl Incident {
                 changed_at: now,
                 paged: false,
                 opening_waits: false,
-                opening_held: false,
+                opening_suppressed: false,
                 widening_waits: false,
-                told: None,
+                notified: None,
                 flaps: false,
-                told_quietly: false,
+                notified_quietly: false,
                 widest_down: None,
             },
             event: 0,
@@ -200,10 +200,10 @@ impl Incident {
     }
 
     /// Applies a change as the database does.
-    fn change(&mut self, change: Change, first_hurt: Option<i64>, now: i64) {
+    fn change(&mut self, change: Change, first_failing: Option<i64>, now: i64) {
         self.open.flaps = change.flaps(self.open.flaps);
         let outage = &mut self.outage;
-        outage.first_failed_at = first_hurt.unwrap_or(i64::MAX).min(outage.first_failed_at);
+        outage.first_failed_at = first_failing.unwrap_or(i64::MAX).min(outage.first_failed_at);
         if change.kind == EventKind::Resolved {
             outage.resolved_at = Some(now);
         }
@@ -211,15 +211,15 @@ impl Incident {
             (outage.verdict, outage.scope) = (change.verdict, change.scope);
         }
         if change.kind != EventKind::Resolved {
-            let hurt: BTreeSet<String> =
-                outage.regions.drain(..).chain(hurting(&change.regions)).collect();
-            outage.regions = hurt.into_iter().collect();
+            let failing: BTreeSet<String> =
+                outage.regions.drain(..).chain(failing_regions(&change.regions)).collect();
+            outage.regions = failing.into_iter().collect();
         }
         outage.cause.clone_from(&change.cause);
         outage.summary = change.summary;
         (self.open.verdict, self.open.scope) = (change.verdict, change.scope);
         self.open.started_at = change.started_at;
-        self.open.told = self.open.told.filter(|_| change.verdict == Verdict::Down);
+        self.open.notified = self.open.notified.filter(|_| change.verdict == Verdict::Down);
         self.open.cause = change.cause;
         self.open.regions = change.regions;
         self.note(now);
@@ -237,16 +237,16 @@ impl Incident {
     fn tell(&mut self, send: &Send, now: i64) {
         // A backtest compares only notifications with a quorum.
         if send.quiet {
-            return self.open.told_quietly = true;
+            return self.open.notified_quietly = true;
         }
         self.open.paged |= send.kind == NoticeKind::Opened;
-        self.open.told = self.open.told.max(Some(self.open.scope));
+        self.open.notified = self.open.notified.max(Some(self.open.scope));
         self.outage.pages.push(Page {
             at: now,
             kind: send.kind,
             opening_included: send.opening_included,
             scope: self.open.scope,
-            regions: hurting(&self.open.regions).collect(),
+            regions: failing_regions(&self.open.regions).collect(),
         });
     }
 
@@ -272,7 +272,7 @@ impl Incident {
         self.open.opening_waits = self.waiting.iter().any(opening(false));
         let widening = |intent: &Waiting| intent.kind == NoticeKind::Widened;
         self.open.widening_waits = self.waiting.iter().any(widening);
-        self.open.told_quietly |= self.waiting.iter().any(opening(true));
+        self.open.notified_quietly |= self.waiting.iter().any(opening(true));
     }
 }
 
@@ -284,8 +284,8 @@ fn badness(verdict: Verdict) -> u8 {
     }
 }
 
-fn hurting(regions: &[RegionView]) -> impl Iterator<Item = String> + '_ {
-    let hurt =
+fn failing_regions(regions: &[RegionView]) -> impl Iterator<Item = String> + '_ {
+    let is_failing =
         |region: &&RegionView| matches!(region.state, RegionState::Down | RegionState::Degraded);
-    regions.iter().filter(hurt).map(|region| region.region.clone())
+    regions.iter().filter(is_failing).map(|region| region.region.clone())
 }

@@ -14,7 +14,7 @@ mod report;
 mod unknown;
 
 use crate::correlation::{Scope, Verdict};
-use crate::history::{Asked, History, Replay};
+use crate::history::{History, Replay, ReplayPolicy};
 use crate::notification::NoticeKind;
 use line::Line;
 use serde::{Deserialize, Serialize};
@@ -73,7 +73,12 @@ impl Page {
 }
 
 /// Replays `history` until `until`, and returns the outages in order.
-pub fn run(history: &History, asked: Asked<'_>, group_wait_ms: i64, until: i64) -> Vec<Outage> {
+pub fn run(
+    history: &History,
+    asked: ReplayPolicy<'_>,
+    group_wait_ms: i64,
+    until: i64,
+) -> Vec<Outage> {
     let mut replay = Replay::new(history, asked);
     let mut line = Line::new(group_wait_ms);
     loop {

@@ -1,7 +1,7 @@
 //! The result of a backtest.
 
 use super::{Compared, Difference, Outage, Read, compare, run, unknowable, within};
-use crate::history::{Asked, History};
+use crate::history::{History, ReplayPolicy};
 use hyperverge_protocol::monitor::MonitorSpec;
 use serde::{Deserialize, Serialize};
 
@@ -40,7 +40,7 @@ pub struct Report {
 /// Runs the backtest. `sent` are the incidents that really happened.
 pub fn report(question: &Question, history: &History, sent: Vec<Outage>, read: Read) -> Report {
     let Question { proposed, present, from, until, group_wait_ms } = question;
-    let line = |spec| within(run(history, Asked::By(spec), *group_wait_ms, *until), *from);
+    let line = |spec| within(run(history, ReplayPolicy::By(spec), *group_wait_ms, *until), *from);
     let (by_proposed, by_present) = (line(proposed), line(present));
     let against_sent = compare(&by_proposed, &sent);
     let against_present = compare(&by_proposed, &by_present);

@@ -12,7 +12,8 @@ pub struct Read {
     /// Results, including confirmation checks.
     pub results: u64,
     /// How many of them are confirmation checks.
-    pub bursts: u64,
+    #[serde(rename = "bursts")]
+    pub confirmations: u64,
     /// Ranges of slots that were missed.
     pub missed_ranges: u64,
     /// Results that are left out because their time is not known.
@@ -45,7 +46,7 @@ pub fn unknowable(
             unseen.join(", ")
         ));
     }
-    said.push(match read.bursts {
+    said.push(match read.confirmations {
         0 => "No confirmation checks were made. They might have detected outages sooner.".into(),
         checks => format!(
             "{checks} results are from confirmation checks of that time. This policy might have \

@@ -1,22 +1,22 @@
-//! Remembers which checks of a burst were counted.
+//! Remembers which checks of a confirmation were counted.
 //!
-//! Two checks of a burst may run at the same time, and batches may arrive in another order. So a
-//! check may arrive after one with a higher index.
+//! Two checks of a confirmation may run at the same time, and batches may arrive in another order.
+//! So a check may arrive after one with a higher index.
 
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-/// One check of a burst.
+/// One check of a confirmation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct BurstMark {
+pub struct ConfirmationMark {
     pub id: Uuid,
     /// The first check has the index 1.
     pub index: u32,
 }
 
-/// The checks of one burst that were counted.
+/// The checks of one confirmation that were counted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct BurstMarks {
+pub struct ConfirmationMarks {
     pub id: Uuid,
     /// The highest index that was counted.
     pub index: u32,
@@ -25,18 +25,18 @@ pub struct BurstMarks {
     pub below: u64,
 }
 
-impl BurstMarks {
-    fn one(mark: BurstMark) -> Self {
+impl ConfirmationMarks {
+    fn one(mark: ConfirmationMark) -> Self {
         Self { id: mark.id, index: mark.index, below: 1 }
     }
 
     /// Whether `mark` was counted.
-    pub(super) fn holds(self, mark: BurstMark) -> bool {
+    pub(super) fn holds(self, mark: ConfirmationMark) -> bool {
         let below = self.index.checked_sub(mark.index).filter(|_| self.id == mark.id);
         below.is_some_and(|below| self.below.checked_shr(below).is_none_or(|bits| bits & 1 == 1))
     }
 
-    fn with(self, mark: BurstMark) -> Self {
+    fn with(self, mark: ConfirmationMark) -> Self {
         match mark.index.checked_sub(self.index) {
             Some(more) => {
                 let below = self.below.checked_shl(more).unwrap_or(0) | 1;
@@ -49,16 +49,16 @@ impl BurstMarks {
         }
     }
 
-    /// Adds the newest check that was counted. A check of another burst replaces the marks.
-    pub(super) fn newest(known: Option<Self>, mark: Option<BurstMark>) -> Option<Self> {
+    /// Adds the newest check that was counted. A check of another confirmation replaces the marks.
+    pub(super) fn newest(known: Option<Self>, mark: Option<ConfirmationMark>) -> Option<Self> {
         let Some(mark) = mark else { return known };
         let same = known.filter(|known| known.id == mark.id);
         Some(same.map_or_else(|| Self::one(mark), |known| known.with(mark)))
     }
 
-    /// Adds a check that started before the newest counted one. A check of an older burst changes
-    /// nothing.
-    pub(super) fn overtaken(known: Option<Self>, mark: Option<BurstMark>) -> Option<Self> {
+    /// Adds a check that started before the newest counted one. A check of an older confirmation
+    /// changes nothing.
+    pub(super) fn overtaken(known: Option<Self>, mark: Option<ConfirmationMark>) -> Option<Self> {
         let Some(mark) = mark else { return known };
         Some(known.map_or_else(
             || Self::one(mark),
@@ -76,17 +76,17 @@ mod tests {
         #[test]
         fn each_check_is_counted_once_in_any_order(indices in prop::collection::vec(1u32..60, 0..90)) {
             let id = Uuid::from_u128(1);
-            let mut marks: Option<BurstMarks> = None;
+            let mut marks: Option<ConfirmationMarks> = None;
             let mut counted = std::collections::BTreeSet::new();
             for index in indices {
-                let mark = BurstMark { id, index };
+                let mark = ConfirmationMark { id, index };
                 prop_assert_eq!(
                     marks.is_some_and(|marks| marks.holds(mark)),
                     !counted.insert(index)
                 );
-                marks = BurstMarks::newest(marks, Some(mark));
+                marks = ConfirmationMarks::newest(marks, Some(mark));
             }
-            let other = BurstMark { id: Uuid::from_u128(2), index: 1 };
+            let other = ConfirmationMark { id: Uuid::from_u128(2), index: 1 };
             prop_assert!(!marks.is_some_and(|marks| marks.holds(other)));
         }
     }
@@ -94,8 +94,8 @@ mod tests {
     #[test]
     fn what_lies_far_below_counts_as_counted() {
         let id = Uuid::from_u128(1);
-        let marks = BurstMarks::newest(None, Some(BurstMark { id, index: 100 }));
-        let holds = |index| marks.is_some_and(|marks| marks.holds(BurstMark { id, index }));
+        let marks = ConfirmationMarks::newest(None, Some(ConfirmationMark { id, index: 100 }));
+        let holds = |index| marks.is_some_and(|marks| marks.holds(ConfirmationMark { id, index }));
         assert_eq!([36, 37, 99, 100].map(holds), [true, false, false, true]);
     }
 }

@@ -4,13 +4,13 @@
 //!    region that is steadily up has no row.
 //! 2. [`view()`] derives the region's present state from its assignment, its agent's progress and
 //!    the row. A region without data is `unknown`, never up or down.
-//! 3. [`burst`] decides whether a first failure requests confirmation checks from every region.
+//! 3. [`confirmation`] decides whether a first failure requests confirmation checks from every region.
 //! 4. [`evaluate`] compares the failing regions with the quorum.
 //!
 //! The quorum counts all regions of a monitor, also those without data. Therefore a faulty agent
 //! never makes a quorum easier to reach.
 
-pub mod burst;
+pub mod confirmation;
 mod marks;
 mod streak;
 mod verdict;
@@ -19,7 +19,7 @@ mod view;
 use crate::words::words;
 use hyperverge_protocol::monitor::MonitorSpec;
 
-pub use marks::{BurstMark, BurstMarks};
+pub use marks::{ConfirmationMark, ConfirmationMarks};
 pub use streak::{
     CheckReport, HISTORY_AFTER_MS, Newest, SlotReport, StateRow, StreakCounter, Taken,
     is_inconclusive,

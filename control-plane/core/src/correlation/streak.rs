@@ -15,7 +15,7 @@
 //! time, such as a confirmation check beside one that hangs, and may end in another order. A late
 //! report joins the streak that it belongs to, see [`StreakCounter::step`].
 
-use super::{BurstMark, BurstMarks, DISTRUSTED, RegionState, Thresholds};
+use super::{ConfirmationMark, ConfirmationMarks, DISTRUSTED, RegionState, Thresholds};
 use hyperverge_protocol::outcome::Outcome;
 use serde::{Deserialize, Serialize};
 
@@ -42,8 +42,9 @@ pub struct StateRow {
     /// Start of the newest observation that broke a streak, such as a success after failures.
     /// Observations that started before it belong to no streak.
     pub broken_at: Option<i64>,
-    /// The counted checks of the newest burst.
-    pub burst: Option<BurstMarks>,
+    /// The counted checks of the newest confirmation.
+    #[serde(rename = "burst")]
+    pub confirmation: Option<ConfirmationMarks>,
     /// Start of the newest conclusive observation.
     pub observed_at: Option<i64>,
     pub reason: Option<String>,
@@ -94,7 +95,8 @@ pub struct CheckReport {
     pub slot: i64,
     /// `None` for a scheduled check.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub burst: Option<BurstMark>,
+    #[serde(rename = "burst")]
+    pub confirmation: Option<ConfirmationMark>,
     pub started_at: i64,
     pub outcome: Outcome,
     pub reason: Option<String>,
@@ -241,7 +243,7 @@ impl StreakCounter {
         let ahead = |at: i64| at.saturating_sub(now) > AHEAD_MS;
         self.newest = self.newest.filter(|newest| !ahead(newest.started_at));
         if let Some(row) = self.row.take_if(|row| row.newest_at.is_some_and(ahead)) {
-            let row = StateRow { newest_at: None, broken_at: None, burst: None, ..row };
+            let row = StateRow { newest_at: None, broken_at: None, confirmation: None, ..row };
             self.row = Some(StateRow { newest_slot: i64::MIN, ..row.unknown() });
         }
     }
@@ -254,10 +256,10 @@ impl StreakCounter {
     }
 
     fn is_known(&self, sight: &CheckReport) -> bool {
-        match sight.burst {
+        match sight.confirmation {
             None => self.newest_slot().is_some_and(|slot| sight.slot <= slot),
             Some(mark) => {
-                let marks = self.row.as_ref().and_then(|row| row.burst);
+                let marks = self.row.as_ref().and_then(|row| row.confirmation);
                 marks.is_some_and(|marks| marks.holds(mark))
             }
         }
@@ -291,7 +293,7 @@ impl StreakCounter {
             }
         }
         row.newest_slot = row.newest_slot.max(slot);
-        row.burst = BurstMarks::overtaken(row.burst, sight.burst);
+        row.confirmation = ConfirmationMarks::overtaken(row.confirmation, sight.confirmation);
         Taken::Counted
     }
 
@@ -323,7 +325,7 @@ impl StreakCounter {
         if let Some(row) = &mut self.row {
             row.newest_slot = slot;
             row.newest_at = Some(sight.started_at);
-            row.burst = BurstMarks::newest(row.burst, sight.burst);
+            row.confirmation = ConfirmationMarks::newest(row.confirmation, sight.confirmation);
             if leads_to != Some(RegionState::Unknown) {
                 row.observed_at = Some(sight.started_at);
             }
@@ -337,7 +339,7 @@ impl StreakCounter {
     /// The newest slot after `sight` is counted. A confirmation check does not stand for its slot,
     /// whose scheduled check may still come.
     fn newest_slot_with(&self, sight: &CheckReport) -> i64 {
-        match sight.burst {
+        match sight.confirmation {
             None => sight.slot,
             Some(_) => self.newest_slot().unwrap_or(sight.slot - 1),
         }
@@ -361,7 +363,7 @@ impl StreakCounter {
             newest_slot: slot,
             newest_at: newest.map(|newest| newest.started_at),
             broken_at,
-            burst: None,
+            confirmation: None,
             observed_at: newest.map(|newest| newest.started_at),
             reason: None,
             message: None,

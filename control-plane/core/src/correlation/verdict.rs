@@ -28,7 +28,7 @@ pub struct Evaluation {
 
 impl Evaluation {
     /// When the first region went down, for an incident below the quorum.
-    pub fn first_hurt(&self) -> Option<i64> {
+    pub fn first_failing(&self) -> Option<i64> {
         self.of(RegionState::Down).filter_map(|region| region.since).min()
     }
 
@@ -67,10 +67,10 @@ pub fn evaluate(regions: Vec<RegionView>, quorum: Quorum) -> Evaluation {
     } else {
         Verdict::Unknown
     };
-    let hurt = down + degraded;
-    let scope = match hurt {
+    let failing = down + degraded;
+    let scope = match failing {
         0 => None,
-        _ if hurt < needed => Some(Scope::Local),
+        _ if failing < needed => Some(Scope::Local),
         _ if up > 0 => Some(Scope::Regional),
         _ => Some(Scope::Global),
     };
@@ -105,8 +105,8 @@ fn since(regions: &[RegionView], verdict: Verdict, seats: u32, needed: u32) -> O
 fn cause(regions: &[RegionView]) -> Option<String> {
     for state in [RegionState::Down, RegionState::Degraded] {
         let mut votes: BTreeMap<&str, u32> = BTreeMap::new();
-        let hurting = regions.iter().filter(|region| region.state == state);
-        for reason in hurting.filter_map(|region| region.reason.as_deref()) {
+        let failing = regions.iter().filter(|region| region.state == state);
+        for reason in failing.filter_map(|region| region.reason.as_deref()) {
             *votes.entry(reason).or_default() += 1;
         }
         // Ties go to the first word by name, so that the result is stable.

@@ -37,7 +37,8 @@ pub struct SeatAssignment {
     pub complete_through: Option<i64>,
     /// The agent fails targets that others see healthy (`vantage`), so its results do not count.
     #[serde(default)]
-    pub discredited: bool,
+    #[serde(rename = "discredited")]
+    pub distrusted: bool,
 }
 
 /// The present state of a region.
@@ -81,7 +82,7 @@ fn alone(seat: &Seat, stale_after_ms: i64, now: i64) -> RegionView {
     };
     let unknown = |reason, since| tells(RegionState::Unknown, since, Some(reason));
     let Some(held) = &seat.held else { return unknown("unassigned", None) };
-    if held.discredited {
+    if held.distrusted {
         return unknown(DISTRUSTED, None);
     }
     let begun = held.slots.due(held.first_slot);
@@ -179,7 +180,7 @@ mod tests {
                 slots: Slots { anchor_ms: 0, interval_ms: 1_000 },
                 predecessor_through: None,
                 complete_through: Some(NOW - 700),
-                discredited: true,
+                distrusted: true,
             }),
             row: row.map(|(failures, reason, at)| StateRow {
                 revision: 1,
@@ -191,7 +192,7 @@ mod tests {
                 newest_slot: 1,
                 newest_at: None,
                 broken_at: None,
-                burst: None,
+                confirmation: None,
                 observed_at: Some(at),
                 reason: Some(reason.to_owned()),
                 message: None,
@@ -208,7 +209,7 @@ mod tests {
     fn only_a_region_that_is_well_is_degraded_by_a_difference() {
         let differs = Differing { since: 7, reason: "body_differs".into(), message: "a".into() };
         let mut seat = seat(None);
-        seat.held.as_mut().expect("set").discredited = false;
+        seat.held.as_mut().expect("set").distrusted = false;
         seat.differs = Some(differs);
         let seen = view(&seat, 5_000, NOW);
         assert_eq!((seen.state, seen.since), (RegionState::Degraded, Some(7)));

@@ -1,33 +1,33 @@
 //! Decides which monitors request confirmation checks, because one of their regions began to fail.
 //!
-//! A burst is one round of confirmation checks in every region of a monitor. If several regions
-//! begin to fail, one burst is enough. The first region that may request it does, because the agent
-//! of another may be distrusted or may have reached its limit.
+//! A confirmation is one round of checks in every region of a monitor. If several regions
+//! begin to fail, one confirmation is enough. The first region that may request it does, because
+//! the agent of another may be distrusted or may have reached its limit.
 //!
-//! Each new burst counts towards the limits of the next. So a batch with a thousand first failures
-//! requests no more bursts than a thousand batches with one each.
+//! Each new confirmation counts towards the limits of the next. So a batch with a thousand first
+//! failures requests no more confirmations than a thousand batches with one each.
 
 use super::{FailureStreak, MonitorChanges, WatchedMonitor};
 use crate::correlation::Evaluation;
-use crate::correlation::burst::{Decision, Input, Last, Recent, SkipReason, ask};
+use crate::correlation::confirmation::{Decision, Input, Last, Recent, SkipReason, ask};
 use hyperverge_protocol::BURST_CAPABILITY;
 use hyperverge_protocol::limits::BURST_LIFE;
 use std::collections::BTreeMap;
 use uuid::Uuid;
 
-/// The recent bursts of one organisation, and the agents that can run new ones.
+/// The recent confirmations of one organisation, and the agents that can run new ones.
 #[derive(Debug, Clone, Default)]
-pub struct BurstBudget {
-    /// How many bursts were requested recently, by the agent that failed and the host.
+pub struct ConfirmationBudget {
+    /// How many confirmations were requested recently, by the agent that failed and the host.
     pub recent: Vec<(String, String, u32)>,
-    /// Each monitor's newest burst, with the revision that it checked.
+    /// Each monitor's newest confirmation, with the revision that it checked.
     pub newest: BTreeMap<Uuid, (i64, Last)>,
-    pub targets: Vec<BurstTarget>,
+    pub targets: Vec<ConfirmationTarget>,
 }
 
 /// An agent that can run confirmation checks of a monitor.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct BurstTarget {
+pub struct ConfirmationTarget {
     pub monitor_id: Uuid,
     /// The revision of the assignment.
     pub revision: i64,
@@ -36,9 +36,9 @@ pub struct BurstTarget {
     pub capabilities: Vec<String>,
 }
 
-/// A burst to request.
+/// A confirmation to request.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct NewBurst {
+pub struct NewConfirmation {
     pub id: Uuid,
     pub monitor_id: Uuid,
     pub revision: i64,
@@ -53,27 +53,27 @@ pub struct NewBurst {
     pub expires_at: i64,
 }
 
-/// A failure that requests no burst.
+/// A failure that requests no confirmation.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct SkippedBurst {
+pub struct SkippedConfirmation {
     pub monitor_id: Uuid,
     pub region_id: Uuid,
     pub agent_id: String,
     pub reason: SkipReason,
 }
 
-/// The bursts to request, and those that were skipped.
+/// The confirmations to request, and those that were skipped.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Confirmations {
     /// Each with its regions and their agents.
-    pub asked: Vec<(NewBurst, Vec<(Uuid, String)>)>,
-    pub skipped: Vec<SkippedBurst>,
+    pub asked: Vec<(NewConfirmation, Vec<(Uuid, String)>)>,
+    pub skipped: Vec<SkippedConfirmation>,
 }
 
 /// Decides about all monitors of one organisation that were evaluated together.
 pub fn confirm<'a>(
     evaluated: impl Iterator<Item = (&'a WatchedMonitor, &'a MonitorChanges)>,
-    mut budget: BurstBudget,
+    mut budget: ConfirmationBudget,
     new_id: &mut dyn FnMut() -> Uuid,
     now: i64,
 ) -> Confirmations {
@@ -90,11 +90,11 @@ pub fn confirm<'a>(
                 }
             }
         });
-        if let Some((burst, regions)) = asked {
-            budget.recent.push((burst.agent_id.clone(), burst.host.clone(), 1));
-            confirmations.asked.push((burst, regions));
+        if let Some((confirmation, regions)) = asked {
+            budget.recent.push((confirmation.agent_id.clone(), confirmation.host.clone(), 1));
+            confirmations.asked.push((confirmation, regions));
         } else if let Some((streak, reason)) = skipped {
-            confirmations.skipped.push(SkippedBurst {
+            confirmations.skipped.push(SkippedConfirmation {
                 monitor_id: monitor.monitor_id,
                 region_id: streak.region_id,
                 agent_id: streak.agent_id.clone(),
@@ -105,7 +105,7 @@ pub fn confirm<'a>(
     confirmations
 }
 
-impl BurstBudget {
+impl ConfirmationBudget {
     fn decide(
         &self,
         monitor: &WatchedMonitor,
@@ -113,12 +113,12 @@ impl BurstBudget {
         streak: &FailureStreak,
         new_id: &mut dyn FnMut() -> Uuid,
         now: i64,
-    ) -> Result<(NewBurst, Vec<(Uuid, String)>), SkipReason> {
+    ) -> Result<(NewConfirmation, Vec<(Uuid, String)>), SkipReason> {
         let spec = &monitor.spec;
         let host = spec.asked_host();
         let seat = monitor.seats.iter().find(|seat| seat.region_id == Some(streak.region_id));
         let last = self.newest.get(&monitor.monitor_id).map(|(revision, last)| {
-            // A burst of another revision confirms nothing about this one.
+            // A confirmation of another revision confirms nothing about this one.
             Last { active: last.active && *revision == monitor.revision, ..*last }
         });
         let input = Input {
@@ -126,9 +126,9 @@ impl BurstBudget {
             fail_after: spec.policy.fail_after.max(1),
             timeout_ms: i64::try_from(spec.timeout().0.as_millis()).unwrap_or(i64::MAX),
             evaluation: evaluation.clone(),
-            discredited: seat
+            distrusted: seat
                 .and_then(|seat| seat.held.as_ref())
-                .is_some_and(|held| held.discredited),
+                .is_some_and(|held| held.distrusted),
             last,
             streak_began: streak.began_at,
             recent: self.recent(&streak.agent_id, &host),
@@ -142,7 +142,7 @@ impl BurstBudget {
             return Err(SkipReason::NobodyToAsk);
         }
         let life = i64::try_from(BURST_LIFE.as_millis()).unwrap_or(i64::MAX);
-        let burst = NewBurst {
+        let confirmation = NewConfirmation {
             id: new_id(),
             monitor_id: monitor.monitor_id,
             revision: monitor.revision,
@@ -153,7 +153,7 @@ impl BurstBudget {
             asked_at: now,
             expires_at: expires_at.min(now.saturating_add(life)),
         };
-        Ok((burst, regions))
+        Ok((confirmation, regions))
     }
 
     fn recent(&self, agent_id: &str, host: &str) -> Recent {
@@ -168,9 +168,9 @@ impl BurstBudget {
         }
     }
 
-    /// The regions of `monitor` whose agents support bursts.
+    /// The regions of `monitor` whose agents support confirmations.
     fn regions(&self, monitor: &WatchedMonitor) -> Vec<(Uuid, String)> {
-        let able = |to: &&BurstTarget| {
+        let able = |to: &&ConfirmationTarget| {
             (to.monitor_id, to.revision) == (monitor.monitor_id, monitor.revision)
                 && to.capabilities.iter().any(|word| word == BURST_CAPABILITY)
         };

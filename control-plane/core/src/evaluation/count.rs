@@ -1,7 +1,8 @@
 //! Counts the reports of one region.
 
 use crate::correlation::{
-    CheckReport, Newest, SlotReport, StateRow, StreakCounter, Thresholds, burst, is_inconclusive,
+    CheckReport, Newest, SlotReport, StateRow, StreakCounter, Thresholds, confirmation,
+    is_inconclusive,
 };
 
 /// A region's state after its reports.
@@ -28,12 +29,12 @@ pub fn count_reports(
     for report in reports {
         counter.step(report, now);
         // A failed confirmation check does not request further ones.
-        let SlotReport::Check(CheckReport { burst: None, started_at, .. }) = report else {
+        let SlotReport::Check(CheckReport { confirmation: None, started_at, .. }) = report else {
             continue;
         };
         let failures = counter.row().map_or(0, |row| row.failures);
         asks |= failing_since(counter.row()).is_some_and(|began| {
-            burst::may_ask(failures, thresholds.fail_after, began, *started_at)
+            confirmation::may_ask(failures, thresholds.fail_after, began, *started_at)
         });
     }
     let row = counter.into_row();

@@ -35,10 +35,10 @@ pub fn evaluate(
         labels: monitor.spec.labels.clone(),
         flap: flap::Rule::of(&monitor.spec.policy.flap),
         turns: next.turns,
-        hold_until: next.hold_until,
+        settle_until: next.settle_until,
     };
-    let Plan { change, hold_until, turns } = plan(&input, now);
-    (next.hold_until, next.turns) = (hold_until, turns);
+    let Plan { change, settle_until, turns } = plan(&input, now);
+    (next.settle_until, next.turns) = (settle_until, turns);
     if next != *state {
         next.generation = state.generation + 1;
         changes.state = Some(next);

@@ -21,7 +21,10 @@ use hyperverge_protocol::monitor::MonitorSpec;
 use std::sync::Arc;
 use uuid::Uuid;
 
-pub use confirm::{BurstBudget, BurstTarget, Confirmations, NewBurst, SkippedBurst, confirm};
+pub use confirm::{
+    ConfirmationBudget, ConfirmationTarget, Confirmations, NewConfirmation, SkippedConfirmation,
+    confirm,
+};
 pub use count::{Counted, count_reports};
 pub use evaluate::evaluate;
 pub use vote::vote;
@@ -49,7 +52,7 @@ pub struct MonitorState {
     /// When its incidents last opened or resolved, the oldest first.
     pub turns: Vec<Turn>,
     /// The monitor flaps, so its incident does not resolve before this time.
-    pub hold_until: Option<i64>,
+    pub settle_until: Option<i64>,
 }
 
 /// Everything that a decision about one monitor depends on.

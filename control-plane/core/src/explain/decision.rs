@@ -58,7 +58,7 @@ pub fn asked(evidence: &Value) -> Option<Input> {
 pub fn decided_again(stored: &Stored<'_>) -> Decided {
     match stored.kind.parse() {
         Ok(EventKind::Acknowledged | EventKind::Comment) => nobody("a person did it"),
-        Ok(EventKind::Paged | EventKind::Held | EventKind::Grouped)
+        Ok(EventKind::Paged | EventKind::Delayed | EventKind::Grouped)
             if stored.evidence.get("plan").is_some() =>
         {
             answer(stored, planners::paging(stored.evidence, stored.at))

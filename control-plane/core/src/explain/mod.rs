@@ -12,13 +12,13 @@
 
 mod company;
 mod decision;
+mod headline;
 mod moment;
-mod night;
 mod planners;
 mod votes;
 
 pub use company::{Role, in_company};
 pub use decision::{Decided, Replayed, Stored, asked, decided_again};
-pub use moment::{At, Told, why_at};
-pub use night::{Night, NoticeStands, incident_headline};
+pub use headline::{HeadlineInput, NoticeStands, incident_headline};
+pub use moment::{At, NotificationState, why_at};
 pub use votes::{Vote, votes};

@@ -14,12 +14,12 @@ pub struct At<'a> {
     pub evaluation: Option<&'a Evaluation>,
     /// With the streaks, if they are known.
     pub seats: &'a [Seat],
-    pub told: Told<'a>,
+    pub notified: NotificationState<'a>,
 }
 
 /// How people had been notified by then.
 #[derive(Debug, Clone, Copy)]
-pub enum Told<'a> {
+pub enum NotificationState<'a> {
     /// No incident was open.
     NoIncident,
     /// An incident was open, and people had been notified at this time.
@@ -40,35 +40,39 @@ pub fn why_at(at: &At<'_>) -> String {
     let Some(spec) = at.spec else {
         return format!("No notification: {name} was disabled or did not exist.");
     };
-    let Some(evaluation) = at.evaluation else { return forgotten(name, spec, at.told) };
+    let Some(evaluation) = at.evaluation else { return forgotten(name, spec, at.notified) };
     let seen = seen(name, spec, evaluation, at.seats);
     // If the monitor is up by its quorum, at most routes are notified. Otherwise its channels are.
     let is_up = evaluation.verdict == Verdict::Up;
-    match at.told {
-        Told::Quietly { at } if is_up => {
+    match at.notified {
+        NotificationState::Quietly { at } if is_up => {
             format!("Only a low-priority notification had been sent, at {at}: {seen}.")
         }
-        Told::Paged { at } | Told::Quietly { at } => {
+        NotificationState::Paged { at } | NotificationState::Quietly { at } => {
             format!("People had been notified at {at}; {seen}.")
         }
-        Told::Waits { why } => {
+        NotificationState::Waits { why } => {
             format!("No notification yet: {seen}; the notification waited: {why}.")
         }
-        Told::Nobody { why } if !is_up => format!("Nobody was notified: {seen}; {why}."),
-        Told::NoIncident if !is_up => format!("No notification yet: {seen}."),
-        Told::Nobody { .. } | Told::NoIncident => format!("No notification: {seen}."),
+        NotificationState::Nobody { why } if !is_up => {
+            format!("Nobody was notified: {seen}; {why}.")
+        }
+        NotificationState::NoIncident if !is_up => format!("No notification yet: {seen}."),
+        NotificationState::Nobody { .. } | NotificationState::NoIncident => {
+            format!("No notification: {seen}.")
+        }
     }
 }
 
 /// Incidents are stored longer than results. What a job reported is listed elsewhere.
-fn forgotten(name: &str, spec: &MonitorSpec, told: Told<'_>) -> String {
-    let known = match told {
-        Told::NoIncident => format!("No notification: no incident of {name} was open"),
-        Told::Paged { at } | Told::Quietly { at } => {
+fn forgotten(name: &str, spec: &MonitorSpec, notified: NotificationState<'_>) -> String {
+    let known = match notified {
+        NotificationState::NoIncident => format!("No notification: no incident of {name} was open"),
+        NotificationState::Paged { at } | NotificationState::Quietly { at } => {
             format!("People had been notified of {name} at {at}")
         }
-        Told::Waits { why } => format!("No notification of {name} yet: {why}"),
-        Told::Nobody { why } => format!("Nobody was notified of {name}: {why}"),
+        NotificationState::Waits { why } => format!("No notification of {name} yet: {why}"),
+        NotificationState::Nobody { why } => format!("Nobody was notified of {name}: {why}"),
     };
     if spec.kind == Kind::Heartbeat {
         return format!("{known}. Its page lists what the job reported.");

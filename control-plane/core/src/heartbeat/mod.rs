@@ -164,7 +164,7 @@ pub fn seat(revision: i64, standing: Standing, now: i64) -> Seat {
         newest_slot: 0,
         newest_at: None,
         broken_at: None,
-        burst: None,
+        confirmation: None,
         observed_at: Some(now),
         reason: Some(fault.reason.word.to_owned()),
         message: Some(fault.message),
@@ -175,7 +175,7 @@ pub fn seat(revision: i64, standing: Standing, now: i64) -> Seat {
         slots: Slots { anchor_ms: 0, interval_ms: 1_000 },
         predecessor_through: None,
         complete_through: Some(now),
-        discredited: false,
+        distrusted: false,
     };
     Seat { region: JOB.to_owned(), region_id: None, held: Some(held), row, differs: None }
 }

@@ -5,8 +5,8 @@
 //! [`StreakCounter`], [`view`] and [`evaluate`] as at that time. `explain` uses it to show the
 //! state at a given time, and `backtest` to show what another policy would have decided.
 //!
-//! What was never stored cannot be replayed: whether the control plane was running, and bursts that
-//! nobody requested.
+//! What was never stored cannot be replayed: whether the control plane was running, and
+//! confirmations that nobody requested.
 //!
 //! [`StreakCounter`]: crate::correlation::StreakCounter
 //! [`view`]: crate::correlation::view
@@ -20,7 +20,7 @@ use hyperverge_protocol::monitor::MonitorSpec;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-pub use replay::{Asked, Replay};
+pub use replay::{Replay, ReplayPolicy};
 
 /// What is stored of one monitor.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -36,7 +36,8 @@ pub struct History {
     /// How far agents had reported, besides what the reports of this monitor show.
     pub marks: Vec<Mark>,
     /// When agents were distrusted.
-    pub discredits: Vec<Discredit>,
+    #[serde(rename = "discredits")]
+    pub distrust_periods: Vec<DistrustPeriod>,
 }
 
 /// A specification that the monitor had.
@@ -120,13 +121,13 @@ pub struct Mark {
 
 /// An agent was distrusted for a time.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Discredit {
+pub struct DistrustPeriod {
     pub agent_id: String,
     pub from: i64,
     pub until: Option<i64>,
 }
 
-impl Discredit {
+impl DistrustPeriod {
     /// Whether it ended after `since` and by `now`.
     fn ended(&self, since: i64, now: i64) -> bool {
         self.until.is_some_and(|until| since < until && until <= now)
@@ -151,11 +152,11 @@ impl History {
         self.tenures.iter().rfind(|tenure| tenure.region_id == region_id && tenure.holds(now))
     }
 
-    fn is_discredited(&self, agent_id: &str, now: i64) -> bool {
-        self.discredits.iter().any(|discredit| {
-            discredit.agent_id == agent_id
-                && discredit.from <= now
-                && discredit.until.is_none_or(|until| until > now)
+    fn is_distrusted(&self, agent_id: &str, now: i64) -> bool {
+        self.distrust_periods.iter().any(|period| {
+            period.agent_id == agent_id
+                && period.from <= now
+                && period.until.is_none_or(|until| until > now)
         })
     }
 
@@ -168,8 +169,8 @@ impl History {
         for place in &self.regions {
             turns.extend([place.first_agent_at, place.retired_at].into_iter().flatten());
         }
-        for discredit in &self.discredits {
-            turns.extend([Some(discredit.from), discredit.until].into_iter().flatten());
+        for period in &self.distrust_periods {
+            turns.extend([Some(period.from), period.until].into_iter().flatten());
         }
         turns.sort_unstable();
         turns.dedup();

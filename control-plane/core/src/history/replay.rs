@@ -14,7 +14,7 @@ use uuid::Uuid;
 
 /// Which policy decides.
 #[derive(Debug, Clone, Copy)]
-pub enum Asked<'a> {
+pub enum ReplayPolicy<'a> {
     /// Each specification, while it was valid.
     AsThen,
     /// The policy and the regions of this one, whenever the monitor was enabled.
@@ -25,7 +25,7 @@ pub enum Asked<'a> {
 #[derive(Debug)]
 pub struct Replay<'a> {
     history: &'a History,
-    asked: Asked<'a>,
+    asked: ReplayPolicy<'a>,
     now: i64,
     /// What is still to come, each in its order.
     arrivals: &'a [Arrival],
@@ -50,7 +50,7 @@ pub struct Replay<'a> {
 
 impl<'a> Replay<'a> {
     /// Starts before the first event of `history`.
-    pub fn new(history: &'a History, asked: Asked<'a>) -> Self {
+    pub fn new(history: &'a History, asked: ReplayPolicy<'a>) -> Self {
         let mut turns = history.turns();
         turns.reverse();
         Self {
@@ -120,8 +120,8 @@ impl<'a> Replay<'a> {
     pub fn spec(&self) -> Option<&'a MonitorSpec> {
         let revision = self.in_force().filter(|revision| revision.spec.enabled)?;
         match self.asked {
-            Asked::AsThen => Some(&revision.spec),
-            Asked::By(spec) => Some(spec),
+            ReplayPolicy::AsThen => Some(&revision.spec),
+            ReplayPolicy::By(spec) => Some(spec),
         }
     }
 
@@ -162,7 +162,7 @@ impl<'a> Replay<'a> {
         let Some(now) = self.in_force() else { return Some(Ending::Deleted) };
         match (self.asked, Ending::of(before, &now.spec)) {
             // The proposed policy has its own regions, which never change.
-            (Asked::By(_), Some(Ending::Rescoped)) => None,
+            (ReplayPolicy::By(_), Some(Ending::Rescoped)) => None,
             (_, ending) => ending,
         }
     }
@@ -170,11 +170,11 @@ impl<'a> Replay<'a> {
     /// Resets the rows of agents that are trusted again. Their earlier results do not count.
     fn doubt(&mut self, since: i64) {
         let (history, now) = (self.history, self.now);
-        for discredit in history.discredits.iter().filter(|one| one.ended(since, now)) {
+        for period in history.distrust_periods.iter().filter(|one| one.ended(since, now)) {
             for (region_id, row) in &mut self.rows {
                 let holder = history.tenure(*region_id, now).map(|tenure| &tenure.agent_id);
                 let says = row.state != RegionState::Up || row.failures > 0;
-                if holder == Some(&discredit.agent_id) && says {
+                if holder == Some(&period.agent_id) && says {
                     *row = row.clone().without_votes();
                 }
             }
@@ -199,7 +199,7 @@ impl<'a> Replay<'a> {
                 slots: tenure.slots,
                 predecessor_through: tenure.predecessor_through,
                 complete_through: self.through.get(tenure.agent_id.as_str()).copied(),
-                discredited: self.history.is_discredited(&tenure.agent_id, self.now),
+                distrusted: self.history.is_distrusted(&tenure.agent_id, self.now),
             });
             let row = region_id.and_then(|id| self.rows.get(&id)).cloned();
             self.seats.push(Seat { region: name, region_id, held, row, differs: None });
@@ -275,7 +275,7 @@ impl<'a> Replay<'a> {
     fn remember(&mut self, arrival: &Arrival) {
         let SlotReport::Check(sight) = &arrival.step else { return };
         // A confirmation check does not stand for its slot, whose scheduled check may still come.
-        let own = sight.burst.is_none().then_some(sight.slot);
+        let own = sight.confirmation.is_none().then_some(sight.slot);
         let seen = Newest { slot: own.unwrap_or(sight.slot - 1), started_at: sight.started_at };
         let newest = self.newest.entry((arrival.region_id, arrival.revision)).or_insert(seen);
         newest.slot = newest.slot.max(own.unwrap_or(newest.slot));

@@ -31,11 +31,11 @@ pub fn channel_fails(name: &str, since: i64, why: &str, now: i64) -> Change {
 
 /// Resolves the incident of a channel.
 pub fn channel_works(open: &Open, name: &str, now: i64) -> Change {
-    let told = open.told_quietly;
+    let notified = open.notified_quietly;
     Change {
         kind: EventKind::Resolved,
         summary: format!("the channel {} no longer fails", clean(name)),
-        intent: told.then_some(Intent { kind: NoticeKind::Resolved, due_at: now, quiet: true }),
+        intent: notified.then_some(Intent { kind: NoticeKind::Resolved, due_at: now, quiet: true }),
         reasons: vec!["its receiver accepted one, or somebody changed the channel".to_owned()],
         ..channel_fails(name, open.started_at, "", now)
     }

@@ -35,11 +35,11 @@ pub fn fills_up(days: i64, free_bytes: i64, now: i64) -> Change {
 
 /// Resolves the incident of a disk.
 pub fn has_room(open: &Open, now: i64) -> Change {
-    let told = open.told_quietly;
+    let notified = open.notified_quietly;
     Change {
         kind: EventKind::Resolved,
         summary: "the disk of the database has room again".to_owned(),
-        intent: told.then_some(Intent { kind: NoticeKind::Resolved, due_at: now, quiet: true }),
+        intent: notified.then_some(Intent { kind: NoticeKind::Resolved, due_at: now, quiet: true }),
         reasons: vec!["it will not be full within weeks".to_owned()],
         ..fills_up(0, 0, open.started_at)
     }

@@ -74,7 +74,7 @@ pub enum EventKind {
     /// A notification was written to the outbox.
     Paged,
     /// A notification or the resolution waits.
-    Held,
+    Delayed,
     /// It became part of a group.
     Grouped,
     Comment,
@@ -89,7 +89,7 @@ words!(
     Acknowledged = "acknowledged",
     Resolved = "resolved",
     Paged = "paged",
-    Held = "held",
+    Delayed = "held",
     Grouped = "grouped",
     Comment = "comment"
 );
@@ -114,7 +114,8 @@ pub struct Input {
     pub turns: Vec<flap::Turn>,
     /// The monitor flaps, so its incident does not resolve before this time.
     #[serde(default)]
-    pub hold_until: Option<i64>,
+    #[serde(rename = "hold_until")]
+    pub settle_until: Option<i64>,
     /// Since when the verdict is unknown although results were due.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unknown_since: Option<i64>,
@@ -124,8 +125,9 @@ pub struct Input {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Plan {
     pub change: Option<Change>,
-    /// The new [`Input::hold_until`]. The monitor must be evaluated again then.
-    pub hold_until: Option<i64>,
+    /// The new [`Input::settle_until`]. The monitor must be evaluated again then.
+    #[serde(rename = "hold_until")]
+    pub settle_until: Option<i64>,
     /// The new [`Input::turns`].
     #[serde(default)]
     pub turns: Vec<flap::Turn>,
@@ -151,19 +153,22 @@ pub struct Open {
     /// It was due, but was suppressed by a silence, a maintenance window, a parent or stale
     /// results.
     #[serde(default)]
-    pub opening_held: bool,
+    #[serde(rename = "opening_held")]
+    pub opening_suppressed: bool,
     /// The notification of a widening waits.
     #[serde(default)]
     pub widening_waits: bool,
     /// The widest scope that people were notified of since the quorum was last reached.
     #[serde(default)]
-    pub told: Option<Scope>,
+    #[serde(rename = "told")]
+    pub notified: Option<Scope>,
     /// Its resolution was delayed before, because it flaps.
     #[serde(default)]
     pub flaps: bool,
     /// A notification below the quorum was sent or waits.
     #[serde(default)]
-    pub told_quietly: bool,
+    #[serde(rename = "told_quietly")]
+    pub notified_quietly: bool,
     /// The widest scope it ever had while down.
     pub widest_down: Option<Scope>,
 }
@@ -171,7 +176,7 @@ pub struct Open {
 impl Open {
     /// Whether people were notified that its quorum was reached, or will be.
     fn is_loud(&self) -> bool {
-        self.paged || (self.opening_waits && !self.opening_held)
+        self.paged || (self.opening_waits && !self.opening_suppressed)
     }
 }
 
@@ -198,7 +203,7 @@ impl Change {
     /// Flapping below the quorum does not delay the end of an outage that reaches it.
     pub fn flaps(&self, before: bool) -> bool {
         let pages = |intent: &Intent| intent.kind == NoticeKind::Opened && !intent.quiet;
-        self.kind == EventKind::Held || (before && !self.intent.as_ref().is_some_and(pages))
+        self.kind == EventKind::Delayed || (before && !self.intent.as_ref().is_some_and(pages))
     }
 }
 

@@ -15,12 +15,12 @@ const REWORD_AFTER_MS: i64 = 60_000;
 
 /// Plans the change of the incident at `now`.
 pub fn plan(input: &Input, now: i64) -> Plan {
-    let (change, hold_until) = change_of(input, now);
+    let (change, settle_until) = change_of(input, now);
     let turns = match &change {
         Some(change) => turns(input, change, now),
         None => input.turns.clone(),
     };
-    Plan { change, hold_until, turns }
+    Plan { change, settle_until, turns }
 }
 
 fn change_of(input: &Input, now: i64) -> (Option<Change>, Option<i64>) {
@@ -77,7 +77,7 @@ fn returns(open: &Open, evaluation: &Evaluation) -> bool {
 fn well(input: &Input, open: &Open, now: i64) -> (Option<Change>, Option<i64>) {
     let evaluation = &input.evaluation;
     let latest = now.saturating_add(input.flap.settle_ms);
-    let until = match input.hold_until {
+    let until = match input.settle_until {
         // If the clock was set back, the stored time may be too far away.
         Some(until) => Some(until.min(latest)).filter(|until| now < *until),
         None => {
@@ -89,14 +89,14 @@ fn well(input: &Input, open: &Open, now: i64) -> (Option<Change>, Option<i64>) {
         }
     };
     if until.is_some() {
-        return (input.hold_until.is_none().then(|| held(input, open, now)), until);
+        return (input.settle_until.is_none().then(|| delayed_resolution(input, open, now)), until);
     }
     let why = format!("the verdict is up and no region is down: {}", evaluation.arithmetic());
     let unseen = unseen(open, evaluation);
     let summary = match unseen.is_empty() {
         true => {
             // After flapping, the target is up since its resolution was first delayed.
-            let settled = input.hold_until.map(|until| until - input.flap.settle_ms);
+            let settled = input.settle_until.map(|until| until - input.flap.settle_ms);
             let since = settled.or(evaluation.since).filter(|since| *since > open.started_at);
             sentence::recovered(&input.name, open, since.unwrap_or(now))
         }
@@ -112,15 +112,15 @@ fn well(input: &Input, open: &Open, now: i64) -> (Option<Change>, Option<i64>) {
 
 /// Regions that saw it fail and have no data now. Nobody knows whether it recovered there.
 fn unseen<'a>(open: &Open, evaluation: &'a Evaluation) -> Vec<&'a RegionView> {
-    let hurt: BTreeSet<&str> = hurting(&open.regions).map(|(name, _)| name).collect();
-    evaluation.of(RegionState::Unknown).filter(|now| hurt.contains(&*now.region)).collect()
+    let failing: BTreeSet<&str> = failing_regions(&open.regions).map(|(name, _)| name).collect();
+    evaluation.of(RegionState::Unknown).filter(|now| failing.contains(&*now.region)).collect()
 }
 
 /// Delays the resolution, and changes nothing else.
-fn held(input: &Input, open: &Open, now: i64) -> Change {
+fn delayed_resolution(input: &Input, open: &Open, now: i64) -> Change {
     let settle = elapsed(input.flap.settle_ms);
     Change {
-        kind: EventKind::Held,
+        kind: EventKind::Delayed,
         verdict: open.verdict,
         scope: open.scope,
         severity: severity(open.verdict, open.scope, &input.labels),
@@ -155,12 +155,12 @@ fn too_many(input: &Input, open: &Open, now: i64) -> String {
 
 /// Whether nobody was notified, and only distrusted agents saw it fail.
 fn rests_on_nothing(open: &Open, evaluation: &Evaluation) -> bool {
-    let discredited = |name: &str| {
+    let distrusted = |name: &str| {
         let mut regions = evaluation.regions.iter();
         regions.any(|now| now.region == name && now.reason.as_deref() == Some(DISTRUSTED))
     };
-    let mut hurt = hurting(&open.regions).map(|(name, _)| name).peekable();
-    !open.paged && evaluation.down == 0 && hurt.peek().is_some() && hurt.all(discredited)
+    let mut failing = failing_regions(&open.regions).map(|(name, _)| name).peekable();
+    !open.paged && evaluation.down == 0 && failing.peek().is_some() && failing.all(distrusted)
 }
 
 fn withdrawn(input: &Input, open: &Open, now: i64) -> Change {
@@ -174,7 +174,7 @@ fn withdrawn(input: &Input, open: &Open, now: i64) -> Change {
         summary: format!("{name} failed only for distrusted agents"),
         started_at: open.started_at,
         regions: input.evaluation.regions.clone(),
-        intent: open.told_quietly.then_some(Intent {
+        intent: open.notified_quietly.then_some(Intent {
             kind: NoticeKind::Resolved,
             due_at: now,
             quiet: true,
@@ -235,7 +235,7 @@ fn opened(input: &Input, finding: Finding, now: i64) -> Change {
     let intent = Some(Intent { kind: NoticeKind::Opened, due_at, quiet });
     let began = match finding {
         Finding::Down | Finding::Degraded => evaluation.since,
-        Finding::Local | Finding::Unconfirmed => evaluation.first_hurt(),
+        Finding::Local | Finding::Unconfirmed => evaluation.first_failing(),
         Finding::NoData => input.unknown_since,
     };
     change(input, (EventKind::Opened, finding), began.unwrap_or(now), intent, "")
@@ -245,16 +245,17 @@ fn altered(input: &Input, open: &Open, (kind, finding): (EventKind, Finding), no
     let evaluation = &input.evaluation;
     let returns = returns(open, evaluation);
     // A region that only lost its data does not fail.
-    let grew = hurting(&evaluation.regions).count() > hurting(&open.regions).count();
+    let grew =
+        failing_regions(&evaluation.regions).count() > failing_regions(&open.regions).count();
     let everywhere = evaluation.scope == Some(Scope::Global) && grew;
-    let news = returns || (everywhere && open.told != Some(Scope::Global));
+    let news = returns || (everywhere && open.notified != Some(Scope::Global));
     let flaps = || input.flap.flaps(&input.turns, flap::Turn { at: now, loud: true });
     let later = now + input.group_wait_ms;
-    let (intent, held) = if finding != Finding::Down {
+    let (intent, why_silent) = if finding != Finding::Down {
         let is_worse = finding > Finding::stored(open.verdict, open.scope);
         // The notification of the quorum that waits will not be sent. A low-priority one replaces
         // it.
-        let was_down = open.opening_waits && !open.told_quietly;
+        let was_down = open.opening_waits && !open.notified_quietly;
         let intent = Intent { kind: NoticeKind::Opened, due_at: later, quiet: true };
         let is_news = !open.paged && (is_worse || was_down);
         (is_news.then_some(intent), "it did not get worse")
@@ -266,7 +267,7 @@ fn altered(input: &Input, open: &Open, (kind, finding): (EventKind, Finding), no
         (None, "the notification that waits will include it")
     } else if !news {
         (None, "people were notified of this before")
-    } else if (returns || open.told.is_none()) && flaps() {
+    } else if (returns || open.notified.is_none()) && flaps() {
         (None, "it fails and recovers too often to notify people each time")
     } else {
         // Other regions follow within moments, and the same notification covers them.
@@ -276,7 +277,7 @@ fn altered(input: &Input, open: &Open, (kind, finding): (EventKind, Finding), no
     // People are notified of an outage that began with the quorum, not with the first region.
     let began = evaluation.since.filter(|_| returns && !open.paged && !open.opening_waits);
     let started_at = began.unwrap_or(open.started_at);
-    let mut change = change(input, (kind, finding), started_at, intent, held);
+    let mut change = change(input, (kind, finding), started_at, intent, why_silent);
     if let Some(before) = began.map(|began| began - open.started_at).filter(|before| *before > 0) {
         let before = elapsed(before);
         change.reasons.push(format!("before that, it failed below its quorum for {before}"));
@@ -289,7 +290,7 @@ fn change(
     (kind, finding): (EventKind, Finding),
     started_at: i64,
     intent: Option<Intent>,
-    held: &str,
+    why_silent: &str,
 ) -> Change {
     let evaluation = &input.evaluation;
     let (verdict, scope) = (evaluation.verdict, finding.scope(evaluation));
@@ -302,11 +303,11 @@ fn change(
             Finding::NoData => Finding::missing(evaluation),
             _ => cause(input.open.as_ref(), evaluation),
         },
-        summary: sentence::hurts(&input.name, finding, evaluation),
+        summary: sentence::failure(&input.name, finding, evaluation),
         started_at,
         regions: evaluation.regions.clone(),
         intent,
-        reasons: vec![evaluation.arithmetic(), paging(intent, finding, held)],
+        reasons: vec![evaluation.arithmetic(), paging(intent, finding, why_silent)],
     }
 }
 
@@ -318,7 +319,7 @@ fn resolved(
     now: i64,
 ) -> Change {
     let loud = open.paged || open.opening_waits;
-    let intent = (loud || open.told_quietly).then_some(Intent {
+    let intent = (loud || open.notified_quietly).then_some(Intent {
         kind: NoticeKind::Resolved,
         due_at: now,
         quiet: !loud,
@@ -340,13 +341,13 @@ fn resolved(
     }
 }
 
-fn paging(intent: Option<Intent>, finding: Finding, held: &str) -> String {
+fn paging(intent: Option<Intent>, finding: Finding, why_silent: &str) -> String {
     match (intent, finding) {
         (Some(_), Finding::Local) => {
             "below the quorum, only routes with the scope `local` are notified".to_owned()
         }
         (Some(Intent { kind, .. }), _) => format!("a notification is planned ({kind})"),
-        (None, _) => held.to_owned(),
+        (None, _) => why_silent.to_owned(),
     }
 }
 
@@ -355,7 +356,7 @@ fn paging(intent: Option<Intent>, finding: Finding, held: &str) -> String {
 fn changed(open: &Open, evaluation: &Evaluation, now: i64) -> bool {
     let reworded =
         open.cause != cause(Some(open), evaluation) && now - open.changed_at >= REWORD_AFTER_MS;
-    reworded || !hurting(&open.regions).eq(hurting(&evaluation.regions))
+    reworded || !failing_regions(&open.regions).eq(failing_regions(&evaluation.regions))
 }
 
 /// The most frequent cause. If the regions that are down give none at the moment, the cause stays.
@@ -364,7 +365,7 @@ fn cause(open: Option<&Open>, evaluation: &Evaluation) -> Option<String> {
     evaluation.cause.clone().or(before)
 }
 
-fn hurting(regions: &[RegionView]) -> impl Iterator<Item = (&str, RegionState)> {
+fn failing_regions(regions: &[RegionView]) -> impl Iterator<Item = (&str, RegionState)> {
     regions
         .iter()
         .filter(|region| matches!(region.state, RegionState::Down | RegionState::Degraded))

@@ -105,7 +105,7 @@ pub fn back_online(name: &str, known: bool, open: &Open, now: i64) -> Change {
     Change {
         kind: EventKind::Resolved,
         summary,
-        intent: open.told_quietly.then_some(Intent {
+        intent: open.notified_quietly.then_some(Intent {
             kind: NoticeKind::Resolved,
             due_at: now,
             quiet: true,
@@ -115,9 +115,9 @@ pub fn back_online(name: &str, known: bool, open: &Open, now: i64) -> Change {
     }
 }
 
-/// Resolves the incident of a region. `anybody`: the region still has agents. `told`: a
+/// Resolves the incident of a region. `anybody`: the region still has agents. `notified`: a
 /// notification of its beginning was sent or waits.
-pub fn hear_again(name: &str, anybody: bool, started_at: i64, told: bool, now: i64) -> Change {
+pub fn hear_again(name: &str, anybody: bool, started_at: i64, notified: bool, now: i64) -> Change {
     let after = elapsed(now - started_at);
     let (summary, why) = match anybody {
         true => (
@@ -138,7 +138,7 @@ pub fn hear_again(name: &str, anybody: bool, started_at: i64, told: bool, now: i
         summary,
         started_at,
         regions: Vec::new(),
-        intent: told.then_some(Intent { kind: NoticeKind::Resolved, due_at: now, quiet: true }),
+        intent: notified.then_some(Intent { kind: NoticeKind::Resolved, due_at: now, quiet: true }),
         reasons: vec![why.to_owned()],
     }
 }

@@ -7,7 +7,7 @@ use crate::notification::{in_words, seen};
 use crate::time_text::elapsed;
 
 /// `checkout-api is down in 3 of 3 regions: connection refused`.
-pub(super) fn hurts(name: &str, finding: Finding, evaluation: &Evaluation) -> String {
+pub(super) fn failure(name: &str, finding: Finding, evaluation: &Evaluation) -> String {
     let seats = evaluation.seats;
     let failing = || {
         let names = evaluation.of(RegionState::Down).map(|region| region.region.as_str());
@@ -19,8 +19,8 @@ pub(super) fn hurts(name: &str, finding: Finding, evaluation: &Evaluation) -> St
         Finding::Degraded if is_job => "is degraded".to_owned(),
         Finding::Down => format!("is down in {} of {seats} regions", evaluation.down),
         Finding::Degraded => {
-            let hurt = evaluation.down + evaluation.degraded;
-            format!("is degraded in {hurt} of {seats} regions")
+            let affected = evaluation.down + evaluation.degraded;
+            format!("is degraded in {affected} of {seats} regions")
         }
         Finding::Local => {
             format!("fails in {} of {seats} regions ({})", evaluation.down, failing())

@@ -38,7 +38,7 @@ pub struct Incident {
     /// People were notified that its quorum was reached.
     pub paged: bool,
     /// Whether a notification below the quorum was sent.
-    pub told_quietly: bool,
+    pub notified_quietly: bool,
     /// Whether its resolution was delayed once, because it flaps.
     pub flaps: bool,
 }

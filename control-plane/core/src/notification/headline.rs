@@ -52,18 +52,18 @@ pub(super) fn why(notice: &Notice) -> Option<String> {
 
 /// `2 of 3 regions`, if the notification is about regions.
 pub(super) fn extent(notice: &Notice) -> Option<String> {
-    let hurts = |state: &str| match notice.verdict.as_str() {
+    let fails = |state: &str| match notice.verdict.as_str() {
         "unknown" => state == "unknown",
         "degraded" => state == "down" || state == "degraded",
         _ => state == "down",
     };
-    let hurt = notice.regions.iter().filter(|region| hurts(&region.state)).count();
+    let failing = notice.regions.iter().filter(|region| fails(&region.state)).count();
     let all = notice.regions.len();
     if notice.regions.iter().any(|region| region.region == JOB) {
         return None;
     }
     let noun = if all == 1 { "region" } else { "regions" };
-    (notice.subject.kind == "monitor" && hurt > 0).then(|| format!("{hurt} of {all} {noun}"))
+    (notice.subject.kind == "monitor" && failing > 0).then(|| format!("{failing} of {all} {noun}"))
 }
 
 /// How long the target was down, if that is known.

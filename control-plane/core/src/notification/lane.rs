@@ -163,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn an_opening_that_never_arrived_is_told_with_the_end() {
+    fn undelivered_opening_is_included_in_resolution() {
         let failed = LaneRow { attempts: 3, next_at: 60_000, ..opened() };
         for first in [opened(), failed] {
             let plan = plan_lane(&[first.clone(), resolved()], 10);

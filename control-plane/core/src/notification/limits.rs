@@ -59,10 +59,10 @@ pub const ROUTE_CHANNELS: usize = 32;
 /// Labels that a route, silence or maintenance window may name.
 pub const MATCH_LABELS: usize = 32;
 /// Monitors that a silence or maintenance window may name.
-pub const HOLD_MONITORS: usize = 200;
+pub const SUPPRESSION_MONITORS: usize = 200;
 /// A silence's comment or a window's name.
-pub const HOLD_TEXT_CHARS: usize = 500;
+pub const SUPPRESSION_TEXT_CHARS: usize = 500;
 /// How long a silence or maintenance window may last: 400 days, in ms.
-pub const HOLD_LONGEST_MS: i64 = 400 * 86_400_000;
+pub const SUPPRESSION_LONGEST_MS: i64 = 400 * 86_400_000;
 /// How long one occurrence of a repeated maintenance window may last: 7 days, in ms.
 pub const REPEATED_LONGEST_MS: i64 = 7 * 86_400_000;

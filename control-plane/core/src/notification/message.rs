@@ -231,8 +231,8 @@ fn facts(notice: &Notice, opening: Option<&Notice>) -> Vec<Fact> {
     let is_over = notice.kind == NoticeKind::Resolved;
     add("What", Some(what(notice)));
     // At the end, regions only say that they are healthy.
-    let told = opening.filter(|_| is_over).unwrap_or(notice);
-    add("Why", why(told).filter(|_| notice.group.is_none()));
+    let described = opening.filter(|_| is_over).unwrap_or(notice);
+    add("Why", why(described).filter(|_| notice.group.is_none()));
     add("Since", Some(utc(since)));
     add("Until", until.map(utc));
     add("Lasted", lasted(notice));
@@ -391,7 +391,7 @@ mod tests {
     }
 
     #[test]
-    fn a_group_is_told_as_one_thing() {
+    fn group_makes_one_message() {
         let group = NoticeGroup {
             id: Uuid::nil(),
             cause: "host edge.example.com".into(),
@@ -405,18 +405,18 @@ mod tests {
             started_at_ms: None,
             resolved_at_ms: None,
         };
-        let told = |kind| {
+        let composed = |kind| {
             let notice = Notice { group: Some(group.clone()), ..notice(kind) };
             compose(&notice, None, &in_time(&notice))
         };
-        let opened = told(NoticeKind::Opened);
+        let opened = composed(NoticeKind::Opened);
         assert_eq!(opened.headline, "[DOWN] 42 monitors on the host edge.example.com");
         assert_eq!(opened.lead, group.summary);
         assert_eq!(opened.members, ["checkout-api", "search", "and 40 more"]);
-        let widened = told(NoticeKind::Widened);
+        let widened = composed(NoticeKind::Widened);
         assert_eq!(widened.headline, opened.headline, "mail programs keep them together");
         assert_eq!(widened.lead, "checkout-api is down in 2 of 3 regions");
-        let resolved = told(NoticeKind::Resolved);
+        let resolved = composed(NoticeKind::Resolved);
         assert_eq!(resolved.headline, "[RESOLVED] 42 monitors on the host edge.example.com");
     }
 
@@ -436,13 +436,13 @@ mod tests {
             started_at_ms: Some(began - 60_000),
             resolved_at_ms: Some(began + 900_000),
         };
-        let told = |kind, lead_is_over| {
+        let composed = |kind, lead_is_over| {
             let own = notice(kind);
             let resolved_at_ms = if lead_is_over { Some(began + 120_000) } else { None };
             let notice = Notice { group: Some(group.clone()), resolved_at_ms, ..own };
             compose(&notice, None, &in_time(&notice))
         };
-        let resolved = told(NoticeKind::Resolved, true);
+        let resolved = composed(NoticeKind::Resolved, true);
         let lead = "2 monitors on the host edge.example.com: all of it is over after 16m";
         assert_eq!(resolved.lead, lead);
         let fact = |message: &Message, label| {
@@ -452,7 +452,7 @@ mod tests {
         let span = ["Since", "Until", "Lasted"].map(|label| fact(&resolved, label));
         let wanted = ["2026-01-02 03:03:05 UTC", "2026-01-02 03:19:05 UTC", "16m"];
         assert_eq!(span, wanted.map(|text| Some(text.to_owned())));
-        let widened = told(NoticeKind::Widened, true);
+        let widened = composed(NoticeKind::Widened, true);
         let lead = "search is down too. 2 monitors on the host edge.example.com are down";
         assert_eq!(widened.lead, lead);
         let end = (fact(&widened, "Until"), fact(&widened, "Lasted"));

@@ -175,7 +175,7 @@ pub(super) fn clusters(input: &Input, pool: &[usize]) -> Vec<Cluster> {
             .map(|(cause, members)| (cause, run(input, cause, members)))
             .filter(|(cause, members)| {
                 members.len() >= least(input, cause, members)
-                    && is_telling(input, cause, members.len())
+                    && is_likely_cause(input, cause, members.len())
                     && !are_neighbours(input, cause, members)
             })
             .max_by(|(a, left), (b, right)| left.len().cmp(&right.len()).then_with(|| b.cmp(a)));
@@ -227,7 +227,7 @@ fn are_neighbours(input: &Input, cause: &Cause, members: &[usize]) -> bool {
 
 /// Whether enough of the monitors that share the cause fail. A network or region with mostly
 /// healthy monitors is not the cause.
-pub(super) fn is_telling(input: &Input, cause: &Cause, failing: usize) -> bool {
+pub(super) fn is_likely_cause(input: &Input, cause: &Cause, failing: usize) -> bool {
     let population = input.population.get(cause).copied().unwrap_or(0) as usize;
     !is_wide(cause) || failing * 2 >= population
 }

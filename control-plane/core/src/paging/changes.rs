@@ -1,6 +1,6 @@
 //! The changes that follow from a plan.
 
-use super::{HoldReason, Plan, StoredGroup};
+use super::{Plan, StoredGroup, SuppressionReason};
 use crate::notification::{Notice, NoticeKind};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
@@ -21,7 +21,7 @@ pub struct PagingChanges {
     pub settled: Vec<SettledIntent>,
     pub postponed: Vec<PostponedIntent>,
     /// Notifications that are suppressed for a new reason.
-    pub held: Vec<HeldNotice>,
+    pub suppressed: Vec<SuppressedNotice>,
 }
 
 /// Incidents that enter a group.
@@ -31,7 +31,7 @@ pub struct Membership {
     pub incidents: Vec<Uuid>,
     /// Whether the notification of the group, which includes them, has low priority. `None`: they
     /// are only listed.
-    pub told: Option<bool>,
+    pub notified: Option<bool>,
 }
 
 /// A notification for the outbox.
@@ -58,7 +58,7 @@ pub struct TimelineNote {
     /// Channels are notified that its quorum was reached.
     pub paged: bool,
     /// Channels are notified of its beginning below the quorum.
-    pub told_quietly: bool,
+    pub notified_quietly: bool,
 }
 
 impl TimelineNote {
@@ -69,7 +69,7 @@ impl TimelineNote {
         summary: String,
         evidence: Value,
     ) -> Self {
-        Self { incident_id, kind, summary, evidence, paged: false, told_quietly: false }
+        Self { incident_id, kind, summary, evidence, paged: false, notified_quietly: false }
     }
 }
 
@@ -119,10 +119,10 @@ pub struct PostponedIntent {
 
 /// A notification that is suppressed or delayed.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct HeldNotice {
+pub struct SuppressedNotice {
     pub incident_id: Uuid,
     pub kind: NoticeKind,
     pub why: String,
     /// Why it waits, and how many intents wait. `None`: nobody will be notified.
-    pub waits: Option<(HoldReason, u64)>,
+    pub waits: Option<(SuppressionReason, u64)>,
 }

@@ -9,7 +9,7 @@
 
 use super::cause::{self, together};
 use super::stage::{is_known_down, widening};
-use super::{Candidate, Cause, Fold, Form, GroupRef, Holding, Input, Join, Plan};
+use super::{Candidate, Cause, Fold, Form, GroupRef, Input, Join, Plan, SuppressedIntents};
 use crate::correlation::Scope;
 use crate::notification::NoticeKind;
 use crate::words::words;
@@ -27,7 +27,7 @@ pub enum Reach {
 
 /// Why a notification waits.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::VariantArray)]
-pub enum HoldReason {
+pub enum SuppressionReason {
     Silence,
     Maintenance,
     /// A monitor that it depends on is down.
@@ -38,7 +38,7 @@ pub enum HoldReason {
     Group,
 }
 words!(
-    HoldReason,
+    SuppressionReason,
     "reason to suppress a notification",
     Silence = "silence",
     Maintenance = "maintenance",
@@ -109,10 +109,10 @@ impl<'a> EvidenceSelector<'a> {
         let ids: BTreeSet<Uuid> = form.all().collect();
         let shared = self.by_cause.get(&form.cause).map(Vec::as_slice).unwrap_or_default();
         let candidate = |position: &usize| &self.input.candidates[*position];
-        let told = |one: &Candidate| one.paged && !one.resolved && one.waiting.is_empty();
+        let notified = |one: &Candidate| one.paged && !one.resolved && one.waiting.is_empty();
         let mut all: Vec<usize> = shared.to_vec();
         all.retain(|position| {
-            ids.contains(&candidate(position).incident_id) || told(candidate(position))
+            ids.contains(&candidate(position).incident_id) || notified(candidate(position))
         });
         all.sort_by_key(|position| {
             (candidate(position).started_at, candidate(position).incident_id)
@@ -199,8 +199,8 @@ impl<'a> EvidenceSelector<'a> {
                 // each of thousands of single incidents would be stored with a hundred others.
                 for cause in cause::causes(candidate) {
                     let shared = self.by_cause.get(&cause).map(Vec::as_slice).unwrap_or_default();
-                    let telling = cause::is_telling(self.input, &cause, shared.len());
-                    if walked.insert(cause) && telling {
+                    let is_likely = cause::is_likely_cause(self.input, &cause, shared.len());
+                    if walked.insert(cause) && is_likely {
                         near.extend(shared);
                     }
                 }
@@ -251,12 +251,12 @@ impl Plan {
         }
         Self {
             forms: only(&self.forms, |form| {
-                is(&form.lead) || form.members.iter().chain(&form.held).any(is)
+                is(&form.lead) || form.members.iter().chain(&form.suppressed).any(is)
             }),
             joins: only(&self.joins, |join| is(&join.incident_id)),
             sends: only(&self.sends, |send| is(&send.incident_id)),
             folds: only(&self.folds, |fold| is(&fold.incident_id)),
-            holds: only(&self.holds, |hold| is(&hold.incident_id)),
+            suppressions: only(&self.suppressions, |suppression| is(&suppression.incident_id)),
             leaves: only(&self.leaves, is),
             closes: Vec::new(),
         }
@@ -279,7 +279,7 @@ impl Plan {
             && all(&part.joins, &joins)
             && all(&part.sends, &self.sends)
             && part.folds.iter().all(|then| self.folds.iter().any(|now| now.is(then)))
-            && part.holds.iter().all(|then| self.holds.iter().any(|now| now.is(then)))
+            && part.suppressions.iter().all(|then| self.suppressions.iter().any(|now| now.is(then)))
             && all(&part.leaves, &self.leaves)
             && all(&part.closes, &self.closes)
     }
@@ -292,7 +292,7 @@ impl Fold {
     }
 }
 
-impl Holding {
+impl SuppressedIntents {
     /// Whether it decides the same, perhaps in other words.
     fn is(&self, other: &Self) -> bool {
         let key = |one: &Self| (one.incident_id, one.until, one.reason);
@@ -308,16 +308,16 @@ impl Form {
 
     /// Those that are only listed with the group, as joins.
     pub fn lists(&self) -> impl Iterator<Item = Join> {
-        self.held.iter().map(|held| Join {
-            incident_id: *held,
+        self.suppressed.iter().map(|suppressed| Join {
+            incident_id: *suppressed,
             group: GroupRef::LedBy(self.lead),
             events: Vec::new(),
-            held: true,
+            suppressed: true,
         })
     }
 }
 
-impl HoldReason {
+impl SuppressionReason {
     /// Finds the reason in the text of evidence that has nothing else.
     pub(super) fn of_older(why: &str) -> Self {
         match why {

@@ -1,13 +1,13 @@
 //! Turns a plan into changes: groups, members, notifications, events and intents.
 
 use super::changes::{
-    HeldNotice, Membership, NewNotice, PagingChanges, PostponedIntent, SettledIntent, Settlement,
-    TimelineNote,
+    Membership, NewNotice, PagingChanges, PostponedIntent, SettledIntent, Settlement,
+    SuppressedNotice, TimelineNote,
 };
 use super::group::{GroupMembers, StoredGroup};
 use super::{
-    Candidate, EvidenceSelector, GroupEvidence, GroupRef, HoldReason, Input, PagingSnapshot, Plan,
-    Reach, RecipientResolver, Send,
+    Candidate, EvidenceSelector, GroupEvidence, GroupRef, Input, PagingSnapshot, Plan, Reach,
+    RecipientResolver, Send, SuppressionReason,
 };
 use crate::correlation::Verdict;
 use crate::notification::{Notice, NoticeAffected, NoticeGroup, NoticeKind, NoticeSubject};
@@ -94,7 +94,7 @@ impl Decision<'_> {
             self.notify_new_members(group, &members);
         }
         self.fold();
-        self.hold();
+        self.suppress();
     }
 
     pub(super) fn id_of(&self, group: GroupRef) -> Option<Uuid> {
@@ -130,7 +130,7 @@ impl Decision<'_> {
         let is_global = self.candidates.get(&send.incident_id).is_some_and(|one| one.is_global());
         if let Some(group) = group.and_then(|id| self.groups.get_mut(&id)) {
             group.paged |= !channels.is_empty();
-            group.told_global |= is_global;
+            group.notified_global |= is_global;
             self.changes.groups.insert(group.id, group.clone());
         }
     }
@@ -155,8 +155,9 @@ impl Decision<'_> {
             NoticeKind::Opened if snapshot.affected.contains_key(&send.incident_id) => {
                 found.retain(|channel| !heard.contains(channel));
             }
-            NoticeKind::Widened => found
-                .retain(|channel| !resolver.was_told_lately(*channel, send.incident_id, self.now)),
+            NoticeKind::Widened => found.retain(|channel| {
+                !resolver.was_notified_lately(*channel, send.incident_id, self.now)
+            }),
             NoticeKind::Opened | NoticeKind::Resolved => {}
         }
         found
@@ -177,13 +178,14 @@ impl Decision<'_> {
         let mut evidence = self.lead_evidence(incident_id);
         evidence["notice"] = json!(send);
         evidence["channels"] = json!(names);
-        let told = kind == NoticeKind::Opened && !names.is_empty();
+        let notified = kind == NoticeKind::Opened && !names.is_empty();
         let (word, summary) = match names.is_empty() {
             false => ("paged", format!("Notified {} ({kind})", names.join(", "))),
             true => {
                 let why = self.nobody(send);
-                let held = HeldNotice { incident_id, kind, why: why.to_owned(), waits: None };
-                self.changes.held.push(held);
+                let suppressed =
+                    SuppressedNotice { incident_id, kind, why: why.to_owned(), waits: None };
+                self.changes.suppressed.push(suppressed);
                 ("held", format!("Nobody was notified ({kind}): {why}"))
             }
         };
@@ -192,8 +194,8 @@ impl Decision<'_> {
             kind: word,
             summary,
             evidence,
-            paged: told && !send.quiet,
-            told_quietly: told && send.quiet,
+            paged: notified && !send.quiet,
+            notified_quietly: notified && send.quiet,
         });
     }
 
@@ -201,60 +203,72 @@ impl Decision<'_> {
         for fold in &self.plan.folds {
             let why = fold.why.as_str();
             let waiting = self.candidates.get(&fold.incident_id).map(|one| &one.waiting);
-            let told = waiting.into_iter().flatten().find(|waiting| {
+            let notified = waiting.into_iter().flatten().find(|waiting| {
                 fold.events.contains(&waiting.event_number) && waiting.kind != NoticeKind::Resolved
             });
-            if let Some(kind) = told.map(|waiting| waiting.kind) {
+            if let Some(kind) = notified.map(|waiting| waiting.kind) {
                 let part = Plan { folds: vec![fold.clone()], ..Plan::default() };
                 let evidence = self.evidence(fold.incident_id, Reach::Parents, &part);
                 let summary = format!("Nobody was notified: {why}");
                 self.note(fold.incident_id, "held", summary, evidence);
                 let (incident_id, why) = (fold.incident_id, why.to_owned());
-                self.changes.held.push(HeldNotice { incident_id, kind, why, waits: None });
+                self.changes.suppressed.push(SuppressedNotice {
+                    incident_id,
+                    kind,
+                    why,
+                    waits: None,
+                });
             }
             self.settle(fold.incident_id, &fold.events, why, Settlement::Folded);
         }
     }
 
     /// Lets suppressed intents wait. The timeline has one event for each new reason.
-    fn hold(&mut self) {
+    fn suppress(&mut self) {
         let before: BTreeMap<(Uuid, i64), &str> = self
             .snapshot
             .intents
             .iter()
             .filter_map(|one| {
                 let key = (one.incident_id, one.waiting.event_number);
-                Some((key, one.hold_reason.as_deref()?))
+                Some((key, one.suppression_reason.as_deref()?))
             })
             .collect();
-        for hold in &self.plan.holds {
-            let incident_id = hold.incident_id;
-            self.changes.postponed.extend(hold.events.iter().map(|event| PostponedIntent {
+        for suppression in &self.plan.suppressions {
+            let incident_id = suppression.incident_id;
+            self.changes.postponed.extend(suppression.events.iter().map(|event| PostponedIntent {
                 incident_id,
                 event_number: *event,
-                due_at: hold.until,
-                reason: hold.why.clone(),
+                due_at: suppression.until,
+                reason: suppression.why.clone(),
             }));
-            let known = |event: &i64| before.get(&(incident_id, *event)) == Some(&&*hold.why);
-            if hold.events.iter().all(known) {
+            let known =
+                |event: &i64| before.get(&(incident_id, *event)) == Some(&&*suppression.why);
+            if suppression.events.iter().all(known) {
                 continue;
             }
-            let part = Plan { holds: vec![hold.clone()], ..Plan::default() };
-            let reach = match hold.reason {
-                HoldReason::Group => Reach::Causes,
+            let part = Plan { suppressions: vec![suppression.clone()], ..Plan::default() };
+            let reach = match suppression.reason {
+                SuppressionReason::Group => Reach::Causes,
                 _ => Reach::Parents,
             };
             let evidence = self.evidence(incident_id, reach, &part);
-            self.note(incident_id, "held", format!("No notification yet: {}", hold.why), evidence);
+            self.note(
+                incident_id,
+                "held",
+                format!("No notification yet: {}", suppression.why),
+                evidence,
+            );
             let waiting = self.candidates.get(&incident_id).map(|one| &one.waiting);
             let first = waiting.into_iter().flatten();
-            let kind =
-                first.filter(|one| hold.events.contains(&one.event_number)).map(|it| it.kind);
-            self.changes.held.push(HeldNotice {
+            let kind = first
+                .filter(|one| suppression.events.contains(&one.event_number))
+                .map(|it| it.kind);
+            self.changes.suppressed.push(SuppressedNotice {
                 incident_id,
                 kind: kind.min().unwrap_or(NoticeKind::Opened),
-                why: hold.why.clone(),
-                waits: Some((hold.reason, hold.events.len() as u64)),
+                why: suppression.why.clone(),
+                waits: Some((suppression.reason, suppression.events.len() as u64)),
             });
         }
     }
@@ -327,12 +341,12 @@ impl Decision<'_> {
         self.changes.notices.push(NewNotice { notice, channels, quiet, begins, event });
     }
 
-    pub(super) fn enter(&mut self, group: &StoredGroup, incidents: Vec<Uuid>, told: bool) {
+    pub(super) fn enter(&mut self, group: &StoredGroup, incidents: Vec<Uuid>, notified: bool) {
         for incident in incidents.iter().filter_map(|id| self.snapshot.incidents.get(id)) {
-            self.surroundings.members.enter(group.id, incident, told);
+            self.surroundings.members.enter(group.id, incident, notified);
         }
-        let told = told.then_some(group.quiet);
-        self.changes.memberships.push(Membership { group: group.id, incidents, told });
+        let notified = notified.then_some(group.quiet);
+        self.changes.memberships.push(Membership { group: group.id, incidents, notified });
     }
 
     pub(super) fn note(

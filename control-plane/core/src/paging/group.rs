@@ -22,7 +22,7 @@ pub struct StoredGroup {
     /// Low priority: its members are not down by their quorum.
     pub quiet: bool,
     /// People were notified that it fails everywhere.
-    pub told_global: bool,
+    pub notified_global: bool,
     /// When its newest member began to fail.
     pub newest_started_at: i64,
     /// The longest interval of a member, ms.
@@ -44,9 +44,9 @@ impl StoredGroup {
             newest_started_at: self.newest_started_at,
             interval_ms: self.interval_ms,
             quiet: self.quiet,
-            told_global: self.told_global,
+            notified_global: self.notified_global,
             unresolved,
-            told_at: None,
+            notified_at: None,
         }
     }
 }
@@ -58,7 +58,7 @@ pub struct GroupMember {
     pub started_at: i64,
     pub resolved_at: Option<i64>,
     /// Somebody was notified of it. The others are only listed.
-    pub told: bool,
+    pub notified: bool,
     /// What was seen, in a few words.
     pub seen: Option<String>,
 }
@@ -69,7 +69,7 @@ impl From<&Incident> for GroupMember {
             name: incident.subject_name.clone(),
             started_at: incident.started_at,
             resolved_at: incident.resolved_at,
-            told: incident.paged || incident.told_quietly,
+            notified: incident.paged || incident.notified_quietly,
             seen: incident.seen(),
         }
     }
@@ -97,10 +97,10 @@ impl GroupMembers {
     }
 
     /// Moves an incident into a group, and out of every other.
-    pub(super) fn enter(&mut self, group: Uuid, incident: &Incident, told: bool) {
+    pub(super) fn enter(&mut self, group: Uuid, incident: &Incident, notified: bool) {
         let known = self.leave(incident.id);
         let mut member = known.unwrap_or_else(|| GroupMember::from(incident));
-        member.told |= told;
+        member.notified |= notified;
         self.add(group, incident.id, member);
     }
 
@@ -112,7 +112,8 @@ impl GroupMembers {
     /// lead. `None` if fewer than two members are left.
     pub(super) fn describe(&self, group: &StoredGroup, lead: Option<&str>) -> Option<NoticeGroup> {
         let members = self.0.get(&group.id).filter(|members| members.len() > 1)?;
-        let told: Vec<&GroupMember> = members.values().filter(|member| member.told).collect();
+        let notified: Vec<&GroupMember> =
+            members.values().filter(|member| member.notified).collect();
         let lead =
             lead.filter(|lead| group.cause.kind == CauseKind::Parent && *lead == group.cause.value);
         let (title, summary) = match lead {
@@ -122,14 +123,14 @@ impl GroupMembers {
                 (title, group.summary.clone())
             }
             None => {
-                let count = told.len();
+                let count = notified.len();
                 (group.cause.phrase(count), group.cause.sentence(count, group.quiet))
             }
         };
         let mut order: Vec<(i64, &Uuid, &GroupMember)> =
             members.iter().map(|(id, member)| (member.started_at, id, member)).collect();
         order.sort_unstable_by_key(|(started_at, id, _)| (*started_at, **id));
-        let over = told.iter().all(|member| member.resolved_at.is_some());
+        let over = notified.iter().all(|member| member.resolved_at.is_some());
         Some(NoticeGroup {
             id: group.id,
             cause: format!("{} {}", group.cause.kind, group.cause.value),
@@ -140,8 +141,8 @@ impl GroupMembers {
             details: order.iter().take(NOTICE_MEMBERS).map(|(_, _, it)| it.detail()).collect(),
             news: Vec::new(),
             news_count: 0,
-            started_at_ms: told.iter().map(|member| member.started_at).min(),
-            resolved_at_ms: told.iter().filter_map(|it| it.resolved_at).max().filter(|_| over),
+            started_at_ms: notified.iter().map(|member| member.started_at).min(),
+            resolved_at_ms: notified.iter().filter_map(|it| it.resolved_at).max().filter(|_| over),
         })
     }
 }

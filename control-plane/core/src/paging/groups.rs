@@ -4,8 +4,8 @@ use super::cause::{self, Cause, CauseKind, clusters, together};
 use super::parents::Graph;
 use super::stage::{QUORUM_ENDED, Stage, is_known_down, stage, widening};
 use super::{
-    Candidate, Fold, Form, GROUP_UPDATE_MS, Group, GroupRef, HoldReason, Holding, Input, Join,
-    Plan, Send,
+    Candidate, Fold, Form, GROUP_UPDATE_MS, Group, GroupRef, Input, Join, Plan, Send,
+    SuppressedIntents, SuppressionReason,
 };
 use crate::correlation::Scope;
 use crate::notification::NoticeKind;
@@ -38,8 +38,8 @@ impl<'a> Planner<'a> {
                 Stage::Rests | Stage::OpensSoon => {}
                 Stage::Done { why } => self.fold(candidate, why),
                 Stage::Shrank => self.fold_pages(candidate),
-                Stage::Held { until, reason, why, down } => {
-                    self.hold(candidate, until, (reason, why));
+                Stage::Suppressed { until, reason, why, down } => {
+                    self.suppress(candidate, until, (reason, why));
                     self.list(candidate, down);
                 }
                 Stage::Widens { event } => self.widens(candidate, event),
@@ -76,10 +76,15 @@ impl<'a> Planner<'a> {
         });
     }
 
-    fn hold(&mut self, candidate: &Candidate, until: i64, (reason, why): (HoldReason, String)) {
+    fn suppress(
+        &mut self,
+        candidate: &Candidate,
+        until: i64,
+        (reason, why): (SuppressionReason, String),
+    ) {
         let due = candidate.waiting.iter().filter(|waiting| waiting.due_at <= self.now);
         let events = due.map(|waiting| waiting.event_number).collect();
-        self.plan.holds.push(Holding {
+        self.plan.suppressions.push(SuppressedIntents {
             incident_id: candidate.incident_id,
             events,
             until,
@@ -120,7 +125,7 @@ impl<'a> Planner<'a> {
         };
         let global = |one: &Candidate| one.scope == Scope::Global;
         let first = global(candidate)
-            && !group.told_global
+            && !group.notified_global
             && !others().any(|(one, stage)| global(one) && says(one, stage));
         first || !others().any(|(one, stage)| is_known_down(one) || says(one, stage))
     }
@@ -137,7 +142,7 @@ impl<'a> Planner<'a> {
         if group.lead != candidate.incident_id {
             // People who were notified of this incident alone wait for its own end, not for the end
             // of a group that it joined later.
-            if candidate.told_alone {
+            if candidate.notified_alone {
                 return self.send_as(candidate, event, NoticeKind::Resolved, (false, quiet), None);
             }
             if !self.stands_in(candidate, group) {
@@ -147,7 +152,7 @@ impl<'a> Planner<'a> {
         if group.unresolved > 0 {
             let until = self.now.saturating_add(GROUP_RECHECK_MS);
             let why = "others of its group still fail".to_owned();
-            return self.hold(candidate, until, (HoldReason::Group, why));
+            return self.suppress(candidate, until, (SuppressionReason::Group, why));
         }
         self.plan.closes.push(group.id);
         let known = Some(GroupRef::Known(group.id));
@@ -159,7 +164,7 @@ impl<'a> Planner<'a> {
     /// other member that is over takes its place.
     fn stands_in(&self, candidate: &Candidate, group: &Group) -> bool {
         let mut others = self.input.candidates.iter().filter(|other| {
-            let first = !other.told_alone && other.incident_id < candidate.incident_id;
+            let first = !other.notified_alone && other.incident_id < candidate.incident_id;
             other.group == Some(group.id) && (first || other.incident_id == group.lead)
         });
         group.quiet && !others.any(tells_end_quietly)
@@ -203,7 +208,7 @@ impl<'a> Planner<'a> {
         for position in ready {
             let candidate = &self.input.candidates[*position];
             // People who were notified of it alone are notified of its end alone.
-            if candidate.told_alone
+            if candidate.notified_alone
                 && matches!(self.stages[*position], Stage::Opens { over: true, .. })
             {
                 self.alone(*position, quiet);
@@ -212,9 +217,9 @@ impl<'a> Planner<'a> {
             let group = self.open_group_for(candidate, quiet);
             let group = group.filter(|group| candidate.group != Some(group.id));
             let is_over = matches!(self.stages[*position], Stage::Opens { over: true, .. });
-            let told_at = group.filter(|_| !is_over).and_then(|group| group.told_at);
-            if let Some(until) = self.next_update(told_at) {
-                self.hold_for_update(candidate, until);
+            let notified_at = group.filter(|_| !is_over).and_then(|group| group.notified_at);
+            if let Some(until) = self.next_update(notified_at) {
+                self.suppress_until_update(candidate, until);
                 continue;
             }
             // It was only listed in its group, or the group had low priority. It needs a
@@ -242,12 +247,13 @@ impl<'a> Planner<'a> {
             grouped.extend(cluster.members.iter().copied());
             let members = cluster.members.iter().map(|position| &self.input.candidates[*position]);
             // A low-priority notification does not say that they are down, so it does not count.
-            let told_at = members.filter(|one| one.paged).filter_map(|one| one.told_at).max();
-            let hurts = opening.iter().all(|position| self.opens_unresolved(*position));
-            match self.next_update(told_at.filter(|_| hurts)) {
+            let notified_at =
+                members.filter(|one| one.paged).filter_map(|one| one.notified_at).max();
+            let failing = opening.iter().all(|position| self.opens_unresolved(*position));
+            match self.next_update(notified_at.filter(|_| failing)) {
                 Some(until) => opening
                     .iter()
-                    .for_each(|it| self.hold_for_update(&self.input.candidates[*it], until)),
+                    .for_each(|it| self.suppress_until_update(&self.input.candidates[*it], until)),
                 None => self.form(&cluster.cause, &cluster.members, quiet),
             }
         }
@@ -282,15 +288,15 @@ impl<'a> Planner<'a> {
 
     /// Until when late members are collected for one notification. `told_at`: when the newest one
     /// was made.
-    fn next_update(&self, told_at: Option<i64>) -> Option<i64> {
+    fn next_update(&self, notified_at: Option<i64>) -> Option<i64> {
         // A time in the future comes from before the clock was set back.
-        let told_at = told_at.filter(|at| *at <= self.now)?;
-        Some(told_at.saturating_add(GROUP_UPDATE_MS)).filter(|until| *until > self.now)
+        let notified_at = notified_at.filter(|at| *at <= self.now)?;
+        Some(notified_at.saturating_add(GROUP_UPDATE_MS)).filter(|until| *until > self.now)
     }
 
-    fn hold_for_update(&mut self, candidate: &Candidate, until: i64) {
+    fn suppress_until_update(&mut self, candidate: &Candidate, until: i64) {
         let why = "people were notified of others with its cause a moment ago".to_owned();
-        self.hold(candidate, until, (HoldReason::Group, why));
+        self.suppress(candidate, until, (SuppressionReason::Group, why));
     }
 
     /// Whether the group has a parent as its lead, and the monitors that wait because of it. If a
@@ -306,10 +312,10 @@ impl<'a> Planner<'a> {
     fn company(&self, quiet: bool) -> impl Iterator<Item = usize> + use<'_, 'a> {
         let candidates = self.input.candidates.iter().enumerate();
         let alone = candidates.filter(move |(position, candidate)| {
-            let told = candidate.paged && !candidate.resolved && candidate.waiting.is_empty();
+            let notified = candidate.paged && !candidate.resolved && candidate.waiting.is_empty();
             let soon = self.stages[*position] == Stage::OpensSoon;
             let free = self.group_of(candidate).is_none_or(|group| group.quiet);
-            !quiet && (told || soon) && free
+            !quiet && (notified || soon) && free
         });
         alone.map(|(position, _)| position)
     }
@@ -318,12 +324,14 @@ impl<'a> Planner<'a> {
         let all = || members.iter().map(|position| (*position, &self.input.candidates[*position]));
         // A member that people were notified of leads. Otherwise the first member that still fails
         // leads.
-        let told = all().find(|(_, one)| one.paged);
-        let hurts = all().find(|(position, _)| self.opens_unresolved(*position));
-        let Some((lead_position, lead)) = told.or(hurts).or_else(|| all().next()) else { return };
-        let over = told.is_none() && hurts.is_none();
+        let notified = all().find(|(_, one)| one.paged);
+        let failing = all().find(|(position, _)| self.opens_unresolved(*position));
+        let Some((lead_position, lead)) = notified.or(failing).or_else(|| all().next()) else {
+            return;
+        };
+        let over = notified.is_none() && failing.is_none();
         let group = GroupRef::LedBy(lead.incident_id);
-        if told.is_none() {
+        if notified.is_none() {
             let event = match self.stages[lead_position] {
                 Stage::Opens { event, .. } => event,
                 _ => lead.waiting.first().map_or(0, |waiting| waiting.event_number),
@@ -334,13 +342,13 @@ impl<'a> Planner<'a> {
         // People who were notified of a member alone are notified of its end alone.
         let others = all().filter(|(position, one)| *position != lead_position && !one.paged);
         let others: Vec<&Candidate> = others.map(|(_, one)| one).collect();
-        let held = self.held_by(members);
+        let suppressed = self.suppressed_by(members);
         self.plan.forms.push(Form {
             cause: cause.clone(),
             lead: lead.incident_id,
             members: others.iter().map(|member| member.incident_id).collect(),
             summary: cause.sentence(members.len(), quiet),
-            held,
+            suppressed,
             quiet,
         });
         for member in others {
@@ -357,7 +365,7 @@ impl<'a> Planner<'a> {
             incident_id: candidate.incident_id,
             group,
             events: events(candidate),
-            held: false,
+            suppressed: false,
         });
     }
 
@@ -372,7 +380,7 @@ impl<'a> Planner<'a> {
                 incident_id: candidate.incident_id,
                 group: GroupRef::Known(group.id),
                 events: Vec::new(),
-                held: true,
+                suppressed: true,
             });
         }
     }
@@ -382,21 +390,21 @@ impl<'a> Planner<'a> {
         let candidate = &self.input.candidates[position];
         let Stage::Opens { event, over, .. } = self.stages[position] else { return };
         let kind = if over { NoticeKind::Resolved } else { NoticeKind::Opened };
-        let held = if over { Vec::new() } else { self.held_by(&[position]) };
-        let group = (!held.is_empty()).then_some(GroupRef::LedBy(candidate.incident_id));
-        if !held.is_empty() {
+        let suppressed = if over { Vec::new() } else { self.suppressed_by(&[position]) };
+        let group = (!suppressed.is_empty()).then_some(GroupRef::LedBy(candidate.incident_id));
+        if !suppressed.is_empty() {
             let cause = Cause::new(CauseKind::Parent, &candidate.name);
             self.plan.forms.push(Form {
                 summary: format!(
                     "{} is down, and with it {} that depend{} on it",
                     candidate.name,
-                    monitors(held.len()),
-                    if held.len() == 1 { "s" } else { "" }
+                    monitors(suppressed.len()),
+                    if suppressed.len() == 1 { "s" } else { "" }
                 ),
                 cause,
                 lead: candidate.incident_id,
                 members: Vec::new(),
-                held,
+                suppressed,
                 quiet,
             });
         }
@@ -404,18 +412,18 @@ impl<'a> Planner<'a> {
     }
 
     /// Incidents without a group that wait because one of `members` is down.
-    fn held_by(&self, members: &[usize]) -> Vec<Uuid> {
+    fn suppressed_by(&self, members: &[usize]) -> Vec<Uuid> {
         let names: BTreeSet<&str> =
             members.iter().map(|member| self.input.candidates[*member].name.as_str()).collect();
         let candidates = self.input.candidates.iter().zip(&self.stages);
-        let held = candidates.filter(|(candidate, stage)| {
+        let suppressed = candidates.filter(|(candidate, stage)| {
             let by = match stage {
-                Stage::Held { down: Some(parent), .. } => names.contains(parent),
+                Stage::Suppressed { down: Some(parent), .. } => names.contains(parent),
                 _ => false,
             };
             by && candidate.group.is_none()
         });
-        held.map(|(candidate, _)| candidate.incident_id).collect()
+        suppressed.map(|(candidate, _)| candidate.incident_id).collect()
     }
 
     /// Closes groups whose members are over, if no notification of the end waits.

@@ -13,7 +13,7 @@
 //! | `stage.rs` | what one incident needs now, and what delays its notification |
 //! | `parents.rs` | how long a monitor waits for those in its `depends_on` |
 //! | `cause.rs`, `groups.rs` | which incidents have one cause, and so share a notification |
-//! | `decide.rs`, `company.rs` | what is written |
+//! | `decide.rs`, `group_members.rs` | what is written |
 //! | `recipients.rs` | which channels are notified |
 //! | `concern.rs`, `evidence.rs` | what is stored as evidence |
 //!
@@ -25,11 +25,11 @@
 mod affected;
 mod cause;
 mod changes;
-mod company;
 mod concern;
 mod decide;
 mod evidence;
 mod group;
+mod group_members;
 mod groups;
 mod network;
 mod parents;
@@ -39,7 +39,7 @@ mod stage;
 
 use crate::correlation::{Scope, Verdict};
 use crate::notification::NoticeKind;
-use crate::notification::hold::Hold;
+use crate::notification::suppression::ActiveSuppression;
 use crate::subject::SubjectKind;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -48,10 +48,10 @@ use uuid::Uuid;
 pub use affected::AffectedMonitors;
 pub use cause::{Cause, CauseKind, shared};
 pub use changes::{
-    HeldNotice, Membership, NewNotice, PagingChanges, PostponedIntent, SettledIntent, Settlement,
-    TimelineNote,
+    Membership, NewNotice, PagingChanges, PostponedIntent, SettledIntent, Settlement,
+    SuppressedNotice, TimelineNote,
 };
-pub use concern::{EvidenceSelector, GroupEvidence, HoldReason, Reach};
+pub use concern::{EvidenceSelector, GroupEvidence, Reach, SuppressionReason};
 pub use decide::{Surroundings, decide};
 pub use evidence::EVIDENCE_CANDIDATES;
 pub use group::{GroupMember, GroupMembers, StoredGroup};
@@ -99,13 +99,16 @@ pub struct Candidate {
     /// People were notified that its quorum was reached, alone or with its group.
     pub paged: bool,
     /// People were notified of it below the quorum.
-    pub told_quietly: bool,
+    #[serde(rename = "told_quietly")]
+    pub notified_quietly: bool,
     /// People were notified of its beginning through its own event, with or without a quorum.
     #[serde(default)]
-    pub told_alone: bool,
+    #[serde(rename = "told_alone")]
+    pub notified_alone: bool,
     /// When its newest notification was made.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub told_at: Option<i64>,
+    #[serde(rename = "told_at")]
+    pub notified_at: Option<i64>,
     /// Its group, while that is open.
     pub group: Option<Uuid>,
     /// In the order of events.
@@ -117,14 +120,16 @@ pub struct Candidate {
     /// How long after a parent recovers it is known whether this monitor recovered too, ms.
     pub recheck_ms: i64,
     /// The silence or maintenance window that suppresses it now.
-    pub hold: Option<Hold>,
+    #[serde(rename = "hold")]
+    pub suppression: Option<ActiveSuppression>,
     /// When the only region that checks it last saw any other target healthy. `None`: several
     /// regions check it, or that region checks nothing else.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub others_healthy_at: Option<i64>,
     /// It has no data because regions are offline, which have their own incidents.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub told_by_region: bool,
+    #[serde(rename = "told_by_region")]
+    pub notified_by_region: bool,
     /// It was degraded or without data before an upgrade. The older version did not notify of that.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub before_upgrade: bool,
@@ -176,13 +181,15 @@ pub struct Group {
     /// Low priority: its members are not down by their quorum.
     pub quiet: bool,
     /// People were notified that it fails everywhere.
-    pub told_global: bool,
+    #[serde(rename = "told_global")]
+    pub notified_global: bool,
     /// Open members that people were notified of, alone or with the group. Members that are only
     /// listed, because they depend on others, do not count.
     pub unresolved: u32,
     /// When its newest notification was made.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub told_at: Option<i64>,
+    #[serde(rename = "told_at")]
+    pub notified_at: Option<i64>,
 }
 
 /// The decisions, to apply in one transaction.
@@ -194,7 +201,8 @@ pub struct Plan {
     /// Intents that need no notification of their own.
     pub folds: Vec<Fold>,
     /// Intents that wait longer.
-    pub holds: Vec<Holding>,
+    #[serde(rename = "holds")]
+    pub suppressions: Vec<SuppressedIntents>,
     /// Incidents that leave their group, because they need a notification of their own.
     pub leaves: Vec<Uuid>,
     /// Groups that are over.
@@ -222,7 +230,8 @@ pub struct Form {
     /// Without the lead.
     pub members: Vec<Uuid>,
     /// Incidents that are only listed: their notification waits, because they depend on a member.
-    pub held: Vec<Uuid>,
+    #[serde(rename = "held")]
+    pub suppressed: Vec<Uuid>,
     pub quiet: bool,
     /// One sentence for people.
     pub summary: String,
@@ -236,7 +245,8 @@ pub struct Join {
     /// Its intents, which this settles.
     pub events: Vec<i64>,
     /// It is only listed: its notification waits, because it depends on a member.
-    pub held: bool,
+    #[serde(rename = "held")]
+    pub suppressed: bool,
 }
 
 /// An existing group by its id, or one of [`Plan::forms`] by its lead.
@@ -272,30 +282,30 @@ pub struct Fold {
 
 /// Intents of an incident that wait until `until`, and why.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(from = "StoredHolding")]
-pub struct Holding {
+#[serde(from = "StoredSuppressedIntents")]
+pub struct SuppressedIntents {
     pub incident_id: Uuid,
     pub events: Vec<i64>,
     pub until: i64,
-    pub reason: HoldReason,
+    pub reason: SuppressionReason,
     /// The reason in words.
     pub why: String,
 }
 
-/// A [`Holding`] in stored evidence. Older evidence has no `reason`.
+/// A [`SuppressedIntents`] in stored evidence. Older evidence has no `reason`.
 #[derive(Deserialize)]
-struct StoredHolding {
+struct StoredSuppressedIntents {
     incident_id: Uuid,
     events: Vec<i64>,
     until: i64,
-    reason: Option<HoldReason>,
+    reason: Option<SuppressionReason>,
     why: String,
 }
 
-impl From<StoredHolding> for Holding {
-    fn from(stored: StoredHolding) -> Self {
-        let StoredHolding { incident_id, events, until, reason, why } = stored;
-        let reason = reason.unwrap_or_else(|| HoldReason::of_older(&why));
+impl From<StoredSuppressedIntents> for SuppressedIntents {
+    fn from(stored: StoredSuppressedIntents) -> Self {
+        let StoredSuppressedIntents { incident_id, events, until, reason, why } = stored;
+        let reason = reason.unwrap_or_else(|| SuppressionReason::of_older(&why));
         Self { incident_id, events, until, reason, why }
     }
 }

@@ -59,7 +59,7 @@ pub enum ParentState {
 }
 
 /// Until when a candidate waits, why, and which parent is down.
-pub(super) struct HeldByParent<'a> {
+pub(super) struct ParentSuppression<'a> {
     pub(super) until: i64,
     pub(super) why: String,
     pub(super) down: Option<&'a str>,
@@ -75,30 +75,34 @@ impl<'a> Graph<'a> {
     }
 
     /// Whether `child` waits for a parent at `now`.
-    pub(super) fn holds(&self, child: &'a Candidate, now: i64) -> Option<HeldByParent<'a>> {
+    pub(super) fn suppression_of(
+        &self,
+        child: &'a Candidate,
+        now: i64,
+    ) -> Option<ParentSuppression<'a>> {
         let parents = child.parents.iter();
-        let mut held = parents.filter_map(|parent| self.holds_by(child, parent, now));
-        let first = held.next()?;
+        let mut found = parents.filter_map(|parent| self.suppression_by(child, parent, now));
+        let first = found.next()?;
         // A parent that is down explains more than one that was down.
         Some(if first.down.is_some() {
             first
         } else {
-            held.find(|other| other.down.is_some()).unwrap_or(first)
+            found.find(|other| other.down.is_some()).unwrap_or(first)
         })
     }
 
-    fn holds_by(
+    fn suppression_by(
         &self,
         child: &'a Candidate,
         parent: &'a Parent,
         now: i64,
-    ) -> Option<HeldByParent<'a>> {
+    ) -> Option<ParentSuppression<'a>> {
         let name = &parent.name;
         let until = now.saturating_add(RECHECK_MS);
         match parent.state {
             ParentState::Unknown => None,
             ParentState::Down if self.comes_first(child, name) => None,
-            ParentState::Down => Some(HeldByParent {
+            ParentState::Down => Some(ParentSuppression {
                 until,
                 why: format!("it depends on {name}, which is down"),
                 down: Some(name),
@@ -108,14 +112,14 @@ impl<'a> Graph<'a> {
             // A time far in the future comes from before the clock was set back.
             ParentState::Lost { since } if (now - since).abs() >= OUT_OF_SIGHT_MS => None,
             ParentState::Lost { .. } if self.comes_first(child, name) => None,
-            ParentState::Lost { since } => Some(HeldByParent {
+            ParentState::Lost { since } => Some(ParentSuppression {
                 until: since.saturating_add(OUT_OF_SIGHT_MS).min(until),
                 why: format!("it depends on {name}, which was down when it was last seen"),
                 down: Some(name),
             }),
             ParentState::Confirming { until } if now >= until => None,
             ParentState::Confirming { .. } if self.comes_first(child, name) => None,
-            ParentState::Confirming { until } => Some(HeldByParent {
+            ParentState::Confirming { until } => Some(ParentSuppression {
                 until: now.saturating_add(1_000).min(until),
                 why: format!("it depends on {name}, whose own failure is being confirmed"),
                 down: None,
@@ -126,7 +130,7 @@ impl<'a> Graph<'a> {
                 let patience = child.recheck_ms.saturating_mul(PATIENCE);
                 let patient = now - child.started_at <= patience;
                 if fell_together && patient && now < known_at {
-                    return Some(HeldByParent {
+                    return Some(ParentSuppression {
                         until: known_at.min(until),
                         why: format!("{name}, which it depends on, has just come back"),
                         down: None,
@@ -134,7 +138,7 @@ impl<'a> Graph<'a> {
                 }
                 // Both may have failed at once, and the child was checked first.
                 let unseen = seen_at.is_some_and(|at| at < child.started_at);
-                (unseen && now - child.started_at < UNSEEN_MS).then(|| HeldByParent {
+                (unseen && now - child.started_at < UNSEEN_MS).then(|| ParentSuppression {
                     until: now.saturating_add(1_000),
                     why: format!("it depends on {name}, which has not been checked since"),
                     down: None,

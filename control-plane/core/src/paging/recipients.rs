@@ -120,7 +120,7 @@ impl RecipientResolver {
     }
 
     /// Whether people read the channel and were notified of the incident recently.
-    pub(super) fn was_told_lately(&self, channel: Uuid, incident_id: Uuid, now: i64) -> bool {
+    pub(super) fn was_notified_lately(&self, channel: Uuid, incident_id: Uuid, now: i64) -> bool {
         let at = self.notified.get(&incident_id).and_then(|known| known.at.get(&channel));
         let lately = at.is_some_and(|at| (0..MORE_REGIONS_MS).contains(&(now - at)));
         lately && self.channels.get(&channel).is_some_and(|channel| channel.is_read)
@@ -192,7 +192,7 @@ mod tests {
             acknowledged_by: None,
             last_event: 1,
             paged: false,
-            told_quietly: false,
+            notified_quietly: false,
             flaps: false,
         };
         let incidents = BTreeMap::from([(id, incident)]);

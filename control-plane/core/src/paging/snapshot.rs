@@ -4,10 +4,10 @@ use super::{
     AffectedMonitors, Candidate, Cause, CauseKind, Group, Input, Parent, ParentState, StoredGroup,
     Traits, Waiting, network_of, shared,
 };
-use crate::correlation::burst::Last;
+use crate::correlation::confirmation::Last;
 use crate::correlation::{RegionState, Scope, Verdict};
 use crate::incident::{Finding, Incident};
-use crate::notification::hold::{Suppression, held};
+use crate::notification::suppression::{Suppression, matching_suppression};
 use hyperverge_protocol::monitor::MonitorSpec;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -54,7 +54,7 @@ pub struct WaitingIntent {
     pub incident_id: Uuid,
     pub waiting: Waiting,
     /// Why it waited last.
-    pub hold_reason: Option<String>,
+    pub suppression_reason: Option<String>,
 }
 
 /// The monitor of an incident.
@@ -84,7 +84,7 @@ pub struct LastDown {
 pub struct ParentFacts {
     pub verdict: Verdict,
     pub since: i64,
-    pub burst: Option<Last>,
+    pub confirmation: Option<Last>,
     pub down: Option<LastDown>,
     /// When a region last saw it healthy.
     pub seen_at: Option<i64>,
@@ -93,16 +93,20 @@ pub struct ParentFacts {
 impl ParentFacts {
     /// The state of the monitor, for those that depend on it.
     pub fn state(&self) -> ParentState {
-        match (self.verdict, self.down, self.burst.filter(|burst| burst.active)) {
+        match (
+            self.verdict,
+            self.down,
+            self.confirmation.filter(|confirmation| confirmation.active),
+        ) {
             (Verdict::Down, ..) => ParentState::Down,
             // Its results are too old, but nobody has seen it healthy since.
             (Verdict::Unknown, Some(down), _) if down.pages_now => {
                 ParentState::Lost { since: self.since }
             }
             (Verdict::Unknown, ..) => ParentState::Unknown,
-            (_, _, Some(burst)) => {
-                ParentState::Confirming { until: burst.asked_at.saturating_add(CONFIRMING_MS) }
-            }
+            (_, _, Some(confirmation)) => ParentState::Confirming {
+                until: confirmation.asked_at.saturating_add(CONFIRMING_MS),
+            },
             // While its incident is open below the quorum, it is healthy since the verdict changed.
             (_, Some(down), None) => ParentState::Well {
                 since: down.over_at.unwrap_or(self.since),
@@ -123,18 +127,18 @@ impl PagingSnapshot {
             let of_incident = waiting.entry(intent.incident_id).or_default();
             of_incident.push(Waiting { due_at, ..intent.waiting });
         }
-        let telling = waiting.keys().any(|id| self.incidents.contains_key(id));
+        let has_waiting = waiting.keys().any(|id| self.incidents.contains_key(id));
         let mut candidates = Vec::new();
         for incident in self.incidents.values() {
             let mut waiting = waiting.remove(&incident.id).unwrap_or_default();
             waiting.sort_by_key(|waiting| waiting.event_number);
             let is_down = incident.resolved_at.is_none() && incident.verdict == Verdict::Down;
             if is_down || !waiting.is_empty() {
-                candidates.push(self.candidate(incident, waiting, telling, now));
+                candidates.push(self.candidate(incident, waiting, has_waiting, now));
             }
         }
         let groups = self.groups.values().map(|(group, unresolved)| Group {
-            told_at: self.notified.get(&group.lead_incident_id).copied(),
+            notified_at: self.notified.get(&group.lead_incident_id).copied(),
             ..group.known(*unresolved)
         });
         Input { candidates, groups: groups.collect(), ..Input::default() }
@@ -149,7 +153,7 @@ impl PagingSnapshot {
         &self,
         incident: &Incident,
         waiting: Vec<Waiting>,
-        telling: bool,
+        has_waiting: bool,
         now: i64,
     ) -> Candidate {
         let monitor = self.monitor(incident);
@@ -168,21 +172,21 @@ impl PagingSnapshot {
             started_at: incident.started_at,
             resolved: incident.resolved_at.is_some(),
             paged: incident.paged,
-            told_quietly: incident.told_quietly,
-            told_alone: self.notified.contains_key(&incident.id),
-            told_at: self.notified.get(&incident.id).copied(),
+            notified_quietly: incident.notified_quietly,
+            notified_alone: self.notified.contains_key(&incident.id),
+            notified_at: self.notified.get(&incident.id).copied(),
             group: incident.group_id.filter(|id| self.groups.contains_key(id)),
             waiting,
             traits: monitor
-                .filter(|_| telling)
+                .filter(|_| has_waiting)
                 .map(|monitor| traits(monitor, incident))
                 .unwrap_or_default(),
             parents: parents.collect(),
             interval_ms: spec.map_or(0, |spec| ms(spec.interval.0)),
             recheck_ms: spec.map_or(0, recheck_ms),
-            hold: held(&self.suppressions, &facts, now),
+            suppression: matching_suppression(&self.suppressions, &facts, now),
             others_healthy_at: self.others_healthy_at(incident),
-            told_by_region: self.is_told_by_region(incident),
+            notified_by_region: self.is_notified_by_region(incident),
             before_upgrade: self.upgraded_at.is_some_and(|at| incident.started_at < at)
                 && incident.monitor_id().is_some()
                 && matches!(
@@ -202,7 +206,7 @@ impl PagingSnapshot {
     }
 
     /// Whether every region that has no data of the monitor is offline.
-    fn is_told_by_region(&self, incident: &Incident) -> bool {
+    fn is_notified_by_region(&self, incident: &Incident) -> bool {
         let mut without_data = incident.regions.iter().filter(|region| region.state == "unknown");
         incident.monitor_id().is_some()
             && Finding::stored(incident.verdict, incident.scope) == Finding::NoData
@@ -261,8 +265,8 @@ pub struct Neighbours {
 /// The causes whose population matters. For each, how many incidents share it and when the first of
 /// them began.
 pub fn causes_to_count(input: &Input) -> BTreeMap<Cause, (u32, i64)> {
-    let telling = input.candidates.iter().any(|one| !one.waiting.is_empty());
-    if telling { shared(&input.candidates) } else { BTreeMap::new() }
+    let has_waiting = input.candidates.iter().any(|one| !one.waiting.is_empty());
+    if has_waiting { shared(&input.candidates) } else { BTreeMap::new() }
 }
 
 /// How many monitors share each cause: those that fail, and those that were seen healthy since the

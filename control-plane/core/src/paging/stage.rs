@@ -1,10 +1,10 @@
 //! Decides what one incident needs now.
 
 use super::parents::Graph;
-use super::{Candidate, HoldReason, RECHECK_MS, Waiting};
+use super::{Candidate, RECHECK_MS, SuppressionReason, Waiting};
 use crate::correlation::Verdict;
 use crate::notification::NoticeKind;
-use crate::notification::hold::HoldKind;
+use crate::notification::suppression::SuppressionKind;
 use crate::subject::SubjectKind;
 use uuid::Uuid;
 
@@ -42,9 +42,9 @@ pub(super) enum Stage<'a> {
     /// It fell below the quorum, so only low-priority notifications may follow.
     Shrank,
     /// `down`: the parent that is down.
-    Held {
+    Suppressed {
         until: i64,
-        reason: HoldReason,
+        reason: SuppressionReason,
         why: String,
         down: Option<&'a str>,
     },
@@ -62,7 +62,7 @@ pub(super) fn stage<'a>(candidate: &'a Candidate, graph: &Graph<'a>, now: i64) -
     }
     if let Some(ended) = ended {
         // People who were notified of the beginning are notified of the end.
-        let heard = candidate.told_quietly || candidate.paged;
+        let heard = candidate.notified_quietly || candidate.paged;
         return match find(NoticeKind::Opened, true).filter(|_| !heard) {
             Some(_) => Stage::Done { why: "it was over before the notification was due" },
             None if ended.due_at > now => Stage::Rests,
@@ -70,7 +70,7 @@ pub(super) fn stage<'a>(candidate: &'a Candidate, graph: &Graph<'a>, now: i64) -
         };
     }
     if let Some(widened) = find(NoticeKind::Widened, false) {
-        return match held(candidate, now) {
+        return match by_suppression(candidate, now) {
             _ if widened.due_at > now => Stage::Rests,
             _ if candidate.verdict == Verdict::Unknown => not_fresh(now),
             _ if candidate.verdict != Verdict::Down => Stage::Shrank,
@@ -93,19 +93,20 @@ fn opens<'a>(
 ) -> Stage<'a> {
     let due = opening.due_at <= now;
     let over = ended.is_some() || candidate.resolved;
-    let holds = || by_parent(candidate, graph, now).or_else(|| held(candidate, now));
+    let suppressed_stage =
+        || by_parent(candidate, graph, now).or_else(|| by_suppression(candidate, now));
     if over {
         let loud = ended.filter(|ended| !ended.quiet);
-        return match (holds(), loud) {
+        return match (suppressed_stage(), loud) {
             (None, Some(_)) if !due => Stage::Rests,
             (None, Some(ended)) => {
                 Stage::Opens { event: ended.event_number, quiet: false, over: true }
             }
-            (held, _) => untold(candidate, ended, held.is_some()),
+            (suppressed, _) => unnotified(candidate, ended, suppressed.is_some()),
         };
     }
     let stage = match candidate.verdict {
-        Verdict::Down => holds().or_else(|| by_region(candidate, now)),
+        Verdict::Down => suppressed_stage().or_else(|| by_region(candidate, now)),
         Verdict::Unknown if candidate.subject == SubjectKind::Monitor => Some(not_fresh(now)),
         _ => Some(Stage::Shrank),
     };
@@ -119,10 +120,12 @@ fn opens<'a>(
 
 /// The incident ended before its opening was sent. Only people with a low-priority notification are
 /// notified of the end.
-fn untold(candidate: &Candidate, ended: Option<&Waiting>, held: bool) -> Stage<'static> {
-    match ended.filter(|_| candidate.told_quietly) {
+fn unnotified(candidate: &Candidate, ended: Option<&Waiting>, suppressed: bool) -> Stage<'static> {
+    match ended.filter(|_| candidate.notified_quietly) {
         Some(ended) => Stage::Ends { event: ended.event_number, quiet: true },
-        None if held => Stage::Done { why: "it was over while the notification was suppressed" },
+        None if suppressed => {
+            Stage::Done { why: "it was over while the notification was suppressed" }
+        }
         None => Stage::Done { why: "it ended before the notification was due" },
     }
 }
@@ -139,19 +142,24 @@ fn quietly<'a>(
     if candidate.paged {
         return Stage::Done { why: "people were notified that it is down" };
     }
-    if candidate.told_by_region {
+    if candidate.notified_by_region {
         return Stage::Done { why: "the notification about its region includes it" };
     }
-    let holds = by_parent(candidate, graph, now).or_else(|| held(candidate, now));
-    holds.unwrap_or(Stage::Opens { event: opening.event_number, quiet: true, over: false })
+    let suppressed_stage =
+        by_parent(candidate, graph, now).or_else(|| by_suppression(candidate, now));
+    suppressed_stage.unwrap_or(Stage::Opens {
+        event: opening.event_number,
+        quiet: true,
+        over: false,
+    })
 }
 
 fn by_parent<'a>(candidate: &'a Candidate, graph: &Graph<'a>, now: i64) -> Option<Stage<'a>> {
-    graph.holds(candidate, now).map(|held| Stage::Held {
-        until: held.until,
-        reason: HoldReason::Parent,
-        why: held.why,
-        down: held.down,
+    graph.suppression_of(candidate, now).map(|suppressed| Stage::Suppressed {
+        until: suppressed.until,
+        reason: SuppressionReason::Parent,
+        why: suppressed.why,
+        down: suppressed.down,
     })
 }
 
@@ -163,24 +171,24 @@ fn by_region(candidate: &Candidate, now: i64) -> Option<Stage<'static>> {
 }
 
 fn not_fresh(now: i64) -> Stage<'static> {
-    Stage::Held {
+    Stage::Suppressed {
         until: now.saturating_add(1_000),
-        reason: HoldReason::Votes,
+        reason: SuppressionReason::Votes,
         why: "the results of its regions are too old".to_owned(),
         down: None,
     }
 }
 
-fn held(candidate: &Candidate, now: i64) -> Option<Stage<'static>> {
-    let hold = candidate.hold.as_ref()?;
-    let (reason, what) = match hold.kind {
-        HoldKind::Silence => (HoldReason::Silence, "silence"),
-        HoldKind::Maintenance => (HoldReason::Maintenance, "maintenance window"),
+fn by_suppression(candidate: &Candidate, now: i64) -> Option<Stage<'static>> {
+    let suppression = candidate.suppression.as_ref()?;
+    let (reason, what) = match suppression.kind {
+        SuppressionKind::Silence => (SuppressionReason::Silence, "silence"),
+        SuppressionKind::Maintenance => (SuppressionReason::Maintenance, "maintenance window"),
     };
-    Some(Stage::Held {
-        until: hold.until.min(now.saturating_add(RECHECK_MS)),
+    Some(Stage::Suppressed {
+        until: suppression.until.min(now.saturating_add(RECHECK_MS)),
         reason,
-        why: format!("suppressed by the {what} {}", hold.name),
+        why: format!("suppressed by the {what} {}", suppression.name),
         down: None,
     })
 }
@@ -192,7 +200,7 @@ pub(super) fn widening(candidate: &Candidate) -> Option<(i64, Uuid)> {
     let all = || candidate.waiting.iter();
     let more = all().any(|one| one.kind == NoticeKind::Resolved)
         || all().find(waits(NoticeKind::Opened)).is_some();
-    let free = candidate.verdict == Verdict::Down && candidate.hold.is_none() && !more;
+    let free = candidate.verdict == Verdict::Down && candidate.suppression.is_none() && !more;
     let widened = all().find(waits(NoticeKind::Widened)).filter(|_| free);
     widened.map(|widened| (widened.due_at, candidate.incident_id))
 }

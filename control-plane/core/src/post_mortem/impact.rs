@@ -69,7 +69,7 @@ fn over_time(record: &Record, now: i64) -> String {
 
 /// What one region saw during the incident.
 #[derive(Default)]
-struct Seen<'a> {
+struct RegionImpact<'a> {
     from: Option<i64>,
     well_at: Option<i64>,
     reasons: BTreeSet<&'a str>,
@@ -77,7 +77,7 @@ struct Seen<'a> {
 }
 
 fn regions(events: &[Event]) -> String {
-    let mut seen: BTreeMap<&str, Seen<'_>> = BTreeMap::new();
+    let mut seen: BTreeMap<&str, RegionImpact<'_>> = BTreeMap::new();
     for event in events {
         for region in &event.regions {
             let entry = seen.entry(&region.region).or_default();

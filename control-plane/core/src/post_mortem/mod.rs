@@ -33,7 +33,7 @@ pub struct Record {
     /// When, and by whom.
     pub acknowledged: Option<(i64, String)>,
     pub events: Vec<Event>,
-    pub told: Vec<Told>,
+    pub deliveries: Vec<DeliveryRecord>,
     pub comments: Vec<Comment>,
     pub group: Option<Group>,
     /// Parts that are incomplete, because there was too much.
@@ -55,7 +55,7 @@ pub struct Event {
 
 /// A notification, delivered or not.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Told {
+pub struct DeliveryRecord {
     /// The event that it reports.
     pub event_number: i64,
     /// `opened`, `widened` or `resolved`.
@@ -101,7 +101,7 @@ pub fn compose(record: &Record, now: i64) -> String {
     text += &format!("{}\n\n", paragraph(record, now));
     text += &impact::section(record, now);
     text += &timeline(record);
-    text += &told(record);
+    text += &deliveries(record);
     text += &comments(record);
     text += &group(record);
     text += "## Root cause\n\nTo be written.\n\n";
@@ -144,14 +144,15 @@ fn paragraph(record: &Record, now: i64) -> String {
         ),
         _ => format!(" It was detected after {}", elapsed(record.opened_at - record.started_at)),
     };
-    let delivered = |told: &&Told| told.state == "delivered";
-    let first = record.told.iter().filter(delivered).filter_map(|told| told.settled_at).min();
+    let delivered = |delivery: &&DeliveryRecord| delivery.state == "delivered";
+    let first =
+        record.deliveries.iter().filter(delivered).filter_map(|delivery| delivery.settled_at).min();
     match first {
         Some(at) => {
             let after = elapsed(at - record.started_at);
             text += &format!(", and people were first notified after {after}.");
         }
-        None if record.told.is_empty() => text += ", and nobody was notified.",
+        None if record.deliveries.is_empty() => text += ", and nobody was notified.",
         None => text += ", and no notification has been delivered.",
     }
     if let Some((at, who)) = &record.acknowledged {
@@ -171,27 +172,27 @@ fn timeline(record: &Record) -> String {
     text + "\n"
 }
 
-fn told(record: &Record) -> String {
+fn deliveries(record: &Record) -> String {
     let mut text = "## Notifications\n\n".to_owned();
-    if record.told.is_empty() {
+    if record.deliveries.is_empty() {
         return text + "Nobody was notified.\n\n";
     }
     text += &head(["Time", "Notification", "To", "Outcome", "Delay"]);
-    for told in &record.told {
-        let to = match told.recipient.as_str() {
-            "" => inline(&told.channel),
-            recipient => format!("{}: {}", inline(&told.channel), inline(recipient)),
+    for delivery in &record.deliveries {
+        let to = match delivery.recipient.as_str() {
+            "" => inline(&delivery.channel),
+            recipient => format!("{}: {}", inline(&delivery.channel), inline(recipient)),
         };
-        let event = record.events.iter().find(|event| event.number == told.event_number);
-        let since = event.map_or(told.made_at, |event| event.at);
-        let (outcome, late) = match (told.state.as_str(), told.settled_at) {
+        let event = record.events.iter().find(|event| event.number == delivery.event_number);
+        let since = event.map_or(delivery.made_at, |event| event.at);
+        let (outcome, late) = match (delivery.state.as_str(), delivery.settled_at) {
             ("delivered", Some(at)) => (format!("delivered at {}", utc(at)), elapsed(at - since)),
-            (state, _) => match &told.error {
+            (state, _) => match &delivery.error {
                 Some(error) => (format!("{}: {}", inline(state), inline(error)), String::new()),
                 None => (inline(state), String::new()),
             },
         };
-        text += &row([&utc(told.made_at), &inline(&told.kind), &to, &outcome, &late]);
+        text += &row([&utc(delivery.made_at), &inline(&delivery.kind), &to, &outcome, &late]);
     }
     text + "\n"
 }

@@ -2,10 +2,10 @@
 
 use super::columns::{self, LONGEST_CHECK_US, unless};
 use super::{
-    AcceptedRange, AcceptedRow, AssignedSlots, BurstOrder, NewMissed, NewResult, RejectedRow,
-    SKEW_MS, missed_word,
+    AcceptedRange, AcceptedRow, AssignedSlots, ConfirmationOrder, NewMissed, NewResult,
+    RejectedRow, SKEW_MS, missed_word,
 };
-use crate::correlation::{BurstMark, CheckReport, SlotReport};
+use crate::correlation::{CheckReport, ConfirmationMark, SlotReport};
 use hyperverge_protocol::wire::{MissedReason, MissedSlots, ResultRow};
 use std::collections::BTreeMap;
 use uuid::Uuid;
@@ -15,17 +15,17 @@ use uuid::Uuid;
 pub struct RowValidator {
     /// By monitor and revision.
     assigned: BTreeMap<(Uuid, i64), Vec<AssignedSlots>>,
-    bursts: BTreeMap<Uuid, BurstOrder>,
+    confirmations: BTreeMap<Uuid, ConfirmationOrder>,
     /// If rows cannot be dated, their times count from this boot of the host.
     undated_boot: Option<Uuid>,
     now: i64,
 }
 
 impl RowValidator {
-    /// Takes the current and ended assignments and bursts of the monitors in a batch.
+    /// Takes the current and ended assignments and confirmations of the monitors in a batch.
     pub fn new(
         assigned: impl IntoIterator<Item = AssignedSlots>,
-        bursts: BTreeMap<Uuid, BurstOrder>,
+        confirmations: BTreeMap<Uuid, ConfirmationOrder>,
         undated_boot: Option<Uuid>,
         now: i64,
     ) -> Self {
@@ -33,15 +33,15 @@ impl RowValidator {
         for slots in assigned {
             by_revision.entry((slots.monitor_id, slots.revision)).or_default().push(slots);
         }
-        Self { assigned: by_revision, bursts, undated_boot, now }
+        Self { assigned: by_revision, confirmations, undated_boot, now }
     }
 
     /// Checks a result.
     pub fn row(&self, row: &ResultRow) -> Result<AcceptedRow, RejectedRow> {
         let monitor_id = monitor_id(&row.monitor_id)?;
-        let burst = self.burst(monitor_id, row)?;
+        let confirmation = self.confirmation(monitor_id, row)?;
         // The due time comes from the slot, so that a slot has one key whatever its agent reports.
-        let (revision, due_us) = match burst {
+        let (revision, due_us) = match confirmation {
             Some(_) => (self.assigned(monitor_id, row.revision)?.0, row.due_us),
             None => self.owned(monitor_id, row.revision, row.slot, row.slot)?,
         };
@@ -53,15 +53,15 @@ impl RowValidator {
             revision,
             slot: row.slot,
             // Undated slots are numbered from a boot, so two boots must not collide.
-            burst_id: burst.map(|mark| mark.id).or(self.undated_boot).unwrap_or(Uuid::nil()),
-            burst_index: burst.map_or(0, |mark| i64::from(mark.index)),
+            burst_id: confirmation.map(|mark| mark.id).or(self.undated_boot).unwrap_or(Uuid::nil()),
+            burst_index: confirmation.map_or(0, |mark| i64::from(mark.index)),
             due_us: if self.undated_boot.is_some() { row.due_us } else { due_us },
             ..seen
         };
         let report = self.undated_boot.is_none().then(|| {
             SlotReport::Check(CheckReport {
                 slot: row.slot,
-                burst,
+                confirmation,
                 started_at: row.started_us.div_euclid(1_000),
                 outcome,
                 reason,
@@ -86,15 +86,19 @@ impl RowValidator {
         Ok(AcceptedRange { range, report })
     }
 
-    /// The burst and the index of a confirmation check. An agent may only report bursts that it was
-    /// asked for, and only checks that started after the request.
-    fn burst(&self, monitor_id: Uuid, row: &ResultRow) -> Result<Option<BurstMark>, RejectedRow> {
+    /// The confirmation and the index of a confirmation check. An agent may only report
+    /// confirmations that it was asked for, and only checks that started after the request.
+    fn confirmation(
+        &self,
+        monitor_id: Uuid,
+        row: &ResultRow,
+    ) -> Result<Option<ConfirmationMark>, RejectedRow> {
         if row.burst_id.is_empty() {
             unless(row.burst_index == 0, "burst_index", "must be 0 without a burst_id")?;
             return Ok(None);
         }
         let id = Uuid::from_slice(&row.burst_id).ok();
-        let order = id.and_then(|id| self.bursts.get(&id)).filter(|order| {
+        let order = id.and_then(|id| self.confirmations.get(&id)).filter(|order| {
             let asked = (order.monitor_id, order.revision.unsigned_abs());
             self.undated_boot.is_none() && asked == (monitor_id, row.revision)
         });
@@ -114,7 +118,7 @@ impl RowValidator {
             "started_us",
             "must not be before the confirmation checks were ordered",
         )?;
-        Ok(Some(BurstMark { id, index: row.burst_index }))
+        Ok(Some(ConfirmationMark { id, index: row.burst_index }))
     }
 
     /// The agent's assignments of a monitor at a revision.

@@ -30,9 +30,9 @@ pub struct AssignedSlots {
     pub last_slot: Option<i64>,
 }
 
-/// A confirmation burst that an agent was asked for.
+/// A confirmation that an agent was asked for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct BurstOrder {
+pub struct ConfirmationOrder {
     pub monitor_id: Uuid,
     pub revision: i64,
     /// The agent stops after this many checks without a success.

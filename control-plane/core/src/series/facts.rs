@@ -43,7 +43,7 @@ pub(super) struct Fact {
 
 impl Fact {
     pub(super) fn of(agent_id: String, row: NewResult) -> Self {
-        let burst = (!row.burst_id.is_nil()).then(|| row.burst_id.as_bytes().to_vec());
+        let confirmation = (!row.burst_id.is_nil()).then(|| row.burst_id.as_bytes().to_vec());
         Self {
             outcome: row.outcome,
             reason: row.reason,
@@ -54,7 +54,7 @@ impl Fact {
             sample: row.sample,
             redirects: row.redirects,
             details: row.details,
-            burst_id: burst.unwrap_or_default(),
+            burst_id: confirmation.unwrap_or_default(),
             agent_id,
         }
     }

@@ -20,9 +20,9 @@ pub use page::{
 pub use places::{PageKey, Places};
 pub use post::{Post, PostKind, PostState, UPDATE_CHARS, UPDATES, Update};
 pub use standing::{DAYS, Day, MonitorFacts, PartStanding, PartState, Standing, standing};
-pub use subscriber::{SubscriberKind, letter, told};
+pub use subscriber::{SubscriberKind, letter, reported_update};
 
-use crate::notification::hold::line_problem;
+use crate::notification::suppression::line_problem;
 use hyperverge_protocol::problem::FieldProblem;
 
 /// A text on the page is one line.

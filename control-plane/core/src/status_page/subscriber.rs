@@ -31,13 +31,13 @@ impl SubscriberKind {
 }
 
 /// The update that was made at `said_at`, or the newest.
-pub fn told(post: &Post, said_at: i64) -> Option<&Update> {
+pub fn reported_update(post: &Post, said_at: i64) -> Option<&Update> {
     post.updates.iter().find(|update| update.at == said_at).or(post.updates.last())
 }
 
 /// A post as a mail, without the reader's personal links.
 pub fn letter(page: &StatusPage, post: &Post, said_at: i64, public_url: &str) -> Message {
-    let update = told(post, said_at);
+    let update = reported_update(post, said_at);
     let state = match (update, post.kind) {
         (Some(update), _) => update.state.label(),
         (None, PostKind::Incident) => "Incident",

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// An agent's observation of a target, compared with those of other agents.
 #[derive(Debug)]
-pub(super) struct Seen<'a> {
+pub(super) struct ComparedResult<'a> {
     pub(super) watch: &'a Watch,
     pub(super) look: &'a Look,
     /// Whether a trusted agent checks the target too.
@@ -19,7 +19,7 @@ pub(super) struct Seen<'a> {
 /// Another agent's observation of the same target, and whether that agent is trusted.
 type Other<'a> = (&'a Look, bool);
 
-impl<'a> Seen<'a> {
+impl<'a> ComparedResult<'a> {
     /// Compares `look` with those of `others`.
     fn new(watch: &'a Watch, look: &'a Look, others: &[Other<'_>], now: i64) -> Self {
         let count = |what: PeerResult| {
@@ -84,10 +84,10 @@ fn says(watch: &Watch, look: &Look, (other, trusted): Other<'_>, now: i64) -> Pe
 
 /// One agent's observations, the newest first.
 #[derive(Debug, Default)]
-pub(super) struct AgentResults<'a>(Vec<Seen<'a>>);
+pub(super) struct AgentResults<'a>(Vec<ComparedResult<'a>>);
 
 impl<'a> AgentResults<'a> {
-    pub(super) fn compared(&self) -> impl Iterator<Item = &Seen<'a>> + Clone {
+    pub(super) fn compared(&self) -> impl Iterator<Item = &ComparedResult<'a>> + Clone {
         self.0.iter().filter(|seen| seen.compared)
     }
 
@@ -136,7 +136,7 @@ impl<'a> Comparison<'a> {
             for look in &watch.seats {
                 let others = watch.seats.iter().filter(|other| other.agent != look.agent);
                 let others = others.map(|other| (other, heard.contains(other.agent.as_str())));
-                let seen = Seen::new(watch, look, &others.collect::<Vec<_>>(), now);
+                let seen = ComparedResult::new(watch, look, &others.collect::<Vec<_>>(), now);
                 tallies.entry(&look.agent).or_default().0.push(seen);
             }
         }
@@ -167,7 +167,7 @@ impl<'a> Comparison<'a> {
     /// Whether the agent's observations since `lost_at` show that it works again.
     pub(super) fn is_well(&self, agent: &str, lost_at: i64) -> bool {
         let Some(tally) = self.tallies.get(agent) else { return false };
-        let newer = |seen: &&Seen<'_>| seen.look.at > lost_at;
+        let newer = |seen: &&ComparedResult<'_>| seen.look.at > lost_at;
         let (all, seen, wrong) = match tally.compared().count() {
             // No other agent checks the same targets, so all of its own observations count.
             0 => {

@@ -22,7 +22,7 @@ pub struct AgentTrust {
     pub host_name: String,
     pub region_id: Uuid,
     /// Since when it is distrusted.
-    pub discredited_at: Option<i64>,
+    pub distrusted_at: Option<i64>,
 }
 
 /// A monitor that an agent checks in a region, with the stored state.
@@ -33,13 +33,13 @@ pub struct AgentSeat {
     pub agent_id: String,
     pub held: SeatAssignment,
     pub row: Option<StateRow>,
-    /// When the newest burst was requested that the agent answered with a success. A steady success
-    /// is not stored anywhere else.
+    /// When the newest confirmation was requested that the agent answered with a success. A steady
+    /// success is not stored anywhere else.
     pub answered: Option<i64>,
 }
 
 impl AgentSeat {
-    /// The agent's newest observation, including answers to bursts.
+    /// The agent's newest observation, including answers to confirmations.
     fn look(&self, stale_after_ms: i64, now: i64) -> Option<Look> {
         let observation = self.last_observation(stale_after_ms, now)?;
         Some(Look::of(self.agent_id.clone(), observation, self.answered))
@@ -95,8 +95,8 @@ impl FleetSnapshot {
         self.seats.iter().filter(fails).map(|seat| seat.monitor_id).collect()
     }
 
-    /// When a scheduled check last saw each monitor healthy. Answers to bursts do not count: a
-    /// burst runs because a region fails, so the monitor may be about to go down.
+    /// When a scheduled check last saw each monitor healthy. Answers to confirmations do not count:
+    /// a confirmation runs because a region fails, so the monitor may be about to go down.
     pub fn seen_healthy(&self, now: i64) -> BTreeMap<Uuid, i64> {
         let mut healthy: BTreeMap<Uuid, i64> = BTreeMap::new();
         for seat in &self.seats {
@@ -175,7 +175,7 @@ pub fn decide(fleet: &FleetSnapshot, now: i64) -> TrustChanges {
         assigned: assigned.contains(agent.id.as_str()),
         id: agent.id.clone(),
         region_id: agent.region_id.to_string(),
-        discredited_at: agent.discredited_at,
+        distrusted_at: agent.distrusted_at,
     });
     let (open, other): (Vec<_>, Vec<_>) =
         fleet.incidents.iter().partition(|(_, _, cause)| cause.as_deref() == Some(DISTRUSTED));
@@ -233,8 +233,8 @@ impl TrustChanges {
         now: i64,
     ) -> Change {
         match self.input.takes_part(kind, id) {
-            true => regain_trust(name, open.started_at, open.told_quietly, now),
-            false => leave_distrusted(name, open.started_at, open.told_quietly, now),
+            true => regain_trust(name, open.started_at, open.notified_quietly, now),
+            false => leave_distrusted(name, open.started_at, open.notified_quietly, now),
         }
     }
 }

@@ -28,24 +28,24 @@ pub fn lose_trust(name: &str, fault: &Fault, group_wait_ms: i64, now: i64) -> Ch
 }
 
 /// Resolves the incident of an agent or region that is trusted again.
-pub fn regain_trust(name: &str, started_at: i64, told: bool, now: i64) -> Change {
+pub fn regain_trust(name: &str, started_at: i64, notified: bool, now: i64) -> Change {
     let after = elapsed(now - started_at);
     Change {
         summary: format!("{name} agrees with the other regions again after {after}"),
         started_at,
-        intent: told.then_some(Intent { kind: NoticeKind::Resolved, due_at: now, quiet: true }),
+        intent: notified.then_some(Intent { kind: NoticeKind::Resolved, due_at: now, quiet: true }),
         reasons: vec!["its results count again".to_owned()],
         ..about_us(EventKind::Resolved, now)
     }
 }
 
 /// Resolves the incident because the agent, or every agent of the region, is not enrolled any more.
-pub fn leave_distrusted(name: &str, started_at: i64, told: bool, now: i64) -> Change {
+pub fn leave_distrusted(name: &str, started_at: i64, notified: bool, now: i64) -> Change {
     let after = elapsed(now - started_at);
     Change {
         summary: format!("{name} was distrusted for {after}, and was then removed or quarantined"),
         reasons: vec!["it was revoked, quarantined or removed".to_owned()],
-        ..regain_trust(name, started_at, told, now)
+        ..regain_trust(name, started_at, notified, now)
     }
 }
 

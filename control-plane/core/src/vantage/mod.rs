@@ -38,7 +38,7 @@ mod incidents;
 
 use crate::correlation::LastObservation;
 use crate::subject::SubjectKind;
-use compare::{Comparison, Seen, unrelated};
+use compare::{ComparedResult, Comparison, unrelated};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::monitor::MonitorSpec;
 use serde::{Deserialize, Serialize};
@@ -53,13 +53,13 @@ pub const SUDDEN_MS: i64 = 15_000;
 pub const UNRELATED: usize = 3;
 /// How recently a failure must have begun to be part of a sudden break, ms.
 pub const FRESH_MS: i64 = 120_000;
-/// How long after the failure that requested a burst an answer may come, ms.
+/// How long after the failure that requested a confirmation an answer may come, ms.
 pub const ANSWER_MS: i64 = 2_000;
 /// How long it takes to request checks from other agents and to receive the results, without the
 /// checks themselves, ms.
 const DELIVERY_MS: i64 = 5_000;
 /// How long an agent stays distrusted at least, ms.
-pub const HOLD_MS: i64 = 60_000;
+pub const MIN_DISTRUST_MS: i64 = 60_000;
 
 /// What the agents of an organisation are compared by.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -75,7 +75,8 @@ pub struct Input {
 pub struct Agent {
     pub id: String,
     pub region_id: String,
-    pub discredited_at: Option<i64>,
+    #[serde(rename = "discredited_at")]
+    pub distrusted_at: Option<i64>,
     /// Whether it has any monitors.
     pub assigned: bool,
 }
@@ -117,8 +118,8 @@ pub struct Look {
 }
 
 impl Look {
-    /// The observation of `agent`. `answered`: when the newest burst was requested that it answered
-    /// with a success. A steady success is not stored anywhere else.
+    /// The observation of `agent`. `answered`: when the newest confirmation was requested that it
+    /// answered with a success. A steady success is not stored anywhere else.
     pub fn of(agent: String, looked: LastObservation, answered: Option<i64>) -> Self {
         let LastObservation { failing_since, well_since, at } = looked;
         let answered = answered.filter(|_| failing_since.is_none());
@@ -186,11 +187,11 @@ pub fn plan(input: &Input, now: i64) -> Plan {
     let mut trusted: BTreeSet<&str> = input
         .agents
         .iter()
-        .filter(|agent| agent.discredited_at.is_none())
+        .filter(|agent| agent.distrusted_at.is_none())
         .map(|agent| agent.id.as_str())
         .collect();
     let first = Comparison::new(input, &trusted, now);
-    for agent in input.agents.iter().filter(|agent| agent.discredited_at.is_none()) {
+    for agent in input.agents.iter().filter(|agent| agent.distrusted_at.is_none()) {
         if first.is_faulty(&agent.id) {
             plan.lose.push(agent.id.clone());
             trusted.remove(agent.id.as_str());
@@ -199,15 +200,15 @@ pub fn plan(input: &Input, now: i64) -> Plan {
     // An agent that just became distrusted is no witness for the others.
     let then = Comparison::new(input, &trusted, now);
     for agent in &input.agents {
-        let Some(at) = agent.discredited_at else { continue };
-        if now - at >= HOLD_MS && (!agent.assigned || then.is_well(&agent.id, at)) {
+        let Some(at) = agent.distrusted_at else { continue };
+        if now - at >= MIN_DISTRUST_MS && (!agent.assigned || then.is_well(&agent.id, at)) {
             plan.regain.push(agent.id.clone());
         }
     }
     let faulty = input
         .agents
         .iter()
-        .filter(|agent| agent.discredited_at.is_some() || plan.lose.contains(&agent.id))
+        .filter(|agent| agent.distrusted_at.is_some() || plan.lose.contains(&agent.id))
         .filter(|agent| !plan.regain.contains(&agent.id))
         .map(|agent| agent.id.as_str());
     let wanted = subjects(input, &faulty.collect());
@@ -226,8 +227,9 @@ fn subjects(input: &Input, faulty: &BTreeSet<&str>) -> BTreeSet<(SubjectKind, St
     }
     let mut wanted = BTreeSet::new();
     for (region, agents) in regions {
-        let told = |agent: &&str| input.open.contains(&(SubjectKind::Agent, (*agent).to_owned()));
-        let together = agents.iter().all(|agent| faulty.contains(agent) && !told(agent));
+        let notified =
+            |agent: &&str| input.open.contains(&(SubjectKind::Agent, (*agent).to_owned()));
+        let together = agents.iter().all(|agent| faulty.contains(agent) && !notified(agent));
         if agents.len() > 1 && together {
             wanted.insert((SubjectKind::Region, region.to_owned()));
         } else {
@@ -241,7 +243,7 @@ fn subjects(input: &Input, faulty: &BTreeSet<&str>) -> BTreeSet<(SubjectKind, St
 fn fault(input: &Input, (subject, id): &(SubjectKind, String), seen: &Comparison<'_>) -> Fault {
     let members = input.agents.iter().filter(|agent| concern::is_of(agent, *subject, id));
     let tallies: Vec<_> = members.filter_map(|agent| seen.tallies.get(agent.id.as_str())).collect();
-    let contradicted: Vec<&Seen<'_>> = tallies
+    let contradicted: Vec<&ComparedResult<'_>> = tallies
         .iter()
         .flat_map(|tally| tally.compared())
         .filter(|seen| seen.contradicted)

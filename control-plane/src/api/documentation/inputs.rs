@@ -4,7 +4,8 @@
 //! checks the values. To add a schema, add a line to `inputs!`.
 
 use hyperverge_control_core::notification::limits::{
-    CHANNEL_KEY_CHARS, EMAIL_BYTES, EMAIL_RECIPIENTS, HOLD_TEXT_CHARS, MATCH_LABELS, TEMPLATE_CHARS,
+    CHANNEL_KEY_CHARS, EMAIL_BYTES, EMAIL_RECIPIENTS, MATCH_LABELS, SUPPRESSION_TEXT_CHARS,
+    TEMPLATE_CHARS,
 };
 use hyperverge_control_core::notification::{ChannelKind as Kind, FieldForm};
 use hyperverge_control_core::status_page::{TITLE_CHARS, UPDATE_CHARS};
@@ -49,7 +50,7 @@ inputs! {
     MonitorPattern = ObjectBuilder::new().schema_type(Type::String)
         .pattern(Some("^\\s*(\\*|[\\s._-]*[A-Za-z0-9][A-Za-z0-9\\s._-]*)\\s*$"));
     /// One line of text that is not blank.
-    Line = text(1, HOLD_TEXT_CHARS)
+    Line = text(1, SUPPRESSION_TEXT_CHARS)
         .pattern(Some("^[^\\x00-\\x1f\\x7f-\\x9f]*[^\\x00-\\x1f\\x7f-\\x9f\\s][^\\x00-\\x1f\\x7f-\\x9f]*$"));
     /// One line of text on a status page.
     Title = text(1, TITLE_CHARS)

@@ -17,7 +17,7 @@ use crate::{limits, params};
 use axum::extract::State;
 use axum::response::Response;
 use http::StatusCode;
-use hyperverge_control_core::notification::hold::HoldKind;
+use hyperverge_control_core::notification::suppression::SuppressionKind;
 use hyperverge_control_core::people::Caller;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -50,7 +50,7 @@ struct MaintenanceWindowView {
 }
 
 impl SuppressionView for MaintenanceWindowView {
-    const KIND: HoldKind = HoldKind::Maintenance;
+    const KIND: SuppressionKind = SuppressionKind::Maintenance;
 
     fn with_text(name: String, shared: Shared) -> Self {
         let (repeats, next_starts_at) = (shared.repeats.clone(), shared.next_starts_at);

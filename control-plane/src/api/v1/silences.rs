@@ -13,7 +13,7 @@ use crate::api::{Api, Problem, Timestamp, resource, returned};
 use axum::extract::State;
 use axum::response::Response;
 use http::StatusCode;
-use hyperverge_control_core::notification::hold::HoldKind;
+use hyperverge_control_core::notification::suppression::SuppressionKind;
 use serde::{Deserialize, Serialize};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
@@ -36,7 +36,7 @@ struct SilenceView {
 }
 
 impl SuppressionView for SilenceView {
-    const KIND: HoldKind = HoldKind::Silence;
+    const KIND: SuppressionKind = SuppressionKind::Silence;
 
     fn with_text(comment: String, shared: Shared) -> Self {
         Self { comment, shared }

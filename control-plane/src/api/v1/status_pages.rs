@@ -8,7 +8,7 @@ use crate::api::input::{Id, JsonBody, Params};
 use crate::api::page::{Page, PageQuery};
 use crate::api::precondition::{IfMatch, etag};
 use crate::api::resource::{self, Context, View};
-use crate::api::returned::Seen;
+use crate::api::returned::ClientRevision;
 use crate::api::{Api, Problem, Timestamp, returned};
 use crate::store::status_pages::{self, STATUS_PAGES, StoredPage};
 use crate::store::{StoreError, Table, Tx, monitors};
@@ -175,7 +175,7 @@ fn page_change(
     api: &Api,
     body: &JsonBody,
     id: Uuid,
-) -> Result<(Seen, Draft<StatusPageChange>), Problem> {
+) -> Result<(ClientRevision, Draft<StatusPageChange>), Problem> {
     let (seen, change) = body.returned::<StatusPageChange>(&returned::STATUS_PAGE, id)?;
     Ok((seen, with_allowed_host(api, change, |change| &change.host)))
 }

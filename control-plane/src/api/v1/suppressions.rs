@@ -9,9 +9,9 @@ use crate::store::suppressions::{MAINTENANCE_WINDOWS, SILENCES, StoredSuppressio
 use crate::store::{StoreError, Table, Tx, Value, monitors};
 use crate::{limits, params};
 use http::{HeaderValue, StatusCode};
-use hyperverge_control_core::notification::hold::{HoldKind, Matchers, Suppression};
-use hyperverge_control_core::notification::limits::HOLD_MONITORS;
+use hyperverge_control_core::notification::limits::SUPPRESSION_MONITORS;
 use hyperverge_control_core::notification::repeat::{Day, NEVER, Repeats};
+use hyperverge_control_core::notification::suppression::{Matchers, Suppression, SuppressionKind};
 use hyperverge_control_core::notification::{ANY, Labels};
 use hyperverge_control_core::people::Caller;
 use hyperverge_protocol::names::slugs;
@@ -136,7 +136,7 @@ pub(super) struct Shared {
 
 /// The answer of one kind.
 pub(super) trait SuppressionView: Serialize + Send {
-    const KIND: HoldKind;
+    const KIND: SuppressionKind;
 
     fn with_text(text: String, shared: Shared) -> Self;
     fn shared(&self) -> &Shared;
@@ -148,16 +148,16 @@ impl<V: SuppressionView> View for V {
     type Change = Change;
 
     const TABLE: &'static Table<StoredSuppression> = match V::KIND {
-        HoldKind::Silence => &SILENCES,
-        HoldKind::Maintenance => &MAINTENANCE_WINDOWS,
+        SuppressionKind::Silence => &SILENCES,
+        SuppressionKind::Maintenance => &MAINTENANCE_WINDOWS,
     };
     const NAME: &'static str = match V::KIND {
-        HoldKind::Silence => "silence",
-        HoldKind::Maintenance => "maintenance window",
+        SuppressionKind::Silence => "silence",
+        SuppressionKind::Maintenance => "maintenance window",
     };
     const LIMIT: (i64, &'static str) = match V::KIND {
-        HoldKind::Silence => (limits::SILENCES, "silences that have not ended"),
-        HoldKind::Maintenance => {
+        SuppressionKind::Silence => (limits::SILENCES, "silences that have not ended"),
+        SuppressionKind::Maintenance => {
             (limits::MAINTENANCE_WINDOWS, "maintenance windows that have not ended")
         }
     };
@@ -165,7 +165,7 @@ impl<V: SuppressionView> View for V {
     async fn create(at: &mut Context<'_>, new: New) -> Result<StoredSuppression, Problem> {
         let (caller, now) = (at.caller, at.now);
         let mut matchers = Matchers::from(new.matchers);
-        for monitor in matchers.monitors.iter_mut().take(HOLD_MONITORS) {
+        for monitor in matchers.monitors.iter_mut().take(SUPPRESSION_MONITORS) {
             if let Ok(id) = monitor.parse()
                 && let Some(known) = monitors::get(at.tx, caller.organisation, id).await?
             {

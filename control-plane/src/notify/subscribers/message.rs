@@ -1,6 +1,6 @@
 //! Composes messages for subscribers of a status page, as a mail or as JSON for a webhook.
 
-use super::ticket::{Asked, Leaving};
+use super::ticket::{Leaving, PendingSubscription};
 use crate::notify::config::OpenChannel;
 use crate::notify::http;
 use crate::notify::sender::{Progress, Senders};
@@ -10,7 +10,9 @@ use hyperverge_control_core::notification::{
     AttemptResult, ChannelConfig, Content, HttpRequest, Link, Message, Outgoing, Subscription,
     WebhookConfig,
 };
-use hyperverge_control_core::status_page::{Post, StatusPage, SubscriberKind, letter, told};
+use hyperverge_control_core::status_page::{
+    Post, StatusPage, SubscriberKind, letter, reported_update,
+};
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 use uuid::Uuid;
@@ -46,7 +48,7 @@ impl ToSubscriber {
             [subscriber.id.as_bytes(), to.post_id.as_bytes(), &to.said_at.to_be_bytes()[..]]
                 .concat(),
         );
-        let update = told(post, to.said_at);
+        let update = reported_update(post, to.said_at);
         Self {
             id: Uuid::from_slice(&key[..16]).unwrap_or_default(),
             kind: subscriber.kind,
@@ -74,7 +76,7 @@ impl ToSubscriber {
         shared: &Shared,
         page: &StatusPage,
         kind: SubscriberKind,
-        asked: &Asked,
+        asked: &PendingSubscription,
     ) -> Self {
         let server = &shared.settings().server;
         let url = server.served(page).url(&server.public_url);

@@ -9,7 +9,7 @@ mod message;
 mod ticket;
 
 pub(super) use dispatch::run;
-pub(crate) use ticket::{Asked, Leaving};
+pub(crate) use ticket::{Leaving, PendingSubscription};
 
 use super::attempt::{error_chain, one_line};
 use super::sender::{NotifyError, Senders};
@@ -31,7 +31,7 @@ pub(crate) async fn ask(
     shared: &Shared,
     page: &StatusPage,
     kind: SubscriberKind,
-    asked: &Asked,
+    asked: &PendingSubscription,
 ) -> Result<(), String> {
     let senders = for_visitors(shared).map_err(|error| error.to_string())?;
     let sending = ToSubscriber::question(shared, page, kind, asked).send(&senders);

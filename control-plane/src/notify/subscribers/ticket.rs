@@ -12,7 +12,7 @@ const LEAVE: &[u8] = b"status-leave";
 
 /// Somebody who asked for updates and has not confirmed it. Nothing is stored until then.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Asked {
+pub(crate) struct PendingSubscription {
     pub(crate) page: Uuid,
     pub(crate) address: String,
     /// The link works before this time, ms.
@@ -26,7 +26,7 @@ pub(crate) struct Leaving {
     pub(crate) subscriber: Uuid,
 }
 
-impl Asked {
+impl PendingSubscription {
     pub(crate) fn seal(&self, keys: &Keys) -> String {
         seal(keys, CONFIRM, self)
     }
@@ -64,12 +64,16 @@ mod tests {
     #[test]
     fn a_ticket_opens_only_as_what_it_is() {
         let keys = Keys::generate(&mut crate::clock::rng());
-        let asked = Asked { page: Uuid::nil(), address: "a@b.example".into(), until: 7 };
+        let asked =
+            PendingSubscription { page: Uuid::nil(), address: "a@b.example".into(), until: 7 };
         let leaving = Leaving { organisation: Uuid::nil(), subscriber: Uuid::max() };
         let (confirm, leave) = (asked.seal(&keys), leaving.seal(&keys));
-        assert_eq!(Asked::open(&keys, &confirm), Some(asked));
+        assert_eq!(PendingSubscription::open(&keys, &confirm), Some(asked));
         assert_eq!(Leaving::open(&keys, &leave), Some(leaving));
-        assert_eq!((Asked::open(&keys, &leave), Leaving::open(&keys, &confirm)), (None, None));
+        assert_eq!(
+            (PendingSubscription::open(&keys, &leave), Leaving::open(&keys, &confirm)),
+            (None, None)
+        );
         assert_eq!(Leaving::open(&Keys::generate(&mut crate::clock::rng()), &leave), None);
     }
 }

@@ -10,7 +10,7 @@ use crate::api::{Api, Problem};
 use crate::auth::throttle::Origin;
 use crate::clock;
 use crate::limits::{STATUS_CONFIRM, STATUS_SUBSCRIBERS};
-use crate::notify::{Asked, Leaving, ask};
+use crate::notify::{Leaving, PendingSubscription, ask};
 use crate::store::status_pages::{self, StoredPage};
 use crate::store::status_subscribers::{self, Subscriber};
 use axum::extract::{Form, Path, State};
@@ -104,7 +104,7 @@ async fn subscribe(
         return Ok(refused(StatusCode::TOO_MANY_REQUESTS, &why));
     }
     let life = i64::try_from(STATUS_CONFIRM.as_millis()).unwrap_or(i64::MAX);
-    let asked = Asked { page: stored.id, address, until: clock::wall_ms() + life };
+    let asked = PendingSubscription { page: stored.id, address, until: clock::wall_ms() + life };
     if let Err(why) = ask(&api.shared, &stored.page, kind, &asked).await {
         tracing::warn!(page = name, why, "a visitor's address was not reached");
         let why = "We could not reach this address. Try again later.";
@@ -126,8 +126,8 @@ async fn asked(
     api: &Api,
     visitor: ClientAddress,
     (name, token): &(String, String),
-) -> Result<Option<(Uuid, StoredPage, Asked)>, Problem> {
-    let Some(asked) = Asked::open(&api.shared.keys, token) else { return Ok(None) };
+) -> Result<Option<(Uuid, StoredPage, PendingSubscription)>, Problem> {
+    let Some(asked) = PendingSubscription::open(&api.shared.keys, token) else { return Ok(None) };
     let found = find(api, visitor, name).await?;
     let found = found.filter(|(_, page)| page.id == asked.page && clock::wall_ms() < asked.until);
     Ok(found.map(|(organisation, page)| (organisation, page, asked)))

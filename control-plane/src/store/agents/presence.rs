@@ -178,7 +178,8 @@ pub async fn standings(tx: &mut Tx, organisation_id: Uuid) -> Result<Vec<AgentTr
     rows.iter()
         .map(|row| {
             Ok(from_row!(row => AgentTrust {
-                get: id, host_name, region_id, discredited_at;
+                get: id, host_name, region_id;
+                .. distrusted_at: row.get("discredited_at")?,
             }))
         })
         .collect()

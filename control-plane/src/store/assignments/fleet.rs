@@ -31,7 +31,7 @@ pub struct FleetAgent {
     pub lost_at: Option<i64>,
     pub complete_through: Option<i64>,
     /// Whether the agent is distrusted.
-    pub discredited: bool,
+    pub distrusted: bool,
 }
 
 impl FleetAgent {
@@ -56,7 +56,7 @@ pub async fn fleet(tx: &mut Tx, organisation_id: Uuid) -> Result<Fleet, StoreErr
                     get: id, region_id, last_heartbeat_at, lost_at, complete_through;
                     word: state;
                     json: capabilities;
-                    .. discredited: row.get::<Option<i64>>("discredited_at")?.is_some(),
+                    .. distrusted: row.get::<Option<i64>>("discredited_at")?.is_some(),
                 }))
             })
             .collect::<Result<_, StoreError>>()?,

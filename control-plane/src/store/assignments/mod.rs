@@ -12,7 +12,7 @@ use hyperverge_control_core::results::AssignedSlots;
 use uuid::Uuid;
 
 pub use fleet::{Fleet, FleetAgent, FleetRegion, fleet, regions};
-pub use monitors::{Asked, PlannedMonitor, asked_of, ids_after, planned};
+pub use monitors::{AssignedMonitor, PlannedMonitor, asked_of, ids_after, planned};
 pub(crate) use sets::sealed_part_place;
 pub use sets::{
     SetHead, StoredSet, change_set, content_version, doubt_set, due_for_renewal, newest_set,

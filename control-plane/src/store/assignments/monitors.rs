@@ -26,7 +26,7 @@ impl PlannedMonitor {
 
 /// What an agent must check for one monitor.
 #[derive(Debug)]
-pub struct Asked {
+pub struct AssignedMonitor {
     pub monitor_id: Uuid,
     pub revision: i64,
     pub first_slot: i64,
@@ -77,7 +77,7 @@ pub async fn asked_of(
     organisation_id: Uuid,
     agent_id: &str,
     ids: Range<Uuid>,
-) -> Result<Vec<Asked>, StoreError> {
+) -> Result<Vec<AssignedMonitor>, StoreError> {
     const SQL: &str = "SELECT a.monitor_id, a.revision, a.first_slot, a.anchor_ms, a.interval_ms,
             r.open_spec, r.sealed_spec
         FROM assignments a JOIN monitor_revisions r ON r.organisation_id = a.organisation_id
@@ -92,7 +92,7 @@ pub async fn asked_of(
             let monitor_id: Uuid = row.get("monitor_id")?;
             let open: String = row.get("open_spec")?;
             let sealed: Option<Vec<u8>> = row.get("sealed_spec")?;
-            Ok(Asked {
+            Ok(AssignedMonitor {
                 monitor_id,
                 revision: row.get("revision")?,
                 first_slot: row.get("first_slot")?,

@@ -4,7 +4,7 @@ use crate::params;
 use crate::store::results::{self, Direction, missed_word};
 use crate::store::series::{self, Series};
 use crate::store::{Row, StoreError, Tx};
-use hyperverge_control_core::correlation::{BurstMark, CheckReport, SlotReport};
+use hyperverge_control_core::correlation::{CheckReport, ConfirmationMark, SlotReport};
 use hyperverge_control_core::history::{Arrival, Through};
 use hyperverge_control_core::series::StoredCheck;
 use hyperverge_protocol::outcome::Outcome;
@@ -92,7 +92,7 @@ fn arrival(series: &Series, check: StoredCheck, messages: bool) -> Arrival {
         revision: row.revision,
         step: SlotReport::Check(CheckReport {
             slot: row.slot,
-            burst: (index > 0).then_some(BurstMark { id: row.burst_id, index }),
+            confirmation: (index > 0).then_some(ConfirmationMark { id: row.burst_id, index }),
             started_at: row.started_us.div_euclid(1_000),
             outcome: outcome(row.outcome),
             reason: row.reason,

@@ -26,7 +26,7 @@ pub struct Joined {
     pub lead: Uuid,
     pub at: i64,
     /// It is only listed, and its own notification is suppressed.
-    pub held: bool,
+    pub suppressed: bool,
     /// Something was decided about its own notification since then.
     pub moved_on: bool,
 }
@@ -77,12 +77,18 @@ impl Joined {
         let Some(join) = plan.joins.first() else { return Ok(None) };
         let at = row.get("at")?;
         let moved_on = own.is_some_and(|own| own > at);
-        Ok(Some(Self { group: group.id, lead: group.lead, at, held: join.held, moved_on }))
+        Ok(Some(Self {
+            group: group.id,
+            lead: group.lead,
+            at,
+            suppressed: join.suppressed,
+            moved_on,
+        }))
     }
 
     /// The newest group whose notification included the incident.
-    pub fn told(joins: &[Self]) -> Option<&Self> {
-        joins.iter().rfind(|joined| !joined.held)
+    pub fn notified(joins: &[Self]) -> Option<&Self> {
+        joins.iter().rfind(|joined| !joined.suppressed)
     }
 
     /// When a notification of the lead informed people about the incident, which was resolved at
@@ -102,7 +108,7 @@ pub fn tells_the_beginning(notice: &Notice) -> bool {
 
 /// A delivery that informed people about an incident.
 #[derive(Debug, Clone)]
-pub struct Telling {
+pub struct IncidentDelivery {
     pub delivery: Delivery,
     /// When it did: when it was created, or when the incident joined the group.
     pub at: i64,
@@ -114,32 +120,32 @@ pub struct Telling {
 
 /// Every delivery that informed people about an incident: its own, and those of the lead whose
 /// group it joined by `until`.
-pub async fn tellings(
+pub async fn incident_deliveries(
     tx: &mut Tx,
     organisation_id: Uuid,
     incident_id: Uuid,
     resolved_at: Option<i64>,
     until: i64,
-) -> Result<Vec<Telling>, StoreError> {
+) -> Result<Vec<IncidentDelivery>, StoreError> {
     let quiet = quiet_events(tx, organisation_id, incident_id).await?;
     let own = deliveries::of_incident(tx, organisation_id, incident_id).await?;
-    let own = own.into_iter().map(|delivery| Telling {
+    let own = own.into_iter().map(|delivery| IncidentDelivery {
         at: delivery.created_at,
         quiet: quiet.contains(&delivery.notice.event_number),
         delivery,
         through: None,
     });
-    let mut found: Vec<Telling> = own.collect();
+    let mut found: Vec<IncidentDelivery> = own.collect();
     let joins = joins(tx, organisation_id, incident_id, until).await?;
-    let Some(joined) = Joined::told(&joins) else { return Ok(found) };
+    let Some(joined) = Joined::notified(&joins) else { return Ok(found) };
     let quiet = quiet_events(tx, organisation_id, joined.lead).await?;
     for delivery in deliveries::of_incident(tx, organisation_id, joined.lead).await? {
         if let Some(at) = joined.heard(&delivery, resolved_at) {
             let quiet = quiet.contains(&delivery.notice.event_number);
-            found.push(Telling { delivery, at, through: Some(joined.lead), quiet });
+            found.push(IncidentDelivery { delivery, at, through: Some(joined.lead), quiet });
         }
     }
-    found.sort_by_key(|telling| (telling.at, telling.delivery.id));
+    found.sort_by_key(|sent| (sent.at, sent.delivery.id));
     Ok(found)
 }
 

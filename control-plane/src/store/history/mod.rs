@@ -6,29 +6,31 @@
 mod arrivals;
 mod checks;
 mod company;
+mod incidents;
 mod past;
-mod told;
 
 use super::{Row, StoreError, Tx, specs};
 use crate::{from_row, params};
 use hyperverge_control_core::assignment::Slots;
-use hyperverge_control_core::history::{Discredit, Mark, Place, Revision, Tenure};
+use hyperverge_control_core::history::{DistrustPeriod, Mark, Place, Revision, Tenure};
 use uuid::Uuid;
 
 pub(in crate::store) use arrivals::DATED_FROM_US;
 pub(crate) use arrivals::outcome;
 pub use arrivals::{Span, arrivals, count, missed, undated};
 pub use checks::{Check, checks};
-pub use company::{Joined, Telling, joins, subject_name, tellings, tells_the_beginning};
+pub use company::{
+    IncidentDelivery, Joined, incident_deliveries, joins, subject_name, tells_the_beginning,
+};
+pub use incidents::{StoredIntent, incident_at, intents, outages};
 pub use past::{Depth, moment, read, run_up};
-pub use told::{StoredIntent, incident_at, intents, outages};
 
 /// How many specifications of one monitor are read, the newest ones.
 const REVISIONS: i64 = 1_000;
 /// How many assignments of one monitor are read, the newest ones.
 const TENURES: i64 = 10_000;
 /// How many times of distrust are read, the newest ones.
-const DISCREDITS: i64 = 1_000;
+const DISTRUST_PERIODS: i64 = 1_000;
 
 /// The specifications that were in force until `until`, in order. One that only a newer version can
 /// read is left out.
@@ -61,23 +63,23 @@ pub async fn revisions(
 }
 
 /// When these agents were distrusted, at any time from `from` to `until`.
-pub async fn discredits(
+pub async fn distrust_periods(
     tx: &mut Tx,
     organisation_id: Uuid,
     agent_ids: Vec<String>,
     from: i64,
     until: i64,
-) -> Result<Vec<Discredit>, StoreError> {
+) -> Result<Vec<DistrustPeriod>, StoreError> {
     let sql = crate::among!(tx, "SELECT agent_id, lost_at, regained_at FROM discredits
         WHERE organisation_id = $1 AND lost_at <= $3
             AND (regained_at IS NULL OR regained_at >= $2) AND agent_id ", texts "$4",
         " ORDER BY lost_at DESC, agent_id LIMIT $5");
-    let values = params![organisation_id, from, until, agent_ids, DISCREDITS];
+    let values = params![organisation_id, from, until, agent_ids, DISTRUST_PERIODS];
     let rows = tx.fetch_all(sql, values).await?;
     rows.iter()
         .rev()
         .map(|row| {
-            Ok(Discredit {
+            Ok(DistrustPeriod {
                 agent_id: row.get("agent_id")?,
                 from: row.get("lost_at")?,
                 until: row.get("regained_at")?,

@@ -1,6 +1,6 @@
 //! Reads the whole past of a monitor within a time.
 
-use super::{Span, arrivals, discredits, marks, missed, places, revisions, tenures, undated};
+use super::{Span, arrivals, distrust_periods, marks, missed, places, revisions, tenures, undated};
 use crate::store::{StoreError, Tx};
 use hyperverge_control_core::backtest::Read;
 use hyperverge_control_core::correlation::{CheckReport, SlotReport, Thresholds};
@@ -44,10 +44,10 @@ pub struct Depth {
 pub async fn read(tx: &mut Tx, span: Span, depth: Depth) -> Result<(History, Read), StoreError> {
     let Span { organisation_id, monitor_id, from, until } = span;
     let mut found = arrivals(tx, span, depth.results, depth.messages).await?;
-    let bursts = found.iter().filter(|arrival| is_of_burst(&arrival.step)).count();
+    let confirmations = found.iter().filter(|arrival| is_confirmation(&arrival.step)).count();
     let mut read = Read {
         results: found.len() as u64,
-        bursts: bursts as u64,
+        confirmations: confirmations as u64,
         missed_ranges: 0,
         undated: undated(tx, span).await?.unsigned_abs(),
         first_at: found.first().map(|arrival| arrival.received_at),
@@ -64,7 +64,7 @@ pub async fn read(tx: &mut Tx, span: Span, depth: Depth) -> Result<(History, Rea
         tenures,
         arrivals: found,
         marks: Vec::new(),
-        discredits: discredits(tx, organisation_id, agents, from, until).await?,
+        distrust_periods: distrust_periods(tx, organisation_id, agents, from, until).await?,
     };
     Ok((history, read))
 }
@@ -95,6 +95,6 @@ fn agents_of(tenures: &[Tenure]) -> Vec<String> {
     agents.into_iter().cloned().collect()
 }
 
-fn is_of_burst(step: &SlotReport) -> bool {
-    matches!(step, SlotReport::Check(CheckReport { burst: Some(_), .. }))
+fn is_confirmation(step: &SlotReport) -> bool {
+    matches!(step, SlotReport::Check(CheckReport { confirmation: Some(_), .. }))
 }

@@ -72,7 +72,7 @@ pub async fn open_of_all(
     if !found.is_empty() {
         past(tx, organisation_id, &mut found).await?;
         waiting(tx, organisation_id, &mut found).await?;
-        told(tx, organisation_id, &mut found).await?;
+        add_notified_scopes(tx, organisation_id, &mut found).await?;
     }
     Ok(found.into_values().map(|(one, open)| (one.subject_id.clone(), (one, open))).collect())
 }
@@ -89,11 +89,11 @@ fn begun(incident: &Incident) -> Result<Open, StoreError> {
         changed_at: incident.opened_at,
         paged: incident.paged,
         opening_waits: false,
-        opening_held: false,
+        opening_suppressed: false,
         widening_waits: false,
-        told: None,
+        notified: None,
         flaps: incident.flaps,
-        told_quietly: incident.told_quietly,
+        notified_quietly: incident.notified_quietly,
         widest_down: None,
     })
 }
@@ -133,10 +133,10 @@ async fn waiting(
         let id: Uuid = row.get("incident_id")?;
         let Some((_, open)) = found.get_mut(&id) else { continue };
         match (row.word("kind")?, row.get("quiet")?) {
-            (NoticeKind::Opened, true) => open.told_quietly = true,
+            (NoticeKind::Opened, true) => open.notified_quietly = true,
             (NoticeKind::Opened, false) => {
                 open.opening_waits = true;
-                open.opening_held |= row.get::<Option<String>>("hold_reason")?.is_some();
+                open.opening_suppressed |= row.get::<Option<String>>("hold_reason")?.is_some();
             }
             (NoticeKind::Widened, false) => open.widening_waits = true,
             (NoticeKind::Widened | NoticeKind::Resolved, _) => {}
@@ -147,7 +147,7 @@ async fn waiting(
 
 /// Adds the widest scope that people were notified of since the incident was last below the quorum.
 /// If it had no notification of its own, that is the scope with which it joined a group.
-async fn told(
+async fn add_notified_scopes(
     tx: &mut Tx,
     organisation_id: Uuid,
     found: &mut BTreeMap<Uuid, (Incident, Open)>,
@@ -173,7 +173,7 @@ async fn told(
     }
     for (id, (paged, grouped)) in widest {
         if let Some((_, open)) = found.get_mut(&id) {
-            open.told = paged.or(grouped);
+            open.notified = paged.or(grouped);
         }
     }
     Ok(())

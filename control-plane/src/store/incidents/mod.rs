@@ -315,8 +315,9 @@ pub async fn open_platform_incidents(
 fn read(row: &Row) -> Result<Incident, StoreError> {
     Ok(from_row!(row => Incident {
         get: id, subject_id, subject_name, cause, summary, group_id, started_at, opened_at,
-            resolved_at, acknowledged_at, acknowledged_by, last_event, paged, told_quietly, flaps;
+            resolved_at, acknowledged_at, acknowledged_by, last_event, paged, flaps;
         word: subject_kind, state, verdict, scope, severity;
         json: regions;
+        .. notified_quietly: row.get("told_quietly")?,
     }))
 }

@@ -30,13 +30,13 @@ pub async fn newest(
     let rows = tx.fetch_all(sql, params![organisation_id, region_id, monitor_ids]).await?;
     let mut found: BTreeMap<(Uuid, i64), Newest> = BTreeMap::new();
     for row in &rows {
-        let of_burst = row.get::<i64>("burst_index")? > 0;
+        let of_confirmation = row.get::<i64>("burst_index")? > 0;
         // The slot of a confirmation check may still get its regular check.
-        let slot = row.get::<i64>("slot")? - i64::from(of_burst);
+        let slot = row.get::<i64>("slot")? - i64::from(of_confirmation);
         let started_at = row.get::<i64>("started_us")? / 1_000;
         let key = (row.get("monitor_id")?, row.get("revision")?);
         let newest = found.entry(key).or_insert(Newest { slot, started_at });
-        if !of_burst {
+        if !of_confirmation {
             newest.slot = slot;
         }
         newest.started_at = newest.started_at.max(started_at);

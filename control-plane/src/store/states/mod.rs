@@ -8,7 +8,7 @@ mod seats;
 
 use super::{Row, StoreError, Tx, json_text, listed_id, rows_text};
 use crate::{from_row, params};
-use hyperverge_control_core::correlation::{BurstMarks, Scope, StateRow};
+use hyperverge_control_core::correlation::{ConfirmationMarks, Scope, StateRow};
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -96,7 +96,7 @@ pub async fn set_verdicts(
                 "scope": state.scope.map(Scope::as_str),
                 "since": state.since,
                 "turns": json_text("turns", &state.turns)?,
-                "hold_until": state.hold_until,
+                "hold_until": state.settle_until,
             }));
         }
         let rows = rows_text(rows.into_iter());
@@ -243,9 +243,9 @@ pub async fn put_rows(
                 "newest_slot": row.newest_slot,
                 "newest_at": row.newest_at,
                 "broken_at": row.broken_at,
-                "burst_id": row.burst.map(|marks| listed_id(marks.id)),
-                "burst_index": row.burst.map(|marks| marks.index),
-                "burst_below": row.burst.map(|marks| marks.below.cast_signed()),
+                "burst_id": row.confirmation.map(|marks| listed_id(marks.id)),
+                "burst_index": row.confirmation.map(|marks| marks.index),
+                "burst_below": row.confirmation.map(|marks| marks.below.cast_signed()),
                 "observed_at": row.observed_at,
                 "reason": &row.reason,
                 "message": &row.message,
@@ -301,18 +301,19 @@ pub async fn delete_rows(
 
 fn read_monitor(row: &Row) -> Result<MonitorState, StoreError> {
     Ok(from_row!(row => MonitorState {
-        get: monitor_id, generation, since, hold_until;
+        get: monitor_id, generation, since;
         word: verdict;
         optional_word: scope;
         json: turns;
+        .. settle_until: row.get("hold_until")?,
     }))
 }
 
-fn read_marks(row: &Row) -> Result<Option<BurstMarks>, StoreError> {
+fn read_marks(row: &Row) -> Result<Option<ConfirmationMarks>, StoreError> {
     let id: Option<Uuid> = row.get("burst_id")?;
     let index: Option<i64> = row.get("burst_index")?;
     let below: Option<i64> = row.get("burst_below")?;
-    Ok(id.map(|id| BurstMarks {
+    Ok(id.map(|id| ConfirmationMarks {
         id,
         index: index.and_then(|index| u32::try_from(index).ok()).unwrap_or(0),
         below: below.unwrap_or(0).cast_unsigned(),
@@ -335,7 +336,7 @@ pub(in crate::store) fn read_row(row: &Row) -> Result<StateRow, StoreError> {
         newest_slot: row.get("newest_slot")?,
         newest_at: row.get("newest_at")?,
         broken_at: row.get("broken_at")?,
-        burst: read_marks(row)?,
+        confirmation: read_marks(row)?,
         observed_at: row.get("observed_at")?,
         reason: row.get("reason")?,
         message: row.get("message")?,

@@ -130,7 +130,7 @@ async fn holders(
                 slots,
                 predecessor_through: row.get("predecessor_through")?,
                 complete_through: row.get("complete_through")?,
-                discredited: row.get::<Option<i64>>("discredited_at")?.is_some(),
+                distrusted: row.get::<Option<i64>>("discredited_at")?.is_some(),
             };
             Ok(((row.get("monitor_id")?, row.get("region_id")?), held))
         })

@@ -25,7 +25,7 @@ pub(super) async fn apply(
     }
     for entered in &changes.memberships {
         let (group, incidents) = (entered.group, entered.incidents.clone());
-        match entered.told {
+        match entered.notified {
             Some(quiet) => groups::tell(tx, organisation_id, group, quiet, incidents).await?,
             None => groups::list(tx, organisation_id, Some(group), incidents).await?,
         }
@@ -58,7 +58,7 @@ async fn deliver(
     let channels = channels::all(tx, organisation_id).await?;
     let channels: BTreeMap<Uuid, Channel> =
         channels.into_iter().map(|channel| (channel.id, channel)).collect();
-    let mut told = Vec::with_capacity(notices.len());
+    let mut outgoing = Vec::with_capacity(notices.len());
     for new in notices {
         let mut notice = new.notice.clone();
         if let Some(event) = &new.event {
@@ -67,13 +67,13 @@ async fn deliver(
             notice.event_number = stored.map_or(notice.event_number, |stored| stored.last_event);
         }
         for channel in new.channels.iter().filter_map(|id| channels.get(id)) {
-            told.extend(
+            outgoing.extend(
                 channel.config.recipients().into_iter().map(|to| (channel, to, notice.clone())),
             );
         }
     }
     let (mut to_people, mut to_programs) = (Vec::new(), Vec::new());
-    for (channel, recipient, notice) in &told {
+    for (channel, recipient, notice) in &outgoing {
         let of = if channel.kind().info().is_read { &mut to_people } else { &mut to_programs };
         of.push(NewDelivery {
             organisation_id,

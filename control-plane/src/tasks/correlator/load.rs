@@ -5,7 +5,9 @@ use crate::limits;
 use crate::store::groups::{self, StoredGroup};
 use crate::store::intents::{self, Waiting as StoredIntent};
 use crate::store::suppressions;
-use crate::store::{StoreError, Tx, bursts, incidents, monitors, notices, sightings, states};
+use crate::store::{
+    StoreError, Tx, confirmations, incidents, monitors, notices, sightings, states,
+};
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::incident::Incident;
 use hyperverge_control_core::paging::{
@@ -49,9 +51,9 @@ pub(super) async fn load(
     let speaking: Vec<Uuid> = speaking.filter_map(Incident::monitor_id).collect();
     let monitors = monitors(tx, organisation_id, &incidents, (&speaking, waits.is_empty()), now);
     let monitors = monitors.await?;
-    let told = incidents.values().filter(|one| one.paged || one.told_quietly);
-    let told = told.map(|one| one.id).collect();
-    let notified = notices::told_channels(tx, organisation_id, told).await?;
+    let notified_ids = incidents.values().filter(|one| one.paged || one.notified_quietly);
+    let notified_ids = notified_ids.map(|one| one.id).collect();
+    let notified = notices::notified_channels(tx, organisation_id, notified_ids).await?;
     let named = monitors.values().flat_map(|monitor| monitor.spec.depends_on.iter().cloned());
     let named = named.collect();
     let waiting_now: Vec<&Incident> =
@@ -80,14 +82,14 @@ async fn upgraded_at(tx: &mut Tx) -> Result<Option<i64>, StoreError> {
     tx.fetch_optional(SQL, Vec::new()).await?.map(|row| row.get("at")).transpose()
 }
 
-fn waiting_intent(StoredIntent { intent, hold_reason }: StoredIntent) -> WaitingIntent {
+fn waiting_intent(StoredIntent { intent, suppression_reason }: StoredIntent) -> WaitingIntent {
     let waiting = Waiting {
         event_number: intent.event_number,
         kind: intent.kind,
         due_at: intent.due_at,
         quiet: intent.quiet,
     };
-    WaitingIntent { incident_id: intent.incident_id, waiting, hold_reason }
+    WaitingIntent { incident_id: intent.incident_id, waiting, suppression_reason }
 }
 
 /// The open groups that matter: those of `incidents`, the newest ones, which others may join, and
@@ -114,7 +116,7 @@ async fn open_groups(
     let sizes = groups::sizes(tx, organisation_id, groups.keys().copied().collect()).await?;
     let known = groups.into_iter().filter_map(|(id, group)| {
         let size = sizes.get(&id).copied().unwrap_or_default();
-        (group.paged || size.hurting == 0).then_some((id, (group, size.unresolved)))
+        (group.paged || size.failing == 0).then_some((id, (group, size.unresolved)))
     });
     Ok(known.collect())
 }
@@ -189,7 +191,7 @@ async fn parents(
     let by_name = monitors::ids_of(tx, organisation_id, named.into_iter().collect()).await?;
     let ids: Vec<Uuid> = by_name.values().copied().collect();
     let states = states::verdicts(tx, organisation_id, ids.clone()).await?;
-    let bursts = bursts::newest(tx, organisation_id, ids.clone(), now).await?;
+    let confirmations = confirmations::newest(tx, organisation_id, ids.clone(), now).await?;
     let watched = states::watched(tx, organisation_id, &ids).await?;
     let seen: BTreeMap<Uuid, Option<i64>> =
         watched.iter().map(|it| (it.monitor_id, it.seen_healthy_at(now))).collect();
@@ -199,7 +201,7 @@ async fn parents(
         let facts = ParentFacts {
             verdict: state.verdict,
             since: state.since,
-            burst: bursts.get(&id).map(|(_, last)| *last),
+            confirmation: confirmations.get(&id).map(|(_, last)| *last),
             down: downs.get(&id).copied(),
             seen_at: seen.get(&id).copied().flatten(),
         };

@@ -248,7 +248,7 @@ fn tell(
     for form in &changes.plan.forms {
         metrics.incident_groups_total.with_label_values(&[form.cause.kind.as_str()]).inc();
     }
-    for (reason, count) in changes.held.iter().filter_map(|held| held.waits) {
+    for (reason, count) in changes.suppressed.iter().filter_map(|suppressed| suppressed.waits) {
         metrics.page_intents_held_total.with_label_values(&[reason.as_str()]).inc_by(count);
     }
     for settled in &changes.settled {

@@ -51,13 +51,16 @@ pub(super) async fn load<'a>(
     plan: &Plan,
     public_url: &'a str,
 ) -> Result<Surroundings<'a>, StoreError> {
-    let told = plan.sends.iter().map(|send| send.incident_id);
+    let notified_ids = plan.sends.iter().map(|send| send.incident_id);
     let joined = plan.joins.iter().map(|join| join.incident_id);
     let leads = snapshot.groups.values().map(|(group, _)| group.lead_incident_id);
     let formed: Vec<Uuid> = plan.forms.iter().map(|form| form.lead).collect();
     let members = plan.forms.iter().flat_map(|form| &form.members);
-    let notified: BTreeSet<Uuid> =
-        told.chain(joined).chain(leads).chain(formed.iter().chain(members).copied()).collect();
+    let notified: BTreeSet<Uuid> = notified_ids
+        .chain(joined)
+        .chain(leads)
+        .chain(formed.iter().chain(members).copied())
+        .collect();
     let former = match formed.is_empty() {
         true => BTreeMap::new(),
         false => groups::former(tx, organisation_id, formed.clone()).await?,
@@ -79,8 +82,12 @@ pub(super) async fn load<'a>(
         recipients: RecipientResolver {
             channels: channels.collect(),
             routes: routes::all(tx, organisation_id).await?,
-            notified: notices::told_channels(tx, organisation_id, notified.into_iter().collect())
-                .await?,
+            notified: notices::notified_channels(
+                tx,
+                organisation_id,
+                notified.into_iter().collect(),
+            )
+            .await?,
         },
         members: groups::members(tx, organisation_id, touched.into_iter().collect()).await?,
         openings: intents::openings(tx, organisation_id, leads).await?,

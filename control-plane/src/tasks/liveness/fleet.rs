@@ -245,8 +245,8 @@ impl Decided {
         let (organisation_id, now) = (self.organisation_id, self.now);
         let found = incidents::open_of(tx, organisation_id, subject.kind, &subject.id).await?;
         let Some((incident, open)) = found else { return Ok(()) };
-        let (anybody, told) = (self.input.counts_on(region_id), open.told_quietly);
-        let change = hear_again(&subject.name, anybody, open.started_at, told, now);
+        let (anybody, notified) = (self.input.counts_on(region_id), open.notified_quietly);
+        let change = hear_again(&subject.name, anybody, open.started_at, notified, now);
         let evidence = self.evidence(region_id, "heard", &json!(region_id));
         let known = Some(&incident);
         incidents::record(tx, organisation_id, &subject, known, &change, &evidence, now).await?;

@@ -76,7 +76,7 @@ fn agent(row: &FleetAgent) -> Agent {
         health,
         capabilities: row.capabilities.iter().cloned().collect(),
         complete_through: row.complete_through,
-        discredited: row.discredited,
+        distrusted: row.distrusted,
     }
 }
 

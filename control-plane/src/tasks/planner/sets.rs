@@ -2,7 +2,7 @@
 //! it.
 
 use crate::keys::Keys;
-use crate::store::assignments::{self, Asked, FleetAgent, FleetRegion, SetHead};
+use crate::store::assignments::{self, AssignedMonitor, FleetAgent, FleetRegion, SetHead};
 use crate::store::{StoreError, Tx};
 use bytes::Bytes;
 use hyperverge_control_core::assignment::parts::{Layout, cut, new_part_bytes};
@@ -190,7 +190,7 @@ fn size((_, assignment): &(Uuid, wire::Assignment)) -> usize {
 }
 
 /// `None` if the secrets cannot be read. The planner logs that, and assigns the monitor to nobody.
-fn assignment(asked: Asked) -> Option<(Uuid, wire::Assignment)> {
+fn assignment(asked: AssignedMonitor) -> Option<(Uuid, wire::Assignment)> {
     let assignment = wire::Assignment {
         monitor_id: Bytes::copy_from_slice(asked.monitor_id.as_bytes()),
         revision: asked.revision.unsigned_abs(),

@@ -10,7 +10,7 @@ use crate::measure::echoes;
 use crate::monitors::Workload;
 use crate::process::{PROBER_CORE, on};
 use crate::table::{Table, figure, median, spread};
-use crate::tally::Seen;
+use crate::tally::CheckRow;
 use anyhow::Context;
 use hyperverge_protocol::wire::Outcome;
 use serde_json::json;
@@ -78,7 +78,7 @@ pub(super) async fn run(bench: &Bench) -> anyhow::Result<Table> {
         let of = format!("icmp: CPU for a ping, times that of fping {how}");
         table.goal(of, "at most 2", spread(&times, 2), median(&times) <= 2.0);
     }
-    let rows: Vec<Seen> = runs.iter().flat_map(crate::agent::Run::rows).collect();
+    let rows: Vec<CheckRow> = runs.iter().flat_map(crate::agent::Run::rows).collect();
     let bad = rows.iter().filter(|row| row.outcome != Outcome::Ok).count();
     let of = "icmp: pings of a host that answers that are not ok";
     table.goal(of, "0", format!("{bad} of {}", rows.len()), bad == 0 && !rows.is_empty());

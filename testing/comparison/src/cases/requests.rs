@@ -13,7 +13,7 @@ use crate::monitors::{Workload, address};
 use crate::nginx;
 use crate::plugin;
 use crate::table::{Table, figure, median, spread};
-use crate::tally::{Seen, Tally, quantile};
+use crate::tally::{CheckRow, Tally, quantile};
 use hyperverge_protocol::wire::Outcome;
 use serde_json::{Value, json};
 use std::time::Duration;
@@ -220,7 +220,7 @@ pub(super) fn summary(run: &Run) -> String {
     let rows = run.rows();
     let late = |share| quantile(rows.iter().map(|row| row.late_ms()), share);
     let took = |share| quantile(rows.iter().map(|row| row.took_ms()), share);
-    let phase = |of: fn(&Seen) -> u64| {
+    let phase = |of: fn(&CheckRow) -> u64| {
         let values = || rows.iter().map(|row| of(row) as f64 / 1_000.0);
         format!("{:.2}/{:.2}", quantile(values(), 0.5), quantile(values(), 0.99))
     };

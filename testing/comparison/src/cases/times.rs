@@ -11,7 +11,7 @@ use super::truth::{self, Error, errors, key};
 use crate::known::{self, Known, Truth};
 use crate::monitors::{Workload, address};
 use crate::table::{Table, figure};
-use crate::tally::Seen;
+use crate::tally::CheckRow;
 use hyperverge_protocol::wire::Outcome;
 use serde_json::{Value, json};
 use std::time::Duration;
@@ -99,15 +99,15 @@ async fn measure(bench: &Bench, rate: u32) -> anyhow::Result<(crate::agent::Run,
 }
 
 /// What was said and what is true of each phase, milliseconds.
-fn phases(rows: &[Seen], truth: &Truth) -> Vec<(&'static str, Vec<(f64, f64)>)> {
+fn phases(rows: &[CheckRow], truth: &Truth) -> Vec<(&'static str, Vec<(f64, f64)>)> {
     let ms = |micros: u64| micros as f64 / 1_000.0;
-    let known = |row: &&Seen| sort(row.monitor) != Sort::Load;
+    let known = |row: &&CheckRow| sort(row.monitor) != Sort::Load;
     let with = |what: fn(Sort) -> bool| rows.iter().filter(move |row| what(sort(row.monitor)));
-    let times = |row: &Seen| truth.requests.get(&key(row));
-    let tls = |row: &Seen| Some((ms(row.tls_us), times(row)?.tls));
-    let processing = |row: &Seen| Some((ms(row.processing_us), times(row)?.processing));
-    let transfer = |row: &Seen| Some((ms(row.transfer_us), times(row)?.transfer));
-    let resolve = |row: &Seen| Some((ms(row.resolve_us), looked_up(row, truth)?));
+    let times = |row: &CheckRow| truth.requests.get(&key(row));
+    let tls = |row: &CheckRow| Some((ms(row.tls_us), times(row)?.tls));
+    let processing = |row: &CheckRow| Some((ms(row.processing_us), times(row)?.processing));
+    let transfer = |row: &CheckRow| Some((ms(row.transfer_us), times(row)?.transfer));
+    let resolve = |row: &CheckRow| Some((ms(row.resolve_us), looked_up(row, truth)?));
     vec![
         ("resolve", with(|sort| sort == Sort::Named).filter_map(resolve).collect()),
         // The kernel accepts at once; nothing delays it.
@@ -119,7 +119,7 @@ fn phases(rows: &[Seen], truth: &Truth) -> Vec<(&'static str, Vec<(f64, f64)>)> 
 }
 
 /// How long the name server took for the question that a check asked.
-fn looked_up(row: &Seen, truth: &Truth) -> Option<f64> {
+fn looked_up(row: &CheckRow, truth: &Truth) -> Option<f64> {
     let during = row.started_us - NEAR_US..row.ended_us + NEAR_US;
     let asked = truth.questions.get(&named(row.monitor))?;
     Some(asked.iter().find(|question| during.contains(&question.at_us))?.took_ms)

@@ -13,7 +13,7 @@ use crate::known::{self, Known, Truth};
 use crate::monitors::{Workload, address, name};
 use crate::plane::REGION;
 use crate::table::{Table, figure};
-use crate::tally::{Seen, quantile};
+use crate::tally::{CheckRow, quantile};
 use hyperverge_protocol::wire::Outcome;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -47,13 +47,13 @@ pub(super) struct Error {
 }
 
 /// The target's own name for a check.
-pub(super) fn key(row: &Seen) -> String {
+pub(super) fn key(row: &CheckRow) -> String {
     format!("{}/{REGION}/{}", name(row.monitor), row.slot)
 }
 
 /// Holds what `said` gives of a check against the target's processing time, for
 /// every check that the target remembers.
-pub(super) fn compare(run: &Run, truth: &Truth, said: impl Fn(&Seen) -> f64) -> Error {
+pub(super) fn compare(run: &Run, truth: &Truth, said: impl Fn(&CheckRow) -> f64) -> Error {
     let good = run.rows().into_iter().filter(|row| row.outcome == Outcome::Ok);
     errors(
         &good
@@ -63,7 +63,7 @@ pub(super) fn compare(run: &Run, truth: &Truth, said: impl Fn(&Seen) -> f64) -> 
 }
 
 /// The phase in which the target is waited for, milliseconds.
-pub(super) fn processing(row: &Seen) -> f64 {
+pub(super) fn processing(row: &CheckRow) -> f64 {
     row.processing_us as f64 / 1_000.0
 }
 
@@ -136,7 +136,7 @@ pub(super) async fn run(bench: &Bench) -> anyhow::Result<Table> {
         let truth = known.stop().await?;
         let rows = run.rows().len() as f64 / run.window.seconds;
         let own = compare(&run, &truth, processing);
-        let whole = compare(&run, &truth, Seen::took_ms);
+        let whole = compare(&run, &truth, CheckRow::took_ms);
         for (what, error) in [("processing", &own), ("whole check", &whole)] {
             let name = format!("hyperverge-agent, {rate}/s, {what}");
             line(&mut table, name, rows, run.window.core(), error);

@@ -14,7 +14,7 @@ const WITHIN: Duration = Duration::from_secs(60);
 const QUIET: Duration = Duration::from_secs(8);
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_outage_is_seen_judged_and_told_once() -> Result<()> {
+async fn outage_is_seen_judged_and_notified_once() -> Result<()> {
     let bed = Bed::raise(Setup { regions: REGIONS.to_vec(), ..Setup::default() }).await?;
     bed.make_channels().await?;
     let monitor = bed.make_monitor("checkout", "2s", json!({ "regions": REGIONS })).await?;

@@ -62,7 +62,7 @@ struct Before {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_two_control_planes_see_at_once_is_told_once() -> Result<()> {
+async fn outage_seen_by_two_control_planes_notifies_once() -> Result<()> {
     let runs = match std::env::var("HYPERVERGE_TEST_RUNS") {
         Ok(text) => text.parse()?,
         Err(_) => RUNS,

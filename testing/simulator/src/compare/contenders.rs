@@ -1,16 +1,16 @@
 //! Who is compared, and what each is given to see.
 //!
 //! Every contender lives through the same fault in the same fleet, with at least as
-//! many probes as the product made, the bursts counted:
+//! many probes as the product made, the confirmations counted:
 //!
 //! | setting | its probes |
 //! |---|---|
-//! | the product | slots, and bursts when something fails |
-//! | slots | no bursts; the interval is shorter by the share of the product's probes that were bursts |
+//! | the product | slots, and confirmations when something fails |
+//! | slots | no confirmations; the interval is shorter by the share of the product's probes that were confirmations |
 //! | tried again | slots, and every failed check is tried again at once as that system does |
 //! | one place | the first region alone, as often as all regions together, but no faster than a check may last |
 //!
-//! `shown.rs` has the same rules shown the product's very observations, bursts included.
+//! `shown.rs` has the same rules shown the product's very observations, confirmations included.
 //!
 //! To add one: a rule in `crate::rules`, its line in the setting it belongs to, and one
 //! in `shown.rs`.

@@ -1,13 +1,13 @@
 //! Pages against the truth.
 //!
-//! A page is worth something only while somebody is hurt, or was a moment ago, and a
+//! A page is worth something only while a target fails, or did a moment ago, and a
 //! fault counts as found only if the first such page came in time. Both bounds are
 //! the same for every rule, and take away the wait for what belongs to the page, so
 //! that no rule is judged by how it groups:
 //!
 //! | known after | is |
 //! |---|---|
-//! | the fault's end and [`OVER_MS`] | wrong: nobody is hurt any more |
+//! | the fault's end and [`OVER_MS`] | wrong: nothing fails any more |
 //! | the fault's begin and [`LATEST_MS`], as the first | right, but the fault was not found |
 
 use super::label::{Due, Label};
@@ -21,11 +21,11 @@ use hyperverge_control_core::subject::SubjectKind;
 /// longest interval, since before its next check no place can know that it is over.
 pub(super) const OVER_MS: i64 = 60_000;
 /// So long after a fault's begin it is still found, ms. The slowest rule that does
-/// what it is told to (three intervals of a minute and their timeouts) needs less;
+/// what it is set to (three intervals of a minute and their timeouts) needs less;
 /// whoever learns of an outage later learns it from his customers.
 pub(super) const LATEST_MS: i64 = 300_000;
 
-/// People were told of something.
+/// People were notified of something.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Page {
     /// ms since the start.
@@ -39,29 +39,29 @@ pub(super) struct Page {
     pub(super) waited: i64,
 }
 
-/// What the product told about monitors.
+/// The product's notifications about monitors.
 pub(super) fn of_product(world: &World) -> Vec<Page> {
     let incidents = &world.control.db.incidents;
-    let told = world.lines.iter().filter_map(|line| match &line.note {
-        Note::Told(told) => Some((line.at, told)),
+    let notified = world.lines.iter().filter_map(|line| match &line.note {
+        Note::Notified(sent) => Some((line.at, sent)),
         _ => None,
     });
-    let pages = told.map(|(at, told)| {
-        let subjects = told.members.iter().filter_map(|id| incidents.get(id));
+    let pages = notified.map(|(at, sent)| {
+        let subjects = sent.members.iter().filter_map(|id| incidents.get(id));
         let of_monitor = |(kind, index)| (kind == SubjectKind::Monitor).then_some(index);
-        let begins = told.kind == NoticeKind::Opened || told.opening_included;
+        let begins = sent.kind == NoticeKind::Opened || sent.opening_included;
         Page {
             at,
-            opens: begins && !told.quiet,
-            warns: begins && told.quiet,
+            opens: begins && !sent.quiet,
+            warns: begins && sent.quiet,
             monitors: subjects.filter_map(|row| of_monitor(row.subject)).collect(),
-            waited: told.waited,
+            waited: sent.waited,
         }
     });
     pages.filter(|page| !page.monitors.is_empty()).collect()
 }
 
-/// What a rule that watched told.
+/// The notifications of a rule that watched.
 pub(super) fn of_rule(world: &World, rule: usize) -> Vec<Page> {
     let lines = world.rule_lines.iter().filter(|line| line.rule == rule);
     let page = |line: &crate::world::RuleLine| Page {
@@ -77,7 +77,7 @@ pub(super) fn of_rule(world: &World, rule: usize) -> Vec<Page> {
 /// What a contender's pages were worth in one case.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Score {
-    /// Opening pages that name a monitor the fault truly hurts, while it does.
+    /// Opening pages that name a monitor the fault truly breaks, while it does.
     pub right: u64,
     /// Opening pages that name none, that the fault does not call for, or that come
     /// when it is long over.
@@ -112,8 +112,8 @@ impl Page {
     }
 
     fn is_about(&self, label: &Label) -> bool {
-        let hurt = self.monitors.iter().any(|it| label.hurt.contains(it));
-        hurt && self.at >= label.from && self.known_at() <= label.until + OVER_MS
+        let failing = self.monitors.iter().any(|it| label.failing.contains(it));
+        failing && self.at >= label.from && self.known_at() <= label.until + OVER_MS
     }
 }
 
@@ -149,12 +149,12 @@ mod tests {
     }
 
     fn label(due: Due) -> Label {
-        let hurt = if due == Due::NoPage { Vec::new() } else { vec![1, 2] };
-        Label { due, hurt, from: 10_000, until: 60_000, wanted: None, at_once: true }
+        let failing = if due == Due::NoPage { Vec::new() } else { vec![1, 2] };
+        Label { due, failing, from: 10_000, until: 60_000, wanted: None, at_once: true }
     }
 
     #[test]
-    fn pages_about_whom_it_hurts_are_right_and_all_others_wrong() {
+    fn only_alerts_about_failing_monitors_are_right() {
         let pages =
             [page(9_000, &[1]), page(21_000, &[2, 3]), page(22_000, &[3]), page(30_000, &[1])];
         let score = score(&pages, &label(Due::Page));

@@ -1,23 +1,23 @@
-//! What is true of a scripted fault: whom it hurts, from when to when, and whether
+//! What is true of a scripted fault: what it breaks, from when to when, and whether
 //! somebody has to be paged. Nothing here asks any rule.
 //!
 //! | a fault | is |
 //! |---|---|
-//! | hurts no target in as many regions as the monitor's quorum, or only so that it warns | not to be paged |
-//! | hurts that many for at most [`BLIP_MS`], or at most [`RARE`] of the requests | not to be paged |
-//! | hurts that many for longer than the interval, and as many checks longer as must fail in a row | to be paged |
+//! | breaks no target in as many regions as the monitor's quorum, or only so that it warns | not to be paged |
+//! | breaks that many for at most [`BLIP_MS`], or at most [`RARE`] of the requests | not to be paged |
+//! | breaks that many for longer than the interval, and as many checks longer as must fail in a row | to be paged |
 //! | lies between | neither: a page is no mistake and no page is none |
 
 use crate::scenario::{FaultKind, Side, ms};
 use crate::world::World;
 use crate::world::cast::{CastMonitor, MonitorIndex};
-use crate::world::truth::{Extent, Hurt};
+use crate::world::truth::{Extent, Failure};
 
 /// Who notices so short an outage took it for a lost packet, ms.
 const BLIP_MS: i64 = 3_000;
 /// The share of failing requests that is everyday.
 const RARE: f64 = 0.05;
-/// From this share on nearly every user is hurt.
+/// From this share on nearly every user is affected.
 const MOST: f64 = 0.75;
 /// How many intervals a partial outage must last to be due.
 const PARTIAL_INTERVALS: i64 = 5;
@@ -38,8 +38,8 @@ pub enum Due {
 #[derive(Debug, Clone)]
 pub struct Label {
     pub due: Due,
-    /// Monitors that truly hurt in as many regions as make their quorum.
-    pub hurt: Vec<MonitorIndex>,
+    /// Monitors that truly fail in as many regions as make their quorum.
+    pub failing: Vec<MonitorIndex>,
     /// When the fault began, ms since the start.
     pub from: i64,
     /// ms since the start.
@@ -54,14 +54,14 @@ pub struct Label {
 /// the checks where they take time to fail; ms.
 ///
 /// The regions take turns over the interval. Those that see the target well can tell
-/// nobody, so what is wanted counts the turns of those that truly hurt: interval/3
+/// nobody, so what is wanted counts the turns of those that truly fail: interval/3
 /// where three of five do. That is later than interval/5, which no rule could keep
 /// to: most of the fifths pass without anybody having seen a failure. It still takes
 /// the turns as if they lay evenly, though those of the well regions leave gaps.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Wanted {
-    /// The regions that truly hurt take turns.
-    pub hurting: i64,
+    /// The regions that truly fail take turns.
+    pub of_failing: i64,
     /// All of the monitor's do, as if each could see it.
     pub all: i64,
 }
@@ -72,36 +72,36 @@ pub(super) fn of(world: &World) -> Label {
     let from = extents.iter().map(|extent| extent.from).min().unwrap_or(0);
     let until = extents.iter().map(|extent| extent.until).max().unwrap_or(0);
     let nobody =
-        Label { due: Due::NoPage, hurt: Vec::new(), from, until, wanted: None, at_once: true };
+        Label { due: Due::NoPage, failing: Vec::new(), from, until, wanted: None, at_once: true };
     let Some(extent) = extents.iter().find(|extent| extent.kind.side() == Side::Target) else {
         return nobody;
     };
     let reaches = |monitor: &MonitorIndex| {
         let watched = &world.cast.monitors[*monitor];
-        extent.hurt == Hurt::Down && hurting(extent, watched) >= watched.needed
+        extent.failure == Failure::Down && failing_regions(extent, watched) >= watched.needed
     };
-    let hurt: Vec<MonitorIndex> = extent.monitors.iter().copied().filter(reaches).collect();
-    let dues = hurt.iter().map(|monitor| due(world, extent, &world.cast.monitors[*monitor]));
+    let failing: Vec<MonitorIndex> = extent.monitors.iter().copied().filter(reaches).collect();
+    let dues = failing.iter().map(|monitor| due(world, extent, &world.cast.monitors[*monitor]));
     let Some(due) = dues.min() else { return Label { from: extent.from, ..nobody } };
     let alone = extents.len() == 1 && extent.share >= 1.0;
-    let wanted = hurt.iter().map(|it| wanted(world, extent, &world.cast.monitors[*it]));
+    let wanted = failing.iter().map(|it| wanted(world, extent, &world.cast.monitors[*it]));
     // A page about one of several is a page about all, so the soonest is wanted.
     let soonest = wanted.reduce(|one, other| Wanted {
-        hurting: one.hurting.min(other.hurting),
+        of_failing: one.of_failing.min(other.of_failing),
         all: one.all.min(other.all),
     });
     Label {
         due,
         wanted: soonest.filter(|_| alone),
-        at_once: hurt.iter().all(|it| takes(world, extent, &world.cast.monitors[*it]) == 0),
-        hurt,
+        at_once: failing.iter().all(|it| takes(world, extent, &world.cast.monitors[*it]) == 0),
+        failing,
         from: extent.from,
         until: extent.until,
     }
 }
 
-/// In how many of the monitor's regions it truly hurts.
-fn hurting(extent: &Extent, watched: &CastMonitor) -> usize {
+/// In how many of the monitor's regions it truly fails.
+fn failing_regions(extent: &Extent, watched: &CastMonitor) -> usize {
     watched.seats.iter().filter(|region| extent.regions.contains(region)).count()
 }
 
@@ -109,7 +109,7 @@ fn wanted(world: &World, extent: &Extent, watched: &CastMonitor) -> Wanted {
     let taken = ALLOWED_MS + checks(watched) * takes(world, extent, watched);
     let turn = |regions: usize| watched.interval / i64::try_from(regions).unwrap_or(1).max(1);
     Wanted {
-        hurting: turn(hurting(extent, watched)) + taken,
+        of_failing: turn(failing_regions(extent, watched)) + taken,
         all: turn(watched.seats.len()) + taken,
     }
 }

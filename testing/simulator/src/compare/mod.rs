@@ -49,10 +49,11 @@ pub struct Comparison {
     /// Campaigns that were begun.
     pub seeds: u64,
     pub faults: u64,
-    pub burst_probes: u64,
+    #[serde(rename = "burst_probes")]
+    pub confirmation_probes: u64,
     /// Each with its own probes; the product first.
     pub standings: Vec<Standing>,
-    /// The others shown the product's observations, bursts included.
+    /// The others shown the product's observations, confirmations included.
     pub shown: Vec<Standing>,
     /// Where the product missed what is wanted of it.
     pub misses: Vec<Miss>,
@@ -71,7 +72,7 @@ impl Comparison {
 struct Judged {
     case: Case,
     label: Label,
-    burst_probes: u64,
+    confirmation_probes: u64,
     scores: Vec<Scored>,
     shown: Vec<Scored>,
 }
@@ -120,7 +121,7 @@ fn judge_case(case: Case, field: Field) -> Result<Judged, Unreadable> {
     let (world, own, shown) = product(&case);
     let label = label::of(&world);
     let counts = world.counts;
-    let slots = counts.checks.saturating_sub(counts.burst_checks);
+    let slots = counts.checks.saturating_sub(counts.confirmation_checks);
     let share = summary::share(slots, counts.checks).unwrap_or(1.0);
     let judge = |it: Conduct| Scored {
         name: it.name,
@@ -134,7 +135,7 @@ fn judge_case(case: Case, field: Field) -> Result<Judged, Unreadable> {
     };
     let scores = std::iter::once(own).chain(others).map(judge).collect();
     let shown = shown.into_iter().map(judge).collect();
-    Ok(Judged { scores, shown, burst_probes: counts.burst_checks, label, case })
+    Ok(Judged { scores, shown, confirmation_probes: counts.confirmation_checks, label, case })
 }
 
 fn summarise(seed: u64, all: &[Judged]) -> Comparison {
@@ -142,7 +143,7 @@ fn summarise(seed: u64, all: &[Judged]) -> Comparison {
         seed,
         seeds: (all.len() as u64).div_ceil(CAMPAIGN),
         faults: all.len() as u64,
-        burst_probes: all.iter().map(|judged| judged.burst_probes).sum(),
+        confirmation_probes: all.iter().map(|judged| judged.confirmation_probes).sum(),
         standings: standings(all, |judged| &judged.scores),
         shown: standings(all, |judged| &judged.shown),
         misses: all

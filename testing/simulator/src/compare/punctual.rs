@@ -26,9 +26,9 @@ impl Punctual {
     fn add(&mut self, delay: i64, label: &Label) {
         let Some(wanted) = label.wanted else { return };
         self.pages += 1;
-        self.within += usize::from(delay <= wanted.hurting);
+        self.within += usize::from(delay <= wanted.of_failing);
         self.within_all += usize::from(delay <= wanted.all);
-        self.over.push(delay - wanted.hurting);
+        self.over.push(delay - wanted.of_failing);
     }
 
     pub(super) fn finish(&mut self) {

@@ -6,7 +6,7 @@
 
 use super::contenders::Conduct;
 use super::judge::of_rule;
-use crate::control::note::Seen;
+use crate::control::note::StoredResult;
 use crate::rule::{Fleet, Rule, RulePage};
 use crate::rules::{Agreement, CheckReport, Half, InARow, Prometheus, Reporting};
 use crate::world::World;
@@ -26,7 +26,13 @@ impl Rule for Shown {
         self.rule.name()
     }
 
-    fn observe(&mut self, seen: &Seen, fleet: &Fleet<'_>, now: i64, pages: &mut Vec<RulePage>) {
+    fn observe(
+        &mut self,
+        seen: &StoredResult,
+        fleet: &Fleet<'_>,
+        now: i64,
+        pages: &mut Vec<RulePage>,
+    ) {
         let used = u64::from(self.sight.failed(seen, fleet, now).is_some());
         self.used.set(self.used.get() + used);
         self.rule.observe(seen, fleet, now, pages);

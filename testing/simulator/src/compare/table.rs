@@ -44,17 +44,17 @@ fn head(text: &mut String, comparison: &Comparison, own: &Standing) -> Result {
     } else {
         format!("Seed {seed}, {faults} faults")
     };
-    let bursts = percent(share(comparison.burst_probes, own.probes));
+    let confirmations = percent(share(comparison.confirmation_probes, own.probes));
     writeln!(
         text,
         "{which}. An alert is due for {}, wrong for {} and optional for {}. \
          The rest are faulty quorums, which count only in the last column. \
-         HyperVerge made {} checks, including {} confirmation checks ({bursts}).{}\n",
+         HyperVerge made {} checks, including {} confirmation checks ({confirmations}).{}\n",
         own.total.due,
         own.total.not_due,
         own.total.between,
         own.probes,
-        comparison.burst_probes,
+        comparison.confirmation_probes,
         if own.campaigns.len() > 1 {
             " Brackets show the lowest and highest value among the seeds."
         } else {

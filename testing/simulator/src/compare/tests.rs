@@ -16,13 +16,13 @@ fn no_goal_is_missed_in_a_small_campaign() {
     for kind in Kind::ALL.into_iter().filter(|kind| kind.is_agents()) {
         let tally = &own.kinds[kind.name()];
         assert_eq!((tally.due, tally.between), (0, 0), "an agent's fault hurts nobody");
-        // Whom no count of votes protects is told of in the campaign's table.
+        // Whom no count of votes protects is named in the campaign's table.
         let wronged = if kind.is_quorum_of_agents() { 0 } else { tally.wronged };
         assert_eq!(wronged, 0, "{misses:?}; `compare --show N` writes fault N's scenario");
     }
     assert_eq!(own.our_pages, 0, "{misses:?}");
     assert_eq!(own.total.paged, own.total.due, "{misses:?}");
-    // What comes back twice may be told twice before it counts as flapping.
+    // What comes back twice may be notified twice before it counts as flapping.
     for (kind, tally) in &own.kinds {
         let most = if repeats(kind) { 2 } else { 1 };
         assert!(tally.right <= most * tally.paged, "{kind}: {misses:?}");
@@ -112,17 +112,17 @@ fn rules_shown_our_observations_are_charged_for_what_they_used() {
 fn judged(number: u64, score: judge::Score) -> Judged {
     let label = Label {
         due: label::Due::Page,
-        hurt: vec![0],
+        failing: vec![0],
         from: 0,
         until: 60_000,
-        wanted: Some(label::Wanted { hurting: 10_000, all: 8_000 }),
+        wanted: Some(label::Wanted { of_failing: 10_000, all: 8_000 }),
         at_once: number.is_multiple_of(2),
     };
     let scored = |name: &str, saw| Scored { name: name.to_owned(), saw, score, probes: 1 };
     Judged {
         case: Case { number, ..Case::made_up(1, number % Kind::ALL.len() as u64).unwrap() },
         label,
-        burst_probes: 0,
+        confirmation_probes: 0,
         scores: vec![scored("ours", None), scored("theirs", None)],
         shown: vec![scored("theirs", Some("everything"))],
     }
@@ -170,12 +170,12 @@ fn delays_of_what_hangs_are_compared_by_kind_too() {
 }
 
 #[test]
-fn what_is_wanted_counts_the_regions_that_hurt() {
+fn wanted_delay_counts_failing_regions() {
     let script = |more: &str| format!("kind = \"refuse\"\nmonitors = [\"shop\"]\n{more}");
     let of = |faults: &str| {
         label_of(&format!("[[faults]]\nat = \"60s\"\nfor = \"5m\"\n{faults}")).wanted
     };
-    let wanted = |hurting, all| Some(label::Wanted { hurting, all });
+    let wanted = |of_failing, all| Some(label::Wanted { of_failing, all });
     assert_eq!(of(&script("")), wanted(12_000, 12_000));
     assert_eq!(of(&script("regions = [\"a\", \"b\"]")), wanted(17_000, 12_000));
     assert_eq!(of("kind = \"hang\"\nmonitors = [\"*\"]"), wanted(32_000, 32_000));

@@ -2,7 +2,7 @@
 
 use super::database::{Database, IncidentId, IntentRow};
 use super::incidents::number_of;
-use super::note::{Joined, Note, Told};
+use super::note::{Joined, Note, SentNotice};
 use hyperverge_control_core::notification::{Notice, NoticeKind};
 use hyperverge_control_core::paging::{
     Membership, NewNotice, PagingChanges, Plan, StoredGroup, TimelineNote,
@@ -23,12 +23,12 @@ pub(super) fn apply(db: &mut Database, changes: PagingChanges, notes: &mut Vec<N
         notes.push(Note::GroupJoined { group: id, incident: lead, how: Joined::Leads });
     }
     joined(db, &changes.plan, &changes.formed, notes);
-    for Membership { group, incidents, told } in &changes.memberships {
+    for Membership { group, incidents, notified } in &changes.memberships {
         for incident in incidents {
             alter(db, number_of(*incident), |row| {
                 row.group = Some(number_of(*group));
-                row.paged |= *told == Some(false);
-                row.told_quietly |= *told == Some(true);
+                row.paged |= *notified == Some(false);
+                row.notified_quietly |= *notified == Some(true);
             });
         }
     }
@@ -38,15 +38,16 @@ pub(super) fn apply(db: &mut Database, changes: PagingChanges, notes: &mut Vec<N
     for (id, group) in changes.groups {
         db.groups.put(number_of(id), group);
     }
-    for held in changes.held {
-        let (incident, kind, reason) = (number_of(held.incident_id), held.kind, held.why);
-        notes.push(Note::Held { incident, kind, reason });
+    for suppressed in changes.suppressed {
+        let (incident, kind, reason) =
+            (number_of(suppressed.incident_id), suppressed.kind, suppressed.why);
+        notes.push(Note::Suppressed { incident, kind, reason });
     }
     for postponed in changes.postponed {
         let key = (number_of(postponed.incident_id), postponed.event_number);
         let Some(intent) = db.intents.get(&key).cloned() else { continue };
-        let (due_at, held) = (postponed.due_at, Some(postponed.reason));
-        db.intents.put(key, IntentRow { due_at, held, ..intent });
+        let (due_at, suppressed) = (postponed.due_at, Some(postponed.reason));
+        db.intents.put(key, IntentRow { due_at, suppressed, ..intent });
     }
     for id in changes.plan.closes.iter().map(|id| number_of(*id)) {
         if let Some(group) = db.groups.get(&id).cloned() {
@@ -90,9 +91,9 @@ fn joined(db: &Database, plan: &Plan, formed: &BTreeMap<Uuid, StoredGroup>, note
         };
         let Some(group) = group.map(number_of) else { continue };
         let incident = number_of(join.incident_id);
-        let how = match (join.held, db.waiting(incident).any(|(_, intent)| !intent.quiet)) {
+        let how = match (join.suppressed, db.waiting(incident).any(|(_, intent)| !intent.quiet)) {
             (true, _) => Joined::Listed,
-            (false, true) => Joined::Told,
+            (false, true) => Joined::Notified,
             (false, false) => Joined::Quietly,
         };
         notes.push(Note::GroupJoined { group, incident, how });
@@ -113,11 +114,11 @@ fn notify(db: &mut Database, new: &NewNotice, notes: &mut Vec<Note>, now: i64) {
         db.deliveries.put((incident, event, *channel), now);
     }
     let group = notice.group.as_ref().map(|group| number_of(group.id));
-    let told = |id: &u64| {
+    let notified = |id: &u64| {
         let rows = db.incidents.iter();
-        let told =
-            rows.filter(|(_, row)| row.group == Some(*id) && (row.paged || row.told_quietly));
-        told.map(|(id, _)| *id).collect()
+        let notified =
+            rows.filter(|(_, row)| row.group == Some(*id) && (row.paged || row.notified_quietly));
+        notified.map(|(id, _)| *id).collect()
     };
     let summary = match (&notice.group, notice.kind) {
         (Some(group), NoticeKind::Resolved) => format!("{}: all of it is over", group.title),
@@ -125,10 +126,10 @@ fn notify(db: &mut Database, new: &NewNotice, notes: &mut Vec<Note>, now: i64) {
         (None, _) => notice.summary.clone(),
     };
     let intent = db.intents.get(&(incident, event)).filter(|intent| intent.outcome.is_none());
-    notes.push(Note::Told(Told {
+    notes.push(Note::Notified(SentNotice {
         kind: notice.kind,
         incident,
-        members: group.as_ref().map_or_else(|| vec![incident], told),
+        members: group.as_ref().map_or_else(|| vec![incident], notified),
         begins: new.begins.iter().map(|id| number_of(*id)).collect(),
         group,
         channels,
@@ -146,10 +147,10 @@ fn write(db: &mut Database, note: &TimelineNote, now: i64) {
         row.last_event += 1;
         row.changed_at = now;
         row.paged |= note.paged;
-        row.told_quietly |= note.told_quietly;
+        row.notified_quietly |= note.notified_quietly;
         match note.kind {
-            "paged" => row.told_alone = row.told_alone.max(Some(row.scope)),
-            "grouped" => row.told_grouped = row.told_grouped.max(Some(row.scope)),
+            "paged" => row.notified_alone = row.notified_alone.max(Some(row.scope)),
+            "grouped" => row.notified_grouped = row.notified_grouped.max(Some(row.scope)),
             _ => {}
         }
     });

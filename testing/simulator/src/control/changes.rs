@@ -1,6 +1,6 @@
 //! Monitors that somebody edits, pauses or deletes, as `control-plane/src/api/v1/monitors/` does it.
 
-use super::bursts;
+use super::confirmations;
 use super::database::Database;
 use super::incidents::{open_of, record};
 use super::note::{Changed, Note};
@@ -55,7 +55,7 @@ fn end(
             verdict: to,
             scope,
             since: now,
-            hold_until: None,
+            settle_until: None,
             ..state
         };
         db.monitor_states.put(monitor, next);
@@ -65,8 +65,8 @@ fn end(
         }
     }
     (0..cast.regions.len()).for_each(|region| db.region_states.remove(&(monitor, region)));
-    if let Some(burst) = db.newest_burst.get(&monitor).copied() {
-        bursts::settle(db, burst);
+    if let Some(confirmation) = db.newest_confirmation.get(&monitor).copied() {
+        confirmations::settle(db, confirmation);
     }
     let subject = (SubjectKind::Monitor, monitor);
     if let Some((incident, open)) = open_of(db, subject) {

@@ -8,7 +8,7 @@ use super::{apply, paging, trust};
 use crate::world::cast::Cast;
 use hyperverge_control_core::paging::{INTENT_WAIT_MS, decide, plan};
 
-/// Whether something has to be told, or a group is over.
+/// Whether something has to be notified, or a group is over.
 pub(super) fn has_work(db: &Database, now: i64) -> bool {
     let due = |at: i64| at <= now || at > now + INTENT_WAIT_MS;
     db.unsettled.iter().any(|(key, ())| db.intents.get(key).is_some_and(|it| due(it.due_at)))

@@ -48,7 +48,7 @@ pub struct BatchRow {
     pub refused: u32,
 }
 
-/// (monitor, region, revision, slot, burst, index in it).
+/// (monitor, region, revision, slot, confirmation, index in it).
 pub type ResultKey = (MonitorIndex, RegionIndex, i64, i64, u128, u32);
 
 /// An incident.
@@ -67,20 +67,20 @@ pub struct IncidentRow {
     pub last_event: i64,
     pub changed_at: i64,
     pub widest_down: Option<Scope>,
-    /// The widest scope that its own notices told since the quorum was last reached, and that
+    /// The widest scope that its own notices reported since the quorum was last reached, and that
     /// with which it came into a group.
-    pub told_alone: Option<Scope>,
-    pub told_grouped: Option<Scope>,
-    /// Its resolution was held once.
+    pub notified_alone: Option<Scope>,
+    pub notified_grouped: Option<Scope>,
+    /// Its resolution was delayed once.
     pub flaps: bool,
     /// An opening notice was put in the outbox, with a quorum.
     pub paged: bool,
     /// One was put there below the quorum.
-    pub told_quietly: bool,
+    pub notified_quietly: bool,
     pub group: Option<u64>,
 }
 
-/// Something that people are to be told.
+/// Something that people are to be notified of.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct IntentRow {
     pub kind: NoticeKind,
@@ -89,15 +89,15 @@ pub struct IntentRow {
     pub waits: i64,
     /// Only for routes that name such incidents.
     pub quiet: bool,
-    /// Why it was held last.
-    pub held: Option<String>,
+    /// Why it was suppressed last.
+    pub suppressed: Option<String>,
     /// Why it waits no more.
     pub outcome: Option<String>,
 }
 
-/// A confirmation burst.
+/// A confirmation.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct BurstRow {
+pub struct ConfirmationRow {
     pub monitor: MonitorIndex,
     pub revision: i64,
     /// The agent whose failure asked.
@@ -138,7 +138,7 @@ macro_rules! tables {
             $($(#[$doc])* pub $name: Table<$key, $row>,)+
             /// Ids are given out and never taken back, as by a sequence.
             pub next_incident: IncidentId,
-            pub next_burst: u64,
+            pub next_confirmation: u64,
             pub next_group: u64,
         }
 
@@ -176,7 +176,7 @@ tables! {
     /// Agents that are taken as lost, since when.
     lost: AgentIndex => i64,
     /// Agents that lost their vote, since when.
-    discredited: AgentIndex => i64,
+    distrusted: AgentIndex => i64,
     /// All slots of the agent up to here are known.
     complete: AgentIndex => i64,
     /// The number that is expected next.
@@ -203,9 +203,9 @@ tables! {
     /// (incident, event, channel) that were put in the outbox.
     deliveries: (IncidentId, i64, usize) => i64,
     leases: &'static str => LeaseRow,
-    bursts: u64 => BurstRow,
-    newest_burst: MonitorIndex => u64,
-    /// When the newest burst was asked that an agent answered with a success.
+    confirmations: u64 => ConfirmationRow,
+    newest_confirmation: MonitorIndex => u64,
+    /// When the newest confirmation was asked that an agent answered with a success.
     answered: (MonitorIndex, RegionIndex, AgentIndex) => i64,
     orders: (u64, RegionIndex) => OrderRow,
 }

@@ -60,7 +60,7 @@ fn seat(db: &Database, cast: &Cast, monitor: MonitorIndex, region: RegionIndex) 
             slots: current.slots,
             predecessor_through: current.predecessor_through,
             complete_through: db.complete.get(&current.agent).copied(),
-            discredited: db.discredited.get(&current.agent).is_some(),
+            distrusted: db.distrusted.get(&current.agent).is_some(),
         }),
         row: db.region_states.get(&(monitor, region)).cloned(),
         differs: None,

@@ -82,8 +82,8 @@ pub(super) fn liveness(
         let Some(index) = cast.region_by_id.get(region).copied() else { continue };
         let subject = (SubjectKind::Region, index);
         let Some((id, open)) = open_of(db, subject) else { continue };
-        let (name, told) = (&cast.regions[index].name, open.told_quietly);
-        let change = hear_again(name, true, open.started_at, told, now);
+        let (name, notified) = (&cast.regions[index].name, open.notified_quietly);
+        let change = hear_again(name, true, open.started_at, notified, now);
         record(db, subject, Some(id), change, notes, now);
     }
     offline(db, cast, &plan, notes, now);
@@ -129,7 +129,7 @@ pub(super) fn stale(
     let states = db.monitor_states.iter();
     turning.extend(
         states
-            .filter(|(_, it)| it.verdict != Verdict::Up || it.hold_until.is_some())
+            .filter(|(_, it)| it.verdict != Verdict::Up || it.settle_until.is_some())
             .map(|(id, _)| *id),
     );
     let fresh = now - LAG_MS..=now + LAG_MS;
@@ -172,7 +172,7 @@ fn input(db: &Database, cast: &Cast) -> assignment::Input {
         },
         capabilities: Kind::ALL.iter().map(|kind| kind.capability().to_owned()).collect(),
         complete_through: db.complete.get(&index).copied(),
-        discredited: db.discredited.get(&index).is_some(),
+        distrusted: db.distrusted.get(&index).is_some(),
     });
     let monitors = cast.monitors.iter();
     let regions = cast.regions.iter();

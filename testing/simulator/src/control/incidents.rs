@@ -55,8 +55,8 @@ pub(super) fn open_of(db: &mut Database, subject: Subject) -> Option<(IncidentId
     let row = db.incidents.lock(&id)?.clone();
     let opening = |(_, intent): &(i64, &IntentRow)| intent.kind == NoticeKind::Opened;
     let opening_waits = db.waiting(id).filter(opening).any(|(_, intent)| !intent.quiet);
-    let held = |(_, intent): (i64, &IntentRow)| !intent.quiet && intent.held.is_some();
-    let opening_held = db.waiting(id).filter(opening).any(held);
+    let suppressed = |(_, intent): (i64, &IntentRow)| !intent.quiet && intent.suppressed.is_some();
+    let opening_suppressed = db.waiting(id).filter(opening).any(suppressed);
     let quietly = db.waiting(id).filter(opening).any(|(_, intent)| intent.quiet);
     let widening =
         |(_, intent): (i64, &IntentRow)| intent.kind == NoticeKind::Widened && !intent.quiet;
@@ -71,11 +71,11 @@ pub(super) fn open_of(db: &mut Database, subject: Subject) -> Option<(IncidentId
         changed_at: row.changed_at,
         paged: row.paged,
         opening_waits,
-        opening_held,
+        opening_suppressed,
         widening_waits,
-        told: row.told_alone.or(row.told_grouped).filter(|_| row.paged),
+        notified: row.notified_alone.or(row.notified_grouped).filter(|_| row.paged),
         flaps: row.flaps,
-        told_quietly: row.told_quietly || quietly,
+        notified_quietly: row.notified_quietly || quietly,
         widest_down: row.widest_down,
     };
     Some((id, open))
@@ -104,7 +104,7 @@ pub(super) fn record(
     row.regions = change.regions;
     row.started_at = change.started_at;
     if change.verdict != Verdict::Down {
-        (row.told_alone, row.told_grouped) = (None, None);
+        (row.notified_alone, row.notified_grouped) = (None, None);
     }
     row.last_event += 1;
     row.changed_at = now;
@@ -125,7 +125,7 @@ pub(super) fn record(
             due_at: asked.due_at,
             waits: asked.due_at - now,
             quiet: asked.quiet,
-            held: None,
+            suppressed: None,
             outcome: None,
         };
         db.intents.put((id, row.last_event), intent);
@@ -155,11 +155,11 @@ impl IncidentRow {
             last_event: 0,
             changed_at: now,
             widest_down: None,
-            told_alone: None,
-            told_grouped: None,
+            notified_alone: None,
+            notified_grouped: None,
             flaps: false,
             paged: false,
-            told_quietly: false,
+            notified_quietly: false,
             group: None,
         }
     }
@@ -189,7 +189,7 @@ impl IncidentRow {
             acknowledged_by: None,
             last_event: self.last_event,
             paged: self.paged,
-            told_quietly: self.told_quietly,
+            notified_quietly: self.notified_quietly,
             flaps: self.flaps,
         }
     }

@@ -1,9 +1,9 @@
 //! Batches become rows, once, and what follows from them in the same transaction,
 //! as `control-plane/src/ingest/` does it.
 
-use super::bursts;
+use super::confirmations;
 use super::database::{BatchRow, Database};
-use super::note::{Note, Seen};
+use super::note::{Note, StoredResult};
 use super::reports::GroupReports;
 use crate::world::cast::{AgentIndex, Cast, MonitorIndex, RegionIndex};
 use hyperverge_agent_core::Lane;
@@ -26,7 +26,7 @@ pub struct Waiting {
     pub batch: Arc<ResultBatch>,
 }
 
-/// What its sender is told.
+/// The answer to its sender.
 #[derive(Debug, Clone)]
 pub enum Answer {
     Acknowledged(BatchAcknowledged),
@@ -145,11 +145,11 @@ fn rows(
     }
     // Before the rows are there: the newest until now.
     reports.read_newest(db, region);
-    for (mut seen, burst) in accepted {
-        let index = seen.burst.map_or(0, |(_, index)| index);
-        let key = (seen.monitor, region, seen.revision, seen.slot, burst, index);
+    for (mut seen, confirmation) in accepted {
+        let index = seen.confirmation.map_or(0, |(_, index)| index);
+        let key = (seen.monitor, region, seen.revision, seen.slot, confirmation, index);
         if db.results.put_new(key, ()) {
-            bursts::answer(db, &seen);
+            confirmations::answer(db, &seen);
             count.stored += 1;
             seen.late = !note_newest(db, &seen, batch.undated);
             notes.push(Note::Stored(seen));
@@ -185,10 +185,10 @@ fn validator(
     });
     let boot = Uuid::from_slice(&batch.boot_id).unwrap_or_default();
     let boot = batch.undated.then_some(boot);
-    RowValidator::new(assigned, bursts::orders(db, cast, agent, batch), boot, now)
+    RowValidator::new(assigned, confirmations::orders(db, cast, agent, batch), boot, now)
 }
 
-/// An accepted row, and the burst or boot in its key.
+/// An accepted row, and the confirmation or boot in its key.
 fn seen(
     monitor: MonitorIndex,
     agent: AgentIndex,
@@ -196,15 +196,15 @@ fn seen(
     row: &NewResult,
     outcome: Outcome,
     dated: bool,
-) -> (Seen, u128) {
+) -> (StoredResult, u128) {
     let index = u32::try_from(row.burst_index).unwrap_or(0);
-    let seen = Seen {
+    let seen = StoredResult {
         monitor,
         region,
         agent,
         revision: row.revision,
         slot: row.slot,
-        burst: (index > 0).then(|| (row.burst_id.as_u128(), index)),
+        confirmation: (index > 0).then(|| (row.burst_id.as_u128(), index)),
         started_at: row.started_us.div_euclid(1_000),
         ended_at: row.ended_us.div_euclid(1_000),
         outcome,
@@ -216,7 +216,7 @@ fn seen(
 }
 
 /// Whether it is newer than everything known of its place.
-fn note_newest(db: &mut Database, seen: &Seen, undated: bool) -> bool {
+fn note_newest(db: &mut Database, seen: &StoredResult, undated: bool) -> bool {
     let place = (seen.monitor, seen.region);
     let known = db.newest.get(&place).filter(|(revision, _)| *revision == seen.revision);
     let known = known.map(|(_, newest)| *newest);
@@ -224,9 +224,9 @@ fn note_newest(db: &mut Database, seen: &Seen, undated: bool) -> bool {
     if undated {
         return newer;
     }
-    // A burst's check owns no slot: the slot's own may still come.
-    let own = if seen.burst.is_some() { seen.slot - 1 } else { seen.slot };
-    let slot = known.map_or(own, |known| match seen.burst {
+    // A confirmation's check owns no slot: the slot's own may still come.
+    let own = if seen.confirmation.is_some() { seen.slot - 1 } else { seen.slot };
+    let slot = known.map_or(own, |known| match seen.confirmation {
         Some(_) => known.slot,
         None => known.slot.max(own),
     });

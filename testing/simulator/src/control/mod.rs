@@ -12,8 +12,8 @@ pub mod note;
 pub mod table;
 
 mod apply;
-mod bursts;
 mod changes;
+mod confirmations;
 mod correlator;
 mod evaluation;
 mod fleet;
@@ -67,7 +67,7 @@ impl Control {
                 scope,
                 since: EPOCH_MS,
                 turns: Vec::new(),
-                hold_until: None,
+                settle_until: None,
             };
             db.monitor_states.put(monitor, state);
         }

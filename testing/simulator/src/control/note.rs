@@ -4,7 +4,7 @@
 use super::database::{IncidentId, IncidentRow, Subject};
 use crate::world::cast::{AgentIndex, MonitorIndex, RegionIndex};
 use hyperverge_agent_core::Lane;
-use hyperverge_control_core::correlation::burst::SkipReason;
+use hyperverge_control_core::correlation::confirmation::SkipReason;
 use hyperverge_control_core::correlation::{Evaluation, Scope, Verdict};
 use hyperverge_control_core::incident::EventKind;
 use hyperverge_control_core::notification::{Notice, NoticeKind};
@@ -13,14 +13,14 @@ use hyperverge_protocol::outcome::Outcome;
 
 /// One observation, as it was stored.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Seen {
+pub struct StoredResult {
     pub monitor: MonitorIndex,
     pub region: RegionIndex,
     pub agent: AgentIndex,
     pub revision: i64,
     pub slot: i64,
-    /// Answers a burst.
-    pub burst: Option<(u128, u32)>,
+    /// Answers a confirmation.
+    pub confirmation: Option<(u128, u32)>,
     /// Control-plane time, ms.
     pub started_at: i64,
     pub ended_at: i64,
@@ -34,9 +34,9 @@ pub struct Seen {
 
 /// A notice that goes out.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Told {
+pub struct SentNotice {
     pub kind: NoticeKind,
-    /// Through whose event it is told.
+    /// Through whose event it is notified.
     pub incident: IncidentId,
     /// The incidents it tells about: one, or a group's.
     pub members: Vec<IncidentId>,
@@ -47,7 +47,7 @@ pub struct Told {
     pub summary: String,
     /// How long it waited for what belongs to it, ms.
     pub waited: i64,
-    /// The opening was never told; this tells it too.
+    /// The opening was never notified; this tells it too.
     pub opening_included: bool,
     /// It is not down by its quorum.
     pub quiet: bool,
@@ -58,10 +58,10 @@ pub struct Told {
 /// How an incident came into a group.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Joined {
-    /// The group is told through it.
+    /// The group is notified through it.
     Leads,
     /// The group's notice tells its beginning.
-    Told,
+    Notified,
     /// So it does, though it asked only for routes that name quiet incidents.
     Quietly,
     /// It is only listed there.
@@ -97,7 +97,7 @@ pub enum Note {
         monitor: MonitorIndex,
         how: Changed,
     },
-    Stored(Seen),
+    Stored(StoredResult),
     /// A batch is committed: rows stored, known before, refused.
     Batch {
         agent: AgentIndex,
@@ -127,19 +127,19 @@ pub enum Note {
         kind: NoticeKind,
         outcome: Option<String>,
     },
-    Told(Told),
-    Held {
+    Notified(SentNotice),
+    Suppressed {
         incident: IncidentId,
         kind: NoticeKind,
         reason: String,
     },
-    BurstAsked {
+    ConfirmationAsked {
         monitor: MonitorIndex,
-        burst: u64,
+        confirmation: u64,
         origin: AgentIndex,
         asked: usize,
     },
-    BurstKept {
+    ConfirmationSkipped {
         monitor: MonitorIndex,
         agent: AgentIndex,
         why: SkipReason,

@@ -2,7 +2,7 @@
 
 use super::database::{Database, IncidentId, IncidentRow};
 use super::incidents::{id_of, number_of, platform_incidents};
-use super::{bursts, evaluation, trust};
+use super::{confirmations, evaluation, trust};
 use crate::world::cast::{Cast, MonitorIndex};
 use hyperverge_control_core::correlation::{SILENT, Scope, Verdict};
 use hyperverge_control_core::incident::Incident;
@@ -26,7 +26,7 @@ pub(super) fn open_groups(db: &Database) -> impl Iterator<Item = (u64, &StoredGr
 
 /// Whether a group has no member whose end is waited for.
 pub(super) fn is_over(db: &Database, id: u64, group: &StoredGroup) -> bool {
-    !unresolved(db, id).any(|row| is_told(row) || !group.paged)
+    !unresolved(db, id).any(|row| is_notified(row) || !group.paged)
 }
 
 fn unresolved(db: &Database, group: u64) -> impl Iterator<Item = &IncidentRow> {
@@ -34,8 +34,8 @@ fn unresolved(db: &Database, group: u64) -> impl Iterator<Item = &IncidentRow> {
     open.filter(move |row| row.group == Some(group))
 }
 
-fn is_told(row: &IncidentRow) -> bool {
-    row.paged || row.told_quietly
+fn is_notified(row: &IncidentRow) -> bool {
+    row.paged || row.notified_quietly
 }
 
 fn monitor_of(row: &IncidentRow) -> Option<MonitorIndex> {
@@ -55,8 +55,8 @@ pub(super) fn snapshot(db: &Database, cast: &Cast, now: i64) -> PagingSnapshot {
     let groups: BTreeMap<Uuid, (StoredGroup, u32)> = open_groups(db)
         .filter(|(id, group)| group.paged || unresolved(db, *id).next().is_none())
         .map(|(id, group)| {
-            let told = unresolved(db, id).filter(|row| is_told(row)).count();
-            (id_of(id), (group.clone(), u32::try_from(told).unwrap_or(u32::MAX)))
+            let notified = unresolved(db, id).filter(|row| is_notified(row)).count();
+            (id_of(id), (group.clone(), u32::try_from(notified).unwrap_or(u32::MAX)))
         })
         .collect();
     let leads = groups.values().map(|(group, _)| number_of(group.lead_incident_id));
@@ -68,7 +68,7 @@ pub(super) fn snapshot(db: &Database, cast: &Cast, now: i64) -> PagingSnapshot {
         Some(WaitingIntent {
             incident_id: id_of(*incident),
             waiting: Waiting { event_number: *event, kind, due_at, quiet },
-            hold_reason: intent.held.clone(),
+            suppression_reason: intent.suppressed.clone(),
         })
     });
     let monitors = rows().filter_map(|(id, row)| {
@@ -91,7 +91,7 @@ pub(super) fn snapshot(db: &Database, cast: &Cast, now: i64) -> PagingSnapshot {
     PagingSnapshot {
         parents: parents.collect(),
         notified: rows()
-            .filter(|(_, row)| is_told(row))
+            .filter(|(_, row)| is_notified(row))
             .filter_map(|(id, _)| Some((id_of(id), deliveries(db, id).max()?)))
             .collect(),
         regions_healthy: match waits_alone {
@@ -142,11 +142,11 @@ fn facts(db: &Database, cast: &Cast, monitor: MonitorIndex, waits: bool, now: i6
 
 fn parent(db: &Database, cast: &Cast, monitor: MonitorIndex, now: i64) -> Option<ParentFacts> {
     let state = db.monitor_states.get(&monitor)?;
-    let burst = db.newest_burst.get(&monitor).and_then(|id| db.bursts.get(id));
+    let confirmation = db.newest_confirmation.get(&monitor).and_then(|id| db.confirmations.get(id));
     Some(ParentFacts {
         verdict: state.verdict,
         since: state.since,
-        burst: burst.map(|burst| bursts::last(burst, now)),
+        confirmation: confirmation.map(|confirmation| confirmations::last(confirmation, now)),
         down: last_down(db, monitor),
         seen_at: evaluation::watched(db, cast, monitor).seen_healthy_at(now),
     })

@@ -37,7 +37,7 @@ pub struct Session {
     /// The newest set it was sent.
     pub set_version: i64,
     pub beat: bool,
-    /// Orders of bursts it was sent.
+    /// Orders of confirmations it was sent.
     pub orders: BTreeSet<u64>,
     /// Virtual time.
     pub heard_at: i64,

@@ -3,7 +3,7 @@
 
 use super::database::Database;
 use super::note::Note;
-use super::{bursts, evaluation};
+use super::{confirmations, evaluation};
 use crate::world::cast::{AgentIndex, Cast, MonitorIndex, RegionIndex};
 use hyperverge_control_core::correlation::{Newest, SlotReport, Verdict};
 use hyperverge_control_core::evaluation::RegionReports;
@@ -71,7 +71,7 @@ impl GroupReports {
             let reports = self.take(cast, monitor);
             evaluated.extend(evaluation::evaluate(db, cast, monitor, &reports, notes, now));
         }
-        bursts::confirm(db, cast, &evaluated, notes, now);
+        confirmations::confirm(db, cast, &evaluated, notes, now);
     }
 
     fn take(&mut self, cast: &Cast, monitor: MonitorIndex) -> Vec<RegionReports> {
@@ -92,6 +92,6 @@ impl GroupReports {
 /// Whether steady success of `region` may still change this monitor.
 fn is_unsteady(db: &Database, monitor: MonitorIndex, region: RegionIndex) -> bool {
     let state = db.monitor_states.get(&monitor);
-    state.is_some_and(|state| state.verdict != Verdict::Up || state.hold_until.is_some())
+    state.is_some_and(|state| state.verdict != Verdict::Up || state.settle_until.is_some())
         || db.region_states.get(&(monitor, region)).is_some()
 }

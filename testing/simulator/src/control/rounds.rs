@@ -2,7 +2,7 @@
 
 use super::ingest::Waiting;
 use super::transaction::Work;
-use super::{Control, bursts, correlator, trust};
+use super::{Control, confirmations, correlator, trust};
 use crate::world::cast::Cast;
 use hyperverge_agent_core::schedule::Burst;
 
@@ -128,7 +128,7 @@ impl Control {
         let clock = self.clock(now);
         let mut new = Vec::new();
         for (agent, session) in &mut self.replicas[replica].sessions {
-            for (id, order) in bursts::open_orders(&self.db, cast, *agent, clock) {
+            for (id, order) in confirmations::open_orders(&self.db, cast, *agent, clock) {
                 if session.orders.insert(id) {
                     new.push((session.connection, order));
                 }

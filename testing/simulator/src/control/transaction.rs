@@ -5,7 +5,7 @@ use super::ingest::{self, Answer, Waiting};
 use super::note::Note;
 use super::reports::GroupReports;
 use super::rounds::Task;
-use super::{Control, bursts, correlator, fleet};
+use super::{Control, confirmations, correlator, fleet};
 use crate::world::cast::{AgentIndex, Cast, MonitorIndex};
 use hyperverge_control_core::liveness::Settings;
 
@@ -34,7 +34,7 @@ pub enum Work {
     Correlate {
         fence: i64,
     },
-    /// Orders of bursts are signed.
+    /// Orders of confirmations are signed.
     Sign,
     /// A lease is taken or renewed.
     Lease(Task),
@@ -137,7 +137,7 @@ impl Control {
                     fleet::plan(db, cast, notes, clock);
                 }
             }
-            Work::Sign => bursts::sign(db, notes, clock),
+            Work::Sign => confirmations::sign(db, notes, clock),
             Work::Correlate { fence } => {
                 if db.guard("correlator", holder, *fence, clock) {
                     correlator::round(db, cast, notes, clock);
@@ -176,9 +176,9 @@ impl Control {
         let clock = self.clock(now);
         match work {
             Work::Ingest(group) => {
-                let told = group.iter().zip(pending.answers);
+                let replies = group.iter().zip(pending.answers);
                 outcome.answers =
-                    told.map(|(it, answer)| (it.agent, it.connection, answer)).collect();
+                    replies.map(|(it, answer)| (it.agent, it.connection, answer)).collect();
                 self.replicas[replica].ingesting = false;
                 outcome.next.extend(self.next_group(replica));
             }
@@ -244,8 +244,8 @@ impl Control {
                 outcome.again = Some((work, attempt + 1, 20));
             }
             Work::Ingest(group) => {
-                let told = group.iter().map(|it| (it.agent, it.connection, busy(it)));
-                outcome.answers = told.collect();
+                let replies = group.iter().map(|it| (it.agent, it.connection, busy(it)));
+                outcome.answers = replies.collect();
                 self.replicas[replica].ingesting = false;
                 outcome.next.extend(self.next_group(replica));
             }

@@ -3,7 +3,7 @@
 use super::database::{Database, Subject};
 use super::incidents::{open_of, platform_incidents, record, subject_id, subject_of};
 use super::note::Note;
-use super::{bursts, evaluation};
+use super::{confirmations, evaluation};
 use crate::world::cast::{AgentIndex, Cast, MonitorIndex};
 use hyperverge_control_core::correlation::{DISTRUSTED, SeatAssignment};
 use hyperverge_control_core::vantage::{
@@ -21,7 +21,7 @@ pub(super) fn is_suspicious(db: &Database) -> bool {
             *failing.entry(current.agent).or_default() += 1;
         }
     }
-    !db.discredited.is_empty()
+    !db.distrusted.is_empty()
         || failing.values().any(|count| *count >= UNRELATED)
         || platform_incidents(db).any(|(_, cause)| cause.is_some_and(|it| it == DISTRUSTED))
 }
@@ -33,11 +33,11 @@ pub(super) fn judge(db: &mut Database, cast: &Cast, notes: &mut Vec<Note>, now: 
     let changes = decide(&fleet, now);
     let index_of = |id: &String| cast.agents.iter().position(|agent| agent.name == *id);
     for agent in changes.plan.lose.iter().filter_map(index_of) {
-        db.discredited.put(agent, now);
+        db.distrusted.put(agent, now);
         notes.push(Note::VoteLost(agent));
     }
     for agent in changes.plan.regain.iter().filter_map(index_of) {
-        db.discredited.remove(&agent);
+        db.distrusted.remove(&agent);
         notes.push(Note::VoteRegained(agent));
     }
     let monitor_of = |id: &Uuid| cast.monitor_by_id.get(id).copied();
@@ -76,7 +76,7 @@ pub(super) fn fleet(db: &Database, cast: &Cast) -> FleetSnapshot {
         id: agent.name.clone(),
         host_name: agent.name.clone(),
         region_id: cast.regions[agent.region].id,
-        discredited_at: db.discredited.get(&index).copied(),
+        distrusted_at: db.distrusted.get(&index).copied(),
     });
     let seats = db.current.iter().map(|((monitor, region), current)| AgentSeat {
         monitor_id: cast.monitors[*monitor].id,
@@ -88,10 +88,10 @@ pub(super) fn fleet(db: &Database, cast: &Cast) -> FleetSnapshot {
             slots: current.slots,
             predecessor_through: None,
             complete_through: db.complete.get(&current.agent).copied(),
-            discredited: db.discredited.get(&current.agent).is_some(),
+            distrusted: db.distrusted.get(&current.agent).is_some(),
         },
         row: db.region_states.get(&(*monitor, *region)).cloned(),
-        answered: bursts::answered(db, *monitor, *region, current.agent),
+        answered: confirmations::answered(db, *monitor, *region, current.agent),
     });
     let monitors = cast.monitors.iter().map(|monitor| {
         let (revision, spec) = (monitor.revision, Arc::clone(&monitor.spec));

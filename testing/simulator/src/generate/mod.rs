@@ -2,7 +2,7 @@
 //!
 //! What a promise needs is kept: agents' own faults stay within one region, since with
 //! a quorum of broken agents nobody can know better. Some fleets have so many monitors
-//! that the caps of bursts are reached; most targets share neither site nor network, so
+//! that the caps of confirmations are reached; most targets share neither site nor network, so
 //! that an agent at fault can be known.
 
 mod pick;
@@ -65,7 +65,7 @@ pub fn scenario(seed: u64) -> Result<Scenario, Unreadable> {
     read(&text, "generated")
 }
 
-/// Quiet incidents are told to somebody now and then.
+/// Quiet incidents notify somebody now and then.
 fn routes(random: &mut Random) -> Value {
     if random.chance(0.6) {
         return json!([]);
@@ -76,7 +76,7 @@ fn routes(random: &mut Random) -> Value {
     ])
 }
 
-/// Some notices are held for a while.
+/// Some notices are suppressed for a while.
 fn windows(monitors: &[String], random: &mut Random) -> Value {
     let Some(name) = random.one(monitors).filter(|_| random.chance(0.2)).cloned() else {
         return json!([]);
@@ -156,7 +156,7 @@ fn fault(regions: &[String], monitors: &[String], replicas: i64, random: &mut Ra
     fault
 }
 
-/// What each kind must be told.
+/// What each kind must be given.
 fn details(fault: &mut Fault, random: &mut Random) {
     let mut ms = |least, most| Span::from_millis(random.between(least, most).unsigned_abs());
     match fault.kind {

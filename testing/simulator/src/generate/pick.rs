@@ -45,7 +45,7 @@ pub(super) fn monitor(at: i64, regions: usize, alone: bool, random: &mut Random)
     monitor
 }
 
-/// A host and, where it is told, its address: a site and a network of its own for most,
+/// A host and, where it is given, its address: a site and a network of its own for most,
 /// as an agent at fault can only be known by targets that have nothing in common.
 fn target(at: i64, random: &mut Random) -> (String, Option<String>) {
     match random.between(0, 9) {

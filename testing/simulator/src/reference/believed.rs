@@ -2,7 +2,7 @@
 //! to be soon, and nobody else is.
 
 use super::At;
-use super::observed::{Observed, is_discredited};
+use super::observed::{Observed, is_distrusted};
 use super::related::{ENOUGH, unrelated};
 use crate::control::database::{IncidentRow, Subject};
 use crate::scenario::{FaultKind, Scenario};
@@ -13,7 +13,7 @@ use hyperverge_control_core::subject::SubjectKind;
 
 /// How soon it is known that an agent is at fault, once it could be, ms: the others say how far
 /// they are complete every ten seconds at least, and what failed before as it truly did takes
-/// another look to be told from that.
+/// another look to differ from that.
 const PATIENCE_MS: i64 = 30_000;
 /// What was wrong with an agent may be over for so long when we notice, ms.
 const LOOKBACK_MS: i64 = 180_000;
@@ -55,12 +55,12 @@ impl Believed {
             return broken;
         }
         for agent in 0..self.since.len() {
-            let discredited = at.control.db.discredited.get(&agent).is_some();
+            let distrusted = at.control.db.distrusted.get(&agent).is_some();
             let alone = observed.fails_alone(at, agent);
             // Who is not there looks at nothing that could speak against it.
             let mute = at.truth.of_agent(agent, at.now).any(|extent| is_mute(extent.kind));
-            if ours || mute || alone < ENOUGH || discredited {
-                self.known += u64::from(discredited && self.since[agent].is_some());
+            if ours || mute || alone < ENOUGH || distrusted {
+                self.known += u64::from(distrusted && self.since[agent].is_some());
                 self.since[agent] = None;
                 continue;
             }
@@ -132,24 +132,24 @@ fn is_mute(kind: FaultKind) -> bool {
     )
 }
 
-/// Whether so many unrelated targets truly hurt in this region and in few others, at some
-/// time of late, that nobody can tell that from a fault of the region's agents, or hurt only
+/// Whether so many unrelated targets truly fail in this region and in few others, at some
+/// time of late, that nobody can tell that from a fault of the region's agents, or fail only
 /// now and then.
 fn looks_like_it(at: &At<'_>, region: RegionIndex) -> bool {
     let from = at.now - LOOKBACK_MS;
-    let in_part = |monitor: &usize| at.truth.hurts_in_part(*monitor, region, from, at.now);
+    let in_part = |monitor: &usize| at.truth.fails_in_part(*monitor, region, from, at.now);
     let all = 0..at.cast.monitors.len();
     (from..=at.now).step_by(SAMPLE_MS).any(|then| {
         let here = all.clone().filter(|monitor| {
-            let hurts = |region: usize| at.truth.hurt_within(*monitor, region, then, then + 1);
+            let fails = |region: usize| at.truth.fails_within(*monitor, region, then, then + 1);
             let watched = &at.cast.monitors[*monitor];
             // Who is at fault itself is no witness.
-            let heard = |other: &usize| *other != region && !is_discredited(at, *monitor, *other);
+            let heard = |other: &usize| *other != region && !is_distrusted(at, *monitor, *other);
             let others = watched.seats.iter().copied().filter(heard);
-            let in_part_there = |other| at.truth.hurts_in_part(*monitor, other, from, at.now);
-            let hurting = others.clone().filter(|other| hurts(*other) && !in_part_there(*other));
-            let hurting = hurting.count();
-            hurts(region) && (others.count() > 2 * hurting || in_part(monitor))
+            let in_part_there = |other| at.truth.fails_in_part(*monitor, other, from, at.now);
+            let failing = others.clone().filter(|other| fails(*other) && !in_part_there(*other));
+            let failing = failing.count();
+            fails(region) && (others.count() > 2 * failing || in_part(monitor))
         });
         unrelated(at.cast, &here.collect::<Vec<_>>()) >= ENOUGH
     })

@@ -1,7 +1,7 @@
-//! What is clean is found in time, told in time, and seen to be over in time.
+//! What is clean is found in time, notified in time, and seen to be over in time.
 //!
 //! A fault is clean where it hits every request, lasts long enough to be found by the
-//! slowest way, and nothing else is on. It is judged *tightly* where a burst may confirm
+//! slowest way, and nothing else is on. It is judged *tightly* where a confirmation may confirm
 //! it, and *slowly*, by the ordinary slots, where the policy or a cap keeps it from being
 //! confirmed; the rest is *skipped*.
 
@@ -10,19 +10,19 @@ use super::notices::Notices;
 use super::related::{ENOUGH, unrelated};
 use crate::scenario::{FaultKind, Scenario, Side};
 use crate::world::cast::{CastMonitor, MonitorIndex};
-use crate::world::truth::{Extent, Hurt};
+use crate::world::truth::{Extent, Failure};
 use hyperverge_control_core::correlation::Verdict;
-use hyperverge_control_core::correlation::burst::SkipReason;
+use hyperverge_control_core::correlation::confirmation::SkipReason;
 use hyperverge_control_core::paging::GROUP_UPDATE_MS;
 use serde::Serialize;
 use std::collections::BTreeMap;
 
 /// For what is not a check: messages, transactions, batches that are filled, ms.
 const SLACK_MS: i64 = 4_000;
-/// Between two checks of a burst, ms.
+/// Between two checks of a confirmation, ms.
 const BETWEEN_MS: i64 = 1_000;
 /// From a verdict to its page, beside the group wait, ms.
-const TELLING_MS: i64 = 3_000;
+const NOTIFYING_MS: i64 = 3_000;
 /// So long a page waits for what else the only region of a monitor sees, ms.
 const ONLY_REGION_MS: i64 = 30_000;
 /// Transactions on that way at most, those that met others counted.
@@ -38,8 +38,9 @@ pub struct Judged {
     pub tightly: u64,
     pub slowly: u64,
     pub skipped: u64,
-    /// Of these, those that had to be told, and those whose end had to be seen.
-    pub told: u64,
+    /// Of these, those that had to be notified, and those whose end had to be seen.
+    #[serde(rename = "told")]
+    pub notified: u64,
     pub recovered: u64,
     /// Agents that had to lose their vote and did, and silent regions with their incident.
     pub agents: u64,
@@ -54,7 +55,7 @@ impl Judged {
         self.tightly += other.tightly;
         self.slowly += other.slowly;
         self.skipped += other.skipped;
-        self.told += other.told;
+        self.notified += other.notified;
         self.recovered += other.recovered;
         self.agents += other.agents;
         self.regions += other.regions;
@@ -68,7 +69,7 @@ pub(super) struct Course {
     settles: bool,
     duration: i64,
     turns: BTreeMap<MonitorIndex, Vec<(i64, Verdict)>>,
-    /// When a cap or the policy kept a burst from being asked for.
+    /// When a cap or the policy kept a confirmation from being asked for.
     unconfirmed: BTreeMap<MonitorIndex, Vec<i64>>,
     /// Trouble that is no target's.
     ours: Vec<(i64, i64)>,
@@ -102,10 +103,10 @@ impl Course {
         self.turns.entry(monitor).or_default().push((now, to));
     }
 
-    /// A burst was not asked for.
+    /// A confirmation was not asked for.
     pub(super) fn kept(&mut self, monitor: MonitorIndex, why: SkipReason, now: i64) {
         let slower = match why {
-            // Another burst answers, or there is nothing to confirm.
+            // Another confirmation answers, or there is nothing to confirm.
             SkipReason::Active
             | SkipReason::Asked
             | SkipReason::AlreadyDown
@@ -128,22 +129,25 @@ impl Course {
     }
 
     /// Nobody can tell it from the fault of the agents that see it: too many unrelated
-    /// targets hurt where few of a monitor's regions are.
+    /// targets fail where few of a monitor's regions are.
     pub(super) fn is_ambiguous(&self, at: &At<'_>, extent: &Extent, monitor: MonitorIndex) -> bool {
         let seats = &at.cast.monitors[monitor].seats;
         let hit = seats.iter().filter(|region| extent.regions.contains(region)).count();
         2 * hit <= seats.len() && unrelated(at.cast, &extent.monitors) >= ENOUGH
     }
 
-    /// Judges every clean fault, with what was told.
-    pub(super) fn judge(&self, at: &At<'_>, told: &Notices) -> (Judged, Vec<String>) {
+    /// Judges every clean fault, with its notifications.
+    pub(super) fn judge(&self, at: &At<'_>, notified: &Notices) -> (Judged, Vec<String>) {
         let (mut judged, mut broken) = (Judged::default(), Vec::new());
         for extent in &at.truth.extents {
-            if extent.hurt != Hurt::Down || extent.share < 1.0 || extent.kind == FaultKind::Flap {
+            if extent.failure != Failure::Down
+                || extent.share < 1.0
+                || extent.kind == FaultKind::Flap
+            {
                 continue;
             }
             for monitor in &extent.monitors {
-                broken.extend(self.one(at, extent, *monitor, told, &mut judged));
+                broken.extend(self.one(at, extent, *monitor, notified, &mut judged));
             }
         }
         (judged, broken)
@@ -154,7 +158,7 @@ impl Course {
         at: &At<'_>,
         extent: &Extent,
         monitor: MonitorIndex,
-        told: &Notices,
+        notified: &Notices,
         judged: &mut Judged,
     ) -> Vec<String> {
         let watched = &at.cast.monitors[monitor];
@@ -191,15 +195,16 @@ impl Course {
                 found - extent.from
             ));
         }
-        let mut due = found + at.cast.group_wait + TELLING_MS + TRANSACTIONS * at.cast.transaction;
-        if told.tells_of_others(due) {
+        let mut due =
+            found + at.cast.group_wait + NOTIFYING_MS + TRANSACTIONS * at.cast.transaction;
+        if notified.tells_of_others(due) {
             due += GROUP_UPDATE_MS;
         } else if watched.seats.len() == 1 {
             due += ONLY_REGION_MS;
         }
-        if extent.until >= due && !is_held(at, monitor) {
-            judged.told += 1;
-            if !told.began_loudly(monitor, *found, due) {
+        if extent.until >= due && !is_suppressed(at, monitor) {
+            judged.notified += 1;
+            if !notified.began_loudly(monitor, *found, due) {
                 broken
                     .push(format!("{name} was down at {found} ms and nobody was told by {due} ms"));
             }
@@ -262,8 +267,8 @@ impl Course {
     }
 }
 
-/// A window, a silence or a parent may keep it from being told.
-pub(super) fn is_held(at: &At<'_>, monitor: MonitorIndex) -> bool {
+/// A window, a silence or a parent may keep it from being notified.
+pub(super) fn is_suppressed(at: &At<'_>, monitor: MonitorIndex) -> bool {
     let spec = &at.cast.monitors[monitor].monitor.spec;
     let mut matchers = at.cast.suppressions.iter().map(|it| &it.matchers);
     !spec.depends_on.is_empty()
@@ -279,7 +284,7 @@ pub(super) fn slowest(watched: &CastMonitor) -> i64 {
     checks * watched.interval + (checks + 1) * watched.timeout + SLACK_MS
 }
 
-/// With a burst: until the first region that hurts looks, what that check takes, and then
+/// With a confirmation: until the first region that fails looks, what that check takes, and then
 /// `fail_after` checks.
 fn quickest(at: &At<'_>, monitor: MonitorIndex, extent: &Extent) -> i64 {
     let watched = &at.cast.monitors[monitor];
@@ -294,12 +299,12 @@ fn quickest(at: &At<'_>, monitor: MonitorIndex, extent: &Extent) -> i64 {
         + SLACK_MS
 }
 
-/// The interval divided by the regions where it hurts in all of them; else the longest time
-/// in which none of those that hurt looks.
+/// The interval divided by the regions where it fails in all of them; else the longest time
+/// in which none of those that fail looks.
 fn until_somebody_looks(at: &At<'_>, monitor: MonitorIndex, extent: &Extent) -> i64 {
     let watched = &at.cast.monitors[monitor];
-    let hurting = watched.seats.iter().filter(|region| extent.regions.contains(region));
-    if hurting.clone().count() == watched.seats.len() {
+    let failing = watched.seats.iter().filter(|region| extent.regions.contains(region));
+    if failing.clone().count() == watched.seats.len() {
         return watched.interval / i64::try_from(watched.seats.len()).unwrap_or(1).max(1) + 1;
     }
     let current = &at.control.db.current;
@@ -307,7 +312,7 @@ fn until_somebody_looks(at: &At<'_>, monitor: MonitorIndex, extent: &Extent) -> 
         let row = current.get(&(monitor, *region))?;
         Some(row.slots.anchor_ms.rem_euclid(watched.interval))
     };
-    let mut anchors: Vec<i64> = hurting.filter_map(anchor).collect();
+    let mut anchors: Vec<i64> = failing.filter_map(anchor).collect();
     anchors.sort_unstable();
     let Some(first) = anchors.first().copied() else { return watched.interval };
     anchors.push(first + watched.interval);

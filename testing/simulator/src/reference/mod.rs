@@ -9,8 +9,8 @@
 //! |---|---|
 //! | `observed` | what a quorum is, recounted from what was observed |
 //! | `verdicts` | a verdict is what was observed, at any time |
-//! | `course` | clean faults are found, told and seen to be over in time |
-//! | `notices` | who was told what, and told the end of it |
+//! | `course` | clean faults are found, notified and seen to be over in time |
+//! | `notices` | who was notified of what, and of its end |
 //! | `promises` | what people are to hear of, and how often |
 //! | `believed` | an agent at fault is known, and nobody else is blamed |
 //! | `silence` | silence is neither up nor down, and ours is nobody's outage |
@@ -156,18 +156,20 @@ impl Reference {
             Note::GroupJoined { group, incident, how } => {
                 let (wrong, begins) = self.notices.joined(at, *group, *incident, *how);
                 broken.extend(wrong);
-                broken.extend(self.told_without_quorum(at, begins.as_slice()));
+                broken.extend(self.notified_without_quorum(at, begins.as_slice()));
             }
-            Note::Told(told) => {
-                let (wrong, begins) = self.notices.told(at, told);
+            Note::Notified(sent) => {
+                let (wrong, begins) = self.notices.notified(at, sent);
                 broken.extend(wrong);
                 if !self.clock_is_set {
-                    broken.extend(self.promises.told(at, told));
+                    broken.extend(self.promises.notified(at, sent));
                 }
-                broken.extend(self.told_without_quorum(at, &begins));
+                broken.extend(self.notified_without_quorum(at, &begins));
             }
             Note::Changed { monitor, .. } => self.observed.changed(*monitor),
-            Note::BurstKept { monitor, why, .. } => self.course.kept(*monitor, *why, at.now),
+            Note::ConfirmationSkipped { monitor, why, .. } => {
+                self.course.kept(*monitor, *why, at.now)
+            }
             Note::VoteRegained(agent) => self.observed.forgiven(at, *agent),
             Note::AgentLost(agent) => self.results.lost(*agent),
             Note::Refused(what) => broken.push(what.clone()),
@@ -178,7 +180,7 @@ impl Reference {
 
     /// What is wrong with a page that tells these beginnings: each monitor has a quorum, or
     /// had one while its incident was open.
-    fn told_without_quorum(&self, at: &At<'_>, begins: &[IncidentId]) -> Vec<String> {
+    fn notified_without_quorum(&self, at: &At<'_>, begins: &[IncidentId]) -> Vec<String> {
         let (now, once) = self.notices.should_have_quorum(begins);
         let mut broken: Vec<String> =
             now.iter().filter_map(|monitor| self.no_quorum(at, *monitor, "is paged")).collect();
@@ -230,7 +232,7 @@ impl Reference {
         })
     }
 
-    /// An agent was told that a batch is stored.
+    /// An agent learned that a batch is stored.
     pub(crate) fn acknowledged(
         &mut self,
         at: &At<'_>,

@@ -1,9 +1,9 @@
-//! Who was told what: one incident for a subject, one end for each beginning, and
+//! Who was notified of what: one incident for a subject, one end for each beginning, and
 //! no storm about something that flaps.
 
 use super::At;
 use crate::control::database::{IncidentId, Subject};
-use crate::control::note::{Joined, Told};
+use crate::control::note::{Joined, SentNotice};
 use crate::world::cast::MonitorIndex;
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::incident::EventKind;
@@ -15,14 +15,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 /// A notice follows its turn so late at most, beside the group wait, ms.
-const TELLING_MS: i64 = 5_000;
+const NOTIFYING_MS: i64 = 5_000;
 
 /// How often an incident that is not down by its quorum can begin for people: it gets worse.
 const GETS_WORSE: usize = 4;
 
-/// How often each channel was told.
+/// How often each channel was notified.
 #[derive(Debug, Default)]
-struct ToldOf {
+struct NotifiedIncident {
     opened: BTreeMap<usize, usize>,
     quietly: BTreeMap<usize, usize>,
     resolved: BTreeMap<usize, usize>,
@@ -36,7 +36,7 @@ struct Known {
     subject: Subject,
     opened_at: i64,
     resolved_at: Option<i64>,
-    /// When its beginning was told with a quorum.
+    /// When its beginning was notified with a quorum.
     began: Option<i64>,
 }
 
@@ -46,15 +46,15 @@ pub(super) struct Notices {
     open: BTreeMap<Subject, IncidentId>,
     incidents: BTreeMap<IncidentId, Known>,
     of_monitor: BTreeMap<MonitorIndex, Vec<IncidentId>>,
-    /// By the incident through which it was told: a group's is its lead.
-    told: BTreeMap<IncidentId, ToldOf>,
-    /// When people were told of a monitor, by its own incident or a group's, by our clock.
+    /// By the incident through which it was notified: a group's is its lead.
+    notified: BTreeMap<IncidentId, NotifiedIncident>,
+    /// When people were notified of a monitor, by its own incident or a group's, by our clock.
     times: BTreeMap<MonitorIndex, Vec<i64>>,
     /// Since when each monitor's verdict is up.
     up_since: BTreeMap<MonitorIndex, i64>,
-    /// Monitors that were not down for a while since people were told of them.
+    /// Monitors that were not down for a while since people were notified of them.
     returning: BTreeSet<MonitorIndex>,
-    /// When people were told that something is down.
+    /// When people were notified that something is down.
     down_at: Vec<i64>,
 }
 
@@ -101,8 +101,8 @@ impl Notices {
                 }
                 let known = self.incidents.get_mut(&id)?;
                 known.resolved_at = Some(at.now);
-                let told = known.began.is_some();
-                (told && subject.0 == SubjectKind::Monitor)
+                let notified = known.began.is_some();
+                (notified && subject.0 == SubjectKind::Monitor)
                     .then(|| self.ended_too_soon(at, subject.1))
                     .flatten()
             }
@@ -112,61 +112,65 @@ impl Notices {
 
     /// A notice goes out. Gives what is wrong, and the incidents of which it says to
     /// people who are paged that they began.
-    pub(super) fn told(&mut self, at: &At<'_>, told: &Told) -> (Vec<String>, Vec<IncidentId>) {
-        let of = self.told.entry(told.incident).or_default();
-        let kind = match told.kind {
-            NoticeKind::Opened if told.quiet => Some(&mut of.quietly),
+    pub(super) fn notified(
+        &mut self,
+        at: &At<'_>,
+        sent: &SentNotice,
+    ) -> (Vec<String>, Vec<IncidentId>) {
+        let of = self.notified.entry(sent.incident).or_default();
+        let kind = match sent.kind {
+            NoticeKind::Opened if sent.quiet => Some(&mut of.quietly),
             NoticeKind::Opened => Some(&mut of.opened),
             NoticeKind::Resolved => Some(&mut of.resolved),
             NoticeKind::Widened => None,
         };
         if let Some(channels) = kind {
-            told.channels.iter().for_each(|channel| *channels.entry(*channel).or_default() += 1);
+            sent.channels.iter().for_each(|channel| *channels.entry(*channel).or_default() += 1);
         }
-        if told.kind == NoticeKind::Resolved && told.opening_included {
-            told.channels.iter().for_each(|channel| *of.opened.entry(*channel).or_default() += 1);
+        if sent.kind == NoticeKind::Resolved && sent.opening_included {
+            sent.channels.iter().for_each(|channel| *of.opened.entry(*channel).or_default() += 1);
         }
-        if told.kind == NoticeKind::Widened {
+        if sent.kind == NoticeKind::Widened {
             // A route may name it only now: that is where it begins for those.
-            for channel in told.channels.iter().filter(|it| !of.quietly.contains_key(it)) {
+            for channel in sent.channels.iter().filter(|it| !of.quietly.contains_key(it)) {
                 of.opened.entry(*channel).or_insert(1);
             }
         }
-        if told.kind == NoticeKind::Opened {
-            for member in told.members.iter().filter(|member| **member != told.incident) {
-                let of = self.told.entry(*member).or_default();
-                of.with_group.extend(&told.channels);
+        if sent.kind == NoticeKind::Opened {
+            for member in sent.members.iter().filter(|member| **member != sent.incident) {
+                let of = self.notified.entry(*member).or_default();
+                of.with_group.extend(&sent.channels);
             }
         }
-        if told.quiet {
+        if sent.quiet {
             return (Vec::new(), Vec::new());
         }
-        if told.kind != NoticeKind::Resolved {
+        if sent.kind != NoticeKind::Resolved {
             self.down_at.push(at.now);
         }
-        // What makes a group around one that was told before is a turn of the others only.
-        let comes = told.kind == NoticeKind::Widened && !told.begins.contains(&told.incident);
-        for member in if comes { &told.begins } else { &told.members } {
+        // What makes a group around one that was notified before is a turn of the others only.
+        let comes = sent.kind == NoticeKind::Widened && !sent.begins.contains(&sent.incident);
+        for member in if comes { &sent.begins } else { &sent.members } {
             if let Some(Known { subject: (SubjectKind::Monitor, monitor), .. }) =
                 self.incidents.get(member)
                 // That more regions see it is no turn.
                 && (self.returning.remove(monitor)
-                    || told.kind != NoticeKind::Widened
-                    || (told.begins.contains(member) && *member != told.incident))
+                    || sent.kind != NoticeKind::Widened
+                    || (sent.begins.contains(member) && *member != sent.incident))
             {
                 self.times.entry(*monitor).or_default().push(at.control.clock(at.now));
             }
         }
-        let opens = told.kind == NoticeKind::Opened || told.opening_included;
-        // A newcomer is told through the lead, and began when it joined.
-        let own = opens && told.begins.contains(&told.incident);
-        let broken = own.then(|| self.begins(at, told.incident)).flatten();
-        let says = opens || told.kind == NoticeKind::Widened;
-        (broken.into_iter().collect(), if says { told.begins.clone() } else { Vec::new() })
+        let opens = sent.kind == NoticeKind::Opened || sent.opening_included;
+        // A newcomer is notified through the lead, and began when it joined.
+        let own = opens && sent.begins.contains(&sent.incident);
+        let broken = own.then(|| self.begins(at, sent.incident)).flatten();
+        let says = opens || sent.kind == NoticeKind::Widened;
+        (broken.into_iter().collect(), if says { sent.begins.clone() } else { Vec::new() })
     }
 
     /// An incident came into a group. Gives what is wrong, and the incident if its
-    /// beginning is told to people who are paged.
+    /// beginning is sent to people who are paged.
     pub(super) fn joined(
         &mut self,
         at: &At<'_>,
@@ -175,13 +179,13 @@ impl Notices {
         how: Joined,
     ) -> (Option<String>, Option<IncidentId>) {
         let quiet = at.control.db.groups.get(&group).is_none_or(|group| group.quiet);
-        if how != Joined::Told || quiet {
+        if how != Joined::Notified || quiet {
             return (None, None);
         }
         (self.begins(at, incident), Some(incident))
     }
 
-    /// Its beginning is told with a quorum; what is wrong if it was before.
+    /// Its beginning is notified with a quorum; what is wrong if it was before.
     fn begins(&mut self, at: &At<'_>, incident: IncidentId) -> Option<String> {
         let known = self.incidents.get_mut(&incident)?;
         let before = known.began.replace(at.now);
@@ -205,13 +209,13 @@ impl Notices {
         (now, once)
     }
 
-    /// Whether people were told that something is down in the minute before `due`: what belongs to
-    /// that is told when the minute is over.
+    /// Whether people were notified that something is down in the minute before `due`: what belongs
+    /// to that is notified when the minute is over.
     pub(super) fn tells_of_others(&self, due: i64) -> bool {
         self.down_at.iter().any(|at| (due - GROUP_UPDATE_MS..=due).contains(at))
     }
 
-    /// Whether people were told by `due` of the incident in which the monitor was down at `at`.
+    /// Whether people were notified by `due` of the incident in which the monitor was down at `at`.
     pub(super) fn began_loudly(&self, monitor: MonitorIndex, at: i64, due: i64) -> bool {
         let ids = self.of_monitor.get(&monitor).map(Vec::as_slice).unwrap_or_default();
         let mut then = ids.iter().filter_map(|id| self.incidents.get(id)).filter(|known| {
@@ -229,10 +233,10 @@ impl Notices {
         }
         let Flap { changes, within, settle } = watched.monitor.spec.policy.flap;
         let ms = |span: Duration| i64::try_from(span.as_millis()).unwrap_or(i64::MAX);
-        let late = at.cast.group_wait + TELLING_MS;
+        let late = at.cast.group_wait + NOTIFYING_MS;
         let times = self.times.get(&monitor)?;
         let clock = at.control.clock(at.now);
-        // What is in the future was told before the clock was set back.
+        // What is in the future was notified before the clock was set back.
         let age = |time: &i64| clock - time;
         let recent = times.iter().filter(|time| (0..=ms(within.0) - late).contains(&age(time)));
         let recent = recent.count();
@@ -244,17 +248,20 @@ impl Notices {
         })
     }
 
-    /// Whoever was told of a beginning was told of its end, once.
+    /// Whoever was notified of a beginning was notified of its end, once.
     pub(super) fn all_resolved(&self, at: &At<'_>) -> Vec<String> {
         let mut broken = Vec::new();
-        for (incident, told) in &self.told {
-            let channels =
-                told.opened.keys().chain(told.quietly.keys()).chain(told.resolved.keys());
+        for (incident, notified) in &self.notified {
+            let channels = notified
+                .opened
+                .keys()
+                .chain(notified.quietly.keys())
+                .chain(notified.resolved.keys());
             for channel in channels.collect::<BTreeSet<_>>() {
                 let count = |of: &BTreeMap<usize, usize>| of.get(channel).copied().unwrap_or(0);
-                let (opened, quietly) = (count(&told.opened), count(&told.quietly));
-                let (began, ended) = (opened + quietly, count(&told.resolved));
-                let unheard = began == 0 && !told.with_group.contains(channel);
+                let (opened, quietly) = (count(&notified.opened), count(&notified.quietly));
+                let (began, ended) = (opened + quietly, count(&notified.resolved));
+                let unheard = began == 0 && !notified.with_group.contains(channel);
                 if opened > 1 || quietly > GETS_WORSE || unheard || ended != 1 {
                     let channel = &at.cast.channels[*channel];
                     broken.push(format!(

@@ -3,7 +3,7 @@
 use super::At;
 use super::believed::Believed;
 use super::related::unrelated;
-use crate::control::note::Seen;
+use crate::control::note::StoredResult;
 use crate::world::cast::{AgentIndex, Cast, MonitorIndex, RegionIndex};
 use hyperverge_protocol::outcome::Outcome;
 
@@ -15,7 +15,7 @@ const SLACK_MS: i64 = 10_000;
 const CLOCK_MS: i64 = 500;
 /// What was seen so far ahead of our clock was dated before that was set back, ms.
 const AHEAD_MS: i64 = 10_000;
-/// An answer to a burst may be so much younger than the failure that asked for it, ms.
+/// An answer to a confirmation may be so much younger than the failure that asked for it, ms.
 const ANSWER_MS: i64 = 2_000;
 /// What was looked at so lately says how the world is now, ms.
 const LATELY_MS: i64 = 15_000;
@@ -39,7 +39,7 @@ struct Sightings {
     newest_at: Option<i64>,
     /// The newest that is not a failure of the target.
     other_at: Option<i64>,
-    /// The target truly hurt in at least one failure of this streak.
+    /// The target truly failed in at least one failure of this streak.
     honest: bool,
 }
 
@@ -59,7 +59,7 @@ impl Sightings {
 
     /// Something that started before `newest`, which was counted: it ran beside that. A failure is in a row with those after it unless something else
     /// started after it; anything else parts those after it from those before.
-    fn comes_late(&mut self, at: &At<'_>, seen: &Seen, fails: bool, newest: i64) {
+    fn comes_late(&mut self, at: &At<'_>, seen: &StoredResult, fails: bool, newest: i64) {
         if self.other_at.is_some_and(|other| seen.started_at <= other) {
             return;
         }
@@ -74,7 +74,7 @@ impl Sightings {
     }
 
     /// One more failure in a row.
-    fn fail(&mut self, at: &At<'_>, seen: &Seen) {
+    fn fail(&mut self, at: &At<'_>, seen: &StoredResult) {
         (self.successes, self.voteless) = (0, 0);
         if self.failures == 0 {
             self.since = Some(seen.started_at);
@@ -84,7 +84,7 @@ impl Sightings {
         let then = |time: i64| time - at.control.clock(0);
         let (from, until) = (then(seen.started_at), then(seen.ended_at));
         let (monitor, region) = (seen.monitor, seen.region);
-        self.honest |= at.truth.hurt_within(monitor, region, from - CLOCK_MS, until + CLOCK_MS);
+        self.honest |= at.truth.fails_within(monitor, region, from - CLOCK_MS, until + CLOCK_MS);
     }
 }
 
@@ -118,7 +118,7 @@ impl Observed {
     }
 
     /// An observation reached the control plane.
-    pub(super) fn arrived(&mut self, at: &At<'_>, seen: &Seen) {
+    pub(super) fn arrived(&mut self, at: &At<'_>, seen: &StoredResult) {
         if seen.revision != at.cast.monitors[seen.monitor].revision {
             return;
         }
@@ -135,7 +135,7 @@ impl Observed {
         }
     }
 
-    fn count(&mut self, at: &At<'_>, seen: &Seen) {
+    fn count(&mut self, at: &At<'_>, seen: &StoredResult) {
         let place = &mut self.by_place[seen.monitor][seen.region];
         let clock = at.control.clock(at.now);
         if !seen.dated || clock - seen.started_at > HISTORY_MS {
@@ -146,7 +146,7 @@ impl Observed {
         if place.newest_at.is_some_and(|newest| newest - clock > AHEAD_MS) {
             *place = Sightings::default();
         }
-        if seen.burst.is_none() {
+        if seen.confirmation.is_none() {
             if place.slot.is_some_and(|slot| seen.slot <= slot) {
                 return;
             }
@@ -227,7 +227,7 @@ impl Observed {
                     place.is_fresh(watched.thresholds.stale_after_ms + slack, clock)
                 }
             };
-            place.down && fresh && !is_discredited(at, monitor, **region)
+            place.down && fresh && !is_distrusted(at, monitor, **region)
         };
         watched.seats.iter().filter(votes).copied().collect()
     }
@@ -282,7 +282,7 @@ impl Observed {
     /// How many unrelated targets an agent fails that others saw well meanwhile, where that is most
     /// of what it looks at and the others see little else fail; 0 else. What as many fail as make
     /// its monitor down is not failed alone, whoever of them is at fault: where two regions are
-    /// that many, a broken one and one where it truly hurts look the same.
+    /// that many, a broken one and one where it truly fails look the same.
     pub(super) fn fails_alone(&self, at: &At<'_>, agent: AgentIndex) -> usize {
         let clock = at.control.clock(at.now);
         let region = at.cast.agents[agent].region;
@@ -294,7 +294,7 @@ impl Observed {
             let others: Vec<&Sightings> = watched
                 .seats
                 .iter()
-                .filter(|other| **other != region && !is_discredited(at, monitor, **other))
+                .filter(|other| **other != region && !is_distrusted(at, monitor, **other))
                 .map(|other| &places[*other])
                 .filter(|place| place.is_fresh(stale, clock))
                 .collect();
@@ -323,8 +323,8 @@ impl Observed {
 }
 
 /// Whether the vote of who watches it there does not count now.
-pub(super) fn is_discredited(at: &At<'_>, monitor: MonitorIndex, region: RegionIndex) -> bool {
+pub(super) fn is_distrusted(at: &At<'_>, monitor: MonitorIndex, region: RegionIndex) -> bool {
     let db = &at.control.db;
     let holder = db.current.get(&(monitor, region)).map(|current| current.agent);
-    holder.is_some_and(|agent| db.discredited.get(&agent).is_some())
+    holder.is_some_and(|agent| db.distrusted.get(&agent).is_some())
 }

@@ -1,12 +1,12 @@
 //! What people are promised: to hear of what nobody can judge, of a parent instead of its
 //! children, and of one outage once.
 
-use super::course::is_held;
+use super::course::is_suppressed;
 use super::observed::{Age, Observed};
 use super::verdicts::lasts;
 use super::{At, was_changed_lately};
 use crate::control::database::IncidentId;
-use crate::control::note::Told;
+use crate::control::note::SentNotice;
 use crate::world::cast::{Cast, MonitorIndex};
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::incident::{NO_DATA_AFTER_MS, UNCONFIRMED_AFTER_MS};
@@ -34,7 +34,7 @@ struct Since {
 #[derive(Debug)]
 pub(super) struct Promises {
     since: Vec<Since>,
-    /// When each channel heard last that an incident hurts.
+    /// When each channel heard last that an incident fails.
     heard: BTreeMap<(IncidentId, usize), i64>,
 }
 
@@ -50,9 +50,9 @@ impl Promises {
     }
 
     /// What is wrong with how often, and of what, this tells.
-    pub(super) fn told(&mut self, at: &At<'_>, told: &Told) -> Vec<String> {
+    pub(super) fn notified(&mut self, at: &At<'_>, sent: &SentNotice) -> Vec<String> {
         let mut broken = Vec::new();
-        if told.quiet || told.kind == NoticeKind::Resolved {
+        if sent.quiet || sent.kind == NoticeKind::Resolved {
             return broken;
         }
         let monitors = |ids: &[IncidentId]| -> Vec<MonitorIndex> {
@@ -60,12 +60,12 @@ impl Promises {
             let subjects = rows.map(|row| row.subject);
             subjects.filter(|(kind, _)| *kind == SubjectKind::Monitor).map(|(_, it)| it).collect()
         };
-        let begins: Vec<IncidentId> = match told.kind {
+        let begins: Vec<IncidentId> = match sent.kind {
             // The notification is about an incident that began before.
             NoticeKind::Widened => {
-                told.begins.iter().copied().filter(|id| *id != told.incident).collect()
+                sent.begins.iter().copied().filter(|id| *id != sent.incident).collect()
             }
-            _ => told.begins.clone(),
+            _ => sent.begins.clone(),
         };
         for child in monitors(&begins) {
             broken.extend(self.down_parent(at, child).map(|parent| {
@@ -73,15 +73,15 @@ impl Promises {
                 format!("{name} is told though {parent}, on which it depends, is down")
             }));
         }
-        let returned = monitors(&told.members).iter().filter_map(|it| self.since[*it].down).max();
-        for channel in &told.channels {
-            let before = self.heard.insert((told.incident, *channel), at.now);
+        let returned = monitors(&sent.members).iter().filter_map(|it| self.since[*it].down).max();
+        for channel in &sent.channels {
+            let before = self.heard.insert((sent.incident, *channel), at.now);
             let soon = before.filter(|before| at.now - before < GROUP_UPDATE_MS - DECIDING_MS);
             // That others are down too is news.
-            let soon = soon.filter(|_| told.kind == NoticeKind::Opened || begins.is_empty());
+            let soon = soon.filter(|_| sent.kind == NoticeKind::Opened || begins.is_empty());
             if let Some(before) = soon.filter(|before| returned.is_none_or(|it| it < *before)) {
                 let (channel, after) = (&at.cast.channels[*channel], at.now - before);
-                let incident = told.incident;
+                let incident = sent.incident;
                 broken.push(format!("{channel} hears of #{incident} again after {after} ms"));
             }
         }
@@ -137,5 +137,7 @@ fn is_known(at: &At<'_>, monitor: MonitorIndex) -> bool {
     let row = incident.and_then(|id| db.incidents.get(id));
     let mut seats = at.cast.monitors[monitor].seats.iter();
     let region_is = seats.any(|region| db.open.contains(&(SubjectKind::Region, *region)));
-    row.is_some_and(|row| row.paged || row.told_quietly || region_is || is_held(at, monitor))
+    row.is_some_and(|row| {
+        row.paged || row.notified_quietly || region_is || is_suppressed(at, monitor)
+    })
 }

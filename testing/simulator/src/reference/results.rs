@@ -2,7 +2,7 @@
 
 use super::At;
 use crate::control::database::ResultKey;
-use crate::control::note::Seen;
+use crate::control::note::StoredResult;
 use crate::world::cast::AgentIndex;
 use hyperverge_agent_core::Lane;
 use hyperverge_protocol::wire::ResultBatch;
@@ -21,12 +21,12 @@ pub(super) struct Results {
 }
 
 impl Results {
-    pub(super) fn stored(&mut self, at: &At<'_>, seen: &Seen) -> Option<String> {
+    pub(super) fn stored(&mut self, at: &At<'_>, seen: &StoredResult) -> Option<String> {
         if !seen.dated {
             return None;
         }
-        let (burst, index) = seen.burst.unwrap_or_default();
-        let key = (seen.monitor, seen.region, seen.revision, seen.slot, burst, index);
+        let (confirmation, index) = seen.confirmation.unwrap_or_default();
+        let key = (seen.monitor, seen.region, seen.revision, seen.slot, confirmation, index);
         let again = !self.stored.insert(key);
         let name = at.cast.monitors[seen.monitor].name();
         again.then(|| format!("slot {} of {name} is counted twice", seen.slot))
@@ -71,9 +71,16 @@ impl Results {
         let is_missing = |row: &&hyperverge_protocol::wire::ResultRow| {
             let id = Uuid::from_slice(&row.monitor_id).unwrap_or_default();
             let Some(monitor) = at.cast.monitor_by_id.get(&id) else { return false };
-            let burst = Uuid::from_slice(&row.burst_id).map_or(0, |id| id.as_u128());
+            let confirmation = Uuid::from_slice(&row.burst_id).map_or(0, |id| id.as_u128());
             let revision = row.revision.cast_signed();
-            !self.stored.contains(&(*monitor, region, revision, row.slot, burst, row.burst_index))
+            !self.stored.contains(&(
+                *monitor,
+                region,
+                revision,
+                row.slot,
+                confirmation,
+                row.burst_index,
+            ))
         };
         let missing = batch.rows.iter().filter(is_missing).count();
         (missing > *refused as usize).then(|| {

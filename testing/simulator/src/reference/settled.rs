@@ -27,7 +27,7 @@ pub(super) fn is_settled(at: &At<'_>, waiting: &[(AgentIndex, usize)]) -> Vec<St
     for (agent, _) in db.lost.iter() {
         broken.push(format!("{} is still taken as lost", at.cast.agents[*agent].name));
     }
-    for (agent, _) in db.discredited.iter() {
+    for (agent, _) in db.distrusted.iter() {
         broken.push(format!("{} has not got its vote back", at.cast.agents[*agent].name));
     }
     for (agent, batches) in waiting.iter().filter(|(_, batches)| *batches > ON_THEIR_WAY) {

@@ -3,10 +3,10 @@
 use super::*;
 use crate::control::EPOCH_MS;
 use crate::control::database::{AssignmentRow, IncidentRow, Subject};
-use crate::control::note::{Joined, Seen, Told};
+use crate::control::note::{Joined, SentNotice, StoredResult};
 use crate::scenario::read;
 use hyperverge_control_core::assignment::Slots;
-use hyperverge_control_core::correlation::burst::SkipReason;
+use hyperverge_control_core::correlation::confirmation::SkipReason;
 use hyperverge_control_core::correlation::{Scope, evaluate};
 use hyperverge_control_core::incident::EventKind;
 use hyperverge_control_core::notification::NoticeKind;
@@ -64,13 +64,13 @@ impl Case {
     }
 
     fn sees(&mut self, monitor: usize, region: usize, fails: bool) {
-        let seen = Seen {
+        let seen = StoredResult {
             monitor,
             region,
             agent: region,
             revision: 1,
             slot: self.now / 1_000,
-            burst: None,
+            confirmation: None,
             started_at: EPOCH_MS + self.now - 200,
             ended_at: EPOCH_MS + self.now - 100,
             outcome: if fails { Outcome::Fail } else { Outcome::Ok },
@@ -104,11 +104,11 @@ impl Case {
             last_event: 1,
             changed_at: 0,
             widest_down: None,
-            told_alone: None,
-            told_grouped: None,
+            notified_alone: None,
+            notified_grouped: None,
             flaps: false,
             paged: false,
-            told_quietly: false,
+            notified_quietly: false,
             group: None,
         };
         if kind == EventKind::Opened {
@@ -121,8 +121,8 @@ impl Case {
         self.incident(id, (SubjectKind::Monitor, monitor), EventKind::Opened, "refused");
     }
 
-    fn told(&mut self, kind: NoticeKind, incident: u64, opening_included: bool) {
-        self.note(&Note::Told(Told {
+    fn notified(&mut self, kind: NoticeKind, incident: u64, opening_included: bool) {
+        self.note(&Note::Notified(SentNotice {
             kind,
             incident,
             members: vec![incident],
@@ -198,7 +198,7 @@ fn a_verdict_that_rests_on_votes_that_grew_old() {
 }
 
 #[test]
-fn a_target_that_hurt_nowhere() {
+fn alert_about_healthy_target_is_found() {
     let mut case = Case::new("");
     case.sees(0, 0, true);
     case.sees(0, 1, true);
@@ -267,7 +267,7 @@ fn a_verdict_that_misses_a_quorum() {
 }
 
 #[test]
-fn a_target_that_hurts_and_is_called_well() {
+fn failing_target_with_verdict_up_is_found() {
     let mut case = Case::new(REFUSED);
     case.turns(0, Verdict::Degraded);
     case.wait(30);
@@ -320,7 +320,7 @@ fn a_page_below_the_quorum() {
     case.now = 204_000;
     case.sees(0, 0, true);
     case.opens(1, 0);
-    case.told(NoticeKind::Opened, 1, false);
+    case.notified(NoticeKind::Opened, 1, false);
     case.breaks("m0 is paged with 1 fresh votes of the 2 it needs");
 }
 
@@ -339,14 +339,14 @@ fn who_joins_a_page_below_the_quorum() {
         interval_ms: 0,
         paged: true,
         quiet: false,
-        told_global: false,
+        notified_global: false,
     };
     case.control.db.groups.put(1, group);
     case.note(&Note::GroupJoined { group: 1, incident: 1, how: Joined::Listed });
     case.holds();
-    case.note(&Note::GroupJoined { group: 1, incident: 1, how: Joined::Told });
+    case.note(&Note::GroupJoined { group: 1, incident: 1, how: Joined::Notified });
     case.breaks("m0 is paged with 0 fresh votes of the 2 it needs");
-    case.note(&Note::GroupJoined { group: 1, incident: 1, how: Joined::Told });
+    case.note(&Note::GroupJoined { group: 1, incident: 1, how: Joined::Notified });
     case.breaks("the beginning of #1 was told at 200000 ms already");
 }
 
@@ -355,17 +355,17 @@ fn an_end_that_tells_of_a_beginning_there_never_was() {
     let mut case = Case::new("");
     case.opens(1, 0);
     case.incident(1, (SubjectKind::Monitor, 0), EventKind::Resolved, "refused");
-    case.told(NoticeKind::Resolved, 1, true);
+    case.notified(NoticeKind::Resolved, 1, true);
     case.breaks("m0 is paged, and never had a quorum");
 }
 
 #[test]
-fn a_beginning_told_twice_and_never_ended() {
+fn repeated_opening_without_resolution_is_found() {
     let mut case = down();
     case.opens(1, 0);
-    case.told(NoticeKind::Opened, 1, false);
+    case.notified(NoticeKind::Opened, 1, false);
     case.holds();
-    case.told(NoticeKind::Opened, 1, false);
+    case.notified(NoticeKind::Opened, 1, false);
     case.breaks("the beginning of #1 was told at 204000 ms already");
     case.finish();
     case.breaks("default was told 2 times that #1 began and 0 times that it ended");
@@ -376,11 +376,11 @@ fn what_flaps_and_ends_at_once() {
     let mut case = down();
     for id in 1..=4 {
         case.opens(id, 0);
-        case.told(NoticeKind::Opened, id, false);
+        case.notified(NoticeKind::Opened, id, false);
         case.now += 10_000;
         case.turns(0, Verdict::Up);
         case.incident(id, (SubjectKind::Monitor, 0), EventKind::Resolved, "refused");
-        case.told(NoticeKind::Resolved, id, false);
+        case.notified(NoticeKind::Resolved, id, false);
         case.now += 10_000;
     }
     case.breaks("it flaps");
@@ -395,7 +395,7 @@ fn what_is_found_late_or_never() {
         let mut case = Case::new(REFUSED);
         case.now = 205_000;
         if let Some(kept) = kept {
-            case.note(&Note::BurstKept { monitor: 0, agent: 0, why: kept });
+            case.note(&Note::ConfirmationSkipped { monitor: 0, agent: 0, why: kept });
         }
         case.now = 212_000;
         case.sees(0, 0, true);
@@ -405,7 +405,7 @@ fn what_is_found_late_or_never() {
         case
     };
     found(None).breaks("m0 hurt from 200000 ms and was down 12000 ms later");
-    // Another burst answers all the same; a cap lets the ordinary slots do it.
+    // Another confirmation answers all the same; a cap lets the ordinary slots do it.
     found(Some(SkipReason::Active)).breaks("was down 12000 ms later");
     let slowly = found(Some(SkipReason::HostCap));
     assert_eq!((slowly.reference.judged.tightly, slowly.reference.judged.slowly), (0, 1));
@@ -413,13 +413,13 @@ fn what_is_found_late_or_never() {
 }
 
 #[test]
-fn nobody_is_told_and_nobody_sees_the_end() {
+fn missing_notification_and_missing_resolution_are_found() {
     let mut case = down();
     case.opens(1, 0);
     case.finish();
-    let told = "m0 was down at 204000 ms and nobody was told by 212100 ms";
+    let notified = "m0 was down at 204000 ms and nobody was told by 212100 ms";
     let broken = case.reference.violations.clone();
-    assert!(broken.iter().any(|what| what.contains(told)), "{broken:?}");
+    assert!(broken.iter().any(|what| what.contains(notified)), "{broken:?}");
     case.breaks("m0 was well from 400000 ms and is not up by 415000 ms");
 }
 
@@ -428,7 +428,7 @@ fn what_is_not_at_rest() {
     let mut case = Case::new("");
     case.opens(1, 0);
     case.control.db.lost.put(0, 0);
-    case.control.db.discredited.put(1, 0);
+    case.control.db.distrusted.put(1, 0);
     case.finish();
     let broken = case.reference.violations.join("\n");
     for wanted in ["#1 of m0 is still open", "a-1 is still taken as lost", "b-1 has not got"] {

@@ -6,7 +6,7 @@ use super::silence::Silence;
 use super::{At, was_changed_lately};
 use crate::scenario::FaultKind;
 use crate::world::cast::{Cast, MonitorIndex};
-use crate::world::truth::Hurt;
+use crate::world::truth::Failure;
 use hyperverge_control_core::correlation::Verdict;
 
 /// So long a verdict may lag behind what arrived, beside the transactions it waits for, ms: a
@@ -20,7 +20,7 @@ const OLD_MS: i64 = 5_000;
 struct Since {
     missed: Option<i64>,
     invented: Option<i64>,
-    hurts: Option<i64>,
+    failing: Option<i64>,
 }
 
 /// See the module's head.
@@ -93,7 +93,7 @@ impl Verdicts {
             })
     }
 
-    /// It truly hurts in a quorum for longer than it may take to know.
+    /// It truly fails in a quorum for longer than it may take to know.
     fn overlooked(
         &mut self,
         at: &At<'_>,
@@ -103,20 +103,20 @@ impl Verdicts {
     ) -> Option<String> {
         let watched = &at.cast.monitors[monitor];
         let surely = at.truth.hitting_at(monitor, at.now).filter(|extent| {
-            extent.hurt == Hurt::Down && extent.share >= 1.0 && extent.kind != FaultKind::Flap
+            extent.failure == Failure::Down && extent.share >= 1.0 && extent.kind != FaultKind::Flap
         });
         let surely: Vec<_> = surely.collect();
         // An agent that was alone in what it saw has no vote for a while.
         let votes = |region: &usize| {
             let seat = at.control.db.current.get(&(monitor, *region));
-            seat.is_some_and(|seat| at.control.db.discredited.get(&seat.agent).is_none())
+            seat.is_some_and(|seat| at.control.db.distrusted.get(&seat.agent).is_none())
         };
         let hit =
             |region: &&usize| votes(region) && surely.iter().any(|it| it.regions.contains(region));
         let count = watched.seats.iter().filter(hit).count();
         let known_to_be = surely.iter().any(|extent| course.is_ambiguous(at, extent, monitor));
         let wrong = count >= watched.needed && stored != Verdict::Down && !known_to_be;
-        let since = &mut self.since[monitor].hurts;
+        let since = &mut self.since[monitor].failing;
         let began = since.unwrap_or(at.now);
         let wrong = wrong && !course.is_ours(began, at.now);
         lasts(since, wrong, at.now, slowest(watched)).map(|()| {

@@ -1,7 +1,7 @@
 //! From a world that has run to its report.
 
 use super::{
-    ChangeLine, EventLine, GroupLine, HeldLine, IncidentLine, PageLine, Report, TruthLine,
+    ChangeLine, EventLine, GroupLine, IncidentLine, PageLine, Report, SuppressedLine, TruthLine,
     VerdictLine, VoteLine, detection, expected,
 };
 use crate::control::EPOCH_MS;
@@ -27,11 +27,11 @@ pub fn of(world: &World) -> Report {
         incidents,
         groups: groups(world),
         pages: pages(world),
-        held: held(world),
+        suppressed: suppressed(world),
         detections: detection::of(world),
         counts: world.counts,
-        bursts_asked: count(world, |note| matches!(note, Note::BurstAsked { .. })),
-        bursts_kept: kept(world),
+        confirmations_asked: count(world, |note| matches!(note, Note::ConfirmationAsked { .. })),
+        confirmations_skipped: kept(world),
         votes_lost: votes(world),
         judged: world.reference.judged,
         violations: world.reference.violations.clone(),
@@ -51,7 +51,7 @@ fn count(world: &World, such: impl Fn(&Note) -> bool) -> u64 {
 fn kept(world: &World) -> BTreeMap<&'static str, u64> {
     let mut kept = BTreeMap::new();
     for line in &world.lines {
-        if let Note::BurstKept { why, .. } = &line.note {
+        if let Note::ConfirmationSkipped { why, .. } = &line.note {
             *kept.entry(why.as_str()).or_default() += 1;
         }
     }
@@ -87,7 +87,7 @@ fn truth(world: &World) -> Vec<TruthLine> {
         kind: extent.kind.as_str(),
         from_ms: extent.from,
         until_ms: extent.until,
-        hurt: (!extent.monitors.is_empty()).then(|| extent.hurt.as_str()),
+        failure: (!extent.monitors.is_empty()).then(|| extent.failure.as_str()),
         monitors: extent.monitors.iter().map(|it| cast.monitors[*it].name().to_owned()).collect(),
         regions: extent.regions.iter().map(|it| cast.regions[*it].name.clone()).collect(),
         agents: extent.agents.iter().map(|it| cast.agents[*it].name.clone()).collect(),
@@ -224,26 +224,26 @@ fn pages(world: &World) -> Vec<PageLine> {
         Some(subject_name(&world.cast, row.subject))
     };
     let lines = world.lines.iter().filter_map(|line| match &line.note {
-        Note::Told(told) => Some(PageLine {
+        Note::Notified(sent) => Some(PageLine {
             at_ms: line.at,
-            kind: told.kind.to_string(),
-            incident: told.incident,
-            group: told.group,
-            subjects: told.members.iter().filter_map(name).collect(),
-            channels: told.channels.iter().map(|it| world.cast.channels[*it].clone()).collect(),
-            summary: told.summary.clone(),
-            group_wait_ms: told.waited,
-            opening_included: told.opening_included,
-            quiet: told.quiet,
+            kind: sent.kind.to_string(),
+            incident: sent.incident,
+            group: sent.group,
+            subjects: sent.members.iter().filter_map(name).collect(),
+            channels: sent.channels.iter().map(|it| world.cast.channels[*it].clone()).collect(),
+            summary: sent.summary.clone(),
+            group_wait_ms: sent.waited,
+            opening_included: sent.opening_included,
+            quiet: sent.quiet,
         }),
         _ => None,
     });
     lines.collect()
 }
 
-fn held(world: &World) -> Vec<HeldLine> {
+fn suppressed(world: &World) -> Vec<SuppressedLine> {
     let lines = world.lines.iter().filter_map(|line| match &line.note {
-        Note::Held { incident, kind, reason } => Some(HeldLine {
+        Note::Suppressed { incident, kind, reason } => Some(SuppressedLine {
             at_ms: line.at,
             incident: *incident,
             kind: kind.to_string(),

@@ -4,7 +4,7 @@ use super::Detection;
 use crate::control::note::Note;
 use crate::world::World;
 use crate::world::cast::MonitorIndex;
-use crate::world::truth::{Extent, Hurt};
+use crate::world::truth::{Extent, Failure};
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::subject::SubjectKind;
@@ -36,11 +36,11 @@ fn late_until(world: &World, monitor: MonitorIndex, extent: &Extent) -> i64 {
     extent.until + world.cast.monitors[monitor].timeout + 5_000
 }
 
-/// Whether the fault hurts this monitor in as many regions as make a quorum.
+/// Whether the fault breaks this monitor in as many regions as make a quorum.
 pub(crate) fn reaches_quorum(world: &World, monitor: MonitorIndex, extent: &Extent) -> bool {
     let watched = &world.cast.monitors[monitor];
-    let hurt = watched.seats.iter().filter(|region| extent.regions.contains(region)).count();
-    hurt >= watched.needed && !is_paused(world, monitor, extent)
+    let failing = watched.seats.iter().filter(|region| extent.regions.contains(region)).count();
+    failing >= watched.needed && !is_paused(world, monitor, extent)
 }
 
 /// Whether the monitor was paused or deleted at some time of the fault.
@@ -85,7 +85,7 @@ fn one(
     Detection {
         fault: extent.fault,
         kind: extent.kind.as_str(),
-        hurt: extent.hurt.as_str(),
+        failure: extent.failure.as_str(),
         from_ms: extent.from,
         until_ms: extent.until,
         reach_quorum: reached.len(),
@@ -100,9 +100,9 @@ fn one(
 
 /// When the verdict was as it should be; at the fault's begin if it was before.
 fn known_at(changes: &[(i64, Verdict)], extent: &Extent, until: i64) -> Option<i64> {
-    let fits = |verdict: Verdict| match extent.hurt {
-        Hurt::Down => verdict == Verdict::Down,
-        Hurt::Degraded => matches!(verdict, Verdict::Down | Verdict::Degraded),
+    let fits = |verdict: Verdict| match extent.failure {
+        Failure::Down => verdict == Verdict::Down,
+        Failure::Degraded => matches!(verdict, Verdict::Down | Verdict::Degraded),
     };
     let before = changes.iter().rfind(|(at, _)| *at < extent.from);
     if before.is_some_and(|(_, verdict)| fits(*verdict)) {
@@ -112,18 +112,18 @@ fn known_at(changes: &[(i64, Verdict)], extent: &Extent, until: i64) -> Option<i
     within.clone().find(|(_, verdict)| fits(*verdict)).map(|(at, _)| *at)
 }
 
-/// Opening pages about what the fault hurts, and when the first was with its wait.
+/// Opening pages about what the fault breaks, and when the first was with its wait.
 fn pages(world: &World, extent: &Extent, reached: &[MonitorIndex]) -> (usize, Option<(i64, i64)>) {
     let mut count = 0;
     let mut first = None;
     for line in &world.lines {
-        let Note::Told(told) = &line.note else { continue };
-        let opening = told.kind == NoticeKind::Opened || told.opening_included;
+        let Note::Notified(notified) = &line.note else { continue };
+        let opening = notified.kind == NoticeKind::Opened || notified.opening_included;
         let late = world.cast.group_wait + 65_000;
         if !opening || !(extent.from..=extent.until + late).contains(&line.at) {
             continue;
         }
-        let about = told.members.iter().any(|id| {
+        let about = notified.members.iter().any(|id| {
             let row = world.control.db.incidents.get(id);
             row.is_some_and(|row| {
                 row.subject.0 == SubjectKind::Monitor && reached.contains(&row.subject.1)
@@ -131,7 +131,7 @@ fn pages(world: &World, extent: &Extent, reached: &[MonitorIndex]) -> (usize, Op
         });
         if about {
             count += 1;
-            first = first.or(Some((line.at, told.waited)));
+            first = first.or(Some((line.at, notified.waited)));
         }
     }
     (count, first)

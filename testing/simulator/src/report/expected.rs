@@ -5,14 +5,14 @@ use crate::scenario::{Expect, ms};
 
 /// Compares every count that the scenario names.
 pub(super) fn compare(expect: &Expect, report: &Report) -> Vec<Expectation> {
-    let told = |kind: &str| report.pages.iter().filter(|page| page.kind == kind).count();
+    let notified = |kind: &str| report.pages.iter().filter(|page| page.kind == kind).count();
     let about = |kind: &str| report.incidents.iter().filter(|it| it.subject_kind == kind).count();
     let counted = |what: &str| match what {
         "monitor_incidents" => about("monitor"),
         "agent_incidents" => about("agent"),
         "region_incidents" => about("region"),
         "groups" => report.groups.iter().filter(|group| !group.quiet).count(),
-        kind => told(kind),
+        kind => notified(kind),
     };
     let mut found: Vec<Expectation> = expect
         .bounds()

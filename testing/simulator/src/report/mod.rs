@@ -29,12 +29,15 @@ pub struct Report {
     pub incidents: Vec<IncidentLine>,
     pub groups: Vec<GroupLine>,
     pub pages: Vec<PageLine>,
-    pub held: Vec<HeldLine>,
+    #[serde(rename = "held")]
+    pub suppressed: Vec<SuppressedLine>,
     pub detections: Vec<Detection>,
     pub counts: Counts,
-    /// Bursts that were asked for, and those that were not, by the reason.
-    pub bursts_asked: u64,
-    pub bursts_kept: BTreeMap<&'static str, u64>,
+    /// Confirmations that were asked for, and those that were not, by the reason.
+    #[serde(rename = "bursts_asked")]
+    pub confirmations_asked: u64,
+    #[serde(rename = "bursts_kept")]
+    pub confirmations_skipped: BTreeMap<&'static str, u64>,
     pub votes_lost: Vec<VoteLine>,
     pub judged: Judged,
     pub violations: Vec<String>,
@@ -50,8 +53,9 @@ pub struct TruthLine {
     pub from_ms: i64,
     pub until_ms: i64,
     /// `down` or `degraded`; of none but targets' faults. A fault that does both has two lines.
-    pub hurt: Option<&'static str>,
-    /// Monitors that truly hurt, and regions in which they do; of none but targets' faults.
+    #[serde(rename = "hurt")]
+    pub failure: Option<&'static str>,
+    /// Monitors that truly fail, and regions in which they do; of none but targets' faults.
     pub monitors: Vec<String>,
     pub regions: Vec<String>,
     /// Agents that have it.
@@ -90,7 +94,7 @@ pub struct IncidentLine {
     pub subject: String,
     pub opened_ms: i64,
     pub resolved_ms: Option<i64>,
-    /// When it began to hurt, as the product dates it.
+    /// When it began to fail, as the product dates it.
     pub started_ms: i64,
     /// The last, and the widest while it was down.
     pub verdict: String,
@@ -123,14 +127,14 @@ pub struct GroupLine {
     /// `parent`, `certificate`, `host`, `address`, `network` or `region`.
     pub cause_kind: String,
     pub cause: String,
-    /// Told only to routes that name incidents below the quorum.
+    /// Sent only to routes that name incidents below the quorum.
     pub quiet: bool,
     pub opened_ms: i64,
     pub resolved_ms: Option<i64>,
     pub members: Vec<u64>,
 }
 
-/// People were told.
+/// People were notified.
 #[derive(Debug, Clone, Serialize)]
 pub struct PageLine {
     pub at_ms: i64,
@@ -145,13 +149,13 @@ pub struct PageLine {
     /// How much of the time until now was waiting for what belongs to it.
     pub group_wait_ms: i64,
     pub opening_included: bool,
-    /// Below the quorum or about us: only routes that name it are told.
+    /// Below the quorum or about us: only routes that name it are notified.
     pub quiet: bool,
 }
 
-/// People were not told.
+/// People were not notified.
 #[derive(Debug, Clone, Serialize)]
-pub struct HeldLine {
+pub struct SuppressedLine {
     pub at_ms: i64,
     pub incident: u64,
     pub kind: String,
@@ -172,10 +176,11 @@ pub struct Detection {
     pub fault: usize,
     pub kind: String,
     /// As in [`TruthLine`].
-    pub hurt: &'static str,
+    #[serde(rename = "hurt")]
+    pub failure: &'static str,
     pub from_ms: i64,
     pub until_ms: i64,
-    /// Monitors that hurt in as many regions as make a quorum.
+    /// Monitors that fail in as many regions as make a quorum.
     pub reach_quorum: usize,
     /// Of those, how many were known to.
     pub detected: usize,

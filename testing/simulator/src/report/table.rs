@@ -46,7 +46,7 @@ fn write(text: &mut String, report: &Report) -> std::fmt::Result {
         text,
         "\n{} checks, {} of them confirmation checks; {} batches; {} transactions, {} retried; {} events",
         counts.checks,
-        counts.burst_checks,
+        counts.confirmation_checks,
         counts.batches,
         counts.transactions,
         counts.conflicts,
@@ -94,7 +94,7 @@ fn lines(report: &Report) -> Vec<(i64, &'static str, String)> {
         );
         lines.push((it.at_ms, "ALERT", line));
     }
-    for it in &report.held {
+    for it in &report.suppressed {
         lines.push((
             it.at_ms,
             "suppressed",

@@ -11,7 +11,7 @@
 //! part: [`crate::world::Retries`].
 
 use super::{failed, page};
-use crate::control::note::Seen;
+use crate::control::note::StoredResult;
 use crate::rule::{Fleet, Rule, RulePage};
 use crate::world::cast::{AgentIndex, MonitorIndex, RegionIndex};
 use hyperverge_control_core::notification::NoticeKind;
@@ -37,7 +37,7 @@ impl Agreement {
         Self::new("OneUptime, default", false)
     }
 
-    /// Told to require more than half of the probes.
+    /// Set to require more than half of the probes.
     pub fn of_majority() -> Self {
         Self::new("OneUptime, majority", true)
     }
@@ -58,7 +58,13 @@ impl Agreement {
     }
 
     /// What is agreed, if anything is.
-    fn agreed(&self, seen: &Seen, fails: bool, fleet: &Fleet<'_>, now: i64) -> Option<bool> {
+    fn agreed(
+        &self,
+        seen: &StoredResult,
+        fails: bool,
+        fleet: &Fleet<'_>,
+        now: i64,
+    ) -> Option<bool> {
         let watched = &fleet.cast.monitors[seen.monitor];
         let connected: Vec<RegionIndex> = watched
             .seats
@@ -85,7 +91,13 @@ impl Rule for Agreement {
         self.name
     }
 
-    fn observe(&mut self, seen: &Seen, fleet: &Fleet<'_>, now: i64, pages: &mut Vec<RulePage>) {
+    fn observe(
+        &mut self,
+        seen: &StoredResult,
+        fleet: &Fleet<'_>,
+        now: i64,
+        pages: &mut Vec<RulePage>,
+    ) {
         let Some(fails) = failed(seen, now) else { return };
         self.newest.insert((seen.monitor, seen.region), fails);
         match self.agreed(seen, fails, fleet, now) {

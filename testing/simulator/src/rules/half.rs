@@ -9,7 +9,7 @@
 //! [`crate::world::Retries`].
 
 use super::{failed, page};
-use crate::control::note::Seen;
+use crate::control::note::StoredResult;
 use crate::rule::{Fleet, Rule, RulePage};
 use crate::world::cast::{MonitorIndex, RegionIndex};
 use hyperverge_control_core::notification::NoticeKind;
@@ -28,7 +28,13 @@ impl Rule for Half {
         "openstatus"
     }
 
-    fn observe(&mut self, seen: &Seen, fleet: &Fleet<'_>, now: i64, pages: &mut Vec<RulePage>) {
+    fn observe(
+        &mut self,
+        seen: &StoredResult,
+        fleet: &Fleet<'_>,
+        now: i64,
+        pages: &mut Vec<RulePage>,
+    ) {
         let Some(fails) = failed(seen, now) else { return };
         let monitor = seen.monitor;
         self.regions.insert((monitor, seen.region), fails);

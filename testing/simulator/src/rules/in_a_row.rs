@@ -9,7 +9,7 @@
 //! The one place is the region of the monitor's first seat.
 
 use super::{CheckReport, page};
-use crate::control::note::Seen;
+use crate::control::note::StoredResult;
 use crate::rule::{Fleet, Rule, RulePage};
 use crate::world::cast::MonitorIndex;
 use hyperverge_control_core::notification::NoticeKind;
@@ -52,7 +52,13 @@ impl Rule for InARow {
         self.name
     }
 
-    fn observe(&mut self, seen: &Seen, fleet: &Fleet<'_>, now: i64, pages: &mut Vec<RulePage>) {
+    fn observe(
+        &mut self,
+        seen: &StoredResult,
+        fleet: &Fleet<'_>,
+        now: i64,
+        pages: &mut Vec<RulePage>,
+    ) {
         let Some(fails) = CheckReport::OnePlace.failed(seen, fleet, now) else { return };
         let streak = self.streaks.entry(seen.monitor).or_default();
         if fails {

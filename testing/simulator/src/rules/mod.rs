@@ -26,7 +26,7 @@ pub use in_a_row::InARow;
 pub use prometheus::Prometheus;
 pub use reporting::Reporting;
 
-use crate::control::note::Seen;
+use crate::control::note::StoredResult;
 use crate::rule::{Fleet, RulePage};
 use crate::world::cast::MonitorIndex;
 use hyperverge_control_core::notification::NoticeKind;
@@ -45,14 +45,14 @@ pub enum CheckReport {
 
 impl CheckReport {
     /// Whether the check failed; `None` where the rule makes no use of it.
-    pub fn failed(self, seen: &Seen, fleet: &Fleet<'_>, now: i64) -> Option<bool> {
+    pub fn failed(self, seen: &StoredResult, fleet: &Fleet<'_>, now: i64) -> Option<bool> {
         let first = || fleet.cast.monitors[seen.monitor].seats.first() == Some(&seen.region);
         failed(seen, now).filter(|_| self == Self::Everywhere || first())
     }
 }
 
 /// Whether the check failed, as those systems count it; `None` where they never see it.
-fn failed(seen: &Seen, now: i64) -> Option<bool> {
+fn failed(seen: &StoredResult, now: i64) -> Option<bool> {
     if now - seen.ended_at > OLDEST_MS {
         return None;
     }

@@ -9,7 +9,7 @@
 
 use super::alertmanager::{Group, Labels};
 use super::failed;
-use crate::control::note::Seen;
+use crate::control::note::StoredResult;
 use crate::rule::{Fleet, Rule, RulePage};
 use hyperverge_control_core::notification::NoticeKind;
 use std::collections::{BTreeMap, BTreeSet};
@@ -56,7 +56,7 @@ impl Rule for Prometheus {
         "Prometheus and Alertmanager"
     }
 
-    fn observe(&mut self, seen: &Seen, _: &Fleet<'_>, now: i64, _: &mut Vec<RulePage>) {
+    fn observe(&mut self, seen: &StoredResult, _: &Fleet<'_>, now: i64, _: &mut Vec<RulePage>) {
         let Some(fails) = failed(seen, now) else { return };
         self.samples.insert((seen.monitor, seen.agent), (now, fails));
     }
@@ -65,13 +65,13 @@ impl Rule for Prometheus {
         if now - self.evaluated_at >= EVALUATION_MS {
             self.evaluate(now);
         }
-        let Some(told) = self.group.update(self.firing.clone(), now) else { return };
-        if told.resolved {
+        let Some(flush) = self.group.update(self.firing.clone(), now) else { return };
+        if flush.resolved {
             pages.push(RulePage { kind: NoticeKind::Resolved, monitors: Vec::new(), waited: 0 });
         }
         // What is known is known since the first of them fired; the rest is waiting.
-        let Some(first) = told.new.iter().map(|(_, since)| *since).min() else { return };
-        let monitors: BTreeSet<_> = told.new.iter().map(|((monitor, _), _)| *monitor).collect();
+        let Some(first) = flush.new.iter().map(|(_, since)| *since).min() else { return };
+        let monitors: BTreeSet<_> = flush.new.iter().map(|((monitor, _), _)| *monitor).collect();
         pages.push(RulePage {
             kind: NoticeKind::Opened,
             monitors: monitors.into_iter().collect(),

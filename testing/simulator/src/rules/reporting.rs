@@ -12,7 +12,7 @@
 //! intervals if they are longer, is taken here; results count the moment they come.
 
 use super::{failed, page};
-use crate::control::note::Seen;
+use crate::control::note::StoredResult;
 use crate::rule::{Fleet, Rule, RulePage};
 use crate::world::cast::{Cast, MonitorIndex, RegionIndex};
 use hyperverge_control_core::notification::NoticeKind;
@@ -92,7 +92,13 @@ impl Rule for Reporting {
         "uptimepage"
     }
 
-    fn observe(&mut self, seen: &Seen, fleet: &Fleet<'_>, now: i64, pages: &mut Vec<RulePage>) {
+    fn observe(
+        &mut self,
+        seen: &StoredResult,
+        fleet: &Fleet<'_>,
+        now: i64,
+        pages: &mut Vec<RulePage>,
+    ) {
         let Some(fails) = failed(seen, now) else { return };
         let region = self.regions.entry((seen.monitor, seen.region)).or_default();
         region.count(fails, seen.started_at);

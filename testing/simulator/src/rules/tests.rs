@@ -35,13 +35,13 @@ impl<R: Rule> Watch<R> {
     /// Region `region` saw a failure, or a success.
     fn sees(&mut self, region: RegionIndex, fails: bool) -> Vec<NoticeKind> {
         self.now += 1_000;
-        let seen = Seen {
+        let seen = StoredResult {
             monitor: 0,
             region,
             agent: region,
             revision: 1,
             slot: 0,
-            burst: None,
+            confirmation: None,
             started_at: self.now - 200,
             ended_at: self.now - 100,
             outcome: if fails { Outcome::Fail } else { Outcome::Ok },
@@ -88,9 +88,9 @@ fn kuma_tells_of_the_first_failure_that_its_one_place_sees() {
 fn gatus_counts_three_failures_and_two_successes() {
     let mut watch = Watch::new(InARow::gatus());
     let seen = [true, true, false, true, true, true, false, false];
-    let told: Vec<_> = seen.into_iter().map(|fails| watch.sees(0, fails)).collect();
-    assert_eq!(told[..5], vec![Vec::new(); 5]);
-    assert_eq!(told[5..], [vec![Opened], vec![], vec![Resolved]]);
+    let notified: Vec<_> = seen.into_iter().map(|fails| watch.sees(0, fails)).collect();
+    assert_eq!(notified[..5], vec![Vec::new(); 5]);
+    assert_eq!(notified[5..], [vec![Opened], vec![], vec![Resolved]]);
 }
 
 #[test]
@@ -122,8 +122,8 @@ fn agreement_asks_fewer_when_fewer_are_connected() {
 fn agreement_as_it_comes_is_of_everybody() {
     let mut watch = Watch::new(Agreement::of_all());
     watch.all_see(false);
-    let told: Vec<_> = (0..4).flat_map(|region| watch.sees(region, true)).collect();
-    assert_eq!(told, []);
+    let notified: Vec<_> = (0..4).flat_map(|region| watch.sees(region, true)).collect();
+    assert_eq!(notified, []);
     assert_eq!(watch.sees(4, true), [Opened]);
     assert_eq!(watch.sees(4, false), [], "four say down, one says up: nothing is agreed");
 }
@@ -150,8 +150,8 @@ fn prometheus_waits_a_minute_and_alertmanager_half_a_one() {
     let mut watch = Watch::new(Prometheus::default());
     watch.sees(0, true);
     assert_eq!(watch.wait(89), []);
-    let told = watch.wait(30);
-    assert_eq!(told, [Opened], "a minute pending and half a minute of group wait");
+    let notified = watch.wait(30);
+    assert_eq!(notified, [Opened], "a minute pending and half a minute of group wait");
     watch.sees(1, true);
     assert_eq!(watch.wait(120), [], "what joins waits for the group's interval");
     assert_eq!(watch.wait(300), [Opened]);
@@ -171,13 +171,13 @@ fn what_comes_late_is_not_seen() {
     let mut random = Random::new(1, crate::random::Stream::Probes);
     let age = OLDEST_MS + random.between(1, 100);
     let fleet = Fleet { cast: &watch.cast, connected: &watch.connected };
-    let seen = Seen {
+    let seen = StoredResult {
         monitor: 0,
         region: 0,
         agent: 0,
         revision: 1,
         slot: 0,
-        burst: None,
+        confirmation: None,
         started_at: watch.now - age - 10,
         ended_at: watch.now - age,
         outcome: Outcome::Fail,

@@ -1,11 +1,11 @@
 //! The rules without which a scenario cannot be run: names that are there, numbers that
-//! are in range. What could be run and would say nothing is for `vain.rs`.
+//! are in range. What could be run and would say nothing is for `unused_settings.rs`.
 
 use super::problems::Problems;
 use super::{Bound, Scenario, faults, ms};
 use crate::limits::{AGENTS, CHANNELS, DURATION_MS, FAULTS, REGIONS, REPLICAS};
 use crate::world::cast::suppression;
-use hyperverge_control_core::notification::hold::HoldKind;
+use hyperverge_control_core::notification::suppression::SuppressionKind;
 use hyperverge_protocol::monitor::{MonitorSpec, Quorum};
 use hyperverge_protocol::names::is_slug;
 use hyperverge_protocol::problem::FieldProblem;
@@ -23,7 +23,7 @@ pub(super) fn check(scenario: &Scenario) -> Vec<FieldProblem> {
     check_monitors(scenario, &mut problems);
     check_changes(scenario, &mut problems);
     check_routes(scenario, &mut problems);
-    check_holds(scenario, &mut problems);
+    check_suppressions(scenario, &mut problems);
     check_expect(scenario, &mut problems);
     faults::check(scenario, &mut problems);
     problems.into_list()
@@ -148,9 +148,9 @@ fn check_routes(scenario: &Scenario, problems: &mut Problems) {
 }
 
 /// Silences and windows keep the product's rules and name monitors that are there.
-fn check_holds(scenario: &Scenario, problems: &mut Problems) {
+fn check_suppressions(scenario: &Scenario, problems: &mut Problems) {
     let monitors: BTreeSet<&str> = scenario.monitors.iter().map(|it| it.name()).collect();
-    for (place, entry) in scenario.holds() {
+    for (place, entry) in scenario.suppressions() {
         let long = [("at", entry.at), ("for", entry.lasts)];
         let mut in_range = true;
         for (key, span) in long {
@@ -165,7 +165,7 @@ fn check_holds(scenario: &Scenario, problems: &mut Problems) {
             continue;
         }
         // The text of both kinds is `name` here, as of a maintenance window.
-        for own in suppression(HoldKind::Maintenance, entry, Uuid::nil()).check(0) {
+        for own in suppression(SuppressionKind::Maintenance, entry, Uuid::nil()).check(0) {
             let (field, rule) = match own.field.as_str() {
                 "ends_at" => ("for", "must be above 0".to_owned()),
                 field => (field, own.rule),

@@ -18,10 +18,10 @@ mod problems;
 mod read;
 mod rest;
 mod simulated;
-mod vain;
+mod unused_settings;
 
-use hyperverge_control_core::notification::hold::Matchers;
 use hyperverge_control_core::notification::route::Route;
+use hyperverge_control_core::notification::suppression::Matchers;
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 use serde::{Deserialize, Serialize};
@@ -64,9 +64,9 @@ pub struct File {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub routes: Vec<Route>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub silences: Vec<HoldEntry>,
+    pub silences: Vec<SuppressionEntry>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub maintenance_windows: Vec<HoldEntry>,
+    pub maintenance_windows: Vec<SuppressionEntry>,
     #[serde(default)]
     pub faults: Vec<Fault>,
     /// What somebody does to monitors meanwhile.
@@ -79,7 +79,7 @@ pub struct File {
 /// A silence or a maintenance window.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct HoldEntry {
+pub struct SuppressionEntry {
     /// Why.
     #[serde(default = "unnamed")]
     pub name: String,
@@ -185,8 +185,8 @@ pub struct Scenario {
     pub channels: Vec<String>,
     pub control: Control,
     pub routes: Vec<Route>,
-    pub silences: Vec<HoldEntry>,
-    pub maintenance_windows: Vec<HoldEntry>,
+    pub silences: Vec<SuppressionEntry>,
+    pub maintenance_windows: Vec<SuppressionEntry>,
     pub faults: Vec<Fault>,
     /// In the order of time.
     pub changes: Vec<Change>,
@@ -199,11 +199,11 @@ impl Scenario {
     /// The text of a file that can be read as what somebody wrote: what was made up and has
     /// no effect is left out.
     pub fn text(&self) -> String {
-        toml::to_string(&vain::without(self)).unwrap_or_default()
+        toml::to_string(&unused_settings::without(self)).unwrap_or_default()
     }
 
     /// Silences and maintenance windows, each with its place in the file.
-    fn holds(&self) -> impl Iterator<Item = (String, &HoldEntry)> {
+    fn suppressions(&self) -> impl Iterator<Item = (String, &SuppressionEntry)> {
         let silences = self.silences.iter().enumerate();
         let windows = self.maintenance_windows.iter().enumerate();
         let silences = silences.map(|(index, it)| (format!("silences[{index}]"), it));

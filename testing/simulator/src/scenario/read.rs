@@ -1,7 +1,9 @@
 //! From a file's text to a scenario, or to everything that is wrong with it.
 
 use super::problems::nearest;
-use super::{File, Monitor, Region, RegionEntry, Scenario, changes, check, ms, rest, vain};
+use super::{
+    File, Monitor, Region, RegionEntry, Scenario, changes, check, ms, rest, unused_settings,
+};
 use crate::limits::MONITORS;
 use hyperverge_protocol::json;
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -23,7 +25,7 @@ const WORLD_WORDS: [&str; 4] = ["address", "certificate", "copies", "hosts"];
 /// Reads what somebody wrote: whatever would have no effect is refused too.
 pub fn read_written(text: &str, name: &str) -> Result<Scenario, Unreadable> {
     let scenario = read(text, name)?;
-    let problems = vain::check(&scenario);
+    let problems = unused_settings::check(&scenario);
     if problems.is_empty() { Ok(scenario) } else { Err(Unreadable::Problems(problems)) }
 }
 

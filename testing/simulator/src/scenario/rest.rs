@@ -9,7 +9,7 @@ use super::faults::STEP_MS;
 use super::{Fault, FaultKind, Scenario, Side, ms};
 use crate::world::cast::{Cast, CastMonitor, MonitorIndex};
 use crate::world::truth::{Extent, Truth, regions_of};
-use hyperverge_control_core::vantage::HOLD_MS;
+use hyperverge_control_core::vantage::MIN_DISTRUST_MS;
 use hyperverge_protocol::monitor::Flap;
 
 /// What a file gets that says nothing, ms.
@@ -46,9 +46,10 @@ fn least_of(scenario: &Scenario) -> Least {
     let truth = Truth::of(scenario, &cast);
     let ours = truth.extents.iter().any(is_felt);
     let mut least = match (ours, scenario.changes.is_empty()) {
-        (true, _) => {
-            Least { time: HOLD_MS, why: format!("an agent stays distrusted for {HOLD_MS} ms") }
-        }
+        (true, _) => Least {
+            time: MIN_DISTRUST_MS,
+            why: format!("an agent stays distrusted for {MIN_DISTRUST_MS} ms"),
+        },
         (false, false) => {
             Least { time: SLACK_MS, why: "agents must get the monitors that changed".to_owned() }
         }
@@ -89,7 +90,7 @@ fn of_monitor(
     ours: bool,
 ) -> (i64, &'static str) {
     let watched = &cast.monitors[monitor];
-    let fails = |it: &&Extent| it.hurts(monitor) || is_seen_wrong(cast, it, watched);
+    let fails = |it: &&Extent| it.breaks(monitor) || is_seen_wrong(cast, it, watched);
     let failing: Vec<&Extent> = truth.extents.iter().filter(fails).collect();
     if failing.is_empty() && !ours {
         return (0, "");
@@ -122,7 +123,7 @@ fn may_flap(truth: &Truth, failing: &[&Extent], flap: &Flap, stale_after: i64) -
         return true;
     }
     let mut turns = turns_of(failing);
-    // What is ours may end a quorum while the target hurts; that it comes back is a turn.
+    // What is ours may end a quorum while the target fails; that it comes back is a turn.
     let ends = truth.extents.iter().filter(|own| may_end_a_quorum(own, stale_after));
     for own in ends {
         if failing.iter().any(|extent| extent.from < own.until && own.from < extent.until) {

@@ -93,7 +93,7 @@ impl World {
                 Action::Send(message) => self.send_up(agent, message),
                 Action::Probe { ticket, due } => {
                     let answer = self.answer(due.monitor, agent);
-                    self.counts.burst_checks += u64::from(due.burst.is_some());
+                    self.counts.confirmation_checks += u64::from(due.burst.is_some());
                     let epoch = self.agents[agent].epoch;
                     let at = self.now + answer.took.max(1);
                     self.queue

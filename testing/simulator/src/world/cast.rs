@@ -2,11 +2,11 @@
 
 use crate::control::EPOCH_MS;
 use crate::random::{Random, Stream};
-use crate::scenario::{HoldEntry, Monitor, Scenario, ms};
+use crate::scenario::{Monitor, Scenario, SuppressionEntry, ms};
 use hyperverge_control_core::assignment::seat_names;
 use hyperverge_control_core::correlation::Thresholds;
-use hyperverge_control_core::notification::hold::{HoldKind, Suppression};
 use hyperverge_control_core::notification::route::Route;
+use hyperverge_control_core::notification::suppression::{Suppression, SuppressionKind};
 use hyperverge_control_core::paging::network_of;
 use hyperverge_protocol::monitor::MonitorSpec;
 use std::collections::BTreeMap;
@@ -114,8 +114,9 @@ impl Cast {
         }
         let monitors: Vec<CastMonitor> =
             scenario.monitors.iter().map(|it| cast(it, &regions, random.id())).collect();
-        let silences = scenario.silences.iter().map(|it| (HoldKind::Silence, it));
-        let windows = scenario.maintenance_windows.iter().map(|it| (HoldKind::Maintenance, it));
+        let silences = scenario.silences.iter().map(|it| (SuppressionKind::Silence, it));
+        let windows =
+            scenario.maintenance_windows.iter().map(|it| (SuppressionKind::Maintenance, it));
         Self {
             seed,
             monitor_by_id: (0..).zip(&monitors).map(|(index, it)| (it.id, index)).collect(),
@@ -155,7 +156,11 @@ impl Cast {
 }
 
 /// The suppression that an entry of the scenario describes.
-pub(crate) fn suppression(kind: HoldKind, entry: &HoldEntry, id: Uuid) -> Suppression {
+pub(crate) fn suppression(
+    kind: SuppressionKind,
+    entry: &SuppressionEntry,
+    id: Uuid,
+) -> Suppression {
     let starts_at = EPOCH_MS + ms(entry.at);
     let ends_at = starts_at + ms(entry.lasts);
     let (text, matchers) = (entry.name.clone(), entry.matchers.clone());

@@ -88,7 +88,7 @@ impl World {
     /// Wakes whoever a commit gives work.
     pub(super) fn follow(&mut self, replica: usize, notes: &[Note]) {
         let intents = notes.iter().any(|note| matches!(note, Note::Intent { outcome: None, .. }));
-        if notes.iter().any(|it| matches!(it, Note::BurstAsked { .. })) {
+        if notes.iter().any(|it| matches!(it, Note::ConfirmationAsked { .. })) {
             self.begin_work(replica, Work::Sign, 1);
         }
         if notes.iter().any(|it| matches!(it, Note::OrdersSigned)) {
@@ -116,7 +116,7 @@ impl World {
         }
     }
 
-    /// Sends orders of bursts that sessions of a replica were not sent yet.
+    /// Sends orders of confirmations that sessions of a replica were not sent yet.
     fn send_orders(&mut self, replica: usize) {
         if self.control.is_reachable(self.now) {
             let orders = self.control.new_orders(&self.cast, replica, self.now);

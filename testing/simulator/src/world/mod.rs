@@ -16,7 +16,7 @@ mod trouble;
 
 use crate::agent::{Agent, Check, Down, Up};
 use crate::control::ingest::Waiting;
-use crate::control::note::{Note, Seen};
+use crate::control::note::{Note, StoredResult};
 use crate::control::{Control, Pending, Task, Work};
 use crate::queue::Queue;
 use crate::random::{Random, Stream};
@@ -119,9 +119,10 @@ pub struct RuleLine {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, serde::Serialize)]
 pub struct Counts {
     pub events: u64,
-    /// Checks that were made, those of bursts counted too.
+    /// Checks that were made, those of confirmations counted too.
     pub checks: u64,
-    pub burst_checks: u64,
+    #[serde(rename = "burst_checks")]
+    pub confirmation_checks: u64,
     pub batches: u64,
     pub transactions: u64,
     /// Transactions that met another and were tried again.
@@ -259,7 +260,7 @@ impl World {
     }
 
     /// Writes down what a committed transaction did. What it stored became known all at
-    /// once, so it is told in the order in which it was seen.
+    /// once, so it is reported in the order in which it was seen.
     fn note(&mut self, mut notes: Vec<Note>) {
         notes.sort_by_key(|note| match note {
             Note::Stored(seen) => (0, seen.started_at),
@@ -276,7 +277,7 @@ impl World {
         }
     }
 
-    fn observed(&mut self, seen: &Seen) {
+    fn observed(&mut self, seen: &StoredResult) {
         let clock = self.control.clock(self.now);
         let fleet = Fleet { cast: &self.cast, connected: &self.connected };
         for (index, rule) in self.rules.iter_mut().enumerate() {

@@ -1,7 +1,7 @@
 //! How the targets really are, and what a check of one finds.
 //!
 //! Nothing here knows a rule of the product but what a monitor expects of an
-//! answer: that is what "hurts" means.
+//! answer: that is what "fails" means.
 
 use super::cast::{AgentIndex, Cast, CastMonitor, MonitorIndex, RegionIndex};
 use crate::random::Random;
@@ -13,14 +13,14 @@ use std::collections::BTreeSet;
 /// What a target answers under `status`.
 const ERROR: u16 = 500;
 
-/// How a target hurts, worse last.
+/// How a target fails, worse last.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Hurt {
+pub enum Failure {
     Degraded,
     Down,
 }
 
-impl Hurt {
+impl Failure {
     /// The word for people.
     pub fn as_str(self) -> &'static str {
         match self {
@@ -30,7 +30,7 @@ impl Hurt {
     }
 }
 
-/// A fault's true extent. One that hurts some monitors more than others has two, one for
+/// A fault's true extent. One that breaks some monitors more than others has two, one for
 /// each way.
 #[derive(Debug, Clone)]
 pub struct Extent {
@@ -42,12 +42,12 @@ pub struct Extent {
     pub until: i64,
     /// The share of requests that are hit.
     pub share: f64,
-    /// Whom it hurts, in their order: targets' faults only.
+    /// What it breaks, in their order: targets' faults only.
     pub monitors: Vec<MonitorIndex>,
     pub regions: Vec<RegionIndex>,
     /// Agents that have it: faults of agents and links only.
     pub agents: Vec<AgentIndex>,
-    pub hurt: Hurt,
+    pub failure: Failure,
     fault_data: Fault,
 }
 
@@ -55,7 +55,7 @@ pub struct Extent {
 #[derive(Debug)]
 pub struct Truth {
     pub extents: Vec<Extent>,
-    /// Faults that may hurt a monitor, or an agent's checks.
+    /// Faults that may break a monitor, or an agent's checks.
     by_monitor: Vec<Vec<usize>>,
     by_agent: Vec<Vec<usize>>,
 }
@@ -88,13 +88,18 @@ impl Truth {
         Self { extents, by_monitor, by_agent }
     }
 
-    /// How `monitor` hurts as seen from `region` at `at`.
-    pub fn hurt(&self, monitor: MonitorIndex, region: RegionIndex, at: i64) -> Option<Hurt> {
-        self.hitting(monitor, region).filter(|extent| extent.is_on(at)).map(|it| it.hurt).max()
+    /// How `monitor` fails as seen from `region` at `at`.
+    pub fn failure_at(
+        &self,
+        monitor: MonitorIndex,
+        region: RegionIndex,
+        at: i64,
+    ) -> Option<Failure> {
+        self.hitting(monitor, region).filter(|extent| extent.is_on(at)).map(|it| it.failure).max()
     }
 
-    /// Whether it hurt at some time from `from` to `until`.
-    pub fn hurt_within(
+    /// Whether it failed at some time from `from` to `until`.
+    pub fn fails_within(
         &self,
         monitor: MonitorIndex,
         region: RegionIndex,
@@ -104,8 +109,8 @@ impl Truth {
         self.hitting(monitor, region).any(|extent| extent.from < until && extent.until > from)
     }
 
-    /// Whether it hurt now and then at some time from `from` to `until`.
-    pub fn hurts_in_part(
+    /// Whether it failed now and then at some time from `from` to `until`.
+    pub fn fails_in_part(
         &self,
         monitor: MonitorIndex,
         region: RegionIndex,
@@ -182,8 +187,8 @@ impl Truth {
 }
 
 impl Extent {
-    /// Whether it hurts a monitor, wherever.
-    pub fn hurts(&self, monitor: MonitorIndex) -> bool {
+    /// Whether it breaks a monitor, wherever.
+    pub fn breaks(&self, monitor: MonitorIndex) -> bool {
         self.monitors.binary_search(&monitor).is_ok()
     }
 
@@ -227,7 +232,7 @@ fn extents(cast: &Cast, index: usize, fault: &Fault) -> Vec<Extent> {
         monitors: Vec::new(),
         regions: Vec::new(),
         agents: (0..cast.agents.len()).filter(|agent| ours && named_agent(agent)).collect(),
-        hurt: Hurt::Degraded,
+        failure: Failure::Degraded,
         fault_data: fault.clone(),
     };
     if side != Side::Target {
@@ -236,16 +241,16 @@ fn extents(cast: &Cast, index: usize, fault: &Fault) -> Vec<Extent> {
     let regions: Vec<RegionIndex> =
         (0..cast.regions.len()).filter(|region| everywhere || region_named(*region)).collect();
     let extent = Extent { regions, ..extent };
-    let hurting = |wanted: Hurt| {
+    let failing = |wanted: Failure| {
         let hit = |it: &MonitorIndex| {
             let monitor = &cast.monitors[*it];
-            is_named(fault, monitor) && hurt_by(fault, monitor) == Some(wanted)
+            is_named(fault, monitor) && failure_by(fault, monitor) == Some(wanted)
         };
         (0..cast.monitors.len()).filter(hit).collect::<Vec<_>>()
     };
-    let ways = [Hurt::Down, Hurt::Degraded].map(|hurt| (hurt, hurting(hurt)));
+    let ways = [Failure::Down, Failure::Degraded].map(|failure| (failure, failing(failure)));
     let some = ways.into_iter().filter(|(_, monitors)| !monitors.is_empty());
-    let some = some.map(|(hurt, monitors)| Extent { hurt, monitors, ..extent.clone() });
+    let some = some.map(|(failure, monitors)| Extent { failure, monitors, ..extent.clone() });
     let some: Vec<Extent> = some.collect();
     if some.is_empty() { vec![extent] } else { some }
 }
@@ -258,7 +263,7 @@ pub(crate) fn is_name_of(pattern: &str, name: &str) -> bool {
     }
 }
 
-/// Whether a fault names a monitor, whether it hurts it or not.
+/// Whether a fault names a monitor, whether it breaks it or not.
 pub(crate) fn is_named(fault: &Fault, monitor: &CastMonitor) -> bool {
     fault.monitors.iter().any(|pattern| is_name_of(pattern, monitor.name()))
         || fault.hosts.contains(&monitor.monitor.host)
@@ -268,10 +273,10 @@ pub(crate) fn is_named(fault: &Fault, monitor: &CastMonitor) -> bool {
             .any(|network| monitor.monitor.address.starts_with(network.as_str()))
 }
 
-/// How a fault hurts a monitor, if it does.
-fn hurt_by(fault: &Fault, monitor: &CastMonitor) -> Option<Hurt> {
+/// How a fault breaks a monitor, if it does.
+fn failure_by(fault: &Fault, monitor: &CastMonitor) -> Option<Failure> {
     let spec = &monitor.monitor.spec;
-    let down = |hurts: bool| hurts.then_some(Hurt::Down);
+    let down = |fails: bool| fails.then_some(Failure::Down);
     match fault.kind {
         FaultKind::Certificate => down(monitor.monitor.speaks_tls()),
         FaultKind::Name => down(monitor.monitor.has_name()),
@@ -288,11 +293,11 @@ fn hurt_by(fault: &Fault, monitor: &CastMonitor) -> Option<Hurt> {
             );
             match answer.outcome {
                 Outcome::Ok => None,
-                Outcome::Degraded => Some(Hurt::Degraded),
-                _ => Some(Hurt::Down),
+                Outcome::Degraded => Some(Failure::Degraded),
+                _ => Some(Failure::Down),
             }
         }
-        _ => Some(Hurt::Down),
+        _ => Some(Failure::Down),
     }
 }
 

@@ -17,8 +17,8 @@ mod slack;
 mod slack_webhook;
 mod teams;
 mod telegram;
-mod told;
 mod webhook;
+mod webhook_body;
 mod words;
 
 pub use alertmanager::AlertmanagerConfig;

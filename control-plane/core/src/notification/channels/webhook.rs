@@ -4,7 +4,7 @@
 //! says, so that a receiver needs no further request. Fields are added, never renamed or removed.
 //! If it would be too large, the messages of regions are left out, and `data.truncated` is true.
 
-use super::told::{Told, rfc3339};
+use super::webhook_body::{WebhookBody, rfc3339};
 use super::{Channel, FieldForm, KindInfo, SecretText};
 use crate::notification::limits::WEBHOOK_BODY_BYTES;
 use crate::notification::{Content, HttpRequest, Outgoing, Payload};
@@ -84,8 +84,8 @@ fn body(outgoing: &Outgoing) -> String {
         Content::Test { at } => test(outgoing, *at).to_string(),
         Content::Notice(notice, circumstances) => {
             let text = |with_words| {
-                let told = Told::new(outgoing, notice, circumstances, with_words);
-                serde_json::to_string(&told).unwrap_or_default()
+                let body = WebhookBody::new(outgoing, notice, circumstances, with_words);
+                serde_json::to_string(&body).unwrap_or_default()
             };
             let full = text(true);
             if full.len() < WEBHOOK_BODY_BYTES { full } else { text(false) }
@@ -98,7 +98,7 @@ pub(in crate::notification) fn webhook_data(outgoing: &Outgoing) -> Value {
     match &outgoing.content {
         Content::Test { at } => test(outgoing, *at)["data"].take(),
         Content::Notice(notice, circumstances) => {
-            json!(Told::new(outgoing, notice, circumstances, true).data)
+            json!(WebhookBody::new(outgoing, notice, circumstances, true).data)
         }
     }
 }

@@ -162,7 +162,7 @@ impl BacktestView {
             against_present: comparison(report.against_present),
             read: ReadView {
                 results: read.results,
-                bursts: read.bursts,
+                bursts: read.confirmations,
                 missed_ranges: read.missed_ranges,
                 undated: read.undated,
             },

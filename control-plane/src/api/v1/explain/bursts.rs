@@ -1,8 +1,8 @@
 //! Confirmation checks (bursts): the answer of each region, or why there were none.
 
 use crate::api::Timestamp;
-use crate::store::bursts::{Burst, KeptBack, Order};
-use hyperverge_control_core::correlation::burst::why_not_asked;
+use crate::store::confirmations::{ConfirmationRound, KeptBack, Order};
+use hyperverge_control_core::correlation::confirmation::why_not_asked;
 use serde::Serialize;
 use uuid::Uuid;
 
@@ -37,8 +37,8 @@ pub(super) struct OrderView {
     successes: u32,
 }
 
-impl From<Burst> for BurstView {
-    fn from(burst: Burst) -> Self {
+impl From<ConfirmationRound> for BurstView {
+    fn from(burst: ConfirmationRound) -> Self {
         Self {
             id: burst.id,
             region: burst.region,

@@ -79,7 +79,7 @@ pub(super) async fn group(
             let Some(group) = groups::get(tx, organisation, joined.group).await? else {
                 return Ok(None);
             };
-            let role = if joined.held { Role::Listed } else { Role::Member };
+            let role = if joined.suppressed { Role::Listed } else { Role::Member };
             (group, role, joined.at)
         }
         _ => return Ok(None),
@@ -100,7 +100,7 @@ pub(super) async fn group(
         lead: LeadView { id: lead, name },
         paged: group.paged,
         member_count: size.members,
-        unresolved_count: size.hurting,
+        unresolved_count: size.failing,
         members: members.into_iter().map(MemberView::from).collect(),
         cause: group.cause.into(),
     }))
@@ -110,6 +110,6 @@ pub(super) async fn group(
 /// present group. For an earlier time, a listed incident left when its own notification was
 /// decided.
 fn stays(joined: &Joined, incident: &Incident, at: i64) -> bool {
-    let left = at == i64::MAX || joined.held && joined.moved_on;
+    let left = at == i64::MAX || joined.suppressed && joined.moved_on;
     incident.group_id == Some(joined.group) || !left
 }

@@ -7,16 +7,18 @@ use super::views::{CheckView, DeliveryView, EvaluationView, IntentView};
 use crate::api::caller::Viewer;
 use crate::api::v1::incidents::{IncidentView, view};
 use crate::api::{Api, Problem, Timestamp, input::Id};
-use crate::store::bursts::{self, Confirmation};
 use crate::store::channels::{self, Channel};
-use crate::store::history::{self, Check, Span, StoredIntent, Telling, tells_the_beginning};
+use crate::store::confirmations::{self, Confirmation};
+use crate::store::history::{
+    self, Check, IncidentDelivery, Span, StoredIntent, tells_the_beginning,
+};
 use crate::store::incidents::{self, Event, Incident};
 use crate::store::{StoreError, Tx, deliveries};
 use axum::Json;
 use axum::extract::State;
 use hyperverge_control_core::correlation::{Evaluation, RegionState};
 use hyperverge_control_core::explain::{
-    Night, NoticeStands, Stored, asked, decided_again, incident_headline,
+    HeadlineInput, NoticeStands, Stored, asked, decided_again, incident_headline,
 };
 use hyperverge_control_core::subject::SubjectKind;
 use serde::Serialize;
@@ -107,7 +109,7 @@ pub(super) async fn explain(
     let events = events_of(&mut tx, organisation, id).await?;
     let intents = history::intents(&mut tx, organisation, id).await?;
     let over = incident.resolved_at;
-    let told = history::tellings(&mut tx, organisation, id, over, i64::MAX).await?;
+    let told = history::incident_deliveries(&mut tx, organisation, id, over, i64::MAX).await?;
     let channels = channels_of(&mut tx, organisation, &told).await?;
     let group = group(&mut tx, organisation, &incident, i64::MAX).await?;
     let checks = checks(&mut tx, organisation, &incident, &events).await?;
@@ -119,7 +121,7 @@ pub(super) async fn explain(
         summary: summary(&incident, &events, &intents, (&told, &channels), group.as_ref()),
         decisions: events.into_iter().map(|event| decision(event, &incident)).collect(),
         checks: checks.into_iter().map(CheckView::from).collect(),
-        bursts: confirmation.bursts.into_iter().map(BurstView::from).collect(),
+        bursts: confirmation.rounds.into_iter().map(BurstView::from).collect(),
         not_asked: confirmation.kept.into_iter().map(NotAskedView::from).collect(),
         intents: intents.into_iter().map(IntentView::from).collect(),
         group,
@@ -168,7 +170,7 @@ fn evaluation(event: &Event) -> Option<Evaluation> {
 pub(super) async fn channels_of(
     tx: &mut Tx,
     organisation: Uuid,
-    told: &[Telling],
+    told: &[IncidentDelivery],
 ) -> Result<Vec<Channel>, StoreError> {
     let ids: BTreeSet<Uuid> = told.iter().map(|one| one.delivery.channel_id).collect();
     let mut found = Vec::new();
@@ -210,14 +212,14 @@ async fn confirmation_of(
     let Some(monitor_id) = monitor_of(incident) else { return Ok(Confirmation::default()) };
     let from = incident.started_at.min(incident.opened_at).saturating_sub(BURSTS_BEFORE_MS);
     let until = incident.resolved_at.unwrap_or(i64::MAX);
-    bursts::confirmation(tx, organisation, monitor_id, (from, until), BURSTS).await
+    confirmations::confirmation(tx, organisation, monitor_id, (from, until), BURSTS).await
 }
 
 /// Lists what is left out because there is too much of it.
 fn left_out(
     incident: &Incident,
     events: &[Event],
-    told: &[Telling],
+    told: &[IncidentDelivery],
     confirmation: &Confirmation,
 ) -> Vec<String> {
     let mut said = Vec::new();
@@ -282,13 +284,13 @@ fn summary(
     incident: &Incident,
     events: &[Event],
     intents: &[StoredIntent],
-    (told, channels): (&[Telling], &[Channel]),
+    (told, channels): (&[IncidentDelivery], &[Channel]),
     group: Option<&GroupView>,
 ) -> String {
     let notices: Vec<NoticeStands<'_>> = told
         .iter()
         .filter(|telling| tells_the_beginning(&telling.delivery.notice))
-        .map(|Telling { delivery, through, quiet, .. }| {
+        .map(|IncidentDelivery { delivery, through, quiet, .. }| {
             let channel = channels.iter().find(|channel| channel.id == delivery.channel_id);
             NoticeStands {
                 channel: channel.map_or("a deleted channel", |channel| &channel.name),
@@ -310,14 +312,17 @@ fn summary(
         |intents: &[&StoredIntent]| intents.iter().rev().find_map(|intent| intent.outcome.clone());
     let all: Vec<&StoredIntent> = intents.iter().collect();
     let nobody = match waits {
-        Some(intent) => {
-            Some(intent.hold_reason.clone().unwrap_or_else(|| "its notification waits".to_owned()))
-        }
+        Some(intent) => Some(
+            intent
+                .suppression_reason
+                .clone()
+                .unwrap_or_else(|| "its notification waits".to_owned()),
+        ),
         None if loud.is_empty() && !notices.is_empty() => None,
         None if intents.is_empty() => Some("it needed no notification".to_owned()),
         None => settled(&loud).or_else(|| settled(&all)),
     };
-    incident_headline(&Night {
+    incident_headline(&HeadlineInput {
         summary: &incident.summary,
         started_at: incident.started_at,
         opened_at: incident.opened_at,

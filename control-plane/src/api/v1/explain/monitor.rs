@@ -10,16 +10,16 @@ use crate::api::v1::incidents::{IncidentView, view};
 use crate::api::{Api, Problem, Timestamp, input::Id, input::Params, timestamp};
 use crate::limits::{EXPLAIN_MISSED, EXPLAIN_RESULTS};
 use crate::store::history::{self, Check, Depth, Span};
-use crate::store::{StoreError, Tx, bursts, monitors, suppressions};
+use crate::store::{StoreError, Tx, confirmations, monitors, suppressions};
 use axum::Json;
 use axum::extract::State;
 use hyperverge_control_core::backtest::Read;
 use hyperverge_control_core::correlation::{Evaluation, Scope, Seat};
 use hyperverge_control_core::explain::{At, why_at};
-use hyperverge_control_core::history::{Asked, History, Replay};
+use hyperverge_control_core::history::{History, Replay, ReplayPolicy};
 use hyperverge_control_core::incident::severity;
-use hyperverge_control_core::notification::hold::held;
 use hyperverge_control_core::notification::route::Facts;
+use hyperverge_control_core::notification::suppression::matching_suppression;
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time_text::utc;
 use hyperverge_protocol::monitor::{Kind, MonitorSpec, Policy};
@@ -148,7 +148,7 @@ pub(super) async fn explain(
     let (span, history, read) =
         history::moment(&mut tx, organisation_id, monitor_id, at, DEPTH).await?;
     let then = then(&mut tx, span).await?;
-    let mut replay = Replay::new(&history, Asked::AsThen);
+    let mut replay = Replay::new(&history, ReplayPolicy::AsThen);
     replay.go_through(at);
     let days = api.shared.settings().retention.results_days;
     let forgotten = now - at > i64::from(days) * 86_400_000;
@@ -161,7 +161,7 @@ pub(super) async fn explain(
     let checks = checks(&mut tx, span, replay.seats()).await?;
     let asked = (at.saturating_sub(BURSTS_MS), at);
     let confirmation =
-        bursts::confirmation(&mut tx, organisation_id, monitor_id, asked, BURSTS).await?;
+        confirmations::confirmation(&mut tx, organisation_id, monitor_id, asked, BURSTS).await?;
     let incident = match then.incident.clone() {
         Some(incident) => Some(view(&mut tx, organisation_id, incident).await?),
         None => None,
@@ -189,7 +189,7 @@ pub(super) async fn explain(
         seats: if forgotten { Vec::new() } else { seats(&replay) },
         hold,
         checks: checks.into_iter().map(CheckView::from).collect(),
-        bursts: confirmation.bursts.into_iter().map(BurstView::from).collect(),
+        bursts: confirmation.rounds.into_iter().map(BurstView::from).collect(),
         not_asked: confirmation.kept.into_iter().map(NotAskedView::from).collect(),
         intents: then.intents.into_iter().map(IntentView::from).collect(),
         deliveries: then
@@ -237,7 +237,7 @@ async fn hold(
         verdict: evaluation.verdict,
         scope,
     };
-    let hold = held(&suppressions, &facts, at);
+    let hold = matching_suppression(&suppressions, &facts, at);
     Ok(hold.map(|hold| HoldView {
         kind: hold.kind.as_str(),
         id: hold.id,
@@ -256,7 +256,7 @@ fn summary(
     let named = history.revisions.iter().rfind(|revision| revision.created_at <= at);
     let name = named.map_or("the monitor", |revision| &revision.spec.name);
     let (spec, seats) = (replay.spec(), replay.seats());
-    why_at(&At { name, spec, evaluation, seats, told: then.told() })
+    why_at(&At { name, spec, evaluation, seats, notified: then.told() })
 }
 
 fn monitor(id: Uuid, history: &History, at: i64) -> MomentMonitorView {

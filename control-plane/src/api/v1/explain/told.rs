@@ -5,10 +5,10 @@ use super::incident::channels_of;
 use crate::api::Problem;
 use crate::store::Tx;
 use crate::store::channels::Channel;
-use crate::store::history::{self, Span, StoredIntent, Telling, tells_the_beginning};
+use crate::store::history::{self, IncidentDelivery, Span, StoredIntent, tells_the_beginning};
 use crate::store::incidents::{self, Event, Incident};
 use hyperverge_control_core::correlation::{Evaluation, Verdict};
-use hyperverge_control_core::explain::{Told, asked};
+use hyperverge_control_core::explain::{NotificationState, asked};
 use hyperverge_control_core::paging::Plan;
 use hyperverge_control_core::time_text::utc;
 
@@ -23,12 +23,12 @@ pub(super) struct Then {
     pub(super) decided: Option<(i64, Evaluation)>,
     pub(super) intents: Vec<StoredIntent>,
     pub(super) group: Option<GroupView>,
-    pub(super) deliveries: Vec<Telling>,
+    pub(super) deliveries: Vec<IncidentDelivery>,
     pub(super) channels: Vec<Channel>,
     told: Was,
 }
 
-/// The same as [`Told`], with owned texts.
+/// The same as [`NotificationState`], with owned texts.
 #[derive(Debug, Default)]
 enum Was {
     #[default]
@@ -40,13 +40,13 @@ enum Was {
 }
 
 impl Then {
-    pub(super) fn told(&self) -> Told<'_> {
+    pub(super) fn told(&self) -> NotificationState<'_> {
         match &self.told {
-            Was::NoIncident => Told::NoIncident,
-            Was::Paged(at) => Told::Paged { at },
-            Was::Waits(why) => Told::Waits { why },
-            Was::Quietly(at) => Told::Quietly { at },
-            Was::Nobody(why) => Told::Nobody { why },
+            Was::NoIncident => NotificationState::NoIncident,
+            Was::Paged(at) => NotificationState::Paged { at },
+            Was::Waits(why) => NotificationState::Waits { why },
+            Was::Quietly(at) => NotificationState::Quietly { at },
+            Was::Nobody(why) => NotificationState::Nobody { why },
         }
     }
 }
@@ -61,7 +61,7 @@ pub(super) async fn then(tx: &mut Tx, span: Span) -> Result<Then, Problem> {
     let mut intents = history::intents(tx, organisation_id, id).await?;
     intents.retain(|intent| intent.created_at <= at);
     let over = incident.as_ref().and_then(|incident| incident.resolved_at);
-    let mut told = history::tellings(tx, organisation_id, id, over, at).await?;
+    let mut told = history::incident_deliveries(tx, organisation_id, id, over, at).await?;
     told.retain(|telling| telling.at <= at);
     let known = channels_of(tx, organisation_id, &told).await?;
     let group = match &incident {
@@ -79,11 +79,11 @@ pub(super) async fn then(tx: &mut Tx, span: Span) -> Result<Then, Problem> {
 fn was_told(
     events: &[Event],
     intents: &[StoredIntent],
-    (told, group): (&[Telling], Option<&GroupView>),
+    (told, group): (&[IncidentDelivery], Option<&GroupView>),
     at: i64,
 ) -> Was {
     let began = || told.iter().filter(|one| tells_the_beginning(&one.delivery.notice));
-    let when = |one: &Telling| {
+    let when = |one: &IncidentDelivery| {
         let lead = one.through.and_then(|_| group.map(GroupView::lead));
         let with = lead.map(|lead| format!(" with {lead}, which leads its group"));
         format!("{}{}", utc(one.at), with.unwrap_or_default())
@@ -118,7 +118,7 @@ pub(super) fn waiting(
 /// Why this notification had not been sent by `at`.
 fn why_it_waits(intent: &StoredIntent, events: &[Event], at: i64) -> String {
     let held = events.iter().rev().find_map(|event| held_by(event, intent.event_number));
-    match (held, &intent.hold_reason) {
+    match (held, &intent.suppression_reason) {
         (Some(why), _) => why,
         (None, None) if intent.due_at > at => {
             format!("other incidents with the same cause may begin until {}", utc(intent.due_at))
@@ -135,7 +135,7 @@ fn held_by(event: &Event, number: i64) -> Option<String> {
         return None;
     }
     let plan: Plan = serde_json::from_value(event.evidence.get("plan")?.clone()).ok()?;
-    plan.holds.into_iter().find(|hold| hold.events.contains(&number)).map(|hold| hold.why)
+    plan.suppressions.into_iter().find(|hold| hold.events.contains(&number)).map(|hold| hold.why)
 }
 
 fn why_nobody(events: &[Event], intents: &[StoredIntent], at: i64) -> String {

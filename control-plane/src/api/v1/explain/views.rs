@@ -3,7 +3,7 @@
 use crate::api::Timestamp;
 use crate::api::v1::monitors::outcome_word;
 use crate::store::channels::Channel;
-use crate::store::history::{Check, StoredIntent, Telling};
+use crate::store::history::{Check, IncidentDelivery, StoredIntent};
 use hyperverge_control_core::correlation::Evaluation;
 use hyperverge_control_core::explain::{Vote, votes};
 use serde::Serialize;
@@ -176,7 +176,7 @@ impl From<StoredIntent> for IntentView {
             kind: intent.kind,
             quiet: intent.quiet,
             due_at: Timestamp(intent.due_at),
-            held: intent.hold_reason,
+            held: intent.suppression_reason,
             settled_at: intent.settled_at.map(Timestamp),
             outcome: intent.outcome,
         }
@@ -184,8 +184,8 @@ impl From<StoredIntent> for IntentView {
 }
 
 impl DeliveryView {
-    pub(super) fn new(telling: Telling, channels: &[Channel]) -> Self {
-        let Telling { delivery, through, quiet, .. } = telling;
+    pub(super) fn new(telling: IncidentDelivery, channels: &[Channel]) -> Self {
+        let IncidentDelivery { delivery, through, quiet, .. } = telling;
         let channel = channels.iter().find(|channel| channel.id == delivery.channel_id);
         Self {
             id: delivery.id,

@@ -96,7 +96,7 @@ impl GroupView {
             lead: group.lead_incident_id,
             paged: group.paged,
             member_count: size.members,
-            unresolved_count: size.hurting,
+            unresolved_count: size.failing,
             members,
         }
     }

@@ -131,7 +131,8 @@ async fn marks(
     .flatten()
     .collect();
     let told =
-        history::tellings(tx, organisation, incident.id, incident.resolved_at, until).await?;
+        history::incident_deliveries(tx, organisation, incident.id, incident.resolved_at, until)
+            .await?;
     for telling in told {
         let delivery = telling.delivery;
         let arrived = delivery.settled_at.filter(|_| delivery.state == DeliveryState::Delivered);

@@ -4,7 +4,7 @@ use super::people::People;
 use crate::api::caller::Viewer;
 use crate::api::{Api, Problem, input::Id};
 use crate::limits;
-use crate::store::history::{self, Telling};
+use crate::store::history::{self, IncidentDelivery};
 use crate::store::incidents::{self, Event, Incident};
 use crate::store::{Tx, channels, comments, deliveries, groups, notices};
 use axum::extract::State;
@@ -12,7 +12,9 @@ use axum::response::{IntoResponse, Response};
 use http::header::CONTENT_TYPE;
 use hyperverge_control_core::correlation::RegionView;
 use hyperverge_control_core::notification::in_words;
-use hyperverge_control_core::post_mortem::{self, Comment, Group, Member, Record, Told, compose};
+use hyperverge_control_core::post_mortem::{
+    self, Comment, DeliveryRecord, Group, Member, Record, compose,
+};
 use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
@@ -47,7 +49,7 @@ async fn record(tx: &mut Tx, organisation: Uuid, incident: Incident) -> Result<R
         cut.push("events");
     }
     let written = comments::page(tx, organisation, id, 0, limits::COMMENTS).await?;
-    let told = told(tx, organisation, &incident, &events, &mut cut).await?;
+    let deliveries = deliveries(tx, organisation, &incident, &events, &mut cut).await?;
     let authors = written.iter().map(|comment| comment.author_id);
     let people = People::of(tx, organisation, authors.chain(incident.acknowledged_by)).await?;
     let target =
@@ -73,7 +75,7 @@ async fn record(tx: &mut Tx, organisation: Uuid, incident: Incident) -> Result<R
             (at, incident.acknowledged_by.map_or_else(String::new, |id| people.name(id)))
         }),
         events: events.into_iter().map(event).collect(),
-        told,
+        deliveries,
         comments: written
             .into_iter()
             .map(|comment| Comment {
@@ -130,15 +132,15 @@ fn regions(evidence: &serde_json::Value) -> Vec<RegionView> {
     serde_json::from_value(stored.clone()).unwrap_or_default()
 }
 
-async fn told(
+async fn deliveries(
     tx: &mut Tx,
     organisation: Uuid,
     incident: &Incident,
     events: &[Event],
     cut: &mut Vec<&'static str>,
-) -> Result<Vec<Told>, Problem> {
+) -> Result<Vec<DeliveryRecord>, Problem> {
     let over = incident.resolved_at;
-    let made = history::tellings(tx, organisation, incident.id, over, i64::MAX).await?;
+    let made = history::incident_deliveries(tx, organisation, incident.id, over, i64::MAX).await?;
     if made.len() >= usize::try_from(deliveries::OF_INCIDENT).unwrap_or(usize::MAX) {
         cut.push("notices");
     }
@@ -147,8 +149,8 @@ async fn told(
         let channel = channels::get(tx, organisation, id).await?;
         names.extend(channel.map(|channel| (id, channel.name)));
     }
-    let mut told = Vec::with_capacity(made.len());
-    for Telling { delivery, at, through, .. } in made {
+    let mut deliveries = Vec::with_capacity(made.len());
+    for IncidentDelivery { delivery, at, through, .. } in made {
         let channel = names.get(&delivery.channel_id).cloned();
         let mut channel = channel.unwrap_or_else(|| "a deleted channel".to_owned());
         if through.is_some() {
@@ -156,7 +158,7 @@ async fn told(
         }
         // A notification of the group belongs to the newest event at that time.
         let newest = events.iter().rfind(|event| event.at <= at).map_or(0, |event| event.number);
-        told.push(Told {
+        deliveries.push(DeliveryRecord {
             event_number: through.map_or(delivery.notice.event_number, |_| newest),
             kind: delivery.notice.kind.to_string(),
             channel,
@@ -167,5 +169,5 @@ async fn told(
             error: delivery.last_error,
         });
     }
-    Ok(told)
+    Ok(deliveries)
 }

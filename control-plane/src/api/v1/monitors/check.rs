@@ -6,7 +6,7 @@ use crate::api::caller::Editor;
 use crate::api::{Api, Problem, input::Id};
 use crate::clock;
 use crate::limits::{CHECKED_RESULTS, CHECKS_A_MINUTE, TRIAL_GRACE, TRIAL_POLL};
-use crate::store::bursts::{self, NewBurst};
+use crate::store::confirmations::{self, NewConfirmation};
 use crate::store::{assignments, history, monitors, results};
 use axum::Json;
 use axum::extract::State;
@@ -39,13 +39,13 @@ pub(super) async fn check(
         return Err(Problem::conflict("agents do not check a job, because it reports itself"));
     }
     let now = tx.now().await?;
-    if bursts::asked_by_people(&mut tx, organisation, now - millis(MINUTE)).await?
+    if confirmations::asked_by_people(&mut tx, organisation, now - millis(MINUTE)).await?
         >= CHECKS_A_MINUTE
     {
         return Err(Problem::too_many_requests(MINUTE / 4));
     }
     let wait = monitor.spec.timeout().0 + TRIAL_GRACE;
-    let new = NewBurst {
+    let new = NewConfirmation {
         id: clock::new_id(),
         monitor_id: id,
         revision: monitor.revision,
@@ -56,14 +56,15 @@ pub(super) async fn check(
         asked_at: now,
         expires_at: now + millis(wait),
     };
-    let burst = bursts::ask_for_person(&mut tx, organisation, &new, BURST_CAPABILITY).await?;
+    let burst =
+        confirmations::ask_for_person(&mut tx, organisation, &new, BURST_CAPABILITY).await?;
     let regions = assignments::regions(&mut tx, organisation).await?;
     tx.commit().await?;
-    api.shared.wake.bursts.notify_one();
+    api.shared.wake.confirmations.notify_one();
     let began = clock::monotonic();
     let (mut tx, asked) = loop {
         let mut tx = api.shared.store.read().await?;
-        let asked = bursts::answered(&mut tx, organisation, burst).await?;
+        let asked = confirmations::answered(&mut tx, organisation, burst).await?;
         if asked.values().all(|answered| *answered) || began.elapsed() >= wait {
             break (tx, asked);
         }

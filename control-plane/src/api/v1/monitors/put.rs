@@ -3,7 +3,7 @@
 use super::{MonitorView, ability, heartbeat, judge, name_taken, references, wake};
 use crate::api::caller::Editor;
 use crate::api::precondition::IfMatch;
-use crate::api::returned::{self, Seen};
+use crate::api::returned::{self, ClientRevision};
 use crate::api::{Api, Problem, input::Id, input::JsonBody};
 use crate::evaluation;
 use crate::store::Tx;
@@ -46,7 +46,7 @@ pub(super) async fn replace(
     api: &Api,
     caller: Caller,
     id: Uuid,
-    (preconditions, seen): (&IfMatch, Seen),
+    (preconditions, seen): (&IfMatch, ClientRevision),
     change: impl FnOnce(&MonitorSpec) -> Result<Draft<MonitorSpec>, Problem>,
 ) -> Result<Response, Problem> {
     let organisation = caller.organisation;

@@ -104,11 +104,7 @@ fn choose(fleet: &Fleet, spec: &MonitorSpec) -> (Vec<(String, String)>, Vec<Miss
             let can: BTreeSet<String> = agent.capabilities.iter().cloned().collect();
             let lacks = monitor.lacking(&can).next().map(ToOwned::to_owned);
             let is_old = !can.contains(TRIAL_CAPABILITY);
-            (
-                lacks.or_else(|| is_old.then(|| TRIAL_CAPABILITY.to_owned())),
-                agent.discredited,
-                agent,
-            )
+            (lacks.or_else(|| is_old.then(|| TRIAL_CAPABILITY.to_owned())), agent.distrusted, agent)
         });
         match judged.min_by_key(|(lacks, discredited, _)| (lacks.clone(), *discredited)) {
             Some((None, _, agent)) => agents.push((name.clone(), agent.id.clone())),

@@ -8,8 +8,8 @@ use axum::Json;
 use axum::extract::State;
 use hyperverge_control_core::correlation::{Scope, Verdict};
 use hyperverge_control_core::incident::severity;
-use hyperverge_control_core::notification::hold::{Hold, held};
 use hyperverge_control_core::notification::route::{Facts, Recipients, Route, recipients};
+use hyperverge_control_core::notification::suppression::{ActiveSuppression, matching_suppression};
 use hyperverge_control_core::notification::{Labels, check_labels};
 use hyperverge_control_core::severity::Severity;
 use hyperverge_control_core::subject::SubjectKind;
@@ -123,7 +123,7 @@ pub(super) async fn test(
         told,
         channels,
         why,
-        hold: held(&suppressions, &facts, now).map(HoldView::from),
+        hold: matching_suppression(&suppressions, &facts, now).map(HoldView::from),
         routes: routes.into_iter().map(|route| judge(route, &facts)).collect(),
     }))
 }
@@ -167,8 +167,8 @@ fn judge(route: Route, facts: &Facts) -> JudgedRoute {
     JudgedRoute { matches: reasons.is_empty(), name: route.name, reasons, channels: route.channels }
 }
 
-impl From<Hold> for HoldView {
-    fn from(hold: Hold) -> Self {
+impl From<ActiveSuppression> for HoldView {
+    fn from(hold: ActiveSuppression) -> Self {
         Self {
             kind: hold.kind.as_str(),
             id: hold.id,

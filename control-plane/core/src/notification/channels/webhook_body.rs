@@ -11,7 +11,7 @@ use uuid::Uuid;
 
 /// The body of a notification, as its receiver gets it.
 #[derive(Serialize)]
-pub(super) struct Told<'a> {
+pub(super) struct WebhookBody<'a> {
     r#type: String,
     timestamp: Option<String>,
     pub(super) data: Data<'a>,
@@ -67,7 +67,7 @@ struct Region<'a> {
     message: Option<&'a str>,
 }
 
-impl<'a> Told<'a> {
+impl<'a> WebhookBody<'a> {
     pub(super) fn new(
         outgoing: &'a Outgoing,
         notice: &'a Notice,
@@ -78,12 +78,12 @@ impl<'a> Told<'a> {
             let link = outgoing.message.actions.iter().find(|link| link.label == label);
             link.map(|link| link.url.as_str())
         };
-        let region = |told: &'a NoticeRegion| Region {
-            region: &told.region,
-            state: &told.state,
-            since: told.since_ms.and_then(rfc3339),
-            reason: &told.reason,
-            message: told.message.as_deref().filter(|_| with_words),
+        let region = |one: &'a NoticeRegion| Region {
+            region: &one.region,
+            state: &one.state,
+            since: one.since_ms.and_then(rfc3339),
+            reason: &one.reason,
+            message: one.message.as_deref().filter(|_| with_words),
         };
         let data = Data {
             incident_id: notice.incident_id,

@@ -3,7 +3,7 @@
 use super::Outcome;
 use crate::params;
 use crate::store::{StoreError, Tx};
-use hyperverge_control_core::results::BurstOrder;
+use hyperverge_control_core::results::ConfirmationOrder;
 use std::collections::BTreeMap;
 use uuid::Uuid;
 
@@ -21,18 +21,18 @@ pub async fn ordered(
     organisation_id: Uuid,
     region_id: Uuid,
     agent_id: &str,
-    burst_ids: Vec<Uuid>,
-) -> Result<BTreeMap<Uuid, BurstOrder>, StoreError> {
+    confirmation_ids: Vec<Uuid>,
+) -> Result<BTreeMap<Uuid, ConfirmationOrder>, StoreError> {
     let sql = crate::among!(tx, "SELECT b.id, b.monitor_id, b.revision, b.failures, b.asked_at
         FROM burst_orders o JOIN bursts b
             ON b.organisation_id = o.organisation_id AND b.id = o.burst_id
         WHERE o.organisation_id = $1 AND o.region_id = $2 AND o.agent_id = $3
             AND o.burst_id ", uuids "$4", "");
-    let values = params![organisation_id, region_id, agent_id, burst_ids];
+    let values = params![organisation_id, region_id, agent_id, confirmation_ids];
     let rows = tx.fetch_all(sql, values).await?;
     rows.iter()
         .map(|row| {
-            let ordered = BurstOrder {
+            let ordered = ConfirmationOrder {
                 monitor_id: row.get("monitor_id")?,
                 revision: row.get("revision")?,
                 failures: u32::try_from(row.get::<i64>("failures")?).unwrap_or(u32::MAX),

@@ -1,4 +1,4 @@
-//! What a scenario says in vain: it could be run, and nothing would come of it.
+//! Finds the settings of a scenario that have no effect.
 //!
 //! Somebody who writes a fault that hits nobody, or a route that takes nothing, believes to
 //! have tried something. So whatever would have no effect is an error. Whom a fault hits is
@@ -15,13 +15,13 @@ use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::problem::FieldProblem;
 
-/// Everything that `scenario` says in vain.
+/// Every setting of `scenario` that has no effect.
 pub(super) fn check(scenario: &Scenario) -> Vec<FieldProblem> {
     let mut problems = Problems::default();
     check_settle(scenario, &mut problems);
     simulated::check(scenario, &mut problems);
     check_routes(scenario, &mut problems);
-    check_holds(scenario, &mut problems);
+    check_suppressions(scenario, &mut problems);
     let cast = Cast::of(scenario, scenario.seed);
     let world = (&cast, &Truth::of(scenario, &cast));
     for (index, fault) in scenario.faults.iter().enumerate() {
@@ -114,11 +114,11 @@ fn check_target(
     let named: Vec<MonitorIndex> =
         (0..cast.monitors.len()).filter(|it| is_named(fault, &cast.monitors[*it])).collect();
     let extents: Vec<&Extent> = extents_of(world, index).collect();
-    let hurt = |monitor: &MonitorIndex| extents.iter().any(|it| it.hurts(*monitor));
+    let is_failing = |monitor: &MonitorIndex| extents.iter().any(|it| it.breaks(*monitor));
     let whole = |monitor: &MonitorIndex| {
         fault.monitors.iter().any(|name| *name == *cast.monitors[*monitor].name())
     };
-    for monitor in named.iter().filter(|it| whole(it) && !hurt(it)) {
+    for monitor in named.iter().filter(|it| whole(it) && !is_failing(it)) {
         let watched = &cast.monitors[*monitor].monitor;
         let rule = format!(
             "names `{}`, which `{kind}` does not affect: {}",
@@ -127,34 +127,34 @@ fn check_target(
         );
         problems.unless(false, field("monitors"), rule);
     }
-    if let (Some(first), false) = (named.first(), named.iter().any(&hurt)) {
+    if let (Some(first), false) = (named.first(), named.iter().any(&is_failing)) {
         let why = why_not(fault, &cast.monitors[*first].monitor);
         let rule = format!("affects none of the monitors it names: {why}");
         problems.unless(named.iter().any(&whole), field("kind"), rule);
         return;
     }
-    let hurting: Vec<MonitorIndex> = named.into_iter().filter(hurt).collect();
-    check_where(cast, fault, &extents, &hurting, place, problems);
+    let failing: Vec<MonitorIndex> = named.into_iter().filter(is_failing).collect();
+    check_where(cast, fault, &extents, &failing, place, problems);
 }
 
-/// Where a fault is must be where what it hurts is watched from.
+/// Where a fault is must be where what it breaks is watched from.
 fn check_where(
     cast: &Cast,
     fault: &Fault,
     extents: &[&Extent],
-    hurting: &[MonitorIndex],
+    failing: &[MonitorIndex],
     place: &str,
     problems: &mut Problems,
 ) {
     let watched_from = |region: &String| {
-        let mut seats = hurting.iter().flat_map(|monitor| &cast.monitors[*monitor].seats);
+        let mut seats = failing.iter().flat_map(|monitor| &cast.monitors[*monitor].seats);
         seats.any(|seat| cast.regions[*seat].name == *region)
     };
     for region in &fault.regions {
         let rule = format!("names `{region}`, which checks none of the fault's monitors");
         problems.unless(watched_from(region), format!("{place}.regions"), rule);
     }
-    let whole = hurting
+    let whole = failing
         .iter()
         .filter(|it| fault.monitors.iter().any(|name| *name == *cast.monitors[**it].name()));
     for monitor in whole {
@@ -163,9 +163,9 @@ fn check_where(
         let rule = format!("names `{name}`, which no region of this fault checks");
         problems.unless(seen, format!("{place}.monitors"), rule);
     }
-    let anybody = hurting.iter().any(|it| extents.iter().any(|at| is_watched(cast, at, *it)));
+    let anybody = failing.iter().any(|it| extents.iter().any(|at| is_watched(cast, at, *it)));
     problems.unless(
-        anybody || hurting.is_empty() || fault.providers.is_empty(),
+        anybody || failing.is_empty() || fault.providers.is_empty(),
         format!("{place}.providers"),
         "name regions that check none of the fault's monitors",
     );
@@ -185,7 +185,7 @@ fn why_not(fault: &Fault, monitor: &Monitor) -> String {
     }
 }
 
-/// What is judged of a route's or a hold's labels: a monitor that is down.
+/// What is judged of a route's or a suppression's labels: a monitor that is down.
 fn facts(monitor: &Monitor) -> Facts {
     Facts {
         subject: SubjectKind::Monitor,
@@ -214,8 +214,8 @@ fn check_routes(scenario: &Scenario, problems: &mut Problems) {
     }
 }
 
-fn check_holds(scenario: &Scenario, problems: &mut Problems) {
-    for (place, entry) in scenario.holds() {
+fn check_suppressions(scenario: &Scenario, problems: &mut Problems) {
+    for (place, entry) in scenario.suppressions() {
         let begins = ms(entry.at) < scenario.duration;
         problems.unless(begins, format!("{place}.at"), "must be before the run ends");
         let takes = |it: &Monitor| entry.matchers.take(&facts(it));

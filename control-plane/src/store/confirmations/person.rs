@@ -1,7 +1,7 @@
 //! Checks that a person asks for. They are stored as rounds without a failing region or agent, so
 //! that older agents understand them. They delay no confirmation checks.
 
-use super::{BurstTarget, NewBurst, ask, burst_targets};
+use super::{ConfirmationTarget, NewConfirmation, ask, confirmation_targets};
 use crate::params;
 use crate::store::{StoreError, Tx};
 use std::collections::BTreeMap;
@@ -23,7 +23,7 @@ pub async fn asked_by_people(
 pub async fn ask_for_person(
     tx: &mut Tx,
     organisation_id: Uuid,
-    new: &NewBurst,
+    new: &NewConfirmation,
     capability: &str,
 ) -> Result<Uuid, StoreError> {
     const ACTIVE: &str = "SELECT id FROM bursts WHERE organisation_id = $1 AND monitor_id = $2
@@ -32,10 +32,10 @@ pub async fn ask_for_person(
     if let Some(row) = tx.fetch_optional(ACTIVE, values).await? {
         return row.get("id");
     }
-    let able = |to: &BurstTarget| {
+    let able = |to: &ConfirmationTarget| {
         to.revision == new.revision && to.capabilities.iter().any(|word| word == capability)
     };
-    let targets = burst_targets(tx, organisation_id, Vec::from([new.monitor_id])).await?;
+    let targets = confirmation_targets(tx, organisation_id, Vec::from([new.monitor_id])).await?;
     let regions: Vec<(Uuid, String)> =
         targets.into_iter().filter(able).map(|to| (to.region_id, to.agent_id)).collect();
     if !regions.is_empty() {

@@ -1,33 +1,33 @@
 //! Decides whether a first failure requests confirmation checks from every region.
 //!
-//! A burst is one round of such checks. With it, an outage is detected within `fail_after` checks
-//! instead of several intervals, and a short failure of one region is recognised as one.
+//! A confirmation is one round of such checks. With it, an outage is detected within `fail_after`
+//! checks instead of several intervals, and a short failure of one region is recognised as one.
 //!
-//! Bursts load the target and the agents, so their number is limited. An agent with a broken
+//! Confirmations load the target and the agents, so their number is limited. An agent with a broken
 //! network sees every target fail at once, and a failing shared upstream affects thousands of
 //! monitors. Above the limits, the scheduled checks confirm a failure. The limits count stored
-//! bursts, so that replicas share them.
+//! confirmations, so that replicas share them.
 //!
-//! Each streak gets one burst. A refusal may be temporary (a limit, another recent burst), so a
-//! streak without a burst requests one again with its next failures.
+//! Each streak gets one confirmation. A refusal may be temporary (a limit, another recent
+//! confirmation), so a streak without a confirmation requests one again with its next failures.
 
 use super::{Evaluation, RegionState, Verdict};
 use serde::{Deserialize, Serialize};
 
 /// The time over which the limits count, ms.
 pub const WINDOW_MS: i64 = 60_000;
-/// Bursts in a window that the failures of one agent may request. A dozen show whether the agent or
-/// its targets are at fault.
+/// Confirmations in a window that the failures of one agent may request. A dozen show whether the
+/// agent or its targets are at fault.
 pub const PER_ORIGIN: u32 = 12;
-/// Bursts in a window against one host.
+/// Confirmations in a window against one host.
 pub const PER_HOST: u32 = 6;
-/// Bursts in a window of one organisation.
+/// Confirmations in a window of one organisation.
 pub const PER_ORGANISATION: u32 = 240;
-/// The shortest time between two bursts of one monitor, ms. Otherwise a flapping region would cause
-/// constant checks of its target.
+/// The shortest time between two confirmations of one monitor, ms. Otherwise a flapping region
+/// would cause constant checks of its target.
 pub const REST_MS: i64 = 30_000;
-/// How long after a streak began its failures may request a burst, ms. An earlier burst may block
-/// it for most of this time: while it runs, and for [`REST_MS`].
+/// How long after a streak began its failures may request a confirmation, ms. An earlier
+/// confirmation may block it for most of this time: while it runs, and for [`REST_MS`].
 pub const ASK_AGAIN_MS: i64 = 90_000;
 
 /// The input for a region whose streak of failures begins.
@@ -40,22 +40,23 @@ pub struct Input {
     /// The evaluation that includes this failure.
     pub evaluation: Evaluation,
     /// Whether the agent that failed is distrusted.
-    pub discredited: bool,
-    /// This monitor's newest burst.
+    #[serde(rename = "discredited")]
+    pub distrusted: bool,
+    /// This monitor's newest confirmation.
     pub last: Option<Last>,
     /// When the first failure of the streak started.
     pub streak_began: i64,
     pub recent: Recent,
 }
 
-/// A monitor's newest burst.
+/// A monitor's newest confirmation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Last {
     pub asked_at: i64,
     pub active: bool,
 }
 
-/// Bursts requested within the last [`WINDOW_MS`].
+/// Confirmations requested within the last [`WINDOW_MS`].
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Recent {
     /// Requested by failures of this agent.
@@ -65,7 +66,7 @@ pub struct Recent {
     pub of_organisation: u32,
 }
 
-/// Whether to request a burst.
+/// Whether to request a confirmation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Decision {
@@ -73,7 +74,7 @@ pub enum Decision {
     Ask {
         /// An agent stops after this many failures in a row, or after one success.
         failures: u32,
-        /// From then on, agents do not start the burst and nobody waits for answers, ms.
+        /// From then on, agents do not start the confirmation and nobody waits for answers, ms.
         expires_at: i64,
     },
     /// Request nothing. The scheduled checks continue.
@@ -81,7 +82,7 @@ pub enum Decision {
     Skip(SkipReason),
 }
 
-/// Why no burst is requested.
+/// Why no confirmation is requested.
 #[derive(
     Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, strum::VariantArray,
 )]
@@ -94,17 +95,18 @@ pub enum SkipReason {
     /// Every region is already down, or there is none.
     NothingToAsk,
     /// The agent that failed is distrusted.
-    Discredited,
-    /// The streak has had its burst.
+    #[serde(rename = "discredited")]
+    Distrusted,
+    /// The streak has had its confirmation.
     Asked,
-    /// A burst of this monitor is still running.
+    /// A confirmation of this monitor is still running.
     Active,
-    /// The last burst was less than [`REST_MS`] ago.
+    /// The last confirmation was less than [`REST_MS`] ago.
     Rested,
     OriginCap,
     HostCap,
     OrganisationCap,
-    /// No agent is available, or none supports bursts.
+    /// No agent is available, or none supports confirmations.
     NobodyToAsk,
 }
 
@@ -115,7 +117,7 @@ impl SkipReason {
             Self::NotWanted => "not_wanted",
             Self::AlreadyDown => "already_down",
             Self::NothingToAsk => "nothing_to_ask",
-            Self::Discredited => "discredited",
+            Self::Distrusted => "discredited",
             Self::Asked => "asked_already",
             Self::Active => "active",
             Self::Rested => "rested",
@@ -127,7 +129,7 @@ impl SkipReason {
     }
 
     /// Whether it is worth an explanation. The others follow from the policy, the verdict or the
-    /// burst itself.
+    /// confirmation itself.
     pub fn is_news(self) -> bool {
         !matches!(self, Self::NotWanted | Self::AlreadyDown | Self::NothingToAsk | Self::Asked)
     }
@@ -152,8 +154,8 @@ pub fn why_not_asked(reason: &str) -> String {
     }
 }
 
-/// Whether a failed scheduled check at `at` may request a burst. It is one of `failures` in a row
-/// since `began`. Later failures may, too, because the refusal of the first may have been
+/// Whether a failed scheduled check at `at` may request a confirmation. It is one of `failures` in
+/// a row since `began`. Later failures may, too, because the refusal of the first may have been
 /// temporary.
 pub fn may_ask(failures: u32, fail_after: u32, began: i64, at: i64) -> bool {
     failures <= fail_after.max(2) || at - began <= ASK_AGAIN_MS
@@ -174,14 +176,14 @@ fn kept(input: &Input, now: i64) -> Option<SkipReason> {
     let evaluation = &input.evaluation;
     let seats = evaluation.regions.len();
     let undecided = evaluation.of(RegionState::Down).count() < seats;
-    // A burst in the future was requested before the clock was set back.
+    // A confirmation in the future was requested before the clock was set back.
     let rests = |last: &Last| (0..REST_MS).contains(&(now - last.asked_at));
     let asked = |last: Last| (input.streak_began..=now).contains(&last.asked_at);
     let rules = [
         (!input.confirm, SkipReason::NotWanted),
         (evaluation.verdict == Verdict::Down, SkipReason::AlreadyDown),
         (!undecided, SkipReason::NothingToAsk),
-        (input.discredited, SkipReason::Discredited),
+        (input.distrusted, SkipReason::Distrusted),
         (input.last.is_some_and(asked), SkipReason::Asked),
         (input.last.is_some_and(|last| last.active), SkipReason::Active),
         (input.last.as_ref().is_some_and(rests), SkipReason::Rested),
@@ -192,8 +194,8 @@ fn kept(input: &Input, now: i64) -> Option<SkipReason> {
     rules.into_iter().find_map(|(applies, kept)| applies.then_some(kept))
 }
 
-/// How long a burst may take, ms: its checks with a second between them, one check that was already
-/// running, and the transmission.
+/// How long a confirmation may take, ms: its checks with a second between them, one check that was
+/// already running, and the transmission.
 pub fn lasts_ms(failures: u32, timeout_ms: i64) -> i64 {
     let checks = i64::from(failures).saturating_add(1);
     checks.saturating_mul(timeout_ms.saturating_add(1_000)).saturating_add(10_000)
@@ -220,7 +222,7 @@ mod tests {
             fail_after: 2,
             timeout_ms: 10_000,
             evaluation: evaluate(regions.collect(), Quorum::Majority),
-            discredited: false,
+            distrusted: false,
             last: None,
             streak_began: 50_000,
             recent: Recent::default(),
@@ -259,7 +261,7 @@ mod tests {
             }
         };
         assert_eq!(kept(|i| i.confirm = false), Some(SkipReason::NotWanted));
-        assert_eq!(kept(|i| i.discredited = true), Some(SkipReason::Discredited));
+        assert_eq!(kept(|i| i.distrusted = true), Some(SkipReason::Distrusted));
         let last = |asked_at, active| Some(Last { asked_at, active });
         assert_eq!(
             kept(|i| i.last = Some(Last { asked_at: 1, active: true })),
@@ -291,7 +293,7 @@ mod tests {
     #[test]
     fn a_streak_that_was_refused_asks_again_until_it_was_asked_about() {
         use RegionState::Up;
-        // A short failure requested a burst just before the outage began.
+        // A short failure requested a confirmation just before the outage began.
         let mut outage = input(&[Up, Up, Up]);
         outage.last = Some(Last { asked_at: 90_000, active: false });
         outage.streak_began = 100_000;

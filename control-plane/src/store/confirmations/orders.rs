@@ -22,7 +22,7 @@ pub struct UnsignedOrder {
 /// What is ordered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum OrderKind {
-    Burst,
+    Confirmation,
     /// A trial check of a monitor that is not saved (`store::trials`).
     Trial,
 }
@@ -86,7 +86,7 @@ pub async fn open_orders(
     rows.iter()
         .map(|row| {
             Ok(OpenOrder {
-                kind: OrderKind::Burst,
+                kind: OrderKind::Confirmation,
                 agent_id: row.get("agent_id")?,
                 id: row.get("burst_id")?,
                 envelope: row.get("envelope")?,
@@ -101,10 +101,10 @@ pub async fn sent(
     tx: &mut Tx,
     organisation_id: Uuid,
     agent_id: &str,
-    burst_ids: Vec<Uuid>,
+    confirmation_ids: Vec<Uuid>,
     now: i64,
 ) -> Result<(), StoreError> {
     let sql = crate::among!(tx, "UPDATE burst_orders SET sent_at = $3
         WHERE organisation_id = $1 AND agent_id = $2 AND sent_at IS NULL AND burst_id ", uuids "$4", "");
-    tx.execute(sql, params![organisation_id, agent_id, now, burst_ids]).await.map(drop)
+    tx.execute(sql, params![organisation_id, agent_id, now, confirmation_ids]).await.map(drop)
 }

@@ -5,7 +5,7 @@ use crate::time_text::{elapsed, utc};
 
 /// The parts of the sentence.
 #[derive(Debug, Clone)]
-pub struct Night<'a> {
+pub struct HeadlineInput<'a> {
     /// The newest summary of the incident.
     pub summary: &'a str,
     pub started_at: i64,
@@ -35,31 +35,31 @@ pub struct NoticeStands<'a> {
 }
 
 /// Says what fails, since when, how that was decided, and who was notified.
-pub fn incident_headline(night: &Night<'_>) -> String {
-    let known = match night.started_at - night.opened_at {
+pub fn incident_headline(input: &HeadlineInput<'_>) -> String {
+    let known = match input.started_at - input.opened_at {
         before if before > 0 => format!("had failed below its quorum for {}", elapsed(before)),
         after => format!("was detected {} later", elapsed(after.saturating_neg())),
     };
     let mut said = format!(
         "{}; it began at {} and {known}",
-        night.summary.trim_end_matches('.'),
-        utc(night.started_at)
+        input.summary.trim_end_matches('.'),
+        utc(input.started_at)
     );
-    if let Some(arithmetic) = &night.arithmetic {
+    if let Some(arithmetic) = &input.arithmetic {
         said.push_str(&format!("; at its worst {arithmetic}"));
     }
     said.push_str("; ");
-    said.push_str(&told(night));
-    if let Some(resolved_at) = night.resolved_at {
+    said.push_str(&notifications(input));
+    if let Some(resolved_at) = input.resolved_at {
         said.push_str(&format!("; it was over at {}", utc(resolved_at)));
     }
     said.push('.');
     said
 }
 
-fn told(night: &Night<'_>) -> String {
-    if night.notices.is_empty() {
-        let why = night.nobody.map(|why| format!(" ({why})")).unwrap_or_default();
+fn notifications(input: &HeadlineInput<'_>) -> String {
+    if input.notices.is_empty() {
+        let why = input.nobody.map(|why| format!(" ({why})")).unwrap_or_default();
         return format!("nobody was notified{why}");
     }
     let one = |notice: &NoticeStands<'_>| {
@@ -67,7 +67,7 @@ fn told(night: &Night<'_>) -> String {
         let with = notice.through.map(|lead| format!(" with {lead}")).unwrap_or_default();
         match notice.state {
             DeliveryState::Delivered => {
-                let took = notice.settled_at.unwrap_or(notice.made_at) - night.started_at;
+                let took = notice.settled_at.unwrap_or(notice.made_at) - input.started_at;
                 match notice.through {
                     Some(lead) if took < 0 => {
                         format!("{channel} was notified of {lead} before it began")
@@ -88,8 +88,8 @@ fn told(night: &Night<'_>) -> String {
             }
         }
     };
-    let mut said = night.notices.iter().map(one).collect::<Vec<_>>().join(", ");
-    if let Some(why) = night.nobody.filter(|_| night.notices.iter().all(|notice| notice.quiet)) {
+    let mut said = input.notices.iter().map(one).collect::<Vec<_>>().join(", ");
+    if let Some(why) = input.nobody.filter(|_| input.notices.iter().all(|notice| notice.quiet)) {
         said.push_str(&format!("; nobody was notified that it was down ({why})"));
     }
     said

@@ -29,14 +29,14 @@ impl Decision<'_> {
             resolved_at: None,
             paged: self.is_heard(form),
             quiet: form.quiet,
-            told_global: self.candidates.get(&form.lead).is_some_and(|one| one.is_global()),
+            notified_global: self.candidates.get(&form.lead).is_some_and(|one| one.is_global()),
             newest_started_at: members.iter().map(|it| it.started_at).max().unwrap_or(self.now),
             interval_ms: members.iter().map(|one| one.interval_ms).max().unwrap_or(0),
         };
         self.changes.formed.insert(form.lead, group.clone());
         self.enter(&group, form.all().collect(), group.paged);
-        if !form.held.is_empty() {
-            self.enter(&group, form.held.clone(), false);
+        if !form.suppressed.is_empty() {
+            self.enter(&group, form.suppressed.clone(), false);
         }
         self.company.insert(form.lead, self.selector.company(form, self.now));
         self.groups.insert(group.id, group);
@@ -64,7 +64,7 @@ impl Decision<'_> {
         let mut listed: BTreeMap<Uuid, Vec<Uuid>> = BTreeMap::new();
         for join in &self.plan.joins {
             let Some(group) = self.id_of(join.group) else { continue };
-            let kind = if join.held { &mut listed } else { &mut self.joined };
+            let kind = if join.suppressed { &mut listed } else { &mut self.joined };
             kind.entry(group).or_default().push(join.incident_id);
             self.note_join(join);
         }
@@ -87,7 +87,7 @@ impl Decision<'_> {
         let Some(id) = self.id_of(join.group) else { return };
         let evidence = self.join_evidence(join);
         let Some(known) = self.groups.get(&id) else { return };
-        let (with, why, by) = match (join.held, known.paged) {
+        let (with, why, by) = match (join.suppressed, known.paged) {
             (true, _) => ("Listed without a notification in", "", Settlement::Joined),
             (false, true) => ("Notified with", "notified with its group", Settlement::Joined),
             (false, false) => {
@@ -161,9 +161,9 @@ impl Decision<'_> {
         let down: Vec<Uuid> = members.iter().copied().filter(is_down).collect();
         let members = if is_old { down.as_slice() } else { members };
         let channels = self.concerned(members.iter().copied());
-        let told = self.surroundings.recipients.notified_of(lead.id, quiet);
+        let notified = self.surroundings.recipients.notified_of(lead.id, quiet);
         let (known, late): (BTreeSet<Uuid>, BTreeSet<Uuid>) =
-            channels.into_iter().partition(|channel| told.contains(channel));
+            channels.into_iter().partition(|channel| notified.contains(channel));
         let described = self.describe(id);
         if let Some(described) = described.as_ref().filter(|_| is_old) {
             group.summary.clone_from(&described.summary);

@@ -1,16 +1,16 @@
-//! Confirmation bursts: who is asked, what is sent, what came back; as
-//! `control-plane/src/store/bursts/` keeps them.
+//! Confirmations: who is asked, what is sent, what came back; as
+//! `control-plane/src/store/confirmations/` keeps them.
 
-use super::database::{BurstRow, Database, OrderRow};
+use super::database::{ConfirmationRow, Database, OrderRow};
 use super::incidents::{id_of, number_of};
-use super::note::{Note, Seen};
+use super::note::{Note, StoredResult};
 use crate::world::cast::{AgentIndex, Cast, MonitorIndex, RegionIndex};
 use hyperverge_agent_core::schedule::Burst;
-use hyperverge_control_core::correlation::burst::{Last, WINDOW_MS};
+use hyperverge_control_core::correlation::confirmation::{Last, WINDOW_MS};
 use hyperverge_control_core::evaluation::{
-    BurstBudget, BurstTarget, MonitorChanges, WatchedMonitor, confirm as decide,
+    ConfirmationBudget, ConfirmationTarget, MonitorChanges, WatchedMonitor, confirm as decide,
 };
-use hyperverge_control_core::results::BurstOrder;
+use hyperverge_control_core::results::ConfirmationOrder;
 use hyperverge_protocol::BURST_CAPABILITY;
 use hyperverge_protocol::outcome::Outcome;
 use hyperverge_protocol::wire::ResultBatch;
@@ -33,36 +33,36 @@ pub(super) fn confirm(
         return;
     }
     let budget = budget(db, cast, &monitors, now);
-    let mut next = db.next_burst;
+    let mut next = db.next_confirmation;
     let mut new_id = || {
         next += 1;
         id_of(next)
     };
     let pairs = began().map(|(monitor, changes)| (monitor, changes));
     let decided = decide(pairs, budget, &mut new_id, now);
-    db.next_burst = next;
+    db.next_confirmation = next;
     let agent_of = |name: &String| cast.agents.iter().position(|agent| agent.name == *name);
-    for (burst, regions) in decided.asked {
+    for (confirmation, regions) in decided.asked {
         let (Some(monitor), Some(origin)) =
-            (monitor_of(&burst.monitor_id), agent_of(&burst.agent_id))
+            (monitor_of(&confirmation.monitor_id), agent_of(&confirmation.agent_id))
         else {
             continue;
         };
-        if let Some(before) = db.newest_burst.get(&monitor).copied() {
+        if let Some(before) = db.newest_confirmation.get(&monitor).copied() {
             settle(db, before);
         }
-        let id = number_of(burst.id);
-        let row = BurstRow {
+        let id = number_of(confirmation.id);
+        let row = ConfirmationRow {
             monitor,
-            revision: burst.revision,
+            revision: confirmation.revision,
             origin,
-            failures: burst.failures,
-            asked_at: burst.asked_at,
-            expires_at: burst.expires_at,
+            failures: confirmation.failures,
+            asked_at: confirmation.asked_at,
+            expires_at: confirmation.expires_at,
             settled: false,
         };
-        db.bursts.put(id, row);
-        db.newest_burst.put(monitor, id);
+        db.confirmations.put(id, row);
+        db.newest_confirmation.put(monitor, id);
         for (region, agent) in &regions {
             let place = cast.region_by_id.get(region).copied().zip(agent_of(agent));
             let Some((region, agent)) = place else { continue };
@@ -70,43 +70,49 @@ pub(super) fn confirm(
             let order = OrderRow { agent, signed, failures: 0, successes: 0, answered };
             db.orders.put((id, region), order);
         }
-        notes.push(Note::BurstAsked { monitor, burst: id, origin, asked: regions.len() });
+        notes.push(Note::ConfirmationAsked {
+            monitor,
+            confirmation: id,
+            origin,
+            asked: regions.len(),
+        });
     }
     for skipped in decided.skipped {
         let place = monitor_of(&skipped.monitor_id).zip(agent_of(&skipped.agent_id));
         let Some((monitor, agent)) = place else { continue };
-        notes.push(Note::BurstKept { monitor, agent, why: skipped.reason });
+        notes.push(Note::ConfirmationSkipped { monitor, agent, why: skipped.reason });
     }
 }
 
-fn budget(db: &Database, cast: &Cast, monitors: &[MonitorIndex], now: i64) -> BurstBudget {
-    let recent = db.bursts.iter().rev().take_while(|(_, row)| row.asked_at > now - WINDOW_MS);
+fn budget(db: &Database, cast: &Cast, monitors: &[MonitorIndex], now: i64) -> ConfirmationBudget {
+    let recent =
+        db.confirmations.iter().rev().take_while(|(_, row)| row.asked_at > now - WINDOW_MS);
     let recent = recent.map(|(_, row)| {
         let host = cast.monitors[row.monitor].spec.asked_host();
         (cast.agents[row.origin].name.clone(), host, 1)
     });
     let newest = monitors.iter().filter_map(|monitor| {
-        let row = db.bursts.get(db.newest_burst.get(monitor)?)?;
+        let row = db.confirmations.get(db.newest_confirmation.get(monitor)?)?;
         Some((cast.monitors[*monitor].id, (row.revision, last(row, now))))
     });
-    BurstBudget {
+    ConfirmationBudget {
         recent: recent.collect(),
         newest: newest.collect(),
         targets: monitors.iter().flat_map(|monitor| targets(db, cast, *monitor)).collect(),
     }
 }
 
-/// A monitor's newest burst, as decisions see it.
-pub(super) fn last(row: &BurstRow, now: i64) -> Last {
+/// A monitor's newest confirmation, as decisions see it.
+pub(super) fn last(row: &ConfirmationRow, now: i64) -> Last {
     Last { asked_at: row.asked_at, active: !row.settled && row.expires_at > now }
 }
 
 /// The agents that check a monitor now and were not lost.
-fn targets(db: &Database, cast: &Cast, monitor: MonitorIndex) -> Vec<BurstTarget> {
+fn targets(db: &Database, cast: &Cast, monitor: MonitorIndex) -> Vec<ConfirmationTarget> {
     let seats = cast.monitors[monitor].seats.iter();
     let targets = seats.filter_map(|region| {
         let current = db.current.get(&(monitor, *region))?;
-        db.lost.get(&current.agent).is_none().then(|| BurstTarget {
+        db.lost.get(&current.agent).is_none().then(|| ConfirmationTarget {
             monitor_id: cast.monitors[monitor].id,
             revision: current.revision,
             region_id: cast.regions[*region].id,
@@ -117,20 +123,20 @@ fn targets(db: &Database, cast: &Cast, monitor: MonitorIndex) -> Vec<BurstTarget
     targets.collect()
 }
 
-pub(super) fn settle(db: &mut Database, burst: u64) {
-    if let Some(row) = db.bursts.get(&burst).filter(|row| !row.settled).cloned() {
-        db.bursts.put(burst, BurstRow { settled: true, ..row });
+pub(super) fn settle(db: &mut Database, confirmation: u64) {
+    if let Some(row) = db.confirmations.get(&confirmation).filter(|row| !row.settled).cloned() {
+        db.confirmations.put(confirmation, ConfirmationRow { settled: true, ..row });
     }
 }
 
 /// The scheduler signs every order that waits for it.
 pub(super) fn sign(db: &mut Database, notes: &mut Vec<Note>, now: i64) {
     let unsigned: Vec<((u64, RegionIndex), OrderRow)> = db
-        .bursts
+        .confirmations
         .iter()
         .rev()
-        .take_while(|(_, burst)| burst.asked_at > now - OLDEST_MS)
-        .filter(|(_, burst)| holds(burst, now))
+        .take_while(|(_, confirmation)| confirmation.asked_at > now - OLDEST_MS)
+        .filter(|(_, confirmation)| holds(confirmation, now))
         .flat_map(|(id, _)| db.orders.range((*id, 0)..=(*id, usize::MAX)))
         .filter(|(_, order)| !order.signed)
         .map(|(key, order)| (*key, order.clone()))
@@ -139,7 +145,7 @@ pub(super) fn sign(db: &mut Database, notes: &mut Vec<Note>, now: i64) {
         notes.push(Note::OrdersSigned);
     }
     for (key, order) in unsigned {
-        db.bursts.lock(&key.0);
+        db.confirmations.lock(&key.0);
         db.orders.put(key, OrderRow { signed: true, ..order });
     }
 }
@@ -152,58 +158,68 @@ pub(super) fn open_orders(
     now: i64,
 ) -> Vec<(u64, Burst)> {
     let region = cast.agents[agent].region;
-    let recent = db.bursts.iter().rev().take_while(|(_, it)| it.asked_at > now - OLDEST_MS);
-    let open = recent.filter(|(_, burst)| holds(burst, now)).filter_map(|(id, burst)| {
-        let order = db.orders.get(&(*id, region))?;
-        let waits = order.agent == agent && order.signed && !order.answered;
-        waits.then(|| (*id, order_of(cast, *id, burst)))
-    });
+    let recent = db.confirmations.iter().rev().take_while(|(_, it)| it.asked_at > now - OLDEST_MS);
+    let open = recent.filter(|(_, confirmation)| holds(confirmation, now)).filter_map(
+        |(id, confirmation)| {
+            let order = db.orders.get(&(*id, region))?;
+            let waits = order.agent == agent && order.signed && !order.answered;
+            waits.then(|| (*id, order_of(cast, *id, confirmation)))
+        },
+    );
     let mut open: Vec<(u64, Burst)> = open.collect();
     open.reverse();
     open
 }
 
-/// No burst holds for longer, ms.
+/// No confirmation holds for longer, ms.
 const OLDEST_MS: i64 = 600_000;
 
-fn holds(burst: &BurstRow, now: i64) -> bool {
-    !burst.settled && burst.expires_at > now
+fn holds(confirmation: &ConfirmationRow, now: i64) -> bool {
+    !confirmation.settled && confirmation.expires_at > now
 }
 
-fn order_of(cast: &Cast, id: u64, burst: &BurstRow) -> Burst {
+fn order_of(cast: &Cast, id: u64, confirmation: &ConfirmationRow) -> Burst {
     Burst {
         id: Uuid::from_u128(u128::from(id)),
-        monitor: cast.monitors[burst.monitor].id,
-        revision: burst.revision.unsigned_abs(),
-        failures: burst.failures,
-        asked_ms: burst.asked_at,
-        expires_ms: burst.expires_at,
+        monitor: cast.monitors[confirmation.monitor].id,
+        revision: confirmation.revision.unsigned_abs(),
+        failures: confirmation.failures,
+        asked_ms: confirmation.asked_at,
+        expires_ms: confirmation.expires_at,
     }
 }
 
-/// The bursts that the rows of a batch say they answer, as far as this agent was asked.
+/// The confirmations that the rows of a batch say they answer, as far as this agent was asked.
 pub(super) fn orders(
     db: &Database,
     cast: &Cast,
     agent: AgentIndex,
     batch: &ResultBatch,
-) -> BTreeMap<Uuid, BurstOrder> {
+) -> BTreeMap<Uuid, ConfirmationOrder> {
     let region = cast.agents[agent].region;
     let named = batch.rows.iter().filter_map(|row| Uuid::from_slice(&row.burst_id).ok());
     let known = named.filter_map(|id| {
         let number = number_of(id);
-        let burst = db.bursts.get(&number)?;
+        let confirmation = db.confirmations.get(&number)?;
         let order = db.orders.get(&(number, region)).filter(|order| order.agent == agent);
         order.map(|_| {
-            let (revision, asked_at) = (burst.revision, burst.asked_at);
-            let monitor_id = cast.monitors[burst.monitor].id;
-            (id, BurstOrder { monitor_id, revision, failures: burst.failures, asked_at })
+            let (revision, asked_at) = (confirmation.revision, confirmation.asked_at);
+            let monitor_id = cast.monitors[confirmation.monitor].id;
+            (
+                id,
+                ConfirmationOrder {
+                    monitor_id,
+                    revision,
+                    failures: confirmation.failures,
+                    asked_at,
+                },
+            )
         })
     });
     known.collect()
 }
 
-/// When the newest burst was asked that the agent answered with a success.
+/// When the newest confirmation was asked that the agent answered with a success.
 pub(super) fn answered(
     db: &Database,
     monitor: MonitorIndex,
@@ -213,18 +229,18 @@ pub(super) fn answered(
     db.answered.get(&(monitor, region, agent)).copied()
 }
 
-/// Counts what answers a burst, and settles one that everybody answered.
-pub(super) fn answer(db: &mut Database, seen: &Seen) {
-    let Some(id) = seen.burst.and_then(|(id, _)| u64::try_from(id).ok()) else { return };
-    let Some(burst) = db.bursts.lock(&id).cloned() else { return };
+/// Counts what answers a confirmation, and settles one that everybody answered.
+pub(super) fn answer(db: &mut Database, seen: &StoredResult) {
+    let Some(id) = seen.confirmation.and_then(|(id, _)| u64::try_from(id).ok()) else { return };
+    let Some(confirmation) = db.confirmations.lock(&id).cloned() else { return };
     let Some(mut order) = db.orders.get(&(id, seen.region)).cloned() else { return };
     match seen.outcome {
         Outcome::Ok | Outcome::Degraded => order.successes += 1,
         _ => order.failures += 1,
     }
-    order.answered = order.successes > 0 || order.failures >= burst.failures;
+    order.answered = order.successes > 0 || order.failures >= confirmation.failures;
     if order.successes > 0 {
-        db.answered.put((burst.monitor, seen.region, order.agent), burst.asked_at);
+        db.answered.put((confirmation.monitor, seen.region, order.agent), confirmation.asked_at);
     }
     db.orders.put((id, seen.region), order);
     if db.orders.range((id, 0)..=(id, usize::MAX)).all(|(_, order)| order.answered) {

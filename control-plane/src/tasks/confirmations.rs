@@ -5,10 +5,10 @@
 //! results are equal.
 
 use super::reconcile;
-use crate::limits::{BURST_ORDERS_SIGNED, BURST_POLL, BURSTS_EXPIRED};
+use crate::limits::{CONFIRMATION_ORDERS_SIGNED, CONFIRMATION_POLL, CONFIRMATIONS_EXPIRED};
 use crate::shared::Shared;
 use crate::store::StoreError;
-use crate::store::bursts::{self, UnsignedOrder};
+use crate::store::confirmations::{self, UnsignedOrder};
 use bytes::Bytes;
 use ed25519_dalek::SigningKey;
 use hyperverge_protocol::envelope::{self, Purpose};
@@ -20,7 +20,7 @@ use tokio_util::sync::CancellationToken;
 
 /// Why a run of this task failed.
 #[derive(Debug, thiserror::Error)]
-pub enum BurstError {
+pub enum ConfirmationError {
     #[error("a database operation failed")]
     Store(#[from] StoreError),
     #[error("this process holds no assignment key")]
@@ -31,27 +31,30 @@ pub enum BurstError {
 
 /// Runs until stopped. Needs the assignment key.
 pub async fn run(shared: Arc<Shared>, stop: CancellationToken) {
-    reconcile("bursts", &shared, &shared.wake.bursts, BURST_POLL, stop, || round(&shared)).await;
+    reconcile("bursts", &shared, &shared.wake.confirmations, CONFIRMATION_POLL, stop, || {
+        round(&shared)
+    })
+    .await;
 }
 
 /// Signs waiting orders, and closes expired rounds.
-pub async fn round(shared: &Shared) -> Result<(), BurstError> {
+pub async fn round(shared: &Shared) -> Result<(), ConfirmationError> {
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
-    let orders = bursts::unsigned(&mut tx, now, BURST_ORDERS_SIGNED).await?;
-    let over = bursts::any_expired(&mut tx, now).await?;
+    let orders = confirmations::unsigned(&mut tx, now, CONFIRMATION_ORDERS_SIGNED).await?;
+    let over = confirmations::any_expired(&mut tx, now).await?;
     drop(tx);
     if orders.is_empty() && !over {
         return Ok(());
     }
-    let key = shared.keys.assignment().ok_or(BurstError::NoKey)?;
+    let key = shared.keys.assignment().ok_or(ConfirmationError::NoKey)?;
     let mut tx = shared.store.begin().await?;
     let mut signed = 0;
     for order in &orders {
         let envelope = sign(order, key)?;
-        signed += u64::from(bursts::put_envelope(&mut tx, order, &envelope).await?);
+        signed += u64::from(confirmations::put_envelope(&mut tx, order, &envelope).await?);
     }
-    let expired = bursts::expire(&mut tx, now, BURSTS_EXPIRED).await?;
+    let expired = confirmations::expire(&mut tx, now, CONFIRMATIONS_EXPIRED).await?;
     tx.commit().await?;
     shared.metrics.burst_orders_signed_total.inc_by(signed);
     if signed > 0 {
@@ -60,8 +63,8 @@ pub async fn round(shared: &Shared) -> Result<(), BurstError> {
     if expired > 0 {
         shared.wake.correlator.notify_one();
     }
-    if orders.len() as i64 >= BURST_ORDERS_SIGNED {
-        shared.wake.bursts.notify_one();
+    if orders.len() as i64 >= CONFIRMATION_ORDERS_SIGNED {
+        shared.wake.confirmations.notify_one();
     }
     Ok(())
 }

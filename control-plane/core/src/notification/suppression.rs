@@ -4,7 +4,7 @@
 //! were notified of the beginning of an incident, they are also notified of its end.
 
 use super::labels::{self, ANY, Labels};
-use super::limits::{HOLD_LONGEST_MS, HOLD_MONITORS, HOLD_TEXT_CHARS};
+use super::limits::{SUPPRESSION_LONGEST_MS, SUPPRESSION_MONITORS, SUPPRESSION_TEXT_CHARS};
 use super::route::{Facts, repeated};
 use crate::subject::SubjectKind;
 use crate::words::words;
@@ -47,8 +47,8 @@ impl Matchers {
             let rule = "must name a label or a monitor; the monitor `*` is every monitor";
             problems.push(FieldProblem::new("matchers", rule));
         }
-        if self.monitors.len() > HOLD_MONITORS {
-            let rule = format!("must be at most {HOLD_MONITORS} monitors");
+        if self.monitors.len() > SUPPRESSION_MONITORS {
+            let rule = format!("must be at most {SUPPRESSION_MONITORS} monitors");
             problems.push(FieldProblem::new("matchers.monitors", rule));
             return;
         }
@@ -66,7 +66,7 @@ impl Matchers {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Suppression {
     pub id: Uuid,
-    pub kind: HoldKind,
+    pub kind: SuppressionKind,
     /// The comment of a silence, the name of a maintenance window.
     pub text: String,
     pub matchers: Matchers,
@@ -79,11 +79,11 @@ impl Suppression {
     /// Every rule that it breaks at `now`.
     pub fn check(&self, now: i64) -> Vec<FieldProblem> {
         let field = match self.kind {
-            HoldKind::Silence => "comment",
-            HoldKind::Maintenance => "name",
+            SuppressionKind::Silence => "comment",
+            SuppressionKind::Maintenance => "name",
         };
         let mut problems: Vec<FieldProblem> =
-            line_problem(field, &self.text, HOLD_TEXT_CHARS).into_iter().collect();
+            line_problem(field, &self.text, SUPPRESSION_TEXT_CHARS).into_iter().collect();
         self.matchers.check(&mut problems);
         check_times(self.starts_at, self.ends_at, now, &mut problems);
         problems
@@ -95,8 +95,8 @@ fn check_times(starts_at: i64, ends_at: i64, now: i64, problems: &mut Vec<FieldP
         "must be after starts_at".to_owned()
     } else if ends_at <= now {
         "must be in the future".to_owned()
-    } else if ends_at.saturating_sub(starts_at) > HOLD_LONGEST_MS {
-        format!("must be within {} days of starts_at", HOLD_LONGEST_MS / 86_400_000)
+    } else if ends_at.saturating_sub(starts_at) > SUPPRESSION_LONGEST_MS {
+        format!("must be within {} days of starts_at", SUPPRESSION_LONGEST_MS / 86_400_000)
     } else {
         return;
     };
@@ -116,18 +116,18 @@ pub(crate) fn line_problem(field: &str, text: &str, most: usize) -> Option<Field
 
 /// The kind of a suppression.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum HoldKind {
+pub enum SuppressionKind {
     Silence,
     Maintenance,
 }
-words!(HoldKind, "kind of hold", Silence = "silence", Maintenance = "maintenance");
+words!(SuppressionKind, "kind of hold", Silence = "silence", Maintenance = "maintenance");
 
 /// The suppression that matches an incident.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct Hold {
+pub struct ActiveSuppression {
     /// When the notification is checked again.
     pub until: i64,
-    pub kind: HoldKind,
+    pub kind: SuppressionKind,
     pub id: Uuid,
     /// A window's name, a silence's comment.
     pub name: String,
@@ -135,11 +135,20 @@ pub struct Hold {
 
 /// The suppression that matches an incident with these facts at `now`. Of several, the one that
 /// ends last.
-pub fn held(suppressions: &[Suppression], facts: &Facts, now: i64) -> Option<Hold> {
+pub fn matching_suppression(
+    suppressions: &[Suppression],
+    facts: &Facts,
+    now: i64,
+) -> Option<ActiveSuppression> {
     let active = suppressions.iter().filter(|one| one.starts_at <= now && now < one.ends_at);
     let matching = active.filter(|one| one.matchers.take(facts));
     // Compares all fields, so that the order of rows makes no difference.
     matching
-        .map(|one| Hold { until: one.ends_at, kind: one.kind, id: one.id, name: one.text.clone() })
+        .map(|one| ActiveSuppression {
+            until: one.ends_at,
+            kind: one.kind,
+            id: one.id,
+            name: one.text.clone(),
+        })
         .max()
 }

@@ -7,7 +7,7 @@ use uuid::Uuid;
 
 /// A round of confirmation checks, with the orders for each region.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct Burst {
+pub struct ConfirmationRound {
     pub id: Uuid,
     pub revision: i64,
     /// The region whose failure started the round, and the agent that saw it.
@@ -45,7 +45,7 @@ pub struct KeptBack {
 /// The confirmation checks of a monitor, and the failures without any. Both have the oldest first.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Confirmation {
-    pub bursts: Vec<Burst>,
+    pub rounds: Vec<ConfirmationRound>,
     pub kept: Vec<KeptBack>,
     /// Whether the time has older ones.
     pub more: bool,
@@ -59,15 +59,15 @@ pub async fn confirmation(
     span: (i64, i64),
     limit: i64,
 ) -> Result<Confirmation, StoreError> {
-    let mut bursts = of_monitor(tx, organisation_id, monitor_id, span, limit + 1).await?;
+    let mut rounds = of_monitor(tx, organisation_id, monitor_id, span, limit + 1).await?;
     let mut kept = kept_back(tx, organisation_id, monitor_id, span, limit + 1).await?;
     let most = usize::try_from(limit).unwrap_or(usize::MAX);
-    let more = bursts.len().max(kept.len()) > most;
-    bursts.truncate(most);
+    let more = rounds.len().max(kept.len()) > most;
+    rounds.truncate(most);
     kept.truncate(most);
-    bursts.reverse();
+    rounds.reverse();
     kept.reverse();
-    Ok(Confirmation { bursts, kept, more })
+    Ok(Confirmation { rounds, kept, more })
 }
 
 async fn kept_back(
@@ -101,33 +101,33 @@ async fn of_monitor(
     monitor_id: Uuid,
     (from, to): (i64, i64),
     limit: i64,
-) -> Result<Vec<Burst>, StoreError> {
-    const BURSTS: &str = "SELECT b.*, r.name AS region FROM bursts b
+) -> Result<Vec<ConfirmationRound>, StoreError> {
+    const ROUNDS: &str = "SELECT b.*, r.name AS region FROM bursts b
         JOIN regions r ON r.organisation_id = b.organisation_id AND r.id = b.region_id
         WHERE b.organisation_id = $1 AND b.monitor_id = $2 AND b.asked_at >= $3 AND b.asked_at <= $4
         ORDER BY b.asked_at DESC, b.id DESC LIMIT $5";
     let values = params![organisation_id, monitor_id, from, to, limit];
-    let rows = tx.fetch_all(BURSTS, values).await?;
-    let mut bursts = rows.iter().map(read).collect::<Result<Vec<_>, _>>()?;
-    let ids: Vec<Uuid> = bursts.iter().map(|burst| burst.id).collect();
+    let rows = tx.fetch_all(ROUNDS, values).await?;
+    let mut rounds = rows.iter().map(read).collect::<Result<Vec<_>, _>>()?;
+    let ids: Vec<Uuid> = rounds.iter().map(|round| round.id).collect();
     let sql = crate::among!(tx, "SELECT o.*, r.name AS region FROM burst_orders o
         JOIN regions r ON r.organisation_id = o.organisation_id AND r.id = o.region_id
         WHERE o.organisation_id = $1 AND o.burst_id ", uuids "$2", " ORDER BY r.name");
     for row in tx.fetch_all(sql, params![organisation_id, ids]).await? {
         let id: Uuid = row.get("burst_id")?;
-        if let Some(burst) = bursts.iter_mut().find(|burst| burst.id == id) {
-            burst.orders.push(read_order(&row)?);
+        if let Some(round) = rounds.iter_mut().find(|round| round.id == id) {
+            round.orders.push(read_order(&row)?);
         }
     }
-    Ok(bursts)
+    Ok(rounds)
 }
 
 fn count(row: &Row, column: &'static str) -> Result<u32, StoreError> {
     Ok(u32::try_from(row.get::<i64>(column)?).unwrap_or(u32::MAX))
 }
 
-fn read(row: &Row) -> Result<Burst, StoreError> {
-    Ok(from_row!(row => Burst {
+fn read(row: &Row) -> Result<ConfirmationRound, StoreError> {
+    Ok(from_row!(row => ConfirmationRound {
         get: id, revision, region, agent_id, asked_at, expires_at, settled_at, outcome;
         .. failures: count(row, "failures")?,
         orders: Vec::new(),

@@ -1,6 +1,6 @@
 //! What really happened: a monitor's incidents, and how people were notified.
 
-use super::{Span, Telling, tellings, tells_the_beginning};
+use super::{IncidentDelivery, Span, incident_deliveries, tells_the_beginning};
 use crate::store::incidents::{self, Event};
 use crate::store::{StoreError, Tx};
 use crate::{from_row, params};
@@ -43,7 +43,7 @@ pub struct StoredIntent {
     /// It moves while the notification is suppressed.
     pub due_at: i64,
     /// Why it was last suppressed, as text.
-    pub hold_reason: Option<String>,
+    pub suppression_reason: Option<String>,
     pub created_at: i64,
     /// `None` while it waits.
     pub settled_at: Option<i64>,
@@ -63,8 +63,8 @@ pub async fn intents(
     rows.iter()
         .map(|row| {
             Ok(from_row!(row => StoredIntent {
-                get: event_number, kind, quiet, due_at, hold_reason, created_at, settled_at,
-                    outcome;
+                get: event_number, kind, quiet, due_at, created_at, settled_at, outcome;
+                .. suppression_reason: row.get("hold_reason")?,
             }))
         })
         .collect()
@@ -94,7 +94,7 @@ async fn outage(
     let Some(incident) = incidents::get(tx, organisation_id, id).await? else { return Ok(None) };
     let events = incidents::decisions(tx, organisation_id, id, span.until, EVENTS).await?;
     let resolved_at = incident.resolved_at.filter(|at| *at <= span.until);
-    let told = tellings(tx, organisation_id, id, resolved_at, span.until).await?;
+    let deliveries = incident_deliveries(tx, organisation_id, id, resolved_at, span.until).await?;
     let mut outage = Outage {
         opened_at: incident.opened_at,
         resolved_at,
@@ -104,31 +104,31 @@ async fn outage(
         cause: incident.cause,
         regions: Vec::new(),
         summary: incident.summary,
-        pages: pages(&events, &told, span),
+        pages: pages(&events, &deliveries, span),
         acknowledged: incident.acknowledged_at.is_some(),
     };
-    let mut hurt = BTreeSet::new();
+    let mut failing = BTreeSet::new();
     for event in &events {
         if (badness(event.verdict), event.scope) > (badness(outage.verdict), outage.scope) {
             (outage.verdict, outage.scope) = (event.verdict, event.scope);
         }
         let Some(input) = input(event) else { continue };
-        let first = input.evaluation.first_hurt();
+        let first = input.evaluation.first_failing();
         outage.first_failed_at = first.unwrap_or(i64::MAX).min(outage.first_failed_at);
-        hurt.extend(hurting(&input));
+        failing.extend(failing_regions(&input));
     }
-    outage.regions = hurt.into_iter().collect();
+    outage.regions = failing.into_iter().collect();
     Ok(Some(outage))
 }
 
 /// The notifications, each once, however many people got it. Includes those of the group's lead,
 /// and leaves out those of low priority.
-fn pages(events: &[Event], told: &[Telling], span: Span) -> Vec<Page> {
+fn pages(events: &[Event], deliveries: &[IncidentDelivery], span: Span) -> Vec<Page> {
     let mut pages: Vec<(Key, Page)> = Vec::new();
-    let within = |telling: &&Telling| (span.from..=span.until).contains(&telling.at);
-    for telling in told.iter().filter(within).filter(|telling| !telling.quiet) {
-        let notice = &telling.delivery.notice;
-        let key = match telling.through {
+    let within = |sent: &&IncidentDelivery| (span.from..=span.until).contains(&sent.at);
+    for sent in deliveries.iter().filter(within).filter(|sent| !sent.quiet) {
+        let notice = &sent.delivery.notice;
+        let key = match sent.through {
             None => Key::Event(notice.event_number),
             // A group that widens says nothing new about its members.
             Some(_) if tells_the_beginning(notice) => Key::Began,
@@ -137,25 +137,25 @@ fn pages(events: &[Event], told: &[Telling], span: Span) -> Vec<Page> {
         if pages.iter().any(|(other, _)| *other == key) {
             continue;
         }
-        let number = match telling.through {
+        let number = match sent.through {
             None => Some(notice.event_number),
-            Some(_) => events.iter().rfind(|event| event.at <= telling.at).map(|last| last.number),
+            Some(_) => events.iter().rfind(|event| event.at <= sent.at).map(|last| last.number),
         };
         let Some(place) = events.iter().position(|event| Some(event.number) == number) else {
             continue;
         };
         let event = &events[place];
         // A group's notification has no decision of its own, so use the last one before it.
-        let vote = match telling.through {
+        let vote = match sent.through {
             None => input(event),
             Some(_) => events[..=place].iter().rev().find_map(input),
         };
         let page = Page {
-            at: telling.at,
+            at: sent.at,
             kind: notice.kind,
             opening_included: notice.opening_included,
             scope: event.scope,
-            regions: vote.map(|input| hurting(&input).collect()).unwrap_or_default(),
+            regions: vote.map(|input| failing_regions(&input).collect()).unwrap_or_default(),
         };
         pages.push((key, page));
     }
@@ -177,10 +177,10 @@ fn input(event: &Event) -> Option<Input> {
     serde_json::from_value(event.evidence.get("input")?.clone()).ok()
 }
 
-fn hurting(input: &Input) -> impl Iterator<Item = String> + '_ {
+fn failing_regions(input: &Input) -> impl Iterator<Item = String> + '_ {
     let evaluation = &input.evaluation;
-    let hurt = evaluation.of(RegionState::Down).chain(evaluation.of(RegionState::Degraded));
-    hurt.map(|region| region.region.clone())
+    let failing = evaluation.of(RegionState::Down).chain(evaluation.of(RegionState::Degraded));
+    failing.map(|region| region.region.clone())
 }
 
 fn badness(verdict: Verdict) -> u8 {

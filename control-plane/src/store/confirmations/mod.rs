@@ -1,4 +1,4 @@
-//! Confirmation checks. A round of them is called a burst here: all regions check at once.
+//! Confirmations: all regions of a monitor check at once. The database calls one a `burst`.
 //!
 //! | file | does |
 //! |---|---|
@@ -19,14 +19,16 @@ mod person;
 
 use super::{StoreError, Tx, listed_id, rows_text};
 use crate::{from_row, params};
-use hyperverge_control_core::correlation::burst::Last;
+use hyperverge_control_core::correlation::confirmation::Last;
 use serde_json::json;
 use std::collections::BTreeMap;
 use uuid::Uuid;
 
 pub use answers::{Answer, answer, any_expired, expire, ordered};
-pub use history::{Burst, Confirmation, KeptBack, Order, confirmation};
-pub use hyperverge_control_core::evaluation::{BurstTarget, NewBurst, SkippedBurst};
+pub use history::{Confirmation, ConfirmationRound, KeptBack, Order, confirmation};
+pub use hyperverge_control_core::evaluation::{
+    ConfirmationTarget, NewConfirmation, SkippedConfirmation,
+};
 pub use orders::{OpenOrder, OrderKind, UnsignedOrder, open_orders, put_envelope, sent, unsigned};
 pub use person::{answered, ask_for_person, asked_by_people};
 
@@ -94,11 +96,11 @@ pub async fn newest(
 }
 
 /// The agents that check these monitors and are not offline.
-pub async fn burst_targets(
+pub async fn confirmation_targets(
     tx: &mut Tx,
     organisation_id: Uuid,
     monitor_ids: Vec<Uuid>,
-) -> Result<Vec<BurstTarget>, StoreError> {
+) -> Result<Vec<ConfirmationTarget>, StoreError> {
     let sql = crate::among!(tx, "SELECT a.monitor_id, a.revision, a.region_id, a.agent_id,
             g.capabilities
         FROM assignments a JOIN agents g
@@ -109,7 +111,7 @@ pub async fn burst_targets(
     let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids]).await?;
     rows.iter()
         .map(|row| {
-            Ok(from_row!(row => BurstTarget {
+            Ok(from_row!(row => ConfirmationTarget {
                 get: monitor_id, revision, region_id, agent_id;
                 json: capabilities;
             }))
@@ -123,10 +125,10 @@ pub async fn burst_targets(
 pub async fn ask(
     tx: &mut Tx,
     organisation_id: Uuid,
-    new: &NewBurst,
+    new: &NewConfirmation,
     regions: &[(Uuid, String)],
 ) -> Result<(), StoreError> {
-    const BURST: &str = "INSERT INTO bursts (organisation_id, id, monitor_id, revision, region_id,
+    const ROUND: &str = "INSERT INTO bursts (organisation_id, id, monitor_id, revision, region_id,
             agent_id, host, failures, asked_at, expires_at)
         VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)";
     const ORDER: &str = "INSERT INTO burst_orders (organisation_id, burst_id, region_id, agent_id,
@@ -145,7 +147,7 @@ pub async fn ask(
         new.asked_at,
         new.expires_at
     ];
-    tx.execute(BURST, values).await?;
+    tx.execute(ROUND, values).await?;
     for (region_id, agent_id) in regions {
         let values = params![organisation_id, new.id, *region_id, agent_id, new.expires_at];
         tx.execute(ORDER, values).await?;
@@ -157,10 +159,11 @@ pub async fn ask(
 pub async fn record_skipped(
     tx: &mut Tx,
     organisation_id: Uuid,
-    skipped: &[SkippedBurst],
+    skipped: &[SkippedConfirmation],
     now: i64,
 ) -> Result<(), StoreError> {
-    let news: Vec<&SkippedBurst> = skipped.iter().filter(|one| one.reason.is_news()).collect();
+    let news: Vec<&SkippedConfirmation> =
+        skipped.iter().filter(|one| one.reason.is_news()).collect();
     if news.is_empty() {
         return Ok(());
     }
