@@ -9,10 +9,29 @@ use std::time::Duration;
 /// How many requests a client may send.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Rate {
-    /// 0 means no limit.
-    pub per_second: u32,
+    /// The time in which one request is refilled. Zero means no limit.
+    cost: Duration,
     /// A client with a full bucket may send the requests of this time at once.
-    pub burst: Duration,
+    burst: Duration,
+}
+
+impl Rate {
+    /// `count` requests a second, and those of `burst` at once. A count of 0 means no limit.
+    pub const fn per_second(count: u32, burst: Duration) -> Self {
+        Self::new(count, Duration::from_secs(1), burst)
+    }
+
+    /// `count` requests a minute, also all at once. A count of 0 means no limit.
+    pub const fn per_minute(count: u32) -> Self {
+        Self::new(count, Duration::from_mins(1), Duration::from_mins(1))
+    }
+
+    const fn new(count: u32, period: Duration, burst: Duration) -> Self {
+        match period.checked_div(count) {
+            Some(cost) => Self { cost, burst },
+            None => Self { cost: Duration::ZERO, burst },
+        }
+    }
 }
 
 /// The buckets of a limited number of clients.
@@ -22,7 +41,7 @@ pub struct Buckets<K> {
     capacity: usize,
 }
 
-impl<K: Ord + Copy> Buckets<K> {
+impl<K: Ord> Buckets<K> {
     /// Buckets for at most `capacity` clients.
     pub fn new(capacity: usize) -> Self {
         Self { full_at: BTreeMap::new(), capacity }
@@ -31,18 +50,40 @@ impl<K: Ord + Copy> Buckets<K> {
     /// Counts a request. `now` is monotonic time from any origin. `Err` says how long the client
     /// must wait.
     pub fn take(&mut self, client: K, rate: Rate, now: Duration) -> Result<(), Duration> {
-        let Some(cost) = Duration::from_secs(1).checked_div(rate.per_second) else { return Ok(()) };
-        let known = self.full_at.get(&client).copied();
-        let full_at = known.unwrap_or(now).max(now) + cost;
-        let wait = full_at.saturating_sub(now + rate.burst);
+        if rate.cost.is_zero() {
+            return Ok(());
+        }
+        let wait = self.wait(&client, rate, now);
         if !wait.is_zero() {
             return Err(wait);
         }
-        if known.is_none() && self.full_at.len() >= self.capacity {
+        let full_at = self.full_after_request(&client, rate, now);
+        if !self.full_at.contains_key(&client) && self.full_at.len() >= self.capacity {
             self.forget_fullest();
         }
         self.full_at.insert(client, full_at);
         Ok(())
+    }
+
+    /// How long the client must wait for its next request. This counts nothing.
+    pub fn wait(&self, client: &K, rate: Rate, now: Duration) -> Duration {
+        self.full_after_request(client, rate, now).saturating_sub(now + rate.burst)
+    }
+
+    /// Takes back a request that [`Self::take`] counted.
+    pub fn refund(&mut self, client: &K, rate: Rate) {
+        if let Some(full_at) = self.full_at.get_mut(client) {
+            *full_at = full_at.saturating_sub(rate.cost);
+        }
+    }
+
+    /// How many clients have a bucket.
+    pub fn clients(&self) -> usize {
+        self.full_at.len()
+    }
+
+    fn full_after_request(&self, client: &K, rate: Rate, now: Duration) -> Duration {
+        self.full_at.get(client).map_or(now, |full_at| now.max(*full_at)) + rate.cost
     }
 
     /// Forgets the half of the clients that have used least. So new clients cannot reset the bucket
@@ -59,7 +100,7 @@ mod tests {
     use super::*;
     use proptest::prelude::*;
 
-    const RATE: Rate = Rate { per_second: 10, burst: Duration::from_secs(2) };
+    const RATE: Rate = Rate::per_second(10, Duration::from_secs(2));
 
     fn admitted(buckets: &mut Buckets<u32>, client: u32, now: Duration) -> usize {
         (0..100).filter(|_| buckets.take(client, RATE, now).is_ok()).count()
@@ -77,8 +118,25 @@ mod tests {
     }
 
     #[test]
+    fn rate_per_minute_admits_the_whole_minute_at_once() {
+        let (mut buckets, rate, now) = (Buckets::new(8), Rate::per_minute(10), Duration::ZERO);
+        assert_eq!((0..100).filter(|_| buckets.take(1, rate, now).is_ok()).count(), 10);
+        assert_eq!(buckets.wait(&1, rate, now), Duration::from_secs(6));
+    }
+
+    #[test]
+    fn refund_admits_one_more_request_and_never_overfills() {
+        let (mut buckets, now) = (Buckets::new(8), Duration::from_secs(9));
+        admitted(&mut buckets, 1, now);
+        buckets.refund(&1, RATE);
+        assert_eq!(admitted(&mut buckets, 1, now), 1);
+        (0..1_000).for_each(|_| buckets.refund(&1, RATE));
+        assert_eq!(admitted(&mut buckets, 1, now), 20);
+    }
+
+    #[test]
     fn rate_of_zero_refuses_nothing() {
-        let (mut buckets, rate) = (Buckets::new(8), Rate { per_second: 0, ..RATE });
+        let (mut buckets, rate) = (Buckets::new(8), Rate::per_second(0, RATE.burst));
         assert!((0..1_000).all(|_| buckets.take(1, rate, Duration::ZERO).is_ok()));
     }
 
@@ -88,7 +146,7 @@ mod tests {
         admitted(&mut buckets, 0, Duration::ZERO);
         for client in 1..1_000 {
             assert_eq!(buckets.take(client, RATE, Duration::ZERO), Ok(()));
-            assert!(buckets.full_at.len() <= 8);
+            assert!(buckets.clients() <= 8);
         }
         assert_eq!(admitted(&mut buckets, 0, Duration::ZERO), 0);
     }

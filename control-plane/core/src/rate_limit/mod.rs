@@ -2,7 +2,7 @@
 //!
 //! | type | limits |
 //! |---|---|
-//! | [`Buckets`] | requests in a second |
+//! | [`Buckets`] | requests in a second, and sign-ins in a minute |
 //! | [`Budget`] | memory of the requests that are under way |
 
 mod buckets;

@@ -102,14 +102,14 @@ pub(super) async fn admit(
 
 fn count_token(api: &Api, token: Uuid) -> Result<(), Problem> {
     let per_second = api.shared.settings().limits.token_requests_per_second;
-    let (rate, now) = (Rate { per_second, burst: RATE_BURST }, api.admission.began.elapsed());
+    let (rate, now) = (Rate::per_second(per_second, RATE_BURST), api.admission.began.elapsed());
     let taken = lock(&api.admission.tokens).take(token, rate, now);
     taken.map_err(|wait| refusal(&api.shared.metrics, RequestLimit::Token, wait))
 }
 
 fn count_address(api: &Api, network: Network) -> Result<(), Problem> {
     let per_second = api.shared.settings().limits.address_requests_per_second;
-    let (rate, now) = (Rate { per_second, burst: RATE_BURST }, api.admission.began.elapsed());
+    let (rate, now) = (Rate::per_second(per_second, RATE_BURST), api.admission.began.elapsed());
     let taken = lock(&api.admission.addresses).take(network, rate, now);
     taken.map_err(|wait| refusal(&api.shared.metrics, RequestLimit::Address, wait))
 }

@@ -14,20 +14,18 @@
 //! An attempt counts before its password is checked, so that a thousand at once cannot pass. A
 //! success takes its count back.
 
-mod bucket;
 mod delay;
 
-use crate::limits;
-use bucket::Bucket;
+use crate::{clock, limits};
 use delay::Delay;
 use hyperverge_control_core::client_address::Network;
+use hyperverge_control_core::rate_limit::{Buckets, Rate};
 use std::collections::HashMap;
-use std::hash::Hash;
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
-const NETWORK_PER_MINUTE: f64 = 10.0;
-const ACCOUNT_PER_MINUTE: f64 = 30.0;
+const NETWORK_RATE: Rate = Rate::per_minute(10);
+const ACCOUNT_RATE: Rate = Rate::per_minute(30);
 
 /// Who tries to sign in, and from where.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -45,13 +43,27 @@ pub struct Throttle(Mutex<Counts>);
 
 type Delays = HashMap<(String, Network), Delay>;
 
-#[derive(Debug, Default)]
+#[derive(Debug)]
 struct Counts {
     /// Separate from `delays`, so that a flood from new addresses cannot displace these.
     known_delays: Delays,
     delays: Delays,
-    networks: HashMap<Network, Bucket>,
-    accounts: HashMap<String, Bucket>,
+    networks: Buckets<Network>,
+    accounts: Buckets<String>,
+    /// The buckets count time from here.
+    began: Instant,
+}
+
+impl Default for Counts {
+    fn default() -> Self {
+        Self {
+            known_delays: Delays::new(),
+            delays: Delays::new(),
+            networks: Buckets::new(limits::THROTTLE_ENTRIES),
+            accounts: Buckets::new(limits::THROTTLE_ENTRIES),
+            began: clock::monotonic(),
+        }
+    }
 }
 
 impl Throttle {
@@ -63,15 +75,12 @@ impl Throttle {
             return Err(wait);
         }
         if !origin.is_known {
-            make_room(&mut counts.networks, Bucket::touched);
-            make_room(&mut counts.accounts, Bucket::touched);
-            let network = counts.networks.entry(origin.network);
-            network.or_insert(Bucket::full(NETWORK_PER_MINUTE, now)).take(now);
-            let account = counts.accounts.entry(origin.account.clone());
-            account.or_insert(Bucket::full(ACCOUNT_PER_MINUTE, now)).take(now);
+            let now = now.saturating_duration_since(counts.began);
+            counts.networks.take(origin.network, NETWORK_RATE, now)?;
+            counts.accounts.take(origin.account.clone(), ACCOUNT_RATE, now)?;
         }
         let delays = counts.delays(origin);
-        make_room(delays, Delay::touched);
+        make_room(delays);
         delays.entry(origin.key()).or_insert(Delay::none(now)).add_failure(now);
         Ok(())
     }
@@ -117,29 +126,27 @@ impl Counts {
         if origin.is_known || !delay.is_zero() {
             return delay;
         }
-        let network = self.networks.get(&origin.network).map(|bucket| bucket.wait(now));
-        let account = self.accounts.get(&origin.account).map(|bucket| bucket.wait(now));
-        network.unwrap_or_default().max(account.unwrap_or_default())
+        let now = now.saturating_duration_since(self.began);
+        let network = self.networks.wait(&origin.network, NETWORK_RATE, now);
+        network.max(self.accounts.wait(&origin.account, ACCOUNT_RATE, now))
     }
 
     fn give_back(&mut self, origin: &Origin) {
         if origin.is_known {
             return;
         }
-        let network = self.networks.get_mut(&origin.network);
-        network
-            .into_iter()
-            .chain(self.accounts.get_mut(&origin.account))
-            .for_each(Bucket::give_back);
+        self.networks.refund(&origin.network, NETWORK_RATE);
+        self.accounts.refund(&origin.account, ACCOUNT_RATE);
     }
 }
 
 /// Keeps a map within its limit by removing the entries that were unused for longest.
-fn make_room<K: Clone + Eq + Hash, V>(map: &mut HashMap<K, V>, touched: fn(&V) -> Instant) {
+fn make_room(map: &mut Delays) {
     if map.len() < limits::THROTTLE_ENTRIES {
         return;
     }
-    let mut by_age: Vec<(Instant, K)> = map.iter().map(|(k, v)| (touched(v), k.clone())).collect();
+    let mut by_age: Vec<_> =
+        map.iter().map(|(key, delay)| (delay.touched(), key.clone())).collect();
     by_age.sort_by_key(|(age, _)| *age);
     for (_, key) in by_age.into_iter().take(limits::THROTTLE_ENTRIES / 4) {
         map.remove(&key);

@@ -23,7 +23,7 @@ fn at_known_address(account: &str, from: Ipv4Addr) -> Origin {
 fn each_failure_doubles_the_wait_and_a_success_ends_it() {
     for ann in [at_new_address("ann", HOME), at_known_address("ann", HOME)] {
         let throttle = Throttle::default();
-        let start = crate::clock::monotonic();
+        let start = clock::monotonic();
         assert_eq!(throttle.attempt(&ann, start), Ok(()));
         assert_eq!(throttle.attempt(&ann, start), Err(second(1)));
         assert_eq!(throttle.attempt(&ann, start + second(1)), Ok(()));
@@ -39,7 +39,7 @@ fn each_failure_doubles_the_wait_and_a_success_ends_it() {
 #[test]
 fn guesses_from_many_addresses_leave_the_known_one_free() {
     let throttle = Throttle::default();
-    let now = crate::clock::monotonic();
+    let now = clock::monotonic();
     let from = |n: u32| at_new_address("ann", Ipv4Addr::from_bits((203 << 24) + n));
     let tried = (0..100).filter(|n| throttle.attempt(&from(*n), now).is_ok()).count();
     assert_eq!(tried, 30, "one account from everywhere, a minute");
@@ -50,7 +50,7 @@ fn guesses_from_many_addresses_leave_the_known_one_free() {
 #[test]
 fn guesses_at_other_accounts_leave_a_known_one_at_the_same_address_free() {
     let throttle = Throttle::default();
-    let now = crate::clock::monotonic();
+    let now = clock::monotonic();
     let user = |n: u32| at_new_address(&format!("user{n}"), HOME);
     let tried = (0..20).filter(|n| throttle.attempt(&user(*n), now).is_ok()).count();
     assert_eq!(tried, 10, "one network over all accounts, a minute");
@@ -62,7 +62,7 @@ fn guesses_at_other_accounts_leave_a_known_one_at_the_same_address_free() {
 #[test]
 fn tries_at_a_known_address_do_not_use_up_the_shared_limits() {
     let throttle = Throttle::default();
-    let now = crate::clock::monotonic();
+    let now = clock::monotonic();
     for n in 0..20 {
         assert_eq!(throttle.attempt(&at_known_address(&format!("user{n}"), HOME), now), Ok(()));
     }
@@ -71,9 +71,19 @@ fn tries_at_a_known_address_do_not_use_up_the_shared_limits() {
 }
 
 #[test]
+fn successful_attempts_do_not_use_up_the_shared_limits() {
+    let throttle = Throttle::default();
+    let (origin, now) = (at_new_address("ann", HOME), clock::monotonic());
+    for _ in 0..100 {
+        assert_eq!(throttle.attempt(&origin, now), Ok(()));
+        throttle.succeeded(&origin);
+    }
+}
+
+#[test]
 fn a_stranger_does_not_lock_out_the_owner() {
     let throttle = Throttle::default();
-    let mut now = crate::clock::monotonic();
+    let mut now = clock::monotonic();
     let stranger = at_new_address("ann", AWAY);
     for doubling in 0..8 {
         assert_eq!(throttle.attempt(&stranger, now), Ok(()));
@@ -87,7 +97,7 @@ fn a_stranger_does_not_lock_out_the_owner() {
 #[test]
 fn memory_is_bounded() {
     let throttle = Throttle::default();
-    let now = crate::clock::monotonic();
+    let now = clock::monotonic();
     for n in 0..u32::try_from(limits::THROTTLE_ENTRIES).expect("small") + 500 {
         let (from, account) = (Ipv4Addr::from_bits(n + (1 << 24)), n.to_string());
         let now = now + Duration::from_millis(n.into());
@@ -95,8 +105,8 @@ fn memory_is_bounded() {
         assert!(throttle.attempt(&at_known_address(&account, from), now).is_ok());
     }
     let counts = throttle.lock();
-    let Counts { known_delays, delays, networks, accounts } = &*counts;
-    for size in [known_delays.len(), delays.len(), networks.len(), accounts.len()] {
+    let Counts { known_delays, delays, networks, accounts, .. } = &*counts;
+    for size in [known_delays.len(), delays.len(), networks.clients(), accounts.clients()] {
         assert!(size <= limits::THROTTLE_ENTRIES);
     }
 }
