@@ -14,6 +14,7 @@
 //! [`settings`] reads the configuration of every program.
 
 pub mod backoff;
+pub mod date;
 pub mod dns;
 pub mod duration;
 pub mod egress;

@@ -2,8 +2,7 @@
 
 /// `2026-01-02 03:04:05 UTC`.
 pub fn utc(ms: i64) -> String {
-    chrono::DateTime::from_timestamp_millis(ms)
-        .map_or_else(|| format!("{ms} ms"), |at| at.format("%Y-%m-%d %H:%M:%S UTC").to_string())
+    hyperverge_protocol::date::utc(ms).strftime("%Y-%m-%d %H:%M:%S UTC").to_string()
 }
 
 /// `45s`, `12m 5s`, `3h 20m`, `2d 4h`: the two largest units.

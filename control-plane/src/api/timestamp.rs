@@ -1,6 +1,7 @@
 //! Times in requests and answers. Answers use RFC 3339 in UTC with milliseconds.
 
-use chrono::{DateTime, NaiveDate, NaiveDateTime, NaiveTime, SecondsFormat};
+use hyperverge_protocol::date;
+use jiff::civil::DateTime;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use std::fmt;
 
@@ -11,17 +12,15 @@ pub struct Timestamp(pub i64);
 
 impl Serialize for Timestamp {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        // No stored time is outside the range of chrono, which is 262,000 years.
-        let time = DateTime::from_timestamp_millis(self.0).unwrap_or_default();
-        serializer.serialize_str(&time.to_rfc3339_opts(SecondsFormat::Millis, true))
+        serializer.serialize_str(&date::rfc3339(self.0))
     }
 }
 
 /// The rule for times in requests.
 pub const RULE: &str = "must be a time such as 2026-01-31T12:00:00Z or 2026-01-31 12:00 (UTC)";
 
-/// Forms without an offset, which mean UTC.
-const IN_UTC: [&str; 2] = ["%Y-%m-%dT%H:%M:%S%.f", "%Y-%m-%dT%H:%M"];
+/// Forms without an offset, which mean UTC. Their numbers need no leading zeros.
+const IN_UTC: [&str; 3] = ["%Y-%m-%dT%H:%M:%S%.f", "%Y-%m-%dT%H:%M", "%Y-%m-%d"];
 
 /// Unix times in seconds and in milliseconds, both from 2001 to 5138. The ranges do not overlap.
 const UNIX_SECONDS: std::ops::Range<u64> = 1_000_000_000..100_000_000_000;
@@ -40,7 +39,8 @@ fn unix(number: u64) -> Option<i64> {
 /// Parses RFC 3339 with any offset or none, a date alone (midnight), or a Unix time. Returns whole
 /// milliseconds, or `None` for other text and for times before 1970.
 pub fn parse(text: &str) -> Option<i64> {
-    let text = text.trim().to_ascii_uppercase();
+    // Typeset text has a minus sign of its own.
+    let text = text.trim().to_ascii_uppercase().replace('\u{2212}', "-");
     if let Ok(number) = text.parse() {
         return unix(number);
     }
@@ -66,15 +66,11 @@ pub fn parse(text: &str) -> Option<i64> {
         }
         _ => text,
     };
-    let in_utc = || {
-        let date = NaiveDate::parse_from_str(&text, "%Y-%m-%d").ok();
-        let midnight = date.map(|date| date.and_time(NaiveTime::MIN));
-        let time = |form| NaiveDateTime::parse_from_str(&text, form).ok();
-        midnight.or_else(|| IN_UTC.into_iter().find_map(time)).map(|time| time.and_utc())
-    };
-    let time =
-        DateTime::parse_from_rfc3339(&text).map(|time| time.to_utc()).ok().or_else(in_utc)?;
-    Some(time.timestamp_millis()).filter(|ms| *ms >= 0)
+    let in_utc = || IN_UTC.into_iter().find_map(|form| DateTime::strptime(form, &text).ok());
+    date::parse_rfc3339(&text)
+        .or_else(|| date::parse_rfc3339(&format!("{text}Z")))
+        .or_else(|| in_utc().map(date::millis))
+        .filter(|ms| *ms >= 0)
 }
 
 /// Whether the text is an offset such as `+0200`, which `date +%z` prints.
@@ -139,6 +135,8 @@ mod tests {
             " 2026-01-31 12:00 ",
             "2026-01-31T14:00:00+0200",
             "2026-01-31 12:00 UTC",
+            "2026-1-31 12:00",
+            "2026-01-31T11:00:00\u{2212}01:00",
             "1769860800",
             "1769860800000",
         ] {

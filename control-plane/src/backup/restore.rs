@@ -14,7 +14,7 @@ use crate::limits::BACKUP_SPARE_BYTES;
 use crate::settings::Settings;
 use crate::store::{Store, StoreError};
 use crate::{clock, telemetry};
-use chrono::{DateTime, Utc};
+use hyperverge_protocol::date::utc;
 use sqlx::migrate::MigrateError;
 use sqlx::sqlite::{SqliteConnectOptions, SqliteJournalMode};
 use sqlx::{Connection, SqliteConnection};
@@ -44,8 +44,8 @@ pub async fn restore(
     let facts = Facts::read(file).await?;
     let keys = facts.keys.open(passphrase).ok().and_then(|texts| texts.to_keys());
     let keys = keys.ok_or_else(|| unusable("the passphrase is wrong, or the file is damaged"))?;
-    let made_at = utc(facts.created_at).format("%Y-%m-%dT%H:%M:%SZ").to_string();
-    let aside = utc(clock::wall_ms()).format("before-restore-%Y%m%dT%H%M%S%3fZ").to_string();
+    let made_at = utc(facts.created_at).strftime("%Y-%m-%dT%H:%M:%SZ").to_string();
+    let aside = utc(clock::wall_ms()).strftime("before-restore-%Y%m%dT%H%M%S%3fZ").to_string();
     let files = key_files(settings, &keys)?;
     let place = Place { settings, file, files, replace, aside };
     let (settled, kept) = match (facts.holds, sqlite_file(settings.database.url.expose())) {
@@ -61,10 +61,6 @@ pub async fn restore(
         }
     };
     Ok(Restored { made_at, settled, kept })
-}
-
-fn utc(ms: i64) -> DateTime<Utc> {
-    DateTime::from_timestamp_millis(ms).unwrap_or_default()
 }
 
 /// The key files to write. A key that the configuration gives as text must be the same as the

@@ -247,7 +247,7 @@ fn retry_after(headers: &http::HeaderMap, wall_ms: i64) -> Option<Duration> {
     if let Ok(seconds) = text.parse::<u64>() {
         return Some(Duration::from_secs(seconds));
     }
-    let at = chrono::DateTime::parse_from_rfc2822(text).ok()?.timestamp_millis();
+    let at = jiff::fmt::rfc2822::DateTimeParser::new().parse_timestamp(text).ok()?.as_millisecond();
     Some(Duration::from_millis(u64::try_from(at.saturating_sub(wall_ms)).unwrap_or(0)))
 }
 

@@ -110,20 +110,7 @@ fn is_here(url: &Url) -> bool {
 }
 
 fn percent_decoded(text: &str) -> Result<String, SmtpUrlRule> {
-    let mut bytes = Vec::with_capacity(text.len());
-    let mut rest = text.as_bytes();
-    while let Some((first, tail)) = rest.split_first() {
-        rest = tail;
-        if *first != b'%' {
-            bytes.push(*first);
-            continue;
-        }
-        let (digits, tail) = rest.split_at_checked(2).ok_or(SmtpUrlRule::Encoding)?;
-        let digits = std::str::from_utf8(digits).map_err(|_| SmtpUrlRule::Encoding)?;
-        bytes.push(u8::from_str_radix(digits, 16).map_err(|_| SmtpUrlRule::Encoding)?);
-        rest = tail;
-    }
-    String::from_utf8(bytes).map_err(|_| SmtpUrlRule::Encoding)
+    hyperverge_protocol::egress::percent_decode(text).ok_or(SmtpUrlRule::Encoding)
 }
 
 #[cfg(test)]

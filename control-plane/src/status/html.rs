@@ -1,22 +1,18 @@
 //! The HTML page. It is complete without scripts.
 
-use chrono::{DateTime, SecondsFormat, Utc};
 use hyperverge_control_core::status_page::{
     DAYS, Day, PartStanding, PartState, Post, PostKind, Standing, StatusPage,
 };
+use hyperverge_protocol::date::utc;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
-pub(super) fn time(ms: i64) -> DateTime<Utc> {
-    DateTime::from_timestamp_millis(ms).unwrap_or_default()
-}
-
 pub(super) fn rfc3339(ms: i64) -> String {
-    time(ms).to_rfc3339_opts(SecondsFormat::Secs, true)
+    format!("{:.0}Z", utc(ms))
 }
 
 /// A time in UTC. The script shows it in the visitor's time zone.
 fn moment(ms: i64, format: &str) -> Markup {
-    html! { time datetime=(rfc3339(ms)) { (time(ms).format(format)) } }
+    html! { time datetime=(rfc3339(ms)) { (utc(ms).strftime(format)) } }
 }
 
 pub(super) fn page(page: &StatusPage, standing: &Standing, public_url: &str) -> String {

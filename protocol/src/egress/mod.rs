@@ -26,5 +26,5 @@ mod url_rule;
 pub use cidr::{Cidr, CidrError};
 pub use endpoint::{Endpoint, EndpointRule, is_tls_host, parse_endpoint};
 pub use policy::{AddressRule, Destination, EgressPolicy};
-pub use proxy::{Proxy, ProxyRule, ProxyScheme, parse_proxy};
+pub use proxy::{Proxy, ProxyRule, ProxyScheme, parse_proxy, percent_decode};
 pub use url_rule::{UrlRule, parse_url};

@@ -85,23 +85,11 @@ fn read_credentials(text: &str) -> Result<(String, String), ProxyRule> {
     if user.contains(':') { Err(ProxyRule::Credentials) } else { Ok((user, password)) }
 }
 
-/// RFC 3986, section 2.1.
-fn percent_decode(text: &str) -> Option<String> {
-    let mut bytes = Vec::with_capacity(text.len());
-    let mut rest = text.as_bytes();
-    while let Some((first, after)) = rest.split_first() {
-        rest = after;
-        if *first != b'%' {
-            bytes.push(*first);
-            continue;
-        }
-        let (digits, after) = rest.split_at_checked(2)?;
-        let mut byte = [0];
-        hex::decode_to_slice(digits, &mut byte).ok()?;
-        bytes.push(byte[0]);
-        rest = after;
-    }
-    String::from_utf8(bytes).ok()
+/// Decodes the user or password of a URL. `None` if an escape is incomplete or is not UTF-8.
+pub fn percent_decode(text: &str) -> Option<String> {
+    let is_escape = |rest: &str| rest.bytes().take(2).filter(u8::is_ascii_hexdigit).count() == 2;
+    let decoded = percent_encoding::percent_decode_str(text).decode_utf8().ok()?;
+    text.split('%').skip(1).all(is_escape).then(|| decoded.into_owned())
 }
 
 #[cfg(test)]

@@ -70,8 +70,8 @@ pub async fn record(client: &Client, at: &str) -> Result<Map<String, Value>> {
 
 /// The query for the hour that ends at `at`.
 fn hour_before(at: &str) -> Result<String> {
-    let from = chrono::DateTime::parse_from_rfc3339(at)? - chrono::TimeDelta::hours(1);
-    Ok(format!("from={}&to={at}", from.to_rfc3339_opts(chrono::SecondsFormat::Millis, true)))
+    let from = at.parse::<jiff::Timestamp>()? - jiff::SignedDuration::from_hours(1);
+    Ok(format!("from={from:.3}&to={at}"))
 }
 
 /// Asks again for every path in `recorded` and lists what is missing or different.

@@ -1,12 +1,12 @@
 //! The one place of this crate that reads clocks.
 
-use chrono::{DateTime, Utc};
+use jiff::Timestamp;
 use std::time::{Instant, SystemTime};
 
 /// The time of day.
 #[expect(clippy::disallowed_methods, reason = "the one place")]
-pub fn wall() -> DateTime<Utc> {
-    SystemTime::now().into()
+pub fn wall() -> Timestamp {
+    Timestamp::try_from(SystemTime::now()).expect("the clock is before the year 9999")
 }
 
 /// For measuring how long something takes.
@@ -17,5 +17,5 @@ pub(crate) fn monotonic() -> Instant {
 
 /// The time of day as the API writes it.
 pub fn timestamp() -> String {
-    wall().to_rfc3339_opts(chrono::SecondsFormat::Millis, true)
+    format!("{:.3}", wall())
 }

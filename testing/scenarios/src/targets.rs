@@ -116,8 +116,8 @@ pub fn time_server(ip: IpAddr) -> Result<SocketAddr> {
         let mut question = [0; 48];
         while let Ok((48, from)) = socket.recv_from(&mut question) {
             let now = clock::wall();
-            let seconds = (now.timestamp() + UNIX_EPOCH_S) as u32;
-            let fraction = ((u64::from(now.timestamp_subsec_nanos()) << 32) / 1_000_000_000) as u32;
+            let seconds = (now.as_second() + UNIX_EPOCH_S) as u32;
+            let fraction = ((i64::from(now.subsec_nanosecond()) << 32) / 1_000_000_000) as u32;
             let time = [seconds.to_be_bytes(), fraction.to_be_bytes()].concat();
             // Version 4 from a server, stratum 1; then the origin, and when it came and left.
             let head = [&[0x24, 1, 0, 0][..], &[0; 8], b"GPS\0", &[0; 8]].concat();

@@ -2,9 +2,9 @@
 
 use crate::bed::{Bed, RECIPIENT, WEBHOOK_CHANNEL};
 use anyhow::{Result, ensure};
-use chrono::{DateTime, FixedOffset};
 use hyperverge_cli::client::{Incident, MonitorRegions};
 use hyperverge_cli::wait::{Seen, until, until_answer};
+use jiff::Timestamp;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -46,16 +46,17 @@ impl Bed {
         span: Duration,
         within: Duration,
     ) -> Result<()> {
-        let mut first: BTreeMap<String, DateTime<FixedOffset>> = BTreeMap::new();
+        let mut first: BTreeMap<String, Timestamp> = BTreeMap::new();
         let what = format!("{regions:?} have gone on reporting for {} s", span.as_secs());
         let ask = async || self.client.monitor_regions(monitor).await;
         until_answer(&what, within, ask, |seen| {
             let mut reported = BTreeMap::new();
             for item in seen.items {
                 let Some(newest) = item.last_result_at else { continue };
-                let newest = DateTime::parse_from_rfc3339(&newest)?;
+                let newest: Timestamp = newest.parse()?;
                 let first = *first.entry(item.region.clone()).or_insert(newest);
-                reported.insert(item.region, (newest - first).to_std().unwrap_or_default());
+                let so_far = Duration::try_from(newest.duration_since(first)).unwrap_or_default();
+                reported.insert(item.region, so_far);
             }
             let enough =
                 |region: &&str| reported.get(*region).is_some_and(|so_far| *so_far >= span);

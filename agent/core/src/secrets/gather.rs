@@ -215,9 +215,7 @@ impl Found {
 
 /// Decodes percent signs.
 fn decoded(text: &str) -> String {
-    let pair = format!("x={}", text.replace('+', "%2B").replace('&', "%26"));
-    let value = url::form_urlencoded::parse(pair.as_bytes()).next();
-    value.map(|(_, value)| value.into_owned()).unwrap_or_default()
+    percent_encoding::percent_decode_str(text).decode_utf8_lossy().into_owned()
 }
 
 /// Whether a name says that its value is a secret.

@@ -5,6 +5,7 @@ use super::http::{HttpProbe, Session};
 use super::{CheckId, Ended, Probe, ProbeContext};
 use crate::probe::deadline::timed;
 use hyperverge_agent_core::judge::{Answer, Judge};
+use hyperverge_protocol::date::parse_rfc3339;
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::egress::parse_endpoint;
 use hyperverge_protocol::monitor::{Expect, HttpOptions, Kind, MonitorSpec, Warn};
@@ -12,8 +13,6 @@ use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
 use hyperverge_protocol::probes::FactValue;
 use hyperverge_protocol::probes::domain::{self, DomainOptions};
 use hyperverge_protocol::probes::flow::{FlowOptions, FlowStep};
-use time::OffsetDateTime;
-use time::format_description::well_known::Rfc3339;
 
 const REGISTRIES: &str = include_str!("registries.txt");
 const DAY_S: i64 = 86_400;
@@ -87,16 +86,17 @@ impl DomainProbe {
         seen: &mut Observation,
     ) -> Result<(), Failure> {
         let text = &session.value(TAKEN);
-        let Ok(end) = OffsetDateTime::parse(text, &Rfc3339) else {
+        let Some(end_ms) = parse_rfc3339(text) else {
             let message = "the registry does not say when the registration ends";
             return Err(Failure::unsupported(Reason::Response, message));
         };
         let now_s = context.0.time.unix_s();
-        let days = (end.unix_timestamp() - now_s).div_euclid(DAY_S);
+        let days = (end_ms.div_euclid(1_000) - now_s).div_euclid(DAY_S);
         let facts = &mut seen.details_mut().facts;
         facts.add(&domain::EXPIRES, FactValue::Text(text.to_owned()));
         facts.add(&domain::DAYS_LEFT, FactValue::Number(days));
-        let date = end.date();
+        // The day in the registry's own time zone.
+        let date = text.get(.."2026-01-31".len()).unwrap_or(text);
         let message = match days {
             ..0 => format!("the registration of {} has ended on {date}", self.name),
             _ => format!("the registration of {} ends on {date}, in {days} day(s)", self.name),

@@ -116,17 +116,10 @@ pub(crate) fn percent_decoded(text: &str) -> String {
     let mut parts = text.split('%');
     let mut out = parts.next().unwrap_or_default().to_owned();
     for part in parts {
-        let byte = part.get(..2).and_then(|digits| u8::from_str_radix(digits, 16).ok());
-        match byte.filter(u8::is_ascii) {
-            Some(byte) => {
-                out.push(char::from(byte));
-                out.push_str(&part[2..]);
-            }
-            None => {
-                out.push('%');
-                out.push_str(part);
-            }
-        }
+        // An escape that is not ASCII is no UTF-8 by itself.
+        let part = format!("%{part}");
+        out +=
+            percent_encoding::percent_decode_str(&part).decode_utf8().as_deref().unwrap_or(&part);
     }
     out
 }

@@ -184,7 +184,7 @@ impl Watched {
         days.filter_map(|begin| {
             let time = self.time(begin..(begin + DAY_MS).min(now));
             let is_well = TimeSpent { up: 0, ..time } == TimeSpent::default();
-            let date = chrono::DateTime::from_timestamp_millis(begin)?.date_naive();
+            let date = hyperverge_protocol::date::utc(begin).date();
             (!is_well).then(|| DayView { day: date.to_string(), time: time.into() })
         })
         .collect()

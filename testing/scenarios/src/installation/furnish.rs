@@ -130,10 +130,10 @@ async fn until_dead_letter(bed: &Bed) -> Result<()> {
 
 /// A target that nobody serves. A silence and a maintenance window delay the notification, and end.
 async fn leave_an_incident_open(bed: &Bed) -> Result<()> {
-    let soon = clock::wall() + chrono::TimeDelta::hours(1);
+    let soon = clock::wall() + jiff::SignedDuration::from_hours(1);
     let hold = |text: &str| {
         let matchers = json!({ "monitors": [LASTING] });
-        json!({ text: "The ledger moves.", "matchers": matchers, "ends_at": soon.to_rfc3339() })
+        json!({ text: "The ledger moves.", "matchers": matchers, "ends_at": soon.to_string() })
     };
     let silence: Value = bed.client.post("silences", &hold("comment")).await?;
     let window: Value = bed.client.post("maintenance-windows", &hold("name")).await?;

@@ -4,7 +4,6 @@
 //! `make campaign NAME=faults` adds the faults that need root, and many monitors.
 
 use anyhow::{Context, Result, ensure};
-use chrono::SecondsFormat;
 use hyperverge_cli::client::RegionState;
 use hyperverge_e2e::clock::wall;
 use hyperverge_e2e::database::Database;
@@ -111,13 +110,13 @@ async fn load(bed: &Bed) -> Result<Vec<String>> {
 async fn flows_again(bed: &Bed, monitor: &str, fault: &str) -> Result<()> {
     let mended = wall();
     let what = format!("results flow again after the fault `{fault}`");
-    let text = mended.to_rfc3339_opts(SecondsFormat::Millis, true);
+    let text = format!("{mended:.3}");
     bed.until_regions(monitor, &what, FLOWS_AGAIN_WITHIN, |seen| {
         let fresh = |region: &&RegionState| region.last_result_at.as_ref() > Some(&text);
         seen.items.iter().filter(fresh).count() == REGIONS.len()
     })
     .await?;
-    let took = (wall() - mended).num_milliseconds();
+    let took = wall().duration_since(mended).as_millis();
     say(&format!("{fault}: results flow again after {took} ms"));
     Ok(())
 }

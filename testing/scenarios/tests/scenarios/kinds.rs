@@ -66,7 +66,7 @@ fn over_the_api(url: &str) -> Value {
     let headers = json!({ "authorization": "Bearer {{token}}" });
     let login = json!({ "email": OWNER.0, "password": OWNER.1 }).to_string();
     let silence = json!({
-        "comment": "a check", "matchers": { "monitors": ["nobody"] }, "ends_at": wall() + Duration::from_secs(86_400),
+        "comment": "a check", "matchers": { "monitors": ["nobody"] }, "ends_at": (wall() + Duration::from_secs(86_400)).to_string(),
     });
     json!({ "kind": "flow", "target": url, "flow": { "steps": [
         { "name": "sign in", "method": "POST", "path": "/auth/login", "body": login,

@@ -3,11 +3,11 @@
 //! `make campaign NAME=status-pages` keeps it stopped for an hour.
 
 use anyhow::{Context, Result, ensure};
-use chrono::{DateTime, Utc};
 use hyperverge_cli::wait::{Seen, until};
 use hyperverge_e2e::clock::wall;
 use hyperverge_e2e::postgres_pair::PostgresPair;
 use hyperverge_e2e::{Bed, Setup, say};
+use jiff::Timestamp;
 use serde_json::{Value, json};
 use std::time::Duration;
 
@@ -67,7 +67,7 @@ async fn a_status_page_is_there_while_the_database_is_stopped() -> Result<()> {
 }
 
 /// The time of the data that a page shows.
-fn data_of(page: &str) -> Result<DateTime<Utc>> {
+fn data_of(page: &str) -> Result<Timestamp> {
     let after = page.split("As of <time datetime=\"").nth(1).context("no time")?;
     Ok(after.split('"').next().unwrap_or_default().parse()?)
 }

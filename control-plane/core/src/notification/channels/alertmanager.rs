@@ -157,6 +157,7 @@ fn ended(mut alert: Value, now: i64) -> Value {
     alert
 }
 
-fn time(ms: i64) -> Option<String> {
-    Some(chrono::DateTime::from_timestamp_millis(ms)?.to_rfc3339())
+fn time(ms: i64) -> String {
+    let digits = if ms % 1_000 == 0 { 0 } else { 3 };
+    format!("{:.digits$}+00:00", hyperverge_protocol::date::utc(ms))
 }

@@ -4,11 +4,12 @@
 //! says, so that a receiver needs no further request. Fields are added, never renamed or removed.
 //! If it would be too large, the messages of regions are left out, and `data.truncated` is true.
 
-use super::webhook_body::{WebhookBody, rfc3339};
+use super::webhook_body::WebhookBody;
 use super::{Channel, FieldForm, KindInfo, SecretText};
 use crate::notification::limits::WEBHOOK_BODY_BYTES;
 use crate::notification::{Content, HttpRequest, Outgoing, Payload};
 use crate::secrets::Form;
+use hyperverge_protocol::date::rfc3339;
 use hyperverge_protocol::egress::{self, AddressRule, EgressPolicy};
 use hyperverge_protocol::json::trimmed;
 use hyperverge_protocol::limits::TARGET_BYTES;

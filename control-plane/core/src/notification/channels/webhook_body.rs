@@ -4,6 +4,7 @@ use crate::notification::{
     Circumstances, Notice, NoticeAffected, NoticeGroup, NoticeKind, NoticeRegion, NoticeSubject,
     Outgoing, Standing, in_words,
 };
+use hyperverge_protocol::date::rfc3339;
 use serde::Serialize;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -13,7 +14,7 @@ use uuid::Uuid;
 #[derive(Serialize)]
 pub(super) struct WebhookBody<'a> {
     r#type: String,
-    timestamp: Option<String>,
+    timestamp: String,
     pub(super) data: Data<'a>,
 }
 
@@ -33,8 +34,8 @@ pub(super) struct Data<'a> {
     cause: &'a Option<String>,
     cause_text: Option<&'a str>,
     regions: Vec<Region<'a>>,
-    started_at: Option<String>,
-    opened_at: Option<String>,
+    started_at: String,
+    opened_at: String,
     resolved_at: Option<String>,
     recovered_at: Option<String>,
     runbook: &'a Option<String>,
@@ -81,7 +82,7 @@ impl<'a> WebhookBody<'a> {
         let region = |one: &'a NoticeRegion| Region {
             region: &one.region,
             state: &one.state,
-            since: one.since_ms.and_then(rfc3339),
+            since: one.since_ms.map(rfc3339),
             reason: &one.reason,
             message: one.message.as_deref().filter(|_| with_words),
         };
@@ -102,8 +103,8 @@ impl<'a> WebhookBody<'a> {
             regions: notice.regions.iter().map(region).collect(),
             started_at: rfc3339(notice.started_at_ms),
             opened_at: rfc3339(notice.opened_at_ms),
-            resolved_at: notice.resolved_at_ms.and_then(rfc3339),
-            recovered_at: notice.recovered_at_ms.or(notice.resolved_at_ms).and_then(rfc3339),
+            resolved_at: notice.resolved_at_ms.map(rfc3339),
+            recovered_at: notice.recovered_at_ms.or(notice.resolved_at_ms).map(rfc3339),
             runbook: &notice.runbook,
             affected: &notice.affected,
             opening_included: notice.opening_included,
@@ -133,10 +134,4 @@ fn standing(standing: &Standing) -> Value {
         "verdict": standing.verdict,
         "resolved_at": standing.resolved_at_ms.map(rfc3339),
     })
-}
-
-/// RFC 3339 in UTC with milliseconds.
-pub(super) fn rfc3339(ms: i64) -> Option<String> {
-    let at = chrono::DateTime::from_timestamp_millis(ms)?;
-    Some(at.to_rfc3339_opts(chrono::SecondsFormat::Millis, true))
 }

@@ -1,0 +1,77 @@
+//! Dates in UTC, from and to milliseconds since 1970.
+//!
+//! These functions use jiff's civil time. Its `Timestamp` ends a day before 9999-12-31, which
+//! people and registries write for "never".
+
+use jiff::SignedDuration;
+use jiff::civil::DateTime;
+use jiff::fmt::temporal::Pieces;
+
+const EPOCH: DateTime = DateTime::constant(1970, 1, 1, 0, 0, 0, 0);
+const DAY_S: i32 = 86_400;
+
+/// The date and time in UTC. It stops at the end of the year 9999.
+pub fn utc(ms: i64) -> DateTime {
+    EPOCH.saturating_add(SignedDuration::from_millis(ms))
+}
+
+/// The milliseconds of a date and time in UTC.
+pub fn millis(utc: DateTime) -> i64 {
+    let since = utc.duration_since(EPOCH);
+    since.as_secs() * 1_000 + i64::from(since.subsec_millis())
+}
+
+/// RFC 3339 in UTC with milliseconds: `2026-01-31T12:00:00.000Z`.
+pub fn rfc3339(ms: i64) -> String {
+    format!("{:.3}Z", utc(ms))
+}
+
+/// Reads RFC 3339, and returns whole milliseconds.
+pub fn parse_rfc3339(text: &str) -> Option<i64> {
+    let text = text.to_ascii_uppercase().replacen(' ', "T", 1);
+    let (time, offset) = text.split_at(text.rfind(['Z', '+', '-'])?);
+    let (seconds, fraction) = time.split_once('.').unwrap_or((time, "0"));
+    // jiff also reads other forms of ISO 8601, and at most nine digits of a fraction.
+    let form = |text: &str| text.replace(|c: char| c.is_ascii_digit(), "0");
+    if form(seconds) != "0000-00-00T00:00:00"
+        || !fraction.bytes().all(|byte| byte.is_ascii_digit())
+        || !["Z", "+00:00", "-00:00"].contains(&form(offset).as_str())
+    {
+        return None;
+    }
+    let text = format!("{seconds}.{fraction:.3}{offset}");
+    let pieces = Pieces::parse(&text).ok()?;
+    let offset_s = Some(pieces.to_numeric_offset()?.seconds()).filter(|s| s.abs() < DAY_S)?;
+    // jiff reads a leap second as the second before it.
+    let leap_s = i32::from(seconds.ends_with("60"));
+    let local = millis(pieces.date().to_datetime(pieces.time()?));
+    Some(local + i64::from(leap_s - offset_s) * 1_000)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn last_day_of_9999_is_read_and_written() {
+        let never = "9999-12-31T23:59:59.000Z";
+        assert_eq!(parse_rfc3339(never).map(rfc3339).as_deref(), Some(never));
+        assert_eq!(rfc3339(i64::MAX), "9999-12-31T23:59:59.999Z");
+    }
+
+    #[test]
+    fn only_rfc3339_is_read() {
+        for (text, ms) in [
+            ("1970-01-01t01:00:00.0019999999999+01:00", Some(1)),
+            ("1970-01-01 00:00:60z", Some(60_000)),
+            ("1970-01-01T00:00:00", None),
+            ("1970-01-01T00:00Z", None),
+            ("19700101T000000Z", None),
+            ("1970-01-01T00:00:00.Z", None),
+            ("1970-01-01T00:00:00+24:00", None),
+            ("1970-01-01T00:00:00Z[UTC]", None),
+        ] {
+            assert_eq!(parse_rfc3339(text), ms, "{text}");
+        }
+    }
+}
