@@ -1,133 +1,138 @@
 //! Converts a file of the openstatus command line. It has a monitor under each key.
 
-use super::{Draft, Imported, text, truth};
+use super::draft::{ANY_STATUS, Draft, Period, host_and_port, unknown_type};
+use super::imported::{Imported, title};
+use super::loose;
+use hyperverge_protocol::duration::Span;
+use hyperverge_protocol::monitor::{Kind, Method, StatusRange};
+use serde::Deserialize;
 use serde_json::{Value, json};
+use std::collections::BTreeMap;
 
-pub(super) fn read(configuration: &Value) -> Imported {
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct Monitor {
+    kind: String,
+    active: bool,
+    frequency: Option<Period>,
+    /// In milliseconds, as `degraded_after`.
+    timeout: u32,
+    degraded_after: u32,
+    retry: Option<u32>,
+    regions: Vec<String>,
+    request: Request,
+    assertions: Vec<Assertion>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct Request {
+    url: String,
+    method: Method,
+    headers: BTreeMap<String, String>,
+    body: Option<String>,
+    follow_redirects: Option<bool>,
+    host: String,
+    port: String,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Assertion {
+    kind: String,
+    compare: String,
+    key: String,
+    target: String,
+}
+
+/// The comparisons, with their operators in CEL.
+const SIGNS: [(&str, &str); 6] =
+    [("eq", "=="), ("not_eq", "!="), ("gt", ">"), ("gte", ">="), ("lt", "<"), ("lte", "<=")];
+
+fn is_neutral(key: &str, value: &Value) -> bool {
+    key == "name" || (key == "public" && loose::plain(value) == Some(false))
+}
+
+pub(super) fn convert(file: &Value) -> Imported {
     let mut imported = Imported::default();
-    for (key, one) in configuration.as_object().into_iter().flatten() {
-        let name = match text(&one["name"]) {
-            name if name.is_empty() => key.clone(),
-            name => name,
-        };
-        let request = &one["request"];
-        let mut draft = match text(&one["kind"]).to_lowercase().as_str() {
-            "http" => Draft::new(&name, "http", &text(&request["url"])),
-            "tcp" => Draft::new(
-                &name,
-                "tcp",
-                &format!("{}:{}", text(&request["host"]), text(&request["port"])),
-            ),
-            other => {
-                imported.leave_out(&name, format!("HyperVerge has no check of the kind `{other}`"));
-                continue;
-            }
-        };
-        draft.set("interval", text(&one["frequency"]));
-        draft.set("http.method", text(&request["method"])).set("http.headers", &request["headers"]);
-        draft.set("http.body", text(&request["body"]));
-        if truth(&request["followRedirects"]) == Some(false) {
-            draft.set("http.redirects", 0);
-        }
-        if truth(&one["active"]) != Some(true) {
-            draft.set("enabled", false);
-        }
-        for (field, from) in [("timeout", "timeout"), ("warn.latency", "degradedAfter")] {
-            if let Some(ms) = one[from].as_u64().filter(|ms| *ms > 0) {
-                draft.set(field, format!("{ms}ms"));
-            }
-        }
-        if let Some(retries) = one["retry"].as_u64() {
-            draft.set("policy.fail_after", retries + 1);
-        }
-        for assertion in one["assertions"].as_array().into_iter().flatten() {
-            if let Err(what) = assert(assertion, &mut draft) {
-                imported.leave_out(&name, what);
-            }
-        }
-        if one["regions"].is_array() {
-            imported.leave_out(&name, "its regions: all your regions check it");
-        }
-        imported.add(draft);
+    let entries: Option<BTreeMap<String, Value>> = imported.read("the file", file, is_neutral);
+    for (key, entry) in entries.unwrap_or_default() {
+        imported.add_entry(&title(&entry, "name", &key), &entry, is_neutral, monitor);
     }
     imported
 }
 
-fn assert(assertion: &Value, draft: &mut Draft) -> Result<(), String> {
-    let (kind, compare) = (text(&assertion["kind"]), text(&assertion["compare"]));
-    let (target, key) = (text(&assertion["target"]), text(&assertion["key"]));
-    let unknown = || format!("the assertion `{kind} {compare} {target}`");
-    let sign = match compare.as_str() {
-        "eq" => "==",
-        "not_eq" => "!=",
-        "gt" => ">",
-        "gte" => ">=",
-        "lt" => "<",
-        "lte" => "<=",
-        _ => "",
+fn monitor(monitor: Monitor) -> Result<Draft, String> {
+    let request = monitor.request;
+    let mut draft = match monitor.kind.trim().to_lowercase().as_str() {
+        "http" => http(request),
+        "tcp" => Draft::new(Kind::Tcp, &host_and_port(&request.host, &request.port)),
+        other => return Err(unknown_type("kind", other)),
     };
-    match (kind.as_str(), compare.as_str()) {
-        ("statusCode", "eq") => {
-            draft.set("expect.status", json!([target]));
-        }
-        ("statusCode", _) if !sign.is_empty() && target.parse::<u16>().is_ok() => {
-            // The default allows only 2xx.
-            draft.set("expect.status", json!(["100-599"]));
-            draft.push("assert", &format!("response.status {sign} {target}"));
-        }
-        ("textBody", "contains") => {
-            draft.set("expect.body", target);
-        }
-        ("textBody", "not_contains") => {
-            draft.set("expect.body_without", target);
-        }
-        ("header", "eq" | "not_eq") => {
-            draft.push(
-                "assert",
-                &format!("response.headers[{}] {sign} {}", json!(key), json!(target)),
-            );
-        }
-        ("header", "contains") => {
-            draft.push(
-                "assert",
-                &format!("response.headers[{}].contains({})", json!(key), json!(target)),
-            );
-        }
-        _ => return Err(unknown()),
+    let millis = |ms: u32| (ms > 0).then(|| Span::from_millis(ms.into()));
+    draft.set_periods(monitor.frequency, millis(monitor.timeout).map(Period::Known));
+    draft.spec.warn.latency = millis(monitor.degraded_after);
+    draft.spec.enabled = monitor.active;
+    if let Some(retries) = monitor.retry {
+        draft.spec.policy.fail_after = retries.saturating_add(1);
     }
-    Ok(())
+    let is_http = draft.spec.kind == Kind::Http;
+    if is_http && monitor.assertions.iter().any(|assertion| assertion.status().is_some()) {
+        // The default allows only 2xx.
+        draft.spec.expect.status = vec![ANY_STATUS];
+    }
+    for assertion in &monitor.assertions {
+        if !is_http || assertion.add_to(&mut draft).is_none() {
+            let Assertion { kind, compare, target, .. } = assertion;
+            draft.leave_out(format!("the assertion `{kind} {compare} {target}`"));
+        }
+    }
+    if !monitor.regions.is_empty() {
+        draft.leave_out("its regions: all your regions check it");
+    }
+    Ok(draft)
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
+fn http(request: Request) -> Draft {
+    let mut draft = Draft::new(Kind::Http, &request.url);
+    let http = &mut draft.spec.http;
+    (http.method, http.headers, http.body) = (request.method, request.headers, request.body);
+    if request.follow_redirects == Some(false) {
+        http.redirects = 0;
+    }
+    draft
+}
 
-    #[test]
-    fn a_monitor_of_its_documentation_is_carried_over() {
-        let file = r#"
-"test-monitor":
-  active: true
-  assertions:
-    - { compare: eq, kind: statusCode, target: 200 }
-    - { compare: empty, kind: header, key: X-Debug, target: "" }
-  frequency: 10m
-  kind: http
-  name: Test Monitor
-  regions: [iad, ams]
-  request: { headers: { User-Agent: OpenStatus }, method: GET, url: "https://example.com" }
-  retry: 3
-"#;
-        let imported = read(&serde_saphyr::from_str(file).expect("YAML"));
-        let expected = json!({
-            "kind": "Monitor", "name": "test-monitor", "target": "https://example.com", "interval": "10m",
-            "http": { "method": "GET", "headers": { "User-Agent": "OpenStatus" } },
-            "expect": { "status": ["200"] }, "policy": { "fail_after": 4 },
-        });
-        assert_eq!(Value::Object(imported.monitors[0].clone()), expected);
-        let left: Vec<&str> = imported.left_out.iter().map(|(_, what)| what.as_str()).collect();
-        assert_eq!(
-            left,
-            ["the assertion `header empty `", "its regions: all your regions check it"]
-        );
+impl Assertion {
+    fn sign(&self) -> Option<&'static str> {
+        SIGNS.iter().find(|(word, _)| *word == self.compare).map(|(_, sign)| *sign)
+    }
+
+    /// The operator and the number of a comparison of the status.
+    fn status(&self) -> Option<(&'static str, u16)> {
+        let number = self.target.trim().parse().ok().filter(|_| self.kind == "statusCode")?;
+        Some((self.sign()?, number))
+    }
+
+    /// `None` if it cannot be converted.
+    fn add_to(&self, draft: &mut Draft) -> Option<()> {
+        let header = format!("response.headers[{}]", json!(self.key));
+        let target = json!(self.target);
+        match (self.kind.as_str(), self.compare.as_str()) {
+            ("statusCode", _) => match self.status()? {
+                ("==", code) => draft.narrow_status(&[StatusRange { first: code, last: code }]),
+                (sign, code) => draft.spec.assert.push(format!("response.status {sign} {code}")),
+            },
+            ("textBody", "contains") => draft.expect_text(&self.target, true),
+            ("textBody", "not_contains") => draft.expect_text(&self.target, false),
+            ("header", "eq" | "not_eq") => {
+                draft.spec.assert.push(format!("{header} {} {target}", self.sign()?));
+            }
+            ("header", "contains") => {
+                draft.spec.assert.push(format!("{header}.contains({target})"))
+            }
+            _ => return None,
+        }
+        Some(())
     }
 }

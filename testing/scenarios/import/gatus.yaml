@@ -27,3 +27,6 @@ endpoints:
   - { name: database, url: "tcp://db.example.com:5432", conditions: ["[CONNECTED] == true"] }
   - { name: mail, url: "starttls://mail.example.com:587", conditions: ["[CERTIFICATE_EXPIRATION] > 48h"] }
   - { name: shell, url: "ssh://jump.example.com:22", conditions: ["[CONNECTED] == true"] }
+  - { name: prices, url: "wss://shop.example.com/prices", body: EUR, conditions: ["[BODY] == pat(*EUR*)"] }
+  - { name: cart, url: "grpcs://cart.example.com:443", conditions: ["[BODY].status == SERVING"] }
+  - { name: game, url: "udp://game.example.com:27015", body: status, conditions: ["[CONNECTED] == true"] }

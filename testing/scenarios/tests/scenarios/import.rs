@@ -7,21 +7,20 @@ use std::path::{Path, PathBuf};
 const FILES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/import");
 /// The command with its files; how many monitors come of them; what is left out.
 const PROGRAMS: [(&str, &[&str], usize, &[&str]); 4] = [
+    ("gatus", &["gatus.yaml"], 9, &["[DOMAIN_EXPIRATION] > 720h", "its alerts", "alerting"]),
     (
-        "gatus",
-        &["gatus.yaml"],
-        5,
-        &["[DOMAIN_EXPIRATION] > 720h", "its alerts", "ssh://jump.example.com:22", "alerting"],
+        "openstatus",
+        &["openstatus.yaml"],
+        2,
+        &["textBody not_empty", "its regions", "`description`"],
     ),
-    ("openstatus", &["openstatus.yaml"], 2, &["textBody not_empty", "its regions"]),
     (
         "blackbox",
         &["blackbox.yml", "prometheus.yml"],
         5,
         &[
-            "`fail_if_header_matches`",
+            "`http.fail_if_header_matches`",
             "`Host`",
-            "`fail_if_header_matches`",
             "`Host`",
             "parts of what it received",
             "`file_sd_configs`",
@@ -30,8 +29,8 @@ const PROGRAMS: [(&str, &[&str], usize, &[&str]); 4] = [
     (
         "uptime-kuma",
         &["uptime-kuma.json"],
-        4,
-        &["which notifications", "`docker`", "a notification"],
+        6,
+        &["which notifications", "a group", "`docker`", "a notification"],
     ),
 ];
 

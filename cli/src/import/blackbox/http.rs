@@ -1,0 +1,114 @@
+//! The probers `http` and `websocket` of blackbox_exporter.
+
+use super::dialogue::{self, Exchange};
+use super::module::{IpProtocol, TlsConfig, family};
+use crate::import::draft::Draft;
+use crate::import::loose;
+use hyperverge_protocol::monitor::{Auth, Basic, Kind, Method, StatusRange};
+use serde::Deserialize;
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(super) struct Http {
+    preferred_ip_protocol: Option<IpProtocol>,
+    ip_protocol_fallback: Option<bool>,
+    tls_config: TlsConfig,
+    method: Method,
+    headers: BTreeMap<String, String>,
+    http_headers: BTreeMap<String, Header>,
+    body: Option<String>,
+    basic_auth: Option<BasicAuth>,
+    follow_redirects: Option<bool>,
+    proxy_url: Option<String>,
+    valid_status_codes: Vec<StatusRange>,
+    fail_if_body_not_matches_regexp: Vec<String>,
+    fail_if_body_matches_regexp: Vec<String>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(super) struct Websocket {
+    preferred_ip_protocol: Option<IpProtocol>,
+    ip_protocol_fallback: Option<bool>,
+    http_config: HttpConfig,
+    /// Each is a text, or a [`Header`].
+    headers: BTreeMap<String, Value>,
+    query_response: Vec<Exchange>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct HttpConfig {
+    tls_config: TlsConfig,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Header {
+    values: Vec<String>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct BasicAuth {
+    username: String,
+    password: String,
+}
+
+impl Http {
+    pub(super) fn convert(&self, target: &str) -> Draft {
+        let scheme = if target.contains("://") { "" } else { "http://" };
+        let mut draft = Draft::new(Kind::Http, &format!("{scheme}{target}"));
+        self.tls_config.add_to(&mut draft);
+        let spec = &mut draft.spec;
+        spec.network.family = family(self.preferred_ip_protocol, self.ip_protocol_fallback);
+        spec.http.method = self.method;
+        spec.http.headers.clone_from(&self.headers);
+        spec.http.headers.extend(joined(&self.http_headers));
+        spec.http.body.clone_from(&self.body);
+        spec.http.proxy.clone_from(&self.proxy_url);
+        spec.http.auth = self.basic_auth.as_ref().map(|BasicAuth { username, password }| {
+            Auth::Basic(Basic { username: username.clone(), password: password.clone() })
+        });
+        if self.follow_redirects == Some(false) {
+            spec.http.redirects = 0;
+        }
+        if !self.valid_status_codes.is_empty() {
+            spec.expect.status.clone_from(&self.valid_status_codes);
+        }
+        for (not, patterns) in
+            [("", &self.fail_if_body_not_matches_regexp), ("!", &self.fail_if_body_matches_regexp)]
+        {
+            let assertion = |pattern| format!("{not}response.body.matches({})", json!(pattern));
+            spec.assert.extend(patterns.iter().map(assertion));
+        }
+        draft
+    }
+}
+
+impl Websocket {
+    pub(super) fn convert(&self, target: &str) -> Draft {
+        let mut draft = Draft::new(Kind::Websocket, target);
+        draft.spec.network.family = family(self.preferred_ip_protocol, self.ip_protocol_fallback);
+        for (name, header) in &self.headers {
+            let values = if header.is_object() { &header["values"] } else { header };
+            match loose::plain::<Vec<String>>(values).filter(|values| !values.is_empty()) {
+                Some(values) => {
+                    drop(draft.spec.websocket.headers.insert(name.clone(), values.join(", ")))
+                }
+                None => draft.leave_out(format!("the header `{name}`, which has no plain value")),
+            }
+        }
+        self.http_config.tls_config.add_to(&mut draft);
+        dialogue::add_messages(&self.query_response, &mut draft);
+        draft
+    }
+}
+
+/// The headers that have values in the file itself, each on one line.
+fn joined(headers: &BTreeMap<String, Header>) -> impl Iterator<Item = (String, String)> {
+    let plain = headers.iter().filter(|(_, header)| !header.values.is_empty());
+    plain.map(|(name, header)| (name.clone(), header.values.join(", ")))
+}

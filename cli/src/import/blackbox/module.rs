@@ -1,0 +1,182 @@
+//! A module of blackbox_exporter, and its probers other than `http` and `websocket`.
+
+use super::dialogue::{self, Exchange};
+use super::http::{Http, Websocket};
+use crate::import::draft::{Draft, Period, host_and_port, unknown_type};
+use crate::import::loose;
+use hyperverge_protocol::egress::parse_endpoint;
+use hyperverge_protocol::monitor::{DnsTransport, Family, Kind, RecordType};
+use serde::Deserialize;
+use serde_json::Value;
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(super) struct Module {
+    prober: String,
+    pub(super) timeout: Option<Period>,
+    http: Http,
+    websocket: Websocket,
+    tcp: Tcp,
+    icmp: Icmp,
+    dns: Dns,
+    grpc: Grpc,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Tcp {
+    preferred_ip_protocol: Option<IpProtocol>,
+    ip_protocol_fallback: Option<bool>,
+    tls: bool,
+    tls_config: TlsConfig,
+    query_response: Vec<Exchange>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Icmp {
+    preferred_ip_protocol: Option<IpProtocol>,
+    ip_protocol_fallback: Option<bool>,
+    ttl: u8,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Dns {
+    preferred_ip_protocol: Option<IpProtocol>,
+    ip_protocol_fallback: Option<bool>,
+    query_name: String,
+    query_type: RecordType,
+    transport_protocol: DnsTransport,
+    valid_rcodes: Vec<String>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Grpc {
+    preferred_ip_protocol: Option<IpProtocol>,
+    ip_protocol_fallback: Option<bool>,
+    service: Option<String>,
+    tls: bool,
+    tls_config: TlsConfig,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(super) struct TlsConfig {
+    insecure_skip_verify: bool,
+    server_name: Option<String>,
+}
+
+#[derive(Clone, Copy, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(super) enum IpProtocol {
+    Ip4,
+    Ip6,
+}
+
+/// Whether an option that is not converted has its default value.
+pub(super) fn is_neutral(key: &str, value: &Value) -> bool {
+    match key {
+        "enable_http2" | "recursion_desired" | "follow_redirects" => {
+            loose::plain(value) == Some(true)
+        }
+        "query_class" => value == "IN",
+        "dns_over_tls"
+        | "dont_fragment"
+        | "enable_http3"
+        | "fail_if_not_ssl"
+        | "fail_if_ssl"
+        | "no_follow_redirects"
+        | "proxy_from_environment"
+        | "skip_resolve_phase_with_proxy" => loose::plain(value) == Some(false),
+        _ => false,
+    }
+}
+
+/// A check has no preference, so the family is set only where the exporter has no fallback.
+pub(super) fn family(preferred: Option<IpProtocol>, fallback: Option<bool>) -> Family {
+    match (preferred, fallback) {
+        (Some(IpProtocol::Ip4), Some(false)) => Family::Ipv4,
+        (Some(IpProtocol::Ip6), Some(false)) => Family::Ipv6,
+        _ => Family::Any,
+    }
+}
+
+impl Module {
+    pub(super) fn convert(&self, target: &str) -> Result<Draft, String> {
+        match self.prober.trim().to_lowercase().as_str() {
+            "http" => Ok(self.http.convert(target)),
+            "websocket" => Ok(self.websocket.convert(target)),
+            "tcp" => self.tcp.convert(target),
+            "icmp" => Ok(self.icmp.convert(target)),
+            "dns" => Ok(self.dns.convert(target)),
+            "grpc" => Ok(self.grpc.convert(target)),
+            other => Err(unknown_type("prober", other)),
+        }
+    }
+}
+
+impl TlsConfig {
+    pub(super) fn add_to(&self, draft: &mut Draft) {
+        if self.insecure_skip_verify {
+            draft.skip_verification();
+        }
+        match (&self.server_name, draft.spec.kind) {
+            (Some(_), Kind::Http) => draft.leave_out("the option `http.tls_config.server_name`"),
+            (name, _) => draft.spec.tls.server_name.clone_from(name),
+        }
+    }
+}
+
+impl Tcp {
+    fn convert(&self, target: &str) -> Result<Draft, String> {
+        let mut draft = Draft::new(Kind::Tcp, target);
+        draft.spec.network.family = family(self.preferred_ip_protocol, self.ip_protocol_fallback);
+        draft.spec.tcp.tls = self.tls;
+        draft.spec.tcp.steps = dialogue::steps(&self.query_response)?;
+        self.tls_config.add_to(&mut draft);
+        Ok(draft)
+    }
+}
+
+impl Icmp {
+    fn convert(&self, target: &str) -> Draft {
+        let mut draft = Draft::new(Kind::Icmp, target);
+        draft.spec.network.family = family(self.preferred_ip_protocol, self.ip_protocol_fallback);
+        draft.spec.icmp.ttl = Some(self.ttl).filter(|ttl| *ttl > 0);
+        draft
+    }
+}
+
+impl Dns {
+    /// The target of this prober is the name server.
+    fn convert(&self, server: &str) -> Draft {
+        let mut draft = Draft::new(Kind::Dns, &self.query_name);
+        let spec = &mut draft.spec;
+        spec.network.family = family(self.preferred_ip_protocol, self.ip_protocol_fallback);
+        spec.dns.server = Some(server.to_owned());
+        spec.dns.record = self.query_type;
+        spec.dns.transport = self.transport_protocol;
+        spec.expect.rcode.clone_from(&self.valid_rcodes);
+        draft
+    }
+}
+
+impl Grpc {
+    fn convert(&self, target: &str) -> Draft {
+        // The exporter ignores a scheme, and has the default ports of HTTP.
+        let host = target.split_once("://").map_or(target, |(_, host)| host.trim_end_matches('/'));
+        let port = match parse_endpoint(host).is_ok_and(|host| host.port.is_none()) {
+            true if self.tls => "443",
+            true => "80",
+            false => "",
+        };
+        let mut draft = Draft::new(Kind::Grpc, &host_and_port(host, port));
+        draft.spec.network.family = family(self.preferred_ip_protocol, self.ip_protocol_fallback);
+        draft.spec.grpc.tls = self.tls;
+        draft.spec.grpc.service.clone_from(&self.service);
+        self.tls_config.add_to(&mut draft);
+        draft
+    }
+}

@@ -1,0 +1,121 @@
+//! A monitor while its format's module builds it.
+
+use hyperverge_protocol::duration::{self, Span};
+use hyperverge_protocol::monitor::{Kind, MonitorSpec, StatusRange};
+use serde::Deserialize;
+use serde_json::json;
+use std::collections::BTreeMap;
+
+pub(super) const ANY_STATUS: StatusRange = StatusRange { first: 100, last: 599 };
+
+/// A monitor that may still break rules.
+#[derive(Debug)]
+pub(super) struct Draft {
+    /// Its name is set when it is added to the others.
+    pub(super) spec: MonitorSpec,
+    /// What could not be converted.
+    pub(super) left_out: Vec<String>,
+    /// Fields that the file gets as `${NAME}`, although their type is not text.
+    pub(super) variables: BTreeMap<&'static str, String>,
+}
+
+/// A duration of a format. A number without a unit means seconds.
+#[derive(Debug, Clone, Deserialize)]
+#[serde(untagged, expecting = "must be a duration such as 30s")]
+pub(super) enum Period {
+    Known(#[serde(deserialize_with = "duration::seconds")] Span),
+    Variable(#[serde(deserialize_with = "variable")] String),
+}
+
+fn variable<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<String, D::Error> {
+    let text = Some(String::deserialize(deserializer)?).filter(|text| has_variable(text));
+    text.ok_or_else(|| serde::de::Error::custom("has no variable"))
+}
+
+/// Whether `apply` puts an environment variable into the text.
+pub(super) fn has_variable(text: &str) -> bool {
+    text.contains("${")
+}
+
+impl Draft {
+    pub(super) fn new(kind: Kind, target: &str) -> Self {
+        let least = json!({ "name": "monitor", "kind": kind, "target": target });
+        let spec = serde_json::from_value(least).expect("all other fields have defaults");
+        Self { spec, left_out: Vec::new(), variables: BTreeMap::new() }
+    }
+
+    pub(super) fn leave_out(&mut self, what: impl Into<String>) {
+        self.left_out.push(what.into());
+    }
+
+    /// Leaves out something without which the check may fail for a healthy target.
+    pub(super) fn pause(&mut self, what: &str) {
+        self.spec.enabled = false;
+        self.leave_out(format!("{what}. The monitor is paused"));
+    }
+
+    /// Sets interval and timeout. The formats read 0 as their default.
+    pub(super) fn set_periods(&mut self, interval: Option<Period>, timeout: Option<Period>) {
+        let mut known = |field, period| match period? {
+            Period::Known(span) => Some(span).filter(|span| !span.0.is_zero()),
+            Period::Variable(text) => {
+                self.variables.insert(field, text);
+                None
+            }
+        };
+        self.spec.interval = known("interval", interval).unwrap_or(self.spec.interval);
+        self.spec.timeout = known("timeout", timeout);
+    }
+
+    /// Accepts any certificate.
+    pub(super) fn skip_verification(&mut self) {
+        match self.spec.kind {
+            Kind::Http => self.spec.http.verify = false,
+            _ => self.spec.tls.verify = false,
+        }
+    }
+
+    /// Keeps those expected statuses that are also in `allowed`.
+    pub(super) fn narrow_status(&mut self, allowed: &[StatusRange]) {
+        let shared = |one: &StatusRange, other: &StatusRange| {
+            let (first, last) = (one.first.max(other.first), one.last.min(other.last));
+            (first <= last).then_some(StatusRange { first, last })
+        };
+        let status = &mut self.spec.expect.status;
+        let each = |one| allowed.iter().filter_map(move |other| shared(one, other));
+        *status = status.iter().flat_map(each).collect();
+    }
+
+    /// Expects the body to contain a text, or not to. Each further text becomes an assertion.
+    pub(super) fn expect_text(&mut self, text: &str, is_wanted: bool) {
+        let (field, not) = match is_wanted {
+            true => (&mut self.spec.expect.body, ""),
+            false => (&mut self.spec.expect.body_without, "!"),
+        };
+        match field {
+            _ if text.is_empty() => {}
+            None => *field = Some(text.to_owned()),
+            Some(_) => {
+                self.spec.assert.push(format!("{not}response.body.contains({})", json!(text)))
+            }
+        }
+    }
+}
+
+/// Says why a type of check is not imported. `what` is the format's word for "type".
+pub(super) fn unknown_type(what: &str, word: &str) -> String {
+    match Kind::ALL.into_iter().map(Kind::as_str).find(|kind| kind.eq_ignore_ascii_case(word)) {
+        _ if word.is_empty() => format!("it has no {what}"),
+        Some(kind) => format!("the {what} `{word}`: write a monitor with `type: {kind}`"),
+        None => format!("HyperVerge has no check of the {what} `{word}`"),
+    }
+}
+
+/// Joins a host and a port, which may be empty.
+pub(super) fn host_and_port(host: &str, port: &str) -> String {
+    match (host.trim(), port.trim()) {
+        (host, "") => host.to_owned(),
+        (host, port) if host.parse::<std::net::Ipv6Addr>().is_ok() => format!("[{host}]:{port}"),
+        (host, port) => format!("{host}:{port}"),
+    }
+}

@@ -1,0 +1,51 @@
+//! Reads the file of another program.
+
+use anyhow::{Context, Result};
+use serde_json::Value;
+use std::path::Path;
+
+/// The mark before base64 text that a file marks as binary data.
+pub(super) const BINARY: &str = "yaml-binary:";
+/// The largest file, in bytes.
+const BYTES: u64 = 512 * 1024 * 1024;
+
+/// Reads a YAML or JSON file, in any of the usual encodings.
+pub(super) fn document(path: &Path) -> Result<Value> {
+    let name = path.display();
+    let size = std::fs::metadata(path).with_context(|| format!("reading {name}"))?.len();
+    anyhow::ensure!(size <= BYTES, "{name} is longer than {BYTES} bytes");
+    let text = decoded(&std::fs::read(path).with_context(|| format!("reading {name}"))?);
+    // A JSON value cannot hold bytes, so they stay base64 text with a mark.
+    let text = text.replace("!!binary ", BINARY);
+    let options = serde_saphyr::options! { strict_booleans: true };
+    serde_saphyr::from_str_with_options(&text, options)
+        .map_err(|error| anyhow::anyhow!("{name} is neither YAML nor JSON: {error}"))
+}
+
+/// Decodes UTF-8, or UTF-16 with a byte order mark, as some Windows programs write it.
+fn decoded(bytes: &[u8]) -> String {
+    let wide = |read: fn([u8; 2]) -> u16| {
+        let units: Vec<u16> =
+            bytes[2..].chunks_exact(2).map(|pair| read([pair[0], pair[1]])).collect();
+        String::from_utf16_lossy(&units)
+    };
+    match bytes {
+        [0xff, 0xfe, ..] => wide(u16::from_le_bytes),
+        [0xfe, 0xff, ..] => wide(u16::from_be_bytes),
+        [0xef, 0xbb, 0xbf, rest @ ..] => String::from_utf8_lossy(rest).into_owned(),
+        _ => String::from_utf8_lossy(bytes).into_owned(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn files_are_read_as_windows_saves_them() {
+        let yaml = "a: \"ü\"\r\n";
+        let wide: Vec<u8> = yaml.encode_utf16().flat_map(u16::to_le_bytes).collect();
+        assert_eq!(decoded(&[&[0xff, 0xfe], wide.as_slice()].concat()), yaml);
+        assert_eq!(decoded(&[b"\xef\xbb\xbf", yaml.as_bytes()].concat()), yaml);
+    }
+}

@@ -1,0 +1,116 @@
+//! The result of an import: valid monitors with names of their own, and what was left out.
+
+use super::draft::Draft;
+use super::loose::{self, IsNeutral};
+use super::resource::StatusPage;
+use super::valid;
+use serde::de::DeserializeOwned;
+use serde_json::Value;
+use std::collections::BTreeSet;
+
+/// The longest name, in characters. It leaves room for a number.
+const NAME_CHARS: usize = 58;
+
+#[derive(Debug, Default)]
+pub(super) struct Imported {
+    pub(super) monitors: Vec<Draft>,
+    pub(super) pages: Vec<StatusPage>,
+    /// What could not be converted: the name of its monitor or section, and what it is.
+    pub(super) left_out: Vec<(String, String)>,
+    names: BTreeSet<String>,
+}
+
+impl Imported {
+    pub(super) fn leave_out(&mut self, whose: &str, what: impl Into<String>) {
+        self.left_out.push((whose.to_owned(), what.into()));
+    }
+
+    /// Reads a section of a file. Reports its error, or the keys that are left over.
+    pub(super) fn read<T: DeserializeOwned>(
+        &mut self,
+        whose: &str,
+        section: &Value,
+        is_neutral: IsNeutral,
+    ) -> Option<T> {
+        let (read, report) = match loose::read(section, is_neutral) {
+            Ok((read, left_over)) => (Some(read), left_over),
+            Err(why) => (None, vec![why]),
+        };
+        report.into_iter().for_each(|what| self.leave_out(whose, what));
+        read
+    }
+
+    /// Reads an entry, converts it and adds its monitor, as [`Self::add`] does.
+    pub(super) fn add_entry<T: DeserializeOwned>(
+        &mut self,
+        title: &str,
+        entry: &Value,
+        is_neutral: IsNeutral,
+        convert: fn(T) -> Result<Draft, String>,
+    ) -> Option<String> {
+        let draft = loose::read(entry, is_neutral).and_then(|(entry, left_over)| {
+            let mut draft = convert(entry)?;
+            draft.left_out.extend(left_over);
+            Ok(draft)
+        });
+        self.add(title, draft)
+    }
+
+    /// Adds a monitor, or reports why not. Returns its name, which gets a number if it is taken.
+    pub(super) fn add(&mut self, title: &str, draft: Result<Draft, String>) -> Option<String> {
+        let draft = draft.and_then(|mut draft| valid::make(&mut draft).map(|()| draft));
+        let mut draft = draft.map_err(|why| self.leave_out(title, why)).ok()?;
+        draft.left_out.drain(..).for_each(|what| self.leave_out(title, what));
+        let name = unique(&slug(title), '-', &mut self.names);
+        draft.spec.name.clone_from(&name);
+        self.monitors.push(draft);
+        Some(name)
+    }
+}
+
+/// Adds `name` to `taken`, with a number after `gap` if it is there already.
+pub(super) fn unique(name: &str, gap: char, taken: &mut BTreeSet<String>) -> String {
+    let (mut unique, mut number) = (name.to_owned(), 1);
+    while !taken.insert(unique.clone()) {
+        number += 1;
+        unique = format!("{name}{gap}{number}");
+    }
+    unique
+}
+
+/// The text at `key`, or else `fallback`. It names an entry even if the rest cannot be read.
+pub(super) fn title(entry: &Value, key: &str, fallback: &str) -> String {
+    loose::plain::<Option<String>>(&entry[key]).flatten().unwrap_or_else(|| fallback.to_owned())
+}
+
+/// Converts a name to the form that the control plane accepts.
+pub(super) fn slug(text: &str) -> String {
+    let lower = any_ascii::any_ascii(text).to_lowercase();
+    let words = lower.split(|c: char| !c.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
+    let name: String = words.collect::<Vec<_>>().join("-").chars().take(NAME_CHARS).collect();
+    let name = name.trim_matches('-');
+    if name.is_empty() { "monitor".to_owned() } else { name.to_owned() }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use hyperverge_protocol::monitor::Kind;
+
+    #[test]
+    fn names_are_spelt_in_latin_letters() {
+        assert_eq!(slug("Käse-Shop (EU)"), "kase-shop-eu");
+        assert_eq!(slug("магазин"), "magazin");
+        assert_eq!(slug("🧀"), "cheese");
+        assert_eq!(slug("…"), "monitor");
+    }
+
+    #[test]
+    fn two_monitors_of_one_name_get_names_of_their_own() {
+        let mut imported = Imported::default();
+        for name in ["my-shop", "my-shop-2", "my-shop-3"] {
+            let draft = Draft::new(Kind::Http, "https://a.example");
+            assert_eq!(imported.add("My Shop!", Ok(draft)).as_deref(), Some(name));
+        }
+    }
+}

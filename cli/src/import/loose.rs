@@ -1,0 +1,191 @@
+//! Reads a struct from what another program or a person wrote, and lists the keys left over.
+//!
+//! | a field of the type | also takes |
+//! |---|---|
+//! | any | null, `""`, `[]` and `{}`, which mean that it is absent |
+//! | text | a number, `true` and `false` |
+//! | number | a number as text |
+//! | `bool` | 0 and 1, and the words of YAML 1.1, such as `yes` |
+//! | list | one value alone |
+//! | enum | its words in any case |
+//!
+//! Errors name the key and never its value, which may be a secret. Give each struct
+//! `#[serde(default)]`. `#[serde(flatten)]` hides the keys that are left over.
+
+use serde::de::value::{MapDeserializer, SeqDeserializer};
+use serde::de::{DeserializeOwned, Deserializer, Error as _, IntoDeserializer, Visitor};
+use serde_json::{Error, Value};
+use std::cell::RefCell;
+
+/// Says whether a key that is left over, with its value, changes nothing about a check.
+pub(super) type IsNeutral = fn(&str, &Value) -> bool;
+
+/// Returns the struct, and a line for each key that is left over and is not neutral.
+pub(super) fn read<T: DeserializeOwned>(
+    value: &Value,
+    is_neutral: IsNeutral,
+) -> Result<(T, Vec<String>), String> {
+    let log = RefCell::default();
+    let read = T::deserialize(Reader { value, path: String::new(), is_neutral, log: &log });
+    let Log { reading, left_over } = log.into_inner();
+    match read {
+        Ok(read) => Ok((read, left_over)),
+        Err(error) if reading.is_empty() => Err(format!("it {error}")),
+        Err(error) => Err(format!("`{reading}` {error}")),
+    }
+}
+
+/// Reads a value that holds no struct.
+pub(super) fn plain<T: DeserializeOwned>(value: &Value) -> Option<T> {
+    read(value, |_, _| true).ok().map(|(read, _)| read)
+}
+
+/// Whether a value means the same as an absent one.
+pub(super) fn is_empty(value: &Value) -> bool {
+    match value {
+        Value::Null => true,
+        Value::String(text) => text.is_empty(),
+        Value::Array(items) => items.is_empty(),
+        Value::Object(fields) => fields.is_empty(),
+        Value::Bool(_) | Value::Number(_) => false,
+    }
+}
+
+#[derive(Default)]
+struct Log {
+    /// The path of the value that was read last.
+    reading: String,
+    left_over: Vec<String>,
+}
+
+struct Reader<'a> {
+    value: &'a Value,
+    path: String,
+    is_neutral: IsNeutral,
+    log: &'a RefCell<Log>,
+}
+
+impl<'a> Reader<'a> {
+    fn field(&self, key: &str, value: &'a Value) -> Self {
+        let dot = if self.path.is_empty() { "" } else { "." };
+        Self { value, path: format!("{}{dot}{key}", self.path), ..*self }
+    }
+
+    fn fields(&self) -> Result<impl Iterator<Item = (&'a str, Self)>, Error> {
+        let fields = self.value.as_object();
+        if fields.is_none() && !is_empty(self.value) {
+            return Err(Error::custom("must have keys and values"));
+        }
+        let fields = fields.into_iter().flatten();
+        Ok(fields.map(|(key, value)| (key.as_str(), self.field(key, value))))
+    }
+
+    fn text(&self) -> Option<String> {
+        match self.value {
+            Value::Null => Some(String::new()),
+            Value::String(text) => Some(text.clone()),
+            Value::Bool(_) | Value::Number(_) => Some(self.value.to_string()),
+            Value::Array(_) | Value::Object(_) => None,
+        }
+    }
+
+    fn number(&self) -> Option<f64> {
+        self.text()?.trim().parse().ok().filter(|number: &f64| number.is_finite())
+    }
+
+    fn whole(&self, most: u32) -> Result<u32, Error> {
+        let fits = |number: &f64| number.fract() == 0.0 && (0.0..=most.into()).contains(number);
+        let rule = || Error::custom(format!("must be a whole number from 0 to {most}"));
+        self.number().filter(fits).map(|number| number as u32).ok_or_else(rule)
+    }
+}
+
+impl IntoDeserializer<'_, Error> for Reader<'_> {
+    type Deserializer = Self;
+
+    /// Serde calls this just before it reads a value, so an error belongs to this path.
+    fn into_deserializer(self) -> Self {
+        self.log.borrow_mut().reading.clone_from(&self.path);
+        self
+    }
+}
+
+impl<'de> Deserializer<'de> for Reader<'_> {
+    type Error = Error;
+
+    fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
+        self.value.clone().deserialize_any(visitor)
+    }
+
+    fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
+        if is_empty(self.value) { visitor.visit_none() } else { visitor.visit_some(self) }
+    }
+
+    fn deserialize_string<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
+        visitor.visit_string(self.text().ok_or_else(|| Error::custom("must be a text"))?)
+    }
+
+    fn deserialize_bool<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
+        match self.text().unwrap_or_default().trim().to_lowercase().as_str() {
+            "true" | "yes" | "on" | "y" | "1" => visitor.visit_bool(true),
+            "false" | "no" | "off" | "n" | "0" => visitor.visit_bool(false),
+            _ => Err(Error::custom("must be true or false")),
+        }
+    }
+
+    fn deserialize_u8<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
+        visitor.visit_u32(self.whole(u8::MAX.into())?)
+    }
+
+    fn deserialize_u32<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
+        visitor.visit_u32(self.whole(u32::MAX)?)
+    }
+
+    fn deserialize_f64<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
+        visitor.visit_f64(self.number().ok_or_else(|| Error::custom("must be a number"))?)
+    }
+
+    fn deserialize_enum<V: Visitor<'de>>(
+        self,
+        _: &'static str,
+        words: &'static [&'static str],
+        visitor: V,
+    ) -> Result<V::Value, Error> {
+        let text = self.text().unwrap_or_default();
+        let word = words.iter().find(|word| word.eq_ignore_ascii_case(text.trim()));
+        let rule = || Error::custom(format!("must be one of {}", words.join(", ")));
+        visitor.visit_enum(word.copied().ok_or_else(rule)?.into_deserializer())
+    }
+
+    fn deserialize_seq<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
+        let items = self.value.as_array().map_or(std::slice::from_ref(self.value), Vec::as_slice);
+        let items = items.iter().enumerate().filter(|(_, value)| !value.is_null());
+        let item = |(at, value)| Self { value, path: format!("{}[{at}]", self.path), ..self };
+        visitor.visit_seq(SeqDeserializer::new(items.map(item)))
+    }
+
+    fn deserialize_map<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
+        visitor.visit_map(MapDeserializer::new(self.fields()?))
+    }
+
+    fn deserialize_struct<V: Visitor<'de>>(
+        self,
+        _: &'static str,
+        keys: &'static [&'static str],
+        visitor: V,
+    ) -> Result<V::Value, Error> {
+        let present = self.fields()?.filter(|(_, field)| !is_empty(field.value));
+        let (known, unknown): (Vec<_>, Vec<_>) = present.partition(|(key, _)| keys.contains(key));
+        for (key, field) in unknown {
+            if !(self.is_neutral)(key, field.value) {
+                self.log.borrow_mut().left_over.push(format!("the option `{}`", field.path));
+            }
+        }
+        visitor.visit_map(MapDeserializer::new(known.into_iter()))
+    }
+
+    serde::forward_to_deserialize_any! {
+        i8 i16 i32 i64 u16 u64 f32 char str bytes byte_buf unit unit_struct newtype_struct tuple
+        tuple_struct identifier ignored_any
+    }
+}

@@ -1,0 +1,300 @@
+//! Whole files of each format, and the resources and the report that they give.
+
+use super::{Imported, blackbox, gatus, openstatus, resource, uptime_kuma};
+use hyperverge_protocol::monitor::Kind;
+use serde_json::{Value, json};
+use sqlx::sqlite::SqliteConnectOptions;
+use sqlx::{Connection, SqliteConnection};
+
+fn yaml(text: &str) -> Value {
+    let options = serde_saphyr::options! { strict_booleans: true };
+    serde_saphyr::from_str_with_options(text, options).expect("YAML")
+}
+
+/// Compares the written monitors, and the lines of the report.
+#[track_caller]
+fn assert_gives(imported: &Imported, monitors: &str, report: &[&str]) {
+    let lines = imported.left_out.iter().map(|(whose, what)| format!("{whose}: {what}"));
+    assert_eq!(lines.collect::<Vec<_>>(), report);
+    let mut expected: Vec<Value> = serde_json::from_value(yaml(monitors)).expect("a list");
+    expected.iter_mut().for_each(|monitor| monitor["kind"] = json!("Monitor"));
+    assert_eq!(imported.monitors.iter().map(resource::of).collect::<Vec<_>>(), expected);
+}
+
+/// Imports one entry of each format whose type has this word.
+fn import_type(word: &str) -> [Imported; 4] {
+    let (host, address, url) = ("a.example", "a.example:81", format!("{word}://a.example:81"));
+    let is_url = ["http", "ws", "websocket"].contains(&word);
+    let module = json!({ "prober": word, "dns": { "query_name": host } });
+    let target = if is_url {
+        "http://a.example"
+    } else if word == "icmp" {
+        host
+    } else {
+        address
+    };
+    let job = json!({ "params": { "module": "a" }, "static_configs": { "targets": target } });
+    let request = json!({ "url": url, "host": host, "port": 81 });
+    let entry = json!({
+        "name": "a", "type": word, "url": "http://a.example", "hostname": host, "port": 81,
+        "grpcUrl": address, "databaseConnectionString": url,
+    });
+    [
+        blackbox::convert(
+            &json!({ "modules": { "a": module } }),
+            &json!({ "scrape_configs": job }),
+        ),
+        gatus::convert(&json!({ "endpoints": [{ "url": url, "body": "a" }] })),
+        openstatus::convert(&json!({ "a": { "kind": word, "request": request } })),
+        uptime_kuma::convert(&json!({ "monitorList": [entry] })),
+    ]
+}
+
+#[test]
+fn no_importer_denies_a_kind_that_exists() {
+    for kind in Kind::ALL {
+        // The words of blackbox_exporter, Gatus, openstatus and Uptime Kuma, where they have one.
+        let words = match kind {
+            Kind::Http => ["http", "http", "http", "keyword"],
+            Kind::Tcp => ["tcp", "tcp", "tcp", "port"],
+            Kind::Icmp => ["icmp", "", "", "ping"],
+            Kind::Dns => ["dns", "", "", "dns"],
+            Kind::Tls => ["", "starttls", "", ""],
+            Kind::Websocket => ["websocket", "wss", "", "websocket-upgrade"],
+            Kind::Grpc => ["grpc", "grpcs", "", "grpc-keyword"],
+            Kind::Udp | Kind::Ssh => ["", kind.as_str(), "", ""],
+            Kind::Ntp | Kind::Smtp | Kind::Postgres | Kind::Mysql | Kind::Redis => {
+                ["", "", "", kind.as_str()]
+            }
+            Kind::Heartbeat => ["", "", "", "push"],
+            Kind::Imap | Kind::Flow | Kind::Domain => [""; 4],
+        };
+        for (format, word) in words.into_iter().enumerate().filter(|(_, word)| !word.is_empty()) {
+            let imported = &import_type(word)[format];
+            let kinds: Vec<Kind> = imported.monitors.iter().map(|one| one.spec.kind).collect();
+            assert_eq!(kinds, [kind], "{word} of format {format}: {:?}", imported.left_out);
+        }
+        let report = format!("{:?}", import_type(kind.as_str()).map(|one| one.left_out));
+        assert!(!report.contains("has no check"), "{report}");
+    }
+    for imported in import_type("mqtt") {
+        assert!(format!("{:?}", imported.left_out).contains("has no check"), "{imported:?}");
+    }
+}
+
+#[test]
+fn gatus_reports_bad_entries_and_left_over_keys() {
+    let file = r#"
+web: { port: 8080 }
+remote: { instances: [a] }
+endpoints:
+  - just a text
+  - { name: late, url: "https://a.example", interval: soon }
+  - { name: portless, url: "tcp://a.example" }
+  - { name: silent, url: "udp://a.example:7" }
+  - name: 404
+    url: https://a.example
+    enabled: 0
+    enabeld: false
+    interval: "30"
+    method: post
+    body: ~
+    headers: { X-Try: 1 }
+    client: { insecure: "yes", dns-resolver: "tcp://192.0.2.1:53" }
+    conditions: "[STATUS] == 404"
+"#;
+    let monitors = r#"
+- { name: "404", target: "https://a.example", enabled: false, interval: 30s, expect: { status: ["404"] },
+    http: { method: POST, headers: { X-Try: "1" }, verify: false } }
+"#;
+    let report = [
+        "the file: the option `remote`",
+        "monitor: it must have keys and values",
+        "late: `interval` must be a duration such as 30s",
+        "portless: the whole monitor: `target` must name a port, such as db.example.com:5432",
+        "silent: it sends nothing: write a `udp` monitor with a text in `udp.send`",
+        "404: the option `enabeld`",
+        "404: the option `client.dns-resolver`",
+    ];
+    assert_gives(&gatus::convert(&yaml(file)), monitors, &report);
+}
+
+#[test]
+fn gatus_keeps_variables_and_every_condition() {
+    let file = r#"
+endpoints:
+  - name: api
+    url: https://${HOST}:${PORT}/
+    interval: ${EVERY}
+    conditions: ["[STATUS] < 400", "[STATUS] >= 200", "[BODY] == pat(*a*)", "[BODY] == pat(*b*)"]
+  - { name: feed, url: "wss://a.example", body: hi, conditions: ["[BODY] == pat(*ho*)", "[IP] == 1"] }
+  - { name: rpc, url: "grpcs://a.example:443", client: { insecure: true }, conditions: ["[BODY].status == SERVING"] }
+  - { name: ping, url: "icmp://a.example", client: { insecure: true } }
+"#;
+    let monitors = r#"
+- { name: api, target: "https://${HOST}:${PORT}/", interval: "${EVERY}",
+    expect: { status: [200-399], body: a }, assert: ['response.body.contains("b")'] }
+- { name: feed, type: websocket, target: "wss://a.example", websocket: { send: hi, expect: ho } }
+- { name: rpc, type: grpc, target: "a.example:443", grpc: { tls: true }, tls: { verify: false } }
+- { name: ping, type: icmp, target: a.example }
+"#;
+    assert_gives(&gatus::convert(&yaml(file)), monitors, &["feed: the condition `[IP] == 1`"]);
+}
+
+#[test]
+fn openstatus_monitor_is_lowered_to_the_limits() {
+    let file = r#"
+shop:
+  active: true
+  assertions:
+    - { compare: eq, kind: statusCode, target: 201 }
+    - { compare: lt, kind: statusCode, target: "400" }
+    - { compare: empty, kind: header, key: X-Debug, target: "" }
+  frequency: 30s
+  timeout: "45000"
+  degradedAfter: 40000
+  kind: http
+  regions: [iad, ams]
+  request: { headers: { Connection: close }, method: GET, body: a, url: "https://a.example" }
+  retry: 3
+"#;
+    let monitors = r#"
+- { name: shop, target: "https://a.example", interval: 30s, timeout: 30s, policy: { fail_after: 4 },
+    expect: { status: ["201"] }, assert: [response.status < 400] }
+"#;
+    let report = [
+        "shop: the assertion `header empty `",
+        "shop: its regions: all your regions check it",
+        "shop: `timeout` of 45s: it is 30s instead",
+        "shop: the header `Connection`: it must not be a header that frames or routes the message",
+        "shop: its body, because a GET request has none",
+    ];
+    assert_gives(&openstatus::convert(&yaml(file)), monitors, &report);
+}
+
+#[test]
+fn blackbox_job_gives_a_monitor_for_each_target() {
+    let modules = r#"
+modules:
+  post: { prober: http, timeout: 5s, http: { method: POST, body: '{}', fail_if_ssl: true, fail_if_not_ssl: false } }
+  smtp: { prober: tcp, tcp: { query_response: [{ expect: "^220" }, { send: "QUIT\r" }] } }
+  rpc: { prober: grpc, grpc: { tls: true, service: shop.Cart } }
+  feed: { prober: websocket, websocket: { headers: { A: b }, query_response: [{ send: hi }, { expect: ho }] } }
+  hops: { prober: icmp, icmp: { ttl: 300 } }
+"#;
+    let prometheus = r#"
+global: { scrape_interval: 30s }
+scrape_configs:
+  - { job_name: node, static_configs: [{ targets: ["a.example:9100"] }] }
+  - { job_name: hops, params: { module: [hops] }, static_configs: [{ targets: [a.example] }] }
+  - job_name: web
+    params: { module: [post] }
+    static_configs: [{ targets: [https://a.example, b.example], labels: { tier: 1 } }]
+    dns_sd_configs: [{ names: [a.example] }]
+    relabel_configs:
+      - { source_labels: [__address__], target_label: __param_target }
+      - { source_labels: [tier], action: drop, regex: 2 }
+  - { job_name: mail, scrape_interval: 1m, params: { module: [smtp] }, static_configs: [{ targets: ["a.example:25"] }] }
+  - { job_name: rpc, params: { module: [rpc] }, static_configs: [{ targets: [a.example] }] }
+  - { job_name: feed, params: { module: [feed] }, static_configs: [{ targets: ["ws://a.example"] }] }
+"#;
+    let monitors = r#"
+- &web { name: web-a-example, target: "https://a.example", interval: 30s, timeout: 5s, labels: { tier: "1" },
+    http: { method: POST, body: "{}" } }
+- { <<: *web, name: web-b-example, target: "http://b.example" }
+- { name: mail-a-example-25, type: tcp, target: "a.example:25",
+    tcp: { steps: [{ expect_regex: "(?mR)^220" }, { send: "QUIT\r\n" }] } }
+- { name: rpc-a-example, type: grpc, target: "a.example:443", interval: 30s, grpc: { tls: true, service: shop.Cart } }
+- { name: feed-ws-a-example, type: websocket, target: "ws://a.example", interval: 30s,
+    websocket: { headers: { A: b }, send: hi, expect: ho } }
+"#;
+    let report = [
+        "module hops: `icmp.ttl` must be a whole number from 0 to 255",
+        "hops: the whole job: the module `hops` is missing or unreadable",
+        "web: the option `dns_sd_configs`",
+        "module post: the option `http.fail_if_ssl`",
+        "web: the option `relabel_configs[1]`",
+    ];
+    assert_gives(&blackbox::convert(&yaml(modules), &yaml(prometheus)), monitors, &report);
+}
+
+#[test]
+fn kuma_logins_and_jobs_are_converted() {
+    let file = r#"
+monitorList:
+  - { name: pg, type: postgres, databaseConnectionString: "postgres://u:p%40@a.example:5433/shop?sslmode=no-verify&x=1" }
+  - { name: my, type: mysql, databaseConnectionString: "mysql://u@a.example/shop", radiusPassword: p }
+  - { name: kv, type: redis, databaseConnectionString: "rediss://:p@[2001:db8::1]:6380/2" }
+  - { name: bad, type: redis, databaseConnectionString: "secret" }
+  - { name: mail, type: smtp, hostname: a.example, port: "465", smtpSecurity: secure, interval: "300", active: "0" }
+  - { name: rpc, type: grpc-keyword, grpcUrl: "a.example:81", grpcServiceName: Cart, grpcMethod: list, active: 1 }
+  - { name: page, type: http, url: "https://a.example", keyword: old, headers: "{", packetSize: 56 }
+  - { name: Job, type: push, interval: 86400, timeout: 48, maxretries: 1 }
+"#;
+    let monitors = r#"
+- { name: pg, type: postgres, target: "a.example:5433", tls: { verify: false },
+    login: { security: starttls, username: u, password: p@, database: shop } }
+- { name: my, type: mysql, target: a.example, login: { username: u, password: p, database: shop } }
+- { name: kv, type: redis, target: "[2001:db8::1]:6380", login: { security: tls, password: p } }
+- { name: mail, type: smtp, target: "a.example:465", login: { security: tls }, interval: 5m, enabled: false }
+- { name: rpc, type: grpc, target: "a.example:81", enabled: false }
+- { name: page, target: "https://a.example" }
+- { name: job, type: heartbeat, target: Job, interval: 1d }
+"#;
+    let report = [
+        "pg: the parameter `x` of its connection string",
+        "bad: its connection string must be a URL with a host",
+        "rpc: its call of `Cart.list`: a `grpc` check asks the health service instead. The monitor is paused",
+        "page: its headers, which are not a JSON object of texts",
+        "Job: its address for reports: the page of the new monitor shows another one",
+    ];
+    assert_gives(&uptime_kuma::convert(&yaml(file)), monitors, &report);
+}
+
+#[tokio::test]
+async fn kuma_backup_and_database_give_the_same_monitors() {
+    let monitors = r#"
+- { name: my-shop, target: "https://shop.example.com/", timeout: 48s, policy: { fail_after: 3 },
+    http: { method: POST, headers: { X-A: "1" }, auth: { basic: { username: u, password: p } } },
+    expect: { status: ["201"], body: Welcome }, warn: { certificate_days: 21 }, labels: { team: web } }
+"#;
+    let report = ["My Shop: the option `description`"];
+    let entry = json!({
+        "name": "My Shop", "type": "keyword", "url": "https://shop.example.com/", "interval": 60, "timeout": 48,
+        "maxretries": 2, "active": true, "method": "POST", "headers": "{\"X-A\": \"1\"}", "basic_auth_user": "u",
+        "basic_auth_pass": "p", "accepted_statuscodes": ["201"], "keyword": "Welcome", "expiryNotification": true,
+        "maxredirects": 10, "description": "A shop", "tags": [{ "name": "Team", "value": "web" }],
+    });
+    let backup = json!({ "version": "1.23.0", "monitorList": { "1": entry } });
+    assert_gives(&uptime_kuma::convert(&backup), monitors, &report);
+
+    let folder = tempfile::tempdir().expect("a folder");
+    let file = folder.path().join("kuma.db");
+    let options = SqliteConnectOptions::new().filename(&file).create_if_missing(true);
+    let mut connection = SqliteConnection::connect_with(&options).await.expect("a database");
+    let sql = "CREATE TABLE monitor (id INTEGER PRIMARY KEY, name, type, url, interval, timeout DOUBLE, maxretries,
+            active BOOLEAN, method, headers, basic_auth_user, basic_auth_pass, accepted_statuscodes_json, keyword,
+            expiry_notification, maxredirects, description);
+        INSERT INTO monitor VALUES (1, 'My Shop', 'keyword', 'https://shop.example.com/', 60, 48, 2, 1, 'POST',
+            '{\"X-A\": \"1\"}', 'u', 'p', '[\"201\"]', 'Welcome', 1, NULL, 'A shop');
+        CREATE TABLE tag AS SELECT 1 AS id, 'Team' AS name;
+        CREATE TABLE monitor_tag AS SELECT 1 AS monitor_id, 1 AS tag_id, 'web' AS value;
+        CREATE TABLE status_page (id INTEGER PRIMARY KEY, slug, title, published);
+        CREATE TABLE status_page_cname (id INTEGER PRIMARY KEY, status_page_id, domain);
+        CREATE TABLE \"group\" (id INTEGER PRIMARY KEY, name, weight, status_page_id);
+        CREATE TABLE monitor_group (id INTEGER PRIMARY KEY, monitor_id, group_id, weight);
+        INSERT INTO status_page VALUES (1, 'shop', 'Shop', 1);
+        INSERT INTO status_page_cname VALUES (1, 1, 'status.example.com');
+        INSERT INTO \"group\" VALUES (1, 'Later', 2, 1), (2, 'First', 1, 1);
+        INSERT INTO monitor_group VALUES (1, 1, 1, 1), (2, 1, 2, 1)";
+    sqlx::raw_sql(sql).execute(&mut connection).await.expect("filled");
+    connection.close().await.expect("closed");
+    let imported = uptime_kuma::read(&file).await.expect("read");
+    assert_gives(&imported, monitors, &report);
+    let group = |name: &str, part: &str| json!({ "name": name, "parts": [{ "name": part, "monitors": ["my-shop"] }] });
+    let page = json!({
+        "kind": "StatusPage", "name": "shop", "title": "Shop", "published": true, "host": "status.example.com",
+        "groups": [group("First", "My Shop"), group("Later", "My Shop 2")],
+    });
+    assert_eq!(json!(imported.pages), json!([page]));
+}

@@ -1,0 +1,58 @@
+//! Reads the SQLite database of Uptime Kuma in the form of a backup.
+
+use anyhow::{Context, Result};
+use serde_json::{Value, json};
+use sqlx::sqlite::{SqliteConnectOptions, SqliteRow};
+use sqlx::{Column, Connection, Row, SqliteConnection};
+use std::path::Path;
+
+const TAGS: &str = "(SELECT json_group_array(json_object('name', tag.name, 'value', monitor_tag.value))
+    FROM monitor_tag JOIN tag ON tag.id = monitor_tag.tag_id WHERE monitor_tag.monitor_id = monitor.id)";
+/// Reads status pages with their groups, and the ids of each group's monitors.
+const PAGES: &str = "SELECT json_object('name', slug, 'title', title, 'published', published,
+        'host', (SELECT domain FROM status_page_cname c WHERE c.status_page_id = p.id LIMIT 1),
+        'groups', (SELECT json_group_array(json_object('name', g.name, 'monitors',
+                (SELECT json_group_array(m.monitor_id) FROM
+                    (SELECT * FROM monitor_group ORDER BY weight, id) m WHERE m.group_id = g.id)))
+            FROM (SELECT * FROM \"group\" ORDER BY weight, id) g WHERE g.status_page_id = p.id)
+        ) AS page FROM status_page p ORDER BY id";
+
+pub(super) async fn read(path: &Path) -> Result<Value> {
+    let options = SqliteConnectOptions::new().filename(path).read_only(true);
+    let mut connection =
+        SqliteConnection::connect_with(&options).await.context("opening the database")?;
+    let mut rows = async |sql: &str| -> Result<Vec<Value>> {
+        let rows = sqlx::query(sqlx::AssertSqlSafe(sql)).fetch_all(&mut connection).await;
+        Ok(rows.context("reading the database")?.iter().map(object).collect())
+    };
+    // Older versions have fewer tables.
+    let tables = rows("SELECT name FROM sqlite_schema").await?;
+    let has = |names: &[&str]| names.iter().all(|name| tables.contains(&json!({ "name": name })));
+    anyhow::ensure!(
+        has(&["monitor"]),
+        "{} is not a database of Uptime Kuma: it has no table `monitor`",
+        path.display()
+    );
+    let tags = if has(&["tag", "monitor_tag"]) { TAGS } else { "NULL" };
+    let monitors = rows(&format!("SELECT *, {tags} AS tags FROM monitor ORDER BY id")).await?;
+    let (mut pages, mut notifications) = (Vec::<Value>::new(), Vec::new());
+    if has(&["status_page", "group", "monitor_group", "status_page_cname"]) {
+        for row in rows(PAGES).await? {
+            pages.push(serde_json::from_str(row["page"].as_str().unwrap_or_default())?);
+        }
+    }
+    if has(&["notification"]) {
+        notifications = rows("SELECT name FROM notification ORDER BY id").await?;
+    }
+    Ok(json!({ "monitorList": monitors, "notificationList": notifications, "pages": pages }))
+}
+
+/// A row with all its columns. Their number and types differ between versions.
+fn object(row: &SqliteRow) -> Value {
+    let value = |at: usize| {
+        let whole = row.try_get::<Option<i64>, _>(at).map(Value::from);
+        let number = whole.or_else(|_| row.try_get::<f64, _>(at).map(Value::from));
+        number.or_else(|_| row.try_get::<String, _>(at).map(Value::from)).unwrap_or_default()
+    };
+    row.columns().iter().map(|column| (column.name(), value(column.ordinal()))).collect()
+}

@@ -1,0 +1,96 @@
+//! Converts the monitors of Uptime Kuma that send an HTTP request.
+
+use super::entry::Entry;
+use crate::import::draft::Draft;
+use crate::import::loose;
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use hyperverge_protocol::monitor::{Auth, Basic, Kind};
+use std::collections::BTreeMap;
+
+/// Uptime Kuma's default, which becomes the default here.
+const USUAL_REDIRECTS: u32 = 10;
+/// Uptime Kuma warns 21, 14 and 7 days before a certificate expires.
+const CERTIFICATE_DAYS: u32 = 21;
+
+/// `word` is the monitor's type.
+pub(super) fn convert(entry: &Entry, word: &str) -> Result<Draft, String> {
+    let mut draft = Draft::new(Kind::Http, &entry.url);
+    draft.spec.http.headers = headers(entry, &mut draft);
+    draft.spec.http.auth = auth(entry, &mut draft);
+    let spec = &mut draft.spec;
+    spec.http.method = entry.method;
+    spec.http.body.clone_from(&entry.body);
+    spec.http.verify = !entry.ignore_tls;
+    if let Some(redirects) = entry.maxredirects.filter(|most| *most != USUAL_REDIRECTS) {
+        spec.http.redirects = u8::try_from(redirects).unwrap_or(u8::MAX);
+    }
+    if !entry.accepted_statuscodes_json.is_empty() {
+        let codes = entry.accepted_statuscodes_json.iter().flat_map(|text| text.split(','));
+        let codes: Result<_, &str> = codes.map(str::parse).collect();
+        spec.expect.status = codes.map_err(|rule| format!("each accepted status {rule}"))?;
+    }
+    if entry.expiry_notification && spec.target.starts_with("https:") {
+        spec.warn.certificate_days = Some(CERTIFICATE_DAYS);
+    }
+    let has_type = spec.http.headers.keys().any(|name| name.eq_ignore_ascii_case("content-type"));
+    if entry.body.is_some() && !has_type {
+        let encoding = entry.http_body_encoding.as_deref().unwrap_or("json");
+        draft.leave_out(format!("the type of its body, {encoding}: set the header `Content-Type`"));
+    }
+    match word {
+        // A monitor keeps its keyword when its type changes, but no longer looks for it.
+        "keyword" => draft.expect_text(&entry.keyword, !entry.invert_keyword),
+        "json-query" => draft.leave_out("its JSON query: write it in `assert`"),
+        _ => {}
+    }
+    if entry.proxy_id.is_some() {
+        draft.leave_out("its proxy: set `http.proxy`");
+    }
+    Ok(draft)
+}
+
+pub(super) fn websocket(entry: &Entry) -> Draft {
+    let mut draft = Draft::new(Kind::Websocket, &entry.url);
+    let mut headers = headers(entry, &mut draft);
+    let authorization = auth(entry, &mut draft).map(|auth| match auth {
+        Auth::Bearer(token) => format!("Bearer {token}"),
+        Auth::Basic(Basic { username, password }) | Auth::Digest(Basic { username, password }) => {
+            format!("Basic {}", STANDARD.encode(format!("{username}:{password}")))
+        }
+    });
+    for (name, value) in
+        [("Authorization", authorization), ("Sec-WebSocket-Protocol", entry.ws_subprotocol.clone())]
+    {
+        headers.extend(value.map(|value| (name.to_owned(), value)));
+    }
+    draft.spec.websocket.headers = headers;
+    draft.spec.tls.verify = !entry.ignore_tls;
+    if entry.accepted_statuscodes_json.iter().any(|code| code != "1000") {
+        draft.leave_out("its accepted close codes");
+    }
+    draft
+}
+
+fn headers(entry: &Entry, draft: &mut Draft) -> BTreeMap<String, String> {
+    loose::plain(&entry.headers).unwrap_or_else(|| {
+        draft.leave_out("its headers, which are not a JSON object of texts");
+        BTreeMap::new()
+    })
+}
+
+fn auth(entry: &Entry, draft: &mut Draft) -> Option<Auth> {
+    let (username, password) = (entry.basic_auth_user.clone(), entry.basic_auth_pass.clone());
+    match entry.auth_method.as_str() {
+        "bearer" if !entry.bearer_token.is_empty() => {
+            Some(Auth::Bearer(entry.bearer_token.clone()))
+        }
+        // Versions before the choice of a method have only the user.
+        "" | "basic" if !username.is_empty() => Some(Auth::Basic(Basic { username, password })),
+        "" | "basic" | "bearer" | "null" => None,
+        other => {
+            draft.leave_out(format!("its sign-in by `{other}`"));
+            None
+        }
+    }
+}

@@ -1,0 +1,105 @@
+//! Converts a backup or a database of Uptime Kuma.
+
+mod connection;
+mod database;
+mod entry;
+mod http;
+mod monitor;
+
+use super::file::document;
+use super::imported::{Imported, slug, title, unique};
+use super::resource::{Group, Part, StatusPage};
+use anyhow::{Context, Result};
+use serde::Deserialize;
+use serde_json::Value;
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::Read;
+use std::path::Path;
+
+const DATABASE: &[u8] = b"SQLite format 3";
+
+/// Entries are read one by one, so that a bad one does not stop the others.
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct Backup {
+    /// A list, or an object with the ids as keys.
+    monitor_list: Value,
+    notification_list: Vec<Value>,
+    /// Only a database has them.
+    pages: Vec<Value>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Page {
+    name: String,
+    title: String,
+    published: bool,
+    host: Option<String>,
+    groups: Vec<PageGroup>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct PageGroup {
+    name: String,
+    /// Their ids.
+    monitors: Vec<String>,
+}
+
+/// The title in Uptime Kuma and the name here of each monitor, by its id.
+type Names = BTreeMap<String, (String, String)>;
+
+pub(super) async fn read(path: &Path) -> Result<Imported> {
+    let mut begin = Vec::new();
+    std::fs::File::open(path)
+        .and_then(|file| file.take(DATABASE.len() as u64).read_to_end(&mut begin))
+        .with_context(|| format!("reading {}", path.display()))?;
+    Ok(convert(&if begin == DATABASE { database::read(path).await? } else { document(path)? }))
+}
+
+pub(super) fn convert(file: &Value) -> Imported {
+    let mut imported = Imported::default();
+    let read = imported.read("the file", file, |key, _| key == "version");
+    let backup: Backup = read.unwrap_or_default();
+    let entries = match backup.monitor_list {
+        Value::Null => Vec::new(),
+        Value::Array(list) => list,
+        Value::Object(by_id) => by_id.into_values().collect(),
+        other => vec![other],
+    };
+    let mut names = Names::new();
+    for entry in entries.into_iter().map(entry::with_json_parsed) {
+        let (id, title) = (title(&entry, "id", ""), title(&entry, "name", "monitor"));
+        let name = imported.add_entry(&title, &entry, entry::is_neutral, monitor::convert);
+        names.extend(name.map(|name| (id, (title, name))));
+    }
+    for channel in &backup.notification_list {
+        imported.leave_out(&title(channel, "name", ""), "a notification: create a channel for it");
+    }
+    for entry in &backup.pages {
+        let page = imported.read(&title(entry, "name", "status page"), entry, |_, _| false);
+        imported.pages.extend(page.map(|page| status_page(page, &names)));
+    }
+    imported
+}
+
+fn status_page(page: Page, names: &Names) -> StatusPage {
+    // The names of a page's parts must differ.
+    let mut taken = BTreeSet::new();
+    let mut part = |id: &String| {
+        let (title, monitor) = names.get(id)?;
+        Some(Part { name: unique(title, ' ', &mut taken), monitors: vec![monitor.clone()] })
+    };
+    let group = |PageGroup { name, monitors }| Group {
+        name,
+        parts: monitors.iter().filter_map(&mut part).collect(),
+    };
+    StatusPage {
+        name: slug(&page.name),
+        title: page.title,
+        published: page.published,
+        host: page.host,
+        groups: page.groups.into_iter().map(group).collect(),
+    }
+}

@@ -1,0 +1,105 @@
+//! Converts a monitor of Uptime Kuma: what all types share, and the small types.
+
+use super::entry::Entry;
+use super::{connection, http};
+use crate::import::draft::{Draft, host_and_port, unknown_type};
+use crate::import::imported::{slug, title};
+use hyperverge_protocol::duration::Span;
+use hyperverge_protocol::limits::{INTERVAL_MAX, TIMEOUT_MAX};
+use hyperverge_protocol::monitor::{Kind, Security};
+
+pub(super) fn convert(entry: Entry) -> Result<Draft, String> {
+    let mut draft = match entry.r#type.trim().to_lowercase().as_str() {
+        word @ ("http" | "keyword" | "json-query") => http::convert(&entry, word)?,
+        "websocket-upgrade" => http::websocket(&entry),
+        "grpc-keyword" => grpc(&entry),
+        "port" => Draft::new(Kind::Tcp, &host_and_port(&entry.hostname, &entry.port)),
+        "ping" => Draft::new(Kind::Icmp, &entry.hostname),
+        "ntp" => on_usual_port(Kind::Ntp, "123", &entry),
+        "dns" => dns(&entry),
+        "smtp" => smtp(&entry),
+        "postgres" => connection::convert(Kind::Postgres, &entry)?,
+        "mysql" => connection::convert(Kind::Mysql, &entry)?,
+        "redis" => connection::convert(Kind::Redis, &entry)?,
+        "push" => push(&entry),
+        "group" => return Err("a group: its monitors are imported without it".to_owned()),
+        other => return Err(unknown_type("type", other)),
+    };
+    let span = |seconds: f64| (seconds > 0.0).then(|| Span::from_secs(seconds.round() as u64));
+    let spec = &mut draft.spec;
+    spec.interval = span(entry.interval).unwrap_or(spec.interval);
+    spec.enabled &= entry.active.unwrap_or(true);
+    for tag in &entry.tags {
+        spec.labels.insert(slug(&title(tag, "name", "")), title(tag, "value", "yes"));
+    }
+    if spec.kind == Kind::Heartbeat {
+        spec.interval = spec.interval.min(Span(INTERVAL_MAX));
+    } else {
+        // Uptime Kuma sets the timeout to 80 % of the interval, which can exceed the limit here.
+        spec.timeout = span(entry.timeout).map(|timeout| timeout.min(Span(TIMEOUT_MAX)));
+        spec.invert = entry.upside_down;
+        if let Some(retries) = entry.maxretries {
+            spec.policy.fail_after = retries.saturating_add(1);
+        }
+    }
+    if entry.maxretries > Some(0) && ![0.0, entry.interval].contains(&entry.retry_interval) {
+        draft.leave_out("its interval between retries");
+    }
+    if entry.notifications.is_some() {
+        draft.leave_out("which notifications it uses: name channels in `notify`");
+    }
+    Ok(draft)
+}
+
+fn on_usual_port(kind: Kind, usual: &str, entry: &Entry) -> Draft {
+    let mut draft = Draft::new(kind, &entry.hostname);
+    if !["", usual].contains(&entry.port.trim()) {
+        draft.leave_out("the option `port`");
+    }
+    draft
+}
+
+fn dns(entry: &Entry) -> Draft {
+    let mut draft = on_usual_port(Kind::Dns, "53", entry);
+    // The text can list several servers. The first one is enough.
+    let server = entry.dns_resolve_server.split(',').map(str::trim).find(|one| !one.is_empty());
+    draft.spec.dns.server = server.map(str::to_owned);
+    draft.spec.dns.record = entry.dns_resolve_type;
+    draft
+}
+
+fn smtp(entry: &Entry) -> Draft {
+    // Uptime Kuma's default port is 25 with TLS too.
+    let port = if entry.port.is_empty() { "25" } else { &entry.port };
+    let mut draft = Draft::new(Kind::Smtp, &host_and_port(&entry.hostname, port));
+    draft.spec.login.security = match entry.smtp_security.as_str() {
+        "secure" => Security::Tls,
+        "starttls" => Security::Starttls,
+        _ => Security::None,
+    };
+    draft
+}
+
+/// Uptime Kuma calls any method, and a `grpc` check only that of the health service.
+fn grpc(entry: &Entry) -> Draft {
+    let mut draft = Draft::new(Kind::Grpc, &entry.grpc_url);
+    draft.spec.grpc.tls = entry.grpc_enable_tls;
+    let (service, method) = (entry.grpc_service_name.trim(), entry.grpc_method.trim());
+    if service.rsplit('.').next() == Some("Health") && method.eq_ignore_ascii_case("check") {
+        let asked = title(&entry.grpc_body, "service", "");
+        draft.spec.grpc.service = Some(asked).filter(|asked| !asked.is_empty());
+    } else {
+        let what = format!("its call of `{service}.{method}`");
+        draft.pause(&format!("{what}: a `grpc` check asks the health service instead"));
+    }
+    draft
+}
+
+fn push(entry: &Entry) -> Draft {
+    let mut draft = Draft::new(Kind::Heartbeat, &entry.name);
+    draft.leave_out("its address for reports: the page of the new monitor shows another one");
+    if entry.interval > INTERVAL_MAX.as_secs_f64() {
+        draft.leave_out("its interval of more than 24h: set `heartbeat.cron` instead");
+    }
+    draft
+}

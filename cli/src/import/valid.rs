@@ -1,0 +1,117 @@
+//! Makes a converted monitor valid, because one invalid monitor stops `apply` for all.
+//!
+//! A value beyond a limit is lowered, and a part that a monitor can do without is removed. The
+//! report names each such change. A monitor that still breaks a rule is not imported.
+
+use super::draft::{Draft, has_variable};
+use hyperverge_protocol::duration::Span;
+use hyperverge_protocol::expression::Expression;
+use hyperverge_protocol::limits;
+use hyperverge_protocol::monitor::{Method, MonitorSpec, TlsOptions};
+use hyperverge_protocol::problem::FieldProblem;
+use serde_json::json;
+
+/// `Err` has the rules that the monitor still breaks.
+pub(super) fn make(draft: &mut Draft) -> Result<(), String> {
+    lower_to_limits(draft);
+    remove_invalid_lists(draft);
+    let mut problems = draft.spec.check();
+    if !problems.is_empty() {
+        problems.iter().for_each(|problem| remove_refused(draft, problem));
+        problems = draft.spec.check();
+    }
+    problems.retain(|problem| !waits_for_variable(draft, &problem.field));
+    let rules = problems.iter().map(|one| format!("`{}` {}", one.field, one.rule));
+    match rules.collect::<Vec<_>>().join("; ") {
+        rules if rules.is_empty() => Ok(()),
+        rules => Err(format!("the whole monitor: {rules}")),
+    }
+}
+
+fn lower_to_limits(draft: &mut Draft) {
+    let Draft { spec, left_out, variables } = draft;
+    lower(&mut spec.interval, Span(limits::INTERVAL_MAX), "interval", left_out);
+    lower(&mut spec.http.redirects, limits::REDIRECTS, "http.redirects", left_out);
+    lower(&mut spec.policy.fail_after, limits::STREAK_MAX, "policy.fail_after", left_out);
+    if let Some(timeout) = &mut spec.timeout {
+        lower(timeout, spec.interval.min(Span(limits::TIMEOUT_MAX)), "timeout", left_out);
+    }
+    if variables.is_empty() {
+        // A slower check has failed already.
+        let timeout = spec.timeout();
+        spec.expect.latency.take_if(|latency| *latency > timeout);
+        spec.warn.latency.take_if(|latency| *latency > timeout);
+    }
+}
+
+fn lower<T: Ord + std::fmt::Display>(
+    value: &mut T,
+    most: T,
+    field: &str,
+    report: &mut Vec<String>,
+) {
+    if *value > most {
+        report.push(format!("`{field}` of {value}: it is {most} instead"));
+        *value = most;
+    }
+}
+
+/// Removes labels and assertions. A problem would not always name them, to keep secrets.
+fn remove_invalid_lists(draft: &mut Draft) {
+    let Draft { spec, left_out, .. } = draft;
+    let fits = |text: &str| {
+        (1..=limits::NAME_BYTES).contains(&text.len()) && !text.contains(char::is_control)
+    };
+    for (name, _) in spec.labels.extract_if(.., |name, value| !fits(name) || !fits(value)) {
+        let most = limits::NAME_BYTES;
+        left_out.push(format!("the label `{name}`: it must have 1 to {most} bytes on one line"));
+    }
+    spec.assert.retain(|source| {
+        let rule = match Expression::parse(source, spec.kind) {
+            _ if has_variable(source) => None,
+            Ok(expression) => expression.pointless().map(|rule| rule.to_string()),
+            Err(rule) => Some(rule.to_string()),
+        };
+        left_out.extend(rule.iter().map(|rule| format!("the assertion `{source}`: it {rule}")));
+        rule.is_none()
+    });
+}
+
+/// Removes the field of a problem, if the check is still of use without it.
+fn remove_refused(draft: &mut Draft, problem: &FieldProblem) {
+    if waits_for_variable(draft, &problem.field) {
+        return;
+    }
+    let MonitorSpec { http, tls, .. } = &mut draft.spec;
+    let what = match (problem.field.as_str(), problem.field.strip_prefix("http.headers.")) {
+        // Options for TLS do nothing in a check without TLS.
+        ("tls", _) => return *tls = TlsOptions::default(),
+        ("http.body", _) if matches!(http.method, Method::Get | Method::Head) => {
+            http.body = None;
+            format!("its body, because a {} request has none", http.method.as_str())
+        }
+        (_, Some(header)) => match http.headers.remove(header) {
+            Some(_) if header.eq_ignore_ascii_case("host") => HOST.to_owned(),
+            Some(_) => format!("the header `{header}`: it {}", problem.rule),
+            None => return,
+        },
+        _ => return,
+    };
+    draft.leave_out(what);
+}
+
+const HOST: &str =
+    "the header `Host`: put its name into `target`, and the address into `network.addresses`";
+
+/// Whether only `apply` can judge a field, because it needs the value of an environment variable.
+fn waits_for_variable(draft: &Draft, field: &str) -> bool {
+    if field.ends_with(".latency") {
+        return !draft.variables.is_empty();
+    }
+    let pointer = format!("/{field}").replace(['.', '['], "/").replace(']', "");
+    let spec = json!(draft.spec);
+    let text = spec.pointer(&pointer).and_then(|value| value.as_str());
+    // These rules are about the header's name or the method, and hold for every value.
+    let is_about_value = !field.starts_with("http.headers.") && field != "http.body";
+    is_about_value && text.is_some_and(has_variable)
+}
