@@ -12,13 +12,13 @@
 //! | 7 | the files differ from what is there (`diff`, `apply --dry-run`) |
 //! | 8 | the target is not up (`check`) |
 
-use crate::nouns::{
+use crate::commands::{
     AgentsCommand, ChannelsCommand, DeadLettersCommand, HoldsCommand, PeopleCommand,
     RegionsCommand, RoutesCommand, StatusPagesCommand, TokensCommand,
 };
 use crate::session::Output;
 use crate::{
-    backtest, check, client, code, demo, import, incidents, login, monitors, nouns, status,
+    backtest, check, client, code, commands, demo, import, incidents, login, monitors, status,
 };
 use clap::{CommandFactory, Parser, Subcommand};
 use std::path::PathBuf;
@@ -131,8 +131,8 @@ impl Arguments {
             Command::Regions(command) => command.run().await,
             Command::Channels(command) => command.run().await,
             Command::Routes(command) => command.run().await,
-            Command::Silences(command) => nouns::silences(command).await,
-            Command::Maintenance(command) => nouns::maintenance(command).await,
+            Command::Silences(command) => commands::silences(command).await,
+            Command::Maintenance(command) => commands::maintenance(command).await,
             Command::DeadLetters(command) => command.run().await,
             Command::StatusPages(command) => command.run().await,
             Command::People(command) => command.run().await,

@@ -2,16 +2,16 @@
 //! of its id, and print lists as tables.
 
 mod access;
+mod notifications;
 mod people;
 mod place;
 mod status_pages;
-mod told;
 
+pub use notifications::{ChannelsCommand, DeadLettersCommand, HoldsCommand, RoutesCommand};
+pub(crate) use notifications::{maintenance, silences};
 pub use people::{PeopleCommand, TokensCommand};
 pub use place::{AgentsCommand, RegionsCommand};
 pub use status_pages::StatusPagesCommand;
-pub use told::{ChannelsCommand, DeadLettersCommand, HoldsCommand, RoutesCommand};
-pub(crate) use told::{maintenance, silences};
 
 use crate::client::Client;
 use crate::print;
