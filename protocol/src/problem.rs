@@ -10,10 +10,10 @@ mod name;
 
 pub(crate) use name::shown;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 /// One broken rule.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct FieldProblem {
     /// The field, as a dotted path: `policy.fail_after`, `regions[2]`.

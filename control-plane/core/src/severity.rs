@@ -10,4 +10,11 @@ pub enum Severity {
     Warning,
     Critical,
 }
-words!(Severity, "severity", Info = "info", Warning = "warning", Critical = "critical");
+words!(
+    /// How urgent an incident is.
+    Severity,
+    "severity",
+    Info = "info",
+    Warning = "warning",
+    Critical = "critical"
+);

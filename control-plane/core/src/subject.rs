@@ -12,6 +12,7 @@ pub enum SubjectKind {
     Channel,
 }
 words!(
+    /// What an incident is about.
     SubjectKind,
     "kind of subject",
     Monitor = "monitor",

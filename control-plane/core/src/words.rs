@@ -8,9 +8,34 @@ pub struct UnknownWord {
     pub what: &'static str,
 }
 
-/// Gives a field-less enum its words: `as_str`, `Display`, `FromStr` and serde.
+/// Gives a field-less enum its words: `as_str`, `Display`, `FromStr`, serde, and a schema.
+///
+/// A doc comment before the type describes the schema. `Type as Name` gives the schema another name.
 macro_rules! words {
-    ($type:ident, $what:literal, $($variant:ident = $word:literal),+ $(,)?) => {
+    ($(#[doc = $text:literal])? $type:ident, $($rest:tt)+) => {
+        $crate::words::words!($(#[doc = $text])? $type as $type, $($rest)+);
+    };
+    (
+        $(#[doc = $text:literal])? $type:ident as $schema:ident,
+        $what:literal,
+        $($variant:ident = $word:literal),+ $(,)?
+    ) => {
+        #[cfg(feature = "openapi")]
+        impl utoipa::PartialSchema for $type {
+            fn schema() -> utoipa::openapi::RefOr<utoipa::openapi::Schema> {
+                utoipa::openapi::ObjectBuilder::new()
+                    .schema_type(utoipa::openapi::Type::String)
+                    .enum_values(Some([$($word),+]))
+                    $(.description(Some($text.trim())))?
+                    .into()
+            }
+        }
+        #[cfg(feature = "openapi")]
+        impl utoipa::ToSchema for $type {
+            fn name() -> std::borrow::Cow<'static, str> {
+                stringify!($schema).into()
+            }
+        }
         impl $type {
             /// The word in the database and in JSON.
             pub fn as_str(self) -> &'static str {

@@ -6,7 +6,8 @@
 //!
 //! To add an endpoint:
 //!
-//! 1. Write the handler, and add it to the `router()` of its resource.
+//! 1. Write the handler, and add it to the `router()` of its resource. If the command line calls it,
+//!    its request and its answer belong in `api-types/`.
 //! 2. Add a row to the matrix in `tests/api/tenancy.rs`.
 //! 3. Run `hyperverge-control-plane openapi > docs/openapi.json`.
 //!
@@ -22,7 +23,6 @@
 //! | [`problem`] | errors |
 //! | `resource` | complete handlers of simple resources |
 //! | [`returned`] | requests that repeat fields of an answer |
-//! | [`timestamp`] | times in requests and answers |
 //!
 //! Every request passes `front` (slash at the end of the path, compression), then `exchange` (request id,
 //! errors, headers, log, and `caching`), then `cors`, then `admission` (rate limit and memory), and
@@ -45,14 +45,13 @@ pub mod precondition;
 pub mod problem;
 mod resource;
 pub mod returned;
-pub mod timestamp;
 mod v1;
 mod weight;
 
 pub use documentation::{openapi, openapi_text};
 pub(crate) use front::around;
+pub use hyperverge_api_types::Timestamp;
 pub use problem::Problem;
-pub use timestamp::Timestamp;
 
 use crate::auth::access::AccessTokens;
 use crate::auth::password::Passwords;

@@ -16,6 +16,8 @@ use serde::{Deserialize, Serialize};
 use url::form_urlencoded;
 use uuid::Uuid;
 
+pub use hyperverge_api_types::Page;
+
 /// The two parameters of every list.
 #[derive(Debug, Clone, Default, Deserialize, utoipa::IntoParams)]
 #[serde(deny_unknown_fields)]
@@ -74,15 +76,11 @@ impl PageQuery {
 /// cursors are refused.
 const CURSOR_VERSION: &str = "k";
 
-/// A page of a list.
-#[derive(Debug, Serialize, utoipa::ToSchema)]
-pub struct Page<T> {
-    pub items: Vec<T>,
-    /// Send it as `cursor` to get the next page. Null on the last page.
-    pub next_cursor: Option<String>,
-}
+/// A page as the answer of a handler.
+#[derive(Debug)]
+pub struct Paged<T>(pub Page<T>);
 
-impl<T> Page<T> {
+impl<T> Paged<T> {
     /// A page with `rows`, which may have one row more than the page. `key` returns the key of an
     /// item.
     pub fn new(
@@ -96,24 +94,20 @@ impl<T> Page<T> {
         let last = rows.last().filter(|_| more);
         let next_cursor =
             last.map(|item| URL_SAFE_NO_PAD.encode(format!("{CURSOR_VERSION}{}", key(item))));
-        Ok(Self { items: rows, next_cursor })
-    }
-
-    /// A list with a single page.
-    pub fn whole(items: Vec<T>) -> Self {
-        Self { items, next_cursor: None }
+        Ok(Self(Page { items: rows, next_cursor }))
     }
 
     /// The same page with converted items.
-    pub fn map<U>(self, f: impl FnMut(T) -> U) -> Page<U> {
-        Page { items: self.items.into_iter().map(f).collect(), next_cursor: self.next_cursor }
+    pub fn map<U>(self, f: impl FnMut(T) -> U) -> Paged<U> {
+        let Page { items, next_cursor } = self.0;
+        Paged(Page { items: items.into_iter().map(f).collect(), next_cursor })
     }
 }
 
-impl<T: Serialize> IntoResponse for Page<T> {
+impl<T: Serialize> IntoResponse for Paged<T> {
     fn into_response(self) -> Response {
-        let next = self.next_cursor.clone().map(NextCursor);
-        let mut response = Json(self).into_response();
+        let next = self.0.next_cursor.clone().map(NextCursor);
+        let mut response = Json(self.0).into_response();
         if let Some(next) = next {
             // `exchange` adds the path and the other parameters of the request.
             response.extensions_mut().insert(next);
@@ -148,12 +142,12 @@ mod tests {
 
     #[test]
     fn a_cursor_leads_to_the_key_it_was_made_of() {
-        let page = Page::new(vec!["a", "b", "c"], &query(2, None), |s| (*s).to_owned());
-        let page = page.expect("a page");
+        let page = Paged::new(vec!["a", "b", "c"], &query(2, None), |s| (*s).to_owned());
+        let page = page.expect("a page").0;
         assert_eq!(page.items, ["a", "b"]);
         let next = query(2, page.next_cursor);
         assert_eq!(next.after().expect("a key"), Some("b".to_owned()));
-        let last = Page::new(vec!["c"], &next, |s| (*s).to_owned()).expect("a page");
+        let last = Paged::new(vec!["c"], &next, |s| (*s).to_owned()).expect("a page").0;
         assert_eq!(last.next_cursor, None);
     }
 

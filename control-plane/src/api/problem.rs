@@ -27,8 +27,8 @@ use crate::store::StoreError;
 use axum::response::{IntoResponse, Response};
 use http::header::{CONTENT_TYPE, RETRY_AFTER, WWW_AUTHENTICATE};
 use http::{HeaderValue, StatusCode};
+use hyperverge_api_types::ProblemBody;
 use hyperverge_protocol::problem::FieldProblem;
-use serde::Serialize;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -40,25 +40,6 @@ pub struct Problem {
     errors: Vec<FieldProblem>,
     retry_after: Option<Duration>,
     source: Option<Arc<dyn std::error::Error + Send + Sync>>,
-}
-
-/// An error (RFC 9457).
-#[derive(Debug, Serialize, utoipa::ToSchema)]
-#[schema(as = Problem)]
-pub struct ProblemBody {
-    /// The kind of error, such as `urn:hyperverge:problem:invalid`.
-    #[serde(rename = "type")]
-    pub kind: String,
-    /// The kind of error in words.
-    pub title: &'static str,
-    /// The HTTP status.
-    pub status: u16,
-    /// What happened this time.
-    pub detail: String,
-    /// The id of the request, which the server's log and the header `X-Request-Id` have too.
-    pub instance: String,
-    /// The first 100 wrong fields, each with the rule that it breaks.
-    pub errors: Vec<FieldProblem>,
 }
 
 impl Problem {
@@ -215,7 +196,7 @@ impl Problem {
         let (kind, title) = describe(self.status);
         ProblemBody {
             kind: format!("urn:hyperverge:problem:{kind}"),
-            title,
+            title: title.to_owned(),
             status: self.status.as_u16(),
             detail: self.detail.clone(),
             instance: instance.to_owned(),

@@ -4,7 +4,7 @@
 //! function with the same name here.
 
 use super::create::{Begun, Create, CreateRequest};
-use super::page::{Page, PageQuery};
+use super::page::{Page, PageQuery, Paged};
 use super::precondition::{IfMatch, etag};
 use super::returned::ClientRevision;
 use super::v1::Put;
@@ -92,14 +92,14 @@ pub(super) async fn list<V: View>(
     caller: Caller,
     query: &PageQuery,
     filter: impl FnOnce(i64) -> Vec<Value>,
-) -> Result<Page<V>, Problem> {
+) -> Result<Paged<V>, Problem> {
     let (after, limit) = (query.after_id()?, query.rows()?);
     let mut tx = api.shared.store.read().await?;
     let now = tx.now().await?;
     let rows = V::TABLE.list(&mut tx, caller.organisation, after, limit, filter(now)).await?;
-    let Page { items, next_cursor } = Page::new(rows, query, |row| row.id().to_string())?;
+    let Page { items, next_cursor } = Paged::new(rows, query, |row| row.id().to_string())?.0;
     let items = V::show(&mut Context { tx: &mut tx, caller, now }, items).await?;
-    Ok(Page { items, next_cursor })
+    Ok(Paged(Page { items, next_cursor }))
 }
 
 pub(super) async fn create<V: View>(

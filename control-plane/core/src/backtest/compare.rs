@@ -18,7 +18,15 @@ pub enum Difference {
     /// took care of it.
     Missed,
 }
-words!(Difference, "difference", Same = "same", Saved = "saved", New = "new", Missed = "missed");
+words!(
+    /// How a notification differs with the proposed policy.
+    Difference,
+    "difference",
+    Same = "same",
+    Saved = "saved",
+    New = "new",
+    Missed = "missed"
+);
 
 /// A notification of either list, or of both.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

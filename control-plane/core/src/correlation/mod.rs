@@ -38,7 +38,15 @@ pub enum RegionState {
     /// There is no data, or the results say nothing about the target.
     Unknown,
 }
-words!(RegionState, "state", Up = "up", Degraded = "degraded", Down = "down", Unknown = "unknown");
+words!(
+    /// The state of a monitor in one region.
+    RegionState as RegionHealth,
+    "state",
+    Up = "up",
+    Degraded = "degraded",
+    Down = "down",
+    Unknown = "unknown"
+);
 
 /// The state of one monitor over all its regions.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -49,7 +57,15 @@ pub enum Verdict {
     /// Too few regions have data to decide. Resolves no incident, and opens one only if it lasts.
     Unknown,
 }
-words!(Verdict, "verdict", Up = "up", Degraded = "degraded", Down = "down", Unknown = "unknown");
+words!(
+    /// The state of a monitor over all its regions.
+    Verdict,
+    "verdict",
+    Up = "up",
+    Degraded = "degraded",
+    Down = "down",
+    Unknown = "unknown"
+);
 
 /// How many regions fail.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::VariantArray)]
@@ -61,7 +77,14 @@ pub enum Scope {
     /// Every region that has data.
     Global,
 }
-words!(Scope, "scope", Local = "local", Regional = "regional", Global = "global");
+words!(
+    /// `local`: fewer regions fail than the quorum. `regional`: at least the quorum. `global`: every region with data.
+    Scope,
+    "scope",
+    Local = "local",
+    Regional = "regional",
+    Global = "global"
+);
 
 /// A monitor's policy, as numbers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Serialize, serde::Deserialize)]

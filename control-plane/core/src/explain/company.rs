@@ -12,7 +12,14 @@ pub enum Role {
     /// It depends on a monitor that is down, so its own notification waits.
     Listed,
 }
-words!(Role, "role in a group", Lead = "lead", Member = "member", Listed = "listed");
+words!(
+    /// The role of an incident in its group.
+    Role as GroupRole,
+    "role in a group",
+    Lead = "lead",
+    Member = "member",
+    Listed = "listed"
+);
 
 /// How people were notified of it. `lead`: the name of the subject that leads the group.
 pub fn in_company(role: Role, lead: &str, paged: bool) -> String {

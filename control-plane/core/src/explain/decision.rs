@@ -33,7 +33,8 @@ pub enum Replayed {
     Nobody,
 }
 words!(
-    Replayed,
+    /// Whether this version decides the same.
+    Replayed as ReplayResult,
     "result of a replay",
     Same = "same",
     Different = "different",

@@ -55,6 +55,7 @@ pub enum IncidentState {
     Resolved,
 }
 words!(
+    /// The state of an incident.
     IncidentState,
     "state of an incident",
     Open = "open",

@@ -28,6 +28,7 @@ pub enum Day {
     Sunday,
 }
 words!(
+    /// A day of the week.
     Day,
     "day of the week",
     Monday = "monday",
@@ -37,6 +38,7 @@ words!(
     Friday = "friday",
     Saturday = "saturday",
     Sunday = "sunday",
+
 );
 
 impl Day {

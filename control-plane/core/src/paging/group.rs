@@ -4,6 +4,7 @@ use super::{Cause, CauseKind, Group};
 use crate::incident::Incident;
 use crate::notification::limits::NOTICE_MEMBERS;
 use crate::notification::{NoticeGroup, NoticeMember};
+use crate::words::words;
 use std::collections::BTreeMap;
 use uuid::Uuid;
 
@@ -29,10 +30,24 @@ pub struct StoredGroup {
     pub interval_ms: i64,
 }
 
+/// A group is open until its last member resolves.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum GroupState {
+    Open,
+    Resolved,
+}
+words!(
+    /// A group is open until its last member resolves.
+    GroupState,
+    "state of a group",
+    Open = "open",
+    Resolved = "resolved"
+);
+
 impl StoredGroup {
-    /// Its state in words.
-    pub fn state(&self) -> &'static str {
-        if self.resolved_at.is_some() { "resolved" } else { "open" }
+    /// Whether it is open.
+    pub fn state(&self) -> GroupState {
+        if self.resolved_at.is_some() { GroupState::Resolved } else { GroupState::Open }
     }
 
     /// The group as the planner needs it.

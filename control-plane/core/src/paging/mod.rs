@@ -54,7 +54,7 @@ pub use changes::{
 pub use concern::{EvidenceSelector, GroupEvidence, Reach, SuppressionReason};
 pub use decide::{Surroundings, decide};
 pub use evidence::EVIDENCE_CANDIDATES;
-pub use group::{GroupMember, GroupMembers, StoredGroup};
+pub use group::{GroupMember, GroupMembers, GroupState, StoredGroup};
 pub use network::network_of;
 pub use parents::{Parent, ParentState};
 pub use recipients::{ChannelTarget, NotifiedChannels, RecipientResolver};

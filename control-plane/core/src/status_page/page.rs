@@ -58,7 +58,14 @@ pub enum PartWord {
     Up,
     Disrupted,
 }
-words!(PartWord, "state of a part", Automatic = "automatic", Up = "up", Disrupted = "disrupted");
+words!(
+    /// The state of a part of a status page.
+    PartWord,
+    "state of a part",
+    Automatic = "automatic",
+    Up = "up",
+    Disrupted = "disrupted"
+);
 
 impl StatusPage {
     pub fn parts(&self) -> impl Iterator<Item = &Part> {

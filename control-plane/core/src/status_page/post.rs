@@ -31,7 +31,13 @@ pub enum PostKind {
     Incident,
     Maintenance,
 }
-words!(PostKind, "kind of post", Incident = "incident", Maintenance = "maintenance");
+words!(
+    /// What a post is about.
+    PostKind,
+    "kind of post",
+    Incident = "incident",
+    Maintenance = "maintenance"
+);
 
 /// What somebody wrote at one moment.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -53,6 +59,7 @@ pub enum PostState {
     Over,
 }
 words!(
+    /// The state of an incident or of planned work.
     PostState,
     "state of a post",
     Planned = "planned",

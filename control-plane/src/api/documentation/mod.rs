@@ -2,13 +2,12 @@
 //! what all operations have in common.
 
 mod answers;
-pub(in crate::api) mod inputs;
 mod parameters;
 mod requests;
 mod schemas;
 
-use super::problem::ProblemBody;
 use super::v1;
+use hyperverge_api_types::ProblemBody;
 use utoipa::openapi::path::Operation;
 use utoipa::openapi::security::{Http, HttpAuthScheme, SecurityScheme};
 use utoipa::openapi::{Components, InfoBuilder, License, OpenApi, PathItem, SecurityRequirement};

@@ -1,7 +1,7 @@
 //! `GET /audit-log`: lists who changed what, or exports it as a file.
 
 use crate::api::caller::Admin;
-use crate::api::page::{Page, PageQuery};
+use crate::api::page::{Page, PageQuery, Paged};
 use crate::api::{Api, Problem, Timestamp, input::Params};
 use crate::limits::{AUDIT_EXPORT, PAGE_MAX};
 use crate::store::StoreError;
@@ -92,13 +92,13 @@ async fn list(
     State(api): State<Api>,
     Admin(caller): Admin,
     Params(query): Params<AuditQuery>,
-) -> Result<Page<EntryView>, Problem> {
+) -> Result<Paged<EntryView>, Problem> {
     let page = PageQuery { limit: query.limit, cursor: query.cursor };
     let before = page.after_id()?.unwrap_or(Uuid::max());
     let filter = filter(query.actor, query.kind, query.subject, (query.from, query.to));
     let mut tx = api.shared.store.read().await?;
     let rows = audit::page(&mut tx, caller.organisation, &filter, before, page.rows()?).await?;
-    Ok(Page::new(rows, &page, |entry| entry.id.to_string())?.map(EntryView::from))
+    Ok(Paged::new(rows, &page, |entry| entry.id.to_string())?.map(EntryView::from))
 }
 
 /// Exports the audit log as a file with at most 100,000 entries, the newest first.

@@ -1,7 +1,7 @@
 //! `GET /deliveries`: lists the notifications of all incidents.
 
 use crate::api::caller::Viewer;
-use crate::api::page::{Page, PageQuery};
+use crate::api::page::{Page, PageQuery, Paged};
 use crate::api::v1::named;
 use crate::api::{Api, Problem, Timestamp, input::Params};
 use crate::store::deliveries::{self, Delivery, DeliveryFilter};
@@ -66,7 +66,7 @@ async fn list(
     State(api): State<Api>,
     Viewer(caller): Viewer,
     Params(query): Params<DeliveriesQuery>,
-) -> Result<Page<DeliveryView>, Problem> {
+) -> Result<Paged<DeliveryView>, Problem> {
     let states = [
         ("pending", DeliveryState::Pending),
         ("delivered", DeliveryState::Delivered),
@@ -83,7 +83,7 @@ async fn list(
     let (before, rows) = (page.after_id()?, page.rows()?);
     let mut tx = api.shared.store.read().await?;
     let found = deliveries::page(&mut tx, caller.organisation, &filter, before, rows).await?;
-    Ok(Page::new(found, &page, |one| one.id.to_string())?.map(DeliveryView::from))
+    Ok(Paged::new(found, &page, |one| one.id.to_string())?.map(DeliveryView::from))
 }
 
 impl From<Delivery> for DeliveryView {

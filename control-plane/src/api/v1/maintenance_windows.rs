@@ -1,14 +1,11 @@
 //! Maintenance windows: they suppress notifications about announced work.
 
 use super::apply::{Applied, Put};
-use super::suppressions::{
-    self, Change, MatchersBody, New, RepeatsBody, Shared, SuppressionView, SuppressionsQuery,
-};
+use super::suppressions::{self, Change, New, SuppressionView, SuppressionsQuery, Schedule};
 use crate::api::caller::{Editor, Viewer};
 use crate::api::create::CreateRequest;
-use crate::api::documentation::inputs;
 use crate::api::input::{Id, JsonBody, Params};
-use crate::api::page::Page;
+use crate::api::page::{Page, Paged};
 use crate::api::precondition::IfMatch;
 use crate::api::{Api, Problem, Timestamp, resource, returned};
 use crate::store::Tx;
@@ -19,7 +16,9 @@ use axum::response::Response;
 use http::StatusCode;
 use hyperverge_control_core::notification::suppression::SuppressionKind;
 use hyperverge_control_core::people::Caller;
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
+use hyperverge_api_types as types;
+use hyperverge_api_types::inputs;
 use serde_json::Value;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
@@ -29,55 +28,21 @@ pub(super) fn router() -> OpenApiRouter<Api> {
     OpenApiRouter::default().routes(routes!(list, create)).routes(routes!(get, patch, delete))
 }
 
-/// A maintenance window. It suppresses notifications in the same way as a silence.
-#[derive(Serialize, utoipa::ToSchema)]
-#[schema(as = MaintenanceWindow)]
-struct MaintenanceWindowView {
-    /// A name for the work.
-    name: String,
-    #[serde(flatten)]
-    #[schema(inline)]
-    shared: Shared,
-    /// How the window repeats. Absent if it does not. `starts_at` and `ends_at` are those of the
-    /// first time.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(required = false)]
-    repeats: Option<RepeatsBody>,
-    /// For a repeating window: the start of the present time, or of the next one.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(required = false)]
-    next_starts_at: Option<Timestamp>,
-}
-
-impl SuppressionView for MaintenanceWindowView {
+impl SuppressionView for types::MaintenanceWindow {
     const KIND: SuppressionKind = SuppressionKind::Maintenance;
 
-    fn with_text(name: String, shared: Shared) -> Self {
-        let (repeats, next_starts_at) = (shared.repeats.clone(), shared.next_starts_at);
-        Self { name, shared, repeats, next_starts_at }
+    fn new(name: String, shared: types::Suppression, schedule: Schedule) -> Self {
+        let Schedule { repeats, next_starts_at } = schedule;
+        Self { name, shared, repeats: repeats.map(Into::into), next_starts_at }
     }
 
-    fn shared(&self) -> &Shared {
+    fn shared(&self) -> &types::Suppression {
         &self.shared
     }
-}
 
-/// A new maintenance window.
-#[derive(Deserialize, utoipa::ToSchema)]
-#[serde(deny_unknown_fields)]
-struct NewMaintenanceWindow {
-    /// A name for the work.
-    #[schema(value_type = inputs::Line)]
-    name: String,
-    matchers: MatchersBody,
-    /// The start. The default is now, which also replaces a time in the past.
-    #[serde(default)]
-    starts_at: Option<Timestamp>,
-    /// The end.
-    ends_at: Timestamp,
-    /// Repeats the window at the same local time. The first time is the next one that has not started.
-    #[serde(default)]
-    repeats: Option<RepeatsBody>,
+    fn next_starts_at(&self) -> Option<Timestamp> {
+        self.next_starts_at
+    }
 }
 
 /// The fields to change. Others keep their values.
@@ -89,15 +54,15 @@ struct MaintenanceWindowChange {
     #[schema(value_type = Option<inputs::Line>)]
     name: Option<String>,
     /// Cannot change. You can leave it out.
-    matchers: Option<MatchersBody>,
+    matchers: Option<types::Matchers>,
     /// Cannot change. You can leave it out.
     starts_at: Option<Timestamp>,
     /// Only `until` can change.
-    repeats: Option<RepeatsBody>,
+    repeats: Option<types::Repeats>,
 }
 
-impl From<NewMaintenanceWindow> for New {
-    fn from(new: NewMaintenanceWindow) -> Self {
+impl From<types::NewMaintenanceWindow> for New {
+    fn from(new: types::NewMaintenanceWindow) -> Self {
         Self {
             text: new.name,
             matchers: new.matchers,
@@ -122,39 +87,39 @@ impl From<MaintenanceWindowChange> for Change {
 
 /// Lists maintenance windows, the newest first. Ended ones are kept as long as results.
 #[utoipa::path(get, path = "/maintenance-windows", tag = "notification", operation_id = "list_maintenance_windows",
-    params(SuppressionsQuery), responses((status = 200, body = Page<MaintenanceWindowView>)))]
+    params(SuppressionsQuery), responses((status = 200, body = Page<types::MaintenanceWindow>)))]
 async fn list(
     State(api): State<Api>,
     Viewer(caller): Viewer,
     Params(query): Params<SuppressionsQuery>,
-) -> Result<Page<MaintenanceWindowView>, Problem> {
+) -> Result<Paged<types::MaintenanceWindow>, Problem> {
     suppressions::list(&api, caller, query).await
 }
 
 /// Creates a maintenance window. It applies to waiting notifications at once.
 #[utoipa::path(post, path = "/maintenance-windows", tag = "notification", operation_id = "create_maintenance_window",
     params(("Idempotency-Key" = Option<String>, Header, description = "The same key and body get the same answer for a day")),
-    request_body = NewMaintenanceWindow, responses((status = 201, body = MaintenanceWindowView)))]
+    request_body = types::NewMaintenanceWindow, responses((status = 201, body = types::MaintenanceWindow)))]
 async fn create(
     State(api): State<Api>,
     Editor(caller): Editor,
     request: CreateRequest,
     body: JsonBody,
 ) -> Result<Response, Problem> {
-    let new = body.copied(&returned::MAINTENANCE_WINDOW)?.map(NewMaintenanceWindow::into);
-    resource::create::<MaintenanceWindowView>(&api, caller, request, &body.0, new).await
+    let new = body.copied(&returned::MAINTENANCE_WINDOW)?.map(types::NewMaintenanceWindow::into);
+    resource::create::<types::MaintenanceWindow>(&api, caller, request, &body.0, new).await
 }
 
 /// Returns a maintenance window.
 #[utoipa::path(get, path = "/maintenance-windows/{id}", tag = "notification", operation_id = "get_maintenance_window",
     params(("id" = Uuid, Path, description = "The maintenance window")),
-    responses((status = 200, body = MaintenanceWindowView, headers(("ETag" = String, description = "For If-Match and If-None-Match")))))]
+    responses((status = 200, body = types::MaintenanceWindow, headers(("ETag" = String, description = "For If-Match and If-None-Match")))))]
 async fn get(
     State(api): State<Api>,
     Viewer(caller): Viewer,
     Id(id): Id,
 ) -> Result<Response, Problem> {
-    resource::get::<MaintenanceWindowView>(&api, caller, id).await
+    resource::get::<types::MaintenanceWindow>(&api, caller, id).await
 }
 
 /// Changes the end or the text of a maintenance window that has not ended.
@@ -162,7 +127,7 @@ async fn get(
     params(("id" = Uuid, Path, description = "The maintenance window"),
         ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
     request_body = MaintenanceWindowChange,
-    responses((status = 200, body = MaintenanceWindowView), (status = 409, description = "It has ended already")))]
+    responses((status = 200, body = types::MaintenanceWindow), (status = 409, description = "It has ended already")))]
 async fn patch(
     State(api): State<Api>,
     Editor(caller): Editor,
@@ -172,7 +137,7 @@ async fn patch(
 ) -> Result<Response, Problem> {
     let (seen, change) = body.returned(&returned::MAINTENANCE_WINDOW, id)?;
     let change = change.map(MaintenanceWindowChange::into);
-    resource::change::<MaintenanceWindowView>(&api, caller, id, &preconditions, (seen, change))
+    resource::change::<types::MaintenanceWindow>(&api, caller, id, &preconditions, (seen, change))
         .await
 }
 
@@ -187,7 +152,7 @@ async fn delete(
     Id(id): Id,
     preconditions: IfMatch,
 ) -> Result<StatusCode, Problem> {
-    suppressions::end::<MaintenanceWindowView>(&api, caller, id, &preconditions).await
+    suppressions::end::<types::MaintenanceWindow>(&api, caller, id, &preconditions).await
 }
 
 /// Applies maintenance windows that files describe.
@@ -203,19 +168,21 @@ impl Applied for MaintenanceWindows {
         let mut present = all.into_iter().filter(|row| row.over_at() > now);
         let present = present.find(|row| row.suppression.text == name);
         let resource = &returned::MAINTENANCE_WINDOW;
-        let new = || body.copied(resource).map(|draft| draft.map(NewMaintenanceWindow::into));
+        let new =
+            || body.copied(resource).map(|draft| draft.map(types::NewMaintenanceWindow::into));
         let change = |id| {
             let (_, draft) = body.returned(resource, id)?;
             Ok(draft.map(MaintenanceWindowChange::into))
         };
-        resource::put::<MaintenanceWindowView>((tx, caller), name, present, (new, change)).await
+        resource::put::<types::MaintenanceWindow>((tx, caller), name, present, (new, change)).await
     }
 
     async fn end(tx: &mut Tx, caller: Caller, id: Uuid) -> Result<Option<String>, Problem> {
         let window = MAINTENANCE_WINDOWS.lock(tx, caller.organisation, id).await?;
         let Some(window) = window else { return Ok(None) };
         let name = window.suppression.text.clone();
-        let is_over = !suppressions::end_row::<MaintenanceWindowView>(tx, caller, window).await?;
+        let is_over =
+            !suppressions::end_row::<types::MaintenanceWindow>(tx, caller, window).await?;
         Ok((!is_over).then_some(name))
     }
 }

@@ -1,20 +1,19 @@
 //! Silences: they suppress notifications about a known problem.
 
-use super::suppressions::{
-    self, Change, MatchersBody, New, Shared, SuppressionView, SuppressionsQuery,
-};
+use super::suppressions::{self, Change, New, SuppressionView, SuppressionsQuery, Schedule};
 use crate::api::caller::{Editor, Viewer};
 use crate::api::create::CreateRequest;
-use crate::api::documentation::inputs;
 use crate::api::input::{Id, JsonBody, Params};
-use crate::api::page::Page;
+use crate::api::page::{Page, Paged};
 use crate::api::precondition::IfMatch;
 use crate::api::{Api, Problem, Timestamp, resource, returned};
 use axum::extract::State;
 use axum::response::Response;
 use http::StatusCode;
 use hyperverge_control_core::notification::suppression::SuppressionKind;
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
+use hyperverge_api_types as types;
+use hyperverge_api_types::inputs;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
@@ -22,44 +21,20 @@ pub(super) fn router() -> OpenApiRouter<Api> {
     OpenApiRouter::default().routes(routes!(list, create)).routes(routes!(get, patch, delete))
 }
 
-/// A silence. It suppresses notifications that a matching incident begins or gets worse. When it
-/// ends, you are notified of what still fails. Checks continue. If you were notified of a beginning
-/// before, you are also notified of the end.
-#[derive(Serialize, utoipa::ToSchema)]
-#[schema(as = Silence)]
-struct SilenceView {
-    /// The reason.
-    comment: String,
-    #[serde(flatten)]
-    #[schema(inline)]
-    shared: Shared,
-}
-
-impl SuppressionView for SilenceView {
+impl SuppressionView for types::Silence {
     const KIND: SuppressionKind = SuppressionKind::Silence;
 
-    fn with_text(comment: String, shared: Shared) -> Self {
+    fn new(comment: String, shared: types::Suppression, _: Schedule) -> Self {
         Self { comment, shared }
     }
 
-    fn shared(&self) -> &Shared {
+    fn shared(&self) -> &types::Suppression {
         &self.shared
     }
-}
 
-/// A new silence.
-#[derive(Deserialize, utoipa::ToSchema)]
-#[serde(deny_unknown_fields)]
-struct NewSilence {
-    /// The reason.
-    #[schema(value_type = inputs::Line)]
-    comment: String,
-    matchers: MatchersBody,
-    /// The start. The default is now, which also replaces a time in the past.
-    #[serde(default)]
-    starts_at: Option<Timestamp>,
-    /// The end.
-    ends_at: Timestamp,
+    fn next_starts_at(&self) -> Option<Timestamp> {
+        None
+    }
 }
 
 /// The fields to change. Others keep their values.
@@ -71,52 +46,52 @@ struct SilenceChange {
     #[schema(value_type = Option<inputs::Line>)]
     comment: Option<String>,
     /// Cannot change. You can leave it out.
-    matchers: Option<MatchersBody>,
+    matchers: Option<types::Matchers>,
     /// Cannot change. You can leave it out.
     starts_at: Option<Timestamp>,
 }
 
 /// Lists silences, the newest first. Ended ones are kept as long as results.
 #[utoipa::path(get, path = "/silences", tag = "notification", operation_id = "list_silences",
-    params(SuppressionsQuery), responses((status = 200, body = Page<SilenceView>)))]
+    params(SuppressionsQuery), responses((status = 200, body = Page<types::Silence>)))]
 async fn list(
     State(api): State<Api>,
     Viewer(caller): Viewer,
     Params(query): Params<SuppressionsQuery>,
-) -> Result<Page<SilenceView>, Problem> {
+) -> Result<Paged<types::Silence>, Problem> {
     suppressions::list(&api, caller, query).await
 }
 
 /// Creates a silence. It applies to waiting notifications at once.
 #[utoipa::path(post, path = "/silences", tag = "notification", operation_id = "create_silence",
     params(("Idempotency-Key" = Option<String>, Header, description = "The same key and body get the same answer for a day")),
-    request_body = NewSilence, responses((status = 201, body = SilenceView)))]
+    request_body = types::NewSilence, responses((status = 201, body = types::Silence)))]
 async fn create(
     State(api): State<Api>,
     Editor(caller): Editor,
     request: CreateRequest,
     body: JsonBody,
 ) -> Result<Response, Problem> {
-    let new = body.copied(&returned::SILENCE)?.map(|new: NewSilence| New {
+    let new = body.copied(&returned::SILENCE)?.map(|new: types::NewSilence| New {
         text: new.comment,
         matchers: new.matchers,
         starts_at: new.starts_at,
         ends_at: new.ends_at,
         repeats: None,
     });
-    resource::create::<SilenceView>(&api, caller, request, &body.0, new).await
+    resource::create::<types::Silence>(&api, caller, request, &body.0, new).await
 }
 
 /// Returns a silence.
 #[utoipa::path(get, path = "/silences/{id}", tag = "notification", operation_id = "get_silence",
     params(("id" = Uuid, Path, description = "The silence")),
-    responses((status = 200, body = SilenceView, headers(("ETag" = String, description = "For If-Match and If-None-Match")))))]
+    responses((status = 200, body = types::Silence, headers(("ETag" = String, description = "For If-Match and If-None-Match")))))]
 async fn get(
     State(api): State<Api>,
     Viewer(caller): Viewer,
     Id(id): Id,
 ) -> Result<Response, Problem> {
-    resource::get::<SilenceView>(&api, caller, id).await
+    resource::get::<types::Silence>(&api, caller, id).await
 }
 
 /// Changes the end or the text of a silence that has not ended.
@@ -124,7 +99,7 @@ async fn get(
     params(("id" = Uuid, Path, description = "The silence"),
         ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
     request_body = SilenceChange,
-    responses((status = 200, body = SilenceView), (status = 409, description = "It has ended already")))]
+    responses((status = 200, body = types::Silence), (status = 409, description = "It has ended already")))]
 async fn patch(
     State(api): State<Api>,
     Editor(caller): Editor,
@@ -140,7 +115,7 @@ async fn patch(
         ends_at: change.ends_at,
         repeats: None,
     });
-    resource::change::<SilenceView>(&api, caller, id, &preconditions, (seen, change)).await
+    resource::change::<types::Silence>(&api, caller, id, &preconditions, (seen, change)).await
 }
 
 /// Ends a silence now. It stays in the list, to explain later why nobody was notified.
@@ -154,5 +129,5 @@ async fn delete(
     Id(id): Id,
     preconditions: IfMatch,
 ) -> Result<StatusCode, Problem> {
-    suppressions::end::<SilenceView>(&api, caller, id, &preconditions).await
+    suppressions::end::<types::Silence>(&api, caller, id, &preconditions).await
 }

@@ -3,9 +3,8 @@
 use super::apply::{Applied, Put};
 use crate::api::caller::{Editor, Viewer};
 use crate::api::create::CreateRequest;
-use crate::api::documentation::inputs;
 use crate::api::input::{Id, JsonBody, Params};
-use crate::api::page::{Page, PageQuery};
+use crate::api::page::{Page, PageQuery, Paged};
 use crate::api::precondition::{IfMatch, etag};
 use crate::api::resource::{self, Context, View};
 use crate::api::returned::ClientRevision;
@@ -18,7 +17,9 @@ use axum::extract::State;
 use axum::response::Response;
 use http::{HeaderValue, StatusCode};
 use hyperverge_control_core::people::Caller;
-use hyperverge_control_core::status_page::{Group, Part, PartWord, StatusPage};
+use hyperverge_control_core::status_page::{Group, Part, StatusPage};
+use hyperverge_api_types as types;
+use hyperverge_api_types::inputs;
 use hyperverge_protocol::egress::Cidr;
 use hyperverge_protocol::json::Draft;
 use hyperverge_protocol::names::{slugs, to_slug};
@@ -36,40 +37,11 @@ pub(super) fn router() -> OpenApiRouter<Api> {
         .routes(routes!(get, patch, delete))
 }
 
-/// A group of parts with a heading.
-#[derive(Clone, Serialize, Deserialize, utoipa::ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(as = StatusPageGroup)]
-struct GroupBody {
-    #[schema(value_type = inputs::Title, example = "Payments")]
-    name: String,
-    parts: Vec<PartBody>,
-}
-
-/// A part of your service, with a name that customers know.
-#[derive(Clone, Serialize, Deserialize, utoipa::ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(as = StatusPagePart)]
-struct PartBody {
-    /// The name, which must be unique on the page.
-    #[schema(value_type = inputs::Title, example = "Payments API")]
-    name: String,
-    /// The names of monitors. If one of them is down for 2 minutes, the part is disrupted. The page
-    /// does not show them.
-    #[schema(value_type = Vec<inputs::Slug>, max_items = 50, example = json!([]))]
-    #[serde(default, deserialize_with = "slugs")]
-    monitors: Vec<String>,
-    /// `automatic` follows the monitors and posts. `up` and `disrupted` stay until you change them.
-    #[schema(value_type = inputs::PartWord, example = "automatic")]
-    #[serde(default)]
-    state: PartWord,
-}
-
 /// A new status page.
 #[derive(Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = NewStatusPage)]
-struct PageBody {
+pub(in crate::api) struct PageBody {
     /// The name in the address of the page, `/status/{name}`. It must be unique among all
     /// organisations.
     #[schema(value_type = inputs::Slug, example = "store")]
@@ -89,13 +61,13 @@ struct PageBody {
     networks: Vec<Cidr>,
     #[serde(default)]
     #[schema(max_items = 50)]
-    groups: Vec<GroupBody>,
+    groups: Vec<types::StatusPageGroup>,
 }
 
 /// The fields to change. Others keep their values.
 #[derive(Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
-struct StatusPageChange {
+pub(in crate::api) struct StatusPageChange {
     #[schema(value_type = Option<inputs::Slug>)]
     #[serde(default, deserialize_with = "slugs")]
     name: Option<String>,
@@ -110,30 +82,12 @@ struct StatusPageChange {
     networks: Option<Vec<Cidr>>,
     /// Replaces the whole list.
     #[schema(max_items = 50)]
-    groups: Option<Vec<GroupBody>>,
+    groups: Option<Vec<types::StatusPageGroup>>,
 }
 
-/// A status page.
-#[derive(Serialize, utoipa::ToSchema)]
-#[schema(as = StatusPage)]
-struct PageView {
-    id: Uuid,
-    name: String,
-    title: String,
-    published: bool,
-    host: Option<String>,
-    #[schema(value_type = Vec<String>)]
-    networks: Vec<Cidr>,
-    groups: Vec<GroupBody>,
-    /// Increases with each change.
-    revision: i64,
-    created_at: Timestamp,
-    updated_at: Timestamp,
-}
-
-fn groups(bodies: Vec<GroupBody>) -> Vec<Group> {
-    let part = |PartBody { name, monitors, state }| Part { name, monitors, state };
-    let group = |GroupBody { name, parts }: GroupBody| Group {
+fn groups(bodies: Vec<types::StatusPageGroup>) -> Vec<Group> {
+    let part = |types::StatusPagePart { name, monitors, state }| Part { name, monitors, state };
+    let group = |types::StatusPageGroup { name, parts }: types::StatusPageGroup| Group {
         name,
         parts: parts.into_iter().map(part).collect(),
     };
@@ -193,7 +147,7 @@ impl From<PageBody> for StatusPage {
     }
 }
 
-impl View for PageView {
+impl View for types::StatusPage {
     type Row = StoredPage;
     type New = PageBody;
     type Change = StatusPageChange;
@@ -255,8 +209,8 @@ impl View for PageView {
     }
 
     async fn show(_: &mut Context<'_>, rows: Vec<StoredPage>) -> Result<Vec<Self>, StoreError> {
-        let part = |Part { name, monitors, state }| PartBody { name, monitors, state };
-        let group = |Group { name, parts }: Group| GroupBody {
+        let part = |Part { name, monitors, state }| types::StatusPagePart { name, monitors, state };
+        let group = |Group { name, parts }: Group| types::StatusPageGroup {
             name,
             parts: parts.into_iter().map(part).collect(),
         };
@@ -266,8 +220,8 @@ impl View for PageView {
             title: stored.page.title,
             published: stored.page.published,
             host: stored.page.host,
-            networks: stored.page.networks,
-            groups: stored.page.groups.into_iter().map(group).collect(),
+            networks: stored.page.networks.into(),
+            groups: Vec::from_iter(stored.page.groups.into_iter().map(group)).into(),
             revision: stored.revision,
             created_at: Timestamp(stored.created_at),
             updated_at: Timestamp(stored.updated_at),
@@ -282,19 +236,19 @@ impl View for PageView {
 
 /// Lists status pages, the oldest first.
 #[utoipa::path(get, path = "/status-pages", tag = "status pages", operation_id = "list_status_pages",
-    params(PageQuery), responses((status = 200, body = Page<PageView>)))]
+    params(PageQuery), responses((status = 200, body = Page<types::StatusPage>)))]
 async fn list(
     State(api): State<Api>,
     Viewer(caller): Viewer,
     Params(query): Params<PageQuery>,
-) -> Result<Page<PageView>, Problem> {
+) -> Result<Paged<types::StatusPage>, Problem> {
     resource::list(&api, caller, &query, |_| Vec::new()).await
 }
 
 /// Creates a status page.
 #[utoipa::path(post, path = "/status-pages", tag = "status pages", operation_id = "create_status_page",
     params(("Idempotency-Key" = Option<String>, Header, description = "The same key and body get the same answer for a day")),
-    request_body = PageBody, responses((status = 201, body = PageView)))]
+    request_body = PageBody, responses((status = 201, body = types::StatusPage)))]
 async fn create(
     State(api): State<Api>,
     Editor(caller): Editor,
@@ -302,7 +256,8 @@ async fn create(
     body: JsonBody,
 ) -> Result<Response, Problem> {
     let new = new_page(&api, &body)?;
-    let response = resource::create::<PageView>(&api, caller, request, &body.0, new).await?;
+    let response =
+        resource::create::<types::StatusPage>(&api, caller, request, &body.0, new).await?;
     api.shared.status_pages.outdate();
     Ok(response)
 }
@@ -337,20 +292,20 @@ async fn preview(
 /// Returns a status page.
 #[utoipa::path(get, path = "/status-pages/{id}", tag = "status pages", operation_id = "get_status_page",
     params(("id" = Uuid, Path, description = "The page")),
-    responses((status = 200, body = PageView, headers(("ETag" = String, description = "For If-Match and If-None-Match")))))]
+    responses((status = 200, body = types::StatusPage, headers(("ETag" = String, description = "For If-Match and If-None-Match")))))]
 async fn get(
     State(api): State<Api>,
     Viewer(caller): Viewer,
     Id(id): Id,
 ) -> Result<Response, Problem> {
-    resource::get::<PageView>(&api, caller, id).await
+    resource::get::<types::StatusPage>(&api, caller, id).await
 }
 
 /// Changes a status page. Visitors see it within 15 seconds.
 #[utoipa::path(patch, path = "/status-pages/{id}", tag = "status pages", operation_id = "change_status_page",
     params(("id" = Uuid, Path, description = "The page"),
         ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
-    request_body = StatusPageChange, responses((status = 200, body = PageView)))]
+    request_body = StatusPageChange, responses((status = 200, body = types::StatusPage)))]
 async fn patch(
     State(api): State<Api>,
     Editor(caller): Editor,
@@ -359,7 +314,8 @@ async fn patch(
     body: JsonBody,
 ) -> Result<Response, Problem> {
     let change = page_change(&api, &body, id)?;
-    let response = resource::change::<PageView>(&api, caller, id, &preconditions, change).await?;
+    let response =
+        resource::change::<types::StatusPage>(&api, caller, id, &preconditions, change).await?;
     api.shared.status_pages.outdate();
     Ok(response)
 }
@@ -376,7 +332,7 @@ async fn delete(
     preconditions: IfMatch,
 ) -> Result<StatusCode, Problem> {
     let mut tx = api.shared.store.begin().await?;
-    let row = resource::lock::<PageView>(&mut tx, caller, id, &preconditions).await?;
+    let row = resource::lock::<types::StatusPage>(&mut tx, caller, id, &preconditions).await?;
     end(&mut tx, caller, row).await?;
     tx.commit().await?;
     api.shared.status_pages.outdate();
@@ -385,7 +341,7 @@ async fn delete(
 
 async fn end(tx: &mut Tx, caller: Caller, row: StoredPage) -> Result<(), Problem> {
     let id = row.id;
-    resource::record_end::<PageView>(tx, caller, row).await?;
+    resource::record_end::<types::StatusPage>(tx, caller, row).await?;
     Ok(status_pages::delete(tx, caller.organisation, id).await?)
 }
 
@@ -414,7 +370,7 @@ impl Applied for StatusPages {
         let new = || new_page(api, &body);
         let change = |id| Ok(page_change(api, &change, id)?.1);
         let present = present.map(|(_, page)| page);
-        resource::put::<PageView>((tx, caller), name, present, (new, change)).await
+        resource::put::<types::StatusPage>((tx, caller), name, present, (new, change)).await
     }
 
     async fn end(tx: &mut Tx, caller: Caller, id: Uuid) -> Result<Option<String>, Problem> {

@@ -2,9 +2,8 @@
 
 use crate::api::caller::{Editor, Viewer};
 use crate::api::create::CreateRequest;
-use crate::api::documentation::inputs;
 use crate::api::input::{Id, JsonBody, Params};
-use crate::api::page::{Page, PageQuery};
+use crate::api::page::{Page, PageQuery, Paged};
 use crate::api::precondition::{IfMatch, etag};
 use crate::api::resource::{self, Context, View};
 use crate::api::{Api, Problem, Timestamp, returned};
@@ -14,11 +13,12 @@ use crate::store::{StoreError, Table, status_subscribers};
 use axum::extract::State;
 use axum::response::Response;
 use http::{HeaderValue, StatusCode};
-use hyperverge_control_core::status_page::{Post, PostKind, PostState, Update};
+use hyperverge_api_types as types;
+use hyperverge_api_types::inputs;
+use hyperverge_control_core::status_page::{Post, Update};
 use hyperverge_protocol::json::Draft;
-use hyperverge_protocol::names::slugs;
 use hyperverge_protocol::problem::FieldProblem;
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 use std::collections::BTreeMap;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
@@ -31,63 +31,10 @@ pub(super) fn router() -> OpenApiRouter<Api> {
         .routes(routes!(update))
 }
 
-/// A new update of a post.
-#[derive(Clone, Deserialize, utoipa::ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(as = NewStatusUpdate)]
-struct UpdateBody {
-    /// The time of the update. The default is now.
-    at: Option<Timestamp>,
-    /// For an incident `looking`, `found`, `watching` or `over`. For planned work `planned`,
-    /// `under_way` or `over`.
-    #[schema(value_type = inputs::PostState, example = "over")]
-    state: PostState,
-    /// Plain text.
-    #[schema(value_type = inputs::Text, example = "Card payments work again.")]
-    text: String,
-}
-
-/// An update of a post.
-#[derive(Serialize, utoipa::ToSchema)]
-#[schema(as = StatusUpdate)]
-struct UpdateView {
-    at: Timestamp,
-    #[schema(value_type = inputs::PostState)]
-    state: PostState,
-    text: String,
-}
-
-/// A new post.
-#[derive(Deserialize, utoipa::ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(as = NewStatusPost)]
-struct PostBody {
-    /// The name of the status page.
-    #[schema(value_type = inputs::Slug, example = "store")]
-    #[serde(deserialize_with = "slugs")]
-    page: String,
-    #[schema(value_type = inputs::PostKind, example = "incident")]
-    kind: PostKind,
-    #[schema(value_type = inputs::Title, example = "Card payments fail")]
-    title: String,
-    /// The names of the affected parts. The page shows them as disrupted, or with planned work, until
-    /// the post is `over`.
-    #[serde(default)]
-    #[schema(max_items = 200, example = json!([]))]
-    parts: Vec<String>,
-    /// When the incident or the work starts. The default is now.
-    starts_at: Option<Timestamp>,
-    /// When the work ends. Only planned work needs it.
-    ends_at: Option<Timestamp>,
-    #[serde(default)]
-    #[schema(max_items = 200)]
-    updates: Vec<UpdateBody>,
-}
-
 /// The fields to change. Others keep their values.
 #[derive(Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
-struct StatusPostChange {
+pub(in crate::api) struct StatusPostChange {
     #[schema(value_type = Option<inputs::Title>)]
     title: Option<String>,
     #[schema(max_items = 200)]
@@ -96,32 +43,13 @@ struct StatusPostChange {
     ends_at: Option<Timestamp>,
     /// Replaces the whole list.
     #[schema(max_items = 200)]
-    updates: Option<Vec<UpdateBody>>,
+    updates: Option<Vec<types::NewStatusUpdate>>,
 }
 
-/// A post on a status page.
-#[derive(Serialize, utoipa::ToSchema)]
-#[schema(as = StatusPost)]
-struct PostView {
-    id: Uuid,
-    page: String,
-    #[schema(value_type = inputs::PostKind)]
-    kind: PostKind,
-    title: String,
-    parts: Vec<String>,
-    starts_at: Timestamp,
-    ends_at: Option<Timestamp>,
-    /// The updates, the oldest first.
-    updates: Vec<UpdateView>,
-    /// Increases with each change.
-    revision: i64,
-    created_at: Timestamp,
-    updated_at: Timestamp,
-}
-
-fn updates(bodies: Vec<UpdateBody>, now: i64) -> Vec<Update> {
-    let at = |body: &UpdateBody| body.at.map_or(now, |at| at.0);
-    let update = |body: UpdateBody| Update { at: at(&body), state: body.state, text: body.text };
+fn updates(bodies: Vec<types::NewStatusUpdate>, now: i64) -> Vec<Update> {
+    let at = |body: &types::NewStatusUpdate| body.at.map_or(now, |at| at.0);
+    let update =
+        |body: types::NewStatusUpdate| Update { at: at(&body), state: body.state, text: body.text };
     let mut updates: Vec<Update> = bodies.into_iter().map(update).collect();
     updates.sort_by_key(|update| update.at);
     updates
@@ -141,16 +69,19 @@ async fn tell_subscribers(
     status_subscribers::tell(at.tx, at.caller.organisation, what, said_at, at.now).await
 }
 
-impl View for PostView {
+impl View for types::StatusPost {
     type Row = StoredPost;
-    type New = PostBody;
+    type New = types::NewStatusPost;
     type Change = StatusPostChange;
 
     const TABLE: &'static Table<StoredPost> = &STATUS_POSTS;
     const NAME: &'static str = "status post";
     const LIMIT: (i64, &'static str) = (limits::STATUS_POSTS, "status posts");
 
-    async fn create(at: &mut Context<'_>, new: PostBody) -> Result<StoredPost, Problem> {
+    async fn create(
+        at: &mut Context<'_>,
+        new: types::NewStatusPost,
+    ) -> Result<StoredPost, Problem> {
         let page = status_pages::by_name(at.tx, &new.page).await?;
         let page = page.filter(|(organisation, _)| *organisation == at.caller.organisation);
         let Some((_, page)) = page else {
@@ -213,11 +144,15 @@ impl View for PostView {
         let pages = STATUS_PAGES.list(at.tx, organisation, None, limits::STATUS_PAGES, Vec::new());
         let names: BTreeMap<Uuid, String> =
             pages.await?.into_iter().map(|page| (page.id, page.page.name)).collect();
-        let update = |Update { at, state, text }| UpdateView { at: Timestamp(at), state, text };
+        let update = |Update { at, state, text }| types::StatusUpdate {
+            at: Timestamp(at),
+            state: types::Word::Known(state),
+            text,
+        };
         let show = |stored: StoredPost| Self {
             id: stored.post.id,
             page: names.get(&stored.page_id).cloned().unwrap_or_default(),
-            kind: stored.post.kind,
+            kind: stored.post.kind.into(),
             title: stored.post.title,
             parts: stored.post.parts,
             starts_at: Timestamp(stored.post.starts_at),
@@ -237,19 +172,19 @@ impl View for PostView {
 
 /// Lists posts of all status pages, the newest first.
 #[utoipa::path(get, path = "/status-posts", tag = "status pages", operation_id = "list_status_posts",
-    params(PageQuery), responses((status = 200, body = Page<PostView>)))]
+    params(PageQuery), responses((status = 200, body = Page<types::StatusPost>)))]
 async fn list(
     State(api): State<Api>,
     Viewer(caller): Viewer,
     Params(query): Params<PageQuery>,
-) -> Result<Page<PostView>, Problem> {
+) -> Result<Paged<types::StatusPost>, Problem> {
     resource::list(&api, caller, &query, |_| Vec::new()).await
 }
 
 /// Creates a post on a status page. It is independent of incidents in HyperVerge.
 #[utoipa::path(post, path = "/status-posts", tag = "status pages", operation_id = "create_status_post",
     params(("Idempotency-Key" = Option<String>, Header, description = "The same key and body get the same answer for a day")),
-    request_body = PostBody, responses((status = 201, body = PostView)))]
+    request_body = types::NewStatusPost, responses((status = 201, body = types::StatusPost)))]
 async fn create(
     State(api): State<Api>,
     Editor(caller): Editor,
@@ -257,7 +192,8 @@ async fn create(
     body: JsonBody,
 ) -> Result<Response, Problem> {
     let new = body.copied(&returned::STATUS_POST)?;
-    let response = resource::create::<PostView>(&api, caller, request, &body.0, new).await?;
+    let response =
+        resource::create::<types::StatusPost>(&api, caller, request, &body.0, new).await?;
     api.shared.status_pages.outdate();
     api.shared.wake.tell_subscribers();
     Ok(response)
@@ -266,20 +202,20 @@ async fn create(
 /// Returns a post.
 #[utoipa::path(get, path = "/status-posts/{id}", tag = "status pages", operation_id = "get_status_post",
     params(("id" = Uuid, Path, description = "The post")),
-    responses((status = 200, body = PostView, headers(("ETag" = String, description = "For If-Match and If-None-Match")))))]
+    responses((status = 200, body = types::StatusPost, headers(("ETag" = String, description = "For If-Match and If-None-Match")))))]
 async fn get(
     State(api): State<Api>,
     Viewer(caller): Viewer,
     Id(id): Id,
 ) -> Result<Response, Problem> {
-    resource::get::<PostView>(&api, caller, id).await
+    resource::get::<types::StatusPost>(&api, caller, id).await
 }
 
 /// Changes a post. Subscribers are not notified. To announce news, add an update.
 #[utoipa::path(patch, path = "/status-posts/{id}", tag = "status pages", operation_id = "change_status_post",
     params(("id" = Uuid, Path, description = "The post"),
         ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
-    request_body = StatusPostChange, responses((status = 200, body = PostView)))]
+    request_body = StatusPostChange, responses((status = 200, body = types::StatusPost)))]
 async fn patch(
     State(api): State<Api>,
     Editor(caller): Editor,
@@ -288,7 +224,8 @@ async fn patch(
     body: JsonBody,
 ) -> Result<Response, Problem> {
     let change = body.returned(&returned::STATUS_POST, id)?;
-    let response = resource::change::<PostView>(&api, caller, id, &preconditions, change).await?;
+    let response =
+        resource::change::<types::StatusPost>(&api, caller, id, &preconditions, change).await?;
     api.shared.status_pages.outdate();
     Ok(response)
 }
@@ -297,30 +234,30 @@ async fn patch(
 /// ones.
 #[utoipa::path(post, path = "/status-posts/{id}/updates", tag = "status pages", operation_id = "add_status_update",
     params(("id" = Uuid, Path, description = "The post")),
-    request_body = UpdateBody, responses((status = 200, body = PostView)))]
+    request_body = types::NewStatusUpdate, responses((status = 200, body = types::StatusPost)))]
 async fn update(
     State(api): State<Api>,
     Editor(caller): Editor,
     Id(id): Id,
     body: JsonBody,
 ) -> Result<Response, Problem> {
-    let new: UpdateBody = body.read()?;
+    let new: types::NewStatusUpdate = body.read()?;
     let mut tx = api.shared.store.begin().await?;
     let row = STATUS_POSTS.lock(&mut tx, caller.organisation, id).await?;
-    let row = row.ok_or_else(|| Problem::not_found(PostView::NAME))?;
+    let row = row.ok_or_else(|| Problem::not_found(types::StatusPost::NAME))?;
     let now = tx.now().await?;
     let problems =
         Update { at: now, state: new.state, text: new.text.clone() }.check("", row.post.kind);
     if !problems.is_empty() {
         return Err(Problem::invalid(problems));
     }
-    let earlier = row.post.updates.iter().map(|update| UpdateBody {
+    let earlier = row.post.updates.iter().map(|update| types::NewStatusUpdate {
         at: Some(Timestamp(update.at)),
         state: update.state,
         text: update.text.clone(),
     });
     let said_at = new.at.map_or(now, |at| at.0);
-    let new = UpdateBody { at: Some(Timestamp(said_at)), ..new };
+    let new = types::NewStatusUpdate { at: Some(Timestamp(said_at)), ..new };
     let value = StatusPostChange {
         title: None,
         parts: None,
@@ -329,12 +266,13 @@ async fn update(
         updates: Some(earlier.chain([new]).collect()),
     };
     let mut at = Context { tx: &mut tx, caller, now };
-    let (row, _) = resource::revise::<PostView>(&mut at, row, Draft { value, problems }).await?;
+    let (row, _) =
+        resource::revise::<types::StatusPost>(&mut at, row, Draft { value, problems }).await?;
     tell_subscribers(&mut at, &row, said_at).await?;
     tx.commit().await?;
     api.shared.status_pages.outdate();
     api.shared.wake.tell_subscribers();
-    resource::get::<PostView>(&api, caller, row.post.id).await
+    resource::get::<types::StatusPost>(&api, caller, row.post.id).await
 }
 
 /// Deletes a post.
@@ -349,8 +287,8 @@ async fn delete(
     preconditions: IfMatch,
 ) -> Result<StatusCode, Problem> {
     let mut tx = api.shared.store.begin().await?;
-    let row = resource::lock::<PostView>(&mut tx, caller, id, &preconditions).await?;
-    resource::record_end::<PostView>(&mut tx, caller, row).await?;
+    let row = resource::lock::<types::StatusPost>(&mut tx, caller, id, &preconditions).await?;
+    resource::record_end::<types::StatusPost>(&mut tx, caller, row).await?;
     status_pages::delete_post(&mut tx, caller.organisation, id).await?;
     tx.commit().await?;
     api.shared.status_pages.outdate();

@@ -2,55 +2,39 @@
 
 use crate::api::caller::Editor;
 use crate::api::input::{Id, Params};
-use crate::api::page::{Page, PageQuery};
+use crate::api::page::{Page, PageQuery, Paged};
 use crate::api::resource::record;
 use crate::api::{Api, Problem, Timestamp};
 use crate::store::status_subscribers;
 use axum::extract::State;
 use http::StatusCode;
-use hyperverge_control_core::status_page::SubscriberKind;
-use serde::Serialize;
+use hyperverge_api_types as types;
 use serde_json::json;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
-use uuid::Uuid;
 
 pub(super) fn router() -> OpenApiRouter<Api> {
     OpenApiRouter::default().routes(routes!(list)).routes(routes!(delete))
 }
 
-/// A subscriber who has confirmed the subscription.
-#[derive(Serialize, utoipa::ToSchema)]
-#[schema(as = StatusSubscriber)]
-struct SubscriberView {
-    id: Uuid,
-    /// The name of the status page.
-    page: String,
-    /// `email` or `webhook`.
-    #[schema(value_type = String)]
-    kind: SubscriberKind,
-    address: String,
-    created_at: Timestamp,
-}
-
 /// Lists subscribers of all status pages, the oldest first.
 #[utoipa::path(get, path = "/status-subscribers", tag = "status pages", operation_id = "list_status_subscribers",
-    params(PageQuery), responses((status = 200, body = Page<SubscriberView>)))]
+    params(PageQuery), responses((status = 200, body = Page<types::StatusSubscriber>)))]
 async fn list(
     State(api): State<Api>,
     Editor(caller): Editor,
     Params(query): Params<PageQuery>,
-) -> Result<Page<SubscriberView>, Problem> {
+) -> Result<Paged<types::StatusSubscriber>, Problem> {
     let (after, rows) = (query.after_id()?, query.rows()?);
     let mut tx = api.shared.store.read().await?;
     let found =
         status_subscribers::page(&mut tx, &api.shared.keys, caller.organisation, after, rows)
             .await?;
-    let page = Page::new(found, &query, |(one, _)| one.id.to_string())?;
-    Ok(page.map(|(one, page)| SubscriberView {
+    let page = Paged::new(found, &query, |(one, _)| one.id.to_string())?;
+    Ok(page.map(|(one, page)| types::StatusSubscriber {
         id: one.id,
         page,
-        kind: one.kind,
+        kind: one.kind.into(),
         address: one.address,
         created_at: Timestamp(one.created_at),
     }))

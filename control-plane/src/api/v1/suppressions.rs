@@ -1,7 +1,6 @@
 //! The common part of silences and maintenance windows. Only the name of their text differs.
 
-use crate::api::documentation::inputs;
-use crate::api::page::{Page, PageQuery};
+use crate::api::page::{PageQuery, Paged};
 use crate::api::precondition::{IfMatch, etag_in_state};
 use crate::api::resource::{self, Context, View};
 use crate::api::{Api, Problem, Timestamp};
@@ -10,11 +9,12 @@ use crate::store::{StoreError, Table, Tx, Value, monitors};
 use crate::{limits, params};
 use http::{HeaderValue, StatusCode};
 use hyperverge_control_core::notification::limits::SUPPRESSION_MONITORS;
-use hyperverge_control_core::notification::repeat::{Day, NEVER, Repeats};
+use hyperverge_control_core::notification::repeat::{NEVER, Repeats};
 use hyperverge_control_core::notification::suppression::{Matchers, Suppression, SuppressionKind};
-use hyperverge_control_core::notification::{ANY, Labels};
+use hyperverge_control_core::notification::ANY;
 use hyperverge_control_core::people::Caller;
-use hyperverge_protocol::names::slugs;
+use hyperverge_api_types as types;
+use hyperverge_api_types::SuppressionState;
 use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
@@ -25,56 +25,18 @@ use uuid::Uuid;
 /// changes.
 const NEXT_WITHIN_MS: i64 = 8 * 86_400_000;
 
-/// The monitors whose notifications are suppressed. Set `labels`, `monitors` or both. Both must
-/// match.
-#[derive(Deserialize, Default, utoipa::ToSchema)]
-#[serde(deny_unknown_fields, default)]
-#[schema(as = Matchers)]
-pub(in crate::api) struct MatchersBody {
-    /// The monitor must have all of these labels. The value `*` matches any value.
-    #[schema(value_type = inputs::Labels, example = json!({ "team": "payments" }))]
-    labels: Labels,
-    /// The monitor must have one of these names. `*` matches every monitor.
-    #[schema(value_type = Vec<inputs::MonitorPattern>, max_items = 200, example = json!(["checkout-api"]))]
-    #[serde(deserialize_with = "slugs")]
-    monitors: Vec<String>,
+fn read_matchers(body: types::Matchers) -> Matchers {
+    Matchers { labels: body.labels, monitors: body.monitors }
 }
 
-impl From<MatchersBody> for Matchers {
-    fn from(body: MatchersBody) -> Self {
-        Self { labels: body.labels, monitors: body.monitors }
-    }
+fn read_repeats(body: types::Repeats) -> Repeats {
+    let time_zone = body.time_zone.trim().to_owned();
+    Repeats { on: body.on, time_zone, until: body.until.map_or(NEVER, |until| until.0) }
 }
 
-/// How a maintenance window repeats. It always starts at the same local time.
-#[derive(Debug, Clone, Serialize, Deserialize, utoipa::ToSchema)]
-#[serde(deny_unknown_fields)]
-#[schema(as = Repeats)]
-pub(in crate::api) struct RepeatsBody {
-    /// The days on which it starts, such as `sunday`. Empty means every day.
-    #[serde(default)]
-    #[schema(value_type = Vec<inputs::Day>, example = json!(["sunday"]))]
-    on: Vec<Day>,
-    /// The time zone of the local time. Changes to daylight saving time are followed.
-    #[schema(example = "Europe/Berlin")]
-    time_zone: String,
-    /// When the window stops repeating. Null means never.
-    #[serde(default)]
-    until: Option<Timestamp>,
-}
-
-impl From<RepeatsBody> for Repeats {
-    fn from(body: RepeatsBody) -> Self {
-        let time_zone = body.time_zone.trim().to_owned();
-        Self { on: body.on, time_zone, until: body.until.map_or(NEVER, |until| until.0) }
-    }
-}
-
-impl From<Repeats> for RepeatsBody {
-    fn from(repeats: Repeats) -> Self {
-        let Repeats { on, time_zone, until } = repeats;
-        Self { on, time_zone, until: (until < NEVER).then_some(Timestamp(until)) }
-    }
+fn show_repeats(repeats: Repeats) -> types::Repeats {
+    let Repeats { on, time_zone, until } = repeats;
+    types::Repeats { on, time_zone, until: (until < NEVER).then_some(Timestamp(until)) }
 }
 
 /// The page and the filter of both lists.
@@ -95,42 +57,24 @@ pub(super) struct SuppressionsQuery {
 /// The body of a request that creates one.
 pub(in crate::api) struct New {
     pub text: String,
-    pub matchers: MatchersBody,
+    pub matchers: types::Matchers,
     pub starts_at: Option<Timestamp>,
     pub ends_at: Timestamp,
-    pub repeats: Option<RepeatsBody>,
+    pub repeats: Option<types::Repeats>,
 }
 
 /// The body of a request that changes one.
 pub(in crate::api) struct Change {
     pub text: Option<String>,
-    pub matchers: Option<MatchersBody>,
+    pub matchers: Option<types::Matchers>,
     pub starts_at: Option<Timestamp>,
     pub ends_at: Option<Timestamp>,
-    pub repeats: Option<RepeatsBody>,
+    pub repeats: Option<types::Repeats>,
 }
 
-/// The fields of an answer, without the text.
-#[derive(Serialize, utoipa::ToSchema)]
-pub(super) struct Shared {
-    id: Uuid,
-    #[schema(value_type = MatchersBody)]
-    matchers: Matchers,
-    /// Names in `matchers.monitors` for which there is no monitor now.
-    unknown_monitors: Vec<String>,
-    /// `pending`, `active` or `expired`.
-    state: &'static str,
-    starts_at: Timestamp,
-    /// The end.
-    ends_at: Timestamp,
-    created_by: Uuid,
-    created_at: Timestamp,
-    /// Increases with each change.
-    revision: i64,
-    #[serde(skip)]
-    pub(super) repeats: Option<RepeatsBody>,
-    /// For one that repeats: the start of the present time, or of the next one.
-    #[serde(skip)]
+/// The fields that only a repeating window has.
+pub(super) struct Schedule {
+    pub(super) repeats: Option<types::Repeats>,
     pub(super) next_starts_at: Option<Timestamp>,
 }
 
@@ -138,8 +82,9 @@ pub(super) struct Shared {
 pub(super) trait SuppressionView: Serialize + Send {
     const KIND: SuppressionKind;
 
-    fn with_text(text: String, shared: Shared) -> Self;
-    fn shared(&self) -> &Shared;
+    fn new(text: String, shared: types::Suppression, schedule: Schedule) -> Self;
+    fn shared(&self) -> &types::Suppression;
+    fn next_starts_at(&self) -> Option<Timestamp>;
 }
 
 impl<V: SuppressionView> View for V {
@@ -164,7 +109,7 @@ impl<V: SuppressionView> View for V {
 
     async fn create(at: &mut Context<'_>, new: New) -> Result<StoredSuppression, Problem> {
         let (caller, now) = (at.caller, at.now);
-        let mut matchers = Matchers::from(new.matchers);
+        let mut matchers = read_matchers(new.matchers);
         for monitor in matchers.monitors.iter_mut().take(SUPPRESSION_MONITORS) {
             if let Ok(id) = monitor.parse()
                 && let Some(known) = monitors::get(at.tx, caller.organisation, id).await?
@@ -172,7 +117,7 @@ impl<V: SuppressionView> View for V {
                 *monitor = known.spec.name;
             }
         }
-        let repeats = new.repeats.map(Repeats::from);
+        let repeats = new.repeats.map(read_repeats);
         let asked = new.starts_at.map_or(now, |at| at.0)..new.ends_at.0;
         // The first time that has not started yet, on one of its days.
         let first = repeats.as_ref().filter(|_| !asked.is_empty()).and_then(|repeats| {
@@ -203,13 +148,13 @@ impl<V: SuppressionView> View for V {
             return Err(Problem::conflict("it has ended, so it cannot change; create a new one"));
         }
         let present = &mut row.suppression;
-        let matchers = change.matchers.is_some_and(|sent| Matchers::from(sent) != present.matchers);
+        let matchers = change.matchers.is_some_and(|sent| read_matchers(sent) != present.matchers);
         let starts_at = change.starts_at.is_some_and(|sent| sent.0 != present.starts_at);
         if let Some(text) = change.text {
             present.text = text;
         }
         let (mut ends_at, mut repeats) = (false, false);
-        match (&mut row.repeats, change.repeats.map(Repeats::from)) {
+        match (&mut row.repeats, change.repeats.map(read_repeats)) {
             (Some(present), Some(sent)) => {
                 repeats = (&sent.on, &sent.time_zone) != (&present.on, &present.time_zone);
                 present.until = sent.until;
@@ -265,33 +210,37 @@ impl<V: SuppressionView> View for V {
             let next = row.times(&soon).into_iter().find(|time| time.end > at.now);
             let next_starts_at = next.as_ref().map(|time| Timestamp(time.start));
             let Suppression { id, text, matchers, starts_at, ends_at, .. } = row.suppression;
-            let shared = Shared {
+            let shared = types::Suppression {
                 id,
                 unknown_monitors: matchers.monitors.iter().filter(is_unknown).cloned().collect(),
-                matchers,
-                state: match next {
-                    None if row.repeats.as_ref().is_some_and(|one| one.until > at.now) => "pending",
-                    None => "expired",
-                    Some(time) if time.start > at.now => "pending",
-                    Some(_) => "active",
-                },
+                matchers: matchers.into(),
+                state: types::Word::Known(match next {
+                    None if row.repeats.as_ref().is_some_and(|one| one.until > at.now) => {
+                        SuppressionState::Pending
+                    }
+                    None => SuppressionState::Expired,
+                    Some(time) if time.start > at.now => SuppressionState::Pending,
+                    Some(_) => SuppressionState::Active,
+                }),
                 starts_at: Timestamp(starts_at),
                 ends_at: Timestamp(ends_at),
                 created_by: row.created_by,
                 created_at: Timestamp(row.created_at),
                 revision: row.revision,
-                next_starts_at: next_starts_at.filter(|_| row.repeats.is_some()),
-                repeats: row.repeats.map(RepeatsBody::from),
             };
-            V::with_text(text, shared)
+            let schedule = Schedule {
+                next_starts_at: next_starts_at.filter(|_| row.repeats.is_some()),
+                repeats: row.repeats.map(show_repeats),
+            };
+            V::new(text, shared, schedule)
         };
         Ok(rows.into_iter().map(show).collect())
     }
 
     fn etag(&self) -> HeaderValue {
-        let Shared { revision, state, unknown_monitors, next_starts_at, .. } = self.shared();
+        let types::Suppression { revision, state, unknown_monitors, .. } = self.shared();
         let state =
-            next_starts_at.map_or((*state).to_owned(), |next| format!("{state}-{}", next.0));
+            self.next_starts_at().map_or(state.to_string(), |next| format!("{state}-{}", next.0));
         if unknown_monitors.is_empty() {
             return etag_in_state(*revision, &state);
         }
@@ -304,7 +253,7 @@ pub(super) async fn list<V: SuppressionView>(
     api: &Api,
     caller: Caller,
     query: SuppressionsQuery,
-) -> Result<Page<V>, Problem> {
+) -> Result<Paged<V>, Problem> {
     let page = PageQuery { limit: query.limit, cursor: query.cursor };
     resource::list(api, caller, &page, |now| params![query.active, now]).await
 }

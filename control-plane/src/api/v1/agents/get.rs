@@ -1,21 +1,21 @@
 //! `GET /agents/{id}`.
 
-use super::AgentView;
 use crate::api::caller::Viewer;
 use crate::api::{Api, Problem};
 use crate::store::agents;
 use axum::Json;
 use axum::extract::{Path, State};
+use hyperverge_api_types as types;
 
 /// Returns an agent.
 #[utoipa::path(get, path = "/agents/{id}", tag = "fleet", operation_id = "get_agent",
     params(("id" = String, Path, description = "The agent's fingerprint")),
-    responses((status = 200, body = AgentView)))]
+    responses((status = 200, body = types::Agent)))]
 pub(super) async fn get(
     State(api): State<Api>,
     Viewer(caller): Viewer,
     Path(id): Path<String>,
-) -> Result<Json<AgentView>, Problem> {
+) -> Result<Json<types::Agent>, Problem> {
     let mut tx = api.shared.store.read().await?;
     let agent = agents::find(&mut tx, &id)
         .await?

@@ -5,8 +5,8 @@ mod list;
 mod revoke;
 
 use crate::api::{Api, Timestamp};
-use crate::store::agents::Agent;
-use serde::Serialize;
+use crate::store::agents::{Agent, AgentState};
+use hyperverge_api_types as types;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
@@ -17,37 +17,16 @@ pub(super) fn router() -> OpenApiRouter<Api> {
         .routes(routes!(revoke::revoke))
 }
 
-/// An agent.
-#[derive(Serialize, utoipa::ToSchema)]
-#[schema(as = Agent)]
-struct AgentView {
-    /// The fingerprint of its key, 64 hexadecimal digits.
-    id: String,
-    region: String,
-    /// `enrolled`, `quarantined` (it sent contradictory results, so they are refused) or `revoked`.
-    state: &'static str,
-    /// Why the agent is quarantined or revoked.
-    state_reason: Option<String>,
-    host_name: String,
-    version: String,
-    capabilities: Vec<String>,
-    enrolled_at: Timestamp,
-    last_heartbeat_at: Option<Timestamp>,
-    /// When the agent went offline. Null while it is online.
-    lost_at: Option<Timestamp>,
-    /// How far the agent's clock is ahead of the control plane's, in milliseconds. The times of its
-    /// results do not depend on it.
-    wall_skew_ms: Option<i64>,
-    /// All results of the agent up to this time have arrived.
-    complete_through: Option<Timestamp>,
-}
-
-impl From<Agent> for AgentView {
+impl From<Agent> for types::Agent {
     fn from(agent: Agent) -> Self {
         Self {
             id: agent.id,
             region: agent.region,
-            state: agent.state.as_str(),
+            state: types::Word::Known(match agent.state {
+                AgentState::Enrolled => types::AgentState::Enrolled,
+                AgentState::Quarantined => types::AgentState::Quarantined,
+                AgentState::Revoked => types::AgentState::Revoked,
+            }),
             state_reason: agent.state_reason,
             host_name: agent.host_name,
             version: agent.version,

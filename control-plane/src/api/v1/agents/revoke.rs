@@ -1,23 +1,23 @@
 //! `POST /agents/{id}/revoke`.
 
-use super::AgentView;
 use crate::api::caller::Admin;
 use crate::api::{Api, Problem};
 use crate::store::agents::{self, AgentState};
 use crate::store::audit;
 use axum::Json;
 use axum::extract::{Path, State};
+use hyperverge_api_types as types;
 
 /// Blocks the key of an agent for ever. Its connections end within 5 seconds, and other agents of
 /// its region take over. To use the machine again, enrol it with a new key and a new token.
 #[utoipa::path(post, path = "/agents/{id}/revoke", tag = "fleet", operation_id = "revoke_agent",
     params(("id" = String, Path, description = "The agent's fingerprint")),
-    responses((status = 200, body = AgentView)))]
+    responses((status = 200, body = types::Agent)))]
 pub(super) async fn revoke(
     State(api): State<Api>,
     Admin(caller): Admin,
     Path(id): Path<String>,
-) -> Result<Json<AgentView>, Problem> {
+) -> Result<Json<types::Agent>, Problem> {
     let organisation = caller.organisation;
     let missing = || Problem::not_found("agent");
     let mut tx = api.shared.store.begin().await?;

@@ -3,56 +3,31 @@
 use crate::api::caller::Admin;
 use crate::api::create::{Begun, Create, CreateRequest};
 use crate::api::v1::people::Grantor;
-use crate::api::{Api, Problem, Timestamp, input::JsonBody};
+use crate::api::{Api, Problem};
+use crate::api::input::JsonBody;
 use crate::auth::opaque;
 use crate::limits::API_TOKENS;
 use crate::store::api_tokens::{self, ApiToken};
 use axum::extract::State;
 use axum::response::Response;
 use hyperverge_control_core::people::Role;
-use serde::{Deserialize, Serialize};
-use uuid::Uuid;
+use hyperverge_api_types as types;
 
 /// How many characters of a token lists show. They help to recognise a leaked token.
 const PREFIX_CHARS: usize = 11;
 const NAME_CHARS: usize = 100;
 
-/// A new API token.
-#[derive(Deserialize, utoipa::ToSchema)]
-#[serde(deny_unknown_fields)]
-struct NewApiToken {
-    /// What the token is for.
-    #[schema(example = "deploy pipeline", min_length = 1, max_length = 100)]
-    name: String,
-    #[schema(example = "editor")]
-    role: Role,
-    /// When the token expires. Without it, the token is valid until you revoke it.
-    expires_at: Option<Timestamp>,
-}
-
-/// The new token. It is shown only once.
-#[derive(Serialize, utoipa::ToSchema)]
-struct MadeApiToken {
-    id: Uuid,
-    name: String,
-    #[schema(value_type = String)]
-    role: Role,
-    /// Send it as `Authorization: Bearer …`.
-    token: String,
-    expires_at: Option<Timestamp>,
-}
-
 /// Creates an API token. It can do what its role allows, but never more than you can.
 #[utoipa::path(post, path = "/api-tokens", tag = "people", operation_id = "create_api_token",
     params(("Idempotency-Key" = Option<String>, Header, description = "The same key and body get the same answer for a day")),
-    request_body = NewApiToken, responses((status = 201, body = MadeApiToken)))]
+    request_body = types::NewApiToken, responses((status = 201, body = types::CreatedApiToken)))]
 pub(super) async fn create(
     State(api): State<Api>,
     Admin(caller): Admin,
     request: CreateRequest,
     body: JsonBody,
 ) -> Result<Response, Problem> {
-    let NewApiToken { name, role, expires_at } = body.read()?;
+    let types::NewApiToken { name, role, expires_at } = body.read()?;
     let name = name.trim().to_owned();
     if name.is_empty() || name.chars().count() > NAME_CHARS || name.chars().any(char::is_control) {
         let rule = format!("must be 1 to {NAME_CHARS} characters of one line");
@@ -86,6 +61,7 @@ pub(super) async fn create(
         used_at: None,
     };
     api_tokens::insert(tx, caller.organisation, &token, hash).await?;
-    let made = MadeApiToken { id: token.id, name, role, token: text, expires_at };
+    let made =
+        types::CreatedApiToken { id: token.id, name, role: role.into(), token: text, expires_at };
     create.finish(&api, &made).await
 }

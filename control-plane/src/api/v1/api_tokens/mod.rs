@@ -11,7 +11,7 @@ use axum::Json;
 use axum::extract::State;
 use http::StatusCode;
 use hyperverge_control_core::people::Role;
-use serde::Serialize;
+use hyperverge_api_types as types;
 use std::collections::BTreeMap;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
@@ -24,42 +24,16 @@ pub(super) fn router() -> OpenApiRouter<Api> {
         .routes(routes!(take_over::take_over))
 }
 
-/// An API token.
-#[derive(Serialize, utoipa::ToSchema)]
-#[schema(as = ApiToken)]
-pub(super) struct ApiTokenView {
-    id: Uuid,
-    name: String,
-    /// The role that the token was given, or the lower one of its person.
-    #[schema(value_type = String, example = "editor")]
-    role: Role,
-    /// The first characters of the token.
-    #[schema(example = "hv_3jV9xQ2b")]
-    prefix: String,
-    created_at: Timestamp,
-    /// The e-mail address of the person who created the token. Null if they were removed.
-    created_by: Option<String>,
-    /// The e-mail address of the person whose role limits the token. Null if they were removed.
-    person: Option<String>,
-    /// Whether the token is refused because its person is suspended or was removed.
-    paused: bool,
-    expires_at: Option<Timestamp>,
-    /// When the token was last used, to the minute. Null if it was never used.
-    used_at: Option<Timestamp>,
-}
-
-#[derive(Serialize, utoipa::ToSchema)]
-struct ApiTokens {
-    items: Vec<ApiTokenView>,
-}
-
 /// Lists API tokens that are not revoked, the newest first.
 #[utoipa::path(get, path = "/api-tokens", tag = "people", operation_id = "list_api_tokens",
-    responses((status = 200, body = ApiTokens)))]
-async fn list(State(api): State<Api>, Admin(caller): Admin) -> Result<Json<ApiTokens>, Problem> {
+    responses((status = 200, body = types::ApiTokens)))]
+async fn list(
+    State(api): State<Api>,
+    Admin(caller): Admin,
+) -> Result<Json<types::ApiTokens>, Problem> {
     let mut tx = api.shared.store.read().await?;
     let tokens = api_tokens::all(&mut tx, caller.organisation).await?;
-    Ok(Json(ApiTokens { items: views(&mut tx, caller.organisation, tokens).await? }))
+    Ok(Json(types::ApiTokens { items: views(&mut tx, caller.organisation, tokens).await? }))
 }
 
 /// Adds the names of people to tokens.
@@ -67,13 +41,13 @@ pub(super) async fn views(
     tx: &mut Tx,
     organisation: Uuid,
     tokens: Vec<ApiToken>,
-) -> Result<Vec<ApiTokenView>, Problem> {
+) -> Result<Vec<types::ApiToken>, Problem> {
     let ids = tokens.iter().flat_map(|token| [token.created_by, token.person_id]).collect();
     let names: BTreeMap<Uuid, String> =
         users::emails(tx, organisation, ids).await?.into_iter().collect();
-    let view = |token: ApiToken| ApiTokenView {
+    let view = |token: ApiToken| types::ApiToken {
         id: token.id,
-        role: token.present_role().unwrap_or(token.role),
+        role: token.present_role().unwrap_or(token.role).into(),
         created_at: Timestamp(token.created_at),
         created_by: names.get(&token.created_by).cloned(),
         person: names.get(&token.person_id).cloned(),

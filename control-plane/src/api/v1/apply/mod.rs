@@ -14,12 +14,12 @@ use crate::api::{Api, Problem, body, input::JsonBody};
 use crate::limits::APPLY_BYTES;
 use crate::store::Tx;
 use crate::store::audit::Changes;
-use answer::{Answer, Came};
+use answer::Answer;
 use axum::extract::{Request, State};
 use axum::response::Response;
 use hyperverge_control_core::people::Caller;
+use hyperverge_api_types as types;
 use kind::Kind;
-use serde::Deserialize;
 use serde::de::IgnoredAny;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
@@ -29,26 +29,8 @@ pub(super) fn router() -> OpenApiRouter<Api> {
     OpenApiRouter::default().routes(routes!(apply))
 }
 
-/// Resources to create or change.
-#[derive(Deserialize, utoipa::ToSchema)]
-#[serde(deny_unknown_fields)]
-struct Wanted {
-    /// A name for the origin of the resources, such as their Git repository. It is stored with each resource.
-    #[schema(example = "monitoring", min_length = 1, max_length = 200)]
-    source: String,
-    /// Each resource has a `kind`: `Monitor`, `Channel`, `Route`, `MaintenanceWindow` or `StatusPage`.
-    /// Its other fields are those of the `POST` request for this kind. If that has a `kind` too, such as
-    /// `http` or `webhook`, it is called `type` here. A request may have as many of each kind as an organisation.
-    #[schema(value_type = Vec<Object>)]
-    #[expect(dead_code, reason = "`request.rs` takes the resources out before this is parsed")]
-    resources: Vec<IgnoredAny>,
-    /// Also deletes resources of the same source that are missing in this request.
-    #[serde(default)]
-    prune: bool,
-    /// Only returns what would change.
-    #[serde(default)]
-    dry_run: bool,
-}
+/// A request without its resources, which `request.rs` takes out before the rest is parsed.
+type ApplyOptions = types::ApplyRequest<IgnoredAny>;
 
 /// A resource that was created, changed or left as it was.
 pub(in crate::api) struct Put {
@@ -70,7 +52,7 @@ pub(super) trait Applied {
 
 /// Creates and changes resources as files describe them. Makes all changes or none.
 #[utoipa::path(post, path = "/apply", tag = "monitors", operation_id = "apply",
-    request_body = Wanted, responses((status = 200, body = Came)))]
+    request_body = types::ApplyRequest, responses((status = 200, body = types::ApplyResult)))]
 async fn apply(
     State(api): State<Api>,
     Editor(caller): Editor,
@@ -89,7 +71,7 @@ async fn apply(
         let rule = "must not be empty with `prune`: that would delete everything of this source";
         return Err(Problem::field("resources", rule));
     }
-    let wanted = Wanted { source, ..wanted };
+    let wanted = ApplyOptions { source, ..wanted };
     let mut answer = Answer::new(memory);
     let (_bulk, mut tx) = api.bulk_writes.begin(&api.shared.store).await?;
     work::all(&mut tx, &api, caller, (&wanted, &resources), &mut answer).await?;

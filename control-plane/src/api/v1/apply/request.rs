@@ -2,7 +2,7 @@
 //!
 //! The resources stay text until each one is applied. Parsed together, they would take gigabytes.
 
-use super::{Kind, Wanted};
+use super::{ApplyOptions, Kind};
 use crate::api::admission::Memory;
 use crate::api::problem::shortened;
 use crate::api::weight::{self, BYTE_ORDER_MARK};
@@ -39,7 +39,7 @@ pub(super) fn read(
     body: &Bytes,
     limits: &LimitsSettings,
     memory: &Memory,
-) -> Result<(Wanted, Vec<Resource>), Problem> {
+) -> Result<(ApplyOptions, Vec<Resource>), Problem> {
     let json = body.strip_prefix(BYTE_ORDER_MARK).unwrap_or(body);
     let list = match serde_json::from_slice::<Outline>(json) {
         Ok(outline) => outline.resources.map(RawValue::get).filter(|list| list.starts_with('[')),
@@ -74,7 +74,7 @@ pub(super) fn read(
 }
 
 /// Parses the body with an empty list in place of `list`, which is a part of it.
-fn settings(body: &[u8], list: Option<&str>, memory: &Memory) -> Result<Wanted, Problem> {
+fn settings(body: &[u8], list: Option<&str>, memory: &Memory) -> Result<ApplyOptions, Problem> {
     let parts = list.map_or([body, &[], &[]], |list| {
         let start = list.as_ptr().addr() - body.as_ptr().addr();
         [&body[..start], b"[]", &body[start + list.len()..]]

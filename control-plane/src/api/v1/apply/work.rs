@@ -3,7 +3,7 @@
 use super::answer::Answer;
 use super::order::parents_first;
 use super::request::Resource;
-use super::{Kind, Put, Wanted};
+use super::{ApplyOptions, Kind, Put};
 use crate::api::{Api, Problem};
 use crate::store::{Tx, sources};
 use hyperverge_control_core::people::Caller;
@@ -16,7 +16,7 @@ pub(super) async fn all(
     tx: &mut Tx,
     api: &Api,
     caller: Caller,
-    (wanted, resources): (&Wanted, &[Resource]),
+    (wanted, resources): (&ApplyOptions, &[Resource]),
     answer: &mut Answer,
 ) -> Result<(), Problem> {
     let kinds: Vec<&str> = Kind::VARIANTS.iter().map(Kind::as_ref).collect();

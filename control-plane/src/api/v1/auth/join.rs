@@ -1,6 +1,6 @@
 //! `POST /auth/join`: accepts an invitation.
 
-use super::{TokenPair, client_of, issue};
+use super::{client_of, issue};
 use crate::api::client::ClientNetwork;
 use crate::api::input::JsonBody;
 use crate::api::{Api, Problem};
@@ -12,6 +12,7 @@ use crate::store::users::{self, User};
 use axum::extract::State;
 use axum::response::Response;
 use http::HeaderMap;
+use hyperverge_api_types as types;
 use serde::Deserialize;
 
 /// An invitation, and the password for the new account.
@@ -30,7 +31,7 @@ pub(super) struct Joining {
 /// Creates the account of an invitation, and signs in.
 #[utoipa::path(post, path = "/auth/join", tag = "auth", operation_id = "join", security(()),
     request_body = Joining,
-    responses((status = 200, body = TokenPair), (status = 410, description = "The invitation is used, withdrawn or expired")))]
+    responses((status = 200, body = types::TokenPair), (status = 410, description = "The invitation is used, withdrawn or expired")))]
 pub(super) async fn join(
     State(api): State<Api>,
     ClientNetwork(network): ClientNetwork,
@@ -72,5 +73,5 @@ pub(super) async fn join(
     let family = crate::clock::new_id();
     let pair = issue(&mut tx, &api, &user, family, client_of(&headers)).await?;
     tx.commit().await?;
-    Ok(pair.answer(&api, joining.cookie))
+    Ok(super::answer(pair, &api, joining.cookie))
 }

@@ -1,6 +1,6 @@
 //! `POST /auth/login`: signs in with e-mail and password.
 
-use super::{Credentials, TokenPair, client_of, issue, recognise};
+use super::{client_of, issue, recognise};
 use crate::api::client::ClientNetwork;
 use crate::api::input::JsonBody;
 use crate::api::{Api, Problem};
@@ -8,11 +8,12 @@ use crate::store::audit;
 use axum::extract::State;
 use axum::response::Response;
 use http::HeaderMap;
+use hyperverge_api_types as types;
 
 /// Signs in with e-mail and password. After a wrong password, the next attempt must wait (429).
 #[utoipa::path(post, path = "/auth/login", tag = "auth", security(()),
-    request_body = Credentials,
-    responses((status = 200, body = TokenPair), (status = 401, description = "Wrong e-mail or password"),
+    request_body = types::Credentials,
+    responses((status = 200, body = types::TokenPair), (status = 401, description = "Wrong e-mail or password"),
         (status = 403, description = "Passwords are turned off, or the account is suspended")))]
 pub(super) async fn login(
     State(api): State<Api>,
@@ -20,12 +21,12 @@ pub(super) async fn login(
     headers: HeaderMap,
     body: JsonBody,
 ) -> Result<Response, Problem> {
-    let credentials: Credentials = body.read()?;
+    let credentials: types::Credentials = body.read()?;
     let in_cookie = credentials.cookie;
     let user = recognise(&api, &api.throttle, network, credentials).await?;
     let mut tx = api.shared.store.begin().await?;
     audit::sign_in(&mut tx, &user, network, "password").await?;
     let pair = issue(&mut tx, &api, &user, crate::clock::new_id(), client_of(&headers)).await?;
     tx.commit().await?;
-    Ok(pair.answer(&api, in_cookie))
+    Ok(super::answer(pair, &api, in_cookie))
 }

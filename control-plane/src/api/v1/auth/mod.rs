@@ -27,7 +27,7 @@ use axum::Json;
 use axum::response::{IntoResponse, Response};
 use http::HeaderMap;
 use http::header::USER_AGENT;
-use serde::{Deserialize, Serialize};
+use hyperverge_api_types as types;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 use uuid::Uuid;
@@ -53,51 +53,14 @@ pub(super) fn account_router() -> OpenApiRouter<Api> {
         .routes(routes!(oidc::callback::callback))
 }
 
-/// E-mail and password.
-#[derive(Deserialize, utoipa::ToSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct Credentials {
-    #[schema(format = "email", max_length = 254, example = "ann@example.com")]
-    pub(super) email: String,
-    /// At least 8 characters, and at most 1024 bytes.
-    #[schema(format = Password, min_length = 8, max_length = 1024)]
-    pub(super) password: String,
-    /// For browsers: `true` returns the refresh token as a cookie, which scripts cannot read, and
-    /// not in the answer.
-    #[serde(default)]
-    pub(super) cookie: bool,
-    /// Needed for accounts with a second factor: the six digits of the authenticator, or a recovery
-    /// code.
-    #[serde(default)]
-    pub(super) code: Option<String>,
-}
-
-/// The two tokens of a session.
-#[derive(Serialize, utoipa::ToSchema)]
-struct TokenPair {
-    /// The same as `access_token`.
-    token: String,
-    /// Send it as `Authorization: Bearer …`.
-    access_token: String,
-    /// Send it to `POST /auth/refresh` to get new tokens. It works once. Empty if it is in a
-    /// cookie.
-    refresh_token: String,
-    #[schema(example = "Bearer")]
-    token_type: &'static str,
-    /// Seconds until the access token expires.
-    expires_in: u64,
-}
-
-impl TokenPair {
-    /// The answer, with the refresh token in a cookie if the client wants that.
-    fn answer(mut self, api: &Api, in_cookie: bool) -> Response {
-        match in_cookie {
-            true => {
-                let token = std::mem::take(&mut self.refresh_token);
-                (cookie::keep(&token, api.is_https()), Json(self)).into_response()
-            }
-            false => Json(self).into_response(),
+/// The answer, with the refresh token in a cookie if the client wants that.
+fn answer(mut pair: types::TokenPair, api: &Api, in_cookie: bool) -> Response {
+    match in_cookie {
+        true => {
+            let token = std::mem::take(&mut pair.refresh_token);
+            (cookie::keep(&token, api.is_https()), Json(pair)).into_response()
         }
+        false => Json(pair).into_response(),
     }
 }
 
@@ -110,7 +73,7 @@ async fn issue(
     user: &User,
     family: Uuid,
     client: Option<String>,
-) -> Result<TokenPair, Problem> {
+) -> Result<types::TokenPair, Problem> {
     let (text, hash) = opaque::REFRESH.mint(&mut crate::clock::rng());
     let now = tx.now().await?;
     let lifetime_ms = i64::try_from(limits::REFRESH_LIFETIME.as_millis()).unwrap_or(i64::MAX);
@@ -132,11 +95,11 @@ async fn issue(
         .access
         .issue(user.organisation, user.id, user.role, user.generation, family, wall)
         .map_err(Problem::internal)?;
-    Ok(TokenPair {
+    Ok(types::TokenPair {
         token: access_token.clone(),
         access_token,
         refresh_token: text,
-        token_type: "Bearer",
+        token_type: "Bearer".to_owned(),
         expires_in: access::LIFETIME.as_secs(),
     })
 }

@@ -1,6 +1,5 @@
 //! Finds the account of an e-mail address and a password. Wrong passwords delay the next attempt.
 
-use super::Credentials;
 use super::factor::{self, Code};
 use crate::api::{Api, Problem};
 use crate::auth::methods;
@@ -8,6 +7,7 @@ use crate::auth::throttle::{Origin, Throttle};
 use crate::store::audit::{self, Author, fields};
 use crate::store::users::User;
 use crate::store::{Tx, known_addresses, users};
+use hyperverge_api_types as types;
 use hyperverge_control_core::client_address::Network;
 use hyperverge_control_core::people::email;
 
@@ -17,7 +17,7 @@ pub(in crate::api::v1) async fn recognise(
     api: &Api,
     throttle: &Throttle,
     network: Network,
-    credentials: Credentials,
+    credentials: types::Credentials,
 ) -> Result<User, Problem> {
     // An invalid address gets the same answer, after the same time, as an unknown one.
     let account = email::normalise(&credentials.email).unwrap_or_default();

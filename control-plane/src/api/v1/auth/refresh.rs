@@ -1,6 +1,6 @@
 //! `POST /auth/refresh`: exchanges a refresh token for new tokens.
 
-use super::{TokenPair, cookie, issue};
+use super::{cookie, issue};
 use crate::api::input::JsonBody;
 use crate::api::{Api, Problem};
 use crate::auth::{methods, opaque};
@@ -9,30 +9,22 @@ use crate::store::users;
 use axum::extract::State;
 use axum::response::Response;
 use http::HeaderMap;
-use serde::Deserialize;
+use hyperverge_api_types as types;
 
 /// Two tabs of a browser share one cookie, so both may use it within this time, in milliseconds.
 const SAME_MOMENT_MS: i64 = 30_000;
 
-/// The refresh token.
-#[derive(Deserialize, utoipa::ToSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct RefreshRequest {
-    /// Leave it out if the browser has it in a cookie.
-    refresh_token: Option<String>,
-}
-
 /// Exchanges a refresh token for new tokens. A refresh token works once. A second use ends the
 /// session, because the token may be stolen.
 #[utoipa::path(post, path = "/auth/refresh", tag = "auth", security(()),
-    request_body = RefreshRequest,
-    responses((status = 200, body = TokenPair), (status = 401, description = "The refresh token is invalid, used or expired")))]
+    request_body = types::RefreshRequest,
+    responses((status = 200, body = types::TokenPair), (status = 401, description = "The refresh token is invalid, used or expired")))]
 pub(super) async fn refresh(
     State(api): State<Api>,
     headers: HeaderMap,
     body: JsonBody,
 ) -> Result<Response, Problem> {
-    let request: RefreshRequest = body.read()?;
+    let request: types::RefreshRequest = body.read()?;
     let in_cookie = request.refresh_token.is_none();
     let token = request.refresh_token.or_else(|| cookie::read(&headers));
     let ended =
@@ -71,5 +63,5 @@ pub(super) async fn refresh(
     }
     let pair = issue(&mut tx, &api, &user, session.family, None).await?;
     tx.commit().await?;
-    Ok(pair.answer(&api, in_cookie))
+    Ok(super::answer(pair, &api, in_cookie))
 }

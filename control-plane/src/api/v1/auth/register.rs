@@ -1,6 +1,5 @@
 //! `POST /auth/register`: the first user to register becomes the owner.
 
-use super::Credentials;
 use crate::api::client::ClientNetwork;
 use crate::api::input::JsonBody;
 use crate::api::{Api, Problem, Timestamp};
@@ -12,6 +11,7 @@ use axum::Json;
 use axum::extract::State;
 use http::StatusCode;
 use hyperverge_control_core::people::{Role, email};
+use hyperverge_api_types as types;
 use serde::Serialize;
 use uuid::Uuid;
 
@@ -29,14 +29,14 @@ pub(super) struct Registered {
 
 /// Registers the owner of a new installation. After that, registration is closed.
 #[utoipa::path(post, path = "/auth/register", tag = "auth", security(()),
-    request_body = Credentials,
+    request_body = types::Credentials,
     responses((status = 201, body = Registered), (status = 403, description = "Registration is closed")))]
 pub(super) async fn register(
     State(api): State<Api>,
     ClientNetwork(network): ClientNetwork,
     body: JsonBody,
 ) -> Result<(StatusCode, Json<Registered>), Problem> {
-    let credentials: Credentials = body.read()?;
+    let credentials: types::Credentials = body.read()?;
     let email = judge(&credentials)?;
     require_open(&api).await?;
     let origin = Origin { account: email, network, is_known: false };
@@ -55,7 +55,7 @@ pub(super) async fn register(
     Ok((StatusCode::CREATED, Json(registered)))
 }
 
-fn judge(credentials: &Credentials) -> Result<String, Problem> {
+fn judge(credentials: &types::Credentials) -> Result<String, Problem> {
     let email = email::normalise(&credentials.email);
     let password = password::check(&credentials.password);
     match (email, password) {

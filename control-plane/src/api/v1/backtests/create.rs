@@ -1,54 +1,36 @@
 //! `POST /backtests`.
 
-use super::views::BacktestView;
 use crate::api::caller::Viewer;
+use super::views::view;
 use crate::api::v1::monitors::merge;
-use crate::api::{Api, Problem, Timestamp, input::JsonBody};
+use crate::api::{Api, Problem};
+use crate::api::input::JsonBody;
 use crate::backtest::{BacktestError, backtest};
 use crate::limits;
 use crate::store::{Tx, history, monitors};
 use axum::Json;
 use axum::extract::State;
+use hyperverge_api_types as types;
 use hyperverge_control_core::backtest::Question;
 use hyperverge_protocol::json::{Draft, joined};
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 use hyperverge_protocol::names::to_slug;
 use hyperverge_protocol::problem::FieldProblem;
-use serde::Deserialize;
-use serde_json::{Map, Value, json};
+use serde_json::json;
 use uuid::Uuid;
 
 const DAY_MS: i64 = 86_400_000;
 
-/// A proposed policy, and the results to test it with.
-#[derive(Deserialize, utoipa::ToSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct NewBacktest {
-    /// The monitor's id or name.
-    monitor: String,
-    /// The start of the results. The default is a day before `to`.
-    from: Option<Timestamp>,
-    /// The end of the results, at most 31 days after `from`. The default is now.
-    to: Option<Timestamp>,
-    /// The changes to the monitor's `policy`, such as `{"fail_after": 3}`. Other fields keep their
-    /// values.
-    #[serde(default)]
-    #[schema(value_type = Object)]
-    policy: Map<String, Value>,
-    /// The regions that count. The default is those of the monitor.
-    regions: Option<Vec<String>>,
-}
-
 /// Runs stored results through a proposed policy, and compares its notifications with those that
 /// were sent. Changes and sends nothing.
 #[utoipa::path(post, path = "/backtests", tag = "monitors", operation_id = "create_backtest",
-    request_body = NewBacktest, responses((status = 200, body = BacktestView)))]
+    request_body = types::NewBacktest, responses((status = 200, body = types::Backtest)))]
 pub(super) async fn create(
     State(api): State<Api>,
     Viewer(caller): Viewer,
     body: JsonBody,
-) -> Result<Json<BacktestView>, Problem> {
-    let Draft { value: wanted, problems } = body.draft::<NewBacktest>()?;
+) -> Result<Json<types::Backtest>, Problem> {
+    let Draft { value: wanted, problems } = body.draft::<types::NewBacktest>()?;
     let organisation = caller.organisation;
     let mut tx = api.shared.store.read().await?;
     let now = tx.now().await?;
@@ -84,7 +66,7 @@ pub(super) async fn create(
         BacktestError::Store(error) => error.into(),
         BacktestError::Ended(error) => Problem::internal(error),
     })?;
-    Ok(Json(BacktestView::new(monitor_id, &question, report)))
+    Ok(Json(view(monitor_id, &question, report)))
 }
 
 fn span_problem(from: i64, until: i64, now: i64) -> Option<FieldProblem> {
@@ -126,7 +108,10 @@ async fn find(
 }
 
 /// The present specification with the proposed policy and regions.
-fn propose(present: &MonitorSpec, wanted: NewBacktest) -> Result<Draft<MonitorSpec>, Problem> {
+fn propose(
+    present: &MonitorSpec,
+    wanted: types::NewBacktest,
+) -> Result<Draft<MonitorSpec>, Problem> {
     let mut target = serde_json::to_value(present).map_err(Problem::internal)?;
     merge(&mut target, json!({ "policy": wanted.policy }));
     if let Some(regions) = wanted.regions {

@@ -3,9 +3,11 @@
 //! Reading all monitors for each console would need too much time, so all consoles share one cache.
 //! Its times come from the database. So a console misses nothing if another process answers next.
 
-use super::{BoardCounts, BoardItem, BoardView, Shown};
+use super::Shown;
 use crate::api::Problem;
 use crate::limits::{BOARD_FRESH, BOARD_REMEMBERED_MS};
+use hyperverge_api_types as types;
+use hyperverge_control_core::correlation::Verdict;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -30,9 +32,9 @@ pub(super) struct Board {
     now: i64,
     first: i64,
     regions: Vec<String>,
-    counts: BoardCounts,
+    counts: types::BoardCounts,
     /// Each monitor, with the time at which its last change was noticed.
-    items: BTreeMap<Uuid, (i64, Arc<BoardItem>)>,
+    items: BTreeMap<Uuid, (i64, Arc<types::BoardItem>)>,
     gone: Vec<(i64, Uuid)>,
 }
 
@@ -43,11 +45,11 @@ impl Board {
         self.read_at.is_none_or(|(at, took)| at.elapsed() >= BOARD_FRESH.max(took * 10))
     }
 
-    pub(super) fn renew(&mut self, regions: Vec<String>, items: Vec<BoardItem>, now: i64) {
+    pub(super) fn renew(&mut self, regions: Vec<String>, items: Vec<types::BoardItem>, now: i64) {
         let mut before = std::mem::take(&mut self.items);
-        self.counts = BoardCounts::default();
+        self.counts = types::BoardCounts::default();
         for item in items {
-            self.counts.add(&item);
+            count(&mut self.counts, &item);
             let same = before.remove(&item.id).filter(|(_, known)| **known == item);
             let (id, next) = (item.id, same.unwrap_or_else(|| (now, Arc::new(item))));
             self.items.insert(id, next);
@@ -60,7 +62,7 @@ impl Board {
         (self.regions, self.now) = (regions, now);
     }
 
-    pub(super) fn answer(&self, since: Option<i64>) -> Result<BoardView, Problem> {
+    pub(super) fn answer(&self, since: Option<i64>) -> Result<types::Board<Shown>, Problem> {
         // `since` may come from another process, and be slightly newer than this cache.
         let known = self.first..self.now.saturating_add(BOARD_REMEMBERED_MS);
         if since.is_some_and(|since| !known.contains(&since)) {
@@ -69,7 +71,7 @@ impl Board {
         let since = since.unwrap_or(i64::MIN);
         let changed = self.items.values().filter(|(at, _)| *at > since);
         let gone = self.gone.iter().filter(|(at, _)| *at > since && since > i64::MIN);
-        Ok(BoardView {
+        Ok(types::Board {
             regions: self.regions.clone(),
             counts: self.counts.clone(),
             next: self.now,
@@ -79,15 +81,13 @@ impl Board {
     }
 }
 
-impl BoardCounts {
-    fn add(&mut self, item: &BoardItem) {
-        let count = match (item.enabled, item.verdict) {
-            (false, _) => &mut self.disabled,
-            (_, "down") => &mut self.down,
-            (_, "degraded") => &mut self.degraded,
-            (_, "up") => &mut self.up,
-            _ => &mut self.unknown,
-        };
-        *count += 1;
-    }
+fn count(counts: &mut types::BoardCounts, item: &types::BoardItem) {
+    let count = match (item.enabled, item.verdict.known()) {
+        (false, _) => &mut counts.disabled,
+        (_, Some(Verdict::Down)) => &mut counts.down,
+        (_, Some(Verdict::Degraded)) => &mut counts.degraded,
+        (_, Some(Verdict::Up)) => &mut counts.up,
+        _ => &mut counts.unknown,
+    };
+    *count += 1;
 }

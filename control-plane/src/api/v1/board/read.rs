@@ -1,12 +1,12 @@
 //! Reads all monitors of an organisation with their state in each region.
 
-use super::{BoardItem, BoardSeat};
 use crate::api::Timestamp;
 use crate::limits::SCRAPED_MONITORS;
 use crate::store::monitors::{self, Monitor};
 use crate::store::states::{self, MonitorRegions, RegionItem};
 use crate::store::{StoreError, Tx, regions, suppressions};
 use hyperverge_control_core::notification::suppression::Suppression;
+use hyperverge_api_types as types;
 use std::collections::BTreeMap;
 use uuid::Uuid;
 
@@ -14,7 +14,7 @@ pub(super) async fn all(
     tx: &mut Tx,
     organisation: Uuid,
     now: i64,
-) -> Result<(Vec<String>, Vec<BoardItem>), StoreError> {
+) -> Result<(Vec<String>, Vec<types::BoardItem>), StoreError> {
     let names = regions::names(tx, organisation).await?;
     let held = suppressions::active(tx, organisation, now).await?;
     let (mut items, mut after) = (Vec::new(), String::new());
@@ -39,8 +39,8 @@ fn item(
     seen: MonitorRegions,
     regions: &[String],
     held: &[Suppression],
-) -> BoardItem {
-    let mut seats: Vec<Option<BoardSeat>> = regions.iter().map(|_| None).collect();
+) -> types::BoardItem {
+    let mut seats: Vec<Option<types::BoardRegion>> = regions.iter().map(|_| None).collect();
     for region in seen.items {
         if let Ok(place) = regions.binary_search(&region.region) {
             seats[place] = Some(seat(region));
@@ -49,24 +49,24 @@ fn item(
     let holds =
         |one: &&Suppression| one.matchers.take_monitor(&monitor.spec.name, &monitor.spec.labels);
     let held_until = held.iter().filter(holds).map(|one| Timestamp(one.ends_at)).max();
-    BoardItem {
+    types::BoardItem {
         id: monitor.id,
         name: monitor.spec.name,
-        kind: monitor.spec.kind,
+        kind: monitor.spec.kind.into(),
         target: monitor.spec.target,
         labels: monitor.spec.labels,
         enabled: monitor.spec.enabled,
-        verdict: seen.verdict.as_str(),
-        scope: seen.scope.map(|scope| scope.as_str()),
+        verdict: seen.verdict.into(),
+        scope: seen.scope.map(Into::into),
         since: Timestamp(seen.since),
         held_until,
         seats,
     }
 }
 
-fn seat(region: RegionItem) -> BoardSeat {
-    BoardSeat {
-        state: region.state.as_str(),
+fn seat(region: RegionItem) -> types::BoardRegion {
+    types::BoardRegion {
+        state: region.state.into(),
         // Rounded to a tenth of a millisecond.
         duration: region.phases.map(|phases| (phases.total().as_secs_f64() * 1e4).round() / 10.0),
         reason: region.reason,

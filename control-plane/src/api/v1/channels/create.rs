@@ -1,9 +1,8 @@
 //! `POST /channels`.
 
-use super::{ChannelView, name_problem, name_taken};
+use super::{name_problem, name_taken};
 use crate::api::caller::Editor;
 use crate::api::create::{Begun, Create, CreateRequest};
-use crate::api::documentation::inputs;
 use crate::api::{Api, Problem, input::JsonBody, returned};
 use crate::limits;
 use crate::notify::renew_keys;
@@ -12,49 +11,18 @@ use crate::store::channel_secrets::conceal;
 use crate::store::channels::{self, Channel, DISABLED_BY_HAND, Signing};
 use axum::extract::State;
 use axum::response::Response;
-use hyperverge_control_core::notification::{
-    ChannelConfig, ChannelKind, Templates, UnknownChannelKind, restore_channel,
-};
+use hyperverge_control_core::notification::{ChannelConfig, ChannelKind, UnknownChannelKind, restore_channel};
+use hyperverge_api_types as types;
 use hyperverge_protocol::json::{Draft, joined};
-use hyperverge_protocol::names::slugs;
 use hyperverge_protocol::problem::FieldProblem;
-use serde::{Deserialize, Serialize};
-use serde_json::Value;
+use serde::Serialize;
 use uuid::Uuid;
-
-/// A new channel.
-#[derive(Deserialize, utoipa::ToSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct NewChannel {
-    /// Letters, digits and hyphens, at most 63 characters. Unique in the organisation.
-    #[schema(value_type = inputs::Slug, example = "payments-oncall")]
-    #[serde(deserialize_with = "slugs")]
-    name: String,
-    #[schema(value_type = inputs::ChannelKind, example = "webhook")]
-    kind: String,
-    #[schema(value_type = inputs::ChannelConfig)]
-    config: Value,
-    /// Whether the channel is notified if no monitor and no route names another one.
-    #[serde(default = "yes")]
-    default: bool,
-    /// Your own title and text, with placeholders such as `{{headline}}`.
-    #[serde(default)]
-    #[schema(value_type = inputs::Templates)]
-    templates: Templates,
-    /// A disabled channel sends nothing.
-    #[serde(default = "yes")]
-    enabled: bool,
-}
-
-fn yes() -> bool {
-    true
-}
 
 /// The new channel.
 #[derive(Serialize, utoipa::ToSchema)]
 pub(super) struct CreatedChannel {
     #[serde(flatten)]
-    pub(super) channel: ChannelView,
+    pub(super) channel: types::Channel,
     /// The signing secret of a webhook (`whsec_…`). It is shown only once.
     secret: Option<String>,
 }
@@ -62,14 +30,14 @@ pub(super) struct CreatedChannel {
 /// Creates a channel. Only this answer has the signing secret of a webhook.
 #[utoipa::path(post, path = "/channels", tag = "notification", operation_id = "create_channel",
     params(("Idempotency-Key" = Option<String>, Header, description = "The same key and body get the same answer for a day")),
-    request_body = NewChannel, responses((status = 201, body = CreatedChannel)))]
+    request_body = types::NewChannel, responses((status = 201, body = CreatedChannel)))]
 pub(super) async fn create(
     State(api): State<Api>,
     Editor(caller): Editor,
     request: CreateRequest,
     body: JsonBody,
 ) -> Result<Response, Problem> {
-    let draft = body.copied::<NewChannel>(&returned::CHANNEL)?;
+    let draft = body.copied::<types::NewChannel>(&returned::CHANNEL)?;
     let mut create = match Create::begin(&api, caller, request, &body.0).await? {
         Begun::Fresh(create) => create,
         Begun::Replayed(response) => return Ok(response),
@@ -83,7 +51,7 @@ pub(super) async fn insert(
     tx: &mut Tx,
     api: &Api,
     organisation: Uuid,
-    draft: Draft<NewChannel>,
+    draft: Draft<types::NewChannel>,
 ) -> Result<CreatedChannel, Problem> {
     let Draft { value: new, problems } = draft;
     let (name, is_default) = (new.name.clone(), new.default);
@@ -123,7 +91,7 @@ pub(super) async fn insert(
 }
 
 /// Checks all fields, and returns every broken rule in one error.
-fn judge(new: NewChannel, problems: Vec<FieldProblem>) -> Result<ChannelConfig, Problem> {
+fn judge(new: types::NewChannel, problems: Vec<FieldProblem>) -> Result<ChannelConfig, Problem> {
     let mut broken: Vec<FieldProblem> = name_problem(&new.name).into_iter().collect();
     broken.extend(new.templates.check());
     let kind: Result<ChannelKind, UnknownChannelKind> = new.kind.parse();

@@ -1,6 +1,5 @@
 //! `GET /channels/{id}`.
 
-use super::ChannelView;
 use crate::api::caller::Viewer;
 use crate::api::{Api, Problem, input::Id};
 use crate::store::channels;
@@ -8,11 +7,12 @@ use axum::Json;
 use axum::extract::State;
 use axum::response::{IntoResponse, Response};
 use http::header::ETAG;
+use hyperverge_api_types as types;
 
 /// Returns a channel.
 #[utoipa::path(get, path = "/channels/{id}", tag = "notification", operation_id = "get_channel",
     params(("id" = Uuid, Path, description = "The channel")),
-    responses((status = 200, body = ChannelView, headers(("ETag" = String, description = "For If-Match and If-None-Match")))))]
+    responses((status = 200, body = types::Channel, headers(("ETag" = String, description = "For If-Match and If-None-Match")))))]
 pub(super) async fn get(
     State(api): State<Api>,
     Viewer(caller): Viewer,
@@ -22,6 +22,6 @@ pub(super) async fn get(
     let channel = channels::get(&mut tx, caller.organisation, id)
         .await?
         .ok_or_else(|| Problem::not_found("channel"))?;
-    let view = ChannelView::from(channel);
-    Ok(([(ETAG, view.etag())], Json(view)).into_response())
+    let view = types::Channel::from(channel);
+    Ok(([(ETAG, super::etag_of(&view))], Json(view)).into_response())
 }

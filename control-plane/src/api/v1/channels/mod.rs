@@ -12,16 +12,14 @@ mod test;
 
 pub(super) use applied::Channels;
 
-use crate::api::documentation::inputs;
 use crate::api::precondition::{etag, etag_in_state};
 use crate::api::{Api, Problem, Timestamp};
 use crate::store::channels::{self, Channel};
 use crate::store::{StoreError, Tx, routes};
 use http::HeaderValue;
-use hyperverge_control_core::notification::{ChannelConfig, ChannelKind, Templates};
+use hyperverge_api_types as types;
 use hyperverge_protocol::names::{NAME_RULE, is_slug};
 use hyperverge_protocol::problem::FieldProblem;
-use serde::Serialize;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 use uuid::Uuid;
@@ -35,46 +33,14 @@ pub(super) fn router() -> OpenApiRouter<Api> {
         .routes(routes!(rotate_secret::rotate_secret))
 }
 
-/// A channel.
-#[derive(Serialize, utoipa::ToSchema)]
-#[schema(as = Channel)]
-struct ChannelView {
-    id: Uuid,
-    name: String,
-    /// One of `ChannelKind`.
-    #[schema(value_type = String, example = "webhook")]
-    kind: ChannelKind,
-    /// The settings. Each kind has its own fields. `__redacted__` stands for a secret.
-    #[schema(value_type = Object)]
-    config: ChannelConfig,
-    /// Your own title and text.
-    #[schema(value_type = inputs::Templates)]
-    templates: Templates,
-    /// The key to verify the `v1a` signatures of a webhook (`whpk_…`).
-    public_key: Option<String>,
-    /// Until when a webhook also signs with its old secret. Null if it has no old one.
-    old_secret_until: Option<Timestamp>,
-    /// Whether the channel is notified if no monitor and no route names another one.
-    default: bool,
-    /// A disabled channel sends nothing. Its notifications become dead letters.
-    enabled: bool,
-    /// Why the channel is disabled.
-    disabled_reason: Option<String>,
-    /// Since when every delivery has failed. Null while the channel works.
-    failing_since: Option<Timestamp>,
-    /// Increases with each change.
-    revision: i64,
-    created_at: Timestamp,
-}
-
-impl From<Channel> for ChannelView {
+impl From<Channel> for types::Channel {
     fn from(channel: Channel) -> Self {
         Self {
             id: channel.id,
             name: channel.name,
-            kind: channel.config.kind(),
-            config: channel.config,
-            templates: channel.templates,
+            kind: channel.config.kind().into(),
+            config: channel.config.into(),
+            templates: channel.templates.into(),
             public_key: channel.signing.public_key,
             old_secret_until: channel.signing.previous_until.map(Timestamp),
             default: channel.is_default,
@@ -87,14 +53,12 @@ impl From<Channel> for ChannelView {
     }
 }
 
-impl ChannelView {
-    /// The revision. While the channel fails, the tag also has `failing_since`, which changes
-    /// without a new revision.
-    fn etag(&self) -> HeaderValue {
-        match self.failing_since {
-            None => etag(self.revision),
-            Some(since) => etag_in_state(self.revision, &format!("failing-{}", since.0)),
-        }
+/// The revision. While the channel fails, the tag also has `failing_since`, which changes
+/// without a new revision.
+fn etag_of(channel: &types::Channel) -> HeaderValue {
+    match channel.failing_since {
+        None => etag(channel.revision),
+        Some(since) => etag_in_state(channel.revision, &format!("failing-{}", since.0)),
     }
 }
 

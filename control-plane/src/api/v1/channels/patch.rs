@@ -1,8 +1,7 @@
 //! `PATCH /channels/{id}`.
 
-use super::{ChannelView, locked, name_problem, name_taken, require_unnamed};
+use super::{locked, name_problem, name_taken, require_unnamed};
 use crate::api::caller::Editor;
-use crate::api::documentation::inputs;
 use crate::api::precondition::IfMatch;
 use crate::api::{Api, Problem, input::Id, input::JsonBody, returned};
 use crate::keys::Keys;
@@ -14,6 +13,8 @@ use axum::Json;
 use axum::extract::State;
 use axum::response::{IntoResponse, Response};
 use http::header::ETAG;
+use hyperverge_api_types as types;
+use hyperverge_api_types::inputs;
 use hyperverge_control_core::audit::changes;
 use hyperverge_control_core::notification::{ChannelConfig, Templates, restore_channel};
 use hyperverge_control_core::people::Caller;
@@ -49,7 +50,7 @@ pub(super) struct ChannelChange {
 #[utoipa::path(patch, path = "/channels/{id}", tag = "notification", operation_id = "change_channel",
     params(("id" = Uuid, Path, description = "The channel"),
         ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
-    request_body = ChannelChange, responses((status = 200, body = ChannelView)))]
+    request_body = ChannelChange, responses((status = 200, body = types::Channel)))]
 pub(super) async fn patch(
     State(api): State<Api>,
     Editor(caller): Editor,
@@ -67,8 +68,8 @@ pub(super) async fn patch(
         tx.commit().await?;
         api.shared.wake.delivery.notify_one();
     }
-    let view = ChannelView::from(channel);
-    Ok(([(ETAG, view.etag())], Json(view)).into_response())
+    let view = types::Channel::from(channel);
+    Ok(([(ETAG, super::etag_of(&view))], Json(view)).into_response())
 }
 
 /// Changes a locked channel. Returns the new channel and the changed fields.
@@ -88,7 +89,7 @@ pub(super) async fn revise(
     }
     channel.revision += 1;
     channels::update(tx, &channel, present.revision).await.map_err(name_taken)?;
-    let json = |channel: Channel| serde_json::to_value(ChannelView::from(channel));
+    let json = |channel: Channel| serde_json::to_value(types::Channel::from(channel));
     let before = json(present).map_err(Problem::internal)?;
     let mut changes = changes(&before, &json(channel.clone()).map_err(Problem::internal)?);
     if changes.is_empty() {

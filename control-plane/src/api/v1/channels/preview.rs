@@ -1,10 +1,10 @@
 //! `POST /channels/preview`.
 
 use crate::api::caller::Editor;
-use crate::api::documentation::inputs;
 use crate::api::{Api, Problem, input::JsonBody};
 use axum::Json;
 use axum::extract::State;
+use hyperverge_api_types::inputs;
 use hyperverge_control_core::notification::{
     ChannelConfig, ChannelKind, NoticeKind, Preview, Templates, UnknownChannelKind, previews,
 };

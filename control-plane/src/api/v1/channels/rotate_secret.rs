@@ -8,16 +8,10 @@ use crate::notify::renew_keys;
 use crate::store::{audit, channels};
 use axum::Json;
 use axum::extract::State;
+use hyperverge_api_types as types;
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::problem::FieldProblem;
-use serde::{Deserialize, Serialize};
-
-/// The new signing secret.
-#[derive(Serialize, utoipa::ToSchema)]
-pub(super) struct NewSecret {
-    /// The secret (`whsec_…`). It is shown only once.
-    secret: String,
-}
+use serde::Deserialize;
 
 /// How to replace the secret.
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
@@ -34,13 +28,13 @@ pub(super) struct Rotation {
 /// once. Notifications that the receiver refuses until it knows the new one are sent again.
 #[utoipa::path(post, path = "/channels/{id}/rotate-secret", tag = "notification", operation_id = "rotate_channel_secret",
     params(("id" = Uuid, Path, description = "The channel"), Rotation),
-    responses((status = 200, body = NewSecret)))]
+    responses((status = 200, body = types::NewSecret)))]
 pub(super) async fn rotate_secret(
     State(api): State<Api>,
     Editor(caller): Editor,
     Id(id): Id,
     Params(rotation): Params<Rotation>,
-) -> Result<Json<NewSecret>, Problem> {
+) -> Result<Json<types::NewSecret>, Problem> {
     let keep_ms =
         rotation.keep_old.map(|span| i64::try_from(span.0.as_millis()).unwrap_or(i64::MAX));
     if keep_ms.is_some_and(|ms| ms > limits::OLD_SECRET_MS) {
@@ -62,5 +56,5 @@ pub(super) async fn rotate_secret(
     channels::update(&mut tx, &channel, was).await?;
     audit::note(&mut tx, &caller, "made a new secret for", ("channel", id, &channel.name)).await?;
     tx.commit().await?;
-    Ok(Json(NewSecret { secret: secret.reveal() }))
+    Ok(Json(types::NewSecret { secret: secret.reveal() }))
 }

@@ -6,36 +6,18 @@ use crate::notify::{self, TestError};
 use crate::store::channels;
 use axum::Json;
 use axum::extract::State;
-use serde::Serialize;
-
-/// The result of a test message.
-#[derive(Serialize, utoipa::ToSchema)]
-pub(super) struct ChannelTest {
-    /// Whether every recipient accepted the message.
-    accepted: bool,
-    results: Vec<ChannelTestResult>,
-}
-
-/// The answer of one recipient.
-#[derive(Serialize, utoipa::ToSchema)]
-pub(super) struct ChannelTestResult {
-    /// The address of the recipient. Empty for channels with a single recipient.
-    recipient: String,
-    accepted: bool,
-    /// Why the recipient did not accept it.
-    error: Option<String>,
-}
+use hyperverge_api_types as types;
 
 /// Sends a test message, and returns the result within 20 seconds. This also works for a disabled
 /// channel.
 #[utoipa::path(post, path = "/channels/{id}/test", tag = "notification", operation_id = "test_channel",
     params(("id" = Uuid, Path, description = "The channel")),
-    responses((status = 200, body = ChannelTest)))]
+    responses((status = 200, body = types::ChannelTest)))]
 pub(super) async fn test(
     State(api): State<Api>,
     Editor(caller): Editor,
     Id(id): Id,
-) -> Result<Json<ChannelTest>, Problem> {
+) -> Result<Json<types::ChannelTest>, Problem> {
     let mut tx = api.shared.store.read().await?;
     let channel = channels::get(&mut tx, caller.organisation, id)
         .await?
@@ -47,11 +29,11 @@ pub(super) async fn test(
     })?;
     let results: Vec<_> = tested
         .into_iter()
-        .map(|one| ChannelTestResult {
+        .map(|one| types::ChannelTestResult {
             recipient: one.recipient,
             accepted: one.accepted,
             error: one.error,
         })
         .collect();
-    Ok(Json(ChannelTest { accepted: results.iter().all(|one| one.accepted), results }))
+    Ok(Json(types::ChannelTest { accepted: results.iter().all(|one| one.accepted), results }))
 }

@@ -1,23 +1,24 @@
 //! `GET /dead-letters`.
 
-use super::{DeadLetterView, channel_of};
+use super::channel_of;
 use crate::api::caller::Viewer;
-use crate::api::page::{Page, PageQuery};
+use crate::api::page::{Page, PageQuery, Paged};
 use crate::api::{Api, Problem, input::Params};
 use crate::store::channels::Channel;
 use crate::store::deliveries;
 use axum::extract::State;
+use hyperverge_api_types as types;
 use std::collections::BTreeMap;
 use uuid::Uuid;
 
 /// Lists notifications that could not be delivered, the oldest first.
 #[utoipa::path(get, path = "/dead-letters", tag = "notification", operation_id = "list_dead_letters",
-    params(PageQuery), responses((status = 200, body = Page<DeadLetterView>)))]
+    params(PageQuery), responses((status = 200, body = Page<types::DeadLetter>)))]
 pub(super) async fn list(
     State(api): State<Api>,
     Viewer(caller): Viewer,
     Params(query): Params<PageQuery>,
-) -> Result<Page<DeadLetterView>, Problem> {
+) -> Result<Paged<types::DeadLetter>, Problem> {
     let mut tx = api.shared.store.read().await?;
     let after = query.after_id()?;
     let rows = deliveries::dead_letters(&mut tx, caller.organisation, after, query.rows()?).await?;
@@ -29,10 +30,10 @@ pub(super) async fn list(
             channels.insert(channel.id, channel);
         }
     }
-    let page = Page::new(rows, &query, |delivery| delivery.id.to_string())?;
+    let page = Paged::new(rows, &query, |delivery| delivery.id.to_string())?.0;
     let items = page.items.into_iter().filter_map(|delivery| {
         let channel = channels.get(&delivery.channel_id)?;
-        Some(DeadLetterView::new(delivery, channel))
+        Some(super::view(delivery, channel))
     });
-    Ok(Page { items: items.collect(), next_cursor: page.next_cursor })
+    Ok(Paged(Page { items: items.collect(), next_cursor: page.next_cursor }))
 }

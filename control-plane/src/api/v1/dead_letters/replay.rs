@@ -1,22 +1,23 @@
 //! `POST /dead-letters/{id}/replay`.
 
-use super::{DeadLetterView, channel_of, not_found};
+use super::{channel_of, not_found};
 use crate::api::caller::Editor;
 use crate::api::{Api, Problem, input::Id};
 use crate::store::{audit, deliveries};
 use axum::Json;
 use axum::extract::State;
+use hyperverge_api_types as types;
 
 /// Resends a dead letter. It keeps its id, gets all attempts again, and says how late it is and how
 /// the incident stands now.
 #[utoipa::path(post, path = "/dead-letters/{id}/replay", tag = "notification", operation_id = "replay_dead_letter",
     params(("id" = Uuid, Path, description = "The dead letter")),
-    responses((status = 200, body = DeadLetterView), (status = 409, description = "The channel is disabled")))]
+    responses((status = 200, body = types::DeadLetter), (status = 409, description = "The channel is disabled")))]
 pub(super) async fn replay(
     State(api): State<Api>,
     Editor(caller): Editor,
     Id(id): Id,
-) -> Result<Json<DeadLetterView>, Problem> {
+) -> Result<Json<types::DeadLetter>, Problem> {
     let organisation = caller.organisation;
     let mut tx = api.shared.store.begin().await?;
     let letter = deliveries::dead_letter(&mut tx, organisation, id).await?.ok_or_else(not_found)?;
@@ -33,5 +34,5 @@ pub(super) async fn replay(
     audit::note(&mut tx, &caller, "resent", ("dead-letter", id, &channel.name)).await?;
     tx.commit().await?;
     api.shared.wake.delivery.notify_one();
-    Ok(Json(DeadLetterView::new(replayed, &channel)))
+    Ok(Json(super::view(replayed, &channel)))
 }

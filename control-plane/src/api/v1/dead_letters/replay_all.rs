@@ -1,45 +1,25 @@
 //! `POST /dead-letters/replay`.
 
 use crate::api::caller::Editor;
-use crate::api::{Api, Problem, Timestamp, input::JsonBody};
+use crate::api::{Api, Problem};
+use crate::api::input::JsonBody;
 use crate::store::audit::{self, Act};
 use crate::store::{channels, deliveries};
 use axum::Json;
 use axum::extract::State;
+use hyperverge_api_types as types;
 use hyperverge_protocol::problem::FieldProblem;
-use serde::{Deserialize, Serialize};
 use serde_json::json;
-
-/// The dead letters to resend. `{}` means all.
-#[derive(Deserialize, utoipa::ToSchema)]
-#[serde(deny_unknown_fields, default)]
-#[derive(Default)]
-pub(super) struct Replay {
-    /// Only those of this channel, by name.
-    channel: Option<String>,
-    /// Only those that became dead letters at this time or later.
-    from: Option<Timestamp>,
-    /// Only those that became dead letters before this time.
-    to: Option<Timestamp>,
-}
-
-/// The number of resent notifications.
-#[derive(Serialize, utoipa::ToSchema)]
-pub(super) struct Replayed {
-    replayed: u64,
-    /// Disabled channels. Their dead letters were not resent.
-    disabled_channels: Vec<String>,
-}
 
 /// Resends many dead letters.
 #[utoipa::path(post, path = "/dead-letters/replay", tag = "notification", operation_id = "replay_dead_letters",
-    request_body = Replay, responses((status = 200, body = Replayed)))]
+    request_body = types::ResendRequest, responses((status = 200, body = types::ResendResult)))]
 pub(super) async fn replay_all(
     State(api): State<Api>,
     Editor(caller): Editor,
     body: JsonBody,
-) -> Result<Json<Replayed>, Problem> {
-    let Replay { channel: name, from, to } = body.read()?;
+) -> Result<Json<types::ResendResult>, Problem> {
+    let types::ResendRequest { channel: name, from, to } = body.read()?;
     let organisation = caller.organisation;
     let mut tx = api.shared.store.begin().await?;
     let now = tx.now().await?;
@@ -63,5 +43,5 @@ pub(super) async fn replay_all(
     audit::record(&mut tx, &caller, act).await?;
     tx.commit().await?;
     api.shared.wake.delivery.notify_one();
-    Ok(Json(Replayed { replayed, disabled_channels }))
+    Ok(Json(types::ResendResult { replayed, disabled_channels }))
 }

@@ -2,7 +2,6 @@
 
 use crate::api::caller::Admin;
 use crate::api::create::{Begun, Create, CreateRequest};
-use crate::api::documentation::inputs;
 use crate::api::v1::people::Grantor;
 use crate::api::{Api, Problem, Timestamp, input::JsonBody};
 use crate::limits;
@@ -11,50 +10,26 @@ use crate::store::tokens::NewToken;
 use crate::store::{Tx, regions, tokens};
 use axum::extract::State;
 use axum::response::Response;
-use hyperverge_protocol::duration::Span;
+use hyperverge_api_types as types;
 use hyperverge_protocol::json::Draft;
-use hyperverge_protocol::names::{NAME_RULE, is_slug, slugs};
+use hyperverge_protocol::names::{NAME_RULE, is_slug};
 use hyperverge_protocol::problem::FieldProblem;
 use hyperverge_protocol::token::{EnrollmentToken, SECRET_BYTES, secret_hash};
 use rand::RngExt;
-use serde::{Deserialize, Serialize};
 use std::time::Duration;
 use uuid::Uuid;
-
-/// A new enrolment token.
-#[derive(Deserialize, utoipa::ToSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct NewEnrollmentToken {
-    /// The region of the agent. If it is new, it is created.
-    #[schema(value_type = inputs::Slug, example = "eu-west")]
-    #[serde(deserialize_with = "slugs")]
-    region: String,
-    /// How long the token is valid, 1m to 7d. The default is 1h.
-    expires_in: Option<Span>,
-}
-
-/// The new token. It is shown only once.
-#[derive(Serialize, utoipa::ToSchema)]
-pub(super) struct MadeEnrollmentToken {
-    id: Uuid,
-    /// The token for `hyperverge-agent enroll`. It works for one agent.
-    token: String,
-    region: String,
-    created_at: Timestamp,
-    expires_at: Timestamp,
-}
 
 /// Creates a token that enrols one agent.
 #[utoipa::path(post, path = "/enrollment-tokens", tag = "fleet", operation_id = "create_enrollment_token",
     params(("Idempotency-Key" = Option<String>, Header, description = "The same key and body get the same answer for a day")),
-    request_body = NewEnrollmentToken, responses((status = 201, body = MadeEnrollmentToken)))]
+    request_body = types::NewEnrollmentToken, responses((status = 201, body = types::CreatedEnrollmentToken)))]
 pub(super) async fn create(
     State(api): State<Api>,
     Admin(caller): Admin,
     request: CreateRequest,
     body: JsonBody,
 ) -> Result<Response, Problem> {
-    let wanted: Draft<NewEnrollmentToken> = body.draft()?;
+    let wanted: Draft<types::NewEnrollmentToken> = body.draft()?;
     let life = wanted.value.expires_in.map_or(limits::ENROLLMENT_TOKEN_DEFAULT, |span| span.0);
     let broken = judge(&wanted.value.region, life);
     let wanted = wanted.judge(broken).map_err(Problem::invalid)?;
@@ -70,7 +45,7 @@ pub(super) async fn create(
     }
     let region = region(tx, caller.organisation, &wanted.region, now).await?;
     let secret: [u8; SECRET_BYTES] = crate::clock::rng().random();
-    let made = MadeEnrollmentToken {
+    let made = types::CreatedEnrollmentToken {
         id: crate::clock::new_id(),
         token: text(&api, &region.name, &secret),
         region: region.name,

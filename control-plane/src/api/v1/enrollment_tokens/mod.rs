@@ -4,8 +4,6 @@ mod create;
 mod delete;
 mod list;
 
-pub(super) use list::EnrollmentTokenView;
-
 use crate::api::Api;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;

@@ -1,11 +1,10 @@
 //! `GET /incidents/{id}/explain`.
 
-use super::bursts::{BurstView, NotAskedView};
-use super::group::{GroupView, group};
+use super::group::group;
 use super::told::waiting;
-use super::views::{CheckView, DeliveryView, EvaluationView, IntentView};
 use crate::api::caller::Viewer;
-use crate::api::v1::incidents::{IncidentView, view};
+use crate::api::v1::incidents::view;
+use super::views;
 use crate::api::{Api, Problem, Timestamp, input::Id};
 use crate::store::channels::{self, Channel};
 use crate::store::confirmations::{self, Confirmation};
@@ -16,12 +15,12 @@ use crate::store::incidents::{self, Event, Incident};
 use crate::store::{StoreError, Tx, deliveries};
 use axum::Json;
 use axum::extract::State;
+use hyperverge_api_types as types;
 use hyperverge_control_core::correlation::{Evaluation, RegionState};
 use hyperverge_control_core::explain::{
     HeadlineInput, NoticeStands, Stored, asked, decided_again, incident_headline,
 };
 use hyperverge_control_core::subject::SubjectKind;
-use serde::Serialize;
 use std::collections::BTreeSet;
 use uuid::Uuid;
 
@@ -36,71 +35,16 @@ const CHECKS_BEFORE: usize = 20;
 /// See [`CHECKS_BEFORE`].
 const CHECKS_END: usize = 5;
 
-/// Why an incident opened, who was notified, and why it resolved.
-#[derive(Serialize, utoipa::ToSchema)]
-#[schema(as = IncidentExplanation)]
-pub(super) struct IncidentExplanationView {
-    /// The explanation in one sentence.
-    summary: String,
-    incident: IncidentView,
-    /// The decisions of the timeline, in order: the first one and the newest 199.
-    decisions: Vec<DecisionView>,
-    /// What is left out because there is too much of it, in sentences.
-    left_out: Vec<String>,
-    /// The checks of the failing regions around the beginning and the end.
-    checks: Vec<CheckView>,
-    /// The confirmation checks, with the answer of each region.
-    bursts: Vec<BurstView>,
-    /// Failures without confirmation checks, with the reason.
-    not_asked: Vec<NotAskedView>,
-    /// The planned notifications, and what happened to them.
-    intents: Vec<IntentView>,
-    /// The group of the incident, if it shares a cause with others.
-    group: Option<GroupView>,
-    /// The notifications to each recipient, including those of the group that cover this incident.
-    deliveries: Vec<DeliveryView>,
-}
-
-/// A decision about the incident.
-#[derive(Serialize, utoipa::ToSchema)]
-#[schema(as = ExplainedDecision)]
-pub(super) struct DecisionView {
-    number: i64,
-    at: Timestamp,
-    /// The kind of the event in the timeline.
-    kind: String,
-    summary: String,
-    /// The reasons for the decision.
-    reasons: Vec<String>,
-    /// The state of the regions that led to the decision.
-    vote: Option<EvaluationView>,
-    replay: ReplayView,
-    /// The stored input of the decision.
-    #[schema(value_type = Object)]
-    input: serde_json::Value,
-}
-
-/// Whether this version decides the same from the stored input.
-#[derive(Serialize, utoipa::ToSchema)]
-#[schema(as = ExplainedReplay)]
-pub(super) struct ReplayView {
-    /// `same`, `different`, `unknown` (this version cannot use the stored input), or `nobody` (a
-    /// person did it, or it follows from another decision).
-    result: &'static str,
-    /// What differs, or why the result is not known.
-    with: Vec<String>,
-}
-
 /// Explains why an incident opened, who was notified, and why it resolved. Shows each decision with
 /// its reasons.
 #[utoipa::path(get, path = "/incidents/{id}/explain", tag = "incidents", operation_id = "explain_incident",
     params(("id" = Uuid, Path, description = "The incident")),
-    responses((status = 200, body = IncidentExplanationView)))]
+    responses((status = 200, body = types::IncidentExplanation)))]
 pub(super) async fn explain(
     State(api): State<Api>,
     Viewer(caller): Viewer,
     Id(id): Id,
-) -> Result<Json<IncidentExplanationView>, Problem> {
+) -> Result<Json<types::IncidentExplanation>, Problem> {
     let organisation = caller.organisation;
     let mut tx = api.shared.store.read().await?;
     let incident = incidents::get(&mut tx, organisation, id)
@@ -116,25 +60,25 @@ pub(super) async fn explain(
     let confirmation = confirmation_of(&mut tx, organisation, &incident).await?;
     let shown = view(&mut tx, organisation, incident.clone()).await?;
     drop(tx);
-    Ok(Json(IncidentExplanationView {
+    Ok(Json(types::IncidentExplanation {
         left_out: left_out(&incident, &events, &told, &confirmation),
         summary: summary(&incident, &events, &intents, (&told, &channels), group.as_ref()),
         decisions: events.into_iter().map(|event| decision(event, &incident)).collect(),
-        checks: checks.into_iter().map(CheckView::from).collect(),
-        bursts: confirmation.rounds.into_iter().map(BurstView::from).collect(),
-        not_asked: confirmation.kept.into_iter().map(NotAskedView::from).collect(),
-        intents: intents.into_iter().map(IntentView::from).collect(),
+        checks: checks.into_iter().map(types::ExplainedCheck::from).collect(),
+        bursts: confirmation.rounds.into_iter().map(types::ConfirmationRound::from).collect(),
+        not_asked: confirmation.kept.into_iter().map(types::SkippedConfirmation::from).collect(),
+        intents: intents.into_iter().map(types::PlannedNotification::from).collect(),
         group,
-        deliveries: told.into_iter().map(|one| DeliveryView::new(one, &channels)).collect(),
+        deliveries: told.into_iter().map(|one| views::delivery(one, &channels)).collect(),
         incident: shown,
     }))
 }
 
-fn decision(event: Event, incident: &Incident) -> DecisionView {
+fn decision(event: Event, incident: &Incident) -> types::ExplainedDecision {
     let replayed = decided_again(&stored(&event, incident));
     let vote = evaluation(&event);
     let reasons = event.evidence.get("reasons").cloned();
-    DecisionView {
+    types::ExplainedDecision {
         number: event.number,
         at: Timestamp(event.at),
         kind: event.kind,
@@ -142,8 +86,8 @@ fn decision(event: Event, incident: &Incident) -> DecisionView {
         reasons: reasons
             .and_then(|reasons| serde_json::from_value(reasons).ok())
             .unwrap_or_default(),
-        vote: vote.as_ref().map(EvaluationView::from),
-        replay: ReplayView { result: replayed.result.as_str(), with: replayed.with },
+        vote: vote.as_ref().map(views::vote_count),
+        replay: types::ExplainedReplay { result: replayed.result.into(), with: replayed.with },
         input: event.evidence.get("input").cloned().unwrap_or(event.evidence),
     }
 }
@@ -285,7 +229,7 @@ fn summary(
     events: &[Event],
     intents: &[StoredIntent],
     (told, channels): (&[IncidentDelivery], &[Channel]),
-    group: Option<&GroupView>,
+    group: Option<&types::ExplainedGroup>,
 ) -> String {
     let notices: Vec<NoticeStands<'_>> = told
         .iter()
@@ -298,7 +242,7 @@ fn summary(
                 made_at: delivery.created_at,
                 settled_at: delivery.settled_at,
                 last_error: delivery.last_error.as_deref(),
-                through: through.and_then(|_| group.map(GroupView::lead)),
+                through: through.and_then(|_| group.map(|group| group.lead.name.as_str())),
                 quiet: *quiet,
             }
         })

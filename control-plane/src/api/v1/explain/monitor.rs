@@ -1,18 +1,19 @@
 //! `GET /monitors/{id}/explain`: explains the state of a monitor at a time, and why people were
 //! notified or not.
 
-use super::bursts::{BurstView, NotAskedView};
-use super::group::GroupView;
 use super::told::{Then, then};
-use super::views::{CheckView, DeliveryView, EvaluationView, IntentView};
 use crate::api::caller::Viewer;
-use crate::api::v1::incidents::{IncidentView, view};
-use crate::api::{Api, Problem, Timestamp, input::Id, input::Params, timestamp};
+use crate::api::v1::incidents::view;
+use crate::api::{Api, Problem, Timestamp};
+use crate::api::input::{Id, Params};
+use super::views;
 use crate::limits::{EXPLAIN_MISSED, EXPLAIN_RESULTS};
 use crate::store::history::{self, Check, Depth, Span};
 use crate::store::{StoreError, Tx, confirmations, monitors, suppressions};
 use axum::Json;
 use axum::extract::State;
+use hyperverge_api_types as types;
+use hyperverge_api_types::{ExplanationSource, timestamp};
 use hyperverge_control_core::backtest::Read;
 use hyperverge_control_core::correlation::{Evaluation, Scope, Seat};
 use hyperverge_control_core::explain::{At, why_at};
@@ -22,8 +23,8 @@ use hyperverge_control_core::notification::route::Facts;
 use hyperverge_control_core::notification::suppression::matching_suppression;
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time_text::utc;
-use hyperverge_protocol::monitor::{Kind, MonitorSpec, Policy};
-use serde::{Deserialize, Serialize};
+use hyperverge_protocol::monitor::{Kind, MonitorSpec};
+use serde::Deserialize;
 use uuid::Uuid;
 
 /// How many checks of each region are shown.
@@ -45,99 +46,16 @@ pub(super) struct MomentQuery {
     at: Option<String>,
 }
 
-/// The state of a monitor at a time, and why people were notified or not.
-#[derive(Serialize, utoipa::ToSchema)]
-#[schema(as = MomentExplanation)]
-pub(super) struct MomentExplanationView {
-    /// Why people were notified or not, in one sentence.
-    summary: String,
-    at: Timestamp,
-    /// Where the answer comes from. `stored`: an incident was open, and this is its newest decision
-    /// at that time. `rebuilt`: no incident was open, so the state is counted from the results that
-    /// had arrived. `forgotten`: the results are deleted, or the monitor is a job, which has none.
-    source: &'static str,
-    /// When the stored decision was made.
-    decided_at: Option<Timestamp>,
-    /// What a rebuilt answer is based on, in sentences.
-    rebuilt_from: Vec<String>,
-    /// What is not known about that time, in sentences.
-    unknown: Vec<String>,
-    monitor: MomentMonitorView,
-    /// The state of the regions. Null if the monitor was disabled or did not exist, or if `source`
-    /// is `forgotten`.
-    vote: Option<EvaluationView>,
-    /// The agent of each region, and its latest checks. Rebuilt from the results.
-    seats: Vec<SeatView>,
-    /// The silence or maintenance window that suppressed notifications. If there were several, the
-    /// one that ends last.
-    hold: Option<HoldView>,
-    /// The newest checks of each region that had arrived by then.
-    checks: Vec<CheckView>,
-    /// The confirmation checks of the ten minutes before, with all answers until now.
-    bursts: Vec<BurstView>,
-    /// Failures of the ten minutes before without confirmation checks, with the reason.
-    not_asked: Vec<NotAskedView>,
-    /// The present state of the incident that was open.
-    incident: Option<IncidentView>,
-    /// The present state of the group that the incident was in.
-    group: Option<GroupView>,
-    /// The notifications that were planned by then, and what happened to them later.
-    intents: Vec<IntentView>,
-    /// The notifications to each recipient by then, and what happened to them later.
-    deliveries: Vec<DeliveryView>,
-}
-
-/// The monitor at that time.
-#[derive(Serialize, utoipa::ToSchema)]
-#[schema(as = MomentMonitor)]
-struct MomentMonitorView {
-    id: Uuid,
-    name: String,
-    /// The revision at that time. Null if there was none.
-    revision: Option<i64>,
-    enabled: bool,
-    policy: Option<Policy>,
-}
-
-/// A region with its agent.
-#[derive(Serialize, utoipa::ToSchema)]
-#[schema(as = MomentSeat)]
-struct SeatView {
-    region: String,
-    /// The agent that checked the monitor. Null if there was none.
-    agent_id: Option<String>,
-    /// All results of the agent up to this time had arrived.
-    complete_through: Option<Timestamp>,
-    /// The number of failures in a row, or of checks in a row that say nothing about the target.
-    failures: u32,
-    /// The number of successful checks in a row.
-    successes: u32,
-    /// When the present row of equal results began.
-    streak_began: Option<Timestamp>,
-}
-
-/// A silence or maintenance window that suppressed notifications.
-#[derive(Serialize, utoipa::ToSchema)]
-#[schema(as = MomentHold)]
-struct HoldView {
-    /// `silence` or `maintenance`.
-    kind: &'static str,
-    id: Uuid,
-    /// The name of the maintenance window, or the comment of the silence.
-    name: String,
-    until: Timestamp,
-}
-
 /// Explains the state of a monitor at a time, and why people were notified or not.
 #[utoipa::path(get, path = "/monitors/{id}/explain", tag = "monitors", operation_id = "explain_monitor",
     params(("id" = Uuid, Path, description = "The monitor"), MomentQuery),
-    responses((status = 200, body = MomentExplanationView)))]
+    responses((status = 200, body = types::MomentExplanation)))]
 pub(super) async fn explain(
     State(api): State<Api>,
     Viewer(caller): Viewer,
     Id(monitor_id): Id,
     Params(query): Params<MomentQuery>,
-) -> Result<Json<MomentExplanationView>, Problem> {
+) -> Result<Json<types::MomentExplanation>, Problem> {
     let organisation_id = caller.organisation;
     let mut tx = api.shared.store.read().await?;
     if !monitors::existed(&mut tx, organisation_id, monitor_id).await? {
@@ -173,29 +91,29 @@ pub(super) async fn explain(
         Some(_) if stored.is_none() => rebuilt_from(&history, &read, span),
         _ => Vec::new(),
     };
-    Ok(Json(MomentExplanationView {
+    Ok(Json(types::MomentExplanation {
         summary: summary(&history, &replay, evaluation, &then, at),
         at: Timestamp(at),
         source: match (stored, forgotten) {
-            (Some(_), _) => "stored",
-            (None, false) => "rebuilt",
-            (None, true) => "forgotten",
+            (Some(_), _) => ExplanationSource::Stored.into(),
+            (None, false) => ExplanationSource::Rebuilt.into(),
+            (None, true) => ExplanationSource::Forgotten.into(),
         },
         decided_at: then.decided.as_ref().map(|(at, _)| Timestamp(*at)),
         rebuilt_from,
         unknown,
         monitor: monitor(monitor_id, &history, at),
-        vote: evaluation.map(EvaluationView::from),
+        vote: evaluation.map(views::vote_count),
         seats: if forgotten { Vec::new() } else { seats(&replay) },
         hold,
-        checks: checks.into_iter().map(CheckView::from).collect(),
-        bursts: confirmation.rounds.into_iter().map(BurstView::from).collect(),
-        not_asked: confirmation.kept.into_iter().map(NotAskedView::from).collect(),
-        intents: then.intents.into_iter().map(IntentView::from).collect(),
+        checks: checks.into_iter().map(types::ExplainedCheck::from).collect(),
+        bursts: confirmation.rounds.into_iter().map(types::ConfirmationRound::from).collect(),
+        not_asked: confirmation.kept.into_iter().map(types::SkippedConfirmation::from).collect(),
+        intents: then.intents.into_iter().map(types::PlannedNotification::from).collect(),
         deliveries: then
             .deliveries
             .into_iter()
-            .map(|delivery| DeliveryView::new(delivery, &then.channels))
+            .map(|delivery| views::delivery(delivery, &then.channels))
             .collect(),
         incident,
         group: then.group,
@@ -225,7 +143,7 @@ async fn hold(
     replay: &Replay<'_>,
     evaluation: Option<&Evaluation>,
     at: i64,
-) -> Result<Option<HoldView>, StoreError> {
+) -> Result<Option<types::MomentSuppression>, StoreError> {
     let (Some(spec), Some(evaluation)) = (replay.spec(), evaluation) else { return Ok(None) };
     let suppressions = suppressions::active(tx, organisation_id, at).await?;
     let scope = evaluation.scope.unwrap_or(Scope::Local);
@@ -238,8 +156,8 @@ async fn hold(
         scope,
     };
     let hold = matching_suppression(&suppressions, &facts, at);
-    Ok(hold.map(|hold| HoldView {
-        kind: hold.kind.as_str(),
+    Ok(hold.map(|hold| types::MomentSuppression {
+        kind: hold.kind.as_str().to_owned(),
         id: hold.id,
         name: hold.name,
         until: Timestamp(hold.until),
@@ -259,26 +177,26 @@ fn summary(
     why_at(&At { name, spec, evaluation, seats, notified: then.told() })
 }
 
-fn monitor(id: Uuid, history: &History, at: i64) -> MomentMonitorView {
+fn monitor(id: Uuid, history: &History, at: i64) -> types::MomentMonitor {
     let revision = history.in_force(at);
     let spec: Option<&MonitorSpec> = revision.map(|revision| &revision.spec);
     let last = history.revisions.last().map(|revision| revision.spec.name.clone());
-    MomentMonitorView {
+    types::MomentMonitor {
         id,
         name: spec.map(|spec| spec.name.clone()).or(last).unwrap_or_default(),
         revision: revision.map(|revision| revision.number),
         enabled: spec.is_some_and(|spec| spec.enabled),
-        policy: spec.map(|spec| spec.policy.clone()),
+        policy: spec.map(|spec| spec.policy.clone().into()),
     }
 }
 
-fn seats(replay: &Replay<'_>) -> Vec<SeatView> {
+fn seats(replay: &Replay<'_>) -> Vec<types::MomentRegion> {
     let seats = replay.seats().iter().zip(replay.holders());
     seats
         .map(|(seat, holder)| {
             let through = seat.held.as_ref().and_then(|held| held.complete_through);
             let row = seat.row.as_ref();
-            SeatView {
+            types::MomentRegion {
                 region: seat.region.clone(),
                 agent_id: holder.map(str::to_owned),
                 complete_through: through.map(Timestamp),

@@ -1,12 +1,13 @@
 //! The incident of a monitor at a time, and its notifications until then.
 
-use super::group::{GroupView, group};
+use super::group::group;
 use super::incident::channels_of;
 use crate::api::Problem;
 use crate::store::Tx;
 use crate::store::channels::Channel;
 use crate::store::history::{self, IncidentDelivery, Span, StoredIntent, tells_the_beginning};
 use crate::store::incidents::{self, Event, Incident};
+use hyperverge_api_types as types;
 use hyperverge_control_core::correlation::{Evaluation, Verdict};
 use hyperverge_control_core::explain::{NotificationState, asked};
 use hyperverge_control_core::paging::Plan;
@@ -22,7 +23,7 @@ pub(super) struct Then {
     /// The newest decision that was based on the state of regions, and its time.
     pub(super) decided: Option<(i64, Evaluation)>,
     pub(super) intents: Vec<StoredIntent>,
-    pub(super) group: Option<GroupView>,
+    pub(super) group: Option<types::ExplainedGroup>,
     pub(super) deliveries: Vec<IncidentDelivery>,
     pub(super) channels: Vec<Channel>,
     told: Was,
@@ -79,12 +80,12 @@ pub(super) async fn then(tx: &mut Tx, span: Span) -> Result<Then, Problem> {
 fn was_told(
     events: &[Event],
     intents: &[StoredIntent],
-    (told, group): (&[IncidentDelivery], Option<&GroupView>),
+    (told, group): (&[IncidentDelivery], Option<&types::ExplainedGroup>),
     at: i64,
 ) -> Was {
     let began = || told.iter().filter(|one| tells_the_beginning(&one.delivery.notice));
     let when = |one: &IncidentDelivery| {
-        let lead = one.through.and_then(|_| group.map(GroupView::lead));
+        let lead = one.through.and_then(|_| group.map(|group| group.lead.name.as_str()));
         let with = lead.map(|lead| format!(" with {lead}, which leads its group"));
         format!("{}{}", utc(one.at), with.unwrap_or_default())
     };

@@ -2,7 +2,7 @@
 
 use super::{GroupView, views};
 use crate::api::caller::Viewer;
-use crate::api::page::{Page, PageQuery};
+use crate::api::page::{Page, PageQuery, Paged};
 use crate::api::v1::named;
 use crate::api::{Api, Problem, input::Params};
 use crate::limits;
@@ -31,7 +31,7 @@ pub(super) async fn list(
     State(api): State<Api>,
     Viewer(caller): Viewer,
     Params(query): Params<GroupsQuery>,
-) -> Result<Page<GroupView>, Problem> {
+) -> Result<Paged<GroupView>, Problem> {
     let states = [("open", true), ("resolved", false)];
     let open = named::word("state", query.state.as_deref(), &states)?;
     let page = PageQuery { limit: query.limit, cursor: query.cursor };
@@ -39,7 +39,7 @@ pub(super) async fn list(
     let organisation = caller.organisation;
     let mut tx = api.shared.store.read().await?;
     let found = groups::page(&mut tx, organisation, open, before, rows).await?;
-    let Page { items, next_cursor } = Page::new(found, &page, |group| group.id.to_string())?;
+    let Page { items, next_cursor } = Paged::new(found, &page, |group| group.id.to_string())?.0;
     let items = views(&mut tx, organisation, items, limits::GROUP_MEMBERS_IN_LIST).await?;
-    Ok(Page { items, next_cursor })
+    Ok(Paged(Page { items, next_cursor }))
 }

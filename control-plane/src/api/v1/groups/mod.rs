@@ -3,11 +3,13 @@
 mod get;
 mod list;
 
-use super::incidents::{CauseView, SubjectView};
+use super::incidents::{group_cause, subject};
 use crate::api::{Api, Problem, Timestamp};
 use crate::store::Tx;
 use crate::store::groups::{self, Size, StoredGroup};
 use crate::store::incidents::{self, Incident};
+use hyperverge_api_types as types;
+use hyperverge_control_core::paging::GroupState;
 use serde::Serialize;
 use std::collections::BTreeMap;
 use utoipa_axum::router::OpenApiRouter;
@@ -23,11 +25,11 @@ pub(super) fn router() -> OpenApiRouter<Api> {
 #[schema(as = Group)]
 struct GroupView {
     id: Uuid,
-    cause: CauseView,
+    cause: types::GroupCause,
     /// The cause in one sentence.
     summary: String,
     /// `open` until the last member resolves, then `resolved`.
-    state: &'static str,
+    state: GroupState,
     opened_at: Timestamp,
     resolved_at: Option<Timestamp>,
     /// The id of the incident whose notifications cover the group.
@@ -40,22 +42,7 @@ struct GroupView {
     unresolved_count: u32,
     /// The first 200 members, or 20 in a list, by the time of their first failure.
     /// `GET /incidents?group=` returns all.
-    members: Vec<MemberView>,
-}
-
-/// An incident of a group.
-#[derive(Serialize, utoipa::ToSchema)]
-#[schema(as = GroupMember)]
-pub(super) struct MemberView {
-    id: Uuid,
-    /// `open`, `acknowledged` or `resolved`.
-    state: &'static str,
-    verdict: &'static str,
-    scope: &'static str,
-    severity: &'static str,
-    subject: SubjectView,
-    started_at: Timestamp,
-    resolved_at: Option<Timestamp>,
+    members: Vec<types::GroupMember>,
 }
 
 /// Converts groups to answers, each with at most `most` of its members.
@@ -70,10 +57,10 @@ async fn views(
         return Ok(Vec::new());
     }
     let sizes = groups::sizes(tx, organisation, ids.clone()).await?;
-    let mut members: BTreeMap<Uuid, Vec<MemberView>> = BTreeMap::new();
+    let mut members: BTreeMap<Uuid, Vec<types::GroupMember>> = BTreeMap::new();
     for incident in incidents::of_groups(tx, organisation, ids, most).await? {
         if let Some(group) = incident.group_id {
-            members.entry(group).or_default().push(incident.into());
+            members.entry(group).or_default().push(member(incident));
         }
     }
     let shown = groups.into_iter().map(|group| {
@@ -85,11 +72,11 @@ async fn views(
 }
 
 impl GroupView {
-    fn new(group: StoredGroup, size: Size, members: Vec<MemberView>) -> Self {
+    fn new(group: StoredGroup, size: Size, members: Vec<types::GroupMember>) -> Self {
         Self {
             id: group.id,
             state: group.state(),
-            cause: group.cause.into(),
+            cause: group_cause(group.cause),
             summary: group.summary,
             opened_at: Timestamp(group.opened_at),
             resolved_at: group.resolved_at.map(Timestamp),
@@ -102,21 +89,15 @@ impl GroupView {
     }
 }
 
-impl From<Incident> for MemberView {
-    fn from(incident: Incident) -> Self {
-        Self {
-            id: incident.id,
-            state: incident.state.as_str(),
-            verdict: incident.verdict.as_str(),
-            scope: incident.scope.as_str(),
-            severity: incident.severity.as_str(),
-            started_at: Timestamp(incident.started_at),
-            resolved_at: incident.resolved_at.map(Timestamp),
-            subject: SubjectView::of(
-                incident.subject_kind,
-                incident.subject_id,
-                incident.subject_name,
-            ),
-        }
+pub(super) fn member(incident: Incident) -> types::GroupMember {
+    types::GroupMember {
+        id: incident.id,
+        state: incident.state.into(),
+        verdict: incident.verdict.into(),
+        scope: incident.scope.into(),
+        severity: incident.severity.into(),
+        started_at: Timestamp(incident.started_at),
+        resolved_at: incident.resolved_at.map(Timestamp),
+        subject: subject(incident.subject_kind, incident.subject_id, incident.subject_name),
     }
 }

@@ -1,23 +1,24 @@
 //! `POST /incidents/{id}/acknowledge`.
 
-use super::{IncidentView, view};
+use super::view;
 use crate::api::caller::Editor;
 use crate::api::{Api, Problem, input::Id};
 use crate::store::{audit, incidents};
 use axum::Json;
 use axum::extract::State;
+use hyperverge_api_types as types;
 use hyperverge_control_core::incident::IncidentState;
 
 /// Acknowledges an incident, which shows others that you take care of it. The first acknowledgement
 /// stays. A resolved incident cannot be acknowledged.
 #[utoipa::path(post, path = "/incidents/{id}/acknowledge", tag = "incidents", operation_id = "acknowledge_incident",
     params(("id" = Uuid, Path, description = "The incident")),
-    responses((status = 200, body = IncidentView), (status = 409, description = "The incident is resolved")))]
+    responses((status = 200, body = types::Incident), (status = 409, description = "The incident is resolved")))]
 pub(super) async fn acknowledge(
     State(api): State<Api>,
     Editor(caller): Editor,
     Id(id): Id,
-) -> Result<Json<IncidentView>, Problem> {
+) -> Result<Json<types::Incident>, Problem> {
     let organisation = caller.organisation;
     let mut tx = api.shared.store.begin().await?;
     let now = tx.now().await?;

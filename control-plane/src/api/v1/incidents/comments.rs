@@ -1,16 +1,17 @@
 //! `GET` and `POST /incidents/{id}/comments`.
 
-use super::people::{People, PersonView};
+use super::people::People;
 use crate::api::caller::{Editor, Viewer};
 use crate::api::create::{Begun, Create, CreateRequest};
-use crate::api::page::{Page, PageQuery};
+use crate::api::page::{Page, PageQuery, Paged};
 use crate::api::{Api, Problem, Timestamp, input::Id, input::JsonBody, input::Params};
 use crate::limits;
 use crate::store::comments::{self, Comment};
 use crate::store::incidents;
 use axum::extract::State;
 use axum::response::Response;
-use serde::{Deserialize, Serialize};
+use hyperverge_api_types as types;
+use serde::Serialize;
 
 /// A comment on an incident.
 #[derive(Serialize, utoipa::ToSchema)]
@@ -18,17 +19,8 @@ use serde::{Deserialize, Serialize};
 pub(super) struct CommentView {
     /// The number of its event in the timeline.
     number: i64,
-    author: PersonView,
+    author: types::Person,
     at: Timestamp,
-    text: String,
-}
-
-/// A new comment.
-#[derive(Deserialize, utoipa::ToSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct NewComment {
-    /// Plain text of 1 to 4000 characters. It can have several lines.
-    #[schema(min_length = 1, max_length = 4000)]
     text: String,
 }
 
@@ -36,7 +28,7 @@ pub(super) struct NewComment {
 #[utoipa::path(post, path = "/incidents/{id}/comments", tag = "incidents", operation_id = "comment_on_incident",
     params(("id" = Uuid, Path, description = "The incident"),
         ("Idempotency-Key" = Option<String>, Header, description = "The same key and body get the same answer for a day")),
-    request_body = NewComment, responses((status = 201, body = CommentView)))]
+    request_body = types::NewComment, responses((status = 201, body = CommentView)))]
 pub(super) async fn comment(
     State(api): State<Api>,
     Editor(caller): Editor,
@@ -44,7 +36,7 @@ pub(super) async fn comment(
     request: CreateRequest,
     body: JsonBody,
 ) -> Result<Response, Problem> {
-    let NewComment { text } = body.read()?;
+    let types::NewComment { text } = body.read()?;
     require_text(&text)?;
     let mut create = match Create::begin(&api, caller, request, &body.0).await? {
         Begun::Fresh(create) => create,
@@ -71,7 +63,7 @@ pub(super) async fn comments(
     Viewer(caller): Viewer,
     Id(id): Id,
     Params(query): Params<PageQuery>,
-) -> Result<Page<CommentView>, Problem> {
+) -> Result<Paged<CommentView>, Problem> {
     let (organisation, after, rows) = (caller.organisation, query.after_number()?, query.rows()?);
     let mut tx = api.shared.store.read().await?;
     incidents::get(&mut tx, organisation, id)
@@ -80,7 +72,7 @@ pub(super) async fn comments(
     let found = comments::page(&mut tx, organisation, id, after, rows).await?;
     let authors: Vec<_> = found.iter().map(|comment| comment.author_id).collect();
     let people = People::of(&mut tx, organisation, authors).await?;
-    let page = Page::new(found, &query, |comment| comment.number.to_string())?;
+    let page = Paged::new(found, &query, |comment| comment.number.to_string())?;
     Ok(page.map(|comment| CommentView::new(comment, &people)))
 }
 

@@ -8,7 +8,7 @@ use crate::store::results::{self, Direction};
 use crate::store::{Tx, history, monitors, series};
 use axum::Json;
 use axum::extract::State;
-use hyperverge_control_core::correlation::{Thresholds, Verdict};
+use hyperverge_control_core::correlation::{RegionState, Thresholds, Verdict};
 use hyperverge_control_core::incident::EventKind;
 use hyperverge_control_core::notification::DeliveryState;
 use hyperverge_control_core::series::{LaneSpan, lane};
@@ -45,7 +45,7 @@ struct LaneSpanView {
     from: Timestamp,
     to: Timestamp,
     /// `up`, `degraded`, `down`, or `unknown` without results.
-    state: &'static str,
+    state: RegionState,
     reason: Option<String>,
     message: Option<String>,
 }
@@ -154,7 +154,7 @@ impl From<LaneSpan> for LaneSpanView {
         Self {
             from: Timestamp(span.from),
             to: Timestamp(span.to),
-            state: span.state.as_str(),
+            state: span.state,
             reason: span.reason,
             message: span.message,
         }

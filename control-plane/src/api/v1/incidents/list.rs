@@ -1,14 +1,15 @@
 //! `GET /incidents`.
 
-use super::{IncidentView, views};
+use super::views;
 use crate::api::caller::Viewer;
-use crate::api::page::{Page, PageQuery};
+use crate::api::page::{Page, PageQuery, Paged};
 use crate::api::v1::named;
 use crate::api::{Api, Problem, Timestamp, input::Params};
 use crate::store::incidents::{self, Filter};
 use axum::extract::State;
 use hyperverge_control_core::incident::IncidentState;
 use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_api_types as types;
 use serde::Deserialize;
 use std::str::FromStr;
 use uuid::Uuid;
@@ -43,12 +44,12 @@ pub(super) struct IncidentsQuery {
 
 /// Lists incidents, the newest first.
 #[utoipa::path(get, path = "/incidents", tag = "incidents", operation_id = "list_incidents",
-    params(IncidentsQuery), responses((status = 200, body = Page<IncidentView>)))]
+    params(IncidentsQuery), responses((status = 200, body = Page<types::Incident>)))]
 pub(super) async fn list(
     State(api): State<Api>,
     Viewer(caller): Viewer,
     Params(query): Params<IncidentsQuery>,
-) -> Result<Page<IncidentView>, Problem> {
+) -> Result<Paged<types::Incident>, Problem> {
     let mut filter = filter(&query)?;
     let page = PageQuery { limit: query.limit, cursor: query.cursor };
     let (before, rows) = (page.after_id()?, page.rows()?);
@@ -57,8 +58,9 @@ pub(super) async fn list(
     let monitor = named::monitor(&mut tx, organisation, query.monitor.as_deref()).await?;
     filter.subject = monitor.map(|id| (SubjectKind::Monitor, id.to_string()));
     let found = incidents::page(&mut tx, organisation, &filter, before, rows).await?;
-    let Page { items, next_cursor } = Page::new(found, &page, |incident| incident.id.to_string())?;
-    Ok(Page { items: views(&mut tx, organisation, items).await?, next_cursor })
+    let Page { items, next_cursor } =
+        Paged::new(found, &page, |incident| incident.id.to_string())?.0;
+    Ok(Paged(Page { items: views(&mut tx, organisation, items).await?, next_cursor }))
 }
 
 fn filter(query: &IncidentsQuery) -> Result<Filter, Problem> {

@@ -13,11 +13,11 @@ use crate::api::{Api, Problem, Timestamp};
 use crate::store::Tx;
 use crate::store::groups::{self, StoredGroup};
 use crate::store::incidents::Incident;
+use hyperverge_api_types as types;
 use hyperverge_control_core::notification::NoticeRegion;
 use hyperverge_control_core::paging::Cause;
 use hyperverge_control_core::subject::SubjectKind;
-use people::{People, PersonView};
-use serde::Serialize;
+use people::People;
 use std::collections::BTreeSet;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
@@ -34,102 +34,21 @@ pub(super) fn router() -> OpenApiRouter<Api> {
         .routes(routes!(post_mortem::post_mortem))
 }
 
-/// An incident.
-#[derive(Serialize, utoipa::ToSchema)]
-#[schema(as = Incident)]
-pub(super) struct IncidentView {
-    id: Uuid,
-    /// `open`, `acknowledged` or `resolved`.
-    state: &'static str,
-    verdict: &'static str,
-    /// `local`, `regional` or `global`.
-    scope: &'static str,
-    /// `critical`, `warning` or `info`.
-    severity: &'static str,
-    subject: SubjectView,
-    /// The incident in one sentence.
-    summary: String,
-    /// The state in each region at the last change of the incident.
-    regions: Vec<IncidentRegionView>,
-    /// When the quorum was reached. Below the quorum, when the first region failed.
-    started_at: Timestamp,
-    /// When HyperVerge opened the incident.
-    opened_at: Timestamp,
-    resolved_at: Option<Timestamp>,
-    acknowledged_at: Option<Timestamp>,
-    acknowledged_by: Option<PersonView>,
-    /// The reason that most regions give, as a code.
-    cause: Option<String>,
-    /// The group, if the incident shares a cause with others.
-    group: Option<GroupRefView>,
-    /// Whether people were notified that the incident began.
-    paged: bool,
+pub(super) fn subject(kind: SubjectKind, id: String, name: String) -> types::IncidentSubject {
+    types::IncidentSubject { kind: kind.as_str().to_owned(), id, name }
 }
 
-/// What an incident is about.
-#[derive(Serialize, utoipa::ToSchema)]
-#[schema(as = IncidentSubject)]
-pub(super) struct SubjectView {
-    /// `monitor`, `agent`, `region`, `database` or `channel`.
-    kind: &'static str,
-    id: String,
-    name: String,
+pub(super) fn group_cause(cause: Cause) -> types::GroupCause {
+    types::GroupCause { kind: cause.kind.as_str().to_owned(), value: cause.value }
 }
 
-impl SubjectView {
-    pub(super) fn of(kind: SubjectKind, id: String, name: String) -> Self {
-        Self { kind: kind.as_str(), id, name }
+fn group_reference(group: StoredGroup) -> types::GroupReference {
+    types::GroupReference {
+        id: group.id,
+        state: group.state().into(),
+        cause: group_cause(group.cause),
+        summary: group.summary,
     }
-}
-
-/// The likeliest common cause of a group.
-#[derive(Serialize, utoipa::ToSchema)]
-#[schema(as = GroupCause)]
-pub(super) struct CauseView {
-    /// `parent` (a monitor that the members depend on), `certificate`, `host`, `address`, `network`
-    /// or `region`.
-    kind: &'static str,
-    value: String,
-}
-
-impl From<Cause> for CauseView {
-    fn from(cause: Cause) -> Self {
-        Self { kind: cause.kind.as_str(), value: cause.value }
-    }
-}
-
-/// The group of an incident.
-#[derive(Serialize, utoipa::ToSchema)]
-#[schema(as = GroupReference)]
-struct GroupRefView {
-    id: Uuid,
-    cause: CauseView,
-    /// The cause in one sentence.
-    summary: String,
-    /// `open` or `resolved`.
-    state: &'static str,
-}
-
-impl From<StoredGroup> for GroupRefView {
-    fn from(group: StoredGroup) -> Self {
-        Self {
-            id: group.id,
-            state: group.state(),
-            cause: group.cause.into(),
-            summary: group.summary,
-        }
-    }
-}
-
-/// The state in one region.
-#[derive(Serialize, utoipa::ToSchema)]
-#[schema(as = IncidentRegion)]
-struct IncidentRegionView {
-    region: String,
-    state: String,
-    since: Option<Timestamp>,
-    reason: Option<String>,
-    message: Option<String>,
 }
 
 /// Converts incidents to answers, with their people and groups.
@@ -137,7 +56,7 @@ async fn views(
     tx: &mut Tx,
     organisation: Uuid,
     incidents: Vec<Incident>,
-) -> Result<Vec<IncidentView>, Problem> {
+) -> Result<Vec<types::Incident>, Problem> {
     let handlers = incidents.iter().filter_map(|incident| incident.acknowledged_by);
     let people = People::of(tx, organisation, handlers).await?;
     let named: BTreeSet<Uuid> = incidents.iter().filter_map(|incident| incident.group_id).collect();
@@ -147,8 +66,8 @@ async fn views(
     };
     let view = |incident: Incident| {
         let of_it = |group: &&StoredGroup| Some(group.id) == incident.group_id;
-        let group = groups.iter().find(of_it).cloned().map(GroupRefView::from);
-        IncidentView::new(incident, &people, group)
+        let group = groups.iter().find(of_it).cloned().map(group_reference);
+        incident_view(incident, &people, group)
     };
     Ok(incidents.into_iter().map(view).collect())
 }
@@ -158,46 +77,42 @@ pub(super) async fn view(
     tx: &mut Tx,
     organisation: Uuid,
     incident: Incident,
-) -> Result<IncidentView, Problem> {
+) -> Result<types::Incident, Problem> {
     let mut views = views(tx, organisation, vec![incident]).await?;
     views.pop().ok_or_else(|| Problem::not_found("incident"))
 }
 
-impl IncidentView {
-    fn new(incident: Incident, people: &People, group: Option<GroupRefView>) -> Self {
-        Self {
-            id: incident.id,
-            state: incident.state.as_str(),
-            verdict: incident.verdict.as_str(),
-            scope: incident.scope.as_str(),
-            severity: incident.severity.as_str(),
-            subject: SubjectView::of(
-                incident.subject_kind,
-                incident.subject_id,
-                incident.subject_name,
-            ),
-            summary: incident.summary,
-            regions: incident.regions.into_iter().map(IncidentRegionView::from).collect(),
-            started_at: Timestamp(incident.started_at),
-            opened_at: Timestamp(incident.opened_at),
-            resolved_at: incident.resolved_at.map(Timestamp),
-            acknowledged_at: incident.acknowledged_at.map(Timestamp),
-            acknowledged_by: incident.acknowledged_by.map(|id| people.person(id)),
-            cause: incident.cause,
-            group,
-            paged: incident.paged,
-        }
+fn incident_view(
+    incident: Incident,
+    people: &People,
+    group: Option<types::GroupReference>,
+) -> types::Incident {
+    types::Incident {
+        id: incident.id,
+        state: incident.state.into(),
+        verdict: incident.verdict.into(),
+        scope: incident.scope.into(),
+        severity: incident.severity.into(),
+        subject: subject(incident.subject_kind, incident.subject_id, incident.subject_name),
+        summary: incident.summary,
+        regions: incident.regions.into_iter().map(region).collect(),
+        started_at: Timestamp(incident.started_at),
+        opened_at: Timestamp(incident.opened_at),
+        resolved_at: incident.resolved_at.map(Timestamp),
+        acknowledged_at: incident.acknowledged_at.map(Timestamp),
+        acknowledged_by: incident.acknowledged_by.map(|id| people.person(id)),
+        cause: incident.cause,
+        group,
+        paged: incident.paged,
     }
 }
 
-impl From<NoticeRegion> for IncidentRegionView {
-    fn from(region: NoticeRegion) -> Self {
-        Self {
-            region: region.region,
-            state: region.state,
-            since: region.since_ms.map(Timestamp),
-            reason: region.reason,
-            message: region.message,
-        }
+fn region(region: NoticeRegion) -> types::IncidentRegion {
+    types::IncidentRegion {
+        region: region.region,
+        state: region.state,
+        since: region.since_ms.map(Timestamp),
+        reason: region.reason,
+        message: region.message,
     }
 }

@@ -2,18 +2,9 @@
 
 use crate::api::Problem;
 use crate::store::{Tx, users};
-use serde::Serialize;
+use hyperverge_api_types as types;
 use std::collections::BTreeMap;
 use uuid::Uuid;
-
-/// A person of the organisation.
-#[derive(Serialize, utoipa::ToSchema)]
-#[schema(as = Person)]
-pub(super) struct PersonView {
-    pub(super) id: Uuid,
-    /// Null if the person was removed.
-    pub(super) email: Option<String>,
-}
 
 /// The e-mail addresses of people, by id.
 #[derive(Debug, Default)]
@@ -36,8 +27,8 @@ impl People {
     }
 
     /// The person for an answer.
-    pub(super) fn person(&self, id: Uuid) -> PersonView {
-        PersonView { id, email: self.0.get(&id).cloned() }
+    pub(super) fn person(&self, id: Uuid) -> types::Person {
+        types::Person { id, email: self.0.get(&id).cloned() }
     }
 
     /// The name of the person in a text.

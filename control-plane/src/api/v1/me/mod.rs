@@ -15,10 +15,9 @@ use crate::store::{accounts, api_tokens, identities, organisations, users};
 use axum::Json;
 use axum::extract::State;
 use hyperverge_control_core::people::{Caller, Role};
-use serde::Serialize;
+use hyperverge_api_types as types;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
-use uuid::Uuid;
 
 pub(super) fn router() -> OpenApiRouter<Api> {
     OpenApiRouter::default()
@@ -32,47 +31,21 @@ pub(super) fn router() -> OpenApiRouter<Api> {
         .routes(routes!(second_factor::remove))
 }
 
-/// Your account, or your API token.
-#[derive(Serialize, utoipa::ToSchema)]
-#[schema(as = Me)]
-struct MeView {
-    id: Uuid,
-    /// Empty for an API token.
-    email: String,
-    /// The name of the API token. Null for a person.
-    token: Option<String>,
-    /// Whether you need a code of an authenticator to sign in.
-    second_factor: bool,
-    /// Whether your account has a password. One that the sign-in provider created has none.
-    has_password: bool,
-    /// The name of your organisation's sign-in provider. Null if it has none.
-    provider: Option<String>,
-    /// Whether your account is linked to that provider.
-    linked: bool,
-    #[schema(value_type = String, example = "admin")]
-    role: Role,
-    organisation: OrganisationView,
-}
-
-#[derive(Serialize, utoipa::ToSchema)]
-#[schema(as = Organisation)]
-struct OrganisationView {
-    id: Uuid,
-    name: String,
-}
-
 /// Returns your account with its role and organisation.
 #[utoipa::path(get, path = "/me", tag = "auth", operation_id = "get_me",
-    responses((status = 200, body = MeView)))]
-async fn me(State(api): State<Api>, Viewer(caller): Viewer) -> Result<Json<MeView>, Problem> {
+    responses((status = 200, body = types::Account)))]
+async fn me(
+    State(api): State<Api>,
+    Viewer(caller): Viewer,
+) -> Result<Json<types::Account>, Problem> {
     let mut tx = api.shared.store.read().await?;
     let name = organisations::name(&mut tx, caller.organisation).await?.unwrap_or_default();
-    let organisation = OrganisationView { id: caller.organisation, name };
+    let organisation = types::Organisation { id: caller.organisation, name };
     let (whose, oidc) = ((caller.organisation, caller.user), &api.shared.settings().oidc);
     let account = accounts::get(&mut tx, whose).await?;
     let token = api_tokens::get(&mut tx, caller.organisation, caller.user).await?;
     let has_provider = methods::has_provider(&mut tx, oidc, caller.organisation).await?;
-    Ok(Json(MeView {
+    Ok(Json(types::Account {
         id: caller.user,
         token: token.map(|token| token.name),
         second_factor: account.as_ref().is_some_and(|account| account.has_second_factor),
@@ -80,7 +53,7 @@ async fn me(State(api): State<Api>, Viewer(caller): Viewer) -> Result<Json<MeVie
         provider: has_provider.then(|| oidc.name.clone()),
         linked: identities::of_user(&mut tx, &oidc.issuer, whose).await?.is_some(),
         email: account.map(|account| account.user.email).unwrap_or_default(),
-        role: caller.role,
+        role: caller.role.into(),
         organisation,
     }))
 }

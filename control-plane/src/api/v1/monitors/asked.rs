@@ -1,6 +1,5 @@
 //! The answers to a check from each region: all at once, or line by line as they arrive.
 
-use super::results::ResultView;
 use crate::api::{Api, Problem};
 use crate::limits::TRIAL_POLL;
 use crate::store::results;
@@ -9,40 +8,21 @@ use axum::body::Body;
 use futures_util::stream;
 use http::HeaderMap;
 use http::header::ACCEPT;
+use hyperverge_api_types as types;
 use hyperverge_control_core::results::{NewResult, seen};
 use hyperverge_control_core::trial::verdict;
 use hyperverge_protocol::monitor::Quorum;
 use hyperverge_protocol::outcome::Outcome;
 use hyperverge_protocol::wire::ResultRow;
 use prost::Message;
-use serde::Serialize;
 use std::time::{Duration, Instant};
 use uuid::Uuid;
 
 /// The content type for JSON values on separate lines.
 pub(super) const LINES: &str = "application/x-ndjson";
 
-/// The results of one check from each region.
-#[derive(Serialize, utoipa::ToSchema)]
-#[schema(as = Check)]
-pub(super) struct CheckView {
-    /// The verdict if all further checks had the same results: `up`, `degraded`, `down` or
-    /// `unknown`.
-    pub(super) verdict: &'static str,
-    /// One check from each region, sorted by region.
-    pub(super) items: Vec<ResultView>,
-    pub(super) missing: Vec<MissingRegion>,
-}
-
-/// A region without a result.
-#[derive(Clone, Serialize, utoipa::ToSchema)]
-pub(super) struct MissingRegion {
-    pub(super) region: String,
-    why: String,
-}
-
-pub(super) fn absent(region: String, why: impl Into<String>) -> MissingRegion {
-    MissingRegion { region, why: why.into() }
+pub(super) fn absent(region: String, why: impl Into<String>) -> types::MissingRegion {
+    types::MissingRegion { region, why: why.into() }
 }
 
 /// Whether the client accepts separate lines.
@@ -58,7 +38,7 @@ pub(super) struct Asked {
     pub(super) id: Uuid,
     pub(super) quorum: Quorum,
     /// Regions without an agent that can check it.
-    pub(super) missing: Vec<MissingRegion>,
+    pub(super) missing: Vec<types::MissingRegion>,
     pub(super) began: Instant,
     pub(super) wait: Duration,
 }
@@ -72,7 +52,7 @@ struct Progress {
 
 impl Asked {
     /// Waits for all answers.
-    pub(super) async fn all(self) -> Result<CheckView, Problem> {
+    pub(super) async fn all(self) -> Result<types::Check, Problem> {
         Ok(self.after(usize::MAX).await?.0)
     }
 
@@ -99,7 +79,7 @@ impl Asked {
     }
 
     /// Waits until there are more answers than `known`, or no more can arrive.
-    async fn after(&self, known: usize) -> Result<(CheckView, Progress), Problem> {
+    async fn after(&self, known: usize) -> Result<(types::Check, Progress), Problem> {
         loop {
             let mut tx = self.api.shared.store.read().await?;
             let found = trials::answers(&mut tx, self.organisation, self.id).await?;
@@ -114,7 +94,7 @@ impl Asked {
         }
     }
 
-    fn view(&self, answers: Vec<TrialAnswer>, is_over: bool) -> CheckView {
+    fn view(&self, answers: Vec<TrialAnswer>, is_over: bool) -> types::Check {
         let regions = u32::try_from(answers.len() + self.missing.len()).unwrap_or(u32::MAX);
         let (mut outcomes, mut items) = (Vec::new(), Vec::new());
         let mut missing = self.missing.clone();
@@ -132,8 +112,8 @@ impl Asked {
             }
         }
         missing.sort_by(|one, other| one.region.cmp(&other.region));
-        let verdict = verdict(self.quorum, regions, &outcomes).as_str();
-        CheckView { verdict, items, missing }
+        let verdict = verdict(self.quorum, regions, &outcomes).into();
+        types::Check { verdict, items, missing }
     }
 }
 

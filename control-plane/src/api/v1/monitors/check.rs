@@ -1,6 +1,6 @@
 //! `POST /monitors/{id}/check`: checks a monitor now from each region, and stores the results.
 
-use super::asked::{CheckView, absent};
+use super::asked::absent;
 use super::trial::{MINUTE, millis};
 use crate::api::caller::Editor;
 use crate::api::{Api, Problem, input::Id};
@@ -10,6 +10,7 @@ use crate::store::confirmations::{self, NewConfirmation};
 use crate::store::{assignments, history, monitors, results};
 use axum::Json;
 use axum::extract::State;
+use hyperverge_api_types as types;
 use hyperverge_control_core::assignment;
 use hyperverge_control_core::trial::verdict;
 use hyperverge_protocol::BURST_CAPABILITY;
@@ -21,12 +22,12 @@ use uuid::Uuid;
 /// failure may open an incident.
 #[utoipa::path(post, path = "/monitors/{id}/check", tag = "monitors", operation_id = "check_monitor",
     params(("id" = Uuid, Path, description = "The monitor")), 
-    responses((status = 200, body = CheckView), (status = 429, description = "Too many checks in this minute")))]
+    responses((status = 200, body = types::Check), (status = 429, description = "Too many checks in this minute")))]
 pub(super) async fn check(
     State(api): State<Api>,
     Editor(caller): Editor,
     Id(id): Id,
-) -> Result<Json<CheckView>, Problem> {
+) -> Result<Json<types::Check>, Problem> {
     let organisation = caller.organisation;
     let mut tx = api.shared.store.begin().await?;
     let monitor = monitors::lock(&mut tx, organisation, id)
@@ -92,6 +93,6 @@ pub(super) async fn check(
         .collect();
     let outcomes: Vec<_> = seen.values().map(|result| history::outcome(result.outcome)).collect();
     let count = u32::try_from(seen.len() + missing.len()).unwrap_or(u32::MAX);
-    let verdict = verdict(monitor.spec.policy.quorum, count, &outcomes).as_str();
-    Ok(Json(CheckView { verdict, items: seen.into_values().map(Into::into).collect(), missing }))
+    let verdict = verdict(monitor.spec.policy.quorum, count, &outcomes).into();
+    Ok(Json(types::Check { verdict, items: seen.into_values().map(Into::into).collect(), missing }))
 }

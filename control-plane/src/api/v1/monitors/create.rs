@@ -1,6 +1,6 @@
 //! `POST /monitors`.
 
-use super::{MonitorView, ability, heartbeat, judge, name_taken, references, wake};
+use super::{ability, heartbeat, judge, name_taken, references, wake};
 use crate::api::caller::Editor;
 use crate::api::create::{Begun, Create, CreateRequest};
 use crate::api::{Api, Problem, input::JsonBody, returned};
@@ -9,6 +9,7 @@ use crate::store::comparisons;
 use crate::store::monitors::{self, Monitor};
 use axum::extract::State;
 use axum::response::Response;
+use hyperverge_api_types as types;
 use hyperverge_protocol::json::Draft;
 use hyperverge_protocol::monitor::MonitorSpec;
 use uuid::Uuid;
@@ -16,7 +17,7 @@ use uuid::Uuid;
 /// Creates a monitor. It needs a name and a target. Other fields have defaults.
 #[utoipa::path(post, path = "/monitors", tag = "monitors", operation_id = "create_monitor",
     params(("Idempotency-Key" = Option<String>, Header, description = "The same key and body get the same answer for a day")),
-    request_body = MonitorSpec, responses((status = 201, body = MonitorView)))]
+    request_body = MonitorSpec, responses((status = 201, body = types::Monitor)))]
 pub(super) async fn create(
     State(api): State<Api>,
     Editor(caller): Editor,
@@ -30,7 +31,7 @@ pub(super) async fn create(
     };
     let monitor = insert(&mut create.tx, &api, caller.organisation, draft).await?;
     let warnings = ability::warnings(&mut create.tx, caller.organisation, &monitor.spec).await?;
-    let view = MonitorView { warnings, ..monitor.into() };
+    let view = types::Monitor { warnings, ..monitor.into() };
     let response = create.finish(&api, &view).await?;
     wake(&api);
     Ok(response)

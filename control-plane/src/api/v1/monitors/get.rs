@@ -1,6 +1,5 @@
 //! `GET /monitors/{id}`.
 
-use super::MonitorView;
 use crate::api::caller::Viewer;
 use crate::api::{Api, Problem, input::Id};
 use crate::store::monitors;
@@ -8,11 +7,12 @@ use axum::Json;
 use axum::extract::State;
 use axum::response::{IntoResponse, Response};
 use http::header::ETAG;
+use hyperverge_api_types as types;
 
 /// Returns a monitor.
 #[utoipa::path(get, path = "/monitors/{id}", tag = "monitors", operation_id = "get_monitor",
     params(("id" = Uuid, Path, description = "The monitor")),
-    responses((status = 200, body = MonitorView, headers(("ETag" = String, description = "For If-Match and If-None-Match")))))]
+    responses((status = 200, body = types::Monitor, headers(("ETag" = String, description = "For If-Match and If-None-Match")))))]
 pub(super) async fn get(
     State(api): State<Api>,
     Viewer(caller): Viewer,
@@ -22,6 +22,6 @@ pub(super) async fn get(
     let monitor = monitors::get(&mut tx, caller.organisation, id)
         .await?
         .ok_or_else(|| Problem::not_found("monitor"))?;
-    let view = MonitorView::from(monitor);
-    Ok(([(ETAG, view.etag())], Json(view)).into_response())
+    let view = types::Monitor::from(monitor);
+    Ok(([(ETAG, super::etag_of(&view))], Json(view)).into_response())
 }

@@ -7,47 +7,22 @@ use crate::store::monitors::{self, Monitor};
 use crate::store::{StoreError, Tx, audit, heartbeats};
 use axum::Json;
 use axum::extract::State;
+use hyperverge_api_types as types;
 use hyperverge_control_core::heartbeat::standing;
 use hyperverge_control_core::people::Role;
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 use rand::RngExt;
-use serde::Serialize;
 use uuid::Uuid;
-
-/// A job with its newest reports.
-#[derive(Serialize, utoipa::ToSchema)]
-#[schema(as = Heartbeat)]
-pub(super) struct HeartbeatView {
-    /// The URL that the job calls to report. Null for viewers, because everybody who knows it can
-    /// report.
-    url: Option<String>,
-    /// When the next report is due.
-    due_at: Timestamp,
-    /// The newest reports, the newest first.
-    reports: Vec<JobReportView>,
-}
-
-/// A report of a job.
-#[derive(Serialize, utoipa::ToSchema)]
-#[schema(as = JobReport)]
-struct JobReportView {
-    at: Timestamp,
-    /// `start`, `success`, `failure` or `log`.
-    kind: &'static str,
-    exit_code: Option<i64>,
-    /// The last 4 KB of the log that the job sent.
-    log: String,
-}
 
 /// Returns the URL where a job reports, and its newest reports.
 #[utoipa::path(get, path = "/monitors/{id}/heartbeat", tag = "monitors", operation_id = "get_heartbeat",
     params(("id" = Uuid, Path, description = "The monitor")),
-    responses((status = 200, body = HeartbeatView), (status = 409, description = "The monitor is of another kind")))]
+    responses((status = 200, body = types::Heartbeat), (status = 409, description = "The monitor is of another kind")))]
 pub(super) async fn heartbeat(
     State(api): State<Api>,
     Viewer(caller): Viewer,
     Id(id): Id,
-) -> Result<Json<HeartbeatView>, Problem> {
+) -> Result<Json<types::Heartbeat>, Problem> {
     let organisation = caller.organisation;
     let mut tx = api.shared.store.read().await?;
     let monitor = with_job(monitors::get(&mut tx, organisation, id).await?)?;
@@ -56,14 +31,14 @@ pub(super) async fn heartbeat(
     let known = heartbeats::reported(&mut tx, organisation, vec![id]).await?;
     let known = known.into_values().next().unwrap_or_default();
     let reports = heartbeats::reports(&mut tx, organisation, id).await?;
-    Ok(Json(HeartbeatView {
+    Ok(Json(types::Heartbeat {
         url: key.filter(|_| caller.role >= Role::Editor).map(|key| url(&api, &key)),
         due_at: Timestamp(standing(&monitor.spec, &known, now).due_at),
         reports: reports
             .into_iter()
-            .map(|report| JobReportView {
+            .map(|report| types::JobReport {
                 at: Timestamp(report.at),
-                kind: report.kind.as_str(),
+                kind: report.kind.as_str().to_owned(),
                 exit_code: report.exit_code,
                 log: report.log,
             })
@@ -71,23 +46,16 @@ pub(super) async fn heartbeat(
     }))
 }
 
-/// The new address of a job.
-#[derive(Serialize, utoipa::ToSchema)]
-pub(super) struct NewHeartbeatUrl {
-    /// The URL that the job calls to report.
-    url: String,
-}
-
 /// Replaces the key in the URL where a job reports. The old URL stops working at once. The job keeps
 /// its state and its reports.
 #[utoipa::path(post, path = "/monitors/{id}/heartbeat/rotate-key", tag = "monitors", operation_id = "rotate_heartbeat_key",
     params(("id" = Uuid, Path, description = "The monitor")),
-    responses((status = 200, body = NewHeartbeatUrl), (status = 409, description = "The monitor is of another kind")))]
+    responses((status = 200, body = types::NewHeartbeatUrl), (status = 409, description = "The monitor is of another kind")))]
 pub(super) async fn rotate_key(
     State(api): State<Api>,
     Editor(caller): Editor,
     Id(id): Id,
-) -> Result<Json<NewHeartbeatUrl>, Problem> {
+) -> Result<Json<types::NewHeartbeatUrl>, Problem> {
     let mut tx = api.shared.store.begin().await?;
     let monitor = with_job(monitors::lock(&mut tx, caller.organisation, id).await?)?;
     let key = new_key();
@@ -95,7 +63,7 @@ pub(super) async fn rotate_key(
     audit::note(&mut tx, &caller, "made a new key for", ("monitor", id, &monitor.spec.name))
         .await?;
     tx.commit().await?;
-    Ok(Json(NewHeartbeatUrl { url: url(&api, &key) }))
+    Ok(Json(types::NewHeartbeatUrl { url: url(&api, &key) }))
 }
 
 fn with_job(monitor: Option<Monitor>) -> Result<Monitor, Problem> {

@@ -1,22 +1,22 @@
 //! `GET /monitors`.
 
-use super::MonitorView;
 use super::filter::MonitorsQuery;
 use crate::api::caller::Viewer;
-use crate::api::page::Page;
+use crate::api::page::{Page, Paged};
 use crate::api::{Api, Problem, input::Params};
 use axum::extract::State;
+use hyperverge_api_types as types;
 
 /// Lists monitors, sorted by name.
 #[utoipa::path(get, path = "/monitors", tag = "monitors", operation_id = "list_monitors",
-    params(MonitorsQuery), responses((status = 200, body = Page<MonitorView>)))]
+    params(MonitorsQuery), responses((status = 200, body = Page<types::Monitor>)))]
 pub(super) async fn list(
     State(api): State<Api>,
     Viewer(caller): Viewer,
     Params(query): Params<MonitorsQuery>,
-) -> Result<Page<MonitorView>, Problem> {
+) -> Result<Paged<types::Monitor>, Problem> {
     let mut tx = api.shared.store.read().await?;
     let (query, rows) = query.find(&mut tx, caller.organisation).await?;
-    let page = Page::new(rows, &query, |monitor| monitor.spec.name.clone())?;
-    Ok(page.map(MonitorView::from))
+    let page = Paged::new(rows, &query, |monitor| monitor.spec.name.clone())?;
+    Ok(page.map(types::Monitor::from))
 }

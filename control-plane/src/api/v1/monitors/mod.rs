@@ -27,17 +27,17 @@ use crate::api::{Api, Problem, Timestamp};
 use crate::store::StoreError;
 use crate::store::monitors::Monitor;
 use http::HeaderValue;
+use hyperverge_api_types as types;
+use hyperverge_api_types::Word;
+use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::secrets;
 use hyperverge_protocol::json::{Draft, joined};
 use hyperverge_protocol::monitor::MonitorSpec;
-use serde::Serialize;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
-use uuid::Uuid;
 
 pub(super) use applied::Monitors;
 pub(super) use patch::merge;
-pub(super) use results::outcome_word;
 
 pub(super) fn router() -> OpenApiRouter<Api> {
     OpenApiRouter::default()
@@ -59,36 +59,7 @@ pub(super) fn overview_router() -> OpenApiRouter<Api> {
         .routes(routes!(patch_many::patch_many))
 }
 
-/// A monitor. `__redacted__` stands for a secret. Send it back to keep the secret.
-#[derive(Serialize, utoipa::ToSchema)]
-#[schema(as = Monitor)]
-struct MonitorView {
-    id: Uuid,
-    #[serde(flatten)]
-    spec: MonitorSpec,
-    /// Increases with each change.
-    revision: i64,
-    created_at: Timestamp,
-    updated_at: Timestamp,
-    state: MonitorStateView,
-    /// Regions in which no agent can run the monitor, with the reason. Only answers to changes have
-    /// it.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    #[schema(required = false)]
-    warnings: Vec<String>,
-}
-
-/// The state of a monitor.
-#[derive(Serialize, utoipa::ToSchema)]
-#[schema(as = MonitorState)]
-struct MonitorStateView {
-    /// `up`, `degraded`, `down`, or `unknown` without enough data.
-    verdict: String,
-    /// `local`, `regional` or `global`. Null if no region fails.
-    scope: Option<String>,
-}
-
-impl From<Monitor> for MonitorView {
+impl From<Monitor> for types::Monitor {
     fn from(monitor: Monitor) -> Self {
         Self {
             id: monitor.id,
@@ -96,21 +67,22 @@ impl From<Monitor> for MonitorView {
             revision: monitor.revision,
             created_at: Timestamp(monitor.created_at),
             updated_at: Timestamp(monitor.updated_at),
-            state: MonitorStateView { verdict: monitor.verdict, scope: monitor.scope },
+            state: types::MonitorState {
+                verdict: Word::parse(monitor.verdict),
+                scope: monitor.scope.map(Word::parse),
+            },
             warnings: Vec::new(),
         }
     }
 }
 
-impl MonitorView {
-    /// The revision, and the verdict if it is known, because that changes without a new revision.
-    fn etag(&self) -> HeaderValue {
-        let MonitorStateView { verdict, scope } = &self.state;
-        match (verdict.as_str(), scope) {
-            ("unknown", None) => etag(self.revision),
-            (verdict, None) => etag_in_state(self.revision, verdict),
-            (verdict, Some(scope)) => etag_in_state(self.revision, &format!("{verdict}-{scope}")),
-        }
+/// The revision, and the verdict if it is known, because that changes without a new revision.
+fn etag_of(monitor: &types::Monitor) -> HeaderValue {
+    let types::MonitorState { verdict, scope } = &monitor.state;
+    match scope {
+        None if verdict.is(Verdict::Unknown) => etag(monitor.revision),
+        None => etag_in_state(monitor.revision, &verdict.to_string()),
+        Some(scope) => etag_in_state(monitor.revision, &format!("{verdict}-{scope}")),
     }
 }
 

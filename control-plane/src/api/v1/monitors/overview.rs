@@ -1,13 +1,13 @@
 //! `GET /overview`: lists monitors with their state in each region.
 
 use super::filter::MonitorsQuery;
-use super::seats::MonitorRegionsView;
 use crate::api::caller::Viewer;
-use crate::api::page::Page;
+use crate::api::page::{Page, Paged};
 use crate::api::{Api, Problem, input::Params};
 use crate::store::monitors::Monitor;
 use crate::store::states;
 use axum::extract::State;
+use hyperverge_api_types as types;
 use serde::Serialize;
 use std::collections::BTreeMap;
 use uuid::Uuid;
@@ -21,7 +21,7 @@ pub(super) struct MonitorOverviewView {
     target: String,
     enabled: bool,
     #[serde(flatten)]
-    seen: MonitorRegionsView,
+    seen: types::MonitorRegions,
 }
 
 /// Lists monitors with their state in each region, sorted by name.
@@ -31,23 +31,24 @@ pub(super) async fn overview(
     State(api): State<Api>,
     Viewer(caller): Viewer,
     Params(query): Params<MonitorsQuery>,
-) -> Result<Page<MonitorOverviewView>, Problem> {
+) -> Result<Paged<MonitorOverviewView>, Problem> {
     let mut tx = api.shared.store.read().await?;
     let now = tx.now().await?;
     let (query, rows) = query.find(&mut tx, caller.organisation).await?;
-    let Page { items, next_cursor } = Page::new(rows, &query, |monitor| monitor.spec.name.clone())?;
+    let Page { items, next_cursor } =
+        Paged::new(rows, &query, |monitor| monitor.spec.name.clone())?.0;
     let ids: Vec<Uuid> = items.iter().map(|monitor| monitor.id).collect();
     let seen = states::overview(&mut tx, caller.organisation, &ids, now).await?;
-    let mut seen: BTreeMap<Uuid, MonitorRegionsView> =
+    let mut seen: BTreeMap<Uuid, types::MonitorRegions> =
         seen.into_iter().map(|seen| (seen.monitor_id, seen.into())).collect();
     let items = items.into_iter().filter_map(|monitor| {
         let seen = seen.remove(&monitor.id)?;
         Some(view(monitor, seen))
     });
-    Ok(Page { items: items.collect(), next_cursor })
+    Ok(Paged(Page { items: items.collect(), next_cursor }))
 }
 
-fn view(monitor: Monitor, seen: MonitorRegionsView) -> MonitorOverviewView {
+fn view(monitor: Monitor, seen: types::MonitorRegions) -> MonitorOverviewView {
     let Monitor { id, spec, .. } = monitor;
     MonitorOverviewView { id, name: spec.name, target: spec.target, enabled: spec.enabled, seen }
 }

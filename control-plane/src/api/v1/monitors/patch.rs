@@ -1,12 +1,12 @@
 //! `PATCH /monitors/{id}`: a JSON merge patch (RFC 7396) of the specification.
 
-use super::MonitorView;
 use super::put::replace;
 use crate::api::caller::Editor;
 use crate::api::precondition::IfMatch;
 use crate::api::{Api, Problem, input::Id, input::JsonBody, returned};
 use axum::extract::State;
 use axum::response::Response;
+use hyperverge_api_types as types;
 use hyperverge_protocol::json::{Draft, joined};
 use hyperverge_protocol::monitor::MonitorSpec;
 use serde_json::{Map, Value};
@@ -16,7 +16,7 @@ use serde_json::{Map, Value};
     params(("id" = Uuid, Path, description = "The monitor"),
         ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
     request_body(content = Object, content_type = "application/merge-patch+json"),
-    responses((status = 200, body = MonitorView)))]
+    responses((status = 200, body = types::Monitor)))]
 pub(super) async fn patch(
     State(api): State<Api>,
     Editor(caller): Editor,

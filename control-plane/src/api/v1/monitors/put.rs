@@ -1,6 +1,6 @@
 //! `PUT /monitors/{id}`: replaces a monitor.
 
-use super::{MonitorView, ability, heartbeat, judge, name_taken, references, wake};
+use super::{ability, heartbeat, judge, name_taken, references, wake};
 use crate::api::caller::Editor;
 use crate::api::precondition::IfMatch;
 use crate::api::returned::{self, ClientRevision};
@@ -15,6 +15,7 @@ use axum::Json;
 use axum::extract::State;
 use axum::response::{IntoResponse, Response};
 use http::header::ETAG;
+use hyperverge_api_types as types;
 use hyperverge_control_core::audit::changes;
 use hyperverge_control_core::incident::Ending;
 use hyperverge_control_core::people::Caller;
@@ -28,7 +29,7 @@ use uuid::Uuid;
     params(("id" = Uuid, Path, description = "The monitor"),
         ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
     request_body = MonitorSpec,
-    responses((status = 200, body = MonitorView)))]
+    responses((status = 200, body = types::Monitor)))]
 pub(super) async fn put(
     State(api): State<Api>,
     Editor(caller): Editor,
@@ -61,8 +62,8 @@ pub(super) async fn replace(
         tx.commit().await?;
         wake(api);
     }
-    let view = MonitorView { warnings: revised.warnings, ..revised.monitor.into() };
-    Ok(([(ETAG, view.etag())], Json(view)).into_response())
+    let view = types::Monitor { warnings: revised.warnings, ..revised.monitor.into() };
+    Ok(([(ETAG, super::etag_of(&view))], Json(view)).into_response())
 }
 
 /// A monitor after a change.

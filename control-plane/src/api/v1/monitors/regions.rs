@@ -1,21 +1,21 @@
 //! `GET /monitors/{id}/regions`.
 
-use super::seats::MonitorRegionsView;
 use crate::api::caller::Viewer;
 use crate::api::{Api, Problem, input::Id};
 use crate::store::states;
 use axum::Json;
 use axum::extract::State;
+use hyperverge_api_types as types;
 
 /// Returns the verdict of a monitor, and its state in each region.
 #[utoipa::path(get, path = "/monitors/{id}/regions", tag = "monitors", operation_id = "get_monitor_regions",
     params(("id" = Uuid, Path, description = "The monitor")),
-    responses((status = 200, body = MonitorRegionsView)))]
+    responses((status = 200, body = types::MonitorRegions)))]
 pub(super) async fn regions(
     State(api): State<Api>,
     Viewer(caller): Viewer,
     Id(id): Id,
-) -> Result<Json<MonitorRegionsView>, Problem> {
+) -> Result<Json<types::MonitorRegions>, Problem> {
     let mut tx = api.shared.store.read().await?;
     let now = tx.now().await?;
     let seen = states::monitor_regions(&mut tx, caller.organisation, id, now)

@@ -1,17 +1,15 @@
 //! `GET /monitors/{id}/results`.
 
-use super::seats::{PhasesView, read_details};
+use super::seats::{read_details, phases};
 use crate::api::caller::Viewer;
-use crate::api::page::{Page, PageQuery};
+use crate::api::page::{Page, PageQuery, Paged};
 use crate::api::v1::named;
 use crate::api::{Api, Problem, Timestamp, input::Id, input::Params};
-use crate::store::monitors;
 use crate::store::results::{self, Position, StoredResult};
+use crate::store::{history, monitors};
 use axum::extract::State;
-use hyperverge_protocol::outcome::Details;
-use hyperverge_protocol::wire;
-use serde::{Deserialize, Serialize};
-use uuid::Uuid;
+use hyperverge_api_types as types;
+use serde::Deserialize;
 
 /// The page and the filter of the list.
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
@@ -27,57 +25,17 @@ pub(super) struct ResultsQuery {
     region: Option<String>,
 }
 
-/// The result of a check.
-#[derive(Serialize, utoipa::ToSchema)]
-#[schema(as = CheckResult)]
-pub(super) struct ResultView {
-    region: String,
-    agent_id: String,
-    /// The revision of the monitor that was checked.
-    revision: i64,
-    /// The number of the interval in which it was planned.
-    slot: i64,
-    /// The round of confirmation checks that it belongs to. Null for a regular check.
-    burst_id: Option<Uuid>,
-    /// The number of the confirmation check in its region, from 1. 0 for a regular check.
-    burst_index: i64,
-    /// When the check was planned, by the clock of the control plane.
-    due_at: Timestamp,
-    started_at: Timestamp,
-    ended_at: Timestamp,
-    /// `ok`, `degraded`, `fail`, `policy` or `unsupported`.
-    outcome: &'static str,
-    reason: Option<String>,
-    message: Option<String>,
-    phases: PhasesView,
-    /// The address that was reached, or the last one that was tried.
-    address: Option<String>,
-    /// The status of the protocol, such as the HTTP status.
-    status: Option<i64>,
-    certificate_expires_at: Option<Timestamp>,
-    /// The beginning of the answer, if the check failed.
-    sample: Option<String>,
-    redirects: i64,
-    body_bytes: i64,
-    /// More results of this kind of check, such as the HTTP version, certificate, DNS answers or
-    /// packet loss.
-    details: Option<Details>,
-    /// Whether the times are wrong, because the agent's host has had no contact with the control
-    /// plane since it started.
-    undated: bool,
-}
-
 /// Lists the results of a monitor, the newest first. This also works for a deleted monitor, as long
 /// as results are kept.
 #[utoipa::path(get, path = "/monitors/{id}/results", tag = "monitors", operation_id = "list_monitor_results",
     params(("id" = Uuid, Path, description = "The monitor"), ResultsQuery),
-    responses((status = 200, body = Page<ResultView>)))]
+    responses((status = 200, body = Page<types::CheckResult>)))]
 pub(super) async fn results(
     State(api): State<Api>,
     Viewer(caller): Viewer,
     Id(id): Id,
     Params(query): Params<ResultsQuery>,
-) -> Result<Page<ResultView>, Problem> {
+) -> Result<Paged<types::CheckResult>, Problem> {
     let page = PageQuery { limit: query.limit, cursor: query.cursor };
     let before = page.after()?.map(|key| position(&key)).transpose()?;
     let (organisation, rows) = (caller.organisation, page.rows()?);
@@ -88,7 +46,7 @@ pub(super) async fn results(
     let region = query.region.as_deref();
     named::region(&mut tx, organisation, region).await?;
     let found = results::page(&mut tx, organisation, id, region, before, rows).await?;
-    Ok(Page::new(found, &page, |result| key(result.position))?.map(ResultView::from))
+    Ok(Paged::new(found, &page, |result| key(result.position))?.map(types::CheckResult::from))
 }
 
 fn key(position: Position) -> String {
@@ -110,7 +68,7 @@ fn position(key: &str) -> Result<Position, Problem> {
     read().ok_or_else(|| Problem::field("cursor", "must be the next_cursor of the previous page"))
 }
 
-impl From<StoredResult> for ResultView {
+impl From<StoredResult> for types::CheckResult {
     fn from(result: StoredResult) -> Self {
         Self {
             region: result.region,
@@ -123,10 +81,10 @@ impl From<StoredResult> for ResultView {
             due_at: Timestamp(result.due_us / 1_000),
             started_at: Timestamp(result.started_us / 1_000),
             ended_at: Timestamp(result.ended_us / 1_000),
-            outcome: outcome_word(result.outcome),
+            outcome: history::outcome(result.outcome).into(),
             reason: result.reason,
             message: result.message,
-            phases: result.phases.into(),
+            phases: phases(result.phases),
             address: result.address,
             status: result.status,
             certificate_expires_at: result
@@ -141,19 +99,10 @@ impl From<StoredResult> for ResultView {
     }
 }
 
-pub(in crate::api::v1) fn outcome_word(stored: i64) -> &'static str {
-    match i32::try_from(stored).ok().and_then(|number| wire::Outcome::try_from(number).ok()) {
-        Some(wire::Outcome::Ok) => "ok",
-        Some(wire::Outcome::Degraded) => "degraded",
-        Some(wire::Outcome::Fail) => "fail",
-        Some(wire::Outcome::Policy) => "policy",
-        Some(wire::Outcome::Unsupported) | Some(wire::Outcome::Unspecified) | None => "unsupported",
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use uuid::Uuid;
 
     #[test]
     fn a_key_is_read_back_as_the_position_it_was_made_of() {

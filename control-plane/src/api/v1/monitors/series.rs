@@ -1,13 +1,15 @@
 //! `GET /monitors/{id}/series`.
 
-use super::seats::PhasesView;
 use crate::api::caller::Viewer;
+use super::seats::phases;
 use crate::api::v1::named;
 use crate::api::{Api, Problem, Timestamp, input::Id, input::Params};
 use crate::limits::CHART_POINTS;
 use crate::store::{charts, monitors, series};
 use axum::Json;
 use axum::extract::State;
+use hyperverge_api_types as types;
+use hyperverge_control_core::correlation::RegionState;
 use hyperverge_control_core::series::{ChartPoint, PointState};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::outcome::Phases;
@@ -84,7 +86,7 @@ struct PointView {
     at: Timestamp,
     /// `down` if at least half of the checks failed, `degraded` if some failed or were degraded,
     /// `up` otherwise, or `unknown` without checks.
-    state: &'static str,
+    state: RegionState,
     /// The number of checks.
     checks: u32,
     /// The number of failed checks.
@@ -94,7 +96,7 @@ struct PointView {
     /// The 95th percentile of the duration of successful checks, in milliseconds.
     p95: Option<f64>,
     /// The median duration of each phase of successful checks.
-    phases: PhasesView,
+    phases: types::Phases,
 }
 
 /// Returns latency and results for charts, by region. Durations are exact to 2 %. Steps of 6 hours
@@ -172,16 +174,16 @@ impl From<ChartPoint> for PointView {
         Self {
             at: Timestamp(point.at_us / 1_000),
             state: match point.state {
-                PointState::Up => "up",
-                PointState::Degraded => "degraded",
-                PointState::Down => "down",
-                PointState::Unknown => "unknown",
+                PointState::Up => RegionState::Up,
+                PointState::Degraded => RegionState::Degraded,
+                PointState::Down => RegionState::Down,
+                PointState::Unknown => RegionState::Unknown,
             },
             checks: point.checks,
             failed: point.failed,
             p50: millis(point.p50),
             p95: millis(point.p95),
-            phases: Phases { resolve, connect, tls, processing, transfer }.into(),
+            phases: phases(Phases { resolve, connect, tls, processing, transfer }),
         }
     }
 }

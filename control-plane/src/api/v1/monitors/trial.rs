@@ -3,7 +3,7 @@
 //! A scheduler signs the order, and the gateway with the agent's session sends it. So every process
 //! with an API can reach every agent.
 
-use super::asked::{Asked, CheckView, LINES, MissingRegion, absent, takes_lines};
+use super::asked::{Asked, LINES, absent, takes_lines};
 use super::{judge, references};
 use crate::api::caller::Editor;
 use crate::api::{Api, Problem, input::JsonBody, returned};
@@ -17,6 +17,7 @@ use axum::extract::State;
 use axum::response::{IntoResponse, Response};
 use http::HeaderMap;
 use http::header::CONTENT_TYPE;
+use hyperverge_api_types as types;
 use hyperverge_control_core::assignment::Monitor;
 use hyperverge_protocol::TRIAL_CAPABILITY;
 use hyperverge_protocol::monitor::{Kind, MonitorSpec, for_agents};
@@ -34,7 +35,7 @@ pub(super) const MINUTE: Duration = Duration::from_secs(60);
 /// With `Accept: application/x-ndjson`, the answer has a line for each region that answers. Each
 /// line has all answers so far. The last line is the whole answer.
 #[utoipa::path(post, path = "/checks", tag = "monitors", operation_id = "check_now",
-    request_body = MonitorSpec, responses((status = 200, body = CheckView)))]
+    request_body = MonitorSpec, responses((status = 200, body = types::Check)))]
 pub(super) async fn check(
     State(api): State<Api>,
     Editor(caller): Editor,
@@ -84,7 +85,7 @@ pub(super) async fn check(
 
 /// Chooses an agent for each region of the monitor. Also returns the regions without a suitable
 /// agent.
-fn choose(fleet: &Fleet, spec: &MonitorSpec) -> (Vec<(String, String)>, Vec<MissingRegion>) {
+fn choose(fleet: &Fleet, spec: &MonitorSpec) -> (Vec<(String, String)>, Vec<types::MissingRegion>) {
     let monitor = Monitor::of(Uuid::nil(), 0, spec);
     let (mut agents, mut missing) = (Vec::new(), Vec::new());
     let known = fleet.regions.iter().map(|region| &region.name);

@@ -1,36 +1,22 @@
 //! `GET /people/{id}/access`: what ends when a person is removed.
 
-use super::list::Invited;
 use crate::api::caller::Admin;
-use crate::api::v1::api_tokens::{self, ApiTokenView};
-use crate::api::v1::enrollment_tokens::EnrollmentTokenView;
+use crate::api::v1::api_tokens;
 use crate::api::{Api, Problem, input::Id};
 use crate::store::access::{self, Issued};
 use crate::store::{self, login_sessions, users};
 use axum::Json;
 use axum::extract::State;
-use serde::Serialize;
-
-/// What a person holds and issued, by themselves or with their API tokens.
-#[derive(Serialize, utoipa::ToSchema)]
-pub(super) struct PersonAccess {
-    /// How many sessions the person has.
-    sessions: usize,
-    /// To keep one, call `POST /api-tokens/{id}/take-over`.
-    api_tokens: Vec<ApiTokenView>,
-    invitations: Vec<Invited>,
-    /// Only unused ones. Enrolled agents stay.
-    enrollment_tokens: Vec<EnrollmentTokenView>,
-}
+use hyperverge_api_types as types;
 
 /// Lists what ends when you remove a person.
 #[utoipa::path(get, path = "/people/{id}/access", tag = "people", operation_id = "get_access_of_person",
-    params(("id" = Uuid, Path, description = "The person")), responses((status = 200, body = PersonAccess)))]
+    params(("id" = Uuid, Path, description = "The person")), responses((status = 200, body = types::PersonAccess)))]
 pub(super) async fn access(
     State(api): State<Api>,
     Admin(caller): Admin,
     Id(id): Id,
-) -> Result<Json<PersonAccess>, Problem> {
+) -> Result<Json<types::PersonAccess>, Problem> {
     let organisation = caller.organisation;
     let mut tx = api.shared.store.read().await?;
     let now = tx.now().await?;
@@ -39,10 +25,10 @@ pub(super) async fn access(
     let mut tokens = store::api_tokens::all(&mut tx, organisation).await?;
     tokens.retain(|token| token.person_id == id && token.expires_at.is_none_or(|at| at > now));
     let Issued { invitations, enrollment_tokens } = access::issued(&mut tx, &user).await?;
-    Ok(Json(PersonAccess {
+    Ok(Json(types::PersonAccess {
         sessions: login_sessions::of_user(&mut tx, organisation, id, now).await?.len(),
         api_tokens: api_tokens::views(&mut tx, organisation, tokens).await?,
-        invitations: invitations.into_iter().map(Invited::from).collect(),
+        invitations: invitations.into_iter().map(types::OpenInvitation::from).collect(),
         enrollment_tokens: enrollment_tokens.into_iter().map(Into::into).collect(),
     }))
 }

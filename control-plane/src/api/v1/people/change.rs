@@ -7,28 +7,20 @@ use crate::store::{access, audit, identities};
 use axum::extract::State;
 use http::StatusCode;
 use hyperverge_control_core::people::Role;
-use serde::Deserialize;
-
-/// The new role.
-#[derive(Deserialize, utoipa::ToSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct PersonChange {
-    #[schema(example = "admin")]
-    role: Role,
-}
+use hyperverge_api_types as types;
 
 /// Changes the role of a person. They must sign in again. Their API tokens get no higher role, and
 /// what they could not issue with the new role ends.
 #[utoipa::path(patch, path = "/people/{id}", tag = "people", operation_id = "change_person",
     params(("id" = Uuid, Path, description = "The person")),
-    request_body = PersonChange, responses((status = 204)))]
+    request_body = types::PersonChange, responses((status = 204)))]
 pub(super) async fn change(
     State(api): State<Api>,
     Admin(caller): Admin,
     Id(id): Id,
     body: JsonBody,
 ) -> Result<StatusCode, Problem> {
-    let PersonChange { role } = body.read()?;
+    let types::PersonChange { role } = body.read()?;
     let mut tx = api.shared.store.begin().await?;
     let (grantor, user) = governed(&mut tx, &caller, id).await?;
     grantor.require_at_most(role)?;

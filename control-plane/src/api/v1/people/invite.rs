@@ -13,45 +13,19 @@ use axum::Json;
 use axum::extract::{Path, State};
 use http::StatusCode;
 use hyperverge_control_core::people::{Role, email};
-use serde::{Deserialize, Serialize};
+use hyperverge_api_types as types;
 use serde_json::json;
-
-/// The person to invite.
-#[derive(Deserialize, utoipa::ToSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct NewPerson {
-    #[schema(format = "email", max_length = 254, example = "ann@example.com")]
-    email: String,
-    #[schema(example = "editor")]
-    role: Role,
-}
-
-/// The invitation. Its link is shown only once.
-#[derive(Serialize, utoipa::ToSchema)]
-pub(super) struct Invitation {
-    email: String,
-    #[schema(value_type = String)]
-    role: Role,
-    /// The link, with which the person chooses a password. Keep it secret.
-    invitation: String,
-    /// Whether the mail server accepted a mail with the link.
-    mailed: bool,
-    /// Why the mail was not sent.
-    #[schema(required = false)]
-    mail_error: Option<String>,
-    expires_at: Timestamp,
-}
 
 /// Invites a person by mail, and returns the link, which works for a week. If you invite them
 /// again, only the new link works.
 #[utoipa::path(post, path = "/people", tag = "people", operation_id = "invite_person",
-    request_body = NewPerson, responses((status = 201, body = Invitation)))]
+    request_body = types::NewPerson, responses((status = 201, body = types::Invitation)))]
 pub(super) async fn invite(
     State(api): State<Api>,
     Admin(caller): Admin,
     body: JsonBody,
-) -> Result<(StatusCode, Json<Invitation>), Problem> {
-    let NewPerson { email, role } = body.read()?;
+) -> Result<(StatusCode, Json<types::Invitation>), Problem> {
+    let types::NewPerson { email, role } = body.read()?;
     let email = email::normalise(&email).map_err(|problem| Problem::invalid(vec![problem]))?;
     let organisation = caller.organisation;
     let mut tx = api.shared.store.begin().await?;
@@ -93,9 +67,9 @@ pub(super) async fn invite(
     let mail = AccountMail { to: email.clone(), subject, lead, path: path.clone() };
     let mail_error = send_account_mail(&settings, api.shared.roots(), mail).await.err();
     let base = settings.server.public_url.trim_end_matches('/');
-    let invitation = Invitation {
+    let invitation = types::Invitation {
         email,
-        role,
+        role: role.into(),
         invitation: format!("{base}{path}"),
         mailed: mail_error.is_none(),
         mail_error,

@@ -10,20 +10,11 @@ use crate::store::{Tx, access, audit, identities};
 use axum::extract::State;
 use http::StatusCode;
 use hyperverge_control_core::people::Caller;
-use serde::Deserialize;
-
-/// An account at the sign-in provider.
-#[derive(Deserialize, utoipa::ToSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct ProviderAccount {
-    /// Its claim `sub`. A refused sign-in shows it, and so does the audit log.
-    #[schema(min_length = 1, max_length = 255, example = "00u1a2b3c4")]
-    subject: String,
-}
+use hyperverge_api_types as types;
 
 /// Links a person to their account at the sign-in provider. They get a mail.
 #[utoipa::path(put, path = "/people/{id}/provider", tag = "people", operation_id = "link_person",
-    params(("id" = Uuid, Path, description = "The person")), request_body = ProviderAccount,
+    params(("id" = Uuid, Path, description = "The person")), request_body = types::ProviderAccount,
     responses((status = 204), (status = 409, description = "The organisation has no provider")))]
 pub(super) async fn link(
     State(api): State<Api>,
@@ -31,7 +22,7 @@ pub(super) async fn link(
     Id(id): Id,
     body: JsonBody,
 ) -> Result<StatusCode, Problem> {
-    let ProviderAccount { subject } = body.read()?;
+    let types::ProviderAccount { subject } = body.read()?;
     let settings = &api.shared.settings().oidc;
     let mut tx = api.shared.store.begin().await?;
     let user = governed_other(&mut tx, &caller, id).await?;

@@ -3,7 +3,7 @@
 
 use crate::api::caller::Viewer;
 use crate::api::client::ClientNetwork;
-use crate::api::v1::auth::{Credentials, password_barrier, recognise};
+use crate::api::v1::auth::{password_barrier, recognise};
 use crate::api::{Api, Problem};
 use crate::store::users::{self, User};
 use axum::extract::FromRequestParts;
@@ -11,6 +11,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use http::header::AUTHORIZATION;
 use http::request::Parts;
+use hyperverge_api_types::Credentials;
 use hyperverge_control_core::client_address::Network;
 use hyperverge_control_core::people::email;
 use uuid::Uuid;

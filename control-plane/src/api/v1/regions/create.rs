@@ -1,14 +1,14 @@
 //! `POST /regions`.
 
-use super::RegionView;
 use crate::api::caller::Admin;
 use crate::api::create::{Begun, Create, CreateRequest};
-use crate::api::documentation::inputs;
 use crate::api::{Api, Problem, input::JsonBody};
 use crate::limits;
 use crate::store::regions;
 use axum::extract::State;
 use axum::response::Response;
+use hyperverge_api_types as types;
+use hyperverge_api_types::inputs;
 use hyperverge_protocol::names::{NAME_RULE, is_slug, slugs};
 use serde::Deserialize;
 
@@ -25,7 +25,7 @@ pub(super) struct NewRegion {
 /// Creates a region, or restores a retired one.
 #[utoipa::path(post, path = "/regions", tag = "fleet", operation_id = "create_region",
     params(("Idempotency-Key" = Option<String>, Header, description = "The same key and body get the same answer for a day")),
-    request_body = NewRegion, responses((status = 201, body = RegionView)))]
+    request_body = NewRegion, responses((status = 201, body = types::Region)))]
 pub(super) async fn create(
     State(api): State<Api>,
     Admin(caller): Admin,
@@ -56,7 +56,7 @@ pub(super) async fn create(
         regions::set_retired(tx, organisation, region.id, None).await?;
         region.retired_at = None;
     }
-    let response = create.finish(&api, &RegionView::from(region)).await?;
+    let response = create.finish(&api, &types::Region::from(region)).await?;
     api.shared.wake.planner.notify_one();
     Ok(response)
 }

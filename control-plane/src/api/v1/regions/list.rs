@@ -1,22 +1,22 @@
 //! `GET /regions`.
 
-use super::RegionView;
 use crate::api::caller::Viewer;
-use crate::api::page::{Page, PageQuery};
+use crate::api::page::{Page, PageQuery, Paged};
 use crate::api::{Api, Problem, input::Params};
 use crate::store::regions;
 use axum::extract::State;
+use hyperverge_api_types as types;
 
 /// Lists regions, sorted by name, without retired ones.
 #[utoipa::path(get, path = "/regions", tag = "fleet", operation_id = "list_regions",
-    params(PageQuery), responses((status = 200, body = Page<RegionView>)))]
+    params(PageQuery), responses((status = 200, body = Page<types::Region>)))]
 pub(super) async fn list(
     State(api): State<Api>,
     Viewer(caller): Viewer,
     Params(query): Params<PageQuery>,
-) -> Result<Page<RegionView>, Problem> {
+) -> Result<Paged<types::Region>, Problem> {
     let after = query.after()?.unwrap_or_default();
     let mut tx = api.shared.store.read().await?;
     let rows = regions::page(&mut tx, caller.organisation, &after, query.rows()?).await?;
-    Ok(Page::new(rows, &query, |region| region.name.clone())?.map(RegionView::from))
+    Ok(Paged::new(rows, &query, |region| region.name.clone())?.map(types::Region::from))
 }

@@ -6,10 +6,9 @@ mod retire;
 
 use crate::api::{Api, Timestamp};
 use crate::store::regions::Region;
-use serde::Serialize;
+use hyperverge_api_types as types;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
-use uuid::Uuid;
 
 pub(super) fn router() -> OpenApiRouter<Api> {
     OpenApiRouter::default()
@@ -17,21 +16,7 @@ pub(super) fn router() -> OpenApiRouter<Api> {
         .routes(routes!(retire::retire))
 }
 
-/// A region.
-#[derive(Serialize, utoipa::ToSchema)]
-#[schema(as = Region)]
-struct RegionView {
-    id: Uuid,
-    name: String,
-    created_at: Timestamp,
-    /// When its first agent enrolled. Since then, monitors with the regions `*` are checked from
-    /// it.
-    first_agent_at: Option<Timestamp>,
-    /// The number of agents that are not revoked.
-    agents: i64,
-}
-
-impl From<Region> for RegionView {
+impl From<Region> for types::Region {
     fn from(region: Region) -> Self {
         Self {
             id: region.id,

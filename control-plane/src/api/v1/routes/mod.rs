@@ -5,9 +5,8 @@ mod test;
 use super::apply::{Applied, Put};
 use crate::api::caller::{Editor, Viewer};
 use crate::api::create::CreateRequest;
-use crate::api::documentation::inputs;
 use crate::api::input::{Id, JsonBody, Params};
-use crate::api::page::{Page, PageQuery};
+use crate::api::page::{Page, PageQuery, Paged};
 use crate::api::precondition::{IfMatch, etag};
 use crate::api::resource::{self, Context, View};
 use crate::api::{Api, Problem, Timestamp, returned};
@@ -17,8 +16,8 @@ use crate::store::{StoreError, Table, Tx, channels};
 use axum::extract::State;
 use axum::response::Response;
 use http::{HeaderValue, StatusCode};
-use hyperverge_control_core::correlation::Scope;
-use hyperverge_control_core::notification::Labels;
+use hyperverge_api_types as types;
+use hyperverge_api_types::inputs;
 use hyperverge_control_core::notification::route::{Match, Route};
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_core::severity::Severity;
@@ -26,7 +25,7 @@ use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_protocol::json::joined;
 use hyperverge_protocol::names::{slugs, to_slug};
 use hyperverge_protocol::problem::FieldProblem;
-use serde::{Deserialize, Deserializer, Serialize};
+use serde::{Deserialize, Deserializer};
 use serde_json::Value;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
@@ -39,36 +38,17 @@ pub(super) fn router() -> OpenApiRouter<Api> {
         .routes(routes!(get, put, patch, delete))
 }
 
-/// The incidents that a route matches. All fields must match.
-#[derive(Deserialize, Default, utoipa::ToSchema)]
-#[serde(deny_unknown_fields, default)]
-#[schema(as = RouteMatch)]
-struct MatchBody {
-    /// The incident's monitor must have all of these labels. The value `*` matches any value.
-    #[schema(value_type = inputs::Labels, example = json!({ "team": "payments" }))]
-    labels: Labels,
-    /// `critical`, `warning` or `info`. Empty matches every severity.
-    #[schema(value_type = Vec<inputs::Severity>)]
-    severity: Vec<Severity>,
-    /// `local`, `regional` or `global`. Empty matches `regional` and `global`.
-    #[schema(value_type = Vec<inputs::Scope>)]
-    scope: Vec<Scope>,
-    /// `monitor`, `agent`, `region`, `database` or `channel`. Empty matches `monitor`.
-    #[schema(value_type = Vec<inputs::SubjectKind>)]
-    subject: Vec<SubjectKind>,
-}
-
 /// A new route.
 #[derive(Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = NewRoute)]
-struct RouteBody {
+pub(in crate::api) struct RouteBody {
     /// Letters, digits and hyphens, at most 63 characters. Unique in the organisation.
     #[schema(value_type = inputs::Slug, example = "payments")]
     #[serde(deserialize_with = "slugs")]
     name: String,
     #[serde(rename = "match", default)]
-    matches: MatchBody,
+    matches: types::RouteMatch,
     /// The names of the channels to notify.
     #[schema(value_type = Vec<inputs::Slug>, min_items = 1, max_items = 32, example = json!(["payments-oncall"]))]
     #[serde(deserialize_with = "slugs")]
@@ -78,13 +58,13 @@ struct RouteBody {
 /// The fields to change. Others keep their values.
 #[derive(Deserialize, utoipa::ToSchema)]
 #[serde(deny_unknown_fields)]
-struct RouteChange {
+pub(in crate::api) struct RouteChange {
     #[schema(value_type = Option<inputs::Slug>)]
     #[serde(default, deserialize_with = "slugs")]
     name: Option<String>,
     /// Replaces all of `match`.
     #[serde(rename = "match", default, deserialize_with = "whole_match")]
-    matches: Option<MatchBody>,
+    matches: Option<types::RouteMatch>,
     /// Replaces the whole list.
     #[schema(value_type = Option<Vec<inputs::Slug>>, min_items = 1, max_items = 32)]
     #[serde(default, deserialize_with = "slugs")]
@@ -92,36 +72,18 @@ struct RouteChange {
 }
 
 /// Reads `null` as the default `match`.
-fn whole_match<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<MatchBody>, D::Error> {
+fn whole_match<'de, D: Deserializer<'de>>(
+    deserializer: D,
+) -> Result<Option<types::RouteMatch>, D::Error> {
     Option::deserialize(deserializer).map(|sent| Some(sent.unwrap_or_default()))
 }
 
-/// A route. Notifications go to the monitor's channels and to those of every matching route. If
-/// there are none, they go to the default channels. A route gets incidents with the scope `local`,
-/// or about an agent or a region, only if it names this scope or subject.
-#[derive(Serialize, utoipa::ToSchema)]
-#[schema(as = Route)]
-struct RouteView {
-    id: Uuid,
-    name: String,
-    #[serde(rename = "match")]
-    #[schema(value_type = MatchBody)]
-    matches: Match,
-    channels: Vec<String>,
-    /// Increases with each change.
-    revision: i64,
-    created_at: Timestamp,
-    updated_at: Timestamp,
+fn route_match(body: types::RouteMatch) -> Match {
+    let types::RouteMatch { labels, severity, scope, subject } = body;
+    Match { labels, severity, scope, subject }
 }
 
-impl From<MatchBody> for Match {
-    fn from(body: MatchBody) -> Self {
-        let MatchBody { labels, severity, scope, subject } = body;
-        Self { labels, severity, scope, subject }
-    }
-}
-
-impl View for RouteView {
+impl View for types::Route {
     type Row = StoredRoute;
     type New = RouteBody;
     type Change = RouteChange;
@@ -131,7 +93,8 @@ impl View for RouteView {
     const LIMIT: (i64, &'static str) = (limits::ROUTES, "routes");
 
     async fn create(at: &mut Context<'_>, new: RouteBody) -> Result<StoredRoute, Problem> {
-        let route = Route { name: new.name, matches: new.matches.into(), channels: new.channels };
+        let route =
+            Route { name: new.name, matches: route_match(new.matches), channels: new.channels };
         let (id, now) = (crate::clock::new_id(), at.now);
         Ok(StoredRoute { id, route, revision: 1, created_at: now, updated_at: now })
     }
@@ -144,7 +107,7 @@ impl View for RouteView {
         let route = row.route.clone();
         row.route = Route {
             name: change.name.unwrap_or(route.name),
-            matches: change.matches.map_or(route.matches, Into::into),
+            matches: change.matches.map_or(route.matches, route_match),
             channels: change.channels.unwrap_or(route.channels),
         };
         Ok(Vec::new())
@@ -168,7 +131,7 @@ impl View for RouteView {
         let show = |stored: StoredRoute| Self {
             id: stored.id,
             name: stored.route.name,
-            matches: stored.route.matches,
+            matches: stored.route.matches.into(),
             channels: stored.route.channels,
             revision: stored.revision,
             created_at: Timestamp(stored.created_at),
@@ -184,19 +147,19 @@ impl View for RouteView {
 
 /// Lists routes, the oldest first. Their order has no effect.
 #[utoipa::path(get, path = "/routes", tag = "notification", operation_id = "list_routes",
-    params(PageQuery), responses((status = 200, body = Page<RouteView>)))]
+    params(PageQuery), responses((status = 200, body = Page<types::Route>)))]
 async fn list(
     State(api): State<Api>,
     Viewer(caller): Viewer,
     Params(query): Params<PageQuery>,
-) -> Result<Page<RouteView>, Problem> {
+) -> Result<Paged<types::Route>, Problem> {
     resource::list(&api, caller, &query, |_| Vec::new()).await
 }
 
 /// Creates a route. It applies to waiting notifications at once.
 #[utoipa::path(post, path = "/routes", tag = "notification", operation_id = "create_route",
     params(("Idempotency-Key" = Option<String>, Header, description = "The same key and body get the same answer for a day")),
-    request_body = RouteBody, responses((status = 201, body = RouteView)))]
+    request_body = RouteBody, responses((status = 201, body = types::Route)))]
 async fn create(
     State(api): State<Api>,
     Editor(caller): Editor,
@@ -204,26 +167,26 @@ async fn create(
     body: JsonBody,
 ) -> Result<Response, Problem> {
     let new = body.copied(&returned::ROUTE)?;
-    resource::create::<RouteView>(&api, caller, request, &body.0, new).await
+    resource::create::<types::Route>(&api, caller, request, &body.0, new).await
 }
 
 /// Returns a route.
 #[utoipa::path(get, path = "/routes/{id}", tag = "notification", operation_id = "get_route",
     params(("id" = Uuid, Path, description = "The route")),
-    responses((status = 200, body = RouteView, headers(("ETag" = String, description = "For If-Match and If-None-Match")))))]
+    responses((status = 200, body = types::Route, headers(("ETag" = String, description = "For If-Match and If-None-Match")))))]
 async fn get(
     State(api): State<Api>,
     Viewer(caller): Viewer,
     Id(id): Id,
 ) -> Result<Response, Problem> {
-    resource::get::<RouteView>(&api, caller, id).await
+    resource::get::<types::Route>(&api, caller, id).await
 }
 
 /// Replaces a route. Fields that you leave out get their defaults.
 #[utoipa::path(put, path = "/routes/{id}", tag = "notification", operation_id = "replace_route",
     params(("id" = Uuid, Path, description = "The route"),
         ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
-    request_body = RouteBody, responses((status = 200, body = RouteView)))]
+    request_body = RouteBody, responses((status = 200, body = types::Route)))]
 async fn put(
     State(api): State<Api>,
     Editor(caller): Editor,
@@ -237,14 +200,14 @@ async fn put(
         matches: Some(route.matches),
         channels: Some(route.channels),
     });
-    resource::change::<RouteView>(&api, caller, id, &preconditions, (seen, change)).await
+    resource::change::<types::Route>(&api, caller, id, &preconditions, (seen, change)).await
 }
 
 /// Changes a route.
 #[utoipa::path(patch, path = "/routes/{id}", tag = "notification", operation_id = "change_route",
     params(("id" = Uuid, Path, description = "The route"),
         ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
-    request_body = RouteChange, responses((status = 200, body = RouteView)))]
+    request_body = RouteChange, responses((status = 200, body = types::Route)))]
 async fn patch(
     State(api): State<Api>,
     Editor(caller): Editor,
@@ -253,7 +216,7 @@ async fn patch(
     body: JsonBody,
 ) -> Result<Response, Problem> {
     let change = body.returned(&returned::ROUTE, id)?;
-    resource::change::<RouteView>(&api, caller, id, &preconditions, change).await
+    resource::change::<types::Route>(&api, caller, id, &preconditions, change).await
 }
 
 /// Deletes a route. If it notified a channel that an incident began, the channel is still notified
@@ -269,7 +232,7 @@ async fn delete(
     preconditions: IfMatch,
 ) -> Result<StatusCode, Problem> {
     let mut tx = api.shared.store.begin().await?;
-    let row = resource::lock::<RouteView>(&mut tx, caller, id, &preconditions).await?;
+    let row = resource::lock::<types::Route>(&mut tx, caller, id, &preconditions).await?;
     end(&mut tx, caller, row).await?;
     tx.commit().await?;
     api.shared.wake.correlator.notify_one();
@@ -278,7 +241,7 @@ async fn delete(
 
 async fn end(tx: &mut Tx, caller: Caller, row: StoredRoute) -> Result<(), Problem> {
     let id = row.id;
-    resource::record_end::<RouteView>(tx, caller, row).await?;
+    resource::record_end::<types::Route>(tx, caller, row).await?;
     routes::delete(tx, caller.organisation, id).await?;
     Ok(())
 }
@@ -299,7 +262,7 @@ impl Applied for Routes {
         let change = JsonBody(wanted.to_string().into());
         let new = || body.copied(&returned::ROUTE);
         let change = |id| Ok(change.returned(&returned::ROUTE, id)?.1);
-        resource::put::<RouteView>((tx, caller), name, present, (new, change)).await
+        resource::put::<types::Route>((tx, caller), name, present, (new, change)).await
     }
 
     async fn end(tx: &mut Tx, caller: Caller, id: Uuid) -> Result<Option<String>, Problem> {

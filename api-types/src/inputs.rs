@@ -26,7 +26,7 @@ macro_rules! inputs {
     ($(#[doc = $text:literal] $name:ident = $schema:expr;)+) => {$(
         #[doc = $text]
         #[derive(Debug)]
-        pub(in crate::api) enum $name {}
+        pub enum $name {}
 
         impl PartialSchema for $name {
             fn schema() -> RefOr<Schema> {
@@ -63,26 +63,12 @@ inputs! {
         .pattern(Some("^(([a-z0-9]([a-z0-9-]{0,20}[a-z0-9])?\\.){1,5}[a-z]{2,20})?$"));
     /// A network or an address, such as `192.0.2.0/24`.
     Network = ObjectBuilder::new().schema_type(Type::String).pattern(Some(NETWORK));
-    /// The state of a part of a status page.
-    PartWord = words(["automatic", "up", "disrupted"]);
-    /// What a post is about.
-    PostKind = words(["incident", "maintenance"]);
-    /// The state of an incident or of planned work.
-    PostState = words(["planned", "under_way", "looking", "found", "watching", "over"]);
     /// Names with values, such as `{"team": "payments"}`.
     Labels = ObjectBuilder::new()
         .schema_type(Type::Object)
         .additional_properties(Some(label()))
         .property_names(Some(label()))
         .max_properties(Some(MATCH_LABELS));
-    /// How urgent an incident is.
-    Severity = words(["critical", "warning", "info"]);
-    /// `local`: fewer regions fail than the quorum. `regional`: at least the quorum. `global`: every region with data.
-    Scope = words(["local", "regional", "global"]);
-    /// What an incident is about.
-    SubjectKind = words(["monitor", "agent", "region", "database", "channel"]);
-    /// A day of the week.
-    Day = words(["monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday"]);
     /// The verdict of a failing monitor.
     FailingVerdict = words(["down", "degraded"]);
     /// The kind of a channel.

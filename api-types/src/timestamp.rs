@@ -6,13 +6,20 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use std::fmt;
 
 /// A time in UTC.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, utoipa::ToSchema)]
-#[schema(value_type = String, format = DateTime, example = "2026-01-31T12:00:00.000Z")]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[cfg_attr(feature = "openapi", schema(value_type = String, format = DateTime, example = "2026-01-31T12:00:00.000Z"))]
 pub struct Timestamp(pub i64);
+
+impl fmt::Display for Timestamp {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(&date::rfc3339(self.0))
+    }
+}
 
 impl Serialize for Timestamp {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.serialize_str(&date::rfc3339(self.0))
+        serializer.collect_str(self)
     }
 }
 
@@ -119,6 +126,12 @@ mod tests {
         let json = |ms| serde_json::to_string(&Timestamp(ms)).expect("serialises");
         assert_eq!(json(1_769_860_800_000), "\"2026-01-31T12:00:00.000Z\"");
         assert_eq!(json(1), "\"1970-01-01T00:00:00.001Z\"");
+    }
+
+    #[test]
+    fn time_after_year_9999_is_written_as_its_end() {
+        let far: Timestamp = "9999-12-31T23:30:00-01:00".parse().unwrap();
+        assert_eq!(far.to_string(), "9999-12-31T23:59:59.999Z");
     }
 
     #[test]

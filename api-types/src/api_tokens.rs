@@ -1,0 +1,76 @@
+//! API tokens.
+
+use crate::{Page, Timestamp, Word};
+use hyperverge_control_core::people::Role;
+use serde::{Deserialize, Serialize};
+use uuid::Uuid;
+
+/// An API token.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct ApiToken {
+    pub id: Uuid,
+    pub name: String,
+    /// The role that the token was given, or the lower one of its person.
+    #[cfg_attr(feature = "openapi", schema(value_type = Role, example = "editor"))]
+    pub role: Word<Role>,
+    /// The first characters of the token.
+    #[cfg_attr(feature = "openapi", schema(example = "hv_3jV9xQ2b"))]
+    pub prefix: String,
+    pub created_at: Timestamp,
+    /// The e-mail address of the person who created the token. Null if they were removed.
+    pub created_by: Option<String>,
+    /// The e-mail address of the person whose role limits the token. Null if they were removed.
+    pub person: Option<String>,
+    /// Whether the token is refused because its person is suspended or was removed.
+    #[serde(default)]
+    #[cfg_attr(feature = "openapi", schema(required = true))]
+    pub paused: bool,
+    pub expires_at: Option<Timestamp>,
+    /// When the token was last used, to the minute. Null if it was never used.
+    pub used_at: Option<Timestamp>,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct ApiTokens {
+    pub items: Vec<ApiToken>,
+}
+
+impl From<ApiTokens> for Page<ApiToken> {
+    fn from(tokens: ApiTokens) -> Self {
+        Self::whole(tokens.items)
+    }
+}
+
+/// A new API token.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[serde(deny_unknown_fields)]
+pub struct NewApiToken {
+    /// What the token is for.
+    #[cfg_attr(
+        feature = "openapi",
+        schema(example = "deploy pipeline", min_length = 1, max_length = 100)
+    )]
+    pub name: String,
+    #[cfg_attr(feature = "openapi", schema(example = "editor"))]
+    pub role: Role,
+    /// When the token expires. Without it, the token is valid until you revoke it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub expires_at: Option<Timestamp>,
+}
+
+/// The new token. It is shown only once.
+#[derive(Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = MadeApiToken))]
+pub struct CreatedApiToken {
+    pub id: Uuid,
+    pub name: String,
+    #[cfg_attr(feature = "openapi", schema(value_type = Role))]
+    pub role: Word<Role>,
+    /// Send it as `Authorization: Bearer …`.
+    pub token: String,
+    pub expires_at: Option<Timestamp>,
+}
+debug_without_fields!(CreatedApiToken);

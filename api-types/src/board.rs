@@ -1,0 +1,74 @@
+//! The board: all monitors with their states.
+
+use crate::{Timestamp, Word};
+use hyperverge_control_core::correlation::{RegionState as RegionHealth, Scope, Verdict};
+use hyperverge_protocol::monitor::Kind;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use uuid::Uuid;
+
+/// All monitors, or those that changed.
+// The server writes the items from its cache, without a copy.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[cfg_attr(feature = "openapi", schema(bound = ""))]
+pub struct Board<I = BoardItem> {
+    /// The names of all regions, in order.
+    pub regions: Vec<String>,
+    pub counts: BoardCounts,
+    /// Send it as `since` in the next request.
+    pub next: i64,
+    /// Monitors that were deleted after `since`.
+    pub gone: Vec<Uuid>,
+    #[cfg_attr(feature = "openapi", schema(value_type = Vec<BoardItem>))]
+    pub items: Vec<I>,
+}
+
+/// The number of monitors in each state.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct BoardCounts {
+    pub down: u32,
+    pub degraded: u32,
+    pub unknown: u32,
+    pub up: u32,
+    pub disabled: u32,
+}
+
+/// A monitor with its state in each region.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct BoardItem {
+    pub id: Uuid,
+    pub name: String,
+    #[cfg_attr(feature = "openapi", schema(value_type = String, example = "http"))]
+    pub kind: Word<Kind>,
+    pub target: String,
+    pub labels: BTreeMap<String, String>,
+    pub enabled: bool,
+    /// `up`, `degraded`, `down`, or `unknown`.
+    #[cfg_attr(feature = "openapi", schema(value_type = Verdict))]
+    pub verdict: Word<Verdict>,
+    /// `local`, `regional` or `global`. Null if no region fails.
+    #[cfg_attr(feature = "openapi", schema(value_type = Option<Scope>))]
+    pub scope: Option<Word<Scope>>,
+    /// When the monitor got its present verdict.
+    pub since: Timestamp,
+    /// Until when a silence or maintenance window suppresses its notifications. Null without one.
+    pub held_until: Option<Timestamp>,
+    /// The state in each region, in the order of `regions`. Null for a region that does not check
+    /// it.
+    pub seats: Vec<Option<BoardRegion>>,
+}
+
+/// The state of a monitor in one region.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = BoardSeat))]
+pub struct BoardRegion {
+    /// `up`, `degraded`, `down`, or `unknown`.
+    #[cfg_attr(feature = "openapi", schema(value_type = RegionHealth))]
+    pub state: Word<RegionHealth>,
+    /// The duration of the newest check, in milliseconds.
+    pub duration: Option<f64>,
+    pub reason: Option<String>,
+}

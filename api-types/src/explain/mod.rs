@@ -1,0 +1,11 @@
+//! Explanations of why people were notified.
+
+mod checks;
+mod incident;
+mod monitor;
+mod notifications;
+
+pub use checks::*;
+pub use incident::*;
+pub use monitor::*;
+pub use notifications::*;

@@ -1,0 +1,72 @@
+//! Status pages, and their subscribers.
+
+#[cfg(feature = "openapi")]
+use crate::inputs;
+use crate::{Embedded, Timestamp, Word};
+use hyperverge_control_core::status_page::{PartWord, SubscriberKind};
+use hyperverge_protocol::egress::Cidr;
+use hyperverge_protocol::names::slugs;
+use serde::{Deserialize, Serialize};
+use uuid::Uuid;
+
+/// A status page.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct StatusPage {
+    pub id: Uuid,
+    pub name: String,
+    pub title: String,
+    pub published: bool,
+    pub host: Option<String>,
+    #[cfg_attr(feature = "openapi", schema(value_type = Vec<String>))]
+    pub networks: Embedded<Vec<Cidr>>,
+    #[cfg_attr(feature = "openapi", schema(value_type = Vec<StatusPageGroup>))]
+    pub groups: Embedded<Vec<StatusPageGroup>>,
+    /// Increases with each change.
+    pub revision: i64,
+    pub created_at: Timestamp,
+    pub updated_at: Timestamp,
+}
+
+/// A group of parts with a heading.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[serde(deny_unknown_fields)]
+pub struct StatusPageGroup {
+    #[cfg_attr(feature = "openapi", schema(value_type = inputs::Title, example = "Payments"))]
+    pub name: String,
+    pub parts: Vec<StatusPagePart>,
+}
+
+/// A part of your service, with a name that customers know.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[serde(deny_unknown_fields)]
+pub struct StatusPagePart {
+    /// The name, which must be unique on the page.
+    #[cfg_attr(feature = "openapi", schema(value_type = inputs::Title, example = "Payments API"))]
+    pub name: String,
+    /// The names of monitors. If one of them is down for 2 minutes, the part is disrupted. The page
+    /// does not show them.
+    #[serde(default, deserialize_with = "slugs")]
+    #[cfg_attr(feature = "openapi", schema(value_type = Vec<inputs::Slug>, max_items = 50, example = json!([])))]
+    pub monitors: Vec<String>,
+    /// `automatic` follows the monitors and posts. `up` and `disrupted` stay until you change them.
+    #[serde(default)]
+    #[cfg_attr(feature = "openapi", schema(example = "automatic"))]
+    pub state: PartWord,
+}
+
+/// A subscriber who has confirmed the subscription.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct StatusSubscriber {
+    pub id: Uuid,
+    /// The name of the status page.
+    pub page: String,
+    /// `email` or `webhook`.
+    #[cfg_attr(feature = "openapi", schema(value_type = String))]
+    pub kind: Word<SubscriberKind>,
+    pub address: String,
+    pub created_at: Timestamp,
+}

@@ -1,0 +1,85 @@
+//! Posts on status pages.
+
+#[cfg(feature = "openapi")]
+use crate::inputs;
+use crate::{Timestamp, Word};
+use hyperverge_control_core::status_page::{PostKind, PostState};
+use hyperverge_protocol::names::slugs;
+use serde::{Deserialize, Serialize};
+use uuid::Uuid;
+
+/// A post on a status page.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct StatusPost {
+    pub id: Uuid,
+    pub page: String,
+    #[cfg_attr(feature = "openapi", schema(value_type = PostKind))]
+    pub kind: Word<PostKind>,
+    pub title: String,
+    pub parts: Vec<String>,
+    pub starts_at: Timestamp,
+    pub ends_at: Option<Timestamp>,
+    /// The updates, the oldest first.
+    pub updates: Vec<StatusUpdate>,
+    /// Increases with each change.
+    pub revision: i64,
+    pub created_at: Timestamp,
+    pub updated_at: Timestamp,
+}
+
+/// An update of a post.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct StatusUpdate {
+    pub at: Timestamp,
+    #[cfg_attr(feature = "openapi", schema(value_type = PostState))]
+    pub state: Word<PostState>,
+    pub text: String,
+}
+
+/// A new post.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[serde(deny_unknown_fields)]
+pub struct NewStatusPost {
+    /// The name of the status page.
+    #[serde(deserialize_with = "slugs")]
+    #[cfg_attr(feature = "openapi", schema(value_type = inputs::Slug, example = "store"))]
+    pub page: String,
+    #[cfg_attr(feature = "openapi", schema(example = "incident"))]
+    pub kind: PostKind,
+    #[cfg_attr(feature = "openapi", schema(value_type = inputs::Title, example = "Card payments fail"))]
+    pub title: String,
+    /// The names of the affected parts. The page shows them as disrupted, or with planned work, until
+    /// the post is `over`.
+    #[serde(default)]
+    #[cfg_attr(feature = "openapi", schema(max_items = 200, example = json!([])))]
+    pub parts: Vec<String>,
+    /// When the incident or the work starts. The default is now.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub starts_at: Option<Timestamp>,
+    /// When the work ends. Only planned work needs it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub ends_at: Option<Timestamp>,
+    #[serde(default)]
+    #[cfg_attr(feature = "openapi", schema(max_items = 200))]
+    pub updates: Vec<NewStatusUpdate>,
+}
+
+/// A new update of a post.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[serde(deny_unknown_fields)]
+pub struct NewStatusUpdate {
+    /// The time of the update. The default is now.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub at: Option<Timestamp>,
+    /// For an incident `looking`, `found`, `watching` or `over`. For planned work `planned`,
+    /// `under_way` or `over`.
+    #[cfg_attr(feature = "openapi", schema(example = "over"))]
+    pub state: PostState,
+    /// Plain text.
+    #[cfg_attr(feature = "openapi", schema(value_type = inputs::Text, example = "Card payments work again."))]
+    pub text: String,
+}

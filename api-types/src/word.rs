@@ -1,0 +1,86 @@
+//! A word of a list, which a newer control plane may extend.
+
+use serde::de::value::{Error, StrDeserializer};
+use serde::de::{DeserializeOwned, Deserializer};
+use serde::{Deserialize, Serialize};
+use std::fmt;
+
+/// A value of the enum `T` in an answer, or a word that this version does not know.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[serde(untagged)]
+pub enum Word<T> {
+    Known(T),
+    Other(String),
+}
+
+impl<T: DeserializeOwned> Word<T> {
+    /// Reads any word.
+    pub fn parse(word: String) -> Self {
+        T::deserialize(StrDeserializer::<Error>::new(&word)).map_or(Self::Other(word), Self::Known)
+    }
+}
+
+impl<T: Copy + PartialEq> Word<T> {
+    /// The value, if this version knows the word.
+    pub fn known(&self) -> Option<T> {
+        match self {
+            Self::Known(value) => Some(*value),
+            Self::Other(_) => None,
+        }
+    }
+
+    /// Whether it is the word of `value`.
+    pub fn is(&self, value: T) -> bool {
+        self.known() == Some(value)
+    }
+}
+
+/// The empty word, for a field that an older control plane does not send.
+impl<T> Default for Word<T> {
+    fn default() -> Self {
+        Self::Other(String::new())
+    }
+}
+
+impl<T> From<T> for Word<T> {
+    fn from(value: T) -> Self {
+        Self::Known(value)
+    }
+}
+
+impl<T: Serialize> fmt::Display for Word<T> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.serialize(f)
+    }
+}
+
+/// Compares the published word, as tests of the API do.
+impl<T: Serialize> PartialEq<&str> for Word<T> {
+    fn eq(&self, word: &&str) -> bool {
+        let own = self.to_string();
+        own == *word
+    }
+}
+
+impl<'de, T: DeserializeOwned> Deserialize<'de> for Word<T> {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        String::deserialize(deserializer).map(Self::parse)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use hyperverge_control_core::people::Role;
+    use serde_json::json;
+
+    #[test]
+    fn known_and_unknown_words_keep_their_text() {
+        for (text, known) in [("admin", Some(Role::Admin)), ("auditor", None)] {
+            let word = Word::<Role>::deserialize(json!(text)).unwrap();
+            assert_eq!(word.known(), known);
+            assert_eq!(json!(word), text);
+            assert_eq!(format!("{word:9}"), format!("{text:9}"));
+        }
+    }
+}
