@@ -1,8 +1,9 @@
 //! `hyperverge backtest`: runs stored results through another policy.
 
-use crate::print;
-use crate::session::{Output, client};
+use crate::print::{self, row};
+use crate::session::{Output, client, optional_argument};
 use anyhow::{Result, bail};
+use hyperverge_api_types::{Backtest, BacktestDifference, NewBacktest};
 use serde_json::{Map, Value, json};
 
 /// The proposed policy. Fields that are left out keep their values.
@@ -46,14 +47,11 @@ pub struct Options {
 
 /// Requests the backtest and prints the answer.
 pub async fn run(options: Options) -> Result<()> {
-    let answer: Value = client()?.post("backtests", &question(&options)?).await?;
-    if !options.output.printed(&answer) {
-        told(&answer);
-    }
-    Ok(())
+    let request = question(&options)?;
+    options.output.print(&client()?.post("backtests", &request).await?, show)
 }
 
-fn question(options: &Options) -> Result<Value> {
+fn question(options: &Options) -> Result<NewBacktest> {
     let mut policy = Map::new();
     let mut flap = Map::new();
     let numbers = [("fail_after", options.fail_after), ("recover_after", options.recover_after)];
@@ -72,16 +70,13 @@ fn question(options: &Options) -> Result<Value> {
     if let Some(quorum) = &options.quorum {
         policy.insert("quorum".to_owned(), read_quorum(quorum)?);
     }
-    let mut body = json!({ "monitor": options.monitor, "policy": policy });
-    for (name, value) in [("from", &options.from), ("to", &options.to)] {
-        if let Some(value) = value {
-            body[name] = json!(value);
-        }
-    }
-    if let Some(regions) = &options.regions {
-        body["regions"] = json!(regions);
-    }
-    Ok(body)
+    Ok(NewBacktest {
+        monitor: options.monitor.clone(),
+        from: optional_argument("from", options.from.as_deref())?,
+        to: optional_argument("to", options.to.as_deref())?,
+        policy,
+        regions: options.regions.clone(),
+    })
 }
 
 fn read_quorum(word: &str) -> Result<Value> {
@@ -92,34 +87,28 @@ fn read_quorum(word: &str) -> Result<Value> {
     }
 }
 
-fn told(answer: &Value) {
-    print::line(print::at(answer, "/summary"));
+fn show(answer: &Backtest) {
+    print::line(&answer.summary);
     print::line("");
-    let delay = |value: &Value| match value.as_i64() {
+    let delay = |ms: Option<i64>| match ms {
         Some(ms) => format!("{:.1}s", ms as f64 / 1_000.0),
         None => "-".to_owned(),
     };
-    let cells = |item: &Value| {
-        vec![
-            print::at(item, "/difference").to_owned(),
-            print::at(item, "/first_failed_at").to_owned(),
-            delay(&item["other_delay_ms"]),
-            delay(&item["proposed_delay_ms"]),
-            print::at(item, "/why").to_owned(),
-        ]
+    let cells = |item: &BacktestDifference| {
+        let (sent, proposed) = (delay(item.other_delay_ms), delay(item.proposed_delay_ms));
+        row![item.difference, item.first_failed_at, sent, proposed, item.why]
     };
-    let rows: Vec<Vec<String>> =
-        print::list(answer, "/against_sent/items").iter().map(cells).collect();
+    let rows: Vec<_> = answer.against_sent.items.iter().map(cells).collect();
     let head = ["NOTIFICATION", "FIRST FAILED CHECK", "SENT AFTER", "PROPOSED AFTER", "WHY"];
     print::table(&head, &rows);
     print::line("");
-    let outages = if answer["present"]["paged"] == 1 { "outage" } else { "outages" };
+    let outages = if answer.present.paged == 1 { "outage" } else { "outages" };
     print::line(&format!(
         "The present policy would notify people of {} {outages} in the same {} results.",
-        answer["present"]["paged"], answer["read"]["results"]
+        answer.present.paged, answer.read.results
     ));
-    for said in print::list(answer, "/unknown") {
-        print::line(&format!("Not known: {}", said.as_str().unwrap_or("")));
+    for sentence in &answer.unknown {
+        print::line(&format!("Not known: {sentence}"));
     }
 }
 
@@ -136,7 +125,7 @@ mod tests {
 
     fn asked(words: &[&str]) -> Result<Value> {
         let typed = [&["backtest", "shop"], words].concat();
-        question(&Typed::try_parse_from(typed)?.options)
+        Ok(json!(question(&Typed::try_parse_from(typed)?.options)?))
     }
 
     #[test]

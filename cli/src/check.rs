@@ -1,9 +1,11 @@
 //! `hyperverge check`: checks a target once from every region.
 
 use crate::print;
-use crate::session::{Output, client};
+use crate::session::{Output, client, typed};
 use anyhow::{Context, Result};
-use serde_json::{Value, json};
+use hyperverge_api_types::{Check, CheckResult, MissingRegion, Phases};
+use hyperverge_control_core::correlation::Verdict;
+use serde_json::json;
 use std::collections::BTreeSet;
 use std::process::ExitCode;
 
@@ -54,20 +56,19 @@ pub(crate) async fn run(options: Options) -> Result<ExitCode> {
     let is_table = options.output.is_table();
     let answer = client()?
         .post_lines("checks", &body, |so_far| {
-            if is_table {
-                lines.add(so_far);
+            // The last line is read again below, which reports an error.
+            if is_table && let Ok(so_far) = typed(so_far) {
+                lines.add(&so_far);
             }
         })
         .await?;
-    if !options.output.printed(&answer) {
-        lines.end(&answer);
-    }
-    let is_well = answer["verdict"] == "up";
+    options.output.print(&answer, |check| lines.end(check))?;
+    let is_well = typed::<Check>(&answer)?.verdict.is(Verdict::Up);
     Ok(if is_well { ExitCode::SUCCESS } else { ExitCode::from(NOT_WELL) })
 }
 
 /// Prints the answers of all regions together.
-pub(crate) fn told(answer: &Value) {
+pub(crate) fn show(answer: &Check) {
     let mut lines = Lines::default();
     lines.add(answer);
     lines.end(answer);
@@ -93,24 +94,23 @@ const COLUMNS: [(&str, usize); 8] = [
 
 impl Lines {
     /// Prints the regions of `answer` that it has not printed yet.
-    fn add(&mut self, answer: &Value) {
-        let items = print::list(answer, "/items");
+    fn add(&mut self, answer: &Check) {
+        let items = &answer.items;
         if self.regions.is_empty() && !items.is_empty() {
             write(&COLUMNS.map(|(name, _)| name.to_owned()));
         }
         for item in items {
-            if self.regions.insert(print::at(item, "/region").to_owned()) {
+            if self.regions.insert(item.region.clone()) {
                 write(&row(item));
             }
         }
     }
 
-    fn end(&self, answer: &Value) {
-        for missing in print::list(answer, "/missing") {
-            let (region, why) = (print::at(missing, "/region"), print::at(missing, "/why"));
+    fn end(&self, answer: &Check) {
+        for MissingRegion { region, why } in &answer.missing {
             print::line(&format!("{region}: not checked, because {why}"));
         }
-        print::line(&format!("Verdict: {}", print::at(answer, "/verdict")));
+        print::line(&format!("Verdict: {}", answer.verdict));
     }
 }
 
@@ -119,15 +119,12 @@ fn write(cells: &[String; 8]) {
     print::line(padded.collect::<Vec<_>>().join("  ").trim_end());
 }
 
-fn row(item: &Value) -> [String; 8] {
-    let status = item["status"].as_i64().map(|status| status.to_string());
-    let phase = |name: &str| {
-        item["phases"][name].as_f64().map_or(String::new(), |ms| format!("{ms:.1} ms"))
-    };
-    let region = print::at(item, "/region").to_owned();
-    let answer = status.unwrap_or_else(|| print::at(item, "/outcome").to_owned());
+fn row(item: &CheckResult) -> [String; 8] {
+    let answer = item.status.map_or_else(|| item.outcome.to_string(), |status| status.to_string());
+    let Phases { resolve, connect, tls, processing, transfer } = item.phases;
     let [resolve, connect, tls, processing, transfer] =
-        ["resolve", "connect", "tls", "processing", "transfer"].map(phase);
-    let why = print::at(item, "/message").to_owned();
-    [region, answer, resolve, connect, tls, processing, transfer, why]
+        [resolve, connect, tls, processing, transfer]
+            .map(|phase| phase.map_or(String::new(), |ms| format!("{ms:.1} ms")));
+    let why = print::optional(&item.message);
+    [item.region.clone(), answer, resolve, connect, tls, processing, transfer, why]
 }

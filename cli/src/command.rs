@@ -13,8 +13,8 @@
 //! | 8 | the target is not up (`check`) |
 
 use crate::commands::{
-    AgentsCommand, ChannelsCommand, DeadLettersCommand, HoldsCommand, PeopleCommand,
-    RegionsCommand, RoutesCommand, StatusPagesCommand, TokensCommand,
+    AgentsCommand, ChannelsCommand, DeadLettersCommand, PeopleCommand, RegionsCommand,
+    RoutesCommand, StatusPagesCommand, SuppressionsCommand, TokensCommand,
 };
 use crate::session::Output;
 use crate::{
@@ -82,10 +82,10 @@ enum Command {
     Routes(RoutesCommand),
     /// Suppress notifications of a known problem.
     #[command(subcommand)]
-    Silences(HoldsCommand),
+    Silences(SuppressionsCommand),
     /// Suppress notifications during announced work.
     #[command(subcommand)]
-    Maintenance(HoldsCommand),
+    Maintenance(SuppressionsCommand),
     /// List, resend and discard notifications that could not be delivered.
     #[command(subcommand)]
     DeadLetters(DeadLettersCommand),

@@ -1,41 +1,38 @@
 //! Prints what explanations of incidents and of monitors have in common.
 
-use crate::print;
-use serde_json::Value;
+use crate::print::{self, optional, row};
+use hyperverge_api_types::{
+    ConfirmationRound, ExplainedCheck, ExplainedDelivery, ExplainedGroup, GroupMember,
+    PlannedNotification, RegionConfirmation, SkippedConfirmation, Vote, VoteCount,
+};
 
-/// Prints the state of each region, if the answer has them.
-pub(crate) fn vote(vote: &Value, indent: &str) {
-    for seat in print::list(vote, "/votes") {
-        let (region, state) = (print::at(seat, "/region"), print::at(seat, "/state"));
-        print::line(&format!("{indent}{region}: {state}, {}", print::at(seat, "/why")));
+/// Prints the state of each region.
+pub(crate) fn vote(count: &VoteCount, indent: &str) {
+    for Vote { region, state, why, .. } in &count.votes {
+        print::line(&format!("{indent}{region}: {state}, {why}"));
     }
 }
 
 /// Prints the confirmation checks, and why others were not made.
-pub(crate) fn confirmation(answer: &Value) {
-    for burst in print::list(answer, "/bursts") {
+pub(crate) fn confirmation(rounds: &[ConfirmationRound], skipped: &[SkippedConfirmation]) {
+    for ConfirmationRound { asked_at, region, orders, .. } in rounds {
         print::line("");
-        let (asked, region) = (print::at(burst, "/asked_at"), print::at(burst, "/region"));
-        print::line(&format!("Confirmation checks at {asked} after a failure in {region}"));
-        for order in print::list(burst, "/orders") {
-            print::line(&format!("  {}: {}", print::at(order, "/region"), answered(order)));
+        print::line(&format!("Confirmation checks at {asked_at} after a failure in {region}"));
+        for order in orders {
+            print::line(&format!("  {}: {}", order.region, answered(order)));
         }
     }
-    let kept = print::list(answer, "/not_asked");
-    if !kept.is_empty() {
+    if !skipped.is_empty() {
         print::line("");
     }
-    for one in kept {
-        let (at, region) = (print::at(one, "/at"), print::at(one, "/region"));
-        let why = print::at(one, "/why");
+    for SkippedConfirmation { at, region, why, .. } in skipped {
         print::line(&format!("No confirmation checks at {at} after a failure in {region}: {why}"));
     }
 }
 
 /// The answer of one region.
-fn answered(order: &Value) -> String {
-    let count = |field: &str| order[field].as_u64().unwrap_or(0);
-    let seen = match (count("successes"), count("failures")) {
+fn answered(order: &RegionConfirmation) -> String {
+    let seen = match (order.successes, order.failures) {
         (0, 0) => "no answer".to_owned(),
         (0, 1) => "1 failure".to_owned(),
         (0, failures) => format!("{failures} failures"),
@@ -43,108 +40,92 @@ fn answered(order: &Value) -> String {
         (_, 1) => "1 failure, then a success".to_owned(),
         (_, failures) => format!("{failures} failures, then a success"),
     };
-    let text = |pointer| print::at(order, pointer);
-    match (text("/sent_at"), text("/answered_at")) {
-        ("", "") => "the request did not reach it".to_owned(),
-        (_, "") => format!("{seen}, and some checks are missing"),
-        (_, at) => format!("{seen}, at {at}"),
+    match (order.sent_at, order.answered_at) {
+        (None, None) => "the request did not reach it".to_owned(),
+        (_, None) => format!("{seen}, and some checks are missing"),
+        (_, Some(at)) => format!("{seen}, at {at}"),
     }
 }
 
 /// Prints the checks that the answer is based on.
-pub(crate) fn checks(answer: &Value) {
-    let checks = print::list(answer, "/checks");
+pub(crate) fn checks(checks: &[ExplainedCheck]) {
     if checks.is_empty() {
         return;
     }
     print::line("");
-    let cells = |check: &Value| {
-        let text = |pointer| print::at(check, pointer).to_owned();
-        let burst = check["burst_index"].as_i64().filter(|index| *index > 0);
-        let burst = burst.map(|index| format!("confirmation {index}")).unwrap_or_default();
-        vec![text("/started_at"), text("/region"), text("/outcome"), text("/reason"), burst]
+    let cells = |check: &ExplainedCheck| {
+        let index = check.burst_index;
+        let note = (index > 0).then(|| format!("confirmation {index}"));
+        row![
+            check.started_at,
+            check.region,
+            check.outcome,
+            optional(&check.reason),
+            optional(&note)
+        ]
     };
-    let rows: Vec<Vec<String>> = checks.iter().map(cells).collect();
+    let rows: Vec<_> = checks.iter().map(cells).collect();
     print::table(&["CHECK", "REGION", "OUTCOME", "REASON", ""], &rows);
 }
 
 /// Prints the group of the incident, with its cause and its members.
-pub(crate) fn group(answer: &Value) {
-    let group = &answer["group"];
-    if group.is_null() {
-        return;
-    }
-    let text = |pointer| print::at(group, pointer);
+pub(crate) fn group(group: Option<&ExplainedGroup>) {
+    let Some(group) = group else { return };
     print::line("");
-    print::line(&format!("Group: {}", text("/summary")));
-    print::line(&format!("  cause         {} {}", text("/cause/kind"), text("/cause/value")));
-    let (lead, id) = (text("/lead/name"), text("/lead/id"));
-    print::line(&format!("  notified with {lead}, incident {id}"));
-    print::line(&format!("  this one      {}", text("/told")));
-    let over = text("/resolved_at");
-    let end =
-        if over.is_empty() { "not resolved".to_owned() } else { format!("resolved at {over}") };
-    let (all, open) = (&group["member_count"], &group["unresolved_count"]);
+    print::line(&format!("Group: {}", group.summary));
+    print::line(&format!("  cause         {} {}", group.cause.kind, group.cause.value));
+    print::line(&format!("  notified with {}, incident {}", group.lead.name, group.lead.id));
+    print::line(&format!("  this one      {}", group.told));
+    let end = group.resolved_at.map_or("not resolved".to_owned(), |at| format!("resolved at {at}"));
+    let (all, open, opened_at) = (group.member_count, group.unresolved_count, group.opened_at);
     print::line(&format!(
-        "  members       {all}, {open} of them still failing; opened at {}, {end}",
-        text("/opened_at")
+        "  members       {all}, {open} of them still failing; opened at {opened_at}, {end}"
     ));
-    let members = print::list(group, "/members");
-    let cells = |member: &Value| {
-        let columns = ["/subject/name", "/verdict", "/scope", "/state", "/started_at", "/id"];
-        let mut cells: Vec<String> =
-            columns.iter().map(|column| print::at(member, column).to_owned()).collect();
-        cells[0].insert_str(0, "  ");
-        cells
+    let cells = |one: &GroupMember| {
+        let name = format!("  {}", one.subject.name);
+        row![name, one.verdict, one.scope, one.state, one.started_at, one.id]
     };
-    let rows: Vec<Vec<String>> = members.iter().map(cells).collect();
+    let rows: Vec<_> = group.members.iter().map(cells).collect();
     print::table(&["  MEMBER", "VERDICT", "SCOPE", "STATE", "BEGAN", "INCIDENT"], &rows);
-    let more = all.as_u64().unwrap_or(0).saturating_sub(members.len() as u64);
+    let more = u64::from(all).saturating_sub(rows.len() as u64);
     if more > 0 {
-        print::line(&format!(
-            "  and {more} more: hyperverge incidents list --group {}",
-            text("/id")
-        ));
+        print::line(&format!("  and {more} more: hyperverge incidents list --group {}", group.id));
     }
 }
 
 /// Prints each notification, and its deliveries.
-pub(crate) fn notices(answer: &Value) {
-    for intent in print::list(answer, "/intents") {
-        let kind = print::at(intent, "/kind");
-        let outcome = print::at(intent, "/outcome");
-        let held = print::at(intent, "/held");
-        let outcome = match (outcome, held) {
-            ("", "") => "waiting".to_owned(),
-            ("", held) => format!("waiting: {held}"),
-            (outcome, _) => outcome.to_owned(),
+pub(crate) fn notices(
+    planned: &[PlannedNotification],
+    deliveries: &[ExplainedDelivery],
+    group: Option<&ExplainedGroup>,
+) {
+    for one in planned {
+        let outcome = match (&one.outcome, &one.held) {
+            (None, None) => "waiting".to_owned(),
+            (None, Some(held)) => format!("waiting: {held}"),
+            (Some(outcome), _) => outcome.clone(),
         };
-        let notice =
-            if intent["quiet"] == true { "Low-priority notification" } else { "Notification" };
-        let happened = happened(kind);
-        let due = print::at(intent, "/due_at");
+        let notice = if one.quiet { "Low-priority notification" } else { "Notification" };
+        let (happened, due) = (happened(&one.kind), one.due_at);
         print::line(&format!("{notice} that it {happened}, due at {due}: {outcome}"));
     }
-    for delivery in print::list(answer, "/deliveries") {
-        let error = print::at(delivery, "/last_error");
-        let error = if error.is_empty() { String::new() } else { format!(" ({error})") };
-        let through = match delivery["through"].is_null() {
-            true => String::new(),
-            false => format!(" (through {})", print::at(answer, "/group/lead/name")),
-        };
-        let recipient = print::at(delivery, "/recipient");
-        let to = if recipient.is_empty() { String::new() } else { format!(" {recipient}") };
-        let attempts = match delivery["attempts"].as_u64() {
-            Some(1) => "1 attempt".to_owned(),
-            count => format!("{} attempts", count.unwrap_or(0)),
-        };
-        print::line(&format!(
-            "  {}{to}, that it {}{through}: {} after {attempts}{error}",
-            print::at(delivery, "/channel"),
-            happened(print::at(delivery, "/kind")),
-            print::at(delivery, "/state"),
-        ));
+    for one in deliveries {
+        print::line(&delivery(one, group));
     }
+}
+
+fn delivery(one: &ExplainedDelivery, group: Option<&ExplainedGroup>) -> String {
+    let channel = one.channel.as_deref().unwrap_or("a deleted channel");
+    let to = if one.recipient.is_empty() { String::new() } else { format!(" {}", one.recipient) };
+    let lead = group.map_or("a group", |group| &group.lead.name);
+    let through = optional(&one.through.map(|_| format!(" (through {lead})")));
+    let attempts = match one.attempts {
+        1 => "1 attempt".to_owned(),
+        count => format!("{count} attempts"),
+    };
+    let error = optional(&one.last_error.as_ref().map(|error| format!(" ({error})")));
+    let (happened, state) = (happened(&one.kind), &one.state);
+    format!("  {channel}{to}, that it {happened}{through}: {state} after {attempts}{error}")
 }
 
 /// The kind of a notification, as words after "that it".
@@ -153,5 +134,26 @@ fn happened(kind: &str) -> &str {
         "opened" => "began",
         "resolved" => "ended",
         other => other,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::session::typed;
+    use serde_json::json;
+
+    #[test]
+    fn delivery_names_deleted_channel_and_former_group() {
+        let id = "0198c0de-0000-7000-8000-000000000001";
+        let answer = json!({
+            "id": id, "through": id, "event": 1, "kind": "opened", "quiet": false,
+            "channel_id": id, "channel": null, "recipient": "", "state": "delivered",
+            "attempts": 1, "may_have_arrived": false, "created_at": "2026-01-31T12:00:00.000Z",
+        });
+        assert_eq!(
+            delivery(&typed(&answer).unwrap(), None),
+            "  a deleted channel, that it began (through a group): delivered after 1 attempt"
+        );
     }
 }

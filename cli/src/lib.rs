@@ -5,7 +5,8 @@
 //!
 //! To add a command `hyperverge <noun> <verb>`, add a variant in [`command`], and a module
 //! with the name of the noun and a file for each verb. [`session`] has the client of the
-//! person who is signed in. [`mod@print`] prints answers and errors, and sets the exit code.
+//! person who is signed in. Requests and answers are the types of `hyperverge_api_types`.
+//! [`mod@print`] prints answers and errors, and sets the exit code.
 
 pub mod backtest;
 pub mod check;

@@ -4,6 +4,7 @@ use crate::client::{Client, ClientError, Login, TokenFile};
 use crate::print;
 use crate::session::{Output, client};
 use anyhow::{Context, Result, bail};
+use hyperverge_api_types::Account;
 use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
 use serde_json::{Value, json};
 use std::io::{BufRead, IsTerminal, Write};
@@ -70,15 +71,13 @@ pub(crate) async fn logout() -> Result<()> {
 
 /// Prints who is signed in.
 pub(crate) async fn whoami(output: Output) -> Result<()> {
-    let me: Value = client()?.get("me").await?;
-    if !output.printed(&me) {
-        let (email, token) = (print::at(&me, "/email"), print::at(&me, "/token"));
-        let name =
-            if email.is_empty() { format!("the API token {token}") } else { email.to_owned() };
-        let (role, organisation) = (print::at(&me, "/role"), print::at(&me, "/organisation/name"));
-        print::line(&format!("{name}, {role} of {organisation}"));
-    }
-    Ok(())
+    output.print(&client()?.get("me").await?, |me: &Account| {
+        let name = match &me.token {
+            Some(token) => format!("the API token {token}"),
+            None => me.email.clone(),
+        };
+        print::line(&format!("{name}, {} of {}", me.role, me.organisation.name));
+    })
 }
 
 fn password(file: Option<PathBuf>) -> Result<String> {

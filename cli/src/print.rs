@@ -1,8 +1,10 @@
 //! Prints the output of commands. A closed pipe is not an error.
 
-use crate::client::{ClientError, FieldAtFault};
+use crate::client::ClientError;
+use hyperverge_protocol::problem::FieldProblem;
 use reqwest::StatusCode;
 use serde_json::Value;
+use std::fmt::Display;
 use std::io::Write;
 use std::process::ExitCode;
 
@@ -65,14 +67,17 @@ pub(crate) fn table(head: &[&str], rows: &[Vec<String>]) {
     }
 }
 
-/// The text at a JSON pointer, or an empty text.
-pub(crate) fn at<'a>(value: &'a Value, pointer: &str) -> &'a str {
-    value.pointer(pointer).and_then(Value::as_str).unwrap_or("")
+/// A row of a table, with the text of each value.
+macro_rules! row {
+    ($($cell:expr),+ $(,)?) => {
+        vec![$($cell.to_string()),+]
+    };
 }
+pub(crate) use row;
 
-/// The list at a JSON pointer, or an empty list.
-pub(crate) fn list<'a>(value: &'a Value, pointer: &str) -> &'a [Value] {
-    value.pointer(pointer).and_then(Value::as_array).map_or(&[], Vec::as_slice)
+/// The text of a value, or an empty text.
+pub(crate) fn optional(value: &Option<impl Display>) -> String {
+    value.as_ref().map(ToString::to_string).unwrap_or_default()
 }
 
 /// Removes control characters, so that text from targets or people cannot control the terminal.
@@ -93,7 +98,7 @@ pub fn failure(error: &anyhow::Error) -> ExitCode {
     if let Some(ClientError::Problem { title, detail, errors, .. }) = known {
         let title = title.as_deref().unwrap_or("The control plane refused");
         writeln!(out, "hyperverge: {}: {}", plain(title), plain(detail)).ok();
-        for FieldAtFault { field, rule } in errors {
+        for FieldProblem { field, rule } in errors {
             writeln!(out, "  {} {}", plain(field), plain(rule)).ok();
         }
     } else {

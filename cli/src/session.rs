@@ -1,11 +1,10 @@
 //! The signed-in client, and options that several commands share.
 
-use crate::client::{Client, ClientError, FieldAtFault, TokenFile};
+use crate::client::{Client, ClientError, Monitor, Page, Pages, TokenFile};
 use anyhow::{Context, Result};
-use serde_json::Value;
-
-/// The most pages of monitors that it searches for a name.
-const PAGES: usize = 500;
+use hyperverge_protocol::problem::FieldProblem;
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
 
 /// The form of a command's output.
 #[derive(Debug, Clone, Copy, clap::Args)]
@@ -41,6 +40,40 @@ impl Output {
         }
         true
     }
+
+    /// Prints the answer as JSON or YAML if the user chose that, and otherwise with `for_people`.
+    pub(crate) fn print<T: DeserializeOwned>(
+        self,
+        answer: &Value,
+        for_people: impl FnOnce(&T),
+    ) -> Result<()> {
+        if !self.printed(answer) {
+            for_people(&typed(answer)?);
+        }
+        Ok(())
+    }
+}
+
+/// Reads an answer as its type.
+pub(crate) fn typed<T: DeserializeOwned>(answer: &Value) -> Result<T> {
+    T::deserialize(answer).context("the control plane returned an unexpected answer")
+}
+
+/// Reads an argument for the field of a request. It has the rules and errors of the control plane.
+pub(crate) fn argument<T: DeserializeOwned>(field: &str, text: &str) -> Result<T, ClientError> {
+    hyperverge_protocol::json::read(json!(text).to_string().as_bytes()).map_err(|problems| {
+        let rule = problems.into_iter().next().map(|problem| problem.rule).unwrap_or_default();
+        let problem = FieldProblem::new(field, rule);
+        invalid("The request breaks a rule", &problem.to_string(), vec![problem])
+    })
+}
+
+/// The same for an optional argument.
+pub(crate) fn optional_argument<T: DeserializeOwned>(
+    field: &str,
+    text: Option<&str>,
+) -> Result<Option<T>, ClientError> {
+    text.map(|text| argument(field, text)).transpose()
 }
 
 /// Formats a value as YAML.
@@ -62,18 +95,11 @@ pub(crate) fn client() -> Result<Client> {
 
 /// Finds the id of a monitor by its name or id.
 pub(crate) async fn monitor_id(client: &Client, named: &str) -> Result<String> {
-    let mut path = "monitors?limit=200".to_owned();
-    for _ in 0..PAGES {
-        let page: Value = client.get(&path).await?;
-        for monitor in crate::print::list(&page, "/items") {
-            let id = crate::print::at(monitor, "/id");
-            if crate::print::at(monitor, "/name") == named || id == named {
-                return Ok(id.to_owned());
-            }
-        }
-        match page["next_cursor"].as_str() {
-            Some(cursor) => path = format!("monitors?limit=200&cursor={cursor}"),
-            None => break,
+    let mut pages = Pages::of(client, "monitors");
+    while let Some(monitors) = pages.next::<Page<Monitor>, Monitor>().await? {
+        let is_named = |one: &&Monitor| one.spec.name == named || one.id.to_string() == named;
+        if let Some(monitor) = monitors.iter().find(is_named) {
+            return Ok(monitor.id.to_string());
         }
     }
     // The id of a deleted monitor still leads to its results.
@@ -101,16 +127,15 @@ pub(crate) fn not_found(detail: &str) -> ClientError {
     }
 }
 
-/// The error for fields that break rules. Each field comes with its rule.
-pub(crate) fn refused(detail: &str, errors: Vec<(String, String)>) -> ClientError {
-    let errors = errors.into_iter().map(|(field, rule)| FieldAtFault { field, rule });
+/// The error for fields that break rules.
+pub(crate) fn invalid(title: &str, detail: &str, errors: Vec<FieldProblem>) -> ClientError {
     ClientError::Problem {
         method: reqwest::Method::POST,
         path: String::new(),
         status: reqwest::StatusCode::UNPROCESSABLE_ENTITY,
         detail: detail.to_owned(),
-        title: Some("Refused".to_owned()),
-        errors: errors.collect(),
+        title: Some(title.to_owned()),
+        errors,
     }
 }
 
@@ -127,6 +152,18 @@ pub(crate) fn in_query(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use hyperverge_control_core::people::Role;
+
+    #[test]
+    fn wrong_argument_is_refused_with_field_and_rule() {
+        assert_eq!(argument::<Role>("role", "admin").unwrap(), Role::Admin);
+        let Err(ClientError::Problem { status, errors, .. }) = argument::<Role>("role", "boss")
+        else {
+            panic!("accepted");
+        };
+        assert_eq!((status.as_u16(), errors[0].field.as_str()), (422, "role"));
+        assert!(errors[0].rule.contains("viewer"), "{errors:?}");
+    }
 
     #[test]
     fn what_goes_into_a_path_or_a_query_stays_there() {

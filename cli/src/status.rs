@@ -1,8 +1,11 @@
 //! `hyperverge status`: shows what is down.
 
-use crate::print;
-use crate::session::{Output, client};
+use crate::print::{self, row};
+use crate::session::{Output, client, typed};
 use anyhow::Result;
+use hyperverge_api_types::{Board, BoardCounts, Incident, Page};
+use serde::Deserialize;
+use serde::de::IgnoredAny;
 use serde_json::{Value, json};
 use std::time::Duration;
 
@@ -18,17 +21,24 @@ pub struct Options {
     output: Output,
 }
 
+/// The counts of the board, as the control plane sent them.
+#[derive(Deserialize)]
+struct RawCounts {
+    counts: Value,
+}
+
 pub(crate) async fn run(options: Options) -> Result<()> {
     let client = client()?;
     loop {
         let board: Value = client.get("board").await?;
-        let incidents: Value = client.get("incidents?state=unresolved&limit=50").await?;
+        let incidents: Page<Value> = client.get("incidents?state=unresolved&limit=50").await?;
         if options.watch {
             print::clear();
         }
-        let answer = json!({ "counts": board["counts"], "incidents": incidents["items"] });
-        if !options.output.printed(&answer) {
-            told(&answer);
+        let RawCounts { counts } = typed(&board)?;
+        if !options.output.printed(&json!({ "counts": counts, "incidents": incidents.items })) {
+            let incidents = incidents.items.iter().map(typed).collect::<Result<Vec<_>>>()?;
+            show(&typed::<Board<IgnoredAny>>(&board)?.counts, &incidents);
         }
         if !options.watch {
             return Ok(());
@@ -37,16 +47,15 @@ pub(crate) async fn run(options: Options) -> Result<()> {
     }
 }
 
-fn told(answer: &Value) {
-    let counts = ["down", "degraded", "unknown", "up", "disabled"]
-        .map(|state| format!("{} {state}", answer["counts"][state]));
-    print::line(&format!("Monitors: {}", counts.join(", ")));
-    let incidents = print::list(answer, "/incidents");
+fn show(counts: &BoardCounts, incidents: &[Incident]) {
+    let BoardCounts { down, degraded, unknown, up, disabled } = counts;
+    print::line(&format!(
+        "Monitors: {down} down, {degraded} degraded, {unknown} unknown, {up} up, {disabled} disabled"
+    ));
     if incidents.is_empty() {
         return print::line("No incident is open.");
     }
-    let row = |one: &Value| {
-        ["/started_at", "/state", "/summary"].map(|place| print::at(one, place).to_owned()).to_vec()
-    };
-    print::table(&["SINCE", "STATE", "INCIDENT"], &incidents.iter().map(row).collect::<Vec<_>>());
+    let rows: Vec<_> =
+        incidents.iter().map(|one| row![one.started_at, one.state, one.summary]).collect();
+    print::table(&["SINCE", "STATE", "INCIDENT"], &rows);
 }

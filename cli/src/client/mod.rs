@@ -4,26 +4,36 @@
 //! rate limit asks for it. Errors of the API (RFC 9457) become [`ClientError::Problem`], which names each wrong field.
 
 mod lines;
+mod pages;
 mod retry;
-mod shapes;
 mod tokens;
 
 use anyhow::Context;
+use hyperverge_api_types::{
+    CreatedEnrollmentToken, Credentials, MonitorOutline, NewEnrollmentToken, ProblemBody,
+    RefreshRequest, TokenPair,
+};
+use hyperverge_protocol::problem::FieldProblem;
 use reqwest::{Method, StatusCode};
-use serde::de::DeserializeOwned;
+use serde::Serialize;
+use serde::de::{DeserializeOwned, IgnoredAny};
 use serde_json::{Value, json};
 use std::path::Path;
 use std::sync::OnceLock;
 use std::time::Duration;
 use tokio::sync::Mutex;
 
-pub use shapes::{Agent, FieldAtFault, Incident, MonitorRegions, Page, RegionState, Subject};
+pub use hyperverge_api_types::{Agent, Incident, MonitorRegions, Page, RegionState};
+pub(crate) use pages::Pages;
 pub use tokens::{TokenFile, Tokens};
 
 /// The longest time of a request, from connecting to the last byte.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 /// Characters that an error message quotes of an answer that is not JSON.
 const QUOTED_CHARS: usize = 200;
+
+/// A monitor, with the fields of its specification that commands use.
+pub(crate) type Monitor = hyperverge_api_types::Monitor<MonitorOutline>;
 
 /// Why a request failed.
 #[derive(Debug, thiserror::Error)]
@@ -39,7 +49,7 @@ pub enum ClientError {
         /// The kind of problem in words.
         title: Option<String>,
         /// The wrong fields, each with the rule that it breaks.
-        errors: Vec<FieldAtFault>,
+        errors: Vec<FieldProblem>,
     },
     #[error("{method} {path} returned an unexpected answer: {detail}")]
     Shape { method: Method, path: String, detail: String },
@@ -123,14 +133,14 @@ impl Client {
     pub async fn sign_in(&self, login: &Login, file: &TokenFile) -> Result<(), ClientError> {
         let path = "/auth/login";
         let answer = self.send(Method::POST, path, Some(&credentials(login)), None).await?;
-        save_tokens(file, &self.base, &login.email, &answer, path)
+        save_tokens(file, &self.base, &login.email, &answer)
     }
 
     /// Registers this client's user. The first user of an installation becomes its owner.
     pub async fn register(&self) -> Result<(), ClientError> {
         let Access::Login(login, _) = &self.access else { return Err(ClientError::NotSignedIn) };
         let body = credentials(login);
-        self.send::<Value>(Method::POST, "/auth/register", Some(&body), None).await.map(drop)
+        self.send::<IgnoredAny>(Method::POST, "/auth/register", Some(&body), None).await.map(drop)
     }
 
     /// Sends a GET below `/api/v1`.
@@ -142,27 +152,27 @@ impl Client {
     pub async fn post<T: DeserializeOwned>(
         &self,
         path: &str,
-        body: &Value,
+        body: &impl Serialize,
     ) -> Result<T, ClientError> {
-        self.authenticated(Method::POST, path, Some(body)).await
+        self.authenticated(Method::POST, path, Some(&json!(body))).await
     }
 
     /// Sends a PATCH below `/api/v1`.
     pub async fn patch<T: DeserializeOwned>(
         &self,
         path: &str,
-        body: &Value,
+        body: &impl Serialize,
     ) -> Result<T, ClientError> {
-        self.authenticated(Method::PATCH, path, Some(body)).await
+        self.authenticated(Method::PATCH, path, Some(&json!(body))).await
     }
 
     /// Sends a PUT below `/api/v1`.
     pub async fn put<T: DeserializeOwned>(
         &self,
         path: &str,
-        body: &Value,
+        body: &impl Serialize,
     ) -> Result<T, ClientError> {
-        self.authenticated(Method::PUT, path, Some(body)).await
+        self.authenticated(Method::PUT, path, Some(&json!(body))).await
     }
 
     /// Sends a DELETE below `/api/v1`.
@@ -172,18 +182,17 @@ impl Client {
 
     /// Creates a token for one agent in `region`, and the region if it is new.
     pub async fn enrollment_token(&self, region: &str) -> Result<String, ClientError> {
-        let answer: Value = self.post("enrollment-tokens", &json!({ "region": region })).await?;
-        text(&answer, "token", "enrollment-tokens")
+        let new = NewEnrollmentToken { region: region.to_owned(), expires_in: None };
+        Ok(self.post::<CreatedEnrollmentToken>("enrollment-tokens", &new).await?.token)
     }
 
     /// Creates a monitor and returns its id.
     pub async fn create_monitor(&self, spec: &Value) -> Result<String, ClientError> {
-        let answer: Value = self.post("monitors", spec).await?;
-        text(&answer, "id", "monitors")
+        Ok(self.post::<Monitor>("monitors", spec).await?.id.to_string())
     }
 
     /// Creates a channel and returns it. Only this answer has the `secret` of a webhook.
-    pub async fn create_channel(&self, spec: &Value) -> Result<Value, ClientError> {
+    pub async fn create_channel(&self, spec: &impl Serialize) -> Result<Value, ClientError> {
         self.post("channels", spec).await
     }
 
@@ -255,10 +264,9 @@ impl Client {
             return Ok(token.clone());
         }
         let path = "/auth/login";
-        let answer: Value = self.send(Method::POST, path, Some(&credentials(login)), None).await?;
-        let token = text(&answer, "access_token", path)?;
-        *held = Some(token.clone());
-        Ok(token)
+        let answer: TokenPair =
+            self.send(Method::POST, path, Some(&credentials(login)), None).await?;
+        Ok(held.insert(answer.access_token).clone())
     }
 
     async fn kept_token(
@@ -279,10 +287,10 @@ impl Client {
             return Ok(kept.access_token);
         }
         let path = "/auth/refresh";
-        let body = json!({ "refresh_token": kept.refresh_token });
-        let answer: Value = self.send(Method::POST, path, Some(&body), None).await?;
-        save_tokens(file, &kept.url, &kept.email, &answer, path)?;
-        text(&answer, "access_token", path)
+        let body = json!(RefreshRequest { refresh_token: Some(kept.refresh_token) });
+        let answer: TokenPair = self.send(Method::POST, path, Some(&body), None).await?;
+        save_tokens(file, &kept.url, &kept.email, &answer)?;
+        Ok(answer.access_token)
     }
 
     async fn send<T: DeserializeOwned>(
@@ -326,11 +334,8 @@ impl Client {
 }
 
 fn credentials(login: &Login) -> Value {
-    let mut body = json!({ "email": login.email, "password": login.password });
-    if let Some(code) = &login.code {
-        body["code"] = json!(code);
-    }
-    body
+    let Login { email, password, code } = login.clone();
+    json!(Credentials { email, password, code, cookie: false })
 }
 
 fn read<T: DeserializeOwned>(method: Method, path: &str, bytes: &[u8]) -> Result<T, ClientError> {
@@ -351,14 +356,13 @@ fn save_tokens(
     file: &TokenFile,
     url: &str,
     email: &str,
-    answer: &Value,
-    path: &str,
+    answer: &TokenPair,
 ) -> Result<(), ClientError> {
     let tokens = Tokens {
         url: url.to_owned(),
         email: email.to_owned(),
-        access_token: text(answer, "access_token", path)?,
-        refresh_token: text(answer, "refresh_token", path)?,
+        access_token: answer.access_token.clone(),
+        refresh_token: answer.refresh_token.clone(),
     };
     let failed = |source| ClientError::Tokens { path: file.path().display().to_string(), source };
     file.save(&tokens).map_err(failed)
@@ -390,21 +394,12 @@ pub(crate) fn trust(file: &Path) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn text(answer: &Value, field: &str, path: &str) -> Result<String, ClientError> {
-    answer[field].as_str().map(str::to_owned).ok_or_else(|| ClientError::Shape {
-        method: Method::POST,
-        path: path.to_owned(),
-        detail: format!("no text `{field}` in the answer"),
-    })
-}
-
 /// The problem that an answer describes. Other answers are quoted.
 fn problem(method: Method, path: &str, status: StatusCode, bytes: &[u8]) -> ClientError {
-    let body = serde_json::from_slice::<Value>(bytes).unwrap_or(Value::Null);
-    let title = body["title"].as_str().map(str::to_owned);
-    let words = body["detail"].as_str().map(str::to_owned).or_else(|| title.clone());
-    let detail = words.unwrap_or_else(|| quoted(bytes));
-    let errors = serde_json::from_value(body["errors"].clone()).unwrap_or_default();
+    let ProblemBody { title, detail, errors, .. } =
+        serde_json::from_slice(bytes).unwrap_or_default();
+    let [title, detail] = [title, detail].map(|text| Some(text).filter(|text| !text.is_empty()));
+    let detail = detail.or_else(|| title.clone()).unwrap_or_else(|| quoted(bytes));
     ClientError::Problem { method, path: path.to_owned(), status, detail, title, errors }
 }
 

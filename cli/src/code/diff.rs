@@ -2,41 +2,41 @@
 
 use super::read::Resource;
 use crate::print;
+use hyperverge_api_types::{AppliedChange, ApplyAction, ApplyResult, Word};
 use serde_json::Value;
 use std::io::IsTerminal;
 
 /// What happens to a resource, with its sign and its ANSI colour.
-const ACTIONS: [(&str, &str, &str); 4] =
-    [("created", "+", "32"), ("changed", "~", "33"), ("ended", "-", "31"), ("refused", "!", "31")];
+const ACTIONS: [(ApplyAction, &str, &str); 4] = [
+    (ApplyAction::Created, "+", "32"),
+    (ApplyAction::Changed, "~", "33"),
+    (ApplyAction::Ended, "-", "31"),
+    (ApplyAction::Refused, "!", "31"),
+];
 
-pub(super) fn print(came: &Value, resources: &[Resource]) {
+pub(super) fn print(result: &ApplyResult, resources: &[Resource]) {
     let colours = std::io::stdout().is_terminal() && std::env::var_os("NO_COLOR").is_none();
-    for item in print::list(came, "/items") {
-        let action = print::at(item, "/action");
+    for AppliedChange { index, kind, name, action, changes, .. } in &result.items {
         let (_, sign, colour) =
-            ACTIONS.iter().find(|(one, _, _)| *one == action).unwrap_or(&ACTIONS[1]);
-        let index = item["index"].as_u64().and_then(|index| usize::try_from(index).ok());
-        let place = index.and_then(|index| resources.get(index)).map_or("", |one| &one.place);
-        let (kind, name) = (print::at(item, "/kind"), print::at(item, "/name"));
+            ACTIONS.iter().find(|(one, _, _)| action.is(*one)).unwrap_or(&ACTIONS[1]);
+        let written = index.and_then(|index| resources.get(index));
+        let place = written.map_or("", |one| &one.place);
         print::coloured(&format!("{sign} {kind} {name}"), place, colours.then_some(*colour));
-        let written = index.and_then(|index| resources.get(index)).map(|one| &one.fields);
-        for (field, values) in item["changes"].as_object().into_iter().flatten() {
-            // For a new resource, show only the fields that the file sets.
-            if action == "created" && !written.is_some_and(|fields| has(fields, field)) {
-                continue;
-            }
+        for (field, values) in changes {
             let (before, after) = (said(&values[0]), said(&values[1]));
-            print::line(&match action {
-                "created" => format!("    {field}: {after}"),
-                _ => format!("    {field}: {before} -> {after}"),
-            });
+            if !action.is(ApplyAction::Created) {
+                print::line(&format!("    {field}: {before} -> {after}"));
+            } else if written.is_some_and(|one| has(&one.fields, field)) {
+                // For a new resource, show only the fields that the file sets.
+                print::line(&format!("    {field}: {after}"));
+            }
         }
     }
-    print::line(&match counted(came) {
+    print::line(&match counted(result) {
         none if none.is_empty() => {
-            format!("Nothing would change. {} resources are as described.", came["unchanged"])
+            format!("Nothing would change. {} resources are as described.", result.unchanged)
         }
-        counted => format!("{counted}; {} unchanged.", came["unchanged"]),
+        counted => format!("{counted}; {} unchanged.", result.unchanged),
     });
 }
 
@@ -47,11 +47,9 @@ fn has(fields: &Value, field: &str) -> bool {
 }
 
 /// `2 created, 1 changed`.
-pub(super) fn counted(came: &Value) -> String {
-    let count = |action: &str| {
-        print::list(came, "/items").iter().filter(|item| item["action"] == action).count()
-    };
-    let counts = ACTIONS.iter().map(|(action, _, _)| (count(action), action));
+pub(super) fn counted(result: &ApplyResult) -> String {
+    let count = |action| result.items.iter().filter(|item| item.action.is(action)).count();
+    let counts = ACTIONS.iter().map(|(action, _, _)| (count(*action), Word::Known(action)));
     counts
         .filter(|(count, _)| *count > 0)
         .map(|(count, action)| format!("{count} {action}"))

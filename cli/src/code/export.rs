@@ -1,22 +1,14 @@
 //! `hyperverge export`: writes resources as files for `apply`.
 
-use crate::client::Client;
+use crate::client::{Client, Monitor, Pages};
+use crate::commands::Resource;
 use crate::print;
-use crate::session::{client, yaml};
+use crate::session::{client, typed, yaml};
 use anyhow::{Context, Result};
+use hyperverge_api_types::{Channel, MaintenanceWindow, Route, StatusPage, SuppressionState};
 use serde_json::{Map, Value, json};
 use std::path::PathBuf;
 
-/// The most pages that it reads of a list.
-const PAGES: usize = 500;
-/// Each kind, with its path in the API.
-const KINDS: [(&str, &str); 5] = [
-    ("Channel", "channels"),
-    ("Monitor", "monitors"),
-    ("Route", "routes"),
-    ("MaintenanceWindow", "maintenance-windows"),
-    ("StatusPage", "status-pages"),
-];
 /// Fields that only the control plane sets.
 const OWN: [&str; 13] = [
     "id",
@@ -43,37 +35,41 @@ pub struct Options {
 }
 
 pub(crate) async fn run(options: Options) -> Result<()> {
-    let client = client()?;
-    for (kind, path) in KINDS {
-        for item in all(&client, path).await? {
-            if item["state"] == "expired" {
+    let export = Export { client: client()?, into: options.into };
+    export.write::<Channel>("Channel", |_| true).await?;
+    export.write::<Monitor>("Monitor", |_| true).await?;
+    export.write::<Route>("Route", |_| true).await?;
+    let lasts = |window: &MaintenanceWindow| !window.shared.state.is(SuppressionState::Expired);
+    export.write("MaintenanceWindow", lasts).await?;
+    export.write::<StatusPage>("StatusPage", |_| true).await
+}
+
+struct Export {
+    client: Client,
+    into: Option<PathBuf>,
+}
+
+impl Export {
+    /// Writes the resources of one kind. It keeps fields that this version does not know.
+    async fn write<R: Resource>(&self, kind: &str, is_wanted: fn(&R) -> bool) -> Result<()> {
+        for item in Pages::of(&self.client, R::PATH).raw().await? {
+            let known: R = typed(&item)?;
+            if !is_wanted(&known) {
                 continue;
             }
-            let name = print::at(&item, "/name").replace(['/', '\\'], "-");
             let text = yaml(&Value::Object(resource(kind, &item)));
-            let Some(folder) = &options.into else {
+            let Some(folder) = &self.into else {
                 print::text(&format!("---\n{text}"));
                 continue;
             };
-            let folder = folder.join(path);
-            let file = folder.join(format!("{name}.yaml"));
+            let folder = folder.join(R::PATH);
+            let file = folder.join(format!("{}.yaml", known.name().replace(['/', '\\'], "-")));
             std::fs::create_dir_all(&folder)
                 .and_then(|()| std::fs::write(&file, text))
                 .with_context(|| format!("writing {}", file.display()))?;
         }
+        Ok(())
     }
-    Ok(())
-}
-
-async fn all(client: &Client, path: &str) -> Result<Vec<Value>> {
-    let (mut items, mut next) = (Vec::new(), format!("{path}?limit=200"));
-    for _ in 0..PAGES {
-        let page: Value = client.get(&next).await?;
-        items.extend(print::list(&page, "/items").iter().cloned());
-        let Some(cursor) = page["next_cursor"].as_str() else { break };
-        next = format!("{path}?limit=200&cursor={}", crate::session::in_query(cursor));
-    }
-    Ok(items)
 }
 
 /// The fields that a file may set. `apply` keeps the stored secret where it finds `__redacted__`.

@@ -8,10 +8,11 @@ mod source;
 
 use crate::client::ClientError;
 use crate::print;
-use crate::session::{Output, client};
+use crate::session::{Output, client, invalid, typed};
 use anyhow::{Result, bail};
+use hyperverge_api_types::{ApplyAction, ApplyRequest, ApplyResult};
+use hyperverge_protocol::problem::FieldProblem;
 use read::Resource;
-use serde_json::{Value, json};
 use std::io::{BufRead, IsTerminal, Write};
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -54,8 +55,8 @@ pub struct ApplyOptions {
 
 /// Shows what would change.
 pub(crate) async fn diff(files: Files) -> Result<ExitCode> {
-    let (_, came) = compare(&files).await?;
-    Ok(if is_same(&came) { ExitCode::SUCCESS } else { ExitCode::from(DIFFERENT) })
+    let (_, result) = compare(&files).await?;
+    Ok(if result.items.is_empty() { ExitCode::SUCCESS } else { ExitCode::from(DIFFERENT) })
 }
 
 /// Shows the changes, asks, and applies them.
@@ -63,71 +64,57 @@ pub(crate) async fn apply(options: ApplyOptions) -> Result<ExitCode> {
     if options.dry_run {
         return diff(options.files).await;
     }
-    let (mut body, came) = compare(&options.files).await?;
-    if is_same(&came) {
+    let (mut request, result) = compare(&options.files).await?;
+    if result.items.is_empty() {
         return Ok(ExitCode::SUCCESS);
     }
     if !options.yes && !agreed()? {
         print::line("Nothing was changed.");
         return Ok(ExitCode::SUCCESS);
     }
-    body["dry_run"] = json!(false);
-    let came: Value = client()?.post("apply", &body).await?;
-    if came["applied"] != true {
+    request.dry_run = false;
+    let result: ApplyResult = client()?.post("apply", &request).await?;
+    if !result.applied {
         bail!("nothing was applied, because a resource changed in the meantime; try again");
     }
-    print::line(&format!("Applied {}.", diff::counted(&came)));
+    print::line(&format!("Applied {}.", diff::counted(&result)));
     Ok(ExitCode::SUCCESS)
 }
 
 /// Prints the differences. The control plane finds them, because only it knows the secrets.
-async fn compare(files: &Files) -> Result<(Value, Value)> {
+async fn compare(files: &Files) -> Result<(ApplyRequest, ApplyResult)> {
     let resources = read::all(&files.file)?;
     let source = match &files.source {
         Some(source) => source.clone(),
         None => source::name(&files.file)?,
     };
-    let fields: Vec<&Value> = resources.iter().map(|resource| &resource.fields).collect();
-    let body =
-        json!({ "source": source, "prune": files.prune, "dry_run": true, "resources": fields });
-    let came: Value = client()?.post("apply", &body).await?;
-    if !files.output.printed(&came) {
-        diff::print(&came, &resources);
-    }
-    match refusals(&came, &resources) {
+    let fields = resources.iter().map(|resource| resource.fields.clone()).collect();
+    let request = ApplyRequest { source, resources: fields, prune: files.prune, dry_run: true };
+    let answer = client()?.post("apply", &request).await?;
+    files.output.print(&answer, |result| diff::print(result, &resources))?;
+    let result = typed(&answer)?;
+    match refusals(&result, &resources) {
         Some(refused) => Err(refused.into()),
-        None => Ok((body, came)),
+        None => Ok((request, result)),
     }
 }
 
 /// The errors of refused resources, each with its file and line.
-fn refusals(came: &Value, resources: &[Resource]) -> Option<ClientError> {
-    let refused = print::list(came, "/items").iter().filter(|item| item["action"] == "refused");
-    let errors: Vec<_> = refused
-        .flat_map(|item| {
-            let index = item["index"].as_u64().and_then(|index| usize::try_from(index).ok());
-            let place =
-                index.and_then(|index| resources.get(index)).map(|one| format!("{}: ", one.place));
-            let name = print::at(item, "/name").to_owned();
-            print::list(item, "/errors").iter().map(move |error| {
-                let field = format!(
-                    "{}{name} {}",
-                    place.clone().unwrap_or_default(),
-                    print::at(error, "/field")
-                );
-                (field.trim().to_owned(), print::at(error, "/rule").to_owned())
-            })
-        })
-        .collect();
-    let detail = match came["truncated"] == true {
+fn refusals(result: &ApplyResult, resources: &[Resource]) -> Option<ClientError> {
+    let mut errors = Vec::new();
+    for item in result.items.iter().filter(|item| item.action.is(ApplyAction::Refused)) {
+        let written = item.index.and_then(|index| resources.get(index));
+        let place = written.map(|one| format!("{}: ", one.place)).unwrap_or_default();
+        errors.extend(item.errors.iter().map(|FieldProblem { field, rule }| FieldProblem {
+            field: format!("{place}{} {field}", item.name).trim().to_owned(),
+            rule: rule.clone(),
+        }));
+    }
+    let detail = match result.truncated {
         true => "nothing was applied; correct these fields, and run it again to see further errors",
         false => "nothing was applied; correct these fields",
     };
-    (!errors.is_empty()).then(|| crate::session::refused(detail, errors))
-}
-
-fn is_same(came: &Value) -> bool {
-    print::list(came, "/items").is_empty()
+    (!errors.is_empty()).then(|| invalid("Refused", detail, errors))
 }
 
 fn agreed() -> Result<bool> {

@@ -1,61 +1,78 @@
-//! Commands for notifications: `hyperverge channels`, `routes`, `silences`, `maintenance` and
-//! `dead-letters`.
+//! Commands for notifications: `hyperverge channels`, `routes` and `dead-letters`.
 
-use super::{Named, Noun, labels};
-use crate::print;
-use crate::session::{Output, client};
+use super::{Named, Resource, act, find, labels, list};
+use crate::print::{self, optional, row};
+use crate::session::{Output, client, optional_argument};
 use anyhow::Result;
 use clap::Subcommand;
+use hyperverge_api_types::{
+    Channel, ChannelTest, DeadLetter, NewSecret, Page, ResendRequest, ResendResult, Route,
+    RouteTest, RouteTestResult,
+};
 use serde_json::{Value, json};
 
-const CHANNELS: Noun = Noun {
-    path: "channels",
-    one: "channel",
-    name: "/name",
-    columns: &[
-        ("NAME", "/name"),
-        ("KIND", "/kind"),
-        ("DEFAULT", "/default"),
-        ("ENABLED", "/enabled"),
-        ("FAILING SINCE", "/failing_since"),
-    ],
-};
-const ROUTES: Noun = Noun {
-    path: "routes",
-    one: "route",
-    name: "/name",
-    columns: &[("NAME", "/name"), ("MATCHES", "/match"), ("CHANNELS", "/channels")],
-};
-const SILENCES: Noun = Noun {
-    path: "silences",
-    one: "silence",
-    name: "/comment",
-    columns: &[("ID", "/id"), ("COMMENT", "/comment"), ("STATE", "/state"), ("ENDS", "/ends_at")],
-};
-const WINDOWS: Noun = Noun {
-    path: "maintenance-windows",
-    one: "maintenance window",
-    name: "/name",
-    columns: &[
-        ("ID", "/id"),
-        ("NAME", "/name"),
-        ("STATE", "/state"),
-        ("STARTS", "/starts_at"),
-        ("ENDS", "/ends_at"),
-    ],
-};
-const DEAD_LETTERS: Noun = Noun {
-    path: "dead-letters",
-    one: "dead letter",
-    name: "/id",
-    columns: &[
-        ("ID", "/id"),
-        ("CHANNEL", "/channel"),
-        ("RECIPIENT", "/recipient"),
-        ("SUMMARY", "/summary"),
-        ("LAST ERROR", "/last_error"),
-    ],
-};
+impl Resource for Channel {
+    type List = Page<Self>;
+    const PATH: &str = "channels";
+    const NOUN: &str = "channel";
+    const HEAD: &[&str] = &["NAME", "KIND", "DEFAULT", "ENABLED", "FAILING SINCE"];
+
+    fn id(&self) -> String {
+        self.id.to_string()
+    }
+
+    fn name(&self) -> String {
+        self.name.clone()
+    }
+
+    fn row(&self) -> Vec<String> {
+        row![self.name, self.kind, self.default, self.enabled, optional(&self.failing_since)]
+    }
+}
+
+impl Resource for Route {
+    type List = Page<Self>;
+    const PATH: &str = "routes";
+    const NOUN: &str = "route";
+    const HEAD: &[&str] = &["NAME", "MATCHES", "CHANNELS"];
+
+    fn id(&self) -> String {
+        self.id.to_string()
+    }
+
+    fn name(&self) -> String {
+        self.name.clone()
+    }
+
+    fn row(&self) -> Vec<String> {
+        row![self.name, fields(&json!(self.matches)), self.channels.join(", ")]
+    }
+}
+
+impl Resource for DeadLetter {
+    type List = Page<Self>;
+    const PATH: &str = "dead-letters";
+    const NOUN: &str = "dead letter";
+    const HEAD: &[&str] = &["ID", "CHANNEL", "RECIPIENT", "SUMMARY", "LAST ERROR"];
+
+    fn id(&self) -> String {
+        self.id.to_string()
+    }
+
+    fn name(&self) -> String {
+        self.id()
+    }
+
+    fn row(&self) -> Vec<String> {
+        row![self.id, self.channel, self.recipient, self.summary, optional(&self.last_error)]
+    }
+}
+
+/// Each field of an object as `name:value`, including those that this version does not know.
+fn fields(object: &Value) -> String {
+    let fields = object.as_object().into_iter().flatten();
+    fields.map(|(name, value)| format!("{name}:{value}")).collect::<Vec<_>>().join(", ")
+}
 
 /// Commands for channels.
 #[derive(Debug, Subcommand)]
@@ -99,32 +116,6 @@ pub enum RoutesCommand {
     Delete(Named),
 }
 
-/// Commands for silences and for maintenance windows.
-#[derive(Debug, Subcommand)]
-pub enum HoldsCommand {
-    /// List active, future and ended ones.
-    List(Output),
-    /// Suppress notifications for a time.
-    Create {
-        /// The reason, which others see.
-        text: String,
-        /// Name of a monitor. `*` means every monitor.
-        #[arg(long)]
-        monitor: Vec<String>,
-        /// Monitors with this label, such as team=payments.
-        #[arg(long, value_name = "NAME=VALUE")]
-        label: Vec<String>,
-        /// Start, RFC 3339. The default is now.
-        #[arg(long, value_name = "TIME")]
-        from: Option<String>,
-        /// End, RFC 3339.
-        #[arg(long, value_name = "TIME")]
-        until: String,
-    },
-    /// End one now.
-    End(Named),
-}
-
 /// Commands for dead letters.
 #[derive(Debug, Subcommand)]
 pub enum DeadLettersCommand {
@@ -151,30 +142,29 @@ fn span(text: &str) -> Result<String, String> {
 impl ChannelsCommand {
     pub(crate) async fn run(self) -> Result<()> {
         match self {
-            Self::List(output) => CHANNELS.list(output).await,
+            Self::List(output) => list::<Channel>(output).await,
             Self::Test(named) => {
                 let client = client()?;
-                let id = CHANNELS.find(&client, &named.named).await?;
-                let tested: Value = client.post(&format!("channels/{id}/test"), &json!({})).await?;
-                for one in print::list(&tested, "/results") {
-                    let said = match one["accepted"].as_bool() {
-                        Some(true) => "received",
-                        _ => print::at(one, "/error"),
-                    };
-                    print::line(format!("{} {said}", print::at(one, "/recipient")).trim());
+                let id = find::<Channel>(&client, &named.named).await?;
+                let tested: ChannelTest =
+                    client.post(&format!("channels/{id}/test"), &json!({})).await?;
+                for one in tested.results {
+                    let said =
+                        if one.accepted { "received".to_owned() } else { optional(&one.error) };
+                    print::line(format!("{} {said}", one.recipient).trim());
                 }
                 Ok(())
             }
             Self::NewSecret { named, keep_old } => {
                 let client = client()?;
-                let id = CHANNELS.find(&client, &named.named).await?;
+                let id = find::<Channel>(&client, &named.named).await?;
                 let query = keep_old.map(|time| format!("?keep_old={time}")).unwrap_or_default();
                 let path = format!("channels/{id}/rotate-secret{query}");
-                let made: Value = client.post(&path, &json!({})).await?;
-                print::line(print::at(&made, "/secret"));
+                let made: NewSecret = client.post(&path, &json!({})).await?;
+                print::line(&made.secret);
                 Ok(())
             }
-            Self::Delete(named) => CHANNELS.act(&named, None, "deleted").await,
+            Self::Delete(named) => act::<Channel>(&named, None, "deleted").await,
         }
     }
 }
@@ -182,81 +172,47 @@ impl ChannelsCommand {
 impl RoutesCommand {
     pub(crate) async fn run(self) -> Result<()> {
         match self {
-            Self::List(output) => ROUTES.list(output).await,
+            Self::List(output) => list::<Route>(output).await,
             Self::Test { monitor, label, severity, output } => {
-                let mut body = json!({ "monitor": monitor, "severity": severity });
-                if !label.is_empty() {
-                    body["labels"] = labels(&label)?;
-                }
-                let tested: Value = client()?.post("routes/test", &body).await?;
-                if !output.printed(&tested) {
-                    print::line(&notified(&tested));
-                }
-                Ok(())
+                let test = RouteTest {
+                    monitor,
+                    labels: Some(labels(&label)?).filter(|labels| !labels.is_empty()),
+                    severity: optional_argument("severity", severity.as_deref())?,
+                    verdict: None,
+                    scope: None,
+                    subject: None,
+                };
+                let answer = client()?.post("routes/test", &test).await?;
+                output.print(&answer, |result| print::line(&notified(result)))
             }
-            Self::Delete(named) => ROUTES.act(&named, None, "deleted").await,
+            Self::Delete(named) => act::<Route>(&named, None, "deleted").await,
         }
     }
 }
 
 /// The channels that would get a notification, or why there are none.
-fn notified(tested: &Value) -> String {
-    let names = print::list(tested, "/channels");
-    let names: Vec<&str> = names.iter().filter_map(|name| name.as_str()).collect();
-    match names.is_empty() {
-        true => format!("Nobody would be notified: {}", print::at(tested, "/why")),
-        false => names.join(", "),
-    }
-}
-
-/// Runs `hyperverge silences …`.
-pub(crate) async fn silences(command: HoldsCommand) -> Result<()> {
-    holds(command, &SILENCES, "comment").await
-}
-
-/// Runs `hyperverge maintenance …`.
-pub(crate) async fn maintenance(command: HoldsCommand) -> Result<()> {
-    holds(command, &WINDOWS, "name").await
-}
-
-async fn holds(command: HoldsCommand, noun: &Noun, field: &str) -> Result<()> {
-    match command {
-        HoldsCommand::List(output) => noun.list(output).await,
-        HoldsCommand::Create { text, monitor, label, from, until } => {
-            let matchers = json!({ "monitors": monitor, "labels": labels(&label)? });
-            let mut body = json!({ "matchers": matchers, "starts_at": from, "ends_at": until });
-            body[field] = json!(text);
-            let made: Value = client()?.post(noun.path, &body).await?;
-            print::line(&format!(
-                "{} until {}",
-                print::at(&made, "/id"),
-                print::at(&made, "/ends_at")
-            ));
-            for name in print::list(&made, "/unknown_monitors") {
-                print::line(&format!("No monitor is called {}", name.as_str().unwrap_or_default()));
-            }
-            Ok(())
-        }
-        HoldsCommand::End(named) => noun.act(&named, None, "ended").await,
+fn notified(result: &RouteTestResult) -> String {
+    match result.channels.is_empty() {
+        true => format!("Nobody would be notified: {}", optional(&result.why)),
+        false => result.channels.join(", "),
     }
 }
 
 impl DeadLettersCommand {
     pub(crate) async fn run(self) -> Result<()> {
         match self {
-            Self::List(output) => DEAD_LETTERS.list(output).await,
-            Self::Resend(named) => DEAD_LETTERS.act(&named, Some("replay"), "resent").await,
+            Self::List(output) => list::<DeadLetter>(output).await,
+            Self::Resend(named) => act::<DeadLetter>(&named, Some("replay"), "resent").await,
             Self::ResendAll { channel } => {
-                let body = json!({ "channel": channel });
-                let sent: Value = client()?.post("dead-letters/replay", &body).await?;
-                print::line(&format!("{} resent", sent["replayed"]));
-                for name in print::list(&sent, "/disabled_channels") {
-                    let name = name.as_str().unwrap_or_default();
+                let body = ResendRequest { channel, from: None, to: None };
+                let sent: ResendResult = client()?.post("dead-letters/replay", &body).await?;
+                print::line(&format!("{} resent", sent.replayed));
+                for name in sent.disabled_channels {
                     print::line(&format!("The channel {name} is disabled. Enable it first"));
                 }
                 Ok(())
             }
-            Self::Discard(named) => DEAD_LETTERS.act(&named, Some("discard"), "discarded").await,
+            Self::Discard(named) => act::<DeadLetter>(&named, Some("discard"), "discarded").await,
         }
     }
 }

@@ -1,38 +1,62 @@
 //! `hyperverge people` and `hyperverge tokens`.
 
-use super::{Named, Noun};
-use crate::print;
-use crate::session::{Output, client};
+use super::{Named, Resource, act, find, list};
+use crate::print::{self, optional, row};
+use crate::session::{Output, argument, client, optional_argument};
 use anyhow::Result;
 use clap::Subcommand;
-use serde_json::{Value, json};
+use hyperverge_api_types::{
+    ApiToken, ApiTokens, CreatedApiToken, Invitation, Member, NewApiToken, NewPerson, People,
+    PersonChange, ProviderAccount,
+};
+use serde::de::IgnoredAny;
 
-const PEOPLE: Noun = Noun {
-    path: "people",
-    one: "person",
-    name: "/email",
-    columns: &[
-        ("E-MAIL", "/email"),
-        ("ROLE", "/role"),
-        ("SECOND FACTOR", "/second_factor"),
-        ("STANDING", "/standing"),
-        ("LAST SEEN", "/seen_at"),
-    ],
-};
-const TOKENS: Noun = Noun {
-    path: "api-tokens",
-    one: "API token",
-    name: "/name",
-    columns: &[
-        ("NAME", "/name"),
-        ("BEGINS WITH", "/prefix"),
-        ("ROLE", "/role"),
-        ("PERSON", "/person"),
-        ("PAUSED", "/paused"),
-        ("LAST USED", "/used_at"),
-        ("EXPIRES", "/expires_at"),
-    ],
-};
+impl Resource for Member {
+    type List = People;
+    const PATH: &str = "people";
+    const NOUN: &str = "person";
+    const HEAD: &[&str] = &["E-MAIL", "ROLE", "SECOND FACTOR", "STANDING", "LAST SEEN"];
+
+    fn id(&self) -> String {
+        self.id.to_string()
+    }
+
+    fn name(&self) -> String {
+        self.email.clone()
+    }
+
+    fn row(&self) -> Vec<String> {
+        row![self.email, self.role, self.second_factor, self.standing, optional(&self.seen_at)]
+    }
+}
+
+impl Resource for ApiToken {
+    type List = ApiTokens;
+    const PATH: &str = "api-tokens";
+    const NOUN: &str = "API token";
+    const HEAD: &[&str] =
+        &["NAME", "BEGINS WITH", "ROLE", "PERSON", "PAUSED", "LAST USED", "EXPIRES"];
+
+    fn id(&self) -> String {
+        self.id.to_string()
+    }
+
+    fn name(&self) -> String {
+        self.name.clone()
+    }
+
+    fn row(&self) -> Vec<String> {
+        row![
+            self.name,
+            self.prefix,
+            self.role,
+            optional(&self.person),
+            self.paused,
+            optional(&self.used_at),
+            optional(&self.expires_at)
+        ]
+    }
+}
 
 /// Commands for people.
 #[derive(Debug, Subcommand)]
@@ -101,36 +125,36 @@ pub enum TokensCommand {
 impl PeopleCommand {
     pub(crate) async fn run(self) -> Result<()> {
         match self {
-            Self::List(output) => PEOPLE.list(output).await,
+            Self::List(output) => list::<Member>(output).await,
             Self::Invite { email, role } => {
-                let body = json!({ "email": email, "role": role });
-                let made: Value = client()?.post("people", &body).await?;
-                print::line(print::at(&made, "/invitation"));
+                let body = NewPerson { email, role: argument("role", &role)? };
+                let made: Invitation = client()?.post("people", &body).await?;
+                print::line(&made.invitation);
                 Ok(())
             }
             Self::Role { named, role } => {
                 let client = client()?;
-                let id = PEOPLE.find(&client, &named.named).await?;
-                let body = json!({ "role": role });
-                client.patch::<Value>(&format!("people/{id}"), &body).await?;
+                let id = find::<Member>(&client, &named.named).await?;
+                let body = PersonChange { role: argument("role", &role)? };
+                client.patch::<IgnoredAny>(&format!("people/{id}"), &body).await?;
                 print::line(&format!("{} has the role {role}", named.named));
                 Ok(())
             }
             Self::Access { named, output } => {
                 let client = client()?;
-                let id = PEOPLE.find(&client, &named.named).await?;
+                let id = find::<Member>(&client, &named.named).await?;
                 super::access::show(&client, &id, output).await
             }
-            Self::Remove(named) => PEOPLE.act(&named, None, "removed").await,
+            Self::Remove(named) => act::<Member>(&named, None, "removed").await,
             Self::ResetSecondFactor(named) => {
                 delete(&named, "second-factor", "has no second factor").await
             }
             Self::Link { named, subject } => {
                 let client = client()?;
-                let id = PEOPLE.find(&client, &named.named).await?;
-                let body = json!({ "subject": subject });
-                client.put::<Value>(&format!("people/{id}/provider"), &body).await?;
-                print::line(&format!("{} is linked to {subject}", named.named));
+                let id = find::<Member>(&client, &named.named).await?;
+                let body = ProviderAccount { subject };
+                client.put::<IgnoredAny>(&format!("people/{id}/provider"), &body).await?;
+                print::line(&format!("{} is linked to {}", named.named, body.subject));
                 Ok(())
             }
             Self::Unlink(named) => delete(&named, "provider", "has a local account").await,
@@ -141,7 +165,7 @@ impl PeopleCommand {
 /// Deletes a part of a person's account.
 async fn delete(named: &Named, part: &str, done: &str) -> Result<()> {
     let client = client()?;
-    let id = PEOPLE.find(&client, &named.named).await?;
+    let id = find::<Member>(&client, &named.named).await?;
     client.delete(&format!("people/{id}/{part}")).await?;
     print::line(&format!("{} {done}", named.named));
     Ok(())
@@ -150,15 +174,19 @@ async fn delete(named: &Named, part: &str, done: &str) -> Result<()> {
 impl TokensCommand {
     pub(crate) async fn run(self) -> Result<()> {
         match self {
-            Self::List(output) => TOKENS.list(output).await,
+            Self::List(output) => list::<ApiToken>(output).await,
             Self::Create { name, role, expires_at } => {
-                let body = json!({ "name": name, "role": role, "expires_at": expires_at });
-                let made: Value = client()?.post("api-tokens", &body).await?;
-                print::line(print::at(&made, "/token"));
+                let body = NewApiToken {
+                    name,
+                    role: argument("role", &role)?,
+                    expires_at: optional_argument("expires_at", expires_at.as_deref())?,
+                };
+                let made: CreatedApiToken = client()?.post("api-tokens", &body).await?;
+                print::line(&made.token);
                 Ok(())
             }
-            Self::Revoke(named) => TOKENS.act(&named, None, "revoked").await,
-            Self::TakeOver(named) => TOKENS.act(&named, Some("take-over"), "taken over").await,
+            Self::Revoke(named) => act::<ApiToken>(&named, None, "revoked").await,
+            Self::TakeOver(named) => act::<ApiToken>(&named, Some("take-over"), "taken over").await,
         }
     }
 }

@@ -1,31 +1,63 @@
 //! `hyperverge agents` and `hyperverge regions`.
 
-use super::{Named, Noun};
-use crate::print;
-use crate::session::{Output, client};
+use super::{Named, Resource, act, list};
+use crate::print::{self, optional, row};
+use crate::session::{Output, argument, client};
 use anyhow::Result;
 use clap::Subcommand;
-use serde_json::{Value, json};
+use hyperverge_api_types::{
+    Agent, AgentState, CreatedEnrollmentToken, NewEnrollmentToken, Page, Region,
+};
 
-const AGENTS: Noun = Noun {
-    path: "agents",
-    one: "agent",
-    name: "/host_name",
-    columns: &[
-        ("HOST", "/host_name"),
-        ("REGION", "/region"),
-        ("STATE", "/state"),
-        ("VERSION", "/version"),
-        ("LAST HEARTBEAT", "/last_heartbeat_at"),
-        ("OFFLINE SINCE", "/lost_at"),
-    ],
-};
-const REGIONS: Noun = Noun {
-    path: "regions",
-    one: "region",
-    name: "/name",
-    columns: &[("NAME", "/name"), ("AGENTS", "/agents"), ("FIRST AGENT", "/first_agent_at")],
-};
+impl Resource for Agent {
+    type List = Page<Self>;
+    const PATH: &str = "agents";
+    const NOUN: &str = "agent";
+    const HEAD: &[&str] =
+        &["HOST", "REGION", "STATE", "VERSION", "LAST HEARTBEAT", "OFFLINE SINCE"];
+
+    fn id(&self) -> String {
+        self.id.clone()
+    }
+
+    fn name(&self) -> String {
+        self.host_name.clone()
+    }
+
+    fn row(&self) -> Vec<String> {
+        row![
+            self.host_name,
+            self.region,
+            self.state,
+            self.version,
+            optional(&self.last_heartbeat_at),
+            optional(&self.lost_at)
+        ]
+    }
+
+    fn is_revoked(&self) -> bool {
+        self.state.is(AgentState::Revoked)
+    }
+}
+
+impl Resource for Region {
+    type List = Page<Self>;
+    const PATH: &str = "regions";
+    const NOUN: &str = "region";
+    const HEAD: &[&str] = &["NAME", "AGENTS", "FIRST AGENT"];
+
+    fn id(&self) -> String {
+        self.id.to_string()
+    }
+
+    fn name(&self) -> String {
+        self.name.clone()
+    }
+
+    fn row(&self) -> Vec<String> {
+        row![self.name, self.agents, optional(&self.first_agent_at)]
+    }
+}
 
 /// Commands for agents.
 #[derive(Debug, Subcommand)]
@@ -56,8 +88,8 @@ pub enum RegionsCommand {
 impl AgentsCommand {
     pub(crate) async fn run(self) -> Result<()> {
         match self {
-            Self::List(output) => AGENTS.list(output).await,
-            Self::Revoke(named) => AGENTS.act(&named, Some("revoke"), "revoked").await,
+            Self::List(output) => list::<Agent>(output).await,
+            Self::Revoke(named) => act::<Agent>(&named, Some("revoke"), "revoked").await,
         }
     }
 }
@@ -65,14 +97,18 @@ impl AgentsCommand {
 impl RegionsCommand {
     pub(crate) async fn run(self) -> Result<()> {
         match self {
-            Self::List(output) => REGIONS.list(output).await,
+            Self::List(output) => list::<Region>(output).await,
             Self::Enrol { region, expires_in } => {
-                let body = json!({ "region": region, "expires_in": expires_in });
-                let made: Value = client()?.post("enrollment-tokens", &body).await?;
-                print::line(print::at(&made, "/token"));
+                let body = NewEnrollmentToken {
+                    region,
+                    expires_in: Some(argument("expires_in", &expires_in)?),
+                };
+                let made: CreatedEnrollmentToken =
+                    client()?.post("enrollment-tokens", &body).await?;
+                print::line(&made.token);
                 Ok(())
             }
-            Self::Retire(named) => REGIONS.act(&named, None, "retired").await,
+            Self::Retire(named) => act::<Region>(&named, None, "retired").await,
         }
     }
 }

@@ -1,44 +1,76 @@
 //! `hyperverge status-pages`: status pages for customers, and their posts.
 
-use super::{Named, Noun};
+use super::{Named, Resource, act, find, list};
 use crate::client::Client;
-use crate::print;
-use crate::session::{Output, client};
+use crate::print::{self, row};
+use crate::session::{Output, argument, client, optional_argument};
 use anyhow::{Context, Result};
 use clap::Subcommand;
-use serde_json::{Value, json};
+use hyperverge_api_types::{
+    NewStatusPost, NewStatusUpdate, Page, StatusPage, StatusPost, StatusSubscriber,
+};
+use hyperverge_control_core::status_page::{PostKind, PostState};
+use serde::de::IgnoredAny;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-const PAGES: Noun = Noun {
-    path: "status-pages",
-    one: "status page",
-    name: "/name",
-    columns: &[("NAME", "/name"), ("TITLE", "/title"), ("PUBLISHED", "/published")],
-};
-const POSTS: Noun = Noun {
-    path: "status-posts",
-    one: "post",
-    name: "/title",
-    columns: &[
-        ("ID", "/id"),
-        ("PAGE", "/page"),
-        ("KIND", "/kind"),
-        ("TITLE", "/title"),
-        ("STARTS", "/starts_at"),
-    ],
-};
-const SUBSCRIBERS: Noun = Noun {
-    path: "status-subscribers",
-    one: "subscriber",
-    name: "/address",
-    columns: &[
-        ("PAGE", "/page"),
-        ("KIND", "/kind"),
-        ("ADDRESS", "/address"),
-        ("SINCE", "/created_at"),
-    ],
-};
+impl Resource for StatusPage {
+    type List = Page<Self>;
+    const PATH: &str = "status-pages";
+    const NOUN: &str = "status page";
+    const HEAD: &[&str] = &["NAME", "TITLE", "PUBLISHED"];
+
+    fn id(&self) -> String {
+        self.id.to_string()
+    }
+
+    fn name(&self) -> String {
+        self.name.clone()
+    }
+
+    fn row(&self) -> Vec<String> {
+        row![self.name, self.title, self.published]
+    }
+}
+
+impl Resource for StatusPost {
+    type List = Page<Self>;
+    const PATH: &str = "status-posts";
+    const NOUN: &str = "post";
+    const HEAD: &[&str] = &["ID", "PAGE", "KIND", "TITLE", "STARTS"];
+
+    fn id(&self) -> String {
+        self.id.to_string()
+    }
+
+    fn name(&self) -> String {
+        self.title.clone()
+    }
+
+    fn row(&self) -> Vec<String> {
+        row![self.id, self.page, self.kind, self.title, self.starts_at]
+    }
+}
+
+impl Resource for StatusSubscriber {
+    type List = Page<Self>;
+    const PATH: &str = "status-subscribers";
+    const NOUN: &str = "subscriber";
+    const HEAD: &[&str] = &["PAGE", "KIND", "ADDRESS", "SINCE"];
+
+    fn id(&self) -> String {
+        self.id.to_string()
+    }
+
+    fn name(&self) -> String {
+        self.address.clone()
+    }
+
+    fn row(&self) -> Vec<String> {
+        row![self.page, self.kind, self.address, self.created_at]
+    }
+}
+
 /// Endings of the files that belong to an exported page, besides `index.html`.
 const FORMS: [&str; 4] = [".json", ".atom", ".svg", ".shields.json"];
 /// How often `--watch` writes the page again.
@@ -95,34 +127,39 @@ pub enum StatusPagesCommand {
 impl StatusPagesCommand {
     pub(crate) async fn run(self) -> Result<()> {
         match self {
-            Self::List(output) => PAGES.list(output).await,
-            Self::Posts(output) => POSTS.list(output).await,
-            Self::Subscribers(output) => SUBSCRIBERS.list(output).await,
-            Self::Unsubscribe(named) => SUBSCRIBERS.act(&named, None, "unsubscribed").await,
+            Self::List(output) => list::<StatusPage>(output).await,
+            Self::Posts(output) => list::<StatusPost>(output).await,
+            Self::Subscribers(output) => list::<StatusSubscriber>(output).await,
+            Self::Unsubscribe(named) => act::<StatusSubscriber>(&named, None, "unsubscribed").await,
             Self::Post { page, title, text, part, from, until } => {
                 let (kind, state) = match from {
-                    Some(_) => ("maintenance", "planned"),
-                    None => ("incident", "looking"),
+                    Some(_) => (PostKind::Maintenance, PostState::Planned),
+                    None => (PostKind::Incident, PostState::Looking),
                 };
-                let body = json!({
-                    "page": page, "kind": kind, "title": title, "parts": part, "starts_at": from,
-                    "ends_at": until, "updates": [{ "state": state, "text": text }],
-                });
-                let made: Value = client()?.post(POSTS.path, &body).await?;
-                print::line(print::at(&made, "/id"));
+                let body = NewStatusPost {
+                    page,
+                    kind,
+                    title,
+                    parts: part,
+                    starts_at: optional_argument("starts_at", from.as_deref())?,
+                    ends_at: optional_argument("ends_at", until.as_deref())?,
+                    updates: vec![NewStatusUpdate { at: None, state, text }],
+                };
+                let made: StatusPost = client()?.post(StatusPost::PATH, &body).await?;
+                print::line(&made.id.to_string());
                 Ok(())
             }
             Self::Update { named, text, state } => {
                 let client = client()?;
-                let id = POSTS.find(&client, &named.named).await?;
-                let path = format!("{}/{id}/updates", POSTS.path);
-                let body = json!({ "state": state, "text": text });
-                client.post::<Value>(&path, &body).await?;
+                let id = find::<StatusPost>(&client, &named.named).await?;
+                let path = format!("{}/{id}/updates", StatusPost::PATH);
+                let body = NewStatusUpdate { at: None, state: argument("state", &state)?, text };
+                client.post::<IgnoredAny>(&path, &body).await?;
                 print::line(&format!("{}: update added", named.named));
                 Ok(())
             }
             Self::Export { name, folder, watch } => export(&name, &folder, watch).await,
-            Self::Delete(named) => PAGES.act(&named, None, "deleted").await,
+            Self::Delete(named) => act::<StatusPage>(&named, None, "deleted").await,
         }
     }
 }

@@ -30,7 +30,7 @@ impl Scene {
     /// Prints the present state of the monitor and of its newest incident.
     pub(super) async fn show(&self) -> Result<(), ClientError> {
         let regions = self.regions().await?;
-        let scope = regions.scope.as_deref().map(|scope| format!(", scope {scope}"));
+        let scope = regions.scope.as_ref().map(|scope| format!(", scope {scope}"));
         say(&format!("   verdict {}{}", regions.verdict, scope.unwrap_or_default()));
         for region in &regions.items {
             let reason = region.reason.as_deref().unwrap_or_default();

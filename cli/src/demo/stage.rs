@@ -10,6 +10,8 @@ use crate::client::{Client, Login};
 use crate::clock;
 use crate::fleet::{Agent, Binaries, ControlPlane, Place};
 use anyhow::{Context, Result};
+use hyperverge_api_types::NewChannel;
+use hyperverge_control_core::notification::{ChannelKind, Templates};
 use serde_json::json;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -116,13 +118,18 @@ impl Stage {
 }
 
 async fn make_channels(client: &Client, webhook_url: &str) -> Result<()> {
-    let webhook = json!({
-        "name": "on-call-webhook", "kind": "webhook", "config": { "url": webhook_url },
-    });
+    let channel = |name: &str, kind: ChannelKind, config| NewChannel {
+        name: name.to_owned(),
+        kind: kind.as_str().to_owned(),
+        config,
+        default: true,
+        templates: Templates::default(),
+        enabled: true,
+    };
+    let webhook = channel("on-call-webhook", ChannelKind::Webhook, json!({ "url": webhook_url }));
     client.create_channel(&webhook).await.context("creating the webhook channel")?;
-    let email = json!({
-        "name": "on-call-mail", "kind": "email", "config": { "to": ["on-call@demo.example"] },
-    });
+    let email =
+        channel("on-call-mail", ChannelKind::Email, json!({ "to": ["on-call@demo.example"] }));
     client.create_channel(&email).await.context("creating the mail channel")?;
     say("Two channels get notifications: a webhook and an e-mail address");
     Ok(())

@@ -10,6 +10,8 @@ use super::target::Switch;
 use crate::client::{Incident, RegionState};
 use crate::wait::{Seen, until, until_answer};
 use anyhow::{Result, ensure};
+use hyperverge_control_core::correlation::{RegionState as RegionHealth, Scope, Verdict};
+use hyperverge_control_core::incident::IncidentState;
 use std::time::Duration;
 
 /// From the monitor's creation until every region is up. Agents connect, get their
@@ -38,11 +40,12 @@ pub(super) async fn play(scene: &Scene) -> Result<()> {
 async fn healthy(scene: &Scene) -> Result<()> {
     heading("1  The target is up");
     say("Three regions check the target. The demo waits until each one has reported.");
-    let up = |region: &RegionState| region.state == "up" && region.last_result_at.is_some();
+    let up =
+        |region: &RegionState| region.state.is(RegionHealth::Up) && region.last_result_at.is_some();
     let ask = async || scene.regions().await;
     until_answer("every region is up", HEALTHY_WITHIN, ask, |regions| {
         let all = regions.items.len() == REGIONS.len() && regions.items.iter().all(up);
-        Ok(if all && regions.verdict == "up" {
+        Ok(if all && regions.verdict.is(Verdict::Up) {
             Seen::Yes(())
         } else {
             Seen::NotYet(format!("{regions:?}"))
@@ -52,13 +55,13 @@ async fn healthy(scene: &Scene) -> Result<()> {
     Ok(scene.show().await?)
 }
 
-async fn broken_for_one(scene: &Scene) -> Result<String> {
+async fn broken_for_one(scene: &Scene) -> Result<Incident> {
     let region = REGIONS[0];
     heading(&format!("2  The target fails for {region} only"));
     say("One of three regions is no majority. A `local` incident opens, and nobody is notified.");
     scene.target.set(Switch::BrokenFor(region.to_owned()));
     let incident = incident(scene, "a local incident is open", |incident| {
-        incident.state == "open" && incident.scope == "local"
+        incident.state.is(IncidentState::Open) && incident.scope.is(Scope::Local)
     })
     .await?;
     scene.show().await?;
@@ -66,34 +69,35 @@ async fn broken_for_one(scene: &Scene) -> Result<String> {
     quiet_while_probing(scene).await?;
     let regions = scene.regions().await?;
     ensure!(
-        regions.verdict == "up",
+        regions.verdict.is(Verdict::Up),
         "the verdict is {}, although two of three regions are up",
         regions.verdict
     );
-    Ok(incident.id)
+    Ok(incident)
 }
 
-async fn broken_for_all(scene: &Scene, incident_id: &str) -> Result<()> {
+async fn broken_for_all(scene: &Scene, first: &Incident) -> Result<()> {
     heading("3  The target fails for all regions");
     say("The same incident becomes `global` and `down`, and each channel gets one notification.");
     scene.target.set(Switch::BrokenForAll);
     let incident = incident(scene, "the incident is global and down", |incident| {
-        incident.scope == "global" && incident.verdict == "down"
+        incident.scope.is(Scope::Global) && incident.verdict.is(Verdict::Down)
     })
     .await?;
-    ensure!(incident.id == incident_id, "a second incident was opened: {incident:?}");
+    ensure!(incident.id == first.id, "a second incident was opened: {incident:?}");
     told(scene, "each channel was notified once", &["opened"]).await?;
     Ok(scene.show().await?)
 }
 
-async fn repaired(scene: &Scene, incident_id: &str) -> Result<()> {
+async fn repaired(scene: &Scene, first: &Incident) -> Result<()> {
     heading("4  The target is repaired");
     say("The incident resolves, and each channel gets one notification of the end.");
     scene.target.set(Switch::Good);
-    let incident =
-        incident(scene, "the incident is resolved", |incident| incident.state == "resolved")
-            .await?;
-    ensure!(incident.id == incident_id, "another incident was resolved: {incident:?}");
+    let incident = incident(scene, "the incident is resolved", |incident| {
+        incident.state.is(IncidentState::Resolved)
+    })
+    .await?;
+    ensure!(incident.id == first.id, "another incident was resolved: {incident:?}");
     told(scene, "each channel was notified once of the end", &["opened", "resolved"]).await?;
     ensure!(scene.incidents().await?.len() == 1, "there is more than one incident");
     Ok(scene.show().await?)

@@ -7,9 +7,24 @@ use axum::body::Bytes;
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::routing::post;
-use serde_json::Value;
+use serde::Deserialize;
 use std::net::Ipv4Addr;
 use tokio::net::TcpListener;
+
+/// The fields of a webhook that the demo shows.
+#[derive(Deserialize)]
+struct Webhook {
+    #[serde(rename = "type")]
+    kind: String,
+    data: Data,
+}
+
+#[derive(Deserialize)]
+struct Data {
+    /// A test message has none.
+    #[serde(default)]
+    headline: String,
+}
 
 /// Starts a receiver on a free port of 127.0.0.1, and returns its URL. It runs as long as
 /// the program.
@@ -26,13 +41,10 @@ pub(super) async fn start(inbox: Inbox) -> Result<String> {
 }
 
 async fn receive(State(inbox): State<Inbox>, body: Bytes) -> StatusCode {
-    let Ok(body) = serde_json::from_slice::<Value>(&body) else {
+    let Ok(Webhook { kind, data: Data { headline } }) = serde_json::from_slice(&body) else {
         return StatusCode::BAD_REQUEST;
     };
-    let kind = body["type"].as_str().unwrap_or_default();
-    let kind = kind.strip_prefix("incident.").unwrap_or(kind).to_owned();
-    let headline = body["data"]["headline"].as_str().unwrap_or_default();
-    let headline = headline.to_owned();
+    let kind = kind.strip_prefix("incident.").unwrap_or(&kind).to_owned();
     inbox.take(Notice { via: Via::Webhook, kind, headline });
     StatusCode::NO_CONTENT
 }

@@ -3,13 +3,9 @@
 use super::{One, show};
 use crate::session::{client, in_path};
 use anyhow::Result;
-use serde_json::{Value, json};
+use serde_json::json;
 
 pub(super) async fn run(one: One) -> Result<()> {
     let path = format!("incidents/{}/acknowledge", in_path(&one.id)?);
-    let answer: Value = client()?.post(&path, &json!({})).await?;
-    if !one.output.printed(&answer) {
-        show::show(&answer);
-    }
-    Ok(())
+    one.output.print(&client()?.post(&path, &json!({})).await?, show::show)
 }

@@ -3,7 +3,8 @@
 use crate::print;
 use crate::session::{Output, client, in_path};
 use anyhow::Result;
-use serde_json::{Value, json};
+use hyperverge_api_types::NewComment;
+use serde_json::Value;
 
 /// The comment, and its incident.
 #[derive(Debug, clap::Args)]
@@ -18,7 +19,7 @@ pub struct Options {
 
 pub(super) async fn run(options: Options) -> Result<()> {
     let path = format!("incidents/{}/comments", in_path(&options.id)?);
-    let answer: Value = client()?.post(&path, &json!({ "text": options.text })).await?;
+    let answer: Value = client()?.post(&path, &NewComment { text: options.text }).await?;
     if !options.output.printed(&answer) {
         print::line("Comment added.");
     }

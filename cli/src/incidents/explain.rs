@@ -5,39 +5,38 @@ use crate::explained::{checks, confirmation, group, notices, vote};
 use crate::print;
 use crate::session::{client, in_path};
 use anyhow::Result;
-use serde_json::Value;
+use hyperverge_api_types::{ExplainedDecision, IncidentExplanation};
 
 pub(super) async fn run(one: One) -> Result<()> {
-    let answer: Value = client()?.get(&format!("incidents/{}/explain", in_path(&one.id)?)).await?;
-    if one.output.printed(&answer) {
-        return Ok(());
-    }
-    print::line(print::at(&answer, "/summary"));
-    print::line("");
-    print::line("Decisions");
-    for decision in print::list(&answer, "/decisions") {
-        decided(decision);
-    }
-    confirmation(&answer);
-    checks(&answer);
-    group(&answer);
-    notices(&answer);
-    for said in print::list(&answer, "/left_out") {
-        print::line(&format!("Not shown: {}", said.as_str().unwrap_or("")));
-    }
-    Ok(())
+    let path = format!("incidents/{}/explain", in_path(&one.id)?);
+    one.output.print(&client()?.get(&path).await?, show)
 }
 
-fn decided(decision: &Value) {
-    let text = |pointer| print::at(decision, pointer);
-    let (number, at, kind) = (&decision["number"], text("/at"), text("/kind"));
-    print::line(&format!("  {number}  {at}  {kind}  {}", text("/summary")));
-    for reason in print::list(decision, "/reasons") {
-        print::line(&format!("       because {}", reason.as_str().unwrap_or("")));
+fn show(answer: &IncidentExplanation) {
+    print::line(&answer.summary);
+    print::line("");
+    print::line("Decisions");
+    answer.decisions.iter().for_each(decided);
+    confirmation(&answer.bursts, &answer.not_asked);
+    checks(&answer.checks);
+    group(answer.group.as_ref());
+    notices(&answer.intents, &answer.deliveries, answer.group.as_ref());
+    for sentence in &answer.left_out {
+        print::line(&format!("Not shown: {sentence}"));
     }
-    vote(&decision["vote"], "       ");
-    print::line(&format!("       decided again: {}", text("/replay/result")));
-    for with in print::list(decision, "/replay/with") {
-        print::line(&format!("         {}", with.as_str().unwrap_or("")));
+}
+
+fn decided(decision: &ExplainedDecision) {
+    let ExplainedDecision { number, at, kind, summary, reasons, replay, .. } = decision;
+    print::line(&format!("  {number}  {at}  {kind}  {summary}"));
+    for reason in reasons {
+        print::line(&format!("       because {reason}"));
+    }
+    if let Some(count) = &decision.vote {
+        vote(count, "       ");
+    }
+    print::line(&format!("       decided again: {}", replay.result));
+    for sentence in &replay.with {
+        print::line(&format!("         {sentence}"));
     }
 }

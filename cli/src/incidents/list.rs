@@ -1,9 +1,9 @@
 //! `hyperverge incidents list`.
 
-use crate::print;
+use crate::print::{self, row};
 use crate::session::{Output, client, in_query, monitor_id};
 use anyhow::Result;
-use serde_json::Value;
+use hyperverge_api_types::{Incident, Page};
 
 /// Options of `hyperverge incidents list`.
 #[derive(Debug, clap::Args)]
@@ -36,14 +36,13 @@ pub(super) async fn run(options: Options) -> Result<()> {
     if let Some(group) = &options.group {
         path.push_str(&format!("&group={}", in_query(group)));
     }
-    let answer: Value = client.get(&path).await?;
-    if options.output.printed(&answer) {
-        return Ok(());
-    }
-    let columns = ["/id", "/state", "/severity", "/scope", "/started_at", "/summary"];
-    let cells =
-        |item: &Value| columns.iter().map(|column| print::at(item, column).to_owned()).collect();
-    let rows: Vec<Vec<String>> = print::list(&answer, "/items").iter().map(cells).collect();
+    options.output.print(&client.get(&path).await?, show)
+}
+
+fn show(page: &Page<Incident>) {
+    let cells = |one: &Incident| {
+        row![one.id, one.state, one.severity, one.scope, one.started_at, one.summary]
+    };
+    let rows: Vec<_> = page.items.iter().map(cells).collect();
     print::table(&["ID", "STATE", "SEVERITY", "SCOPE", "STARTED", "SUMMARY"], &rows);
-    Ok(())
 }

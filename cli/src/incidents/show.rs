@@ -1,41 +1,36 @@
 //! `hyperverge incidents show`.
 
 use super::One;
-use crate::print;
+use crate::print::{self, optional};
 use crate::session::{client, in_path};
 use anyhow::Result;
-use serde_json::Value;
+use hyperverge_api_types::{Incident, IncidentRegion};
 
 pub(super) async fn run(one: One) -> Result<()> {
-    let answer: Value = client()?.get(&format!("incidents/{}", in_path(&one.id)?)).await?;
-    if !one.output.printed(&answer) {
-        show(&answer);
-    }
-    Ok(())
+    let path = format!("incidents/{}", in_path(&one.id)?);
+    one.output.print(&client()?.get(&path).await?, show)
 }
 
 /// Prints an incident, with a line for each field.
-pub(super) fn show(incident: &Value) {
-    print::line(print::at(incident, "/summary"));
-    for (name, pointer) in [
-        ("id", "/id"),
-        ("state", "/state"),
-        ("verdict", "/verdict"),
-        ("scope", "/scope"),
-        ("severity", "/severity"),
-        ("began", "/started_at"),
-        ("opened", "/opened_at"),
-        ("resolved", "/resolved_at"),
-        ("acknowledged", "/acknowledged_at"),
-        ("group", "/group/summary"),
+pub(super) fn show(incident: &Incident) {
+    print::line(&incident.summary);
+    for (name, value) in [
+        ("id", incident.id.to_string()),
+        ("state", incident.state.to_string()),
+        ("verdict", incident.verdict.to_string()),
+        ("scope", incident.scope.to_string()),
+        ("severity", incident.severity.to_string()),
+        ("began", incident.started_at.to_string()),
+        ("opened", incident.opened_at.to_string()),
+        ("resolved", optional(&incident.resolved_at)),
+        ("acknowledged", optional(&incident.acknowledged_at)),
+        ("group", optional(&incident.group.as_ref().map(|group| &group.summary))),
     ] {
-        let value = print::at(incident, pointer);
         if !value.is_empty() {
             print::line(&format!("  {name:<13}{value}"));
         }
     }
-    for region in print::list(incident, "/regions") {
-        let (name, state) = (print::at(region, "/region"), print::at(region, "/state"));
-        print::line(&format!("  {name:<13}{state} {}", print::at(region, "/reason")));
+    for IncidentRegion { region, state, reason, .. } in &incident.regions {
+        print::line(&format!("  {region:<13}{state} {}", optional(reason)));
     }
 }

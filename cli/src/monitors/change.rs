@@ -1,5 +1,6 @@
 //! `hyperverge monitors create`, `edit`, `pause`, `resume`, `delete` and `check`.
 
+use crate::client::Monitor;
 use crate::print;
 use crate::session::{Output, client, monitor_id, yaml};
 use anyhow::{Context, Result, bail};
@@ -37,8 +38,7 @@ pub(super) async fn create(options: Create) -> Result<()> {
     body["name"] = json!(options.name);
     body["target"] = json!(options.target);
     let made: Value = client()?.post("monitors", &body).await?;
-    told(&made, options.output);
-    Ok(())
+    options.output.print(&made, show)
 }
 
 pub(super) async fn edit(options: Edit) -> Result<()> {
@@ -52,8 +52,7 @@ pub(super) async fn edit(options: Edit) -> Result<()> {
     } else {
         client.patch(&path, &fields(&options.set)?).await?
     };
-    told(&changed, options.output);
-    Ok(())
+    options.output.print(&changed, show)
 }
 
 /// Pauses or resumes a monitor.
@@ -77,19 +76,13 @@ pub(super) async fn check(monitor: &str, output: Output) -> Result<()> {
     let client = client()?;
     let id = monitor_id(&client, monitor).await?;
     let answer: Value = client.post(&format!("monitors/{id}/check"), &json!({})).await?;
-    if !output.printed(&answer) {
-        crate::check::told(&answer);
-    }
-    Ok(())
+    output.print(&answer, crate::check::show)
 }
 
-fn told(monitor: &Value, output: Output) {
-    if output.printed(monitor) {
-        return;
-    }
-    print::line(&format!("{} {}", print::at(monitor, "/id"), print::at(monitor, "/name")));
-    for warning in print::list(monitor, "/warnings") {
-        print::line(&format!("Warning: {}", warning.as_str().unwrap_or_default()));
+fn show(monitor: &Monitor) {
+    print::line(&format!("{} {}", monitor.id, monitor.spec.name));
+    for warning in &monitor.warnings {
+        print::line(&format!("Warning: {warning}"));
     }
 }
 

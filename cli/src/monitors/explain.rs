@@ -4,7 +4,7 @@ use crate::explained::{checks, confirmation, group, notices, vote};
 use crate::print;
 use crate::session::{Output, client, in_query, monitor_id};
 use anyhow::Result;
-use serde_json::Value;
+use hyperverge_api_types::{ExplanationSource, MomentExplanation, MomentSuppression};
 
 /// The monitor and the time.
 #[derive(Debug, clap::Args)]
@@ -23,43 +23,36 @@ pub(super) async fn run(options: Options) -> Result<()> {
     let id = monitor_id(&client, &options.monitor).await?;
     let at = options.at.as_deref().map(|at| format!("?at={}", in_query(at)));
     let path = format!("monitors/{id}/explain{}", at.unwrap_or_default());
-    let answer: Value = client.get(&path).await?;
-    if options.output.printed(&answer) {
-        return Ok(());
-    }
-    print::line(print::at(&answer, "/summary"));
+    options.output.print(&client.get(&path).await?, show)
+}
+
+fn show(answer: &MomentExplanation) {
+    print::line(&answer.summary);
     print::line("");
-    let at = print::at(&answer, "/at");
-    match print::at(&answer, "/source") {
-        "stored" => {
-            let decided = print::at(&answer, "/decided_at");
-            print::line(&format!("State at {at}, from the decision at {decided}"));
+    let at = answer.at;
+    print::line(&match answer.source.known() {
+        Some(ExplanationSource::Stored) => {
+            format!("State at {at}, from the decision at {}", print::optional(&answer.decided_at))
         }
-        "rebuilt" => print::line(&format!("State at {at}, rebuilt from")),
-        _ => print::line(&format!("The results of {at} are deleted")),
+        Some(ExplanationSource::Rebuilt) => format!("State at {at}, rebuilt from"),
+        Some(ExplanationSource::Forgotten) => format!("The results of {at} are deleted"),
+        None => format!("State at {at}"),
+    });
+    for sentence in &answer.rebuilt_from {
+        print::line(&format!("  {sentence}"));
     }
-    for said in print::list(&answer, "/rebuilt_from") {
-        print::line(&format!("  {}", said.as_str().unwrap_or("")));
+    if let Some(count) = &answer.vote {
+        print::line(&count.arithmetic);
+        vote(count, "  ");
     }
-    if !answer["vote"].is_null() {
-        print::line(print::at(&answer, "/vote/arithmetic"));
-        vote(&answer["vote"], "  ");
+    if let Some(MomentSuppression { kind, name, until, .. }) = &answer.hold {
+        print::line(&format!("Notifications were suppressed by the {kind} {name} until {until}"));
     }
-    if let Some(hold) = answer["hold"].as_object() {
-        let text = |field: &str| hold.get(field).and_then(Value::as_str).unwrap_or("");
-        print::line(&format!(
-            "Notifications were suppressed by the {} {} until {}",
-            text("kind"),
-            text("name"),
-            text("until")
-        ));
+    confirmation(&answer.bursts, &answer.not_asked);
+    checks(&answer.checks);
+    group(answer.group.as_ref());
+    notices(&answer.intents, &answer.deliveries, answer.group.as_ref());
+    for sentence in &answer.unknown {
+        print::line(&format!("Not known: {sentence}"));
     }
-    confirmation(&answer);
-    checks(&answer);
-    group(&answer);
-    notices(&answer);
-    for said in print::list(&answer, "/unknown") {
-        print::line(&format!("Not known: {}", said.as_str().unwrap_or("")));
-    }
-    Ok(())
 }

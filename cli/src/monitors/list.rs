@@ -1,12 +1,31 @@
 //! `hyperverge monitors list`.
 
-use crate::print;
+use crate::client::{Monitor, Page, Pages};
+use crate::commands::{Resource, table};
+use crate::print::{optional, row};
 use crate::session::{Output, client};
 use anyhow::Result;
-use serde_json::{Value, json};
+use serde_json::json;
 
-/// The most pages that it reads of a list.
-const PAGES: usize = 500;
+impl Resource for Monitor {
+    type List = Page<Self>;
+    const PATH: &str = "monitors";
+    const NOUN: &str = "monitor";
+    const HEAD: &[&str] = &["NAME", "VERDICT", "SCOPE", "KIND", "TARGET"];
+
+    fn id(&self) -> String {
+        self.id.to_string()
+    }
+
+    fn name(&self) -> String {
+        self.spec.name.clone()
+    }
+
+    fn row(&self) -> Vec<String> {
+        let (spec, state) = (&self.spec, &self.state);
+        row![spec.name, state.verdict, optional(&state.scope), spec.kind, spec.target]
+    }
+}
 
 /// Options of `hyperverge monitors list`.
 #[derive(Debug, clap::Args)]
@@ -17,23 +36,10 @@ pub struct Options {
 
 pub(super) async fn run(options: Options) -> Result<()> {
     let client = client()?;
-    let mut items = Vec::new();
-    let mut path = "monitors?limit=200".to_owned();
-    for _ in 0..PAGES {
-        let page: Value = client.get(&path).await?;
-        items.extend(print::list(&page, "/items").iter().cloned());
-        match page["next_cursor"].as_str() {
-            Some(cursor) => path = format!("monitors?limit=200&cursor={cursor}"),
-            None => break,
-        }
+    if options.output.is_table() {
+        return table::<Monitor>(&client).await;
     }
-    if options.output.printed(&json!({ "items": items, "next_cursor": null })) {
-        return Ok(());
-    }
-    let columns = ["/name", "/state/verdict", "/state/scope", "/kind", "/target"];
-    let cells =
-        |item: &Value| columns.iter().map(|column| print::at(item, column).to_owned()).collect();
-    let rows: Vec<Vec<String>> = items.iter().map(cells).collect();
-    print::table(&["NAME", "VERDICT", "SCOPE", "KIND", "TARGET"], &rows);
+    let items = Pages::of(&client, Monitor::PATH).raw().await?;
+    options.output.printed(&json!(Page::whole(items)));
     Ok(())
 }

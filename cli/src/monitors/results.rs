@@ -1,9 +1,9 @@
 //! `hyperverge monitors results`.
 
-use crate::print;
+use crate::print::{self, optional, row};
 use crate::session::{Output, client, in_query, monitor_id};
 use anyhow::Result;
-use serde_json::Value;
+use hyperverge_api_types::{CheckResult, Page, Phases};
 
 /// The results to list.
 #[derive(Debug, clap::Args)]
@@ -26,23 +26,32 @@ pub(super) async fn run(options: Options) -> Result<()> {
     let region = options.region.map(|region| format!("&region={}", in_query(&region)));
     let path =
         format!("monitors/{id}/results?limit={}{}", options.limit, region.unwrap_or_default());
-    let answer: Value = client.get(&path).await?;
-    if options.output.printed(&answer) {
-        return Ok(());
+    options.output.print(&client.get(&path).await?, |page: &Page<CheckResult>| {
+        let rows: Vec<_> = page.items.iter().map(cells).collect();
+        print::table(&["TIME", "REGION", "OUTCOME", "TOOK", "MESSAGE"], &rows);
+    })
+}
+
+fn cells(item: &CheckResult) -> Vec<String> {
+    row![item.started_at, item.region, item.outcome, took(&item.phases), optional(&item.message)]
+}
+
+fn took(phases: &Phases) -> String {
+    let Phases { resolve, connect, tls, processing, transfer } = *phases;
+    // The sum of no numbers would be -0.0.
+    let each = [resolve, connect, tls, processing, transfer].map(Option::unwrap_or_default);
+    format!("{:.1} ms", each.iter().sum::<f64>())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::session::typed;
+    use serde_json::json;
+
+    #[test]
+    fn duration_sums_phases_and_is_never_negative() {
+        assert_eq!(took(&typed(&json!({ "connect": 1.5, "tls": 2.0 })).unwrap()), "3.5 ms");
+        assert_eq!(took(&typed(&json!({})).unwrap()), "0.0 ms");
     }
-    let row = |item: &Value| {
-        let phases = item["phases"].as_object().into_iter().flatten();
-        let total: f64 = phases.filter_map(|(_, ms)| ms.as_f64()).sum();
-        let text = |place: &str| print::at(item, place).to_owned();
-        vec![
-            text("/started_at"),
-            text("/region"),
-            text("/outcome"),
-            format!("{total:.1} ms"),
-            text("/message"),
-        ]
-    };
-    let rows: Vec<Vec<String>> = print::list(&answer, "/items").iter().map(row).collect();
-    print::table(&["TIME", "REGION", "OUTCOME", "TOOK", "MESSAGE"], &rows);
-    Ok(())
 }

@@ -1,9 +1,11 @@
 //! `hyperverge monitors show`.
 
-use crate::client::Client;
-use crate::print;
-use crate::session::{Output, client, monitor_id, yaml};
+use crate::client::Monitor;
+use crate::print::{self, optional, row};
+use crate::session::{Output, client, monitor_id, typed, yaml};
 use anyhow::Result;
+use hyperverge_api_types::{Heartbeat, JobReport, RegionState};
+use hyperverge_protocol::monitor::Kind;
 use serde_json::Value;
 
 /// The monitor to show.
@@ -24,32 +26,49 @@ pub(super) async fn run(options: Options) -> Result<()> {
     }
     print::text(&yaml(&monitor));
     print::line("");
-    if print::at(&monitor, "/kind") == "heartbeat" {
-        return job(&client, &id).await;
+    if typed::<Monitor>(&monitor)?.spec.kind.is(Kind::Heartbeat) {
+        show_job(&client.get(&format!("monitors/{id}/heartbeat")).await?);
+        return Ok(());
     }
-    let seen: Value = client.get(&format!("monitors/{id}/regions")).await?;
-    let row = |item: &Value| {
-        ["/region", "/state", "/reason", "/last_result_at", "/message"]
-            .map(|place| print::at(item, place).to_owned())
-            .to_vec()
-    };
-    let rows: Vec<Vec<String>> = print::list(&seen, "/items").iter().map(row).collect();
+    let rows: Vec<_> = client.monitor_regions(&id).await?.items.iter().map(region_row).collect();
     print::table(&["REGION", "STATE", "REASON", "LAST CHECK", "MESSAGE"], &rows);
     Ok(())
 }
 
+fn region_row(item: &RegionState) -> Vec<String> {
+    let (reason, message) = (optional(&item.reason), optional(&item.message));
+    row![item.region, item.state, reason, optional(&item.last_result_at), message]
+}
+
 /// Prints the reports of a job. Agents do not check jobs.
-async fn job(client: &Client, id: &str) -> Result<()> {
-    let job: Value = client.get(&format!("monitors/{id}/heartbeat")).await?;
-    let row = |item: &Value| {
-        ["/at", "/kind", "/exit_code", "/log"].map(|place| print::at(item, place).to_owned())
-    };
-    let rows: Vec<_> = print::list(&job, "/reports").iter().map(|one| row(one).to_vec()).collect();
+fn show_job(job: &Heartbeat) {
+    let rows: Vec<_> = job.reports.iter().map(report_row).collect();
     print::table(&["REPORTED", "WHAT", "EXIT CODE", "LOG"], &rows);
     print::line("");
-    print::line(&format!("The next report is due at {}", print::at(&job, "/due_at")));
-    if let Some(url) = job["url"].as_str() {
+    print::line(&format!("The next report is due at {}", job.due_at));
+    if let Some(url) = &job.url {
         print::line(&format!("The job reports at {url}"));
     }
-    Ok(())
+}
+
+fn report_row(report: &JobReport) -> Vec<String> {
+    row![report.at, report.kind, optional(&report.exit_code), report.log]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn heartbeat_reports_show_exit_codes() {
+        let at = "2026-01-31T12:00:00.000Z";
+        let answer = json!({ "url": null, "due_at": at, "reports": [
+            { "at": at, "kind": "failure", "exit_code": 3, "log": "disk full" },
+            { "at": at, "kind": "start", "exit_code": null, "log": "" },
+        ] });
+        let job: Heartbeat = typed(&answer).unwrap();
+        let rows: Vec<_> = job.reports.iter().map(report_row).collect();
+        assert_eq!(rows, [[at, "failure", "3", "disk full"], [at, "start", "", ""]]);
+    }
 }

@@ -96,23 +96,24 @@ async fn live_through_an_outage(bed: &Bed) -> Result<()> {
     bed.target.set(Switch::BrokenForAll);
     let open = |incident: &Incident| incident.verdict == "down" && incident.state == "open";
     let incident = bed.until_incident(&monitor, "it is down", WITHIN, open).await?;
-    bed.until_told(&incident.id, &["opened"], WITHIN).await?;
+    bed.until_told(&incident.id.to_string(), &["opened"], WITHIN).await?;
     bed.target.set(Switch::Good);
     let resolved = |incident: &Incident| incident.state == "resolved";
     bed.until_incident(&monitor, "it is resolved", WITHIN, resolved).await?;
-    bed.until_told(&incident.id, &["opened", "resolved"], WITHIN).await?;
+    bed.until_told(&incident.id.to_string(), &["opened", "resolved"], WITHIN).await?;
     say("an outage after the upgrade: one incident, notified by webhook and by mail");
     Ok(())
 }
 
 async fn ids(bed: &Bed) -> Result<BTreeSet<String>> {
-    Ok(bed.client.incidents().await?.into_iter().map(|incident| incident.id).collect())
+    Ok(bed.client.incidents().await?.into_iter().map(|incident| incident.id.to_string()).collect())
 }
 
 /// The incident of [`LASTING`] stays open, and no other one opens.
 async fn ensure_same_incidents(bed: &Bed, before: &BTreeSet<String>) -> Result<()> {
     let incidents = bed.client.incidents().await?;
-    let new: Vec<_> = incidents.iter().filter(|one| !before.contains(&one.id)).collect();
+    let new: Vec<_> =
+        incidents.iter().filter(|one| !before.contains(&one.id.to_string())).collect();
     ensure!(new.is_empty(), "the upgrade caused incidents: {new:?}");
     let open: Vec<_> = incidents.iter().filter(|one| one.state != "resolved").collect();
     ensure!(open.len() == 1 && open[0].subject.name == LASTING, "open incidents: {open:?}");

@@ -107,7 +107,7 @@ async fn live_through_an_outage(bed: &Bed, monitor: &str) -> Result<()> {
     bed.target.set(Switch::BrokenForAll);
     let down = |incident: &Incident| incident.verdict == "down";
     let incident = bed.until_incident(monitor, "it is down", WITHIN, down).await?;
-    bed.until_told(&incident.id, &["opened"], WITHIN).await?;
+    bed.until_told(&incident.id.to_string(), &["opened"], WITHIN).await?;
     let path = format!("incidents/{}", incident.id);
     bed.client.post::<Value>(&format!("{path}/acknowledge"), &json!({})).await?;
     let comment = json!({ "text": "The database is full." });
@@ -115,7 +115,7 @@ async fn live_through_an_outage(bed: &Bed, monitor: &str) -> Result<()> {
     bed.target.set(Switch::Good);
     let resolved = |incident: &Incident| incident.state == "resolved";
     bed.until_incident(monitor, "it is resolved", WITHIN, resolved).await?;
-    bed.until_told(&incident.id, &["opened", "resolved"], WITHIN).await?;
+    bed.until_told(&incident.id.to_string(), &["opened", "resolved"], WITHIN).await?;
     until_dead_letter(bed).await
 }
 
@@ -145,5 +145,5 @@ async fn leave_an_incident_open(bed: &Bed) -> Result<()> {
         let id = item["id"].as_str().context("no id")?;
         bed.client.delete(&format!("{list}/{id}")).await?;
     }
-    bed.until_told(&incident.id, &["opened"], WITHIN).await
+    bed.until_told(&incident.id.to_string(), &["opened"], WITHIN).await
 }

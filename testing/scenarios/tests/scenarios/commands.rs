@@ -103,7 +103,8 @@ async fn incident(shell: &Shell, client: &Client) -> Result<()> {
         },
     )
     .await?;
-    let id = found.id.as_str();
+    let id = found.id.to_string();
+    let id = id.as_str();
     let list = shell.json(&["incidents", "list", "--monitor", "checkout"]).await?;
     ensure!(list["items"][0]["id"] == id, "{list}");
     ensure!(shell.tell(&["incidents", "list"]).await?.contains("checkout is down in 1 of 1"));

@@ -41,7 +41,7 @@ async fn an_outage_is_known_from_the_first_check_that_fails() -> Result<()> {
     bed.target.set(Switch::BrokenForAll);
     let down = |incident: &hyperverge_cli::client::Incident| incident.verdict == "down";
     let incident = bed.until_incident(&monitor, "a quorum has it down", WITHIN, down).await?;
-    bed.until_told(&incident.id, &["opened"], WITHIN).await?;
+    bed.until_told(&incident.id.to_string(), &["opened"], WITHIN).await?;
 
     let monitor = monitor.parse()?;
     let orders = settled(&database, monitor).await?;
@@ -50,7 +50,7 @@ async fn an_outage_is_known_from_the_first_check_that_fails() -> Result<()> {
     ensure!(orders.iter().all(|order| order.sent && order.failures == 2), "{orders:?}");
 
     // The verdict came of the burst: by then no region had failed two slots of its own.
-    let at = database.down_at(incident.id.parse()?).await?.context("an event that says down")?;
+    let at = database.down_at(incident.id).await?.context("an event that says down")?;
     let mut own: BTreeMap<String, usize> = BTreeMap::new();
     let mut confirmed: BTreeMap<String, usize> = BTreeMap::new();
     for check in database.checks(monitor).await? {

@@ -35,14 +35,14 @@ async fn outage_is_seen_judged_and_notified_once() -> Result<()> {
         .await?;
     ensure!(global.id == local.id, "it widened into another incident: {global:?}");
     ensure!(global.verdict == "down" && global.cause.as_deref() == Some("status"), "{global:?}");
-    bed.until_told(&local.id, &["opened"], WITHIN).await?;
+    bed.until_told(&local.id.to_string(), &["opened"], WITHIN).await?;
 
     bed.target.set(Switch::Good);
     let resolved = bed
         .until_incident(&monitor, "it is resolved", WITHIN, |incident| incident.state == "resolved")
         .await?;
     ensure!(resolved.id == local.id && resolved.resolved_at.is_some(), "{resolved:?}");
-    bed.until_told(&local.id, &["opened", "resolved"], WITHIN).await?;
+    bed.until_told(&local.id.to_string(), &["opened", "resolved"], WITHIN).await?;
     bed.until_up(&monitor, REGIONS.len(), WITHIN).await?;
 
     // Whatever else would have been told had as long as the quiet part to arrive.
@@ -51,11 +51,11 @@ async fn outage_is_seen_judged_and_notified_once() -> Result<()> {
     ensure!(webhooks.len() == 2 && emails.len() == 2, "{webhooks:?}\n{emails:?}");
     ensure!(bed.incidents_of(&monitor).await?.len() == 1, "one trouble, one incident");
     for webhook in &webhooks {
-        webhook_is_sane(webhook, &local.id)?;
+        webhook_is_sane(webhook, &local.id.to_string())?;
     }
     ensure!(webhooks[0].headers["webhook-id"] != webhooks[1].headers["webhook-id"], "one id each");
     for email in &emails {
-        email_is_sane(email, &bed.target.url(), &local.id)?;
+        email_is_sane(email, &bed.target.url(), &local.id.to_string())?;
     }
     bed.finish().await
 }

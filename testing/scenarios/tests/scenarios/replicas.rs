@@ -26,7 +26,7 @@ async fn an_outage_survives_the_loss_of_a_replica() -> Result<()> {
     let incident = bed
         .until_incident(&monitor, "it is down", WITHIN, |incident| incident.verdict == "down")
         .await?;
-    bed.until_told(&incident.id, &["opened"], WITHIN).await?;
+    bed.until_told(&incident.id.to_string(), &["opened"], WITHIN).await?;
 
     bed.gateways[0].kill().await?;
     bed.target.set(Switch::Good);
@@ -36,7 +36,7 @@ async fn an_outage_survives_the_loss_of_a_replica() -> Result<()> {
         })
         .await?;
     ensure!(resolved.id == incident.id, "{resolved:?}");
-    bed.until_told(&incident.id, &["opened", "resolved"], WITHIN).await?;
+    bed.until_told(&incident.id.to_string(), &["opened", "resolved"], WITHIN).await?;
     bed.until_up(&monitor, REGIONS.len(), HANDED_OVER_WITHIN).await?;
     ensure!(bed.incidents_of(&monitor).await?.len() == 1, "one trouble, one incident");
 

@@ -1,0 +1,57 @@
+//! Reads a list page by page.
+
+use super::{Client, ClientError, Page};
+use crate::session::in_query;
+use serde::de::DeserializeOwned;
+use serde_json::Value;
+
+/// The most pages that it reads of a list.
+const PAGES: usize = 500;
+
+/// The pages of a list that are not read yet.
+pub(crate) struct Pages<'a> {
+    client: &'a Client,
+    path: &'a str,
+    cursor: Option<String>,
+    left: usize,
+}
+
+impl<'a> Pages<'a> {
+    /// The list at `path` below `/api/v1`.
+    pub(crate) fn of(client: &'a Client, path: &'a str) -> Self {
+        Self { client, path, cursor: None, left: PAGES }
+    }
+
+    /// The items of the next page, whose answer has the type `L`. `None` after the last page.
+    pub(crate) async fn next<L, T>(&mut self) -> Result<Option<Vec<T>>, ClientError>
+    where
+        L: DeserializeOwned + Into<Page<T>>,
+    {
+        if self.left == 0 {
+            return Ok(None);
+        }
+        let cursor = self.cursor.as_deref().map(|cursor| format!("&cursor={}", in_query(cursor)));
+        let path = format!("{}?limit=200{}", self.path, cursor.unwrap_or_default());
+        let Page { items, next_cursor } = self.client.get::<L>(&path).await?.into();
+        self.left = if next_cursor.is_some() { self.left - 1 } else { 0 };
+        self.cursor = next_cursor;
+        Ok(Some(items))
+    }
+
+    /// The items of all pages.
+    pub(crate) async fn all<L, T>(mut self) -> Result<Vec<T>, ClientError>
+    where
+        L: DeserializeOwned + Into<Page<T>>,
+    {
+        let mut items = Vec::new();
+        while let Some(page) = self.next::<L, T>().await? {
+            items.extend(page);
+        }
+        Ok(items)
+    }
+
+    /// The items of all pages, as the control plane sent them.
+    pub(crate) async fn raw(self) -> Result<Vec<Value>, ClientError> {
+        self.all::<Page<Value>, _>().await
+    }
+}

@@ -1,0 +1,150 @@
+//! Lists and finds resources of any kind. To add a kind, implement [`Resource`] for its answer.
+
+use super::Named;
+use crate::client::{Client, Page, Pages};
+use crate::print;
+use crate::session::{Output, client, not_found};
+use anyhow::{Result, bail};
+use serde::de::{DeserializeOwned, IgnoredAny};
+use serde_json::json;
+
+/// The shortest beginning of an id that names a resource.
+const ID_CHARS: usize = 4;
+
+/// A kind of resource, as answers show it.
+pub(crate) trait Resource: DeserializeOwned {
+    /// The answer that lists them.
+    type List: DeserializeOwned + Into<Page<Self>>;
+    /// Its path below `/api/v1`.
+    const PATH: &str;
+    /// Its name in errors.
+    const NOUN: &str;
+    /// The headings of the cells of [`Self::row`].
+    const HEAD: &[&str];
+
+    fn id(&self) -> String;
+
+    /// What people call it.
+    fn name(&self) -> String;
+
+    fn row(&self) -> Vec<String>;
+
+    fn is_revoked(&self) -> bool {
+        false
+    }
+}
+
+async fn all<R: Resource>(client: &Client) -> Result<Vec<R>> {
+    Ok(Pages::of(client, R::PATH).all::<R::List, R>().await?)
+}
+
+/// Prints all resources of a kind as a table.
+pub(crate) async fn table<R: Resource>(client: &Client) -> Result<()> {
+    let rows: Vec<_> = all::<R>(client).await?.iter().map(R::row).collect();
+    print::table(R::HEAD, &rows);
+    Ok(())
+}
+
+/// Prints all resources of a kind in the form that the user chose.
+pub(super) async fn list<R: Resource>(output: Output) -> Result<()> {
+    let client = client()?;
+    if output.is_table() {
+        return table::<R>(&client).await;
+    }
+    output.printed(&json!({ "items": Pages::of(&client, R::PATH).raw().await? }));
+    Ok(())
+}
+
+/// Finds the id of a resource by its name, its id, or the beginning of its id.
+pub(super) async fn find<R: Resource>(client: &Client, named: &str) -> Result<String> {
+    match &meant(&all::<R>(client).await?, named)[..] {
+        [one] => Ok(one.clone()),
+        [] => Err(not_found(&format!("there is no {} called {named}", R::NOUN)).into()),
+        several => bail!("{named} can mean several; give the id of one: {}", several.join(", ")),
+    }
+}
+
+/// The ids of the resources that `named` can mean. Revoked ones count only if there is no other.
+fn meant<R: Resource>(items: &[R], named: &str) -> Vec<String> {
+    let has_id = |item: &&R| item.id() == named;
+    let has_name = |item: &&R| item.name().eq_ignore_ascii_case(named);
+    let begins = |item: &&R| named.len() >= ID_CHARS && item.id().starts_with(named);
+    let ways: [&dyn Fn(&&R) -> bool; 4] =
+        [&has_id, &|item| has_name(item) && !item.is_revoked(), &has_name, &begins];
+    let found = ways.iter().map(|way| items.iter().filter(way).map(R::id).collect::<Vec<_>>());
+    found.into_iter().find(|found| !found.is_empty()).unwrap_or_default()
+}
+
+/// Sends a `POST` to the path `verb` of a resource, or a `DELETE` without one. Then prints `done`.
+pub(super) async fn act<R: Resource>(named: &Named, verb: Option<&str>, done: &str) -> Result<()> {
+    let client = client()?;
+    let path = format!("{}/{}", R::PATH, find::<R>(&client, &named.named).await?);
+    match verb {
+        Some(verb) => {
+            client.post::<IgnoredAny>(&format!("{path}/{verb}"), &json!({})).await?;
+        }
+        None => client.delete(&path).await?,
+    }
+    print::line(&format!("{}: {done}", named.named));
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::client::{Agent, Monitor};
+    use crate::session::typed;
+    use hyperverge_api_types::{ApiToken, Member};
+
+    const ID: &str = "0198c0de-0000-7000-8000-000000000001";
+    const AT: &str = "2026-01-31T12:00:00.000Z";
+
+    fn agent(id: &str, host_name: &str, state: &str) -> Agent {
+        let answer = json!({
+            "id": id, "host_name": host_name, "state": state,
+            "region": "eu", "version": "1", "capabilities": [], "enrolled_at": AT,
+        });
+        typed(&answer).unwrap()
+    }
+
+    #[test]
+    fn a_name_means_what_is_not_revoked() {
+        let items = [
+            agent("aaaa1", "web", "revoked"),
+            agent("aaaa2", "web", "enrolled"),
+            agent("bbbb3", "db", "enrolled"),
+            agent("bbbb4", "db", "enrolled"),
+        ];
+        let meant = |named| meant(&items, named);
+        assert_eq!(meant("WEB"), ["aaaa2"]);
+        assert_eq!(meant("aaaa1"), ["aaaa1"]);
+        assert_eq!(meant("db"), ["bbbb3", "bbbb4"], "the person decides");
+        assert_eq!(meant("bbbb"), ["bbbb3", "bbbb4"]);
+        assert!(meant("aaa").is_empty(), "too short for an id");
+    }
+
+    #[test]
+    fn row_shows_words_of_newer_control_plane() {
+        let answer = json!({
+            "id": ID, "name": "shop", "kind": "gopher", "target": "shop.example",
+            "gopher": { "selector": "/" }, "revision": 1, "created_at": AT, "updated_at": AT,
+            "state": { "verdict": "flapping", "scope": "continental", "since": AT },
+        });
+        let row = typed::<Monitor>(&answer).unwrap().row();
+        assert_eq!(row, ["shop", "flapping", "continental", "gopher", "shop.example"]);
+    }
+
+    #[test]
+    fn row_accepts_answer_of_released_control_plane() {
+        let person = json!({
+            "id": ID, "email": "a@example.com", "role": "owner", "second_factor": false,
+            "created_at": AT, "seen_at": null,
+        });
+        let row = typed::<Member>(&person).unwrap().row();
+        assert_eq!(row, ["a@example.com", "owner", "false", "", ""]);
+        let token =
+            json!({ "id": ID, "name": "ci", "role": "editor", "prefix": "hv_1", "created_at": AT });
+        let row = typed::<ApiToken>(&token).unwrap().row();
+        assert_eq!(row, ["ci", "hv_1", "editor", "", "false", "", ""]);
+    }
+}

@@ -1,0 +1,125 @@
+//! `hyperverge silences` and `hyperverge maintenance`.
+
+use super::{Named, Resource, act, labels, list};
+use crate::print::{self, row};
+use crate::session::{Output, argument, client, optional_argument};
+use anyhow::Result;
+use clap::Subcommand;
+use hyperverge_api_types::{
+    MaintenanceWindow, Matchers, NewMaintenanceWindow, NewSilence, Page, Silence, Suppression,
+};
+use serde::Serialize;
+
+impl Resource for Silence {
+    type List = Page<Self>;
+    const PATH: &str = "silences";
+    const NOUN: &str = "silence";
+    const HEAD: &[&str] = &["ID", "COMMENT", "STATE", "ENDS"];
+
+    fn id(&self) -> String {
+        self.shared.id.to_string()
+    }
+
+    fn name(&self) -> String {
+        self.comment.clone()
+    }
+
+    fn row(&self) -> Vec<String> {
+        row![self.shared.id, self.comment, self.shared.state, self.shared.ends_at]
+    }
+}
+
+impl Resource for MaintenanceWindow {
+    type List = Page<Self>;
+    const PATH: &str = "maintenance-windows";
+    const NOUN: &str = "maintenance window";
+    const HEAD: &[&str] = &["ID", "NAME", "STATE", "STARTS", "ENDS"];
+
+    fn id(&self) -> String {
+        self.shared.id.to_string()
+    }
+
+    fn name(&self) -> String {
+        self.name.clone()
+    }
+
+    fn row(&self) -> Vec<String> {
+        row![
+            self.shared.id,
+            self.name,
+            self.shared.state,
+            self.shared.starts_at,
+            self.shared.ends_at
+        ]
+    }
+}
+
+/// Commands for silences and for maintenance windows.
+#[derive(Debug, Subcommand)]
+pub enum SuppressionsCommand {
+    /// List active, future and ended ones.
+    List(Output),
+    /// Suppress notifications for a time.
+    Create {
+        /// The reason, which others see.
+        text: String,
+        /// Name of a monitor. `*` means every monitor.
+        #[arg(long)]
+        monitor: Vec<String>,
+        /// Monitors with this label, such as team=payments.
+        #[arg(long, value_name = "NAME=VALUE")]
+        label: Vec<String>,
+        /// Start, RFC 3339. The default is now.
+        #[arg(long, value_name = "TIME")]
+        from: Option<String>,
+        /// End, RFC 3339.
+        #[arg(long, value_name = "TIME")]
+        until: String,
+    },
+    /// End one now.
+    End(Named),
+}
+
+/// Runs `hyperverge silences …`.
+pub(crate) async fn silences(command: SuppressionsCommand) -> Result<()> {
+    let request = |new| new;
+    run(command, request, |created: Silence| created.shared).await
+}
+
+/// Runs `hyperverge maintenance …`.
+pub(crate) async fn maintenance(command: SuppressionsCommand) -> Result<()> {
+    let request = |NewSilence { comment, matchers, starts_at, ends_at }| NewMaintenanceWindow {
+        name: comment,
+        matchers,
+        starts_at,
+        ends_at,
+        repeats: None,
+    };
+    run(command, request, |created: MaintenanceWindow| created.shared).await
+}
+
+/// Runs a command for the kind `R`. `request` converts a new silence to a new `R`.
+async fn run<R: Resource, N: Serialize>(
+    command: SuppressionsCommand,
+    request: fn(NewSilence) -> N,
+    shared: fn(R) -> Suppression,
+) -> Result<()> {
+    match command {
+        SuppressionsCommand::List(output) => list::<R>(output).await,
+        SuppressionsCommand::Create { text, monitor, label, from, until } => {
+            let new = request(NewSilence {
+                comment: text,
+                matchers: Matchers { monitors: monitor, labels: labels(&label)? },
+                starts_at: optional_argument("starts_at", from.as_deref())?,
+                ends_at: argument("ends_at", &until)?,
+            });
+            let created = shared(client()?.post(R::PATH, &new).await?);
+            print::line(&format!("{} until {}", created.id, created.ends_at));
+            for name in created.unknown_monitors {
+                print::line(&format!("No monitor is called {name}"));
+            }
+            Ok(())
+        }
+        SuppressionsCommand::End(named) => act::<R>(&named, None, "ended").await,
+    }
+}
