@@ -41,7 +41,7 @@ pub(crate) fn json(answer: &Value) {
 fn json_text(value: &Value) -> String {
     let mut text = String::new();
     for c in format!("{value:#}").chars() {
-        match c.is_control() && c != '\n' {
+        match is_control(c) && c != '\n' {
             true => text.push_str(&format!("\\u{:04x}", u32::from(c))),
             false => text.push(c),
         }
@@ -80,14 +80,24 @@ pub(crate) fn optional(value: &Option<impl Display>) -> String {
     value.as_ref().map(ToString::to_string).unwrap_or_default()
 }
 
+/// Characters that change the direction of the text after them, such as U+202E.
+pub(crate) const BIDI_CONTROLS: [char; 12] = [
+    '\u{61c}', '\u{200e}', '\u{200f}', '\u{202a}', '\u{202b}', '\u{202c}', '\u{202d}', '\u{202e}',
+    '\u{2066}', '\u{2067}', '\u{2068}', '\u{2069}',
+];
+
+fn is_control(c: char) -> bool {
+    c.is_control() || BIDI_CONTROLS.contains(&c)
+}
+
 /// Removes control characters, so that text from targets or people cannot control the terminal.
 pub(crate) fn plain(text: &str) -> String {
-    text.chars().map(|c| if c.is_control() { ' ' } else { c }).collect()
+    text.chars().map(|c| if is_control(c) { ' ' } else { c }).collect()
 }
 
 /// The same, but keeps line feeds and tabs.
 pub(crate) fn plain_lines(text: &str) -> String {
-    let is_removed = |c: char| c.is_control() && !matches!(c, '\n' | '\t');
+    let is_removed = |c: char| is_control(c) && !matches!(c, '\n' | '\t');
     text.replace("\r\n", "\n").replace(is_removed, " ")
 }
 
@@ -130,7 +140,7 @@ mod tests {
 
     #[test]
     fn json_and_yaml_escape_every_control_character() {
-        for control in ('\0'..='\u{9f}').filter(|c| c.is_control()) {
+        for control in ('\0'..='\u{9f}').filter(|c| c.is_control()).chain(BIDI_CONTROLS) {
             let (short, long) = (format!("é{control}2J"), "word ".repeat(40));
             let texts = [short.clone(), format!("a\n{short}"), format!("{long}{short}")];
             let value = json!({ short: texts });
@@ -141,6 +151,12 @@ mod tests {
                 assert_eq!(plain_lines(&text), text, "{control:?}");
             }
         }
+    }
+
+    #[test]
+    fn text_loses_bidirectional_controls() {
+        let text = "a\u{202e}b\u{2067}c\u{200f}שלום";
+        assert_eq!([plain(text), plain_lines(text)], ["a b c שלום"; 2]);
     }
 
     #[test]

@@ -1,6 +1,7 @@
 //! The signed-in client, and options that several commands share.
 
 use crate::client::{Client, ClientError, Monitor, Page, Pages, TokenFile};
+use crate::print::BIDI_CONTROLS;
 use anyhow::{Context, Result};
 use hyperverge_protocol::problem::FieldProblem;
 use serde::de::DeserializeOwned;
@@ -76,9 +77,24 @@ pub(crate) fn optional_argument<T: DeserializeOwned>(
     text.map(|text| argument(field, text)).transpose()
 }
 
-/// Formats a value as YAML.
+/// Formats a value as YAML, with escapes for all control characters.
 pub(crate) fn yaml(value: &Value) -> String {
-    serde_saphyr::to_string(value).unwrap_or_else(|_| value.to_string())
+    let write =
+        |value: &Value| serde_saphyr::to_string(value).unwrap_or_else(|_| value.to_string());
+    let text = write(value);
+    if !text.contains(BIDI_CONTROLS) {
+        return text;
+    }
+    // The library does not escape these. U+0001 before each makes it use double quotes, which allow
+    // escapes.
+    let mark = |json: String, c: char| json.replace(c, &format!("\\u0001{c}"));
+    let escape = |text: String, c: char| {
+        text.replace(&format!("\\x01{c}"), &format!("\\u{:04x}", u32::from(c)))
+    };
+    match serde_json::from_str(&BIDI_CONTROLS.into_iter().fold(value.to_string(), mark)) {
+        Ok(marked) => BIDI_CONTROLS.into_iter().fold(write(&marked), escape),
+        Err(_) => text,
+    }
 }
 
 /// The client with the API token in the environment, or with the stored session.
