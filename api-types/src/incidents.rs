@@ -2,8 +2,9 @@
 
 use crate::{Timestamp, Word};
 use hyperverge_control_core::correlation::{Scope, Verdict};
-use hyperverge_control_core::incident::{IncidentState, Severity};
+use hyperverge_control_core::incident::IncidentState;
 use hyperverge_control_core::paging::GroupState;
+use hyperverge_control_core::severity::Severity;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 

@@ -4,9 +4,10 @@
 use crate::inputs;
 use crate::{Embedded, Timestamp, Word};
 use hyperverge_control_core::correlation::{Scope, Verdict};
-use hyperverge_control_core::incident::{Severity, SubjectKind};
 use hyperverge_control_core::notification::Labels;
 use hyperverge_control_core::notification::route::Match;
+use hyperverge_control_core::severity::Severity;
+use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_protocol::names::slugs;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;

@@ -4,7 +4,7 @@
 use crate::inputs;
 use crate::{Embedded, Timestamp, Word};
 use hyperverge_control_core::notification::repeat::Day;
-use hyperverge_control_core::notification::{Labels, hold};
+use hyperverge_control_core::notification::{Labels, suppression};
 use hyperverge_protocol::names::slugs;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -83,7 +83,7 @@ pub struct NewMaintenanceWindow {
 pub struct Suppression {
     pub id: Uuid,
     #[cfg_attr(feature = "openapi", schema(value_type = Matchers))]
-    pub matchers: Embedded<hold::Matchers>,
+    pub matchers: Embedded<suppression::Matchers>,
     /// Names in `matchers.monitors` for which there is no monitor now.
     #[serde(default)]
     #[cfg_attr(feature = "openapi", schema(required = true))]

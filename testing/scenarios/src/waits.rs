@@ -53,7 +53,7 @@ impl Bed {
             let mut reported = BTreeMap::new();
             for item in seen.items {
                 let Some(newest) = item.last_result_at else { continue };
-                let newest = DateTime::parse_from_rfc3339(&newest.to_string())?;
+                let newest: Timestamp = newest.to_string().parse()?;
                 let first = *first.entry(item.region.clone()).or_insert(newest);
                 let so_far = Duration::try_from(newest.duration_since(first)).unwrap_or_default();
                 reported.insert(item.region, so_far);

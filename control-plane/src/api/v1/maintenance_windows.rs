@@ -1,7 +1,7 @@
 //! Maintenance windows: they suppress notifications about announced work.
 
 use super::apply::{Applied, Put};
-use super::suppressions::{self, Change, New, SuppressionView, SuppressionsQuery, Schedule};
+use super::suppressions::{self, Change, New, Schedule, SuppressionView, SuppressionsQuery};
 use crate::api::caller::{Editor, Viewer};
 use crate::api::create::CreateRequest;
 use crate::api::input::{Id, JsonBody, Params};
@@ -14,11 +14,11 @@ use crate::{limits, params};
 use axum::extract::State;
 use axum::response::Response;
 use http::StatusCode;
+use hyperverge_api_types as types;
+use hyperverge_api_types::inputs;
 use hyperverge_control_core::notification::suppression::SuppressionKind;
 use hyperverge_control_core::people::Caller;
 use serde::Deserialize;
-use hyperverge_api_types as types;
-use hyperverge_api_types::inputs;
 use serde_json::Value;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;

@@ -1,6 +1,6 @@
 //! Silences: they suppress notifications about a known problem.
 
-use super::suppressions::{self, Change, New, SuppressionView, SuppressionsQuery, Schedule};
+use super::suppressions::{self, Change, New, Schedule, SuppressionView, SuppressionsQuery};
 use crate::api::caller::{Editor, Viewer};
 use crate::api::create::CreateRequest;
 use crate::api::input::{Id, JsonBody, Params};
@@ -10,10 +10,10 @@ use crate::api::{Api, Problem, Timestamp, resource, returned};
 use axum::extract::State;
 use axum::response::Response;
 use http::StatusCode;
-use hyperverge_control_core::notification::suppression::SuppressionKind;
-use serde::Deserialize;
 use hyperverge_api_types as types;
 use hyperverge_api_types::inputs;
+use hyperverge_control_core::notification::suppression::SuppressionKind;
+use serde::Deserialize;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 

@@ -8,13 +8,13 @@ use crate::store::suppressions::{MAINTENANCE_WINDOWS, SILENCES, StoredSuppressio
 use crate::store::{StoreError, Table, Tx, Value, monitors};
 use crate::{limits, params};
 use http::{HeaderValue, StatusCode};
+use hyperverge_api_types as types;
+use hyperverge_api_types::SuppressionState;
+use hyperverge_control_core::notification::ANY;
 use hyperverge_control_core::notification::limits::SUPPRESSION_MONITORS;
 use hyperverge_control_core::notification::repeat::{NEVER, Repeats};
 use hyperverge_control_core::notification::suppression::{Matchers, Suppression, SuppressionKind};
-use hyperverge_control_core::notification::ANY;
 use hyperverge_control_core::people::Caller;
-use hyperverge_api_types as types;
-use hyperverge_api_types::SuppressionState;
 use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};

@@ -2,16 +2,16 @@
 
 use crate::api::caller::Admin;
 use crate::api::create::{Begun, Create, CreateRequest};
+use crate::api::input::JsonBody;
 use crate::api::v1::people::Grantor;
 use crate::api::{Api, Problem};
-use crate::api::input::JsonBody;
 use crate::auth::opaque;
 use crate::limits::API_TOKENS;
 use crate::store::api_tokens::{self, ApiToken};
 use axum::extract::State;
 use axum::response::Response;
-use hyperverge_control_core::people::Role;
 use hyperverge_api_types as types;
+use hyperverge_control_core::people::Role;
 
 /// How many characters of a token lists show. They help to recognise a leaked token.
 const PREFIX_CHARS: usize = 11;

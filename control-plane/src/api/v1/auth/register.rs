@@ -10,8 +10,8 @@ use crate::store::{StoreError, organisations};
 use axum::Json;
 use axum::extract::State;
 use http::StatusCode;
-use hyperverge_control_core::people::{Role, email};
 use hyperverge_api_types as types;
+use hyperverge_control_core::people::{Role, email};
 use serde::Serialize;
 use uuid::Uuid;
 

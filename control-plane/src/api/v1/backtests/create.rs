@@ -1,10 +1,10 @@
 //! `POST /backtests`.
 
-use crate::api::caller::Viewer;
 use super::views::view;
+use crate::api::caller::Viewer;
+use crate::api::input::JsonBody;
 use crate::api::v1::monitors::merge;
 use crate::api::{Api, Problem};
-use crate::api::input::JsonBody;
 use crate::backtest::{BacktestError, backtest};
 use crate::limits;
 use crate::store::{Tx, history, monitors};

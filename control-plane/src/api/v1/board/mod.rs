@@ -8,8 +8,8 @@ mod read;
 pub(crate) use kept::Boards;
 
 use crate::api::caller::Viewer;
-use crate::api::{Api, Problem};
 use crate::api::input::Params;
+use crate::api::{Api, Problem};
 use axum::Json;
 use axum::extract::State;
 use hyperverge_api_types as types;

@@ -5,8 +5,8 @@ use crate::limits::SCRAPED_MONITORS;
 use crate::store::monitors::{self, Monitor};
 use crate::store::states::{self, MonitorRegions, RegionItem};
 use crate::store::{StoreError, Tx, regions, suppressions};
-use hyperverge_control_core::notification::suppression::Suppression;
 use hyperverge_api_types as types;
+use hyperverge_control_core::notification::suppression::Suppression;
 use std::collections::BTreeMap;
 use uuid::Uuid;
 

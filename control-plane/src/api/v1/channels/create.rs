@@ -11,8 +11,10 @@ use crate::store::channel_secrets::conceal;
 use crate::store::channels::{self, Channel, DISABLED_BY_HAND, Signing};
 use axum::extract::State;
 use axum::response::Response;
-use hyperverge_control_core::notification::{ChannelConfig, ChannelKind, UnknownChannelKind, restore_channel};
 use hyperverge_api_types as types;
+use hyperverge_control_core::notification::{
+    ChannelConfig, ChannelKind, UnknownChannelKind, restore_channel,
+};
 use hyperverge_protocol::json::{Draft, joined};
 use hyperverge_protocol::problem::FieldProblem;
 use serde::Serialize;

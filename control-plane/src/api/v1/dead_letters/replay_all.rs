@@ -1,8 +1,8 @@
 //! `POST /dead-letters/replay`.
 
 use crate::api::caller::Editor;
-use crate::api::{Api, Problem};
 use crate::api::input::JsonBody;
+use crate::api::{Api, Problem};
 use crate::store::audit::{self, Act};
 use crate::store::{channels, deliveries};
 use axum::Json;

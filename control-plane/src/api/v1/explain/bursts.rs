@@ -2,8 +2,8 @@
 
 use crate::api::Timestamp;
 use crate::store::confirmations::{ConfirmationRound, KeptBack, Order};
-use hyperverge_control_core::correlation::confirmation::why_not_asked;
 use hyperverge_api_types as types;
+use hyperverge_control_core::correlation::confirmation::why_not_asked;
 
 impl From<Burst> for types::ConfirmationRound {
     fn from(burst: ConfirmationRound) -> Self {

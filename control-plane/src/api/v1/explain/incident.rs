@@ -2,9 +2,9 @@
 
 use super::group::group;
 use super::told::waiting;
+use super::views;
 use crate::api::caller::Viewer;
 use crate::api::v1::incidents::view;
-use super::views;
 use crate::api::{Api, Problem, Timestamp, input::Id};
 use crate::store::channels::{self, Channel};
 use crate::store::confirmations::{self, Confirmation};

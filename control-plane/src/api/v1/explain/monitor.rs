@@ -2,11 +2,11 @@
 //! notified or not.
 
 use super::told::{Then, then};
+use super::views;
 use crate::api::caller::Viewer;
+use crate::api::input::{Id, Params};
 use crate::api::v1::incidents::view;
 use crate::api::{Api, Problem, Timestamp};
-use crate::api::input::{Id, Params};
-use super::views;
 use crate::limits::{EXPLAIN_MISSED, EXPLAIN_RESULTS};
 use crate::store::history::{self, Check, Depth, Span};
 use crate::store::{StoreError, Tx, confirmations, monitors, suppressions};

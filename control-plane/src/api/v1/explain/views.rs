@@ -2,7 +2,7 @@
 
 use crate::api::Timestamp;
 use crate::store::channels::Channel;
-use crate::store::history::{Check, IncidentDelivery, StoredIntent, self};
+use crate::store::history::{self, Check, IncidentDelivery, StoredIntent};
 use hyperverge_api_types as types;
 use hyperverge_control_core::correlation::Evaluation;
 use hyperverge_control_core::explain::{Vote, votes};
@@ -68,7 +68,10 @@ impl From<StoredIntent> for types::PlannedNotification {
     }
 }
 
-pub(super) fn delivery(telling: IncidentDelivery, channels: &[Channel]) -> types::ExplainedDelivery {
+pub(super) fn delivery(
+    telling: IncidentDelivery,
+    channels: &[Channel],
+) -> types::ExplainedDelivery {
     let IncidentDelivery { delivery, through, quiet, .. } = telling;
     let channel = channels.iter().find(|channel| channel.id == delivery.channel_id);
     types::ExplainedDelivery {

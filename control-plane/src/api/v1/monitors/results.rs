@@ -1,6 +1,6 @@
 //! `GET /monitors/{id}/results`.
 
-use super::seats::{read_details, phases};
+use super::seats::{phases, read_details};
 use crate::api::caller::Viewer;
 use crate::api::page::{Page, PageQuery, Paged};
 use crate::api::v1::named;

@@ -1,7 +1,7 @@
 //! `GET /monitors/{id}/series`.
 
-use crate::api::caller::Viewer;
 use super::seats::phases;
+use crate::api::caller::Viewer;
 use crate::api::v1::named;
 use crate::api::{Api, Problem, Timestamp, input::Id, input::Params};
 use crate::limits::CHART_POINTS;

@@ -6,8 +6,8 @@ use crate::api::{Api, Problem, input::Id, input::JsonBody};
 use crate::store::{access, audit, identities};
 use axum::extract::State;
 use http::StatusCode;
-use hyperverge_control_core::people::Role;
 use hyperverge_api_types as types;
+use hyperverge_control_core::people::Role;
 
 /// Changes the role of a person. They must sign in again. Their API tokens get no higher role, and
 /// what they could not issue with the new role ends.

@@ -9,8 +9,8 @@ use crate::settings::OidcSettings;
 use crate::store::{Tx, access, audit, identities};
 use axum::extract::State;
 use http::StatusCode;
-use hyperverge_control_core::people::Caller;
 use hyperverge_api_types as types;
+use hyperverge_control_core::people::Caller;
 
 /// Links a person to their account at the sign-in provider. They get a mail.
 #[utoipa::path(put, path = "/people/{id}/provider", tag = "people", operation_id = "link_person",
