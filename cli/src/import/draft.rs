@@ -111,11 +111,12 @@ pub(super) fn unknown_type(what: &str, word: &str) -> String {
     }
 }
 
-/// Joins a host and a port, which may be empty.
-pub(super) fn host_and_port(host: &str, port: &str) -> String {
-    match (host.trim(), port.trim()) {
-        (host, "") => host.to_owned(),
-        (host, port) if host.parse::<std::net::Ipv6Addr>().is_ok() => format!("[{host}]:{port}"),
-        (host, port) => format!("{host}:{port}"),
+/// Joins a host and a port, if there is one.
+pub(super) fn host_and_port(host: &str, port: Option<u32>) -> String {
+    let host = host.trim();
+    match port {
+        None => host.to_owned(),
+        Some(port) if host.parse::<std::net::Ipv6Addr>().is_ok() => format!("[{host}]:{port}"),
+        Some(port) => format!("{host}:{port}"),
     }
 }

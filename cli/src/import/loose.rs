@@ -127,8 +127,8 @@ impl<'de> Deserializer<'de> for Reader<'_> {
 
     fn deserialize_bool<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
         match self.text().unwrap_or_default().trim().to_lowercase().as_str() {
-            "true" | "yes" | "on" | "y" | "1" => visitor.visit_bool(true),
-            "false" | "no" | "off" | "n" | "0" => visitor.visit_bool(false),
+            "true" | "yes" | "on" | "y" | "1" | "1.0" => visitor.visit_bool(true),
+            "false" | "no" | "off" | "n" | "0" | "0.0" => visitor.visit_bool(false),
             _ => Err(Error::custom("must be true or false")),
         }
     }

@@ -33,7 +33,7 @@ struct Request {
     body: Option<String>,
     follow_redirects: Option<bool>,
     host: String,
-    port: String,
+    port: Option<u32>,
 }
 
 #[derive(Default, Deserialize)]
@@ -66,7 +66,7 @@ fn monitor(monitor: Monitor) -> Result<Draft, String> {
     let request = monitor.request;
     let mut draft = match monitor.kind.trim().to_lowercase().as_str() {
         "http" => http(request),
-        "tcp" => Draft::new(Kind::Tcp, &host_and_port(&request.host, &request.port)),
+        "tcp" => Draft::new(Kind::Tcp, &host_and_port(&request.host, request.port)),
         other => return Err(unknown_type("kind", other)),
     };
     let millis = |ms: u32| (ms > 0).then(|| Span::from_millis(ms.into()));

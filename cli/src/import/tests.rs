@@ -226,7 +226,7 @@ monitorList:
   - { name: my, type: mysql, databaseConnectionString: "mysql://u@a.example/shop", radiusPassword: p }
   - { name: kv, type: redis, databaseConnectionString: "rediss://:p@[2001:db8::1]:6380/2" }
   - { name: bad, type: redis, databaseConnectionString: "secret" }
-  - { name: mail, type: smtp, hostname: a.example, port: "465", smtpSecurity: secure, interval: "300", active: "0" }
+  - { name: mail, type: smtp, hostname: a.example, port: "465", smtpSecurity: secure, interval: "300", active: 0.0 }
   - { name: rpc, type: grpc-keyword, grpcUrl: "a.example:81", grpcServiceName: Cart, grpcMethod: list, active: 1 }
   - { name: page, type: http, url: "https://a.example", keyword: old, headers: "{", packetSize: 56 }
   - { name: Job, type: push, interval: 86400, timeout: 48, maxretries: 1 }

@@ -168,9 +168,9 @@ impl Grpc {
         // The exporter ignores a scheme, and has the default ports of HTTP.
         let host = target.split_once("://").map_or(target, |(_, host)| host.trim_end_matches('/'));
         let port = match parse_endpoint(host).is_ok_and(|host| host.port.is_none()) {
-            true if self.tls => "443",
-            true => "80",
-            false => "",
+            true if self.tls => Some(443),
+            true => Some(80),
+            false => None,
         };
         let mut draft = Draft::new(Kind::Grpc, &host_and_port(host, port));
         draft.spec.network.family = family(self.preferred_ip_protocol, self.ip_protocol_fallback);

@@ -10,8 +10,8 @@ pub(super) fn convert(kind: Kind, entry: &Entry) -> Result<Draft, String> {
     // No message quotes the string, because it holds a password.
     let unreadable = "its connection string must be a URL with a host";
     let url = Url::parse(entry.database_connection_string.trim()).map_err(|_| unreadable)?;
-    let port = url.port().map(|port| port.to_string()).unwrap_or_default();
-    let mut draft = Draft::new(kind, &host_and_port(url.host_str().ok_or(unreadable)?, &port));
+    let port = url.port().map(u32::from);
+    let mut draft = Draft::new(kind, &host_and_port(url.host_str().ok_or(unreadable)?, port));
     let login = &mut draft.spec.login;
     login.username = decoded(url.username());
     login.password = url.password().and_then(decoded);

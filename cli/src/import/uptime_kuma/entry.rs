@@ -24,7 +24,7 @@ pub(super) struct Entry {
     #[serde(rename = "notificationIDList")]
     pub(super) notifications: Option<Value>,
     pub(super) hostname: String,
-    pub(super) port: String,
+    pub(super) port: Option<u32>,
     #[serde(alias = "ignoreTls")]
     pub(super) ignore_tls: bool,
 

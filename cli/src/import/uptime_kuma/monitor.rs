@@ -13,9 +13,9 @@ pub(super) fn convert(entry: Entry) -> Result<Draft, String> {
         word @ ("http" | "keyword" | "json-query") => http::convert(&entry, word)?,
         "websocket-upgrade" => http::websocket(&entry),
         "grpc-keyword" => grpc(&entry),
-        "port" => Draft::new(Kind::Tcp, &host_and_port(&entry.hostname, &entry.port)),
+        "port" => Draft::new(Kind::Tcp, &host_and_port(&entry.hostname, entry.port)),
         "ping" => Draft::new(Kind::Icmp, &entry.hostname),
-        "ntp" => on_usual_port(Kind::Ntp, "123", &entry),
+        "ntp" => on_usual_port(Kind::Ntp, 123, &entry),
         "dns" => dns(&entry),
         "smtp" => smtp(&entry),
         "postgres" => connection::convert(Kind::Postgres, &entry)?,
@@ -51,16 +51,16 @@ pub(super) fn convert(entry: Entry) -> Result<Draft, String> {
     Ok(draft)
 }
 
-fn on_usual_port(kind: Kind, usual: &str, entry: &Entry) -> Draft {
+fn on_usual_port(kind: Kind, usual: u32, entry: &Entry) -> Draft {
     let mut draft = Draft::new(kind, &entry.hostname);
-    if !["", usual].contains(&entry.port.trim()) {
+    if entry.port.is_some_and(|port| port != usual) {
         draft.leave_out("the option `port`");
     }
     draft
 }
 
 fn dns(entry: &Entry) -> Draft {
-    let mut draft = on_usual_port(Kind::Dns, "53", entry);
+    let mut draft = on_usual_port(Kind::Dns, 53, entry);
     // The text can list several servers. The first one is enough.
     let server = entry.dns_resolve_server.split(',').map(str::trim).find(|one| !one.is_empty());
     draft.spec.dns.server = server.map(str::to_owned);
@@ -70,7 +70,7 @@ fn dns(entry: &Entry) -> Draft {
 
 fn smtp(entry: &Entry) -> Draft {
     // Uptime Kuma's default port is 25 with TLS too.
-    let port = if entry.port.is_empty() { "25" } else { &entry.port };
+    let port = entry.port.or(Some(25));
     let mut draft = Draft::new(Kind::Smtp, &host_and_port(&entry.hostname, port));
     draft.spec.login.security = match entry.smtp_security.as_str() {
         "secure" => Security::Tls,
