@@ -110,7 +110,7 @@ async fn load(bed: &Bed) -> Result<Vec<String>> {
 async fn flows_again(bed: &Bed, monitor: &str, fault: &str) -> Result<()> {
     let mended = wall();
     let what = format!("results flow again after the fault `{fault}`");
-    let since = mended.timestamp_millis();
+    let since = mended.as_millisecond();
     bed.until_regions(monitor, &what, FLOWS_AGAIN_WITHIN, |seen| {
         let fresh = |region: &&RegionState| region.last_result_at.is_some_and(|at| at.0 > since);
         seen.items.iter().filter(fresh).count() == REGIONS.len()

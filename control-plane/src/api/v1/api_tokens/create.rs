@@ -11,7 +11,6 @@ use crate::store::api_tokens::{self, ApiToken};
 use axum::extract::State;
 use axum::response::Response;
 use hyperverge_api_types as types;
-use hyperverge_control_core::people::Role;
 
 /// How many characters of a token lists show. They help to recognise a leaked token.
 const PREFIX_CHARS: usize = 11;

@@ -11,7 +11,6 @@ use axum::Json;
 use axum::extract::State;
 use http::StatusCode;
 use hyperverge_api_types as types;
-use hyperverge_control_core::people::Role;
 use std::collections::BTreeMap;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;

@@ -5,7 +5,7 @@ use crate::store::confirmations::{ConfirmationRound, KeptBack, Order};
 use hyperverge_api_types as types;
 use hyperverge_control_core::correlation::confirmation::why_not_asked;
 
-impl From<Burst> for types::ConfirmationRound {
+impl From<ConfirmationRound> for types::ConfirmationRound {
     fn from(burst: ConfirmationRound) -> Self {
         Self {
             id: burst.id,

@@ -15,7 +15,7 @@ use crate::store::{accounts, api_tokens, identities, organisations, users};
 use axum::Json;
 use axum::extract::State;
 use hyperverge_api_types as types;
-use hyperverge_control_core::people::{Caller, Role};
+use hyperverge_control_core::people::Caller;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 

@@ -13,7 +13,7 @@ use axum::Json;
 use axum::extract::{Path, State};
 use http::StatusCode;
 use hyperverge_api_types as types;
-use hyperverge_control_core::people::{Role, email};
+use hyperverge_control_core::people::email;
 use serde_json::json;
 
 /// Invites a person by mail, and returns the link, which works for a week. If you invite them

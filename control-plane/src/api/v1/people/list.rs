@@ -10,7 +10,6 @@ use crate::store::links::{self, Link};
 use axum::Json;
 use axum::extract::State;
 use hyperverge_api_types as types;
-use hyperverge_control_core::people::Role;
 use std::collections::BTreeMap;
 use uuid::Uuid;
 

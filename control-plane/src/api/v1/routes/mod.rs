@@ -20,8 +20,6 @@ use hyperverge_api_types as types;
 use hyperverge_api_types::inputs;
 use hyperverge_control_core::notification::route::{Match, Route};
 use hyperverge_control_core::people::Caller;
-use hyperverge_control_core::severity::Severity;
-use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_protocol::json::joined;
 use hyperverge_protocol::names::{slugs, to_slug};
 use hyperverge_protocol::problem::FieldProblem;

@@ -12,7 +12,6 @@ use hyperverge_control_core::incident::severity;
 use hyperverge_control_core::notification::check_labels;
 use hyperverge_control_core::notification::route::{Facts, Recipients, Route, recipients};
 use hyperverge_control_core::notification::suppression::{ActiveSuppression, matching_suppression};
-use hyperverge_control_core::severity::Severity;
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_protocol::json::Draft;
 use hyperverge_protocol::problem::FieldProblem;
