@@ -6,8 +6,8 @@
 //! [`Prepared`].
 //!
 //! To add a kind, write a type that implements [`Probe`] in a file or folder of the kind's name,
-//! and add it to [`entry`]. Test it against a server that misbehaves (`tests/probe/`) and against a
-//! common one (`tests/conformance/`). `hyperverge_protocol::probes` lists the other steps. An error
+//! and add it to [`entry`]. Test it against a server that misbehaves (`tests/all/probe/`) and against a
+//! common one (`tests/all/conformance/`). `hyperverge_protocol::probes` lists the other steps. An error
 //! that this host may have caused is never `fail`; see [`failure::Failure`].
 
 pub mod arrival;

@@ -15,7 +15,7 @@
 mod beside;
 mod neighbours;
 mod receiver;
-#[path = "../../tests/notify/stage.rs"]
+#[path = "../../tests/all/notify/stage.rs"]
 #[expect(dead_code, reason = "it does more than this needs")]
 mod stage;
 

@@ -13,7 +13,7 @@
 //!   `None`.
 //!
 //! To add a module, write a migration with the same number and name in both folders, the module
-//! here, and a test in `tests/store/`, which runs on both databases. A plain resource needs only
+//! here, and a test in `tests/all/store/`, which runs on both databases. A plain resource needs only
 //! the statements of a [`Table`].
 
 pub mod access;

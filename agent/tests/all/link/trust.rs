@@ -1,0 +1,89 @@
+//! Whom the checks of the real binary trust: `[tls] ca_file` and the host's trust store.
+
+use crate::link::agent::Host;
+use crate::link::plane::Plane;
+use crate::link::world::monitor;
+use hyperverge_protocol::wire::Outcome;
+use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair};
+use rustls_pki_types::{PrivateKeyDer, PrivatePkcs8KeyDer};
+use std::path::PathBuf;
+use std::process::Stdio;
+use std::sync::Arc;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpListener;
+use tokio_rustls::TlsAcceptor;
+
+fn authority(name: &str) -> CertifiedIssuer<'static, KeyPair> {
+    let mut params = CertificateParams::default();
+    params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+    params.distinguished_name.push(DnType::CommonName, name);
+    CertifiedIssuer::self_signed(params, KeyPair::generate().expect("a key")).expect("a root")
+}
+
+/// Serves a page for `localhost` with a certificate by `authority`; the port.
+async fn serve(authority: &CertifiedIssuer<'static, KeyPair>) -> u16 {
+    let key = KeyPair::generate().expect("a key");
+    let mut params = CertificateParams::new(["localhost".to_owned()]).expect("a name");
+    params.distinguished_name.push(DnType::CommonName, "localhost");
+    let leaf = params.signed_by(&key, authority).expect("a certificate");
+    let key = PrivateKeyDer::from(PrivatePkcs8KeyDer::from(key.serialize_der()));
+    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let config = rustls::ServerConfig::builder_with_provider(provider)
+        .with_safe_default_protocol_versions()
+        .expect("versions")
+        .with_no_client_auth()
+        .with_single_cert(vec![leaf.der().clone()], key)
+        .expect("a pair");
+    let acceptor = TlsAcceptor::from(Arc::new(config));
+    let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
+    let port = listener.local_addr().expect("its address").port();
+    tokio::spawn(async move {
+        while let Ok((stream, _)) = listener.accept().await {
+            // An agent that does not trust the certificate ends the handshake.
+            let Ok(mut stream) = acceptor.accept(stream).await else { continue };
+            let mut request = [0; 4096];
+            if stream.read(&mut request).await.is_ok() {
+                drop(stream.write_all(b"HTTP/1.1 204 No Content\r\n\r\n").await);
+            }
+        }
+    });
+    port
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_private_authority_is_trusted_by_file_and_by_the_hosts_store() {
+    let (ours, strangers) = (authority("The Company"), authority("A Stranger"));
+    let target = format!("https://localhost:{}/", serve(&ours).await);
+    for (variable, trusted) in [
+        ("HYPERVERGE_TLS__CA_FILE", &ours),
+        ("SSL_CERT_FILE", &ours),
+        ("HYPERVERGE_TLS__CA_FILE", &strangers),
+    ] {
+        let plane = Plane::start();
+        let host = Host::enrolled(&plane).await;
+        plane.state().greeting = plane.set(&host.key(), 1, vec![monitor(1, "page", &target)]);
+        let write = |name: &str, pem: String| -> PathBuf {
+            let path = host.dir.path().join(name);
+            std::fs::write(&path, pem).expect("written");
+            path
+        };
+        let process = host
+            .command()
+            .env_remove("SSL_CERT_DIR")
+            .env("SSL_CERT_FILE", write("strangers.pem", strangers.pem()))
+            .env(variable, write("trusted.pem", trusted.pem()))
+            .stderr(Stdio::null())
+            .spawn();
+        let _running = process.expect("starts");
+        plane.until("a result", |state| !state.rows().is_empty()).await;
+        let (_, row) = plane.state().rows().pop_first().expect("a row");
+        if std::ptr::eq(trusted, &ours) {
+            assert_eq!(row.outcome, Outcome::Ok as i32, "{variable}: {}", row.message);
+        } else {
+            assert_eq!(row.reason, "tls_incomplete_chain");
+            let remedy = "\"The Company\", which the server did not send and the agent does not have; \
+                          to trust it, set tls.ca or add it to the agent's host";
+            assert!(row.message.ends_with(remedy), "{}", row.message);
+        }
+    }
+}

@@ -1,0 +1,9 @@
+//! The tests of the agent through its public interface and its program.
+//!
+//! They are one program, because each further program is linked again after every change.
+
+mod conformance;
+mod link;
+mod overload;
+mod probe;
+mod shipped_configuration;

@@ -1,0 +1,18 @@
+//! The tests of the decisions through their public interface.
+//!
+//! They are one program, because each further program is linked again after every change.
+
+mod assignment;
+mod backtest;
+mod correlation;
+mod explain;
+mod incident;
+mod overlap;
+mod paging;
+mod post_mortem;
+mod recipients;
+mod recorded;
+mod results;
+mod series;
+mod uptime;
+mod vantage;

@@ -1,0 +1,45 @@
+//! The API as a client sees it: the real router over a real store.
+//!
+//! Each test has a database of its own ([`app::App`]); requests go through every
+//! layer. To add a story: a module here. A new route also wants its row in
+//! `tenancy.rs`.
+
+mod as_people_write;
+mod auth;
+mod backtests;
+mod bad_input;
+mod caching;
+mod channels;
+mod compression;
+mod console;
+mod cors;
+mod document;
+mod explain;
+mod filters;
+mod fleet;
+mod groups;
+mod heartbeats;
+mod history;
+mod holds;
+mod incident_life;
+mod incidents;
+mod links;
+mod many;
+mod monitors;
+mod page;
+mod paths;
+mod people;
+mod places;
+mod probe_metrics;
+mod quoted;
+mod replicas;
+mod results;
+mod routes;
+mod secrets;
+mod sign_in;
+mod skeleton;
+mod status_pages;
+mod subscriber_queues;
+mod subscribers;
+mod tenancy;
+mod trials;

@@ -1,0 +1,12 @@
+//! Ingest on real databases: signed batches in, rows, states and incidents out.
+//! Every story runs on both back ends.
+
+mod backtest;
+mod bursts;
+mod correlation;
+mod explain;
+mod fleet;
+mod numbers;
+mod secrets;
+mod trouble;
+mod vantage_faults;

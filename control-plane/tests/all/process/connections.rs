@@ -1,0 +1,32 @@
+//! Connections that do nothing do not keep others out.
+
+use crate::process::program::{Place, Program, limited};
+use std::io::Write;
+use std::net::TcpStream;
+
+/// With this many files, the server takes half as many connections.
+const FILES: usize = 256;
+
+#[test]
+fn silent_connections_make_room_for_new_ones() {
+    let place = Place::new();
+    let program = Program::start(limited(&place.command(&["serve"]), &format!("-n {FILES}")));
+    let beginnings: [&[u8]; 4] =
+        [b"", b"PRI * HTTP/2", b"GET / HT", b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"];
+    let silent: Vec<TcpStream> = (0..2 * FILES)
+        .map(|number| {
+            let mut stream = TcpStream::connect(program.address).unwrap();
+            // One that had to make room already takes no more.
+            stream.write_all(beginnings[number % beginnings.len()]).ok();
+            stream
+        })
+        .collect();
+    for path in ["/live", "/ready", "/metrics"] {
+        assert_eq!(program.get(path).0, 200, "{path}");
+    }
+    program.signal("-TERM");
+    let (code, log) = program.end();
+    assert_eq!(code, Some(0), "{log}");
+    assert!(!log.contains("before all work was finished"), "{log}");
+    drop(silent);
+}

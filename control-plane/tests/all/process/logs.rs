@@ -1,0 +1,62 @@
+//! Standard error that fails or hangs neither ends nor blocks the program.
+
+use crate::process::program::{Place, Program};
+use std::fs::File;
+use std::io::{Read, Write};
+use std::net::{Ipv4Addr, TcpStream};
+
+/// More log lines than a pipe holds (64 KiB).
+const REQUESTS: usize = 1_000;
+
+/// Makes the program log a line for each of many requests.
+fn make_it_log(program: &Program) {
+    let mut stream = TcpStream::connect(program.address).unwrap();
+    let request = b"GET /api/v1/monitors HTTP/1.1\r\nhost: test\r\n\r\n";
+    let mut answer = [0; 4_096];
+    for _ in 0..REQUESTS {
+        stream.write_all(request).unwrap();
+        assert!(stream.read(&mut answer).unwrap() > 0);
+    }
+}
+
+#[test]
+fn a_reader_that_hangs_does_not_block_it() {
+    let place = Place::new();
+    let program = place.serve(&["--set", "log.level=debug"]);
+    make_it_log(&program);
+    assert_eq!(program.get("/ready").0, 200);
+    program.signal("-TERM");
+    assert_eq!(program.end_unread(), Some(0));
+}
+
+#[test]
+fn a_reader_that_is_gone_does_not_end_it() {
+    let place = Place::new();
+    let mut program = place.serve(&["--set", "log.level=debug"]);
+    program.close_log();
+    make_it_log(&program);
+    assert_eq!(program.get("/ready").0, 200);
+    program.signal("-TERM");
+    assert_eq!(program.end_unread(), Some(0));
+}
+
+#[test]
+fn a_full_disk_ends_neither_its_start_nor_its_work() {
+    let place = Place::new();
+    let full = || File::options().write(true).open("/dev/full").unwrap();
+    // The log cannot tell the port, so this process has an address of its own.
+    let [_, a, b, c] = std::process::id().to_be_bytes();
+    let listen = format!("server.listen={}:4987", Ipv4Addr::new(127, a, b, c));
+    let mut serve = place.command(&["serve", "--set", &listen]);
+    let mut child = serve.stderr(full()).spawn().unwrap();
+    let healthy = || place.run(&["healthcheck", "--set", &listen], &[], "").code == Some(0);
+    while !healthy() {
+        assert_eq!(child.try_wait().unwrap(), None, "it ended");
+    }
+    let kill = std::process::Command::new("kill").arg(child.id().to_string()).status();
+    assert!(kill.unwrap().success());
+    assert_eq!(child.wait().unwrap().code(), Some(0));
+
+    let mut wrong = place.command(&["serve", "--set", "log.level=loud"]);
+    assert_eq!(wrong.stderr(full()).status().unwrap().code(), Some(1));
+}

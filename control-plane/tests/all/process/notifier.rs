@@ -1,0 +1,147 @@
+//! `kill -9` of the notifier: every notification arrives, and only what was under way can arrive twice.
+//!
+//! `make test` kills it a few times, `make campaign NAME=notifications` as often as `HYPERVERGE_TEST_KILLS` says.
+
+use crate::process::program::{Place, Program};
+use crate::support::receiver::Receiver;
+use hyperverge_control_core::notification::{
+    ChannelConfig, Notice, NoticeKind, NoticeSubject, WebhookConfig,
+};
+use hyperverge_control_plane::notify::SigningSecret;
+use hyperverge_control_plane::store::Store;
+use hyperverge_control_plane::store::channels::{self, Channel};
+use hyperverge_control_plane::store::deliveries::{self, NewDelivery};
+use hyperverge_control_plane::{clock, params};
+use rand::RngExt;
+use std::collections::BTreeMap;
+use uuid::Uuid;
+
+fn notice(number: usize) -> Notice {
+    Notice {
+        kind: NoticeKind::Opened,
+        incident_id: clock::new_id(),
+        event_number: 1,
+        subject: NoticeSubject { kind: "monitor".into(), id: "1".into(), name: "shop".into() },
+        target: None,
+        verdict: "down".into(),
+        scope: "global".into(),
+        severity: "critical".into(),
+        summary: format!("number {number}"),
+        cause: None,
+        regions: Vec::new(),
+        started_at_ms: 1,
+        opened_at_ms: 2,
+        resolved_at_ms: None,
+        recovered_at_ms: None,
+        runbook: None,
+        labels: [].into(),
+        affected: None,
+        collected: None,
+        opening_included: false,
+        group: None,
+        incident_url: String::new(),
+    }
+}
+
+async fn insert_channel(store: &Store, place: &Place, url: String) -> (Uuid, Uuid) {
+    let (_, keys) = place.make_keys(&place.url()).await;
+    let (organisation, id) = (clock::new_id(), clock::new_id());
+    let secret = SigningSecret::generate(&mut clock::rng());
+    let channel = Channel {
+        organisation_id: organisation,
+        id,
+        name: "hook".into(),
+        config: ChannelConfig::Webhook(WebhookConfig { url }),
+        sealed_config: None,
+        sealed_secret: Some(secret.seal(&keys, organisation, id)),
+        templates: Default::default(),
+        signing: Default::default(),
+        is_default: true,
+        disabled: None,
+        failing_since: None,
+        revision: 1,
+        created_at: 1,
+    };
+    let mut tx = store.begin().await.unwrap();
+    channels::insert(&mut tx, &channel).await.unwrap();
+    tx.commit().await.unwrap();
+    (organisation, id)
+}
+
+/// Puts new notifications in the outbox, and lets the leases of whoever was killed end.
+async fn put(
+    store: &Store,
+    (organisation_id, channel_id): (Uuid, Uuid),
+    numbers: std::ops::Range<usize>,
+) {
+    const ENDED: &str = "UPDATE deliveries SET lease_until = 0 WHERE lease_until IS NOT NULL";
+    let mut tx = store.begin().await.unwrap();
+    let now = tx.now().await.unwrap();
+    tx.execute(ENDED, params![]).await.unwrap();
+    for number in numbers {
+        let (notice, id) = (notice(number), clock::new_id());
+        let new =
+            NewDelivery { organisation_id, id, channel_id, recipient: "", notice: &notice, now };
+        assert!(deliveries::insert(&mut tx, &new).await.unwrap());
+    }
+    tx.commit().await.unwrap();
+}
+
+fn start(place: &Place) -> Program {
+    place.serve(&["--roles", "notifier", "--set=egress.allow=127.0.0.0/8", "--set=log.level=info"])
+}
+
+/// How often each notification arrived, by its id.
+fn arrived(receiver: &Receiver, from: usize) -> BTreeMap<String, usize> {
+    let mut arrived = BTreeMap::new();
+    for request in receiver.received().iter().skip(from) {
+        *arrived.entry(request.header("webhook-id").to_owned()).or_default() += 1;
+    }
+    arrived
+}
+
+/// Kills it as often while `waiting` notifications are to be sent; how many arrived again.
+#[expect(clippy::print_stdout, reason = "the campaign's result")]
+async fn repeated_after(kills: usize, waiting: usize) -> usize {
+    let (place, receiver) = (Place::new(), Receiver::start([]).await);
+    drop(place.serve(&[]));
+    let store = Store::open(&place.url()).await.unwrap();
+    let channel = insert_channel(&store, &place, receiver.url()).await;
+    let (mut rng, mut made) = (clock::rng(), 0);
+    for _ in 0..kills {
+        let mut tx = store.read().await.unwrap();
+        let pending = usize::try_from(deliveries::counts(&mut tx).await.unwrap().0).unwrap();
+        drop(tx);
+        let more = waiting.saturating_sub(pending);
+        put(&store, channel, made..made + more).await;
+        made += more;
+        let before = receiver.count(|_| true);
+        let program = start(&place);
+        // After some of them, and then at any moment of the next ones or of what is done about the last.
+        let some = before + rng.random_range(0..=waiting);
+        while receiver.count(|_| true) < some {
+            tokio::task::yield_now().await;
+        }
+        for _ in 0..1 << rng.random_range(0..20) {
+            std::hint::spin_loop();
+        }
+        drop(program);
+        let of_this_one = arrived(&receiver, before);
+        assert!(of_this_one.values().all(|times| *times == 1), "{of_this_one:?}");
+    }
+    put(&store, channel, 0..0).await;
+    let _program = start(&place);
+    while arrived(&receiver, 0).len() < made {
+        tokio::task::yield_now().await;
+    }
+    let repeated = receiver.count(|_| true) - made;
+    println!("{kills} kills, {waiting} waiting at each: {made} arrived, {repeated} of them again");
+    repeated
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn killed_at_any_moment_it_loses_nothing_and_repeats_only_what_was_under_way() {
+    let kills = std::env::var("HYPERVERGE_TEST_KILLS").map_or(5, |text| text.parse().unwrap());
+    assert!(repeated_after(kills, 1).await <= kills);
+    assert!(repeated_after(kills, 10).await <= kills * 10);
+}

@@ -1,0 +1,54 @@
+//! `kill -9` while remains of deleted rows are removed from the database file.
+
+use crate::process::program::{Place, Program};
+use crate::support::remains::Remains;
+use sqlx::sqlite::SqliteAutoVacuum;
+use std::time::Duration;
+
+const PATIENCE: Duration = Duration::from_secs(60);
+
+/// How far the work is; `None` once it is done. Before the first start the table is missing.
+async fn position(remains: &mut Remains) -> Option<i64> {
+    let sql = "SELECT position FROM upkeep WHERE name = 'overwrite_unused'";
+    sqlx::query_scalar(sql).fetch_optional(&mut remains.connection).await.unwrap_or(Some(0))
+}
+
+async fn wait_until(remains: &mut Remains, is_there: impl Fn(Option<i64>) -> bool) -> Option<i64> {
+    let mut rounds = tokio::time::interval(Duration::from_millis(5));
+    let there = async {
+        loop {
+            let position = position(remains).await;
+            if is_there(position) {
+                return position;
+            }
+            rounds.tick().await;
+        }
+    };
+    tokio::time::timeout(PATIENCE, there).await.expect("it gets there within a minute")
+}
+
+#[tokio::test]
+async fn a_killed_process_goes_on_where_it_was() {
+    let place = Place::new();
+    let file = place.path().join("cp.db");
+    let mut remains = Remains::plant(file, 512, SqliteAutoVacuum::None, 300).await;
+    let rows = remains.rows().await;
+
+    for _ in 0..2 {
+        let before = position(&mut remains).await;
+        let program = Program::spawn(place.command(&["serve"]));
+        let killed = wait_until(&mut remains, |now| now > before || now.is_none()).await;
+        program.signal("-KILL");
+        program.end();
+        assert!(killed.is_some(), "it was done before it could be killed");
+    }
+    assert_ne!(remains.places().await.len(), 0);
+
+    let program = place.serve(&[]);
+    wait_until(&mut remains, |now| now.is_none()).await;
+    program.signal("-TERM");
+    assert_eq!(program.end().0, Some(0));
+    assert_eq!(remains.places().await.len(), 0, "{:?}", remains.places().await);
+    assert_eq!(remains.text("PRAGMA integrity_check").await, "ok");
+    assert!(remains.rows().await == rows, "rows have changed");
+}

@@ -1,0 +1,62 @@
+//! The packaged `control-plane.toml`, in which every key stands commented with its default.
+
+use hyperverge_control_plane::settings::Settings;
+use hyperverge_protocol::settings::layered;
+use serde_json::Value;
+
+const SHIPPED: &str = include_str!("../../../packaging/config/control-plane.toml");
+/// The file of the released version. Installations have it, with changes of their own.
+const RELEASED: &str = include_str!("../../../testing/scenarios/released/control-plane.toml");
+const FORMAT_2: &str =
+    include_str!("../../../testing/scenarios/released/format-2/control-plane.toml");
+
+/// The file with each `#key = value` set; prose has a blank after its `#`.
+fn with_every_key_set(file: &str) -> String {
+    file.lines().map(|line| uncommented(line).unwrap_or(line)).collect::<Vec<_>>().join("\n")
+}
+
+fn uncommented(line: &str) -> Option<&str> {
+    line.strip_prefix('#').filter(|rest| rest.starts_with(|c: char| c.is_ascii_lowercase()))
+}
+
+#[test]
+fn as_shipped_it_changes_nothing() {
+    assert_eq!(layered::<Settings>(Some(SHIPPED), &[]), Ok(Settings::default()));
+}
+
+#[test]
+fn each_commented_key_is_known_and_shows_its_default() {
+    assert_eq!(
+        layered::<Settings>(Some(&with_every_key_set(SHIPPED)), &[]),
+        Ok(Settings::default())
+    );
+}
+
+#[test]
+fn each_released_key_is_known_and_has_the_same_default() {
+    assert_eq!(
+        layered::<Settings>(Some(&with_every_key_set(FORMAT_2)), &[]),
+        Ok(Settings::default())
+    );
+    let mut released = layered::<Settings>(Some(&with_every_key_set(RELEASED)), &[]).unwrap();
+    // Results take a sixtieth of the space, so more of them are kept.
+    assert_eq!(released.retention.results_days, 30);
+    released.retention = Settings::default().retention;
+    assert_eq!(released, Settings::default());
+}
+
+#[test]
+fn no_key_is_missing() {
+    let Ok(Value::Object(sections)) = serde_json::to_value(Settings::default()) else {
+        panic!("settings are a table of sections");
+    };
+    let text = with_every_key_set(SHIPPED);
+    for (section, keys) in &sections {
+        let from =
+            text.find(&format!("\n[{section}]\n")).unwrap_or_else(|| panic!("no [{section}]"));
+        let part = text[from + 2..].split("\n[").next().unwrap_or_default();
+        for key in keys.as_object().into_iter().flat_map(|keys| keys.keys()) {
+            assert!(part.contains(&format!("\n{key} = ")), "no `{key}` in [{section}]");
+        }
+    }
+}

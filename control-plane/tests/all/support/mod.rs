@@ -1,0 +1,9 @@
+//! What the tests of several folders share.
+
+pub(crate) mod app;
+pub(crate) mod back_ends;
+pub(crate) mod fixture;
+pub(crate) mod python;
+pub(crate) mod receiver;
+pub(crate) mod remains;
+pub(crate) mod scene;

@@ -1,0 +1,19 @@
+//! The reconcilers, on real databases: what they read, what they write, and that
+//! a second round finds nothing left to do.
+
+mod ability;
+mod bursts;
+mod causes;
+mod channels;
+mod compaction;
+mod correlator;
+mod liveness;
+mod one_change;
+mod planner;
+mod quiet;
+mod replay;
+mod restored;
+mod retention;
+mod told;
+mod upgraded;
+mod vantage;
