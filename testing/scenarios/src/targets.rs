@@ -46,6 +46,8 @@ pub fn replying(ip: IpAddr, reply: fn(&str) -> String) -> Result<SocketAddr> {
 fn answer_once(mut stream: TcpStream, reply: fn(&str) -> String) -> std::io::Result<()> {
     /// After a pause this long the request is complete.
     const PAUSE: Duration = Duration::from_millis(100);
+    // A busy client may pause for longer before its first byte.
+    stream.peek(&mut [0])?;
     stream.set_read_timeout(Some(PAUSE))?;
     let (mut request, mut buffer) = (Vec::new(), [0; 4_096]);
     while let Ok(length @ 1..) = stream.read(&mut buffer) {
