@@ -95,6 +95,11 @@ async fn random_bytes_end_a_connection_and_nothing_else() {
 async fn when_many_are_under_way_a_client_proves_its_address_and_gets_in() {
     let site = Site::start().await;
     let agent = site.enrolled_agent("eu-west").await;
+    // On a slow machine, the first silent connections would time out before the last ones arrive. A
+    // paused clock stands still while a blocking task runs.
+    let (_clock_stands, test_ends) = std::sync::mpsc::channel::<()>();
+    tokio::task::spawn_blocking(move || test_ends.recv());
+    tokio::time::pause();
     let mut silent = Vec::new();
     let handshakes = &site.shared.metrics.link_handshakes_total;
     while handshakes.with_label_values(&["retry"]).get() == 0 {

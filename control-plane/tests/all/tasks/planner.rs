@@ -104,7 +104,7 @@ async fn many_monitors_travel_in_parts_and_a_deleted_one_leaves() {
 }
 
 #[tokio::test]
-async fn what_an_agent_at_fault_saw_is_not_left_to_its_successor() {
+async fn successor_ignores_state_of_distrusted_agent() {
     on_both(async |store| {
         let fixture = Fixture::new(store).await;
         let monitor = fixture.monitor("checkout").await;
