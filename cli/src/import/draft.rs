@@ -3,7 +3,7 @@
 use hyperverge_protocol::duration::{self, Span};
 use hyperverge_protocol::monitor::{Kind, MonitorSpec, StatusRange};
 use serde::Deserialize;
-use serde_json::json;
+use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
 pub(super) const ANY_STATUS: StatusRange = StatusRange { first: 100, last: 599 };
@@ -15,6 +15,10 @@ pub(super) struct Draft {
     pub(super) spec: MonitorSpec,
     /// What could not be converted.
     pub(super) left_out: Vec<String>,
+    /// Differences that many monitors share. The report names each once.
+    pub(super) notes: Vec<&'static str>,
+    /// Whether `${NAME}` in its texts is a variable. Otherwise the file escapes it.
+    pub(super) has_variables: bool,
     /// Fields that the file gets as `${NAME}`, although their type is not text.
     pub(super) variables: BTreeMap<&'static str, String>,
 }
@@ -34,24 +38,56 @@ fn variable<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<String,
 
 /// Whether `apply` puts an environment variable into the text.
 pub(super) fn has_variable(text: &str) -> bool {
-    text.contains("${")
+    text.match_indices("${").any(|(at, _)| !text[..at].ends_with('$'))
+}
+
+/// Visits the texts into which `apply` puts variables: all but the keys.
+pub(super) fn each_text(value: &mut Value, visit: &mut impl FnMut(&mut String)) {
+    match value {
+        Value::String(text) => visit(text),
+        Value::Array(items) => items.iter_mut().for_each(|item| each_text(item, visit)),
+        Value::Object(fields) => fields.values_mut().for_each(|field| each_text(field, visit)),
+        Value::Null | Value::Bool(_) | Value::Number(_) => {}
+    }
 }
 
 impl Draft {
     pub(super) fn new(kind: Kind, target: &str) -> Self {
         let least = json!({ "name": "monitor", "kind": kind, "target": target });
         let spec = serde_json::from_value(least).expect("all other fields have defaults");
-        Self { spec, left_out: Vec::new(), variables: BTreeMap::new() }
+        Self {
+            spec,
+            left_out: Vec::new(),
+            notes: Vec::new(),
+            has_variables: false,
+            variables: BTreeMap::new(),
+        }
     }
 
     pub(super) fn leave_out(&mut self, what: impl Into<String>) {
         self.left_out.push(what.into());
     }
 
-    /// Leaves out something without which the check may fail for a healthy target.
+    /// Leaves out something without which the check would give wrong results.
     pub(super) fn pause(&mut self, what: &str) {
         self.spec.enabled = false;
         self.leave_out(format!("{what}. The monitor is paused"));
+    }
+
+    /// For a `dns` check of a program that accepts an answer without records.
+    pub(super) fn note_empty_answer(&mut self) {
+        let rcode = &self.spec.expect.rcode;
+        if rcode.is_empty() || rcode.iter().any(|code| code.eq_ignore_ascii_case("NOERROR")) {
+            self.notes.push("that NOERROR without a record is up: it is down for a `dns` check");
+        }
+    }
+
+    /// Adds a note if the body must not have some text, because a check reads only its beginning.
+    pub(super) fn note_body_limit(&mut self) {
+        let forbids = |source: &String| source.starts_with("!response.body");
+        if self.spec.expect.body_without.is_some() || self.spec.assert.iter().any(forbids) {
+            self.notes.push("the search for a forbidden text after the first 1 MiB of a body");
+        }
     }
 
     /// Sets interval and timeout. The formats read 0 as their default.

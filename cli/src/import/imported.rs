@@ -18,6 +18,8 @@ pub(super) struct Imported {
     /// What could not be converted: the name of its monitor or section, and what it is.
     pub(super) left_out: Vec<(String, String)>,
     names: BTreeSet<String>,
+    /// The notes that the report has already.
+    notes: BTreeSet<&'static str>,
 }
 
 impl Imported {
@@ -61,6 +63,12 @@ impl Imported {
         let draft = draft.and_then(|mut draft| valid::make(&mut draft).map(|()| draft));
         let mut draft = draft.map_err(|why| self.leave_out(title, why)).ok()?;
         draft.left_out.drain(..).for_each(|what| self.leave_out(title, what));
+        draft.note_body_limit();
+        for note in &draft.notes {
+            if self.notes.insert(note) {
+                self.leave_out(title, format!("{note}. This holds for all such monitors"));
+            }
+        }
         let name = unique(&slug(title), '-', &mut self.names);
         draft.spec.name.clone_from(&name);
         self.monitors.push(draft);

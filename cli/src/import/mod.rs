@@ -86,7 +86,7 @@ pub(crate) async fn run(command: Command) -> Result<()> {
 fn write(imported: &Imported, into: &Into) -> Result<()> {
     let monitors = imported.monitors.iter().map(|one| (one.spec.name.clone(), resource::of(one)));
     let pages = imported.pages.iter();
-    let pages = pages.map(|page| (format!("status-page-{}", page.name), serde_json::json!(page)));
+    let pages = pages.map(|page| (format!("status-page-{}", page.name), resource::of_page(page)));
     for (name, resource) in monitors.chain(pages) {
         let text = yaml(&resource);
         let Some(folder) = &into.into else {

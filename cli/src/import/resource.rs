@@ -1,6 +1,6 @@
 //! The form of monitors and status pages in the files for `apply`.
 
-use super::draft::Draft;
+use super::draft::{Draft, each_text};
 use hyperverge_protocol::monitor::MonitorSpec;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -32,6 +32,9 @@ pub(super) struct Part {
 pub(super) fn of(monitor: &Draft) -> Value {
     let mut resource = json!(monitor.spec);
     remove_defaults(&mut resource, "", &monitor.spec);
+    if !monitor.has_variables {
+        escape(&mut resource);
+    }
     // In a file, `kind` is the kind of the resource.
     if let Some(kind) = resource.get("kind").cloned() {
         resource["type"] = kind;
@@ -41,6 +44,17 @@ pub(super) fn of(monitor: &Draft) -> Value {
         resource[field] = json!(text);
     }
     resource
+}
+
+pub(super) fn of_page(page: &StatusPage) -> Value {
+    let mut resource = json!(page);
+    escape(&mut resource);
+    resource
+}
+
+/// Keeps `apply` from reading plain text as a variable.
+fn escape(resource: &mut Value) {
+    each_text(resource, &mut |text| *text = text.replace("${", "$${"));
 }
 
 /// Removes each field of the object at `pointer` without which `resource` still reads as `spec`.

@@ -6,14 +6,14 @@ use serde_json::{Value, json};
 use sqlx::sqlite::SqliteConnectOptions;
 use sqlx::{Connection, SqliteConnection};
 
-fn yaml(text: &str) -> Value {
+pub(super) fn yaml(text: &str) -> Value {
     let options = serde_saphyr::options! { strict_booleans: true };
     serde_saphyr::from_str_with_options(text, options).expect("YAML")
 }
 
 /// Compares the written monitors, and the lines of the report.
 #[track_caller]
-fn assert_gives(imported: &Imported, monitors: &str, report: &[&str]) {
+pub(super) fn assert_gives(imported: &Imported, monitors: &str, report: &[&str]) {
     let lines = imported.left_out.iter().map(|(whose, what)| format!("{whose}: {what}"));
     assert_eq!(lines.collect::<Vec<_>>(), report);
     let mut expected: Vec<Value> = serde_json::from_value(yaml(monitors)).expect("a list");
@@ -210,10 +210,10 @@ scrape_configs:
 "#;
     let report = [
         "module hops: `icmp.ttl` must be a whole number from 0 to 255",
-        "hops: the whole job: the module `hops` is missing or unreadable",
+        "hops a.example: the whole monitor: the module `hops` is missing or unreadable",
         "web: the option `dns_sd_configs`",
-        "module post: the option `http.fail_if_ssl`",
         "web: the option `relabel_configs[1]`",
+        "module post: the option `http.fail_if_ssl`",
     ];
     assert_gives(&blackbox::convert(&yaml(modules), &yaml(prometheus)), monitors, &report);
 }
@@ -247,6 +247,7 @@ monitorList:
         "rpc: its call of `Cart.list`: a `grpc` check asks the health service instead. The monitor is paused",
         "page: its headers, which are not a JSON object of texts",
         "Job: its address for reports: the page of the new monitor shows another one",
+        "Job: its retries: `heartbeat.grace` says how late a report may be",
     ];
     assert_gives(&uptime_kuma::convert(&yaml(file)), monitors, &report);
 }

@@ -29,7 +29,7 @@ pub(super) fn make(draft: &mut Draft) -> Result<(), String> {
 }
 
 fn lower_to_limits(draft: &mut Draft) {
-    let Draft { spec, left_out, variables } = draft;
+    let Draft { spec, left_out, variables, .. } = draft;
     lower(&mut spec.interval, Span(limits::INTERVAL_MAX), "interval", left_out);
     lower(&mut spec.http.redirects, limits::REDIRECTS, "http.redirects", left_out);
     lower(&mut spec.policy.fail_after, limits::STREAK_MAX, "policy.fail_after", left_out);
@@ -58,7 +58,7 @@ fn lower<T: Ord + std::fmt::Display>(
 
 /// Removes labels and assertions. A problem would not always name them, to keep secrets.
 fn remove_invalid_lists(draft: &mut Draft) {
-    let Draft { spec, left_out, .. } = draft;
+    let Draft { spec, left_out, has_variables, .. } = draft;
     let fits = |text: &str| {
         (1..=limits::NAME_BYTES).contains(&text.len()) && !text.contains(char::is_control)
     };
@@ -68,7 +68,7 @@ fn remove_invalid_lists(draft: &mut Draft) {
     }
     spec.assert.retain(|source| {
         let rule = match Expression::parse(source, spec.kind) {
-            _ if has_variable(source) => None,
+            _ if *has_variables && has_variable(source) => None,
             Ok(expression) => expression.pointless().map(|rule| rule.to_string()),
             Err(rule) => Some(rule.to_string()),
         };
@@ -113,5 +113,5 @@ fn waits_for_variable(draft: &Draft, field: &str) -> bool {
     let text = spec.pointer(&pointer).and_then(|value| value.as_str());
     // These rules are about the header's name or the method, and hold for every value.
     let is_about_value = !field.starts_with("http.headers.") && field != "http.body";
-    is_about_value && text.is_some_and(has_variable)
+    draft.has_variables && is_about_value && text.is_some_and(has_variable)
 }

@@ -9,6 +9,8 @@ use serde::Deserialize;
 
 /// Characters with a meaning in a regular expression.
 const SPECIAL: &str = r"\.+*?()|[]{}^$";
+/// Matches any bytes with a line feed among them.
+const LATER_LINE: &str = r"(?s-u:.*\n.*)";
 
 /// One step of the exporter. It can wait for a text, and then send one.
 #[derive(Default, Deserialize)]
@@ -24,9 +26,16 @@ pub(super) fn steps(dialogue: &[Exchange]) -> Result<Vec<Step>, String> {
     let mut steps = Vec::new();
     for exchange in dialogue {
         if let Some(pattern) = &exchange.expect {
-            // The exporter matches line by line.
+            // The exporter matches line by line, and each match uses up its line. A check searches
+            // all that came since it last sent, so patterns in a row become one.
             let by_line = if pattern.contains(['^', '$']) { "(?mR)" } else { "" };
-            steps.push(Step::ExpectRegex(format!("{by_line}{pattern}")));
+            let pattern = format!("{by_line}{pattern}");
+            match steps.last_mut() {
+                Some(Step::ExpectRegex(last)) => {
+                    *last = format!("(?:{last}){LATER_LINE}(?:{pattern})")
+                }
+                _ => steps.push(Step::ExpectRegex(pattern)),
+            }
         }
         if let Some(text) = &exchange.expect_bytes {
             steps.push(in_hex(text)?.map_or_else(|| Step::Expect(text.clone()), Step::ExpectHex));

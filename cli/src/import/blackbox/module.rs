@@ -159,6 +159,7 @@ impl Dns {
         spec.dns.record = self.query_type;
         spec.dns.transport = self.transport_protocol;
         spec.expect.rcode.clone_from(&self.valid_rcodes);
+        draft.note_empty_answer();
         draft
     }
 }

@@ -1,31 +1,66 @@
 //! Converts conditions of Gatus, such as `[STATUS] == 200`, to fields and assertions.
 
-use super::assertion;
-use crate::import::draft::{ANY_STATUS, Draft};
+use super::assertion::{self, truth};
+use super::pattern::{argument, choices, contained, regex};
+use crate::import::draft::{ANY_STATUS, Draft, has_variable};
 use hyperverge_protocol::duration::Span;
-use hyperverge_protocol::monitor::{Kind, StatusRange};
+use hyperverge_protocol::expression::Expression;
+use hyperverge_protocol::monitor::{Kind, RecordType, StatusRange};
+use hyperverge_protocol::pattern::Pattern;
 
 const DAY_MS: u64 = 86_400_000;
+const PLACEHOLDERS: [&str; 8] = [
+    "[BODY]",
+    "[CERTIFICATE_EXPIRATION]",
+    "[CONNECTED]",
+    "[DNS_RCODE]",
+    "[DOMAIN_EXPIRATION]",
+    "[IP]",
+    "[RESPONSE_TIME]",
+    "[STATUS]",
+];
+/// The signs in the order in which Gatus looks for them, each with its mirror image.
+const SIGNS: [(&str, &str); 6] =
+    [("==", "=="), ("!=", "!="), ("<=", ">="), (">=", "<="), (">", "<"), ("<", ">")];
 
-/// Adds a condition to a monitor, or to its report.
-pub(super) fn add(condition: &str, draft: &mut Draft) {
-    if convert(condition, draft).is_none() {
-        let is_domain = condition.to_uppercase().contains("[DOMAIN_EXPIRATION]");
-        let advice = if is_domain { ": create a `domain` monitor" } else { "" };
-        draft.leave_out(format!("the condition `{condition}`{advice}"));
+/// Adds each condition to a monitor, or to its report.
+pub(super) fn add_all(conditions: &[String], draft: &mut Draft) {
+    let kind = draft.spec.kind;
+    // A check of another kind also fails after it has connected, which `invert` would accept.
+    if matches!(kind, Kind::Tcp | Kind::Icmp)
+        && let [only] = conditions
+        && let Some((left, sign, right)) = parts(only)
+        && (left.as_str(), truth(sign, right)) == ("[CONNECTED]", Some(false))
+    {
+        draft.spec.invert = true;
+        return;
+    }
+    let lost: Vec<_> = conditions.iter().filter(|one| convert(one, draft).is_none()).collect();
+    for condition in &lost {
+        let names = |placeholder| condition.to_uppercase().contains(placeholder);
+        let advice = if names("[DOMAIN_EXPIRATION]") { ": create a `domain` monitor" } else { "" };
+        let what = format!("the condition `{condition}`{advice}");
+        // Without one of these, the check would accept what Gatus refuses in the first place.
+        let is_basic = ["[CONNECTED]", "[DNS_RCODE]", "[STATUS]"].into_iter().any(names);
+        if is_basic || lost.len() == conditions.len() {
+            draft.pause(&what);
+        } else {
+            draft.leave_out(what);
+        }
+    }
+    if kind == Kind::Dns && !conditions.iter().any(|one| one.to_uppercase().contains("[BODY]")) {
+        draft.note_empty_answer();
     }
 }
 
 fn convert(condition: &str, draft: &mut Draft) -> Option<()> {
     let (left, sign, right) = parts(condition)?;
-    // Gatus ignores the case of `[STATUS]`, but not the case of a path after `[BODY]`.
-    let name_ends = left.find(']').unwrap_or(0);
-    let left = format!("{}{}", placeholder(&left[..name_ends]), &left[name_ends..]);
     let spec = &mut draft.spec;
     let expect = &mut spec.expect;
     match (spec.kind, left.as_str(), sign, right) {
         // Every check of the kind tests this.
         (_, "[CONNECTED]", "==", "true")
+        | (_, "[CONNECTED]", "!=", "false")
         | (Kind::Grpc, "[BODY].status", "==", "SERVING")
         | (Kind::Dns, "[BODY]", "==", "pat(*.*.*.*)") => {}
         (_, "[RESPONSE_TIME]", "<" | "<=", _) => {
@@ -38,99 +73,93 @@ fn convert(condition: &str, draft: &mut Draft) -> Option<()> {
             expect.certificate_days = expect.certificate_days.max(Some(days));
         }
         (Kind::Dns, "[DNS_RCODE]", "==", _) if expect.rcode.is_empty() => {
-            expect.rcode = choices(right).map(str::to_owned).collect();
+            expect.rcode = choices(right).into_iter().map(str::to_owned).collect();
         }
-        (Kind::Dns, "[BODY]", "==", _) if !right.ends_with(')') => {
-            expect.answers.push(right.to_owned());
-        }
+        (Kind::Dns, "[BODY]", "==", _) if !right.ends_with(')') => expect_record(right, draft)?,
         (Kind::Websocket, "[BODY]", "==", _) if spec.websocket.expect.is_none() => {
             spec.websocket.expect = Some(contained(right)?.to_owned());
         }
         (Kind::Udp, "[BODY]", "==", _) if spec.udp.expect.is_none() => {
             spec.udp.expect = Some(contained(right)?.to_owned());
         }
-        (Kind::Http, "[STATUS]", ..) => draft.narrow_status(&statuses(sign, right)?),
+        (Kind::Http, "[STATUS]", ..) if !has_variable(right) => {
+            draft.narrow_status(&statuses(sign, right)?);
+        }
         (Kind::Http, "[BODY]", "==" | "!=", _) if contained(right).is_some() => {
             draft.expect_text(contained(right)?, sign == "==");
         }
-        (Kind::Http, ..) => spec.assert.push(assertion::of(&left, sign, right)?),
+        (Kind::Http, ..) => {
+            let is_valid = |source: &String| Expression::parse(source, Kind::Http).is_ok();
+            spec.assert.push(assertion::of(&left, sign, right).filter(is_valid)?);
+        }
         _ => return None,
     }
     Some(())
 }
 
-/// Writes the placeholder in upper case: `len([body` becomes `len([BODY`.
-fn placeholder(text: &str) -> String {
-    match text.split_once('[') {
-        Some((function, name)) => format!("{function}[{}", name.to_uppercase()),
-        None => text.to_owned(),
+/// The side with the placeholder, the sign, and the other side, which has none.
+fn parts(condition: &str) -> Option<(String, &'static str, &str)> {
+    let ((left, right), (sign, mirrored)) = SIGNS
+        .into_iter()
+        .find_map(|signs| Some((condition.split_once(&format!(" {} ", signs.0))?, signs)))?;
+    match (placeholder(left.trim()), placeholder(right.trim())) {
+        (Some(left), None) => Some((left, sign, right.trim())),
+        (None, Some(right)) => Some((right, mirrored, left.trim())),
+        _ => None,
     }
 }
 
-fn parts(condition: &str) -> Option<(&str, &str, &str)> {
-    let signs = ["==", "!=", "<=", ">=", "<", ">"];
-    let (at, sign) = signs
-        .iter()
-        .filter_map(|sign| Some((condition.find(&format!(" {sign} "))? + 1, *sign)))
-        .min()?;
-    Some((condition[..at].trim(), sign, condition[at + sign.len()..].trim()))
+/// Writes the placeholder of a side in upper case, but not its path: `len([body].a)` becomes
+/// `len([BODY].a)`. `None` if the side has none.
+fn placeholder(side: &str) -> Option<String> {
+    let inner = argument("len", side).or_else(|| argument("has", side)).unwrap_or(side);
+    let name = &inner[..=inner.find(']')?];
+    let known = PLACEHOLDERS.into_iter().find(|known| known.eq_ignore_ascii_case(name))?;
+    Some(side.replacen(name, known, 1))
 }
 
-/// The values of `any(a, b)`, or the one value.
-fn choices(text: &str) -> impl Iterator<Item = &str> {
-    let list = text.strip_prefix("any(").and_then(|list| list.strip_suffix(')'));
-    list.unwrap_or(text).split(',').map(str::trim)
-}
-
-/// The text of `pat(*text*)`, if it has no further `*`.
-fn contained(pattern: &str) -> Option<&str> {
-    let text = pattern.strip_prefix("pat(*")?.strip_suffix("*)")?;
-    (!text.is_empty() && !text.contains('*')).then_some(text)
-}
-
-fn statuses(sign: &str, right: &str) -> Option<Vec<StatusRange>> {
-    if sign == "==" {
-        return choices(right).map(|one| one.parse().ok()).collect();
-    }
-    let number: u16 = right.parse().ok()?;
-    let range = match sign {
-        "<" => StatusRange { last: number.checked_sub(1)?, ..ANY_STATUS },
-        "<=" => StatusRange { last: number, ..ANY_STATUS },
-        ">" => StatusRange { first: number.checked_add(1)?, ..ANY_STATUS },
-        ">=" => StatusRange { first: number, ..ANY_STATUS },
+/// Gatus judges the last record of an answer, or all TXT records together. A check ignores their
+/// order, so it accepts no other record.
+fn expect_record(data: &str, draft: &mut Draft) -> Option<()> {
+    match draft.spec.dns.record {
+        RecordType::Cname | RecordType::Txt => {}
+        RecordType::A | RecordType::Aaaa | RecordType::Ns | RecordType::Ptr => draft.leave_out(
+            "that only the last record counts: list all records of the name in `expect.answers`",
+        ),
+        // Gatus sees only a part of such a record.
         _ => return None,
-    };
-    Some(vec![range])
+    }
+    draft.spec.expect.answers.push(data.to_owned());
+    draft.spec.expect.answers_only = true;
+    Some(())
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use serde_json::json;
-
-    #[test]
-    fn conditions_of_the_manual_keep_their_meaning() {
-        for (condition, field, value) in [
-            ("[STATUS] == 200", "/expect/status", json!(["200"])),
-            ("[status] < 300", "/expect/status", json!(["100-299"])),
-            ("[STATUS] == any(200, 429)", "/expect/status", json!(["200", "429"])),
-            ("[RESPONSE_TIME] < 500", "/expect/latency", json!("500ms")),
-            ("[CERTIFICATE_EXPIRATION] > 48h", "/expect/certificate_days", json!(2)),
-            ("[BODY] == pat(*ok*)", "/expect/body", json!("ok")),
-            ("[BODY].status == UP", "/assert/0", json!("response.json().status == \"UP\"")),
-            ("len([body].Data) > 0", "/assert/0", json!("size(response.json().Data) > 0")),
-            ("has([BODY].errors) == false", "/assert/0", json!("!has(response.json().errors)")),
-            ("[BODY].id == any(1, b)", "/assert/0", json!("(response.json().id in [1, \"b\"])")),
-            (
-                "[BODY].name != pat(a.*)",
-                "/assert/0",
-                json!("!response.json().name.matches(\"(?s)^a\\\\..*$\")"),
-            ),
-        ] {
-            let mut draft = Draft::new(Kind::Http, "https://a.example");
-            draft.spec.expect.status = vec![ANY_STATUS];
-            add(condition, &mut draft);
-            assert_eq!(json!(draft.spec).pointer(field), Some(&value), "{condition}");
+/// The statuses for which a comparison is true.
+fn statuses(sign: &str, right: &str) -> Option<Vec<StatusRange>> {
+    let (mut pattern, mut numbers) = (None, Vec::<u16>::new());
+    match argument("pat", right) {
+        Some(text) => pattern = Some(Pattern::parse(&regex(text)?).ok()?),
+        None => numbers = choices(right).iter().map(|it| it.parse().ok()).collect::<Option<_>>()?,
+    }
+    let is_equal = |status: u16| match &pattern {
+        Some(pattern) => pattern.is_match(status.to_string().as_bytes()) == Ok(true),
+        None => numbers.contains(&status),
+    };
+    let mut ranges: Vec<StatusRange> = Vec::new();
+    for status in ANY_STATUS.first..=ANY_STATUS.last {
+        let holds = match (sign, numbers.as_slice()) {
+            ("==" | "!=", _) => is_equal(status) == (sign == "=="),
+            ("<", [limit]) => status < *limit,
+            ("<=", [limit]) => status <= *limit,
+            (">", [limit]) => status > *limit,
+            (">=", [limit]) => status >= *limit,
+            _ => return None,
+        };
+        match ranges.last_mut() {
+            _ if !holds => {}
+            Some(range) if range.last + 1 == status => range.last = status,
+            _ => ranges.push(StatusRange { first: status, last: status }),
         }
     }
+    Some(ranges)
 }

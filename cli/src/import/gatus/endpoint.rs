@@ -12,6 +12,7 @@ use std::mem::take;
 #[derive(Default, Deserialize)]
 #[serde(default, rename_all = "kebab-case")]
 pub(super) struct Endpoint {
+    name: String,
     group: Option<String>,
     enabled: Option<bool>,
     url: String,
@@ -24,7 +25,7 @@ pub(super) struct Endpoint {
     conditions: Vec<String>,
     dns: Option<Dns>,
     client: Client,
-    ssh: Option<Value>,
+    ssh: BTreeMap<String, String>,
     alerts: Option<Value>,
     maintenance_windows: Option<Value>,
 }
@@ -47,7 +48,12 @@ struct Client {
 }
 
 pub(super) fn convert(mut endpoint: Endpoint) -> Result<Draft, String> {
+    let unknown = fill_body(&mut endpoint);
     let mut draft = check(&mut endpoint)?;
+    draft.has_variables = true;
+    for begin in unknown {
+        draft.leave_out(format!("the value of `{begin}…` in its body: a check sends the name"));
+    }
     draft.set_periods(endpoint.interval, endpoint.client.timeout);
     if endpoint.client.insecure {
         draft.skip_verification();
@@ -61,12 +67,15 @@ pub(super) fn convert(mut endpoint: Endpoint) -> Result<Draft, String> {
         "ip6" => Family::Ipv6,
         _ => Family::Any,
     };
-    for one in &endpoint.conditions {
-        condition::add(one, &mut draft);
+    let has_login = endpoint.ssh.values().any(|value| !value.is_empty());
+    if spec.kind == Kind::Ssh && !has_login {
+        // Without a login, this status only says that the server has greeted.
+        endpoint.conditions.retain(|one| !one.trim().eq_ignore_ascii_case("[STATUS] == 0"));
     }
+    condition::add_all(&endpoint.conditions, &mut draft);
     for (is_left, what) in [
         (endpoint.body.is_some(), "the option `body`"),
-        (endpoint.ssh.is_some(), "its login"),
+        (has_login, "its login"),
         (endpoint.alerts.is_some(), "its alerts: name channels in `notify`, or create a route"),
         (endpoint.maintenance_windows.is_some(), "its maintenance windows"),
     ] {
@@ -75,6 +84,16 @@ pub(super) fn convert(mut endpoint: Endpoint) -> Result<Draft, String> {
         }
     }
     Ok(draft)
+}
+
+/// Fills the placeholders of the body. Returns those whose value changes with each check.
+fn fill_body(endpoint: &mut Endpoint) -> Vec<&'static str> {
+    let Some(body) = &mut endpoint.body else { return Vec::new() };
+    *body = body
+        .replace("[ENDPOINT_NAME]", &endpoint.name)
+        .replace("[ENDPOINT_GROUP]", endpoint.group.as_deref().unwrap_or_default())
+        .replace("[ENDPOINT_URL]", &endpoint.url);
+    ["[RANDOM_STRING_", "[LOCAL_ADDRESS"].into_iter().filter(|name| body.contains(name)).collect()
 }
 
 /// Converts what depends on the kind of check. Takes the body if that kind can send it.

@@ -3,6 +3,10 @@
 mod assertion;
 mod condition;
 mod endpoint;
+mod pattern;
+#[cfg(test)]
+mod tests;
+mod variables;
 
 use super::imported::{Imported, title};
 use super::loose;
@@ -37,9 +41,12 @@ pub(super) fn convert(file: &Value) -> Imported {
     let mut imported = Imported::default();
     let read = imported.read("the file", file, |key, _| SERVER.contains(&key));
     let configuration: Configuration = read.unwrap_or_default();
-    for entry in &configuration.endpoints {
-        let title = format!("{} {}", title(entry, "group", ""), title(entry, "name", "monitor"));
-        imported.add_entry(title.trim(), entry, is_neutral, endpoint::convert);
+    for mut entry in configuration.endpoints {
+        let title = format!("{} {}", title(&entry, "group", ""), title(&entry, "name", "monitor"));
+        match variables::rewrite(&mut entry) {
+            Ok(()) => drop(imported.add_entry(title.trim(), &entry, is_neutral, endpoint::convert)),
+            Err(why) => imported.leave_out(title.trim(), why),
+        }
     }
     for (part, section, advice) in [
         (
@@ -60,5 +67,5 @@ pub(super) fn convert(file: &Value) -> Imported {
 
 /// For the keys of an endpoint. `ui` says what Gatus's dashboard shows.
 fn is_neutral(key: &str, value: &Value) -> bool {
-    ["name", "ui"].contains(&key) || (key == "store-cookies" && loose::plain(value) == Some(false))
+    key == "ui" || (key == "store-cookies" && loose::plain(value) == Some(false))
 }

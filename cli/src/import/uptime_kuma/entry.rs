@@ -41,6 +41,12 @@ pub(super) struct Entry {
     pub(super) basic_auth_user: String,
     pub(super) basic_auth_pass: String,
     pub(super) bearer_token: String,
+    #[serde(alias = "tlsCa")]
+    pub(super) tls_ca: Option<String>,
+    #[serde(alias = "tlsCert")]
+    pub(super) tls_cert: Option<String>,
+    #[serde(alias = "tlsKey")]
+    pub(super) tls_key: Option<String>,
     #[serde(alias = "proxyId")]
     pub(super) proxy_id: Option<String>,
     #[serde(alias = "accepted_statuscodes")]
@@ -110,7 +116,14 @@ const DEFAULTS: [(&str, &str); 11] = [
     ("saveerrorresponse", "1"),
 ];
 
-pub(super) fn with_json_parsed(mut entry: Value) -> Value {
+/// Parses the fields that hold JSON, and adds what older versions lack.
+pub(super) fn normalised(mut entry: Value) -> Value {
+    // Versions before the choice of a method have only the user. Later, null means no sign-in.
+    if let Some(fields) = entry.as_object_mut()
+        && !fields.contains_key("authMethod")
+    {
+        fields.entry("auth_method").or_insert_with(|| "basic".into());
+    }
     for key in JSON {
         if let Some(value) = entry.get_mut(key)
             && let Some(parsed) = value.as_str().and_then(|text| serde_json::from_str(text).ok())

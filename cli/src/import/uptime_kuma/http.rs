@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 /// Uptime Kuma's default, which becomes the default here.
 const USUAL_REDIRECTS: u32 = 10;
 /// Uptime Kuma warns 21, 14 and 7 days before a certificate expires.
-const CERTIFICATE_DAYS: u32 = 21;
+pub(super) const CERTIFICATE_DAYS: u32 = 21;
 
 /// `word` is the monitor's type.
 pub(super) fn convert(entry: &Entry, word: &str) -> Result<Draft, String> {
@@ -34,9 +34,13 @@ pub(super) fn convert(entry: &Entry, word: &str) -> Result<Draft, String> {
         spec.warn.certificate_days = Some(CERTIFICATE_DAYS);
     }
     let has_type = spec.http.headers.keys().any(|name| name.eq_ignore_ascii_case("content-type"));
-    if entry.body.is_some() && !has_type {
-        let encoding = entry.http_body_encoding.as_deref().unwrap_or("json");
-        draft.leave_out(format!("the type of its body, {encoding}: set the header `Content-Type`"));
+    if entry.body.as_ref().is_some_and(|body| !body.trim().is_empty()) && !has_type {
+        let media_type = match entry.http_body_encoding.as_deref() {
+            Some("form") => "application/x-www-form-urlencoded",
+            Some("xml") => "text/xml; charset=utf-8",
+            _ => "application/json",
+        };
+        spec.http.headers.insert("Content-Type".to_owned(), media_type.to_owned());
     }
     match word {
         // A monitor keeps its keyword when its type changes, but no longer looks for it.
@@ -85,9 +89,15 @@ fn auth(entry: &Entry, draft: &mut Draft) -> Option<Auth> {
         "bearer" if !entry.bearer_token.is_empty() => {
             Some(Auth::Bearer(entry.bearer_token.clone()))
         }
-        // Versions before the choice of a method have only the user.
-        "" | "basic" if !username.is_empty() => Some(Auth::Basic(Basic { username, password })),
+        "basic" if !username.is_empty() => Some(Auth::Basic(Basic { username, password })),
         "" | "basic" | "bearer" | "null" => None,
+        "mtls" if draft.spec.target.starts_with("https:") => {
+            let tls = &mut draft.spec.tls;
+            tls.ca.clone_from(&entry.tls_ca);
+            tls.certificate.clone_from(&entry.tls_cert);
+            tls.key.clone_from(&entry.tls_key);
+            None
+        }
         other => {
             draft.leave_out(format!("its sign-in by `{other}`"));
             None

@@ -5,9 +5,12 @@ mod database;
 mod entry;
 mod http;
 mod monitor;
+#[cfg(test)]
+mod tests;
 
 use super::file::document;
 use super::imported::{Imported, slug, title, unique};
+use super::loose;
 use super::resource::{Group, Part, StatusPage};
 use anyhow::{Context, Result};
 use serde::Deserialize;
@@ -69,9 +72,17 @@ pub(super) fn convert(file: &Value) -> Imported {
         other => vec![other],
     };
     let mut names = Names::new();
-    for entry in entries.into_iter().map(entry::with_json_parsed) {
+    let paused = in_paused_groups(&entries);
+    for mut entry in entries.into_iter().map(entry::normalised) {
         let (id, title) = (title(&entry, "id", ""), title(&entry, "name", "monitor"));
+        let follows_group = paused.contains(&id) && !is_paused(&entry);
+        if follows_group {
+            entry["active"] = false.into();
+        }
         let name = imported.add_entry(&title, &entry, entry::is_neutral, monitor::convert);
+        if follows_group && name.is_some() {
+            imported.leave_out(&title, "its group, which is paused. The monitor is paused");
+        }
         names.extend(name.map(|name| (id, (title, name))));
     }
     for channel in &backup.notification_list {
@@ -82,6 +93,28 @@ pub(super) fn convert(file: &Value) -> Imported {
         imported.pages.extend(page.map(|page| status_page(page, &names)));
     }
     imported
+}
+
+fn is_paused(entry: &Value) -> bool {
+    loose::plain(&entry["active"]) == Some(false)
+}
+
+/// The ids of the entries below a paused group, at any depth.
+fn in_paused_groups(entries: &[Value]) -> BTreeSet<String> {
+    let mut children: BTreeMap<String, Vec<String>> = BTreeMap::new();
+    for entry in entries.iter().filter(|entry| !loose::is_empty(&entry["id"])) {
+        children.entry(title(entry, "parent", "")).or_default().push(title(entry, "id", ""));
+    }
+    children.remove("");
+    let paused = entries.iter().filter(|entry| is_paused(entry));
+    let mut open: Vec<String> = paused.map(|entry| title(entry, "id", "")).collect();
+    let mut found = BTreeSet::new();
+    while let Some(group) = open.pop() {
+        let below = children.remove(&group).unwrap_or_default();
+        found.extend(below.iter().cloned());
+        open.extend(below);
+    }
+    found
 }
 
 fn status_page(page: Page, names: &Names) -> StatusPage {

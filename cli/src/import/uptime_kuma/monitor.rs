@@ -6,16 +6,16 @@ use crate::import::draft::{Draft, host_and_port, unknown_type};
 use crate::import::imported::{slug, title};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::limits::{INTERVAL_MAX, TIMEOUT_MAX};
-use hyperverge_protocol::monitor::{Kind, Security};
+use hyperverge_protocol::monitor::{Kind, Security, StartTls};
 
 pub(super) fn convert(entry: Entry) -> Result<Draft, String> {
     let mut draft = match entry.r#type.trim().to_lowercase().as_str() {
         word @ ("http" | "keyword" | "json-query") => http::convert(&entry, word)?,
         "websocket-upgrade" => http::websocket(&entry),
         "grpc-keyword" => grpc(&entry),
-        "port" => Draft::new(Kind::Tcp, &host_and_port(&entry.hostname, entry.port)),
+        "port" => port(&entry),
         "ping" => Draft::new(Kind::Icmp, &entry.hostname),
-        "ntp" => on_usual_port(Kind::Ntp, 123, &entry),
+        "ntp" => ntp(&entry),
         "dns" => dns(&entry),
         "smtp" => smtp(&entry),
         "postgres" => connection::convert(Kind::Postgres, &entry)?,
@@ -41,9 +41,9 @@ pub(super) fn convert(entry: Entry) -> Result<Draft, String> {
         if let Some(retries) = entry.maxretries {
             spec.policy.fail_after = retries.saturating_add(1);
         }
-    }
-    if entry.maxretries > Some(0) && ![0.0, entry.interval].contains(&entry.retry_interval) {
-        draft.leave_out("its interval between retries");
+        if entry.maxretries > Some(0) && ![0.0, entry.interval].contains(&entry.retry_interval) {
+            draft.leave_out("its interval between retries");
+        }
     }
     if entry.notifications.is_some() {
         draft.leave_out("which notifications it uses: name channels in `notify`");
@@ -51,19 +51,42 @@ pub(super) fn convert(entry: Entry) -> Result<Draft, String> {
     Ok(draft)
 }
 
-fn on_usual_port(kind: Kind, usual: u32, entry: &Entry) -> Draft {
-    let mut draft = Draft::new(kind, &entry.hostname);
-    if entry.port.is_some_and(|port| port != usual) {
+/// Uptime Kuma verifies the certificate of a port only if it also warns of its expiry.
+fn port(entry: &Entry) -> Draft {
+    let target = host_and_port(&entry.hostname, entry.port);
+    let security = entry.smtp_security.as_str();
+    if !entry.expiry_notification || !matches!(security, "secure" | "starttls") {
+        return Draft::new(Kind::Tcp, &target);
+    }
+    let mut draft = Draft::new(Kind::Tls, &target);
+    draft.spec.warn.certificate_days = Some(http::CERTIFICATE_DAYS);
+    // Uptime Kuma tells SMTP, IMAP and XMPP apart by the greeting.
+    match (security, entry.port) {
+        ("secure", _) => {}
+        (_, Some(25 | 587 | 2525)) => draft.spec.tls.starttls = Some(StartTls::Smtp),
+        (_, Some(143)) => draft.spec.tls.starttls = Some(StartTls::Imap),
+        _ => draft.pause("its STARTTLS: name the protocol in `tls.starttls`"),
+    }
+    draft
+}
+
+fn ntp(entry: &Entry) -> Draft {
+    let mut draft = Draft::new(Kind::Ntp, &entry.hostname);
+    if entry.port.is_some_and(|port| port != 123) {
         draft.leave_out("the option `port`");
     }
     draft
 }
 
 fn dns(entry: &Entry) -> Draft {
-    let mut draft = on_usual_port(Kind::Dns, 53, entry);
+    let mut draft = Draft::new(Kind::Dns, &entry.hostname);
     // The text can list several servers. The first one is enough.
     let server = entry.dns_resolve_server.split(',').map(str::trim).find(|one| !one.is_empty());
-    draft.spec.dns.server = server.map(str::to_owned);
+    let port = entry.port.filter(|port| *port != 53);
+    draft.spec.dns.server = server.map(|server| host_and_port(server, port));
+    if server.is_none() && port.is_some() {
+        draft.pause("the option `port`, because it names no server");
+    }
     draft.spec.dns.record = entry.dns_resolve_type;
     draft
 }
@@ -100,6 +123,12 @@ fn push(entry: &Entry) -> Draft {
     draft.leave_out("its address for reports: the page of the new monitor shows another one");
     if entry.interval > INTERVAL_MAX.as_secs_f64() {
         draft.leave_out("its interval of more than 24h: set `heartbeat.cron` instead");
+    }
+    if entry.maxretries > Some(0) {
+        draft.leave_out("its retries: `heartbeat.grace` says how late a report may be");
+    }
+    if entry.upside_down {
+        draft.pause("its upside down mode: a `heartbeat` monitor is up while its job reports");
     }
     draft
 }

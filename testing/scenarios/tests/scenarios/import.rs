@@ -7,12 +7,17 @@ use std::path::{Path, PathBuf};
 const FILES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/import");
 /// The command with its files; how many monitors come of them; what is left out.
 const PROGRAMS: [(&str, &[&str], usize, &[&str]); 4] = [
-    ("gatus", &["gatus.yaml"], 9, &["[DOMAIN_EXPIRATION] > 720h", "its alerts", "alerting"]),
+    (
+        "gatus",
+        &["gatus.yaml"],
+        9,
+        &["[DOMAIN_EXPIRATION] > 720h", "its alerts", "the last record", "alerting"],
+    ),
     (
         "openstatus",
         &["openstatus.yaml"],
         2,
-        &["textBody not_empty", "its regions", "`description`"],
+        &["textBody not_empty", "its regions", "`description`", "the first 1 MiB"],
     ),
     (
         "blackbox",
@@ -21,9 +26,11 @@ const PROGRAMS: [(&str, &[&str], usize, &[&str]); 4] = [
         &[
             "`http.fail_if_header_matches`",
             "`Host`",
+            "the first 1 MiB",
             "`Host`",
             "parts of what it received",
             "`file_sd_configs`",
+            "NOERROR without a record",
         ],
     ),
     (
