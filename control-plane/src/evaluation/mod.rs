@@ -7,7 +7,7 @@
 //! | ingest | results arrived |
 //! | liveness, planner | results or agents are missing |
 //! | correlator | an agent became distrusted, or trusted again |
-//! | API | a monitor ended ([`end`]) |
+//! | API | a monitor ended ([`end()`]) |
 //!
 //! Verdict, incident, timeline and pending notification are committed together or not at all.
 

@@ -1,9 +1,9 @@
 //! Steps 5 and 6 for one monitor: from its regions' reports to its verdict and incident.
 //!
 //! 1. [`count_reports`] counts the reports of a region into its state.
-//! 2. [`evaluate`] does this for every region, computes the verdict, and asks the incident planner
+//! 2. [`evaluate()`] does this for every region, computes the verdict, and asks the incident planner
 //!    for the change.
-//! 3. [`confirm`] requests confirmation checks from all regions of a monitor when one begins to
+//! 3. [`confirm()`] requests confirmation checks from all regions of a monitor when one begins to
 //!    fail.
 //!
 //! The control plane and the simulator load a [`MonitorSnapshot`], call these functions and write

@@ -5,7 +5,7 @@
 //!
 //! 1. It loads a [`PagingSnapshot`] and builds the [`Input`].
 //! 2. [`plan`] decides which incidents share a notification, which need none, and which wait.
-//! 3. If the plan is not empty, the caller loads the [`Surroundings`], and [`decide`] returns the
+//! 3. If the plan is not empty, the caller loads the [`Surroundings`], and [`decide()`] returns the
 //!    changes to write: groups, members, settled intents and notifications.
 //!
 //! | file | decides |

@@ -6,7 +6,7 @@
 //! | `segments` | older results, packed by day (`../segments.rs`) |
 //! | `results` | what an older version stored, until it is converted (`old.rs`) |
 //!
-//! To read a time range, use [`span`], which reads all three. If you need only the newest results,
+//! To read a time range, use [`mod@span`], which reads all three. If you need only the newest results,
 //! read `checks`.
 //!
 //! The key is the time when the slot was due, so the first commit wins, and a second copy is a
