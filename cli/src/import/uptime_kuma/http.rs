@@ -43,7 +43,7 @@ pub(super) fn convert(entry: &Entry, word: &str) -> Result<Draft, String> {
         spec.http.headers.insert("Content-Type".to_owned(), media_type.to_owned());
     }
     match word {
-        // A monitor keeps its keyword when its type changes, but no longer looks for it.
+        // A monitor keeps its keyword when its type changes. Only `keyword` uses it.
         "keyword" => draft.expect_text(&entry.keyword, !entry.invert_keyword),
         "json-query" => draft.leave_out("its JSON query: write it in `assert`"),
         _ => {}

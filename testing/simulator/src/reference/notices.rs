@@ -248,7 +248,7 @@ impl Notices {
         })
     }
 
-    /// Whoever was notified of a beginning was notified of its end, once.
+    /// Each recipient of a beginning gets its end once.
     pub(super) fn all_resolved(&self, at: &At<'_>) -> Vec<String> {
         let mut broken = Vec::new();
         for (incident, notified) in &self.notified {

@@ -149,7 +149,7 @@ pub struct PageLine {
     /// How much of the time until now was waiting for what belongs to it.
     pub group_wait_ms: i64,
     pub opening_included: bool,
-    /// Below the quorum or about us: only routes that name it are notified.
+    /// Below quorum, or about HyperVerge itself. Only routes that name it are notified.
     pub quiet: bool,
 }
 
