@@ -33,7 +33,12 @@ pub struct Incident {
     pub started_at: Timestamp,
     /// When HyperVerge opened the incident.
     pub opened_at: Timestamp,
+    /// When HyperVerge closed the incident.
     pub resolved_at: Option<Timestamp>,
+    /// When the failure ended, by the checks. Its duration is this minus `started_at`. Null while
+    /// the incident is open.
+    #[serde(default)]
+    pub recovered_at: Option<Timestamp>,
     pub acknowledged_at: Option<Timestamp>,
     pub acknowledged_by: Option<Person>,
     /// The reason that most regions give, as a code.
@@ -104,7 +109,12 @@ pub struct GroupMember {
     pub severity: Word<Severity>,
     pub subject: IncidentSubject,
     pub started_at: Timestamp,
+    /// When HyperVerge closed the incident.
     pub resolved_at: Option<Timestamp>,
+    /// When the failure ended, by the checks. Its duration is this minus `started_at`. Null while
+    /// the incident is open.
+    #[serde(default)]
+    pub recovered_at: Option<Timestamp>,
 }
 
 /// A person of the organisation.
@@ -124,8 +134,8 @@ pub struct IncidentEvent {
     pub number: i64,
     pub at: Timestamp,
     /// `opened`, `widened` (it got worse), `narrowed`, `changed`, `held` (a notification or the end
-    /// waits), `grouped`, `paged` (channels were notified), `acknowledged`, `comment` or
-    /// `resolved`.
+    /// waits), `grouped`, `paged` (channels were notified), `acknowledged`, `comment`,
+    /// `resolved` or `corrected` (late results moved its start or its end).
     pub kind: String,
     #[cfg_attr(feature = "openapi", schema(value_type = Verdict))]
     pub verdict: Word<Verdict>,

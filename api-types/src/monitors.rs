@@ -82,6 +82,9 @@ pub struct RegionState {
     pub reason: Option<String>,
     /// The reason in words.
     pub message: Option<String>,
+    /// Why the region does not count for the quorum, as a sentence. Null if it counts.
+    #[serde(default)]
+    pub no_vote: Option<String>,
     /// The phases of the newest check.
     pub phases: Option<Phases>,
     /// The duration of all phases of the newest check, in milliseconds. It does not include the

@@ -11,6 +11,7 @@ mod routes;
 
 pub use routes::api_router;
 
+use crate::clock;
 use crate::console;
 use crate::ingest::{self, IngestHandle};
 use crate::keys::{self, Absent};
@@ -25,8 +26,8 @@ use crate::shared::Shared;
 use crate::startup::{self, Configured, known_keys};
 use crate::store::{Store, sealing};
 use crate::tasks::{
-    capacity, census, channels, compaction, confirmations, correlator, liveness, planner, provider,
-    retention, status_pages, trials, upkeep,
+    capacity, census, channels, compaction, confirmations, correlator, liveness, planner, presence,
+    provider, record, retention, status_pages, trials, upkeep,
 };
 use anyhow::{Context, bail};
 use futures_util::FutureExt;
@@ -135,6 +136,12 @@ impl App {
 
     async fn spawn(&mut self, roles: &Roles, tasks: &mut Tasks) -> anyhow::Result<()> {
         let shared = &self.shared;
+        if roles.has(Role::Api) {
+            // Jobs must not be judged before this absence is stored. The task logs a failure.
+            let run = clock::new_id();
+            presence::round(shared, run).await.ok();
+            tasks.spawn("presence", presence::run(shared.clone(), run, tasks.stop.clone()));
+        }
         if let (Some(listener), Some(reload)) = (self.listener.take(), self.reload.take()) {
             let tls = watch::Sender::new(reload.certificate.as_ref().map(Certificate::acceptor));
             let router = routes::router(shared, roles, self.readiness.clone());
@@ -165,6 +172,7 @@ impl App {
             tasks.spawn("trials", trials::run(shared.clone(), stop.clone()));
             tasks.spawn("liveness", liveness::run(shared.clone(), stop.clone()));
             tasks.spawn("correlator", correlator::run(shared.clone(), stop.clone()));
+            tasks.spawn("record", record::run(shared.clone(), stop.clone()));
             tasks.spawn("capacity", capacity::run(shared.clone(), stop.clone()));
             tasks.spawn("channels", channels::run(shared.clone(), stop.clone()));
             tasks.spawn("compaction", compaction::run(shared.clone(), stop.clone()));

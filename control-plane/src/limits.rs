@@ -284,6 +284,14 @@ pub const COMPACTION_INTERVAL: Duration = Duration::from_secs(6 * 3_600);
 pub const COMPACTED_CHECKS: usize = 5_000;
 /// See [`COMPACTED_CHECKS`].
 pub const COMPACTED_SERIES: i64 = 50;
+/// Outdated records that one round computes, and how long it may take. A pause follows.
+pub const RECORD_MARKS: i64 = 100;
+/// See [`RECORD_MARKS`].
+pub const RECORD_ROUND: Duration = Duration::from_millis(200);
+/// The same time for the records of an older version, which are not urgent.
+pub const UPGRADE_ROUND: Duration = Duration::from_millis(25);
+/// Without a gateway for longer than this, the records of all monitors are computed again, ms.
+pub const ABSENCE_MS: i64 = 3_000;
 /// Results of an older version that are converted in one transaction.
 pub const CONVERTED_RESULTS: i64 = 2_000;
 /// Changed monitors that one round of the planner reads.

@@ -44,6 +44,8 @@ pub const ALPN: &[u8] = b"hyperverge/1";
 
 /// The capability of an agent that runs confirmation checks ([`wire::BurstOrder`]).
 pub const BURST_CAPABILITY: &str = "burst:1";
+/// The capability of an agent that follows `first_due_ms` of a [`wire::Assignment`].
+pub const FIRST_CHECK_CAPABILITY: &str = "first-check:1";
 /// The capability of an agent that checks monitors that nobody has saved ([`wire::TrialOrder`]).
 pub const TRIAL_CAPABILITY: &str = "trial:1";
 /// The capability of an agent that also redacts secrets in the parts of a message that it cuts.

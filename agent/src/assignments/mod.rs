@@ -59,6 +59,7 @@ pub struct HeldAssignment {
     pub anchor_ms: i64,
     pub interval_ms: i64,
     pub first_slot: i64,
+    pub first_due_ms: Option<i64>,
     /// The signed JSON. It is dropped after the check is prepared, because ten thousand of them
     /// would double the agent's memory.
     pub spec_json: Bytes,
@@ -223,6 +224,7 @@ fn assignment(wire: Assignment) -> Option<HeldAssignment> {
         anchor_ms: wire.anchor_ms,
         interval_ms: i64::try_from(wire.interval_ms).ok()?,
         first_slot: wire.first_slot,
+        first_due_ms: wire.first_due_ms,
         spec_json: wire.spec_json,
     })
 }

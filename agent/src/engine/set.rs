@@ -39,6 +39,7 @@ struct Place {
     anchor_ms: i64,
     interval_ms: i64,
     first_slot: i64,
+    first_due_ms: Option<i64>,
 }
 
 impl Place {
@@ -49,6 +50,7 @@ impl Place {
             anchor_ms: held.anchor_ms,
             interval_ms: held.interval_ms,
             first_slot: held.first_slot,
+            first_due_ms: held.first_due_ms,
         }
     }
 }
@@ -227,6 +229,7 @@ fn placed<C>(place: &Place, check: C, target: Arc<str>, dated: bool) -> Assigned
         anchor_ms,
         interval_ms: place.interval_ms,
         first_slot,
+        first_due_ms: place.first_due_ms.filter(|_| dated),
         target,
         check,
     }

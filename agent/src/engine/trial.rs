@@ -29,6 +29,7 @@ impl<P: Prober> Engine<P> {
             monitor: id,
             revision: 0,
             anchor_ms: 0,
+            first_due_ms: None,
             interval_ms: 1,
             first_slot: 0,
             spec_json,

@@ -22,7 +22,9 @@ use hyperverge_protocol::wire::{
     ControlFrame, Envelope, Goodbye, Heartbeat, Hello, LaneState, Refusal, RefusalCode,
     SetAccepted, TrialAnswer, agent_frame, control_frame,
 };
-use hyperverge_protocol::{BURST_CAPABILITY, REDACTION_CAPABILITY, TRIAL_CAPABILITY};
+use hyperverge_protocol::{
+    BURST_CAPABILITY, FIRST_CHECK_CAPABILITY, REDACTION_CAPABILITY, TRIAL_CAPABILITY,
+};
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
@@ -374,7 +376,8 @@ impl LinkTask {
 /// The capabilities of this agent, sorted.
 fn offered() -> Vec<String> {
     let mut words = capabilities();
-    words.extend([BURST_CAPABILITY, REDACTION_CAPABILITY, TRIAL_CAPABILITY].map(ToOwned::to_owned));
+    let link = [BURST_CAPABILITY, FIRST_CHECK_CAPABILITY, REDACTION_CAPABILITY, TRIAL_CAPABILITY];
+    words.extend(link.map(ToOwned::to_owned));
     words.sort_unstable();
     words
 }

@@ -24,6 +24,9 @@ pub struct MomentExplanation {
     pub decided_at: Option<Timestamp>,
     /// What a rebuilt answer is based on, in sentences.
     pub rebuilt_from: Vec<String>,
+    /// Says how the history of that time was corrected later. Null if it was not.
+    #[serde(default)]
+    pub corrected: Option<String>,
     /// What is not known about that time, in sentences.
     pub unknown: Vec<String>,
     pub monitor: MomentMonitor,

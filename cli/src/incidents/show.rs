@@ -22,6 +22,7 @@ pub(super) fn show(incident: &Incident) {
         ("severity", incident.severity.to_string()),
         ("began", incident.started_at.to_string()),
         ("opened", incident.opened_at.to_string()),
+        ("ended", optional(&incident.recovered_at)),
         ("resolved", optional(&incident.resolved_at)),
         ("acknowledged", optional(&incident.acknowledged_at)),
         ("group", optional(&incident.group.as_ref().map(|group| &group.summary))),

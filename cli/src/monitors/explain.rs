@@ -52,6 +52,9 @@ fn show(answer: &MomentExplanation) {
     checks(&answer.checks);
     group(answer.group.as_ref());
     notices(&answer.intents, &answer.deliveries, answer.group.as_ref());
+    if let Some(sentence) = &answer.corrected {
+        print::line(sentence);
+    }
     for sentence in &answer.unknown {
         print::line(&format!("Not known: {sentence}"));
     }

@@ -37,6 +37,10 @@ pub(super) async fn run(options: Options) -> Result<()> {
 
 fn region_row(item: &RegionState) -> Vec<String> {
     let (reason, message) = (optional(&item.reason), optional(&item.message));
+    let message = match &item.no_vote {
+        Some(why) => format!("No vote: {why} {message}").trim().to_owned(),
+        None => message,
+    };
     row![item.region, item.state, reason, optional(&item.last_result_at), message]
 }
 

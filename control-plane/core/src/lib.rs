@@ -15,6 +15,7 @@
 //! |---|---|
 //! | [`explain`] | why people were notified, or why not |
 //! | [`history`], [`backtest`] | decisions from stored results, also with another policy |
+//! | [`record`] | verdicts and outages over time, as the checks saw them |
 //! | [`post_mortem`], [`status_page`] | post-mortems, and status pages for customers |
 //! | [`series`], [`uptime`], [`capacity`] | stored results, time by verdict, disk space |
 //! | [`probe_metrics`], [`watchdog`] | metrics of checks, and whether the steps above work |
@@ -47,6 +48,7 @@ pub mod people;
 pub mod post_mortem;
 pub mod probe_metrics;
 pub mod rate_limit;
+pub mod record;
 pub mod results;
 pub mod secrets;
 pub mod series;

@@ -11,6 +11,7 @@
 
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use uuid::Uuid;
 
 /// A gateway that has not reported for longer than this is not live, ms.
@@ -36,6 +37,20 @@ pub fn listening_since(listeners: &[Listener], now: i64) -> i64 {
         since = earlier;
     }
     since.min(now)
+}
+
+/// The times between the first of these runs and `now` in which none was live, in order.
+pub fn absences(runs: &[Listener], now: i64) -> Vec<Range<i64>> {
+    let mut runs: Vec<&Listener> = runs.iter().filter(|run| run.since <= now).collect();
+    runs.sort_by_key(|run| run.since);
+    let Some(mut heard_at) = runs.first().map(|run| run.heard_at) else { return Vec::new() };
+    let mut absences = Vec::new();
+    for run in runs {
+        absences.extend((heard_at < run.since).then_some(heard_at..run.since));
+        heard_at = heard_at.max(run.heard_at);
+    }
+    absences.extend((now - heard_at > PAUSE_MS).then_some(heard_at..now));
+    absences
 }
 
 /// The agents of an organisation, and the open incidents about them.

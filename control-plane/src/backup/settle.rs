@@ -9,7 +9,7 @@
 //! | incidents that people know of | stay open; when a check succeeds, they resolve with one notification |
 //! | sign-ins, unused enrolment tokens | end, because they may have been revoked or used since |
 //! | assignment sets | are signed again at once |
-//! | gateways | are removed, so that agents get the full grace period to return |
+//! | gateways | count as stopped, so that agents get the full grace period to return |
 //!
 //! Running it twice does no harm.
 

@@ -3,8 +3,10 @@
 use super::{EvaluationSummary, LoadedMonitor};
 use crate::store::incidents::{self, NewChange, Subject};
 use crate::store::states::{self, Place};
-use crate::store::{StoreError, Tx};
+use crate::store::{StoreError, Tx, record};
 use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_protocol::monitor::Kind;
+use std::collections::BTreeMap;
 use uuid::Uuid;
 
 /// Writes region states, verdicts and incidents. Takes the incident changes out of `monitors`, and
@@ -17,6 +19,7 @@ pub(crate) async fn apply(
 ) -> Result<EvaluationSummary, StoreError> {
     let (mut rows, mut steady, mut verdicts) = (Vec::new(), Vec::new(), Vec::new());
     let (mut changes, mut summary) = (Vec::new(), EvaluationSummary::default());
+    let (mut outdated, mut resolved, mut opened) = (BTreeMap::new(), Vec::new(), Vec::new());
     for monitor in monitors {
         let state = &monitor.snapshot.state;
         for (region_id, row) in std::mem::take(&mut monitor.changes.rows) {
@@ -31,13 +34,29 @@ pub(crate) async fn apply(
             summary.verdicts += usize::from(changed);
             verdicts.push(next);
         }
-        changes.extend(incident_change(monitor)?);
+        let monitor_id = state.monitor_id;
+        // The verdicts of a job stay as they are written.
+        if monitor.snapshot.monitor.spec.kind != Kind::Heartbeat {
+            outdated.extend(monitor.changes.outdated.map(|since| (monitor_id, since)));
+        }
+        let Some(new) = incident_change(monitor)? else { continue };
+        match &new.incident {
+            None => opened.push(monitor_id),
+            Some(known) if new.recovered_at.is_some() => resolved.push((known.id, monitor_id)),
+            Some(_) => {}
+        }
+        changes.push(new);
     }
     states::put_rows(tx, organisation_id, &rows).await?;
     states::delete_rows_at(tx, organisation_id, &steady).await?;
     summary.reached = incidents::newly_reached(tx, organisation_id, &changes).await?;
     incidents::record_all(tx, organisation_id, &changes, now).await?;
     states::set_verdicts(tx, organisation_id, &verdicts).await?;
+    record::mark(tx, organisation_id, &outdated, false, now).await?;
+    resolved.retain(|(_, monitor_id)| outdated.contains_key(monitor_id));
+    record::hold_ends(tx, organisation_id, &resolved, now).await?;
+    // The end of an outage must not arrive after the beginning of the next one.
+    summary.intents += record::release_ends(tx, organisation_id, &opened, now).await? as usize;
     for NewChange { subject, change, .. } in &changes {
         summary.note(&subject.name, change);
     }
@@ -51,5 +70,6 @@ fn incident_change(monitor: &mut LoadedMonitor) -> Result<Option<NewChange>, Sto
     let watched = &monitor.snapshot.monitor;
     let (id, name) = (watched.monitor_id.to_string(), watched.spec.name.clone());
     let subject = Subject { kind: SubjectKind::Monitor, id, name };
-    Ok(Some(NewChange { subject, incident: monitor.incident.take(), change, evidence }))
+    let (incident, recovered_at) = (monitor.incident.take(), monitor.changes.recovered_at);
+    Ok(Some(NewChange { subject, incident, change, evidence, recovered_at }))
 }

@@ -1,13 +1,15 @@
-//! Ends a monitor that is deleted or disabled, or that other regions check from now on.
+//! Ends the verdict and the incident of a monitor that is deleted, disabled or restored.
 
 use super::EvaluationSummary;
-use crate::store::incidents::{self, Subject};
+use crate::store::incidents::{self, NewChange, Subject};
 use crate::store::states::{self, MonitorState};
-use crate::store::{StoreError, Tx, confirmations, uptime};
+use crate::store::{StoreError, Tx, confirmations, record, uptime};
 use hyperverge_control_core::correlation::Verdict;
+use hyperverge_control_core::evaluation::Outdated;
 use hyperverge_control_core::incident::{Ending, end as end_incident};
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_protocol::monitor::MonitorSpec;
+use std::collections::BTreeMap;
 use uuid::Uuid;
 
 /// Resets the monitor's verdict and region states, and resolves its incident. Call this in the
@@ -22,18 +24,25 @@ pub async fn end(
     now: i64,
 ) -> Result<EvaluationSummary, StoreError> {
     let mut summary = EvaluationSummary::default();
+    let mut recovered_at = None;
     for state in states::lock(tx, organisation_id, vec![monitor_id]).await? {
+        recovered_at = state.recovered_at;
         let next = MonitorState {
             generation: state.generation + 1,
             verdict: Verdict::Unknown,
             scope: None,
             since: now,
             settle_until: None,
+            recovered_at: None,
             ..state
         };
         states::set_verdict(tx, organisation_id, &next).await?;
         if matches!(ending, Ending::Deleted | Ending::Disabled) {
             uptime::end(tx, organisation_id, monitor_id, now).await?;
+        }
+        if ending != Ending::Deleted {
+            let outdated = BTreeMap::from([(monitor_id, Outdated { from: now, is_late: false })]);
+            record::mark(tx, organisation_id, &outdated, false, now).await?;
         }
         summary.verdicts += 1;
     }
@@ -48,8 +57,8 @@ pub async fn end(
     let evidence = serde_json::json!({
         "name": name, "labels": labels, "ending": ending, "open": open,
     });
-    incidents::record(tx, organisation_id, &subject, Some(&incident), &change, &evidence, now)
-        .await?;
     summary.note(name, &change);
+    let change = NewChange { subject, incident: Some(incident), change, evidence, recovered_at };
+    incidents::record_one(tx, organisation_id, &change, now).await?;
     Ok(summary)
 }

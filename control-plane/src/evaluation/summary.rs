@@ -27,7 +27,7 @@ impl EvaluationSummary {
     }
 
     /// Adds and logs one change of an incident.
-    pub(super) fn note(&mut self, subject: &str, change: &Change) {
+    pub(crate) fn note(&mut self, subject: &str, change: &Change) {
         self.opened.extend((change.kind == EventKind::Opened).then_some(change.scope));
         self.intents += usize::from(change.intent.is_some());
         tracing::info!(

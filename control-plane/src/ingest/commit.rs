@@ -1,5 +1,6 @@
 //! Stores one batch inside a transaction.
 
+use super::abilities::NewAbilities;
 use super::redact::redacted;
 use super::reports::GroupReports;
 use super::sealed::Sealed;
@@ -7,7 +8,9 @@ use super::{Answer, BatchOutcome, IngestRefusal};
 use crate::store::agents::{self, AgentState, Batch};
 use crate::store::confirmations;
 use crate::store::results::{self, Origin};
-use crate::store::{StoreError, Tx, assignments};
+use crate::store::{StoreError, Tx, assignments, votes};
+use hyperverge_control_core::correlation::SlotReport;
+use hyperverge_control_core::record::LATE_AFTER_MS;
 use hyperverge_control_core::results::{
     AssignedSlots, ConfirmationOrder, NewMissed, NewResult, RowValidator, SKEW_MS,
 };
@@ -183,6 +186,7 @@ async fn accept(
             .await?;
     let ordered = ordered(tx, sealed).await?;
     let boot = Uuid::from_slice(&batch.boot_id).unwrap_or_default();
+    let mut abilities = NewAbilities::of(&assigned);
     let assigned = assigned.iter().map(AssignedSlots::from);
     let validator = RowValidator::new(assigned, ordered, batch.undated.then_some(boot), now);
     let mut accepted = AcceptedRows { rows: Vec::new(), missed: Vec::new(), refused: 0 };
@@ -191,6 +195,12 @@ async fn accept(
     for row in redacted(tx, sealed).await?.iter() {
         match validator.row(row) {
             Ok(fit) => {
+                if let Some(SlotReport::Check(check)) = &fit.report {
+                    abilities.add((fit.row.monitor_id, fit.row.revision), check);
+                    if now - fit.row.ended_us / 1_000 > LATE_AFTER_MS {
+                        reports.add_late(source, fit.row.monitor_id, check.started_at);
+                    }
+                }
                 reports.add(source, fit.row.monitor_id, fit.row.revision, fit.report);
                 accepted.rows.push(fit.row);
             }
@@ -203,6 +213,9 @@ async fn accept(
     for range in &batch.missed {
         match validator.missed(range) {
             Ok(fit) => {
+                if let Some(due_at) = fit.due_at.filter(|at| now - at > LATE_AFTER_MS) {
+                    reports.add_late(source, fit.range.monitor_id, due_at);
+                }
                 reports.add(source, fit.range.monitor_id, fit.range.revision, fit.report);
                 accepted.missed.push(fit.range);
             }
@@ -218,6 +231,8 @@ async fn accept(
             refused = accepted.refused, first = %rejected, "rows refused"
         );
     }
+    let agent = (source.region_id, source.agent_id.as_str());
+    votes::note_abilities(tx, source.organisation_id, agent, &abilities.shown).await?;
     Ok(accepted)
 }
 

@@ -5,6 +5,7 @@
 //! | `sealed` | opens an envelope and checks signature, agent and limits |
 //! | `commit` | stores one batch in a transaction; `hyperverge_control_core::results` decides which rows are accepted |
 //! | `reports` | takes steps 5 and 6 for the results of the group, in the same transaction |
+//! | `abilities` | finds the first results of assignments, which give their region a vote |
 //! | `confirm` | asks for confirmation checks |
 //! | `group` | commits waiting batches together, and answers them |
 //!
@@ -20,6 +21,7 @@
 //! If a group fails, it is tried again and then batch by batch, so one bad batch does not delay the
 //! others. A batch that cannot be stored is refused as busy, and the agent keeps it.
 
+mod abilities;
 mod commit;
 mod confirm;
 mod group;

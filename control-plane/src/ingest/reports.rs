@@ -7,9 +7,9 @@ use super::Source;
 use super::confirm::{self, Confirmed};
 use crate::evaluation::{self, EvaluationSummary};
 use crate::store::confirmations::{self, Answer};
-use crate::store::{StoreError, Tx, results, states};
+use crate::store::{StoreError, Tx, record, results, states};
 use hyperverge_control_core::correlation::{CheckReport, Newest, SlotReport};
-use hyperverge_control_core::evaluation::{RegionReports, WatchedMonitor, evaluate};
+use hyperverge_control_core::evaluation::{Outdated, RegionReports, WatchedMonitor, evaluate};
 use hyperverge_protocol::outcome::Outcome;
 use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
@@ -30,6 +30,8 @@ pub(super) struct GroupReports {
     /// The newest checks of the `eventful` monitors from before this group. They are read once.
     newest: BTreeMap<Place, BTreeMap<Question, Newest>>,
     asked: BTreeSet<(Place, Uuid)>,
+    /// Monitors with late results, by organisation.
+    late: BTreeMap<Uuid, BTreeMap<Uuid, Outdated>>,
 }
 
 impl GroupReports {
@@ -60,6 +62,13 @@ impl GroupReports {
         questions.entry((monitor_id, revision)).or_default().push(report);
     }
 
+    /// Notes that a report about the time from `from` on came late.
+    pub(super) fn add_late(&mut self, source: &Source, monitor_id: Uuid, from: i64) {
+        let monitors = self.late.entry(source.organisation_id).or_default();
+        let known = monitors.entry(monitor_id).or_insert(Outdated { from, is_late: true });
+        known.from = known.from.min(from);
+    }
+
     /// Reads the newest checks of `eventful` monitors that were not read yet.
     pub(super) async fn read_newest(
         &mut self,
@@ -88,8 +97,9 @@ impl GroupReports {
     ) -> Result<(EvaluationSummary, Confirmed), StoreError> {
         let (mut summary, mut confirmed) = (EvaluationSummary::default(), Confirmed::default());
         let organisations: BTreeSet<Uuid> =
-            self.by_place.keys().map(|(organisation_id, _)| *organisation_id).collect();
+            self.by_place.keys().map(|(id, _)| id).chain(self.late.keys()).copied().collect();
         for organisation_id in organisations {
+            let mut late = self.late.remove(&organisation_id).unwrap_or_default();
             let unsteady = self.unsteady(tx, organisation_id).await?;
             let mut monitors = Vec::new();
             if !unsteady.is_empty() {
@@ -99,9 +109,14 @@ impl GroupReports {
                 for one in &mut monitors {
                     let reports = self.take(organisation_id, &one.snapshot.monitor);
                     one.changes = evaluate(&mut one.snapshot, &reports, group_wait_ms, now);
+                    if let Some(changed) = one.changes.outdated {
+                        one.changes.outdated =
+                            changed.and(late.remove(&one.snapshot.state.monitor_id));
+                    }
                 }
                 summary.add(evaluation::apply(tx, organisation_id, &mut monitors, now).await?);
             }
+            record::mark(tx, organisation_id, &late, true, now).await?;
             if let Some(answers) = self.answers.remove(&organisation_id) {
                 confirmed.settled +=
                     confirmations::answer(tx, organisation_id, &answers, now).await?;

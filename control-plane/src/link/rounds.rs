@@ -6,9 +6,10 @@
 
 use super::endpoint::Gateway;
 use super::registry::{Ending, Reporter};
-use crate::limits::{CONFIRMATION_ORDERS_READ, GATEWAY_POLL};
+use crate::limits::{ABSENCE_MS, CONFIRMATION_ORDERS_READ, GATEWAY_POLL};
+use crate::roles::Role;
 use crate::store::confirmations::{self, OpenOrder};
-use crate::store::{StoreError, Tx, agents, assignments, gateways, trials};
+use crate::store::{StoreError, Tx, agents, assignments, presence, record, trials};
 use crate::{clock, telemetry};
 use std::collections::BTreeMap;
 use std::time::Instant;
@@ -87,11 +88,14 @@ async fn write<'r>(
     let mut stale = Vec::new();
     let mut tx = gateway.shared.store.begin().await?;
     let now = tx.now().await?;
-    gateways::hear(&mut tx, sign.run, now).await?;
+    let last_heard = presence::hear(&mut tx, Role::Gateway, sign.run, now).await?;
     for reporter in reporters {
         if !write_one(&mut tx, reporter, now).await? {
             stale.push(reporter);
         }
+    }
+    if let Some(absent_since) = last_heard.filter(|at| now - at > ABSENCE_MS) {
+        record::mark_all(&mut tx, absent_since, now).await?;
     }
     tx.commit().await?;
     sign.given = Some(clock::monotonic());

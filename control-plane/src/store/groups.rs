@@ -136,7 +136,8 @@ pub async fn sizes(
                 AS unresolved,
             COUNT(CASE WHEN resolved_at IS NULL THEN 1 END) AS hurting,
             MIN(CASE WHEN paged OR told_quietly THEN started_at END) AS started_at,
-            MAX(CASE WHEN paged OR told_quietly THEN resolved_at END) AS resolved_at
+            MAX(CASE WHEN paged OR told_quietly THEN COALESCE(recovered_at, resolved_at) END)
+                AS resolved_at
         FROM incidents WHERE organisation_id = $1 AND group_id ", uuids "$2", " GROUP BY group_id");
     let count = |row: &Row, column| -> Result<u32, StoreError> {
         Ok(u32::try_from(row.get::<i64>(column)?).unwrap_or(u32::MAX))
@@ -163,8 +164,8 @@ pub async fn members(
     organisation_id: Uuid,
     ids: Vec<Uuid>,
 ) -> Result<GroupMembers, StoreError> {
-    let sql = crate::among!(tx, "SELECT group_id, id, subject_name, started_at, resolved_at,
-            paged, told_quietly, cause, regions
+    let sql = crate::among!(tx, "SELECT group_id, id, subject_name, started_at,
+            COALESCE(recovered_at, resolved_at) AS resolved_at, paged, told_quietly, cause, regions
         FROM incidents WHERE organisation_id = $1 AND group_id ", uuids "$2", "");
     let mut members = GroupMembers::default();
     for row in &tx.fetch_all(sql, params![organisation_id, ids]).await? {

@@ -1,9 +1,10 @@
 //! Jobs that report by themselves. Before you change what is stored about one, lock its verdict
 //! ([`super::states::lock`]).
 
-use super::{Row, StoreError, Tx};
+use super::{Row, StoreError, Tx, presence};
 use crate::keys::Keys;
 use crate::limits::JOB_REPORTS;
+use crate::roles::Role;
 use crate::{from_row, params};
 use hyperverge_control_core::heartbeat::{Recoveries, Report, Reported};
 use sha2::{Digest, Sha256};
@@ -110,11 +111,20 @@ pub async fn reported(
         });
         let known = from_row!(row => Reported {
             get: watched_since, started_at, ended_at, failure;
-            .. recoveries: recoveries,
+            .. recoveries: recoveries, absences: Vec::new(),
         });
         Ok((row.get("monitor_id")?, known))
     };
-    rows.iter().map(read).collect()
+    let mut jobs: BTreeMap<Uuid, Reported> =
+        rows.iter().map(read).collect::<Result<_, StoreError>>()?;
+    let Some(since) = jobs.values().map(Reported::last_at).min() else { return Ok(jobs) };
+    let now = tx.now().await?;
+    let absences = presence::absences(tx, Role::Api, since, now).await?;
+    for job in jobs.values_mut() {
+        let last = job.last_at();
+        job.absences = absences.iter().filter(|absence| absence.end > last).cloned().collect();
+    }
+    Ok(jobs)
 }
 
 /// Monitors whose verdict may have changed by `now` without a report. With `only_recovered`, those

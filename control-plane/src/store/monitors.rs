@@ -223,6 +223,13 @@ pub async fn replace(
         SET name = $3, revision = $4, open_spec = $5, sealed_spec = $6, enabled = $7,
             updated_at = $8
         WHERE organisation_id = $1 AND id = $2";
+    const RETARGET: &str =
+        "UPDATE monitors SET target_revision = $3 WHERE organisation_id = $1 AND id = $2";
+    // Stored specifications have markers in place of secrets.
+    let shown = hyperverge_control_core::secrets::redact(spec);
+    if get(tx, organisation, id).await?.is_some_and(|old| !old.spec.has_target_of(&shown)) {
+        tx.execute(RETARGET, params![organisation, id, revision]).await?;
+    }
     let Stored { open, sealed } = specs::store(keys, organisation, id, spec)?;
     let (name, enabled) = (&spec.name, spec.enabled);
     let values = params![organisation, id, name, revision, &open, sealed.clone(), enabled, now];

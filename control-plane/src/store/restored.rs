@@ -3,6 +3,7 @@
 
 use super::{Row, StoreError, Tx};
 use crate::{from_row, params};
+use hyperverge_control_core::liveness::PAUSE_MS;
 use hyperverge_control_core::subject::SubjectKind;
 use uuid::Uuid;
 
@@ -120,24 +121,25 @@ pub async fn hold_back(tx: &mut Tx, why: &str, now: i64) -> Result<(), StoreErro
 }
 
 /// Ends sign-ins, links and tokens that may have been used or revoked after the backup. Requests
-/// new assignment sets. Removes the leases and gateways of the processes that ran at the time of
+/// new assignment sets. Ends the leases and gateways of the processes that ran at the time of
 /// the backup.
 pub async fn forget_the_past(tx: &mut Tx, now: i64) -> Result<(), StoreError> {
     const ENDED: [&str; 2] = [
         "UPDATE sessions SET revoked_at = $1 WHERE revoked_at IS NULL",
         "UPDATE enrollment_tokens SET expires_at = $1 WHERE used_at IS NULL AND expires_at > $1",
     ];
-    const FORGOTTEN: [&str; 6] = [
+    const FORGOTTEN: [&str; 5] = [
         "UPDATE users SET generation = generation + 1",
         "DELETE FROM links",
         "UPDATE assignment_sets SET issued_at = 0",
         "UPDATE leases SET held_until = 0",
-        "DELETE FROM gateways",
         "DROP TABLE IF EXISTS hyperverge_backup",
     ];
     for sql in ENDED {
         tx.execute(sql, params![now]).await?;
     }
+    const AWAY: &str = "UPDATE presence SET heard_at = $1 WHERE role = 'gateway' AND heard_at > $1";
+    tx.execute(AWAY, params![now - PAUSE_MS - 1]).await?;
     // The provider may refuse a refresh token of the backup, so people get a day to sign in.
     const POSTPONE: &str = "UPDATE identities SET check_at = $1 WHERE check_at IS NOT NULL";
     tx.execute(POSTPONE, params![now + crate::limits::PROVIDER_CHECK_MS]).await?;

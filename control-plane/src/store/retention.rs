@@ -24,7 +24,7 @@ pub enum RetentionPeriod {
 
 /// All such tables. Incidents and their timelines are kept for ever, and `compaction.rs` deletes
 /// old results.
-pub const TABLES: [&RetentionRule; 14] = [
+pub const TABLES: [&RetentionRule; 16] = [
     &RetentionRule {
         name: "missed_slots",
         kept: RetentionPeriod::AsResults,
@@ -88,10 +88,23 @@ pub const TABLES: [&RetentionRule; 14] = [
             (SELECT organisation_id, id FROM bursts WHERE asked_at < $1 LIMIT $2)",
     },
     &RetentionRule {
-        name: "gateways",
-        kept: RetentionPeriod::Days(1),
-        sql: "DELETE FROM gateways WHERE id IN
-            (SELECT id FROM gateways WHERE heard_at < $1 LIMIT $2)",
+        name: "presence",
+        kept: RetentionPeriod::AsUptime,
+        sql: "DELETE FROM presence WHERE (role, run, since) IN
+            (SELECT role, run, since FROM presence WHERE heard_at < $1 LIMIT $2)",
+    },
+    &RetentionRule {
+        name: "corrections",
+        kept: RetentionPeriod::AsResults,
+        sql: "DELETE FROM corrections WHERE (organisation_id, monitor_id, from_at, corrected_at) IN
+            (SELECT organisation_id, monitor_id, from_at, corrected_at
+            FROM corrections WHERE until_at < $1 LIMIT $2)",
+    },
+    &RetentionRule {
+        name: "revocations",
+        kept: RetentionPeriod::AsResults,
+        sql: "DELETE FROM revocations WHERE (organisation_id, region_id, from_at) IN
+            (SELECT organisation_id, region_id, from_at FROM revocations WHERE until_at < $1 LIMIT $2)",
     },
     &RetentionRule {
         name: "bursts_kept_back",

@@ -3,7 +3,6 @@
 
 use super::{Row, StoreError, Tx};
 use crate::params;
-use hyperverge_control_core::assignment::Slots;
 use hyperverge_control_core::correlation::{SeatAssignment, StateRow};
 use hyperverge_control_core::vantage::AgentSeat;
 use std::collections::{BTreeMap, BTreeSet};
@@ -89,7 +88,7 @@ const ANSWERS_MS: i64 = 300_000;
 /// Every monitor and region that an agent is assigned to, with its state.
 pub async fn seats(tx: &mut Tx, organisation_id: Uuid) -> Result<Vec<AgentSeat>, StoreError> {
     const SQL: &str = "SELECT a.monitor_id, a.region_id, a.agent_id, a.revision, a.first_slot,
-            a.anchor_ms, a.interval_ms, g.complete_through, g.discredited_at
+            a.anchor_ms, a.interval_ms, a.first_due_ms, g.complete_through, g.discredited_at
         FROM assignments a JOIN agents g
             ON g.organisation_id = a.organisation_id AND g.id = a.agent_id
         WHERE a.organisation_id = $1 AND a.ended_at IS NULL AND g.state = 'enrolled'
@@ -142,7 +141,7 @@ fn seat(
         held: SeatAssignment {
             revision,
             first_slot: row.get("first_slot")?,
-            slots: Slots { anchor_ms: row.get("anchor_ms")?, interval_ms: row.get("interval_ms")? },
+            slots: super::assignments::slots(row)?,
             predecessor_through: None,
             complete_through: row.get("complete_through")?,
             distrusted: row.get::<Option<i64>>("discredited_at")?.is_some(),

@@ -6,7 +6,7 @@ use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::uptime::{PastIncident, VerdictChange};
 use serde_json::json;
 use std::collections::BTreeMap;
-use std::ops::Range;
+use std::ops::{Range, RangeInclusive};
 use uuid::Uuid;
 
 /// The word for a time in which no agent checked the monitor.
@@ -98,11 +98,31 @@ pub async fn add_earlier(
         WHERE l.since < COALESCE((SELECT MIN(v.since) FROM verdicts v
             WHERE v.organisation_id = $1 AND v.monitor_id = $2), 9223372036854775807)
         ON CONFLICT (organisation_id, monitor_id, since) DO NOTHING");
-    let rows = changes.iter().map(|(since, verdict)| {
-        json!({ "since": since, "verdict": verdict.map_or(UNWATCHED, Verdict::as_str) })
-    });
-    tx.execute(sql, params![organisation_id, monitor_id, rows_text(rows)]).await?;
+    tx.execute(sql, params![organisation_id, monitor_id, listed(changes)]).await?;
     Ok(())
+}
+
+/// Replaces the changes within `range`.
+pub async fn replace(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_id: Uuid,
+    range: RangeInclusive<i64>,
+    changes: &[VerdictChange],
+) -> Result<(), StoreError> {
+    const DELETE: &str = "DELETE FROM verdicts
+        WHERE organisation_id = $1 AND monitor_id = $2 AND since BETWEEN $3 AND $4";
+    let insert = crate::listed!(tx, "$3", [since bigint, verdict text],
+        "INSERT INTO verdicts (organisation_id, monitor_id, since, verdict)
+        SELECT $1, $2, l.since, l.verdict FROM listed l");
+    tx.execute(DELETE, params![organisation_id, monitor_id, *range.start(), *range.end()]).await?;
+    tx.execute(insert, params![organisation_id, monitor_id, listed(changes)]).await.map(drop)
+}
+
+fn listed(changes: &[VerdictChange]) -> String {
+    rows_text(changes.iter().map(|(since, verdict)| {
+        json!({ "since": since, "verdict": verdict.map_or(UNWATCHED, Verdict::as_str) })
+    }))
 }
 
 /// The incidents of a monitor, in order.

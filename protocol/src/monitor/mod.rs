@@ -209,9 +209,8 @@ pub enum Quorum {
 }
 
 impl Quorum {
-    /// The number of failing regions that is needed, out of `regions`: at least 1, at most
-    /// `regions`. [`MonitorSpec::check`] refuses a higher count for listed regions. For `*` it is
-    /// lowered here.
+    /// The number of failing regions that is needed, out of `regions`: at least 1. A count is
+    /// never lowered, so it may be more than `regions`.
     pub fn votes(self, regions: u32) -> u32 {
         let wanted = match self {
             Self::Any => 1,
@@ -219,7 +218,7 @@ impl Quorum {
             Self::All => regions,
             Self::Count(count) => count,
         };
-        wanted.clamp(1, regions.max(1))
+        wanted.max(1)
     }
 }
 
@@ -255,6 +254,11 @@ impl MonitorSpec {
     /// How old a region's newest result may be before the region has no data.
     pub fn stale_after(&self) -> Span {
         self.policy.stale_after.unwrap_or_else(|| Span(self.interval.0 * 3).max(STALE_AFTER_MIN))
+    }
+
+    /// Whether `other` checks the same target in the same way, so that a region can check both.
+    pub fn has_target_of(&self, other: &Self) -> bool {
+        (self.kind, &self.target) == (other.kind, &other.target)
     }
 
     /// Whether the monitor runs in all regions.

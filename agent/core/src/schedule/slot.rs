@@ -16,6 +16,8 @@ pub struct Assigned<C> {
     pub interval_ms: i64,
     /// The first slot this agent owns.
     pub first_slot: i64,
+    /// When the first slot is due, if that is later than its beginning.
+    pub first_due_ms: Option<i64>,
     /// The host to check. Monitors of the same host share a limit.
     pub target: Arc<str>,
     pub check: C,
@@ -24,12 +26,16 @@ pub struct Assigned<C> {
 impl<C> Assigned<C> {
     /// When `slot` is due, control-plane time.
     pub fn due_ms(&self, slot: i64) -> i64 {
-        self.anchor_ms.saturating_add(slot.saturating_mul(self.interval_ms.max(1)))
+        let begins = self.anchor_ms.saturating_add(slot.saturating_mul(self.interval_ms.max(1)));
+        let ends = begins.saturating_add(self.interval_ms);
+        let first = self.first_due_ms.filter(|first| (begins..ends).contains(first));
+        first.unwrap_or(begins)
     }
 
     /// The newest slot that is due at `control_ms`.
     pub fn slot_at(&self, control_ms: i64) -> i64 {
-        control_ms.saturating_sub(self.anchor_ms).div_euclid(self.interval_ms.max(1))
+        let slot = control_ms.saturating_sub(self.anchor_ms).div_euclid(self.interval_ms.max(1));
+        if self.due_ms(slot) > control_ms { slot.saturating_sub(1) } else { slot }
     }
 }
 

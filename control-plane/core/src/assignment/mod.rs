@@ -36,6 +36,9 @@ pub struct Input {
     pub current: Vec<Current>,
     /// For a (monitor, region) without a current assignment, the newest ended one.
     pub ended: Vec<Ended>,
+    /// How many monitors get new assignments at about this time, if that is more than these.
+    #[serde(default)]
+    pub together: usize,
 }
 
 /// A monitor, as the planner needs it.

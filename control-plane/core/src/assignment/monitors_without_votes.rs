@@ -56,7 +56,9 @@ impl<'a> After<'a> {
         let seats = seat_names(named, self.regions.keys().copied());
         let silent = seats.iter().filter(|region| !self.may_vote(monitor.id, region)).count();
         let count = |number: usize| u32::try_from(number).unwrap_or(u32::MAX);
-        seats.is_empty() || count(silent) >= monitor.quorum.votes(count(seats.len()))
+        let needed = monitor.quorum.votes(count(seats.len()));
+        // A job names no region.
+        !monitor.regions.is_empty() && (count(seats.len()) < needed || count(silent) >= needed)
     }
 
     fn may_vote(&self, monitor_id: Uuid, region: &str) -> bool {

@@ -1,6 +1,8 @@
 //! Plans which assignments begin and end.
 
+use super::slots::first_due;
 use super::{Agent, Assign, Current, End, Ended, Health, Input, Monitor, Plan, Reason, Slots};
+use hyperverge_protocol::FIRST_CHECK_CAPABILITY;
 use hyperverge_protocol::limits::SET_LEAD;
 use sha2::{Digest, Sha256};
 use std::collections::{BTreeMap, BTreeSet};
@@ -17,8 +19,11 @@ pub fn plan(input: &Input, now: i64) -> Plan {
     let facts = Facts::of(input);
     let mut plan = Plan::default();
     let mut wanted = BTreeSet::new();
+    let together = input.together.max(input.monitors.len());
     for monitor in input.monitors.iter().filter(|monitor| monitor.enabled) {
         let scope = facts.scope(monitor);
+        let first = first_due(monitor.id, monitor.interval_ms, together, now);
+        let planned = plan.assigns.len();
         for (rank, region_id) in (0u32..).zip(&scope) {
             wanted.insert((monitor.id, *region_id));
             let regions = u32::try_from(scope.len()).unwrap_or(u32::MAX);
@@ -26,9 +31,12 @@ pub fn plan(input: &Input, now: i64) -> Plan {
             let slots = match (monitor.at_once, facts.held(monitor, &scope)) {
                 (false, _) => Slots::spread(place.0, place.1, place.2, place.3),
                 (true, Some(held)) => Slots::beside(place, held),
-                (true, None) => Slots::begun(place, now),
+                (true, None) => Slots::after(place, first),
             };
             facts.plan_place(monitor, *region_id, slots, now, &mut plan);
+        }
+        for assign in plan.assigns[planned..].iter_mut().filter(|_| monitor.at_once) {
+            facts.hurry(assign, first);
         }
     }
     for current in &input.current {
@@ -101,14 +109,14 @@ impl<'a> Facts<'a> {
         // over.
         let keeps = trouble == Some(Reason::AgentSilent) && successor.is_none();
         let successor = if keeps { holder } else { successor };
-        let set_back = is_ahead(current.slots, current.first_slot, now);
+        let set_back = is_ahead(current.slots.regular(), current.first_slot, now);
         let reason = match (trouble, revised) {
             (Some(reason), _) if !keeps => reason,
             (_, true) => Reason::Revised,
             _ if set_back => Reason::ClockSetBack,
             _ => return,
         };
-        let slots = if revised { spread } else { current.slots };
+        let slots = if revised { spread } else { current.slots.regular() };
         let first_slot =
             if revised { cut(slots, now) } else { cut_after(slots, current.first_slot - 1, now) };
         let last_slot = if revised { cut(current.slots, now) - 1 } else { first_slot - 1 };
@@ -120,12 +128,27 @@ impl<'a> Facts<'a> {
         }
     }
 
+    /// Lets a region that has no result of this revision yet check at `first`.
+    fn hurry(&self, assign: &mut Assign, first: i64) {
+        let place = (assign.monitor_id, assign.region_id);
+        let is_able = (self.agents.get(assign.agent_id.as_str()))
+            .is_some_and(|agent| agent.capabilities.contains(FIRST_CHECK_CAPABILITY));
+        let is_handed_over =
+            self.current.get(&place).is_some_and(|it| it.revision == assign.revision);
+        let ended = self.ended.get(&place).filter(|ended| ended.revision == assign.revision);
+        let hurried = assign.slots.hurried(assign.first_slot, first).filter(|(slot, _)| {
+            is_able && !is_handed_over && ended.is_none_or(|ended| ended.last_slot < *slot)
+        });
+        (assign.first_slot, assign.slots) = hurried.unwrap_or((assign.first_slot, assign.slots));
+    }
+
     /// Where a monitor continues in a region that had no agent for a while. Within a revision the
     /// anchor stays, and no slot is assigned twice.
     fn resume(&self, place: Place, monitor: &Monitor, spread: Slots, now: i64) -> (i64, Slots) {
         match self.ended.get(&place) {
             Some(ended) if ended.revision == monitor.revision => {
-                (cut_after(ended.slots, ended.last_slot, now), ended.slots)
+                let slots = ended.slots.regular();
+                (cut_after(slots, ended.last_slot, now), slots)
             }
             _ => (cut(spread, now), spread),
         }

@@ -4,15 +4,20 @@
 //! They need no stored state, survive restarts and restored backups, and always rise.
 //!
 //! The anchor spreads the regions of a monitor evenly over the interval. It comes from the time at
-//! which the revision was first planned, or from the monitor's id.
+//! which the revision was first planned, or from the monitor's id. A region whose turn comes much
+//! later makes its first check at once: the slot that is under way is due at `first_due_ms`.
 
 use hyperverge_protocol::limits::SET_LEAD;
 use sha2::{Digest, Sha256};
 use uuid::Uuid;
 
 const LEAD_MS: i64 = SET_LEAD.as_millis() as i64;
-/// The first checks of monitors that are planned together are spread over this time, ms.
+/// The first checks of monitors that are planned together are spread over at least this time, ms.
 const APART_MS: i64 = 2_000;
+/// The time that each of many such monitors adds, ms.
+const EACH_MS: i64 = 10;
+/// A region whose turn comes at most this much later makes no earlier check, ms.
+const SOON_MS: i64 = 3_000;
 
 /// A monitor with its interval in ms, the rank of the region (from 0), and the number of regions.
 type Place = (Uuid, i64, u32, u32);
@@ -38,24 +43,42 @@ pub struct Slots {
     pub anchor_ms: i64,
     /// At least 1.
     pub interval_ms: i64,
+    /// The slot that is under way at this time is due then, and not at its beginning.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub first_due_ms: Option<i64>,
+}
+
+/// When the first check of a monitor is due that is planned at `now`, as one of `together`.
+pub(super) fn first_due(monitor_id: Uuid, interval_ms: i64, together: usize, now: i64) -> i64 {
+    let spread = i64::try_from(together).unwrap_or(i64::MAX).saturating_mul(EACH_MS);
+    now + LEAD_MS + 1 + number(monitor_id, 0, spread.max(APART_MS).min(interval_ms))
 }
 
 impl Slots {
+    /// Slots that are all due at their beginning.
+    pub const fn new(anchor_ms: i64, interval_ms: i64) -> Self {
+        Self { anchor_ms, interval_ms, first_due_ms: None }
+    }
+
+    /// The same slots without an earlier first check.
+    pub(super) fn regular(self) -> Self {
+        Self::new(self.anchor_ms, self.interval_ms)
+    }
+
     /// The slots of `monitor_id` in the region of `rank` (from 0) among `regions`.
     pub fn spread(monitor_id: Uuid, interval_ms: i64, rank: u32, regions: u32) -> Self {
         let interval_ms = interval_ms.max(1);
         let phase = number(monitor_id, 0, interval_ms);
         let step = interval_ms * i64::from(rank) / i64::from(regions.max(1));
-        Self { anchor_ms: (phase + step) % interval_ms, interval_ms }
+        Self::new((phase + step) % interval_ms, interval_ms)
     }
 
-    /// The slots of a revision that no region had before `now`. One region checks as soon as its
-    /// agent can know of the revision, and the others follow in turn.
-    pub fn begun(place: Place, now: i64) -> Self {
-        let (monitor_id, interval_ms, ..) = place;
-        // Monitors that are planned together do not all check at the same moment.
-        let apart = number(monitor_id, 0, APART_MS.min(interval_ms));
-        Self::after(place, now + LEAD_MS + 1 + apart)
+    /// The first slot and the slots of an assignment whose first check is due at `first_due_ms`
+    /// instead of with `first_slot`. `None` if that gains little.
+    pub(super) fn hurried(self, first_slot: i64, first_due_ms: i64) -> Option<(i64, Self)> {
+        let is_far = self.due(first_slot) - first_due_ms > SOON_MS;
+        let slots = Self { first_due_ms: Some(first_due_ms), ..self };
+        (is_far && self.first_after(first_due_ms) == first_slot).then_some((first_slot - 1, slots))
     }
 
     /// The slots if the region of another `rank` already has `slots`.
@@ -65,19 +88,25 @@ impl Slots {
     }
 
     /// The slots if the first region checks at `first`.
-    fn after(place: Place, first: i64) -> Self {
+    pub(super) fn after(place: Place, first: i64) -> Self {
         let interval_ms = place.1.max(1);
-        Self { anchor_ms: (first + turn(place)).rem_euclid(interval_ms), interval_ms }
+        Self::new((first + turn(place)).rem_euclid(interval_ms), interval_ms)
     }
 
     /// When `slot` is due.
     pub fn due(self, slot: i64) -> i64 {
-        self.anchor_ms.saturating_add(slot.saturating_mul(self.interval_ms))
+        let first = self.first_due_ms.filter(|first| self.under_way(*first) == slot);
+        first.unwrap_or(self.anchor_ms.saturating_add(slot.saturating_mul(self.interval_ms)))
     }
 
     /// The first slot that is due after `time`.
     pub fn first_after(self, time: i64) -> i64 {
-        (time - self.anchor_ms).div_euclid(self.interval_ms.max(1)) + 1
+        let slot = self.under_way(time);
+        if self.due(slot) > time { slot } else { slot + 1 }
+    }
+
+    fn under_way(self, time: i64) -> i64 {
+        (time - self.anchor_ms).div_euclid(self.interval_ms.max(1))
     }
 }
 
@@ -109,7 +138,8 @@ mod tests {
             now in 0i64..4_000_000_000_000, other: u32,
         ) {
             let place = |rank| (Uuid::from_u128(id), interval, rank, regions);
-            let slots: Vec<Slots> = (0..regions).map(|rank| Slots::begun(place(rank), now)).collect();
+            let first = first_due(Uuid::from_u128(id), interval, 1, now);
+            let slots: Vec<Slots> = (0..regions).map(|rank| Slots::after(place(rank), first)).collect();
             let due = slots.iter().map(|slots| slots.due(slots.first_after(now + LEAD_MS)));
             let mut due: Vec<i64> = due.collect();
             due.sort_unstable();

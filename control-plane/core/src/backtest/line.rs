@@ -81,6 +81,7 @@ impl Line {
             settle_until: self.settle_until,
             // A backtest compares policies, so it ignores incidents about missing data.
             unknown_since: None,
+            recovered_at: None,
         };
         let Plan { change, settle_until, turns } = plan(&input, now);
         (self.settle_until, self.turns) = (settle_until, turns);

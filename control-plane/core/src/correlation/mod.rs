@@ -7,9 +7,10 @@
 //! 3. [`confirmation`] decides whether a first failure requests confirmation checks from every region.
 //! 4. [`evaluate`] compares the failing regions with the quorum.
 //!
-//! The quorum counts all regions of a monitor, also those without data. Therefore a faulty agent
-//! never makes a quorum easier to reach.
+//! The quorum counts all regions that have a vote ([`without_vote`]), also those without data.
+//! Therefore a faulty agent never makes a quorum easier to reach.
 
+mod ballot;
 pub mod confirmation;
 mod marks;
 mod streak;
@@ -19,12 +20,13 @@ mod view;
 use crate::words::words;
 use hyperverge_protocol::monitor::MonitorSpec;
 
+pub use ballot::{Ability, NoVote, shows_ability, without_vote};
 pub use marks::{ConfirmationMark, ConfirmationMarks};
 pub use streak::{
     CheckReport, HISTORY_AFTER_MS, Newest, SlotReport, StateRow, StreakCounter, Taken,
     is_inconclusive,
 };
-pub use verdict::{Evaluation, evaluate};
+pub use verdict::{Evaluation, TOO_FEW_REGIONS, evaluate, evaluate_votes};
 pub use view::{
     DISTRUSTED, LastObservation, RegionView, SILENT, Seat, SeatAssignment, last_observation, view,
 };
@@ -66,6 +68,17 @@ words!(
     Down = "down",
     Unknown = "unknown"
 );
+
+impl Verdict {
+    /// How bad it is: 0 if nothing is known to fail.
+    pub fn gravity(self) -> u8 {
+        match self {
+            Self::Up | Self::Unknown => 0,
+            Self::Degraded => 1,
+            Self::Down => 2,
+        }
+    }
+}
 
 /// How many regions fail.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::VariantArray)]

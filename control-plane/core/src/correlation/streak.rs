@@ -248,7 +248,8 @@ impl StreakCounter {
         }
     }
 
-    fn newest_slot(&self) -> Option<i64> {
+    /// The newest slot that was counted.
+    pub fn newest_slot(&self) -> Option<i64> {
         match &self.row {
             Some(row) => Some(row.newest_slot),
             None => self.newest.map(|newest| newest.slot),

@@ -5,6 +5,9 @@ use hyperverge_protocol::monitor::Quorum;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
+/// The cause of the verdict `unknown` if fewer regions have a vote than the quorum needs.
+pub const TOO_FEW_REGIONS: &str = "too_few_regions";
+
 /// A verdict, with the numbers that lead to it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Evaluation {
@@ -13,6 +16,7 @@ pub struct Evaluation {
     pub scope: Option<Scope>,
     /// When the deciding region entered its state. `None`: before the stored data begins.
     pub since: Option<i64>,
+    /// Regions with a vote.
     pub seats: u32,
     /// The quorum: regions that make the monitor down.
     pub needed: u32,
@@ -23,6 +27,7 @@ pub struct Evaluation {
     pub silent: u32,
     /// The most frequent reason of the failing regions.
     pub cause: Option<String>,
+    /// The regions with a vote. If they are too few for the quorum, the others follow.
     pub regions: Vec<RegionView>,
 }
 
@@ -37,6 +42,17 @@ impl Evaluation {
         self.regions.iter().filter(move |region| region.state == state)
     }
 
+    /// When too few regions were left failing for the verdict `before`, if that is known.
+    pub fn end_of(&self, before: Verdict) -> Option<i64> {
+        use RegionState::{Degraded, Unknown, Up};
+        let states: &[RegionState] = match before {
+            Verdict::Down => &[Up, Degraded, Unknown],
+            Verdict::Degraded => &[Up, Unknown],
+            Verdict::Up | Verdict::Unknown => return None,
+        };
+        entered(&self.regions, states, (self.seats + 1).saturating_sub(self.needed))
+    }
+
     /// The numbers as a sentence.
     pub fn arithmetic(&self) -> String {
         format!(
@@ -44,6 +60,20 @@ impl Evaluation {
             self.down, self.seats, self.degraded, self.up, self.silent, self.needed
         )
     }
+}
+
+/// Like [`evaluate`], for regions that each may have a vote or not.
+pub fn evaluate_votes(
+    regions: impl Iterator<Item = (RegionView, bool)>,
+    quorum: Quorum,
+) -> Evaluation {
+    let (voters, others): (Vec<_>, Vec<_>) = regions.partition(|(_, has_vote)| *has_vote);
+    let mut evaluation = evaluate(voters.into_iter().map(|(view, _)| view).collect(), quorum);
+    if evaluation.seats < evaluation.needed {
+        let without_data = |(view, _)| RegionView { state: RegionState::Unknown, ..view };
+        evaluation.regions.extend(others.into_iter().map(without_data));
+    }
+    evaluation
 }
 
 /// Counts the regions in each state and compares them with the quorum.
@@ -56,7 +86,7 @@ pub fn evaluate(regions: Vec<RegionView>, quorum: Quorum) -> Evaluation {
     let needed = quorum.votes(seats);
     let (down, degraded) = (count(RegionState::Down), count(RegionState::Degraded));
     let (up, silent) = (count(RegionState::Up), count(RegionState::Unknown));
-    let verdict = if seats == 0 {
+    let verdict = if seats < needed {
         Verdict::Unknown
     } else if down >= needed {
         Verdict::Down
@@ -94,6 +124,11 @@ fn since(regions: &[RegionView], verdict: Verdict, seats: u32, needed: u32) -> O
         Verdict::Up => (&[Up, Degraded], (seats + 1).saturating_sub(needed)),
         Verdict::Unknown => (&[Down, Unknown], needed),
     };
+    entered(regions, states, deciding)
+}
+
+/// When the `deciding`-th region entered one of `states`.
+fn entered(regions: &[RegionView], states: &[RegionState], deciding: u32) -> Option<i64> {
     // A region without a time entered its state before the stored data begins, so it sorts first.
     let decides = |region: &&RegionView| states.contains(&region.state);
     let mut times: Vec<Option<i64>> =

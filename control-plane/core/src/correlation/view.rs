@@ -1,6 +1,6 @@
 //! Derives the present state of a monitor in one region.
 
-use super::{RegionState, StateRow, is_inconclusive};
+use super::{NoVote, RegionState, StateRow, is_inconclusive};
 use crate::agreement::Differing;
 use crate::assignment::Slots;
 use serde::{Deserialize, Serialize};
@@ -24,6 +24,9 @@ pub struct Seat {
     /// Set if the region sees something else than other regions do.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub differs: Option<Differing>,
+    /// Set if the region does not count for the quorum.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub no_vote: Option<NoVote>,
 }
 
 /// The assignment of an agent, and how far the agent has reported.
@@ -85,13 +88,23 @@ fn alone(seat: &Seat, stale_after_ms: i64, now: i64) -> RegionView {
     if held.distrusted {
         return unknown(DISTRUSTED, None);
     }
+    let row = seat.row.as_ref().filter(|row| row.revision == held.revision);
+    // New results overtake a backlog. New failures need none of the older results.
+    let fails_now = row.is_some_and(|row| {
+        let is_new = row.observed_at.is_some_and(|at| is_fresh(at, stale_after_ms, now));
+        row.state == RegionState::Down && row.failures > 0 && is_new
+    });
     let begun = held.slots.due(held.first_slot);
     let own = held.complete_through.filter(|through| *through >= begun);
-    let Some(through) = own.or(held.predecessor_through) else { return unknown("pending", None) };
-    if !is_fresh(through, stale_after_ms, now) {
-        return unknown(SILENT, Some(through.saturating_add(stale_after_ms).min(now)));
+    match own.or(held.predecessor_through) {
+        _ if fails_now => {}
+        None => return unknown("pending", None),
+        Some(through) if !is_fresh(through, stale_after_ms, now) => {
+            return unknown(SILENT, Some(through.saturating_add(stale_after_ms).min(now)));
+        }
+        Some(_) => {}
     }
-    let Some(row) = seat.row.as_ref().filter(|row| row.revision == held.revision) else {
+    let Some(row) = row else {
         return tells(RegionState::Up, None, None);
     };
     let reason = row.reason.as_deref();

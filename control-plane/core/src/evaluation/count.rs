@@ -1,8 +1,9 @@
 //! Counts the reports of one region.
 
+use super::Outdated;
 use crate::correlation::{
-    CheckReport, Newest, SlotReport, StateRow, StreakCounter, Thresholds, confirmation,
-    is_inconclusive,
+    CheckReport, Newest, RegionState, SlotReport, StateRow, StreakCounter, Thresholds,
+    confirmation, is_inconclusive,
 };
 
 /// A region's state after its reports.
@@ -13,6 +14,10 @@ pub struct Counted {
     /// When the region's present failures began, if a report may request confirmation checks.
     /// `None` if the last report ended the failures.
     pub streak_began_at: Option<i64>,
+    /// The row with which the region recovered, if a further success has deleted it again.
+    pub recovered: Option<StateRow>,
+    /// Since when the reports may have changed the region's record.
+    pub outdated: Option<Outdated>,
 }
 
 /// Counts the `reports` of one region into its `row`. They may come in any order.
@@ -25,13 +30,29 @@ pub fn count_reports(
 ) -> Counted {
     reports.sort_by_key(|report| report.order());
     let mut counter = StreakCounter::new(revision, thresholds, row, newest_before);
-    let mut asks = false;
+    let (mut asks, mut recovered, mut outdated) = (false, None, None);
+    let state = |counter: &StreakCounter| counter.row().map_or(RegionState::Up, |row| row.state);
+    let mut newest_at =
+        counter.row().map_or(newest_before.map(|it| it.started_at), |it| it.newest_at);
     for report in reports {
+        let (before, newest_slot) = (state(&counter), counter.newest_slot());
         counter.step(report, now);
+        let SlotReport::Check(check) = report else { continue };
+        let changed = counter.row().filter(|row| row.state != before);
+        if let Some(row) = changed {
+            let from = row.since.unwrap_or(check.started_at);
+            outdated = Outdated { from, is_late: false }.and(outdated);
+            recovered = (row.state == RegionState::Up).then(|| row.clone());
+        }
+        // Scheduled checks follow each other. Otherwise new results have overtaken a backlog.
+        let is_next = |slot: i64| slot == i64::MIN || (0..=1).contains(&(check.slot - slot));
+        if check.confirmation.is_none() && !newest_slot.is_none_or(is_next) {
+            let from = newest_at.map_or(check.started_at, |at| at.min(check.started_at));
+            outdated = Outdated { from, is_late: true }.and(outdated);
+        }
+        newest_at = newest_at.max(Some(check.started_at));
         // A failed confirmation check does not request further ones.
-        let SlotReport::Check(CheckReport { confirmation: None, started_at, .. }) = report else {
-            continue;
-        };
+        let CheckReport { confirmation: None, started_at, .. } = check else { continue };
         let failures = counter.row().map_or(0, |row| row.failures);
         asks |= failing_since(counter.row()).is_some_and(|began| {
             confirmation::may_ask(failures, thresholds.fail_after, began, *started_at)
@@ -39,7 +60,9 @@ pub fn count_reports(
     }
     let row = counter.into_row();
     let streak_began_at = failing_since(row.as_ref()).filter(|_| asks);
-    Counted { row, streak_began_at }
+    let recovered = recovered.filter(|_| row.is_none());
+    let recovered = recovered.map(|row| StateRow { observed_at: newest_at, ..row });
+    Counted { row, streak_began_at, recovered, outdated }
 }
 
 /// When the present failures began, unless they are inconclusive.

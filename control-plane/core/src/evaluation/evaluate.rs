@@ -1,10 +1,11 @@
 //! Turns the reports of a monitor's regions into its verdict and the change of its incident.
 
+use super::state::next_state;
 use super::{
-    FailureStreak, MonitorChanges, MonitorSnapshot, MonitorState, RegionReports, count_reports,
+    FailureStreak, MonitorChanges, MonitorSnapshot, Outdated, RegionReports, count_reports,
 };
-use crate::correlation::{Evaluation, Thresholds, Verdict};
-use crate::incident::{Input, Plan, flap, plan};
+use crate::correlation::{Thresholds, Verdict};
+use crate::incident::{EventKind, Input, Plan, flap, plan, recovered_at};
 
 /// Counts `reports` and evaluates the monitor. Updates the rows of the snapshot's seats, and
 /// returns everything that changes.
@@ -23,7 +24,7 @@ pub fn evaluate(
         return changes;
     }
     let evaluation = monitor.vote(now, state.verdict);
-    let mut next = with_verdict(state, &evaluation, now);
+    let mut next = next_state(snapshot, &evaluation, now);
     // Only if the verdict was unknown before: the start of a new verdict may lie in the past.
     let is_unknown = (evaluation.verdict, state.verdict) == (Verdict::Unknown, Verdict::Unknown);
     let input = Input {
@@ -36,9 +37,17 @@ pub fn evaluate(
         flap: flap::Rule::of(&monitor.spec.policy.flap),
         turns: next.turns,
         settle_until: next.settle_until,
+        recovered_at: next.recovered_at,
     };
     let Plan { change, settle_until, turns } = plan(&input, now);
     (next.settle_until, next.turns) = (settle_until, turns);
+    if change.as_ref().is_some_and(|change| change.kind == EventKind::Resolved) {
+        changes.recovered_at = Some(recovered_at(&input, now));
+    }
+    let changed = (next.verdict != state.verdict).then_some(next.since);
+    for from in changed.into_iter().chain(changes.recovered_at) {
+        changes.outdated = Outdated { from, is_late: false }.and(changes.outdated);
+    }
     if next != *state {
         next.generation = state.generation + 1;
         changes.state = Some(next);
@@ -60,24 +69,16 @@ fn count(
     let rule = (monitor.revision, Thresholds::of(&monitor.spec));
     let reports = region.reports.iter().collect();
     let counted = count_reports(rule, seat.row.clone(), region.newest_before, reports, now);
-    if counted.row == seat.row {
+    changes.outdated = counted.outdated.map_or(changes.outdated, |it| it.and(changes.outdated));
+    let is_same = counted.row == seat.row;
+    // The verdict needs the time of the recovery, even if no row is stored.
+    seat.row = counted.row.clone().or(counted.recovered);
+    if is_same {
         return;
     }
     if let (Some(began_at), Some(agent_id)) = (counted.streak_began_at, &region.failing_agent) {
         let agent_id = agent_id.clone();
         changes.streaks.push(FailureStreak { region_id: region.region_id, began_at, agent_id });
     }
-    seat.row.clone_from(&counted.row);
     changes.rows.push((region.region_id, counted.row));
-}
-
-/// The monitor's state with the verdict of `evaluation`.
-fn with_verdict(state: &MonitorState, evaluation: &Evaluation, now: i64) -> MonitorState {
-    let since = match state.verdict == evaluation.verdict {
-        true => state.since,
-        // A verdict does not begin before the previous one.
-        false => evaluation.since.unwrap_or(now).max(state.since),
-    };
-    let (verdict, scope) = (evaluation.verdict, evaluation.scope);
-    MonitorState { verdict, scope, since, ..state.clone() }
 }

@@ -12,6 +12,7 @@
 mod confirm;
 mod count;
 mod evaluate;
+mod state;
 mod vote;
 
 use crate::correlation::{Newest, Scope, Seat, SlotReport, StateRow, Verdict};
@@ -34,6 +35,8 @@ pub use vote::vote;
 pub struct WatchedMonitor {
     pub monitor_id: Uuid,
     pub revision: i64,
+    /// When the monitor was last changed. `None`: never.
+    pub revised_at: Option<i64>,
     pub spec: Arc<MonitorSpec>,
     /// Sorted by region name.
     pub seats: Vec<Seat>,
@@ -53,6 +56,8 @@ pub struct MonitorState {
     pub turns: Vec<Turn>,
     /// The monitor flaps, so its incident does not resolve before this time.
     pub settle_until: Option<i64>,
+    /// When the outage of its open incident ended.
+    pub recovered_at: Option<i64>,
 }
 
 /// Everything that a decision about one monitor depends on.
@@ -85,6 +90,25 @@ pub struct MonitorChanges {
     /// none: it keeps its region states, but gets no verdict.
     pub input: Option<Input>,
     pub change: Option<Change>,
+    /// When the failure ended, if `change` resolves the incident.
+    pub recovered_at: Option<i64>,
+    pub outdated: Option<Outdated>,
+}
+
+/// A monitor's record must be computed again.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Outdated {
+    pub from: i64,
+    /// Results came late or out of order, so the live verdict may have missed an outage.
+    pub is_late: bool,
+}
+
+impl Outdated {
+    /// Both as one.
+    pub fn and(self, other: Option<Self>) -> Option<Self> {
+        let other = other.unwrap_or(self);
+        Some(Self { from: self.from.min(other.from), is_late: self.is_late || other.is_late })
+    }
 }
 
 /// A region that began to fail, or failed again soon after, in a scheduled check.

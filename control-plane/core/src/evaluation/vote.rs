@@ -2,10 +2,10 @@
 
 use super::WatchedMonitor;
 use crate::correlation::{
-    Evaluation, RegionState, RegionView, Seat, Thresholds, Verdict, evaluate, last_observation,
-    view,
+    Evaluation, RegionState, RegionView, Seat, Thresholds, Verdict, evaluate_votes,
+    last_observation, view,
 };
-use hyperverge_protocol::monitor::MonitorSpec;
+use hyperverge_protocol::monitor::{Kind, MonitorSpec, Quorum};
 
 impl WatchedMonitor {
     /// Evaluates the regions at `now`. `before` is the previous verdict.
@@ -40,13 +40,11 @@ impl WatchedMonitor {
 /// its checks succeed. This can prolong a verdict, but never cause one.
 pub fn vote(seats: &[Seat], spec: &MonitorSpec, before: Verdict, now: i64) -> Evaluation {
     let stale_after_ms = Thresholds::of(spec).stale_after_ms;
+    // A job is the only region of its monitor.
+    let quorum = if spec.kind == Kind::Heartbeat { Quorum::Any } else { spec.policy.quorum };
+    let votes = || seats.iter().map(|seat| seat.no_vote.is_none());
     let views = seats.iter().map(|seat| view(seat, stale_after_ms, now));
-    let kept = evaluate(views.collect(), spec.policy.quorum);
-    let gravity = |verdict| match verdict {
-        Verdict::Up | Verdict::Unknown => 0,
-        Verdict::Degraded => 1,
-        Verdict::Down => 2,
-    };
+    let kept = evaluate_votes(views.zip(votes()), quorum);
     if !seats.iter().any(recovers) {
         return kept;
     }
@@ -58,9 +56,9 @@ pub fn vote(seats: &[Seat], spec: &MonitorSpec, before: Verdict, now: i64) -> Ev
         let since = seat.row.as_ref().and_then(|row| row.streak_began);
         RegionView { state: RegionState::Up, since, reason: None, message: None, ..view }
     });
-    let present = evaluate(present.collect(), spec.policy.quorum);
-    let makes_more = gravity(kept.verdict) > gravity(before).max(gravity(present.verdict));
-    let is_as_grave = gravity(present.verdict) > 0 && present.verdict == kept.verdict;
+    let present = evaluate_votes(present.zip(votes()), quorum);
+    let makes_more = kept.verdict.gravity() > before.gravity().max(present.verdict.gravity());
+    let is_as_grave = present.verdict.gravity() > 0 && present.verdict == kept.verdict;
     if makes_more || is_as_grave { present } else { kept }
 }
 

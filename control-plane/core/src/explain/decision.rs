@@ -65,6 +65,9 @@ pub fn decided_again(stored: &Stored<'_>) -> Decided {
             answer(stored, planners::paging(stored.evidence, stored.at))
         }
         Ok(EventKind::Paged | EventKind::Grouped) => nobody("it follows from another decision"),
+        Ok(_) if stored.evidence.pointer("/input/recorded").is_some() => {
+            nobody("it follows from the history of the checks")
+        }
         Ok(_) => {
             let Some(input) = stored.evidence.get("input") else { return unknown(UNKNOWN) };
             answer(stored, planners::change(input, stored))

@@ -3,6 +3,7 @@
 //! A job counts as the only region of its monitor. Verdict, incident and notifications then follow
 //! as for other monitors.
 
+mod absence;
 mod flood;
 mod schedule;
 
@@ -16,7 +17,9 @@ use hyperverge_protocol::probes::ReasonInfo;
 use hyperverge_protocol::probes::heartbeat::{FAILED, LATE, LONG, MISSED};
 use hyperverge_protocol::redaction::Redactor;
 use schedule::millis;
+use std::ops::Range;
 
+pub use absence::REPORT_LOST;
 pub use flood::{LastFault, Recoveries};
 pub use schedule::problems;
 
@@ -57,6 +60,8 @@ pub struct Reported {
     /// How the last run failed, if it did.
     pub failure: Option<String>,
     pub recoveries: Recoveries,
+    /// The times since its last report in which nobody received reports, in order.
+    pub absences: Vec<Range<i64>>,
 }
 
 /// The state of a job.
@@ -68,6 +73,17 @@ pub struct Standing {
     pub look_at: i64,
     /// What is wrong.
     pub fault: Option<Fault>,
+    /// Set if nothing is known to be wrong, and no report says that all is well.
+    pub no_data: Option<NoData>,
+}
+
+/// Why nothing is known about a job.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct NoData {
+    pub since: i64,
+    /// Since when a report is overdue.
+    pub missing_since: i64,
+    pub reason: &'static str,
 }
 
 /// What is wrong with a job.
@@ -102,7 +118,14 @@ impl Reported {
             }
             (Report::Failure, None) => Some("reported a failure, expected success".to_owned()),
         };
+        // An earlier start belongs to an earlier run.
+        self.started_at = self.running();
         (self.ended_at, self.failure) = (Some(now).max(self.started_at), failure);
+    }
+
+    /// When it last reported, or else since when it is expected to.
+    pub fn last_at(&self) -> i64 {
+        self.started_at.max(self.ended_at).unwrap_or(self.watched_since)
     }
 
     /// When the present run began. `None`: nothing is running.
@@ -113,7 +136,27 @@ impl Reported {
 
 /// The state of the job at `now`.
 pub fn standing(spec: &MonitorSpec, reported: &Reported, now: i64) -> Standing {
-    reported.recoveries.delay(by_reports(spec, reported, now), now)
+    let mut standing = by_reports(spec, reported, now);
+    if let Some((presumed, no_data)) = absence::presumed(spec, reported) {
+        let later = by_reports(spec, &presumed, now);
+        if no_data.since <= now {
+            let message = overdue(reported, later.due_at);
+            let fault = later.fault.map(|fault| Fault { message, ..fault });
+            standing = Standing { no_data: fault.is_none().then_some(no_data), fault, ..later };
+        }
+    }
+    let has_reported = reported.started_at.or(reported.ended_at).is_some();
+    if !has_reported && standing.fault.is_none() {
+        let (since, missing_since) = (reported.watched_since, standing.look_at);
+        standing.no_data = Some(NoData { since, missing_since, reason: "pending" });
+    }
+    reported.recoveries.delay(standing, now)
+}
+
+fn overdue(reported: &Reported, due_at: i64) -> String {
+    let last = reported.ended_at.map(|ended| format!("no report since {}", utc(ended)));
+    let last = last.unwrap_or_else(|| "no report yet".to_owned());
+    format!("{last}, expected by {}", utc(due_at))
 }
 
 /// The state if every recovery counted at once.
@@ -126,7 +169,7 @@ fn by_reports(spec: &MonitorSpec, reported: &Reported, now: i64) -> Standing {
     let long_at = running.map(|began| began.saturating_add(millis(options.max_run)));
     let faulty = |state, since, reason, message| {
         let fault = Fault { state, since, reason, message };
-        Standing { due_at, look_at: i64::MAX, fault: Some(fault) }
+        Standing { due_at, look_at: i64::MAX, fault: Some(fault), no_data: None }
     };
     if let (Some(began), Some(long_at)) = (running, long_at.filter(|at| *at <= now)) {
         let (began, most) = (utc(began), options.max_run);
@@ -138,46 +181,53 @@ fn by_reports(spec: &MonitorSpec, reported: &Reported, now: i64) -> Standing {
     }
     // A run that began in time is not missing, however long it takes.
     if let Some(long_at) = long_at.filter(|_| running.is_some_and(|began| began < missed_at)) {
-        return Standing { due_at, look_at: long_at, fault: None };
+        return Standing { due_at, look_at: long_at, fault: None, no_data: None };
     }
-    let message = || {
-        let last = reported.ended_at.map(|ended| format!("no report since {}", utc(ended)));
-        let last = last.unwrap_or_else(|| "no report yet".to_owned());
-        format!("{last}, expected by {}", utc(due_at))
-    };
+    let message = || overdue(reported, due_at);
     match late_at {
         _ if missed_at <= now => faulty(RegionState::Down, missed_at, &MISSED, message()),
         Some(at) if at <= now => faulty(RegionState::Degraded, at, &LATE, message()),
-        _ => Standing { due_at, look_at: late_at.unwrap_or(missed_at), fault: None },
+        _ => Standing { due_at, look_at: late_at.unwrap_or(missed_at), fault: None, no_data: None },
     }
 }
 
 /// Turns the state of a job at `now` into the only region of its monitor.
 pub fn seat(revision: i64, standing: Standing, now: i64) -> Seat {
-    let row = standing.fault.map(|fault| StateRow {
+    let missing_since = standing.no_data.as_ref().map_or(0, |no_data| no_data.missing_since);
+    let fault = standing.fault.map(|it| (it.state, it.since, it.reason.word, Some(it.message)));
+    let no_data = standing.no_data.map(|it| (RegionState::Unknown, it.since, it.reason, None));
+    let row = fault.or(no_data).map(|(state, since, reason, message)| StateRow {
         revision,
-        state: fault.state,
-        since: Some(fault.since),
-        failures: 1,
+        state,
+        since: Some(since),
+        failures: u32::from(state != RegionState::Unknown),
         successes: 0,
-        streak_began: Some(fault.since),
+        streak_began: Some(since),
         newest_slot: 0,
         newest_at: None,
         broken_at: None,
         confirmation: None,
         observed_at: Some(now),
-        reason: Some(fault.reason.word.to_owned()),
-        message: Some(fault.message),
+        reason: Some(reason.to_owned()),
+        message,
     });
     let held = SeatAssignment {
         revision,
         first_slot: 0,
-        slots: Slots { anchor_ms: 0, interval_ms: 1_000 },
-        predecessor_through: None,
+        // No report is missing before the first slot.
+        slots: Slots::new(missing_since, 1_000),
+        predecessor_through: Some(now),
         complete_through: Some(now),
         distrusted: false,
     };
-    Seat { region: JOB.to_owned(), region_id: None, held: Some(held), row, differs: None }
+    Seat {
+        region: JOB.to_owned(),
+        region_id: None,
+        held: Some(held),
+        row,
+        differs: None,
+        no_vote: None,
+    }
 }
 
 #[cfg(test)]

@@ -7,6 +7,7 @@ use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 use hyperverge_protocol::probes::heartbeat::HeartbeatOptions;
 use hyperverge_protocol::problem::FieldProblem;
 use jiff::tz::TimeZone;
+use std::ops::Range;
 
 /// How much too early a job may report, ms, because the clock of its host is fast.
 const EARLY_MS: i64 = 30_000;
@@ -39,6 +40,17 @@ pub(super) fn due(spec: &MonitorSpec, reported: &Reported) -> i64 {
             began.unwrap_or(last).saturating_add(millis(spec.interval)).max(last)
         }
     }
+}
+
+/// The time within which the next report comes, if the job works.
+pub(super) fn expected(spec: &MonitorSpec, reported: &Reported) -> Range<i64> {
+    if let Some(began) = reported.running() {
+        return began..began.saturating_add(millis(spec.heartbeat.max_run));
+    }
+    // People choose an interval with some room, so the job may report well before it ends.
+    let early = if spec.heartbeat.cron.is_some() { EARLY_MS } else { millis(spec.interval) / 2 };
+    let due = due(spec, reported);
+    due.saturating_sub(early)..due.saturating_add(millis(spec.heartbeat.grace))
 }
 
 pub(super) fn millis(span: Span) -> i64 {

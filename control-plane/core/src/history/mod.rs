@@ -13,6 +13,7 @@
 //! [`evaluate`]: crate::correlation::evaluate
 
 mod replay;
+mod votes;
 
 use crate::assignment::Slots;
 use crate::correlation::SlotReport;
@@ -21,6 +22,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 pub use replay::{Replay, ReplayPolicy};
+pub use votes::{PastRegion, RegionAbility, Revocation};
 
 /// What is stored of one monitor.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -38,6 +40,22 @@ pub struct History {
     /// When agents were distrusted.
     #[serde(rename = "discredits")]
     pub distrust_periods: Vec<DistrustPeriod>,
+    #[serde(default)]
+    pub abilities: Vec<RegionAbility>,
+    #[serde(default)]
+    pub revocations: Vec<Revocation>,
+    /// Only the record needs them.
+    #[serde(default)]
+    pub successes: Vec<CountedSuccesses>,
+}
+
+/// Slots whose checks succeeded. The agent had no room for their results.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CountedSuccesses {
+    pub region_id: Uuid,
+    pub revision: i64,
+    pub first_slot: i64,
+    pub last_slot: i64,
 }
 
 /// A specification that the monitor had.
@@ -141,6 +159,25 @@ impl History {
         newest.filter(|revision| !revision.deleted)
     }
 
+    /// The revision with this number.
+    pub fn revision(&self, number: i64) -> Option<&Revision> {
+        let place = self.revisions.binary_search_by_key(&number, |revision| revision.number);
+        self.revisions.get(place.ok()?)
+    }
+
+    /// When the monitor was first paused or deleted after the revision with this number.
+    pub fn paused_after(&self, number: i64) -> Option<i64> {
+        let later = self.revisions.partition_point(|revision| revision.number <= number);
+        let mut later = self.revisions[later..].iter();
+        later.find(|one| one.deleted || !one.spec.enabled).map(|one| one.created_at)
+    }
+
+    /// Whether the agent that had the monitor in this region was distrusted at `now`.
+    pub fn is_region_distrusted(&self, region_id: Uuid, now: i64) -> bool {
+        !self.distrust_periods.is_empty()
+            && self.tenure(region_id, now).is_some_and(|it| self.is_distrusted(&it.agent_id, now))
+    }
+
     /// The regions that `["*"]` included at `now`.
     fn known(&self, now: i64) -> impl Iterator<Item = &str> {
         let known = self.regions.iter().filter(move |place| place.is_known(now));
@@ -161,7 +198,7 @@ impl History {
     }
 
     /// Every time at which something other than a report may change the verdict, in order.
-    fn turns(&self) -> Vec<i64> {
+    pub fn turns(&self) -> Vec<i64> {
         let mut turns: Vec<i64> = self.revisions.iter().map(|r| r.created_at).collect();
         for tenure in &self.tenures {
             turns.extend([Some(tenure.assigned_at), tenure.ended_at].into_iter().flatten());
@@ -171,6 +208,10 @@ impl History {
         }
         for period in &self.distrust_periods {
             turns.extend([Some(period.from), period.until].into_iter().flatten());
+        }
+        turns.extend(self.abilities.iter().filter_map(|ability| ability.able_at));
+        for revocation in &self.revocations {
+            turns.extend([Some(revocation.from), revocation.until].into_iter().flatten());
         }
         turns.sort_unstable();
         turns.dedup();

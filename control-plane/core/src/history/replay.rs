@@ -1,7 +1,6 @@
 //! Replays a history, moment by moment.
 
-use super::{Arrival, History, Mark, Revision, Through};
-use crate::assignment::seat_names;
+use super::{Arrival, History, Mark, PastRegion, Revision, Through};
 use crate::correlation::{
     Evaluation, Newest, RegionState, Seat, SeatAssignment, SlotReport, StateRow, Thresholds,
     Verdict,
@@ -159,12 +158,7 @@ impl<'a> Replay<'a> {
 
     fn ended(&self, before: Option<&Revision>) -> Option<Ending> {
         let before = &before.filter(|revision| revision.spec.enabled)?.spec;
-        let Some(now) = self.in_force() else { return Some(Ending::Deleted) };
-        match (self.asked, Ending::of(before, &now.spec)) {
-            // The proposed policy has its own regions, which never change.
-            (ReplayPolicy::By(_), Some(Ending::Rescoped)) => None,
-            (_, ending) => ending,
-        }
+        self.in_force().map_or(Some(Ending::Deleted), |now| Ending::of(before, &now.spec))
     }
 
     /// Resets the rows of agents that are trusted again. Their earlier results do not count.
@@ -185,14 +179,12 @@ impl<'a> Replay<'a> {
         self.seats.clear();
         self.holders.clear();
         let (Some(revision), Some(spec)) = (self.in_force(), self.spec()) else { return };
-        let named = spec.regions.iter().map(String::as_str);
-        for name in seat_names(named, self.history.known(self.now)) {
-            let place = self.history.regions.iter().find(|place| place.name == name);
-            let region_id = place.filter(|place| place.is_known(self.now)).map(|place| place.id);
+        let history = self.history;
+        for PastRegion { name, id: region_id, tenure, no_vote } in
+            history.regions_at(spec, self.now)
+        {
             // An assignment of an older revision does not count.
-            let tenure = region_id
-                .and_then(|id| self.history.tenure(id, self.now))
-                .filter(|tenure| tenure.revision == revision.number);
+            let tenure = tenure.filter(|tenure| tenure.revision == revision.number);
             let held = tenure.map(|tenure| SeatAssignment {
                 revision: tenure.revision,
                 first_slot: tenure.first_slot,
@@ -202,7 +194,7 @@ impl<'a> Replay<'a> {
                 distrusted: self.history.is_distrusted(&tenure.agent_id, self.now),
             });
             let row = region_id.and_then(|id| self.rows.get(&id)).cloned();
-            self.seats.push(Seat { region: name, region_id, held, row, differs: None });
+            self.seats.push(Seat { region: name, region_id, held, row, differs: None, no_vote });
             self.holders.push(tenure.map(|tenure| tenure.agent_id.as_str()));
         }
     }

@@ -1,6 +1,6 @@
 //! What a monitor's incident is about, and when missing data is worth one.
 
-use crate::correlation::{Evaluation, RegionState, Scope, Verdict};
+use crate::correlation::{Evaluation, RegionState, Scope, TOO_FEW_REGIONS, Verdict};
 use std::collections::BTreeMap;
 
 /// How long regions without data may keep a failing monitor from its quorum before people are
@@ -72,6 +72,7 @@ impl Finding {
             *votes.entry(reason).or_default() += 1;
         }
         let most = votes.into_iter().max_by_key(|(word, votes)| (*votes, std::cmp::Reverse(*word)));
-        most.map(|(word, _)| word.to_owned())
+        let too_few = (1..evaluation.needed).contains(&evaluation.seats).then_some(TOO_FEW_REGIONS);
+        most.map(|(word, _)| word).or(too_few).map(str::to_owned)
     }
 }

@@ -14,7 +14,7 @@
 //!
 //! | subject | functions |
 //! |---|---|
-//! | monitor | [`plan()`]; [`end`] if the monitor is deleted, disabled or changed |
+//! | monitor | [`plan()`]; [`end`] if the monitor is deleted or disabled; [`found_late`] and [`corrected`] by the record |
 //! | region | [`fall_silent`], [`stay_silent`], [`hear_again`] |
 //! | agent | [`stay_offline`], [`back_online`] |
 //! | distrusted agent or region | see [`crate::vantage`] |
@@ -26,6 +26,7 @@ mod channel;
 mod disk;
 mod finding;
 pub mod flap;
+mod late;
 mod plan;
 mod region;
 mod sentence;
@@ -42,7 +43,8 @@ use std::collections::BTreeMap;
 pub use channel::{CHANNEL_FAILS, CHANNEL_FAILS_MS, channel_fails, channel_works};
 pub use disk::{DISK, fills_up, has_room};
 pub use finding::{Finding, NO_DATA_AFTER_MS, UNCONFIRMED_AFTER_MS};
-pub use plan::{Ending, end, plan};
+pub use late::{CorrectedSpan, Delay, FoundOutage, corrected, found_late};
+pub use plan::{Ending, end, plan, recovered_at};
 pub use region::{back_online, fall_silent, hear_again, stay_offline, stay_silent};
 pub use severity::{SEVERITY_LABEL, severity};
 pub use stored::Incident;
@@ -79,6 +81,8 @@ pub enum EventKind {
     /// It became part of a group.
     Grouped,
     Comment,
+    /// The record gave it another start or end.
+    Corrected,
 }
 words!(
     EventKind,
@@ -92,7 +96,8 @@ words!(
     Paged = "paged",
     Delayed = "held",
     Grouped = "grouped",
-    Comment = "comment"
+    Comment = "comment",
+    Corrected = "corrected"
 );
 
 /// The input of the planner. It is stored with each change as evidence.
@@ -120,6 +125,9 @@ pub struct Input {
     /// Since when the verdict is unknown although results were due.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unknown_since: Option<i64>,
+    /// When the outage ended, if the incident had one and it is over.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub recovered_at: Option<i64>,
 }
 
 /// The decision of the planner.

@@ -93,14 +93,10 @@ fn well(input: &Input, open: &Open, now: i64) -> (Option<Change>, Option<i64>) {
     }
     let why = format!("the verdict is up and no region is down: {}", evaluation.arithmetic());
     let unseen = unseen(open, evaluation);
+    let ended_at = recovered_at(input, now);
     let summary = match unseen.is_empty() {
-        true => {
-            // After flapping, the target is up since its resolution was first delayed.
-            let settled = input.settle_until.map(|until| until - input.flap.settle_ms);
-            let since = settled.or(evaluation.since).filter(|since| *since > open.started_at);
-            sentence::recovered(&input.name, open, since.unwrap_or(now))
-        }
-        false => sentence::unseen(&input.name, open, &unseen, now),
+        true => sentence::recovered(&input.name, open, ended_at),
+        false => sentence::unseen(&input.name, open, &unseen, ended_at),
     };
     let regions = evaluation.regions.clone();
     let mut over = resolved(open, &input.labels, summary, why, now);
@@ -108,6 +104,16 @@ fn well(input: &Input, open: &Open, now: i64) -> (Option<Change>, Option<i64>) {
         unseen.iter().map(|region| format!("{} saw it fail and has no data now", region.region)),
     );
     (Some(Change { regions, ..over }), None)
+}
+
+/// When the failure of an incident that resolves at `now` ended.
+pub fn recovered_at(input: &Input, now: i64) -> i64 {
+    let Some(open) = &input.open else { return now };
+    // After flapping, the target is up since its resolution was first delayed.
+    let settled = input.settle_until.map(|until| until - input.flap.settle_ms);
+    let is_seen = unseen(open, &input.evaluation).is_empty();
+    let since = input.recovered_at.or(settled.or(input.evaluation.since).filter(|_| is_seen));
+    since.filter(|since| (open.started_at + 1..=now).contains(since)).unwrap_or(now)
 }
 
 /// Regions that saw it fail and have no data now. Nobody knows whether it recovered there.
@@ -192,7 +198,7 @@ fn withdrawn(input: &Input, open: &Open, now: i64) -> Change {
 pub enum Ending {
     Deleted,
     Disabled,
-    /// The monitor names other regions, so the old verdict does not apply.
+    /// The monitor names other regions. Only older versions ended an incident for that.
     Rescoped,
     /// A backup was restored in which nobody had been notified of the incident. The next
     /// checks open another one if the target still fails.
@@ -202,11 +208,7 @@ pub enum Ending {
 impl Ending {
     /// Why a change of the specification ends the incident. `None`: it does not.
     pub fn of(before: &MonitorSpec, after: &MonitorSpec) -> Option<Self> {
-        let scope = |spec: &MonitorSpec| spec.regions.iter().cloned().collect::<BTreeSet<_>>();
-        if before.enabled && !after.enabled {
-            return Some(Self::Disabled);
-        }
-        (scope(before) != scope(after)).then_some(Self::Rescoped)
+        (before.enabled && !after.enabled).then_some(Self::Disabled)
     }
 }
 

@@ -6,6 +6,9 @@ use crate::heartbeat::JOB;
 use crate::notification::{in_words, seen};
 use crate::time_text::elapsed;
 
+/// What follows the name in the sentence about a recovery, before the duration.
+pub(super) const UP_AGAIN: &str = " is up again after ";
+
 /// `checkout-api is down in 3 of 3 regions: connection refused`.
 pub(super) fn failure(name: &str, finding: Finding, evaluation: &Evaluation) -> String {
     let seats = evaluation.seats;
@@ -56,7 +59,15 @@ fn without_data(evaluation: &Evaluation) -> String {
         };
         format!("{} {why}", region.region)
     });
-    silent.collect::<Vec<_>>().join(", ")
+    let Evaluation { seats, needed, .. } = *evaluation;
+    let too_few = (1..needed)
+        .contains(&seats)
+        .then(|| format!("its quorum is {needed} regions, but only {seats} can check it"));
+    let is_job = evaluation.regions.iter().any(|region| region.region == JOB);
+    match evaluation.regions.first().and_then(|region| region.reason.as_deref()) {
+        Some(reason) if is_job => in_words(reason).to_owned(),
+        _ => too_few.into_iter().chain(silent).collect::<Vec<_>>().join(", "),
+    }
 }
 
 /// What a region with this cause saw.
@@ -75,16 +86,16 @@ pub(super) fn recovered(name: &str, open: &Open, recovered_at: i64) -> String {
     match &open.cause {
         Some(cause) => {
             let what = because(cause, &open.regions);
-            format!("{name} is up again after {after}; it was: {what}")
+            format!("{name}{UP_AGAIN}{after}; it was: {what}")
         }
-        None => format!("{name} is up again after {after}"),
+        None => format!("{name}{UP_AGAIN}{after}"),
     }
 }
 
 /// `checkout-api is no longer seen failing after 5m: eu-west has no data (no agent online); it was:
 /// connection refused`. `regions`: those that saw it fail and have no data now.
-pub(super) fn unseen(name: &str, open: &Open, regions: &[&RegionView], now: i64) -> String {
-    let after = elapsed(now - open.started_at);
+pub(super) fn unseen(name: &str, open: &Open, regions: &[&RegionView], ended_at: i64) -> String {
+    let after = elapsed(ended_at - open.started_at);
     let why = |region: &RegionView| region.reason.as_deref().and_then(no_data);
     let all: Vec<String> = regions
         .iter()

@@ -31,6 +31,8 @@ pub struct Incident {
     /// When the incident opened, perhaps below the quorum.
     pub opened_at: i64,
     pub resolved_at: Option<i64>,
+    /// When the failure ended by the checks, if the incident is resolved and that is known.
+    pub recovered_at: Option<i64>,
     pub acknowledged_at: Option<i64>,
     pub acknowledged_by: Option<Uuid>,
     /// The number of the newest event.
@@ -48,6 +50,11 @@ impl Incident {
     pub fn monitor_id(&self) -> Option<Uuid> {
         let monitor = self.subject_kind == SubjectKind::Monitor;
         monitor.then(|| self.subject_id.parse().ok()).flatten()
+    }
+
+    /// The end of its span. `None` while it is open.
+    pub fn ended_at(&self) -> Option<i64> {
+        self.recovered_at.or(self.resolved_at)
     }
 
     /// What was seen, in a few words: `answers 500`.

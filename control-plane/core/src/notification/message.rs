@@ -10,6 +10,7 @@ use super::reasons::remedy;
 use super::{
     Notice, NoticeCollected, NoticeGroup, NoticeKind, NoticeMember, NoticeRegion, in_words,
 };
+use crate::correlation::TOO_FEW_REGIONS;
 use crate::heartbeat::JOB;
 use crate::time_text::{elapsed, utc};
 
@@ -37,6 +38,9 @@ impl Message {
         lines.join("\n")
     }
 }
+
+/// How the sentence about an outage that was found late begins.
+pub const FOUND_LATE: &str = "This comes late";
 
 /// If an incident ends this much later than its target is up again, the message says so, ms.
 const SETTLED_MS: i64 = 60_000;
@@ -166,7 +170,9 @@ fn lead(notice: &Notice) -> String {
     match (&notice.group, notice.kind, lasted(notice)) {
         (None, ..) => clean(&notice.summary),
         (Some(group), NoticeKind::Resolved, Some(lasted)) => {
-            format!("{}: all of it is over after {lasted}", clean(&group.title))
+            let late = notice.summary.find(FOUND_LATE).map(|at| clean(&notice.summary[at..]));
+            let late = late.map(|late| format!(". {late}")).unwrap_or_default();
+            format!("{}: all of it is over after {lasted}{late}", clean(&group.title))
         }
         (Some(group), NoticeKind::Widened, _) => match newcomers(notice, group) {
             Some(news) => format!("{news}. {}", clean(&group.summary)),
@@ -244,6 +250,9 @@ fn facts(notice: &Notice, opening: Option<&Notice>) -> Vec<Fact> {
     add("Severity", Some(clean(&notice.severity)));
     let silent = notice.regions.iter().filter(|region| region.state == "unknown");
     let remedy = silent.filter_map(|region| remedy(region.reason.as_deref()?)).next();
+    let remedy = remedy.or_else(|| {
+        notice.cause.as_deref().filter(|it| *it == TOO_FEW_REGIONS).and_then(super::reasons::remedy)
+    });
     add("To do", remedy.filter(|_| !is_over).map(str::to_owned));
     add("Runbook", notice.runbook.as_deref().map(clean));
     facts
@@ -253,7 +262,7 @@ fn facts(notice: &Notice, opening: Option<&Notice>) -> Vec<Fact> {
 fn settled(notice: &Notice, until: Option<i64>) -> Option<String> {
     let (resolved, until) = (notice.resolved_at_ms?, until?);
     let stayed = resolved.saturating_sub(until);
-    (notice.group.is_none() && stayed >= SETTLED_MS)
+    (notice.group.is_none() && stayed >= SETTLED_MS && notice.opened_at_ms <= until)
         .then(|| format!("{}, after it had stayed up for {}", utc(resolved), elapsed(stayed)))
 }
 

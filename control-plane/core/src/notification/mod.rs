@@ -32,7 +32,7 @@ pub use channels::*;
 pub use labels::{ANY, LabelMismatch, Labels, check as check_labels};
 pub use lane::{DeliveryState, LanePlan, LaneRow, UnknownDeliveryState, plan_lane};
 pub(crate) use message::clean;
-pub use message::{Circumstances, Fact, Link, Message, Standing, compose};
+pub use message::{Circumstances, FOUND_LATE, Fact, Link, Message, Standing, compose};
 pub use notice::{
     Notice, NoticeAffected, NoticeCollected, NoticeGroup, NoticeKind, NoticeMember, NoticeRegion,
     NoticeSubject, UnknownNoticeKind,

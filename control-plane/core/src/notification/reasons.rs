@@ -2,7 +2,8 @@
 
 use super::NoticeRegion;
 use crate::agreement;
-use crate::correlation::DISTRUSTED;
+use crate::correlation::{DISTRUSTED, TOO_FEW_REGIONS};
+use crate::heartbeat::REPORT_LOST;
 use hyperverge_protocol::outcome::Reason;
 
 /// How many characters the subject of a message has for what was seen.
@@ -15,6 +16,10 @@ pub fn in_words(reason: &str) -> &str {
         Some(known) => words(known),
         None if reason == "silent" => "no agent online",
         None if reason == "unassigned" => "no agent can make this check",
+        None if reason == TOO_FEW_REGIONS => "too few regions can check it for its quorum",
+        None if reason == REPORT_LOST => {
+            "its report may be lost, because HyperVerge was not running"
+        }
         None => agreement::meaning(reason).unwrap_or(reason),
     }
 }
@@ -122,6 +127,8 @@ pub(super) fn remedy(reason: &str) -> Option<&'static str> {
         "pending" | "missed" | "missed_overload" | "missed_suspend" | "missed_stopped" => {
             "Read the agent's log on its host."
         }
+        TOO_FEW_REGIONS => "Add a region that can check it, or lower `policy.quorum`.",
+        REPORT_LOST => "Check that the job has run. Its next report ends this warning.",
         "agent_fault" => "The agent has trouble of its own. Read its log on its host.",
         _ if reason.starts_with("policy") => {
             "Allow the target under [egress] in /etc/hyperverge/agent.toml on the agent's host."

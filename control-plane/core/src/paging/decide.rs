@@ -9,7 +9,6 @@ use super::{
     Candidate, EvidenceSelector, GroupEvidence, GroupRef, Input, PagingSnapshot, Plan, Reach,
     RecipientResolver, Send, SuppressionReason,
 };
-use crate::correlation::Verdict;
 use crate::notification::{Notice, NoticeAffected, NoticeGroup, NoticeKind, NoticeSubject};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
@@ -281,8 +280,6 @@ impl Decision<'_> {
         event_number: i64,
     ) -> Notice {
         let monitor = self.snapshot.monitor(incident);
-        let recovered = monitor.filter(|monitor| monitor.verdict == Verdict::Up);
-        let recovered = recovered.map(|monitor| monitor.since);
         let url = self.surroundings.public_url.trim_end_matches('/');
         Notice {
             kind,
@@ -304,9 +301,7 @@ impl Decision<'_> {
             started_at_ms: incident.started_at,
             opened_at_ms: incident.opened_at,
             resolved_at_ms: incident.resolved_at,
-            recovered_at_ms: incident.resolved_at.and(recovered).filter(|at| {
-                *at > incident.started_at && incident.resolved_at.is_some_and(|end| *at < end)
-            }),
+            recovered_at_ms: incident.recovered_at.filter(|at| Some(*at) < incident.resolved_at),
             runbook: monitor.and_then(|monitor| monitor.spec.runbook.clone()),
             opening_included: false,
             incident_url: format!("{url}/#incident-{}", incident.id),

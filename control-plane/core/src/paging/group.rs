@@ -83,7 +83,7 @@ impl From<&Incident> for GroupMember {
         Self {
             name: incident.subject_name.clone(),
             started_at: incident.started_at,
-            resolved_at: incident.resolved_at,
+            resolved_at: incident.ended_at(),
             notified: incident.paged || incident.notified_quietly,
             seen: incident.seen(),
         }

@@ -5,7 +5,7 @@ use super::{
     Traits, Waiting, network_of, shared,
 };
 use crate::correlation::confirmation::Last;
-use crate::correlation::{RegionState, Scope, Verdict};
+use crate::correlation::{RegionState, Scope, TOO_FEW_REGIONS, Verdict};
 use crate::incident::{Finding, Incident};
 use crate::notification::suppression::{Suppression, matching_suppression};
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -62,8 +62,6 @@ pub struct WaitingIntent {
 pub struct MonitorFacts {
     pub spec: Arc<MonitorSpec>,
     pub verdict: Verdict,
-    /// Since when it has the stored verdict.
-    pub since: i64,
     /// Addresses that it was last reached at.
     pub addresses: BTreeSet<String>,
     /// SHA-256 of its certificate, if the failure is about it.
@@ -210,6 +208,7 @@ impl PagingSnapshot {
         let mut without_data = incident.regions.iter().filter(|region| region.state == "unknown");
         incident.monitor_id().is_some()
             && Finding::stored(incident.verdict, incident.scope) == Finding::NoData
+            && incident.cause.as_deref() != Some(TOO_FEW_REGIONS)
             && without_data.all(|region| self.silent_regions.contains(&region.region))
     }
 }

@@ -51,7 +51,9 @@ pub(super) fn section(record: &Record, now: i64) -> String {
 fn over_time(record: &Record, now: i64) -> String {
     let mut held: Vec<(i64, &str, &str)> = Vec::new();
     // A resolved event has the worst verdict and scope, not the last ones.
-    for event in record.events.iter().filter(|event| event.kind != "resolved") {
+    for event in
+        record.events.iter().filter(|event| !["resolved", "corrected"].contains(&&*event.kind))
+    {
         let newest = held.last().map(|(_, verdict, scope)| (*verdict, *scope));
         if newest != Some((&event.verdict, &event.scope)) {
             held.push((event.at, &event.verdict, &event.scope));

@@ -83,7 +83,9 @@ impl RowValidator {
         let report = word.map(|word| SlotReport::Missed { last_slot, reason: word.to_owned() });
         let reason = i64::from(missed.reason);
         let range = NewMissed { monitor_id, revision, first_slot, last_slot, reason };
-        Ok(AcceptedRange { range, report })
+        let (_, due_us) = self.owned(monitor_id, missed.revision, first_slot, first_slot)?;
+        let due_at = self.undated_boot.is_none().then_some(due_us / 1_000);
+        Ok(AcceptedRange { range, due_at, report })
     }
 
     /// The confirmation and the index of a confirmation check. An agent may only report

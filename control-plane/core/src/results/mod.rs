@@ -61,6 +61,8 @@ pub struct AcceptedRow {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct AcceptedRange {
     pub range: NewMissed,
+    /// When the first slot was due. `None` for slots that cannot be dated.
+    pub due_at: Option<i64>,
     /// `None` if the slots were checked and only their rows are lost.
     pub report: Option<SlotReport>,
 }

@@ -52,6 +52,7 @@ impl AgentSeat {
             held: Some(self.held.clone()),
             row: self.row.clone(),
             differs: None,
+            no_vote: None,
         };
         last_observation(&seat, stale_after_ms, now)
     }

@@ -11,6 +11,7 @@ mod overlap;
 mod paging;
 mod post_mortem;
 mod recipients;
+mod record;
 mod recorded;
 mod results;
 mod series;

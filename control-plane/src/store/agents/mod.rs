@@ -113,7 +113,7 @@ pub async fn enroll(tx: &mut Tx, new: &NewAgent<'_>, now: i64) -> Result<(), Sto
     tx.execute(AGENT, values).await?;
     tx.execute(LANES, params![new.organisation_id, new.id]).await?;
     tx.execute(REGION, params![new.organisation_id, new.region_id, now]).await?;
-    Ok(())
+    super::votes::follow_agents(tx, new.organisation_id, new.region_id, now).await
 }
 
 /// The agent with this id, in any organisation.
@@ -148,8 +148,15 @@ pub async fn set_state(
     reason: &str,
 ) -> Result<bool, StoreError> {
     const SQL: &str = "UPDATE agents SET state = $3, state_reason = $4
-        WHERE organisation_id = $1 AND id = $2 AND state <> $3 AND state <> 'revoked'";
-    Ok(tx.execute(SQL, params![organisation_id, id, state.as_str(), reason]).await? == 1)
+        WHERE organisation_id = $1 AND id = $2 AND state <> $3 AND state <> 'revoked'
+        RETURNING region_id";
+    let values = params![organisation_id, id, state.as_str(), reason];
+    let Some(changed) = tx.fetch_optional(SQL, values).await? else { return Ok(false) };
+    if state == AgentState::Revoked {
+        let now = tx.now().await?;
+        super::votes::follow_agents(tx, organisation_id, changed.get("region_id")?, now).await?;
+    }
+    Ok(true)
 }
 
 /// Those of these agents that may not take part, with their state. A gateway asks this every second

@@ -31,12 +31,31 @@ pub struct Assignment {
     pub first_slot: i64,
     pub anchor_ms: i64,
     pub interval_ms: i64,
+    /// When the first slot is due, if that is later than its beginning.
+    pub first_due_ms: Option<i64>,
     pub assigned_at: i64,
     pub ended_at: Option<i64>,
     /// The last slot of an ended assignment.
     pub last_slot: Option<i64>,
     /// How far the previous agent had reported, if it checked the same revision.
     pub predecessor_through: Option<i64>,
+    /// When its first check started that succeeded or failed.
+    pub able_at: Option<i64>,
+    /// Its agent may not or cannot make the check.
+    pub has_refused: bool,
+}
+
+impl Assignment {
+    /// When its slots are due.
+    pub fn slots(&self) -> Slots {
+        let Self { anchor_ms, interval_ms, first_due_ms, .. } = *self;
+        Slots { anchor_ms, interval_ms, first_due_ms }
+    }
+}
+
+/// Reads the three columns of an assignment's slots.
+pub(super) fn slots(row: &Row) -> Result<Slots, StoreError> {
+    Ok(from_row!(row => Slots { get: anchor_ms, interval_ms, first_due_ms; }))
 }
 
 impl From<&Assignment> for AssignedSlots {
@@ -44,7 +63,7 @@ impl From<&Assignment> for AssignedSlots {
         Self {
             monitor_id: assignment.monitor_id,
             revision: assignment.revision,
-            slots: Slots { anchor_ms: assignment.anchor_ms, interval_ms: assignment.interval_ms },
+            slots: assignment.slots(),
             first_slot: assignment.first_slot,
             last_slot: assignment.last_slot,
         }
@@ -59,11 +78,12 @@ pub async fn assign(
     new: &Assignment,
 ) -> Result<(), StoreError> {
     const SQL: &str = "INSERT INTO assignments (organisation_id, monitor_id, region_id, agent_id,
-            revision, first_slot, anchor_ms, interval_ms, assigned_at, predecessor_through)
-        VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)
+            revision, first_slot, anchor_ms, interval_ms, assigned_at, predecessor_through,
+            first_due_ms)
+        VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)
         ON CONFLICT (organisation_id, monitor_id, region_id, revision, agent_id, first_slot)
         DO UPDATE SET ended_at = NULL, last_slot = NULL, assigned_at = excluded.assigned_at,
-            predecessor_through = excluded.predecessor_through
+            predecessor_through = excluded.predecessor_through, first_due_ms = excluded.first_due_ms
         WHERE assignments.ended_at IS NOT NULL";
     let values = params![
         organisation_id,
@@ -75,7 +95,8 @@ pub async fn assign(
         new.anchor_ms,
         new.interval_ms,
         new.assigned_at,
-        new.predecessor_through
+        new.predecessor_through,
+        new.first_due_ms
     ];
     match tx.execute(SQL, values).await? {
         0 => Err(StoreError::Conflict),
@@ -148,6 +169,6 @@ pub async fn newest_ended(
 fn read(row: &Row) -> Result<Assignment, StoreError> {
     Ok(from_row!(row => Assignment {
         get: monitor_id, region_id, agent_id, revision, first_slot, anchor_ms, interval_ms,
-            assigned_at, ended_at, last_slot, predecessor_through;
+            assigned_at, ended_at, last_slot, predecessor_through, first_due_ms, able_at, has_refused;
     }))
 }

@@ -32,6 +32,7 @@ pub struct AssignedMonitor {
     pub first_slot: i64,
     pub anchor_ms: i64,
     pub interval_ms: i64,
+    pub first_due_ms: Option<i64>,
     /// The JSON of the specification with its secrets, or an error if they cannot be read.
     pub spec: Result<String, StoreError>,
 }
@@ -79,7 +80,7 @@ pub async fn asked_of(
     ids: Range<Uuid>,
 ) -> Result<Vec<AssignedMonitor>, StoreError> {
     const SQL: &str = "SELECT a.monitor_id, a.revision, a.first_slot, a.anchor_ms, a.interval_ms,
-            r.open_spec, r.sealed_spec
+            a.first_due_ms, r.open_spec, r.sealed_spec
         FROM assignments a JOIN monitor_revisions r ON r.organisation_id = a.organisation_id
             AND r.monitor_id = a.monitor_id AND r.revision = a.revision
         WHERE a.organisation_id = $1 AND a.agent_id = $2 AND a.ended_at IS NULL
@@ -98,6 +99,7 @@ pub async fn asked_of(
                 first_slot: row.get("first_slot")?,
                 anchor_ms: row.get("anchor_ms")?,
                 interval_ms: row.get("interval_ms")?,
+                first_due_ms: row.get("first_due_ms")?,
                 spec: specs::whole(keys, organisation_id, monitor_id, &open, sealed.as_deref()),
             })
         })

@@ -83,7 +83,7 @@ pub(super) fn micros(span: Span) -> RangeInclusive<i64> {
     span.from.saturating_mul(1_000)..=span.until.saturating_mul(1_000)
 }
 
-fn arrival(series: &Series, check: StoredCheck, messages: bool) -> Arrival {
+pub(in crate::store) fn arrival(series: &Series, check: StoredCheck, messages: bool) -> Arrival {
     let StoredCheck { received_at, through, row, .. } = check;
     let index = u32::try_from(row.burst_index).unwrap_or(u32::MAX);
     Arrival {

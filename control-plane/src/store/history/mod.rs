@@ -11,18 +11,18 @@ mod past;
 
 use super::{Row, StoreError, Tx, specs};
 use crate::{from_row, params};
-use hyperverge_control_core::assignment::Slots;
 use hyperverge_control_core::history::{DistrustPeriod, Mark, Place, Revision, Tenure};
 use uuid::Uuid;
 
-pub(in crate::store) use arrivals::DATED_FROM_US;
 pub(crate) use arrivals::outcome;
+pub(in crate::store) use arrivals::{DATED_FROM_US, arrival};
 pub use arrivals::{Span, arrivals, count, missed, undated};
 pub use checks::{Check, checks};
 pub use company::{
     IncidentDelivery, Joined, incident_deliveries, joins, subject_name, tells_the_beginning,
 };
 pub use incidents::{StoredIntent, incident_at, intents, outages};
+pub(in crate::store) use past::surroundings;
 pub use past::{Depth, moment, read, run_up};
 
 /// How many specifications of one monitor are read, the newest ones.
@@ -137,7 +137,7 @@ pub async fn tenures(
     until: i64,
 ) -> Result<Vec<Tenure>, StoreError> {
     const SQL: &str = "SELECT region_id, agent_id, revision, first_slot, anchor_ms, interval_ms,
-            assigned_at, ended_at, predecessor_through
+            first_due_ms, assigned_at, ended_at, predecessor_through
         FROM assignments
         WHERE organisation_id = $1 AND monitor_id = $2 AND assigned_at <= $4
             AND (ended_at IS NULL OR ended_at >= $3)
@@ -149,6 +149,6 @@ pub async fn tenures(
 fn tenure(row: &Row) -> Result<Tenure, StoreError> {
     Ok(from_row!(row => Tenure {
         get: region_id, agent_id, revision, first_slot, assigned_at, ended_at, predecessor_through;
-        .. slots: Slots { anchor_ms: row.get("anchor_ms")?, interval_ms: row.get("interval_ms")? },
+        .. slots: super::assignments::slots(row)?,
     }))
 }

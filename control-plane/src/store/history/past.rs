@@ -1,10 +1,10 @@
 //! Reads the whole past of a monitor within a time.
 
 use super::{Span, arrivals, distrust_periods, marks, missed, places, revisions, tenures, undated};
-use crate::store::{StoreError, Tx};
+use crate::store::{StoreError, Tx, votes};
 use hyperverge_control_core::backtest::Read;
 use hyperverge_control_core::correlation::{CheckReport, SlotReport, Thresholds};
-use hyperverge_control_core::history::{History, Tenure};
+use hyperverge_control_core::history::{History, Revision, Tenure};
 use hyperverge_protocol::monitor::MonitorSpec;
 use std::collections::BTreeSet;
 use uuid::Uuid;
@@ -42,7 +42,6 @@ pub struct Depth {
 
 /// Everything that is stored about `span`.
 pub async fn read(tx: &mut Tx, span: Span, depth: Depth) -> Result<(History, Read), StoreError> {
-    let Span { organisation_id, monitor_id, from, until } = span;
     let mut found = arrivals(tx, span, depth.results, depth.messages).await?;
     let confirmations = found.iter().filter(|arrival| is_confirmation(&arrival.step)).count();
     let mut read = Read {
@@ -56,17 +55,28 @@ pub async fn read(tx: &mut Tx, span: Span, depth: Depth) -> Result<(History, Rea
     read.missed_ranges = missed.len() as u64;
     found.extend(missed);
     found.sort_by_key(|arrival| arrival.received_at);
+    let revisions = revisions(tx, span.organisation_id, span.monitor_id, span.until).await?;
+    Ok((History { arrivals: found, ..surroundings(tx, span, revisions).await? }, read))
+}
+
+/// The history of `span` without its reports.
+pub(in crate::store) async fn surroundings(
+    tx: &mut Tx,
+    span: Span,
+    revisions: Vec<Revision>,
+) -> Result<History, StoreError> {
+    let Span { organisation_id, monitor_id, from, until } = span;
     let tenures = tenures(tx, organisation_id, monitor_id, from, until).await?;
     let agents = agents_of(&tenures);
-    let history = History {
-        revisions: revisions(tx, organisation_id, monitor_id, until).await?,
+    Ok(History {
+        revisions,
         regions: places(tx, organisation_id).await?,
         tenures,
-        arrivals: found,
-        marks: Vec::new(),
         distrust_periods: distrust_periods(tx, organisation_id, agents, from, until).await?,
-    };
-    Ok((history, read))
+        abilities: votes::past_abilities(tx, organisation_id, monitor_id).await?,
+        revocations: votes::revocations(tx, organisation_id, from).await?,
+        ..History::default()
+    })
 }
 
 /// Everything that had arrived by `at` and still influenced the state then, with the span that was

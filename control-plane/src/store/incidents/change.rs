@@ -34,6 +34,8 @@ pub struct NewChange {
     pub incident: Option<Incident>,
     pub change: Change,
     pub evidence: Value,
+    /// When the failure ended. A new incident that has this is stored as resolved.
+    pub recovered_at: Option<i64>,
 }
 
 /// Like [`open_of_all`], for one subject.
@@ -194,8 +196,19 @@ pub async fn record(
         incident: incident.cloned(),
         change: change.clone(),
         evidence: evidence.clone(),
+        recovered_at: None,
     };
-    let numbered = Numbered::new(&change);
+    record_one(tx, organisation_id, &change, now).await
+}
+
+/// Like [`record`], for a change that is already put together.
+pub async fn record_one(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    change: &NewChange,
+    now: i64,
+) -> Result<Uuid, StoreError> {
+    let numbered = Numbered::new(change);
     write(tx, organisation_id, std::slice::from_ref(&numbered), now).await?;
     Ok(numbered.id)
 }
@@ -268,6 +281,7 @@ impl<'a> Numbered<'a> {
             "cause": &change.cause,
             "summary": &change.summary,
             "regions": regions_text(&change.regions)?,
+            "recovered_at": self.of.recovered_at,
         }))
     }
 }
@@ -280,12 +294,16 @@ async fn insert(
 ) -> Result<(), StoreError> {
     let sql = crate::listed!(tx, "$3",
         [id uuid, subject_kind text, subject_id text, subject_name text, verdict text, scope text,
-         severity text, cause text, summary text, regions text, started_at bigint],
+         severity text, cause text, summary text, regions text, started_at bigint,
+            recovered_at bigint],
         "INSERT INTO incidents (organisation_id, id, subject_kind, subject_id, subject_name, state,
             verdict, scope, severity, cause, summary, regions, started_at, opened_at, last_event,
-            paged)
-        SELECT $1, l.id, l.subject_kind, l.subject_id, l.subject_name, 'open', l.verdict, l.scope,
-            l.severity, l.cause, l.summary, l.regions, l.started_at, $2, 1, FALSE FROM listed l");
+            paged, recovered_at, resolved_at)
+        SELECT $1, l.id, l.subject_kind, l.subject_id, l.subject_name,
+            CASE WHEN l.recovered_at IS NULL THEN 'open' ELSE 'resolved' END, l.verdict, l.scope,
+            l.severity, l.cause, l.summary, l.regions, l.started_at, $2, 1, FALSE,
+            l.recovered_at, CASE WHEN l.recovered_at IS NOT NULL THEN $2 END
+        FROM listed l");
     let mut rows = Vec::new();
     for one in changes.iter().filter(|one| one.of.incident.is_none()) {
         let mut row = one.columns()?;
@@ -311,12 +329,12 @@ async fn update(
 ) -> Result<(), StoreError> {
     let sql = crate::listed!(tx, "$2",
         [id uuid, verdict text, scope text, severity text, cause text, summary text, regions text,
-         resolved_at bigint, started_at bigint, flaps boolean],
+         resolved_at bigint, started_at bigint, flaps boolean, recovered_at bigint],
         "UPDATE incidents SET verdict = l.verdict, scope = l.scope, severity = l.severity,
             cause = l.cause, summary = l.summary, regions = l.regions,
             resolved_at = l.resolved_at, last_event = last_event + 1,
             state = CASE WHEN l.resolved_at IS NULL THEN state ELSE 'resolved' END,
-            started_at = l.started_at, flaps = l.flaps
+            started_at = l.started_at, flaps = l.flaps, recovered_at = l.recovered_at
         FROM listed l WHERE incidents.organisation_id = $1 AND incidents.id = l.id");
     let mut rows = Vec::new();
     for one in changes.iter().filter(|one| one.of.incident.is_some()) {

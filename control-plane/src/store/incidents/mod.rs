@@ -16,7 +16,7 @@ use hyperverge_control_core::subject::SubjectKind;
 use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
-pub use change::{NewChange, Subject, open_of, open_of_all, record, record_all};
+pub use change::{NewChange, Subject, open_of, open_of_all, record, record_all, record_one};
 pub use hyperverge_control_core::incident::Incident;
 pub use reach::newly_reached;
 
@@ -315,7 +315,7 @@ pub async fn open_platform_incidents(
 fn read(row: &Row) -> Result<Incident, StoreError> {
     Ok(from_row!(row => Incident {
         get: id, subject_id, subject_name, cause, summary, group_id, started_at, opened_at,
-            resolved_at, acknowledged_at, acknowledged_by, last_event, paged, flaps;
+            resolved_at, recovered_at, acknowledged_at, acknowledged_by, last_event, paged, flaps;
         word: subject_kind, state, verdict, scope, severity;
         json: regions;
         .. notified_quietly: row.get("told_quietly")?,

@@ -73,17 +73,22 @@ pub async fn set_verdicts(
     organisation_id: Uuid,
     states: &[MonitorState],
 ) -> Result<(), StoreError> {
+    // The record may already reach beyond the start of a verdict. A mark has that time corrected.
     let history = crate::listed!(tx, "$2", [monitor_id uuid, verdict text, since bigint],
         "INSERT INTO verdicts (organisation_id, monitor_id, since, verdict)
-        SELECT $1, l.monitor_id, l.since, l.verdict FROM listed l JOIN monitor_states m
+        SELECT $1, l.monitor_id, COALESCE((SELECT MAX(v.since) FROM verdicts v
+                WHERE v.organisation_id = $1 AND v.monitor_id = l.monitor_id
+                    AND v.since > l.since AND v.since <= $3), l.since), l.verdict
+        FROM listed l JOIN monitor_states m
             ON m.organisation_id = $1 AND m.monitor_id = l.monitor_id
         WHERE m.verdict <> l.verdict
         ON CONFLICT (organisation_id, monitor_id, since) DO UPDATE SET verdict = excluded.verdict");
     let sql = crate::listed!(tx, "$2",
         [monitor_id uuid, generation bigint, verdict text, scope text, since bigint, turns text,
-         hold_until bigint],
+         hold_until bigint, recovered_at bigint],
         "UPDATE monitor_states SET generation = l.generation, verdict = l.verdict,
-            scope = l.scope, since = l.since, turns = l.turns, hold_until = l.hold_until
+            scope = l.scope, since = l.since, turns = l.turns, hold_until = l.hold_until,
+            recovered_at = l.recovered_at
         FROM listed l WHERE monitor_states.organisation_id = $1
             AND monitor_states.monitor_id = l.monitor_id");
     for some in states.chunks(ROWS) {
@@ -97,10 +102,12 @@ pub async fn set_verdicts(
                 "since": state.since,
                 "turns": json_text("turns", &state.turns)?,
                 "hold_until": state.settle_until,
+                "recovered_at": state.recovered_at,
             }));
         }
         let rows = rows_text(rows.into_iter());
-        tx.execute(history, params![organisation_id, &rows]).await?;
+        let now = tx.now().await?;
+        tx.execute(history, params![organisation_id, &rows, now]).await?;
         tx.execute(sql, params![organisation_id, rows]).await?;
     }
     Ok(())
@@ -301,7 +308,7 @@ pub async fn delete_rows(
 
 fn read_monitor(row: &Row) -> Result<MonitorState, StoreError> {
     Ok(from_row!(row => MonitorState {
-        get: monitor_id, generation, since;
+        get: monitor_id, generation, since, recovered_at;
         word: verdict;
         optional_word: scope;
         json: turns;

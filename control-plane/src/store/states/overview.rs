@@ -4,7 +4,7 @@ use super::{WatchedMonitor, read_monitor, watched};
 use crate::params;
 use crate::store::{Row, StoreError, Tx};
 use hyperverge_control_core::correlation::{
-    RegionState, RegionView, Scope, Thresholds, Verdict, view,
+    NoVote, RegionState, RegionView, Scope, Thresholds, Verdict, view,
 };
 use hyperverge_protocol::outcome::Phases;
 use std::collections::BTreeMap;
@@ -35,6 +35,7 @@ pub struct RegionItem {
     pub last_result_at: Option<i64>,
     pub reason: Option<String>,
     pub message: Option<String>,
+    pub no_vote: Option<NoVote>,
     /// Of the newest check.
     pub phases: Option<Phases>,
     /// Wire `Details` of the newest check, encoded.
@@ -88,6 +89,7 @@ fn items(
     newest: &mut BTreeMap<(Uuid, Uuid), NewestResult>,
     now: i64,
 ) -> Vec<RegionItem> {
+    let is_checked = monitor.seats.iter().any(|seat| seat.held.is_some());
     let stale_after_ms = Thresholds::of(&monitor.spec).stale_after_ms;
     monitor
         .seats
@@ -103,6 +105,8 @@ fn items(
                 last_result_at: last.as_ref().map(|last| last.started_us / 1_000),
                 reason,
                 message,
+                // A new monitor waits for its assignments, and a paused one has none.
+                no_vote: seat.no_vote.filter(|why| is_checked || *why == NoVote::Revoked),
                 phases: last.as_ref().map(|last| last.phases),
                 details: last.and_then(|last| last.details),
             }

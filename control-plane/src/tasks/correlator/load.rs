@@ -149,7 +149,6 @@ async fn monitors(
         let facts = MonitorFacts {
             spec: Arc::new(spec),
             verdict: verdicts.get(&id).copied().unwrap_or(Verdict::Unknown),
-            since: states.get(&id).map_or(0, |state| state.since),
             addresses: addresses.remove(&id).unwrap_or_default(),
             certificate: certificates.remove(&id),
         };

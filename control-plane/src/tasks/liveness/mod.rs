@@ -21,7 +21,7 @@ use super::reconcile;
 use crate::clock;
 use crate::shared::Shared;
 use crate::store::leases::{self, Lease};
-use crate::store::{StoreError, gateways, organisations};
+use crate::store::{StoreError, organisations, presence};
 use hyperverge_control_core::liveness::{Settings, listening_since};
 use std::sync::Arc;
 use std::time::Duration;
@@ -71,7 +71,7 @@ pub async fn everywhere(
     for organisation_id in everyone {
         let mut tx = shared.store.read().await?;
         let now = tx.now().await?;
-        let since = listening_since(&gateways::listeners(&mut tx).await?, now);
+        let since = listening_since(&presence::listeners(&mut tx, now).await?, now);
         drop(tx);
         if lease.held_until - now < LEASE_MS / 2 {
             match renewed(shared, &lease).await? {

@@ -5,9 +5,7 @@ use crate::store::agents::AgentState;
 use crate::store::assignments::{self, Assignment, Fleet, FleetAgent, PlannedMonitor};
 use crate::store::{StoreError, Tx};
 use crate::telemetry;
-use hyperverge_control_core::assignment::{
-    Agent, Current, Ended, Health, Input, Monitor, Region, Slots,
-};
+use hyperverge_control_core::assignment::{Agent, Current, Ended, Health, Input, Monitor, Region};
 use hyperverge_protocol::monitor::MonitorSpec;
 use uuid::Uuid;
 
@@ -29,6 +27,7 @@ pub(super) async fn read(
         agents: agents(fleet),
         current: current.into_iter().map(held).collect(),
         ended: ended.into_iter().map(given_up).collect(),
+        together: 0,
     })
 }
 
@@ -84,7 +83,7 @@ fn held(row: Assignment) -> Current {
     Current {
         monitor_id: row.monitor_id,
         region_id: row.region_id,
-        slots: slots(&row),
+        slots: row.slots(),
         agent_id: row.agent_id,
         revision: row.revision,
         first_slot: row.first_slot,
@@ -98,10 +97,6 @@ fn given_up(row: Assignment) -> Ended {
         region_id: row.region_id,
         revision: row.revision,
         last_slot: row.last_slot.unwrap_or(row.first_slot - 1),
-        slots: slots(&row),
+        slots: row.slots(),
     }
-}
-
-fn slots(row: &Assignment) -> Slots {
-    Slots { anchor_ms: row.anchor_ms, interval_ms: row.interval_ms }
 }

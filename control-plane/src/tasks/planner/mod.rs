@@ -20,7 +20,7 @@ use crate::limits::{PLANNED_CHANGES, PLANNED_MONITORS};
 use crate::shared::Shared;
 use crate::store::assignments::{self, Fleet};
 use crate::store::leases::{self, Lease};
-use crate::store::{StoreError, organisations};
+use crate::store::{StoreError, monitors, organisations};
 use hyperverge_control_core::assignment::{Agent, Region};
 use pace::Pace;
 use std::collections::BTreeMap;
@@ -135,7 +135,7 @@ impl Planner {
         let mut signed = 0;
         for some in changed.chunks(PLANNED_MONITORS) {
             let ids: Vec<Uuid> = some.iter().map(|one| one.monitor_id).collect();
-            let Some(sets) = site.plan(&ids, some).await? else { return Ok(signed) };
+            let Some(sets) = site.plan(&ids, some, changed.len()).await? else { return Ok(signed) };
             signed += sets;
         }
         if changed.len() as i64 == PLANNED_CHANGES {
@@ -164,6 +164,8 @@ impl Planner {
 /// Plans all monitors, some at a time.
 async fn everything(site: &Site<'_>) -> Result<Option<usize>, PlannerError> {
     let (mut after, mut signed) = (Uuid::nil(), 0);
+    let count = monitors::count(&mut site.shared.store.read().await?, site.organisation_id).await?;
+    let together = usize::try_from(count).unwrap_or(usize::MAX);
     loop {
         let mut tx = site.shared.store.read().await?;
         let limit = PLANNED_MONITORS as i64;
@@ -171,7 +173,7 @@ async fn everything(site: &Site<'_>) -> Result<Option<usize>, PlannerError> {
         drop(tx);
         let Some(last) = ids.last() else { return Ok(Some(signed)) };
         after = *last;
-        let Some(sets) = site.plan(&ids, &[]).await? else { return Ok(None) };
+        let Some(sets) = site.plan(&ids, &[], together).await? else { return Ok(None) };
         signed += sets;
     }
 }

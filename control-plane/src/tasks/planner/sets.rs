@@ -198,6 +198,7 @@ fn assignment(asked: AssignedMonitor) -> Option<(Uuid, wire::Assignment)> {
         anchor_ms: asked.anchor_ms,
         interval_ms: asked.interval_ms.unsigned_abs(),
         first_slot: asked.first_slot,
+        first_due_ms: asked.first_due_ms,
     };
     Some((asked.monitor_id, assignment))
 }

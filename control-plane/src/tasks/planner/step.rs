@@ -24,16 +24,19 @@ impl Site<'_> {
     /// monitor that changes meanwhile stays on the list. Returns how many sets were signed, or
     /// `None` if the lease was lost.
     ///
-    /// If nothing has to change, this only reads.
+    /// First checks are spread as for `together` monitors. If nothing has to change, this only
+    /// reads.
     pub(super) async fn plan(
         &self,
         ids: &[Uuid],
         changed: &[Unplanned],
+        together: usize,
     ) -> Result<Option<usize>, PlannerError> {
         let Self { shared, organisation_id, fleet, .. } = *self;
         let mut tx = shared.store.read().await?;
         let now = tx.now().await?;
         let input = input::read(&mut tx, &shared.keys, organisation_id, fleet, ids).await?;
+        let input = Input { together, ..input };
         let first = plan(&input, now);
         let without_votes = monitors_without_votes(&input, &first).into_iter().collect();
         let silent = states::up_of(&mut tx, organisation_id, without_votes).await?;
@@ -154,6 +157,9 @@ async fn write(
             first_slot: assign.first_slot,
             anchor_ms: assign.slots.anchor_ms,
             interval_ms: assign.slots.interval_ms,
+            first_due_ms: assign.slots.first_due_ms,
+            able_at: None,
+            has_refused: false,
             assigned_at: now,
             ended_at: None,
             last_slot: None,

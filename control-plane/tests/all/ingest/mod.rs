@@ -7,6 +7,8 @@ mod correlation;
 mod explain;
 mod fleet;
 mod numbers;
+mod record;
 mod secrets;
 mod trouble;
 mod vantage_faults;
+mod votes;

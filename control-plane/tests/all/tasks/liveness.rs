@@ -6,7 +6,7 @@ use crate::support::fixture::Fixture;
 use hyperverge_control_plane::clock;
 use hyperverge_control_plane::params;
 use hyperverge_control_plane::store::leases;
-use hyperverge_control_plane::store::{Value, gateways, heartbeats};
+use hyperverge_control_plane::store::{Value, heartbeats, presence};
 use hyperverge_control_plane::tasks::liveness::{Cursor, everywhere, round};
 use hyperverge_control_plane::tasks::planner;
 
@@ -30,7 +30,9 @@ impl Fixture {
         let now = tx.now().await.unwrap();
         let (first, newest) = (now - first, now - newest);
         for at in (first..newest).step_by(10_000).chain([newest]) {
-            gateways::hear(&mut tx, run, at).await.unwrap();
+            presence::hear(&mut tx, hyperverge_control_plane::roles::Role::Gateway, run, at)
+                .await
+                .unwrap();
         }
         tx.commit().await.unwrap();
     }

@@ -137,19 +137,33 @@ async fn what_explains_results_goes_with_them() {
             let (agent_id, reason) = ("it".to_owned(), SkipReason::Rested);
             let skipped = [SkippedConfirmation { monitor_id, region_id, agent_id, reason }];
             confirmations::record_skipped(&mut tx, organisation, &skipped, at).await.unwrap();
-            gateways::hear(&mut tx, clock::new_id(), at).await.unwrap();
+            presence::hear(
+                &mut tx,
+                hyperverge_control_plane::roles::Role::Gateway,
+                clock::new_id(),
+                at,
+            )
+            .await
+            .unwrap();
         }
         let lost =
             "INSERT INTO discredits (organisation_id, agent_id, lost_at) VALUES ($1, 'it', 1)";
         tx.execute(lost, params![organisation]).await.unwrap();
-        gateways::hear(&mut tx, clock::new_id(), now).await.unwrap();
+        presence::hear(
+            &mut tx,
+            hyperverge_control_plane::roles::Role::Gateway,
+            clock::new_id(),
+            now,
+        )
+        .await
+        .unwrap();
         tx.commit().await.unwrap();
         retention::round(&fixture.shared, clock::new_id()).await.unwrap();
         let mut tx = fixture.shared.store.read().await.unwrap();
         for (sql, left) in [
             ("SELECT 1 AS n FROM discredits", 2),
             ("SELECT 1 AS n FROM bursts_kept_back", 1),
-            ("SELECT 1 AS n FROM gateways", 1),
+            ("SELECT 1 AS n FROM presence", 1),
         ] {
             assert_eq!(tx.fetch_all(sql, params![]).await.unwrap().len(), left, "{sql}");
         }

@@ -18,6 +18,8 @@ const KILLS: i64 = 10;
 const RESULTS: i64 = 3_000;
 /// How long a control plane runs, ms.
 const RUNS_MS: std::ops::Range<u64> = 20..900;
+/// How many further runs there may be, each twice as long as the one before.
+const LONGER_RUNS: i64 = 6;
 const WITHIN: Duration = Duration::from_secs(60);
 const GO_ON: Duration = Duration::from_secs(3);
 const PACKED_WITHIN: Duration = Duration::from_secs(600);
@@ -39,15 +41,18 @@ async fn after_kills_during_compaction_every_result_is_there_once() -> Result<()
     let before = database.slots().await?;
 
     let mut rng = StdRng::seed_from_u64(u64::try_from(kills)?);
-    for _ in 0..kills {
+    let (mut killed, mut left) = (0, database.to_be_packed().await?);
+    // A busy machine needs longer runs until one has packed something.
+    while killed < kills || left.0 >= kills * RESULTS {
+        ensure!(killed < kills + LONGER_RUNS, "nothing was packed while processes were killed");
         bed.control_plane.start().await?;
         // When to strike is the experiment, not a wait for something.
-        tokio::time::sleep(Duration::from_millis(rng.random_range(RUNS_MS))).await;
+        let longer = u64::try_from(killed - kills).map_or(0, |extra| 1_000 << extra);
+        tokio::time::sleep(Duration::from_millis(rng.random_range(RUNS_MS) + longer)).await;
         bed.control_plane.kill().await?;
         end_leases(&path).await?;
+        (killed, left) = (killed + 1, database.to_be_packed().await?);
     }
-    let left = database.to_be_packed().await?;
-    ensure!(left.0 < kills * RESULTS, "nothing was packed while processes were killed");
     bed.control_plane.start().await?;
     until("all old results are packed", PACKED_WITHIN, async || {
         // The newest of each series stays a row.
@@ -68,7 +73,7 @@ async fn after_kills_during_compaction_every_result_is_there_once() -> Result<()
     let made_up = before.values().map(|slots| slots.len()).max().unwrap_or(0);
     let checked = account::every_acknowledged_result_is_stored_once(&bed, database.slots()).await?;
     say(&format!(
-        "{kills} kills, {left:?} left after them, {made_up} made up twice, {checked} acknowledged"
+        "{killed} kills, {left:?} left after them, {made_up} made up twice, {checked} acknowledged"
     ));
     drop(database);
     bed.finish_after_faults().await

@@ -313,6 +313,7 @@ impl Process {
                     first_slot,
                     target: monitor.monitor.host.as_str().into(),
                     check: it.monitor,
+                    first_due_ms: None,
                 }
             })
             .collect();

@@ -46,6 +46,7 @@ pub(super) fn watched(db: &Database, cast: &Cast, monitor: MonitorIndex) -> Watc
         revision: watched.revision,
         spec: Arc::clone(&watched.spec),
         seats: watched.seats.iter().map(|region| seat(db, cast, monitor, *region)).collect(),
+        revised_at: None,
     }
 }
 
@@ -64,6 +65,7 @@ fn seat(db: &Database, cast: &Cast, monitor: MonitorIndex, region: RegionIndex) 
         }),
         row: db.region_states.get(&(monitor, region)).cloned(),
         differs: None,
+        no_vote: None,
     }
 }
 

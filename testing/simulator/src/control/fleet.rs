@@ -205,6 +205,7 @@ fn input(db: &Database, cast: &Cast) -> assignment::Input {
                 slots: row.slots,
             })
             .collect(),
+        together: 0,
     }
 }
 

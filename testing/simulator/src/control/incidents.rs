@@ -191,6 +191,7 @@ impl IncidentRow {
             paged: self.paged,
             notified_quietly: self.notified_quietly,
             flaps: self.flaps,
+            recovered_at: None,
         }
     }
 }

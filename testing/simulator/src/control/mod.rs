@@ -68,6 +68,7 @@ impl Control {
                 since: EPOCH_MS,
                 turns: Vec::new(),
                 settle_until: None,
+                recovered_at: None,
             };
             db.monitor_states.put(monitor, state);
         }

@@ -134,7 +134,6 @@ fn facts(db: &Database, cast: &Cast, monitor: MonitorIndex, waits: bool, now: i6
             true => evaluation::watched(db, cast, monitor).present_verdict(now),
             false => stored().unwrap_or(Verdict::Unknown),
         },
-        since: db.monitor_states.get(&monitor).map_or(0, |state| state.since),
         addresses: [cast.monitors[monitor].monitor.address.clone()].into(),
         certificate: None,
     }

@@ -35,7 +35,7 @@ const CORE: Layers = &[
     &["incident", "status_page"],
     &["evaluation", "paging", "post_mortem", "vantage"],
     &["explain", "history"],
-    &["backtest", "series"],
+    &["backtest", "record", "series"],
 ];
 
 pub(super) fn check(tree: &Tree) -> Vec<Finding> {

@@ -270,7 +270,7 @@ fn summary(
         summary: &incident.summary,
         started_at: incident.started_at,
         opened_at: incident.opened_at,
-        resolved_at: incident.resolved_at,
+        resolved_at: incident.ended_at(),
         arithmetic: worst.map(|vote| vote.arithmetic()),
         notices: &notices,
         nobody: nobody.as_deref(),

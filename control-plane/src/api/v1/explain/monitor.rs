@@ -9,7 +9,7 @@ use crate::api::v1::incidents::view;
 use crate::api::{Api, Problem, Timestamp};
 use crate::limits::{EXPLAIN_MISSED, EXPLAIN_RESULTS};
 use crate::store::history::{self, Check, Depth, Span};
-use crate::store::{StoreError, Tx, confirmations, monitors, suppressions};
+use crate::store::{StoreError, Tx, confirmations, monitors, record, suppressions};
 use axum::Json;
 use axum::extract::State;
 use hyperverge_api_types as types;
@@ -85,6 +85,7 @@ pub(super) async fn explain(
         None => None,
     };
     let hold = hold(&mut tx, organisation_id, &replay, evaluation, at).await?;
+    let corrected = record::correction_at(&mut tx, organisation_id, monitor_id, at).await?;
     drop(tx);
     let unknown = unknown(&read, (forgotten && !is_job).then_some(days));
     let rebuilt_from = match rebuilt {
@@ -101,6 +102,7 @@ pub(super) async fn explain(
         },
         decided_at: then.decided.as_ref().map(|(at, _)| Timestamp(*at)),
         rebuilt_from,
+        corrected: corrected.map(|(correction, at)| correction.sentence(at)),
         unknown,
         monitor: monitor(monitor_id, &history, at),
         vote: evaluation.map(views::vote_count),

@@ -98,6 +98,7 @@ pub(super) fn member(incident: Incident) -> types::GroupMember {
         severity: incident.severity.into(),
         started_at: Timestamp(incident.started_at),
         resolved_at: incident.resolved_at.map(Timestamp),
+        recovered_at: incident.recovered_at.or(incident.resolved_at).map(Timestamp),
         subject: subject(incident.subject_kind, incident.subject_id, incident.subject_name),
     }
 }

@@ -88,6 +88,7 @@ fn incident_view(
     group: Option<types::GroupReference>,
 ) -> types::Incident {
     types::Incident {
+        recovered_at: incident.ended_at().map(Timestamp),
         id: incident.id,
         state: incident.state.into(),
         verdict: incident.verdict.into(),

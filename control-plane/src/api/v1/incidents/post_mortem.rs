@@ -70,7 +70,7 @@ async fn record(tx: &mut Tx, organisation: Uuid, incident: Incident) -> Result<R
         summary: incident.summary,
         started_at: incident.started_at,
         opened_at: incident.opened_at,
-        resolved_at: incident.resolved_at,
+        resolved_at: incident.recovered_at.or(incident.resolved_at),
         acknowledged: incident.acknowledged_at.map(|at| {
             (at, incident.acknowledged_by.map_or_else(String::new, |id| people.name(id)))
         }),
@@ -107,7 +107,7 @@ async fn shared_cause(
         state: incident.state.to_string(),
         scope: incident.scope.to_string(),
         started_at: incident.started_at,
-        resolved_at: incident.resolved_at,
+        resolved_at: incident.recovered_at.or(incident.resolved_at),
     };
     let members = members.into_iter().map(member).collect();
     Ok(Some(Group { summary: group.summary, members }))

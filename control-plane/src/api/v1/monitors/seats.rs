@@ -28,6 +28,7 @@ impl From<RegionItem> for types::RegionState {
             last_result_at: item.last_result_at.map(Timestamp),
             reason: item.reason,
             message: item.message,
+            no_vote: item.no_vote.map(|why| why.sentence().to_owned()),
             duration: item.phases.map(|phases| millis(phases.total())),
             phases: item.phases.map(phases),
             details: item.details.as_deref().and_then(read_details),

@@ -1,0 +1,75 @@
+//! Derives a monitor's stored state from an evaluation: its verdict, since when, and when its
+//! outage ended.
+
+use super::{MonitorSnapshot, MonitorState, WatchedMonitor};
+use crate::correlation::{
+    DISTRUSTED, Evaluation, RegionState, RegionView, SILENT, Thresholds, Verdict, is_inconclusive,
+};
+use crate::incident::Open;
+
+/// How long after an edit a failing monitor keeps its verdict while its regions start again, ms.
+const RESTART_MS: i64 = 90_000;
+
+/// The monitor's state with the verdict of `evaluation`.
+pub(super) fn next_state(
+    snapshot: &MonitorSnapshot,
+    evaluation: &Evaluation,
+    now: i64,
+) -> MonitorState {
+    let MonitorSnapshot { monitor, state, incident } = snapshot;
+    if state.verdict.gravity() > 0 && is_restarting(monitor, evaluation, now) {
+        return state.clone();
+    }
+    let (verdict, scope) = (evaluation.verdict, evaluation.scope);
+    let since = since(state, evaluation, now);
+    let outage = incident.as_ref().filter(|open| open.widest_down.is_some());
+    let recovered_at = outage.filter(|_| verdict != Verdict::Down).and_then(|open| {
+        let first_good = || recovery(open, evaluation, now);
+        match state.verdict {
+            Verdict::Down => first_good().map(|_| since),
+            _ => state.recovered_at.or_else(first_good),
+        }
+    });
+    MonitorState { verdict, scope, since, recovered_at, ..state.clone() }
+}
+
+/// Whether the verdict is unknown only because an edit has restarted the checks.
+fn is_restarting(monitor: &WatchedMonitor, evaluation: &Evaluation, now: i64) -> bool {
+    let within = RESTART_MS.min(Thresholds::of(&monitor.spec).stale_after_ms);
+    let starts = |region: &RegionView| {
+        let reason = region.reason.as_deref().unwrap_or_default();
+        ![SILENT, DISTRUSTED].contains(&reason) && !is_inconclusive(reason)
+    };
+    evaluation.verdict == Verdict::Unknown
+        && monitor.revised_at.is_some_and(|at| (0..within).contains(&(now - at)))
+        && evaluation.of(RegionState::Unknown).any(starts)
+}
+
+fn since(state: &MonitorState, evaluation: &Evaluation, now: i64) -> i64 {
+    if state.verdict == evaluation.verdict {
+        return state.since;
+    }
+    if evaluation.verdict.gravity() > state.verdict.gravity() {
+        return evaluation.since.unwrap_or(now).max(state.since);
+    }
+    // A better verdict never takes the time of a worse one.
+    let since = evaluation.since.max(evaluation.end_of(state.verdict));
+    since.filter(|since| *since > state.since).unwrap_or(now.max(state.since))
+}
+
+/// When the first region recovered that was down. `None` if the outage may go on: regions that
+/// were down and have lost their data could still make a quorum.
+fn recovery(open: &Open, evaluation: &Evaluation, now: i64) -> Option<i64> {
+    let was_down = |region: &&RegionView| {
+        let mut before = open.regions.iter();
+        before.any(|one| one.region == region.region && one.state == RegionState::Down)
+    };
+    let unseen = evaluation.of(RegionState::Unknown).filter(was_down).count();
+    let may_go_on = evaluation.down as usize + unseen >= evaluation.needed as usize;
+    let recovered = evaluation.of(RegionState::Up).chain(evaluation.of(RegionState::Degraded));
+    let first = recovered.filter(was_down).map(|region| region.since.unwrap_or(now)).min();
+    match evaluation.verdict {
+        Verdict::Unknown => first.filter(|_| !may_go_on),
+        _ => first.or(Some(now)),
+    }
+}

@@ -1,0 +1,99 @@
+//! Allows for reports that nobody received, because no control plane was running.
+//!
+//! If a report could have fallen into an absence, the job is not down when it is missing. It has no
+//! data until its next deadline, which is at least its whole grace after the absence.
+
+use super::{NoData, Reported, by_reports, schedule};
+use hyperverge_protocol::monitor::MonitorSpec;
+
+/// The reason of a job whose report may be lost.
+pub const REPORT_LOST: &str = "report_lost";
+
+/// The reports as if a success had come at the end of each absence into which one could have
+/// fallen. `None` if there is no such absence.
+pub(super) fn presumed(spec: &MonitorSpec, reported: &Reported) -> Option<(Reported, NoData)> {
+    let mut presumed = Reported { absences: Vec::new(), ..reported.clone() };
+    let mut no_data: Option<NoData> = None;
+    let grace = schedule::millis(spec.heartbeat.grace);
+    for absence in reported.absences.iter().filter(|_| reported.failure.is_none()) {
+        let expected = schedule::expected(spec, &presumed);
+        if absence.end <= expected.start || expected.end <= absence.start {
+            continue;
+        }
+        let since = by_reports(spec, &presumed, i64::MIN).look_at;
+        let missing_since = since.max(absence.end.saturating_add(grace));
+        no_data.get_or_insert(NoData { since, missing_since, reason: REPORT_LOST });
+        let reported_at = match spec.heartbeat.cron {
+            Some(_) if presumed.running().is_none() => absence.end.max(expected.start),
+            _ => absence.end,
+        };
+        (presumed.started_at, presumed.ended_at) = (None, Some(reported_at));
+    }
+    no_data.map(|no_data| (presumed, no_data))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::{Report, standing};
+    use super::*;
+    use std::ops::Range;
+
+    const HOUR: i64 = 3_600_000;
+    const MINUTE: i64 = 60_000;
+
+    fn spec(options: &str) -> MonitorSpec {
+        let json =
+            format!(r#"{{"name": "job", "kind": "heartbeat", "target": "a job", {options}}}"#);
+        MonitorSpec::from_json(json.as_bytes()).unwrap()
+    }
+
+    /// The state at each of these minutes, of a job that reported at minute 0.
+    fn states(spec: &MonitorSpec, absence: Range<i64>, minutes: [i64; 4]) -> [&'static str; 4] {
+        let absences = Vec::from([absence.start * MINUTE..absence.end * MINUTE]);
+        let reported = Reported { ended_at: Some(0), absences, ..Reported::default() };
+        minutes.map(|minute| {
+            let standing = standing(spec, &reported, minute * MINUTE);
+            let no_data = standing.no_data.map(|no_data| no_data.reason);
+            standing.fault.map(|fault| fault.reason.word).or(no_data).unwrap_or("up")
+        })
+    }
+
+    #[test]
+    fn report_in_an_absence_leaves_the_job_unknown_until_its_next_deadline() {
+        let (hourly, missed) = (spec(r#""interval": "1h""#), "heartbeat_missed");
+        assert_eq!(
+            states(&hourly, 55..62, [64, 65, 126, 127]),
+            ["up", REPORT_LOST, REPORT_LOST, missed]
+        );
+        let cron = spec(r#""heartbeat": {"cron": "0 * * * *"}"#);
+        assert_eq!(
+            states(&cron, 59..61, [64, 65, 124, 125]),
+            ["up", REPORT_LOST, REPORT_LOST, missed]
+        );
+    }
+
+    #[test]
+    fn absence_at_another_time_excuses_nothing() {
+        let (hourly, missed) = (spec(r#""interval": "1h""#), "heartbeat_missed");
+        for absence in [5..10, 66..70] {
+            assert_eq!(states(&hourly, absence, [64, 65, 70, 71]), ["up", missed, missed, missed]);
+        }
+    }
+
+    #[test]
+    fn job_without_any_report_is_unknown_until_its_first_deadline() {
+        let (hourly, reported) = (spec(r#""interval": "1h""#), Reported::default());
+        assert_eq!(standing(&hourly, &reported, HOUR).no_data.unwrap().reason, "pending");
+        assert!(standing(&hourly, &reported, 2 * HOUR).fault.is_some());
+    }
+
+    #[test]
+    fn start_of_an_earlier_run_does_not_move_the_deadline() {
+        let (hourly, mut reported) = (spec(r#""interval": "1h""#), Reported::default());
+        for (report, at) in [(Report::Start, 0), (Report::Success, MINUTE), (Report::Success, HOUR)]
+        {
+            reported.take(&hourly, report, None, at);
+        }
+        assert_eq!(standing(&hourly, &reported, HOUR).due_at, 2 * HOUR);
+    }
+}

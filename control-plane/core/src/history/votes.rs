@@ -1,0 +1,77 @@
+//! Finds the regions of a monitor at a past time, and which of them had a vote.
+
+use super::{History, Revision, Tenure};
+use crate::assignment::seat_names;
+use crate::correlation::{Ability, NoVote, without_vote};
+use hyperverge_protocol::monitor::MonitorSpec;
+use serde::{Deserialize, Serialize};
+use uuid::Uuid;
+
+/// What the checks of one revision showed about a region.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RegionAbility {
+    pub region_id: Uuid,
+    pub revision: i64,
+    /// When its first check started that succeeded or failed.
+    pub able_at: Option<i64>,
+    pub has_refused: bool,
+}
+
+/// A time in which all agents of a region were revoked.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Revocation {
+    pub region_id: Uuid,
+    pub from: i64,
+    pub until: Option<i64>,
+}
+
+/// A region of a monitor at one time.
+#[derive(Debug, Clone)]
+pub struct PastRegion<'a> {
+    pub name: String,
+    /// `None`: no region of this name had an agent.
+    pub id: Option<Uuid>,
+    pub tenure: Option<&'a Tenure>,
+    pub no_vote: Option<NoVote>,
+}
+
+impl History {
+    /// The regions that `spec` named at `now`, sorted by name.
+    pub fn regions_at(&self, spec: &MonitorSpec, now: i64) -> Vec<PastRegion<'_>> {
+        let same_target = self.same_target(now);
+        let named = spec.regions.iter().map(String::as_str);
+        let regions = seat_names(named, self.known(now)).into_iter().map(|name| {
+            let place = self.regions.iter().find(|place| place.name == name);
+            let id = place.filter(|place| place.is_known(now)).map(|place| place.id);
+            PastRegion { name, id, tenure: id.and_then(|id| self.tenure(id, now)), no_vote: None }
+        });
+        let mut regions: Vec<PastRegion<'_>> = regions.collect();
+        let ability = |region: &PastRegion<'_>| {
+            let shown = self.abilities.iter().filter(|one| {
+                Some(one.region_id) == region.id && same_target.contains(&one.revision)
+            });
+            Ability {
+                able_at: shown.clone().filter_map(|one| one.able_at).min().filter(|at| *at <= now),
+                has_refused: shown.clone().any(|one| one.has_refused),
+                assigned_at: region.tenure.map(|tenure| tenure.assigned_at),
+                is_revoked: self.revocations.iter().any(|one| {
+                    Some(one.region_id) == region.id
+                        && (one.from..one.until.unwrap_or(i64::MAX)).contains(&now)
+                }),
+            }
+        };
+        let abilities: Vec<Ability> = regions.iter().map(ability).collect();
+        for (region, no_vote) in regions.iter_mut().zip(without_vote(&abilities)) {
+            region.no_vote = no_vote;
+        }
+        regions
+    }
+
+    /// The numbers of the revisions up to `now` that have had the target of that time.
+    fn same_target(&self, now: i64) -> std::ops::RangeInclusive<i64> {
+        let past = || self.revisions.iter().rev().filter(|revision| revision.created_at <= now);
+        let Some(newest) = past().next() else { return 0..=0 };
+        let other = past().find(|one: &&Revision| !one.spec.has_target_of(&newest.spec));
+        other.map_or(0, |other| other.number + 1)..=newest.number
+    }
+}

@@ -1,0 +1,204 @@
+//! Computes the states of one region from its checks.
+//!
+//! A state begins with the first check of the streak that leads to it. After a gap of more than
+//! `stale_after`, the region has no data since its next check was due. A streak continues over an
+//! edit, and ends with a pause.
+
+use super::window::{Window, interval_ms};
+use crate::correlation::{
+    CheckReport, DISTRUSTED, Newest, RegionState, SILENT, SlotReport, StateRow, StreakCounter,
+    Thresholds, Verdict, shows_ability,
+};
+use crate::history::{History, RegionAbility, Revision};
+use hyperverge_protocol::outcome::Outcome;
+use std::collections::BTreeMap;
+use std::ops::Range;
+use uuid::Uuid;
+
+/// A check, with the revision that it checked.
+pub(super) type Check = (i64, CheckReport);
+
+/// A region enters a state.
+#[derive(Debug, Clone)]
+pub(super) struct Transition {
+    pub(super) at: i64,
+    pub(super) state: RegionState,
+    pub(super) reason: Option<String>,
+    pub(super) message: Option<String>,
+}
+
+/// Takes the checks out of `history`, by region and in the order of their start. Adds the successes
+/// within `read` that agents only counted.
+pub(super) fn checks(history: &mut History, read: &Range<i64>) -> BTreeMap<Uuid, Vec<Check>> {
+    let mut found: BTreeMap<Uuid, Vec<Check>> = BTreeMap::new();
+    for arrival in std::mem::take(&mut history.arrivals) {
+        if let SlotReport::Check(check) = arrival.step {
+            found.entry(arrival.region_id).or_default().push((arrival.revision, check));
+        }
+    }
+    for counted in &history.successes {
+        let mut tenures = history.tenures.iter();
+        let tenure = tenures.rfind(|one| {
+            (one.region_id, one.revision) == (counted.region_id, counted.revision)
+                && one.first_slot <= counted.first_slot
+        });
+        let Some(slots) = tenure.map(|tenure| tenure.slots) else { continue };
+        let first = counted.first_slot.max(slots.first_after(read.start - 1));
+        let last = counted.last_slot.min(slots.first_after(read.end - 1) - 1);
+        let checks = (first..=last).map(|slot| (counted.revision, success(slots.due(slot))));
+        found.entry(counted.region_id).or_default().extend(checks);
+    }
+    for checks in found.values_mut() {
+        checks.sort_by_key(|(revision, check)| {
+            (check.started_at, *revision, check.confirmation.map(|mark| mark.index))
+        });
+    }
+    found
+}
+
+fn success(started_at: i64) -> CheckReport {
+    let (outcome, reason, message) = (Outcome::Ok, None, None);
+    CheckReport { slot: 0, confirmation: None, started_at, outcome, reason, message }
+}
+
+/// The first check of each revision that shows that the region can check the target.
+pub(super) fn abilities(region_id: Uuid, checks: &[Check]) -> Vec<RegionAbility> {
+    let mut first: BTreeMap<i64, i64> = BTreeMap::new();
+    for (revision, check) in checks {
+        if shows_ability(check.outcome, check.reason.as_deref()) == Some(true) {
+            first.entry(*revision).or_insert(check.started_at);
+        }
+    }
+    let ability = |(revision, at)| RegionAbility {
+        region_id,
+        revision,
+        able_at: Some(at),
+        has_refused: false,
+    };
+    first.into_iter().map(ability).collect()
+}
+
+/// The transitions of a region, in order. `before` is the verdict before the first check.
+pub(super) fn states(
+    history: &History,
+    region_id: Uuid,
+    checks: Vec<Check>,
+    before: Option<Verdict>,
+    window: &Window,
+) -> Vec<Transition> {
+    let mut timeline = Timeline { history, last: None, row: None, transitions: Vec::new() };
+    if let (Some(verdict), Some(revision)) = (before, history.in_force(window.read.start)) {
+        timeline.begin(revision, verdict, window.read.start - 1);
+    }
+    for (number, mut check) in checks {
+        let at = check.started_at;
+        if check.outcome == Outcome::Fail && history.is_region_distrusted(region_id, at) {
+            (check.outcome, check.reason) = (Outcome::Unsupported, Some(UNTRUSTED.to_owned()));
+        }
+        // An agent goes on for a moment after a pause.
+        if let Some(revision) = history.revision(number)
+            && history.paused_after(number).is_none_or(|paused| at < paused)
+        {
+            timeline.count(revision, check);
+        }
+    }
+    timeline.wait_until(window.complete_through.min(window.read.end));
+    timeline.transitions
+}
+
+/// The reason of a failure that does not count, because its agent was distrusted.
+const UNTRUSTED: &str = "unsupported_distrust";
+
+struct Timeline<'a> {
+    history: &'a History,
+    /// The newest counted check, and its revision.
+    last: Option<(Newest, &'a Revision)>,
+    row: Option<StateRow>,
+    transitions: Vec<Transition>,
+}
+
+impl<'a> Timeline<'a> {
+    /// Assumes that the region had the state of `verdict`. That matters only if its results
+    /// alternate, because any streak overrules it.
+    fn begin(&mut self, revision: &'a Revision, verdict: Verdict, at: i64) {
+        let (outcome, checks) = match verdict {
+            Verdict::Up => (Outcome::Ok, 1),
+            Verdict::Degraded => (Outcome::Degraded, 1),
+            Verdict::Down => (Outcome::Fail, Thresholds::of(&revision.spec).fail_after),
+            Verdict::Unknown => return,
+        };
+        for earlier in (0..i64::from(checks)).rev() {
+            self.count(revision, CheckReport { outcome, ..success(at - earlier) });
+        }
+    }
+
+    fn count(&mut self, mut revision: &'a Revision, mut check: CheckReport) {
+        self.wait_until(check.started_at);
+        let mut newest = None;
+        if let Some((last, before)) = self.last {
+            // The counter takes checks one after the other.
+            (check.slot, check.started_at) =
+                (last.slot + 1, check.started_at.max(last.started_at + 1));
+            newest = Some(last);
+            if revision.number > before.number {
+                newest = self.revise(revision, last, &check);
+            } else {
+                revision = before;
+            }
+        }
+        let (slot, started_at) = (check.slot, check.started_at);
+        let thresholds = Thresholds::of(&revision.spec);
+        let mut counter = StreakCounter::new(revision.number, thresholds, self.row.take(), newest);
+        counter.step(&SlotReport::Check(CheckReport { confirmation: None, ..check }), started_at);
+        self.row = counter.into_row();
+        self.last = Some((Newest { slot, started_at }, revision));
+        let row = self.row.as_ref();
+        let state = row.map_or(RegionState::Up, |row| row.state);
+        if state != self.state() {
+            let at = row.and_then(|row| row.since).unwrap_or(started_at);
+            let (reason, message) =
+                row.map(|row| (row.reason.clone(), row.message.clone())).unzip();
+            let reason =
+                reason.flatten().map(|it| if it == UNTRUSTED { DISTRUSTED.into() } else { it });
+            self.enter(Transition { at, state, reason, message: message.flatten() });
+        }
+    }
+
+    /// Carries the state into a new revision. As for the live verdict, its first success is enough
+    /// to end an outage.
+    fn revise(&mut self, revision: &Revision, last: Newest, check: &CheckReport) -> Option<Newest> {
+        let succeeds = matches!(check.outcome, Outcome::Ok | Outcome::Degraded);
+        if succeeds && self.state() != RegionState::Up {
+            self.row = None;
+            return None;
+        }
+        // The older revision's `stale_after` has judged the gap before this check.
+        let started_at = check.started_at - 1;
+        if let Some(row) = &mut self.row {
+            (row.revision, row.observed_at) = (revision.number, Some(started_at));
+        }
+        Some(Newest { started_at, ..last })
+    }
+
+    /// Ends the state if the monitor was paused, or no check came for too long, before `now`.
+    fn wait_until(&mut self, now: i64) {
+        let Some((last, revision)) = self.last else { return };
+        let paused = self.history.paused_after(revision.number).filter(|at| *at <= now);
+        let gap = paused.unwrap_or(now) - last.started_at;
+        let is_stale = gap > Thresholds::of(&revision.spec).stale_after_ms;
+        let missed = is_stale.then(|| last.started_at + interval_ms(&revision.spec).min(gap));
+        let Some(at) = missed.or(paused) else { return };
+        (self.last, self.row) = (None, None);
+        let reason = Some(SILENT.to_owned());
+        self.enter(Transition { at, state: RegionState::Unknown, reason, message: None });
+    }
+
+    fn state(&self) -> RegionState {
+        self.transitions.last().map_or(RegionState::Unknown, |last| last.state)
+    }
+
+    fn enter(&mut self, transition: Transition) {
+        while self.transitions.pop_if(|last| last.at >= transition.at).is_some() {}
+        self.transitions.push(transition);
+    }
+}

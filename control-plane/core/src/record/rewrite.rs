@@ -1,0 +1,87 @@
+//! Compares a computed record with the stored one.
+
+use super::{verdict_at, within};
+use crate::correlation::Verdict;
+use crate::time_text::utc;
+use crate::uptime::VerdictChange;
+use std::collections::BTreeSet;
+use std::ops::Range;
+
+/// Shorter corrections are not worth an explanation, ms.
+const NOTABLE_MS: i64 = 1_000;
+/// How many corrections of one step are kept for explanations.
+const CORRECTIONS: usize = 100;
+
+/// How the stored record changes.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Rewrite {
+    /// What replaces the stored changes from the start of the range up to and including its end.
+    /// `None`: they are right.
+    pub changes: Option<Vec<VerdictChange>>,
+    pub corrections: Vec<Correction>,
+    /// Since when the record has its last verdict, if the live path wrote another one ahead.
+    pub differs_since: Option<i64>,
+}
+
+/// A time whose verdict was corrected.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Correction {
+    pub range: Range<i64>,
+    pub before: Option<Verdict>,
+    pub after: Option<Verdict>,
+}
+
+impl Correction {
+    /// Says what was corrected at the time `corrected_at`.
+    pub fn sentence(&self, corrected_at: i64) -> String {
+        let word = |verdict: Option<Verdict>| verdict.map_or("not checked", Verdict::as_str);
+        format!(
+            "At {}, the history was corrected from the checks: from {} to {}, it says {} instead of {}.",
+            utc(corrected_at),
+            utc(self.range.start),
+            utc(self.range.end),
+            word(self.after),
+            word(self.before)
+        )
+    }
+}
+
+/// Replaces `stored` by `computed` within `range`. The verdicts after the range stay.
+pub fn rewrite(
+    stored: &[VerdictChange],
+    computed: &[VerdictChange],
+    range: &Range<i64>,
+) -> Rewrite {
+    let (since, last) = computed.last().copied().unwrap_or((range.start, None));
+    // The live path writes nothing for a monitor that has never had a verdict.
+    let ahead = verdict_at(stored, range.end).or(last.filter(|last| *last == Verdict::Unknown));
+    let mut changes = vec![(range.start - 1, verdict_at(stored, range.start - 1))];
+    changes.extend(computed.iter().copied().chain([(range.end, ahead)]));
+    changes.dedup_by_key(|(_, verdict)| *verdict);
+    changes.remove(0);
+    let replaced = stored.iter().filter(|(at, _)| (range.start..=range.end).contains(at));
+    Rewrite {
+        corrections: corrections(&within(stored, range), computed, range),
+        differs_since: (last != ahead).then_some(since),
+        changes: (!replaced.eq(&changes)).then_some(changes),
+    }
+}
+
+fn corrections(
+    stored: &[VerdictChange],
+    computed: &[VerdictChange],
+    range: &Range<i64>,
+) -> Vec<Correction> {
+    let moments = stored.iter().chain(computed).map(|(at, _)| *at).chain([range.end]);
+    let moments: Vec<i64> = moments.collect::<BTreeSet<i64>>().into_iter().collect();
+    let compared = moments.windows(2).map(|pair| Correction {
+        range: pair[0]..pair[1],
+        before: verdict_at(stored, pair[0]),
+        after: verdict_at(computed, pair[0]),
+    });
+    let notable = |one: &Correction| {
+        let was_checked = one.before.is_some() || one.after == Some(Verdict::Down);
+        one.before != one.after && was_checked && one.range.end - one.range.start >= NOTABLE_MS
+    };
+    compared.filter(notable).take(CORRECTIONS).collect()
+}

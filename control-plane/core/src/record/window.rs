@@ -1,0 +1,141 @@
+//! Decides when an outdated record is computed, which part of it, and what remains.
+
+use super::Rewrite;
+use crate::correlation::Thresholds;
+use crate::history::Revision;
+use crate::words::words;
+use hyperverge_protocol::monitor::MonitorSpec;
+use std::ops::Range;
+
+/// A result that arrives this long after its check has ended is late, ms. Agents send a batch at
+/// least every ten seconds.
+pub const LATE_AFTER_MS: i64 = 30_000;
+/// How long the notification of an end waits at most for late results, ms.
+pub const HOLD_MS: i64 = 75_000;
+/// How long a mark waits for agents that are online but still send their backlog, ms.
+const BACKLOG_WAIT_MS: i64 = 600_000;
+/// How long a mark waits for a pause if the monitor keeps changing, ms.
+const CHANGES_WAIT_MS: i64 = 15_000;
+/// How far an agent without a backlog may be behind, ms: the longest timeout, and one batch.
+const BEHIND_MS: i64 = 75_000;
+/// The shortest and the longest pause before a mark is tried again, ms.
+const RETRY_MS: (i64, i64) = (1_000, 300_000);
+/// About how many checks of a region one step computes.
+const STEP_CHECKS: i64 = 8_000;
+/// Over how many intervals a check can influence the verdict at most.
+const INFLUENCE_CHECKS: i64 = 2_000;
+
+/// Why a record is outdated.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Cause {
+    /// An older version wrote it. Its outages notify nobody.
+    Upgrade,
+    /// The live verdict or the state of a region changed.
+    Change,
+    /// Results arrived late or out of order, or no control plane was running.
+    Late,
+}
+
+words!(Cause, "cause of a mark", Upgrade = "upgrade", Change = "change", Late = "late");
+
+/// A time in which a monitor's record must be computed again.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Mark {
+    pub cause: Cause,
+    pub from: i64,
+    pub until: i64,
+    /// Since when it waits.
+    pub marked_at: i64,
+}
+
+/// The part of a record that one step computes.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Window {
+    pub range: Range<i64>,
+    /// The checks that influence `range` were due within this time.
+    pub read: Range<i64>,
+    /// No earlier results are expected any more. A gap after it may still be filled.
+    pub complete_through: i64,
+}
+
+impl Mark {
+    /// Whether the results are complete enough. Online agents have reported everything up to
+    /// `complete_through`.
+    pub fn is_ready(&self, complete_through: i64, now: i64) -> bool {
+        let waited = now - self.marked_at;
+        complete_through >= self.until
+            || (waited >= CHANGES_WAIT_MS && now - complete_through <= BEHIND_MS)
+            || !(0..BACKLOG_WAIT_MS).contains(&waited)
+    }
+
+    /// When to try again. The pause grows while the mark waits.
+    pub fn retry_at(&self, now: i64) -> i64 {
+        now + ((now - self.marked_at) / 8).clamp(RETRY_MS.0, RETRY_MS.1)
+    }
+
+    /// The next part to compute. All inputs from `kept_from` on are stored. `None` if there is
+    /// nothing to compute.
+    pub fn window(
+        &self,
+        revisions: &[Revision],
+        kept_from: i64,
+        complete_through: i64,
+        now: i64,
+    ) -> Option<Window> {
+        let first = revisions.first()?;
+        let begun = revisions.partition_point(|revision| revision.created_at <= self.from);
+        // The revision before the one in force may have made the last checks.
+        let specs = || revisions[begun.saturating_sub(2)..].iter().map(|one| &one.spec);
+        let influence = specs().map(influence_ms).max()?;
+        let is_whole = first.number == 1 && kept_from <= first.created_at;
+        let earliest = match is_whole {
+            true => first.created_at,
+            false => kept_from.max(first.created_at).saturating_add(influence),
+        };
+        let start = self.from.saturating_sub(influence).max(earliest);
+        let step = specs().map(interval_ms).min()?.saturating_mul(STEP_CHECKS);
+        // An agent that stays behind must not stop the record for ever.
+        let complete_through = complete_through.clamp(now - BACKLOG_WAIT_MS, now);
+        let last = if self.cause == Cause::Upgrade { self.until } else { i64::MAX };
+        let end = start.max(self.from).saturating_add(step).min(complete_through).min(last);
+        let read = start.saturating_sub(influence)..end.saturating_add(influence).min(now + 1);
+        (start < end).then_some(Window { range: start..end, read, complete_through })
+    }
+
+    /// What remains after a step. While the record differs from the live verdict, the mark stays,
+    /// because one of them will change.
+    pub fn remainder(&self, window: &Window, rewrite: &Rewrite) -> Option<Self> {
+        let end = window.range.end;
+        let from = match (self.cause, rewrite.differs_since) {
+            (Cause::Upgrade, _) => (end < self.until).then_some(end)?,
+            _ if !window.is_last() => end,
+            (_, Some(since)) => since.max(self.from),
+            // Results that are still to come late make a new mark.
+            (_, None) => {
+                let rest = Self { cause: Cause::Change, from: end, marked_at: end, ..*self };
+                return (end < self.until).then_some(rest);
+            }
+        };
+        Some(Self { from, ..*self })
+    }
+}
+
+impl Window {
+    /// Whether no later results are complete.
+    pub fn is_last(&self) -> bool {
+        self.range.end >= self.complete_through
+    }
+}
+
+/// How far before and after its start a check can influence the verdict, ms.
+fn influence_ms(spec: &MonitorSpec) -> i64 {
+    let Thresholds { fail_after, recover_after, stale_after_ms } = Thresholds::of(spec);
+    let checks = i64::from(fail_after) + i64::from(recover_after) + 1;
+    let timeout = i64::try_from(spec.timeout().0.as_millis()).unwrap_or(i64::MAX);
+    let streaks = interval_ms(spec).max(timeout).saturating_mul(checks);
+    stale_after_ms.saturating_add(streaks).min(interval_ms(spec).saturating_mul(INFLUENCE_CHECKS))
+}
+
+pub(super) fn interval_ms(spec: &MonitorSpec) -> i64 {
+    i64::try_from(spec.interval.as_millis()).unwrap_or(i64::MAX).max(1)
+}

@@ -1,0 +1,254 @@
+//! The record: what the checks saw, whenever they arrived.
+
+use hyperverge_control_core::assignment::Slots;
+use hyperverge_control_core::correlation::Verdict::{Degraded, Down, Unknown, Up};
+use hyperverge_control_core::correlation::{CheckReport, SlotReport};
+use hyperverge_control_core::history::{
+    Arrival, CountedSuccesses, DistrustPeriod, History, Place, RegionAbility, Revision, Revocation,
+    Tenure, Through,
+};
+use hyperverge_control_core::record::{
+    Cause, KnownIncident, Mark, Record, Repair, Window, record, repairs, rewrite,
+};
+use hyperverge_control_core::uptime::{TimeSpent, VerdictChange, time_spent};
+use hyperverge_protocol::monitor::MonitorSpec;
+use hyperverge_protocol::outcome::Outcome;
+use proptest::prelude::*;
+use serde_json::{Value, json};
+use uuid::Uuid;
+
+const SECOND: i64 = 1_000;
+
+fn revision(number: i64, second: i64, more: &Value) -> Revision {
+    let mut spec = json!({ "name": "shop", "target": "https://example.com/", "interval": "1s",
+        "timeout": "1s", "policy": { "stale_after": "10s" } });
+    spec.as_object_mut().unwrap().extend(more.as_object().unwrap().clone());
+    let spec = MonitorSpec::from_json(spec.to_string().as_bytes()).unwrap();
+    Revision { number, spec, created_at: second * SECOND, deleted: false }
+}
+
+/// A text for each region, with a letter for each second: `.` succeeds, `x` fails, `s` is slow, `p`
+/// is refused by the host, and a space has no check. Each edit has its second and its fields.
+fn history(regions: &[&str], edits: &[(i64, Value)]) -> History {
+    let mut history = History { revisions: vec![revision(1, 0, &json!({}))], ..History::default() };
+    let edited = edits.iter().zip(2..).map(|((at, more), number)| revision(number, *at, more));
+    history.revisions.extend(edited);
+    for (text, rank) in regions.iter().zip(0u128..) {
+        let region_id = Uuid::from_u128(rank);
+        let (name, agent_id) = (format!("r{rank}"), format!("agent-{rank}"));
+        history.regions.push(Place {
+            id: region_id,
+            name,
+            first_agent_at: Some(0),
+            retired_at: None,
+        });
+        history.tenures.push(Tenure {
+            region_id,
+            agent_id,
+            revision: 1,
+            first_slot: 0,
+            slots: Slots::new(0, SECOND),
+            assigned_at: 0,
+            ended_at: None,
+            predecessor_through: None,
+        });
+        let has_refused = text.contains('p');
+        history.abilities.push(RegionAbility {
+            region_id,
+            revision: 1,
+            able_at: None,
+            has_refused,
+        });
+        for (letter, slot) in text.chars().zip(0..).filter(|(letter, _)| *letter != ' ') {
+            let (outcome, reason) = match letter {
+                '.' => (Outcome::Ok, None),
+                's' => (Outcome::Degraded, Some("latency".to_owned())),
+                'p' => (Outcome::Policy, Some("policy_address".to_owned())),
+                _ => (Outcome::Fail, Some("status".to_owned())),
+            };
+            let (started_at, confirmation, message) = (slot * SECOND, None, None);
+            let check = CheckReport { slot, confirmation, started_at, outcome, reason, message };
+            let in_force = history.revisions.iter().rfind(|one| one.created_at <= started_at);
+            history.arrivals.push(Arrival {
+                received_at: 0,
+                region_id,
+                revision: in_force.unwrap().number,
+                step: SlotReport::Check(check),
+                through: Through::Unsaid,
+            });
+        }
+    }
+    history
+}
+
+fn window(seconds: usize) -> Window {
+    let end = seconds as i64 * SECOND;
+    Window { range: 0..end, read: 0..end, complete_through: end }
+}
+
+fn whole(history: History, seconds: usize) -> Record {
+    record(history, &[], &window(seconds))
+}
+
+/// The verdict of each second, as letters like those of the checks. `?` is unknown.
+fn letters(changes: &[VerdictChange], seconds: usize) -> String {
+    let letter = |second: usize| match hyperverge_control_core::record::verdict_at(
+        changes,
+        second as i64 * SECOND,
+    ) {
+        Some(Up) => '.',
+        Some(Degraded) => 's',
+        Some(Down) => 'x',
+        Some(Unknown) => '?',
+        None => ' ',
+    };
+    (0..seconds).map(letter).collect()
+}
+
+fn verdicts(regions: &[&str], edits: &[(i64, Value)]) -> String {
+    let seconds = regions[0].len();
+    letters(&whole(history(regions, edits), seconds).changes, seconds)
+}
+
+#[test]
+fn verdicts_begin_with_the_check_that_completes_the_quorum() {
+    for (regions, expected) in [
+        (&["..x..xxxx.x..."][..], ".....xxxxxx..."),
+        (&["..xxxx....", "...xxxx...", "....xxxx.."], "...xxxx..."),
+        (&["..ssss....", "...ssss...", ".........."], "...sss...."),
+        (
+            &["....xxxxxxxxxxxx....", "....xxxxxxxxxxxxxx..", "..                  "],
+            "....xxxxxxxxxxxx??..",
+        ),
+        (&["...            ..."], "...????????????..."),
+        (&["...        ..."], ".............."),
+        (&["..xxxx..", "pppppppp"], "..xxxx.."),
+        (&["..xxxx..", "..pppppp"], "..????.."),
+    ] {
+        assert_eq!(verdicts(regions, &[]), expected, "{regions:?}");
+    }
+}
+
+#[test]
+fn edits_leave_an_outage_and_the_past_as_they_are() {
+    let edit = |more| [(5, more)];
+    assert_eq!(verdicts(&["..xxx  xxx.."], &edit(json!({ "name": "store" }))), "..xxxxxxxx..");
+    let all = ["..xxxxxxxx..", "..xxxxxxxx..", "..xxx       "];
+    assert_eq!(verdicts(&all, &edit(json!({ "regions": ["r0", "r1"] }))), "..xxxxxxxx..");
+    let any = json!({ "policy": { "quorum": "any", "stale_after": "10s" } });
+    assert_eq!(verdicts(&["..xxxxxx..", ".........."], &edit(any)), ".....xxx..");
+    let too_many = json!({ "policy": { "quorum": 3, "stale_after": "10s" } });
+    assert_eq!(verdicts(&["..xxxxxx..", "..xxxxxx.."], &edit(too_many)), "..xxx?????");
+}
+
+#[test]
+fn pause_ends_an_outage_and_counts_as_no_time() {
+    let edits = [(4, json!({ "enabled": false })), (7, json!({}))];
+    let record = whole(history(&["..xxx   .."], &edits), 10);
+    assert_eq!(letters(&record.changes, 10), "..xx    ..");
+    assert_eq!(record.outages[0].ended_at, Some(4 * SECOND));
+}
+
+#[test]
+fn outage_goes_on_while_data_is_missing() {
+    let record = whole(history(&["..xxx            xx..."], &[]), 22);
+    let spans: Vec<_> = record.outages.iter().map(|it| (it.started_at, it.ended_at)).collect();
+    assert_eq!(spans, [(2 * SECOND, Some(19 * SECOND))]);
+}
+
+#[test]
+fn revoked_and_distrusted_regions_count_as_they_did_then() {
+    let regions = ["....xxxxxxxxxxxx....", "..                  "];
+    let mut revoked = history(&regions, &[]);
+    let region_id = Uuid::from_u128(1);
+    revoked.revocations.push(Revocation { region_id, from: 8 * SECOND, until: None });
+    assert_eq!(letters(&whole(revoked, 20).changes, 20), "....????xxxxxxxx....");
+
+    let mut distrusted = history(&["..xxxxxx.."], &[]);
+    let (agent_id, until) = ("agent-0".to_owned(), Some(9 * SECOND));
+    distrusted.distrust_periods.push(DistrustPeriod { agent_id, from: 4 * SECOND, until });
+    assert_eq!(letters(&whole(distrusted, 10).changes, 10), "..xx?????.");
+}
+
+#[test]
+fn counted_successes_end_an_outage() {
+    let mut history = history(&["..xxx               "], &[]);
+    let region_id = Uuid::from_u128(0);
+    history.successes.push(CountedSuccesses {
+        region_id,
+        revision: 1,
+        first_slot: 5,
+        last_slot: 19,
+    });
+    assert_eq!(letters(&whole(history, 20).changes, 20), "..xxx...............");
+}
+
+#[test]
+fn second_outage_of_an_absence_gets_its_own_incident() {
+    let record = whole(history(&["..xxxx....xxx......."], &[]), 20);
+    let id = Uuid::from_u128(7);
+    let (ended_at, last_down_at) = (Some(18 * SECOND), Some(3 * SECOND));
+    let live = [KnownIncident { id, started_at: 2 * SECOND, ended_at, last_down_at, flaps: false }];
+    let span = |end: i64| Repair::Span {
+        incident_id: id,
+        started_at: Some(2 * SECOND),
+        recovered_at: Some(end * SECOND),
+    };
+    let late = repairs(&record.outages, &live, &window(20), Cause::Late);
+    assert_eq!(late, [span(6), Repair::Missing(&record.outages[1])]);
+    assert_eq!(repairs(&record.outages, &live, &window(20), Cause::Change), [span(13)]);
+    assert_eq!(repairs(&record.outages, &[], &window(20), Cause::Upgrade), []);
+}
+
+#[test]
+fn time_whose_results_are_deleted_is_not_computed() {
+    let mark = Mark { cause: Cause::Upgrade, from: 0, until: 900 * SECOND, marked_at: 0 };
+    let revisions = [revision(1, 0, &json!({}))];
+    let start = |kept| {
+        mark.window(&revisions, kept * SECOND, mark.until, mark.until).map(|it| it.range.start)
+    };
+    assert_eq!([start(0), start(100), start(900)], [Some(0), Some(115 * SECOND), None]);
+}
+
+fn region_text() -> impl Strategy<Value = String> {
+    let run = (prop::sample::select(vec!['.', '.', 'x', 'x', 's', ' ']), 2usize..14);
+    prop::collection::vec(run, 60).prop_map(|runs| {
+        let letters =
+            runs.into_iter().flat_map(|(letter, count)| std::iter::repeat_n(letter, count));
+        "..".chars().chain(letters).take(120).collect()
+    })
+}
+
+proptest! {
+    /// Each batch marks its own time, and the stored record is corrected step by step.
+    #[test]
+    fn any_order_of_arrival_gives_the_same_record(
+        regions in prop::collection::vec(region_text(), 1..4),
+        order in Just((0..36).collect::<Vec<i64>>()).prop_shuffle(),
+    ) {
+        let all = history(&regions.iter().map(String::as_str).collect::<Vec<_>>(), &[]);
+        let now = 120 * SECOND;
+        let mut arrived = History { arrivals: Vec::new(), ..all.clone() };
+        arrived.abilities.iter_mut().for_each(|ability| ability.able_at = Some(0));
+        let mut stored: Vec<VerdictChange> = vec![(0, Some(Unknown))];
+        for batch in order {
+            let (region_id, from) = (Uuid::from_u128(batch as u128 % 3), batch / 3 * 10);
+            let of_batch = |one: &&Arrival| one.region_id == region_id && (from..from + 10).contains(&one.step.slot());
+            arrived.arrivals.extend(all.arrivals.iter().filter(of_batch).cloned());
+            let mark = Mark { cause: Cause::Late, from: from * SECOND, until: now, marked_at: now };
+            let window = mark.window(&all.revisions, 0, now, now).unwrap();
+            let mut read = arrived.clone();
+            read.arrivals.retain(|one| window.read.contains(&(one.step.slot() * SECOND)));
+            let computed = record(read, &stored, &window);
+            if let Some(changes) = rewrite(&stored, &computed.changes, &window.range).changes {
+                stored.retain(|(at, _)| *at < window.range.start);
+                stored.extend(changes);
+            }
+        }
+        let expected = whole(all, 120).changes;
+        prop_assert_eq!(letters(&stored, 120), letters(&expected, 120));
+        let spent = time_spent(&stored, &[], 0..now);
+        let TimeSpent { up, degraded, down, unknown, .. } = spent;
+        prop_assert_eq!(up + degraded + down + unknown, now);
+    }
+}

@@ -1,0 +1,113 @@
+//! Reads and corrects the incidents that follow a record, and lets the end of one wait for it.
+
+use super::Claimed;
+use crate::store::{Row, StoreError, Tx};
+use crate::{from_row, params};
+use hyperverge_control_core::incident::CorrectedSpan;
+use hyperverge_control_core::record::{HOLD_MS, KnownIncident};
+use std::ops::Range;
+use uuid::Uuid;
+
+/// How many incidents of one step are read. A step has fewer checks than they would need.
+const INCIDENTS: i64 = 10_000;
+/// Why the notification of an end waits.
+const HOLD_REASON: &str = "late results may change when it ended";
+
+/// The incidents of a monitor that touch `range`.
+pub async fn known_incidents(
+    tx: &mut Tx,
+    claimed: &Claimed,
+    range: &Range<i64>,
+) -> Result<Vec<KnownIncident>, StoreError> {
+    const SQL: &str = "SELECT i.id, i.started_at, i.flaps,
+            COALESCE(i.recovered_at, i.resolved_at) AS ended_at,
+            (SELECT MAX(e.at) FROM incident_events e
+                WHERE e.organisation_id = i.organisation_id AND e.incident_id = i.id
+                    AND e.verdict = 'down' AND e.kind IN ('opened', 'widened')) AS last_down_at
+        FROM incidents i
+        WHERE i.organisation_id = $1 AND i.subject_kind = 'monitor' AND i.subject_id = $2
+            AND (i.resolved_at IS NULL OR i.resolved_at >= $3) AND i.started_at <= $4
+        ORDER BY i.id LIMIT $5";
+    let monitor = claimed.monitor_id.to_string();
+    let values = params![claimed.organisation_id, monitor, range.start, range.end, INCIDENTS];
+    let read = |row: &Row| {
+        Ok(from_row!(row => KnownIncident { get: id, started_at, ended_at, last_down_at, flaps; }))
+    };
+    tx.fetch_all(SQL, values).await?.iter().map(read).collect()
+}
+
+/// Gives an incident another span. Notifications that were made stay as they are.
+pub async fn correct(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    id: Uuid,
+    span: &CorrectedSpan,
+    now: i64,
+) -> Result<(), StoreError> {
+    const INCIDENT: &str = "UPDATE incidents SET started_at = $3, recovered_at = $4, summary = $5,
+            last_event = last_event + $6
+        WHERE organisation_id = $1 AND id = $2";
+    const EVENT: &str = "INSERT INTO incident_events (organisation_id, incident_id, number, at,
+            kind, verdict, scope, summary, evidence)
+        SELECT organisation_id, id, last_event, $3, 'corrected', verdict, scope, $4,
+            '{\"input\":{\"recorded\":true}}'
+        FROM incidents WHERE organisation_id = $1 AND id = $2";
+    let CorrectedSpan { started_at, recovered_at, summary, event } = span;
+    let events = i64::from(event.is_some());
+    let values = params![organisation_id, id, *started_at, *recovered_at, summary, events];
+    tx.execute(INCIDENT, values).await?;
+    let Some(event) = event else { return Ok(()) };
+    tx.execute(EVENT, params![organisation_id, id, now, event]).await.map(drop)
+}
+
+/// Stores when the outage of a monitor's open incident ended, unless it is down again.
+pub async fn set_recovered(tx: &mut Tx, claimed: &Claimed, at: i64) -> Result<(), StoreError> {
+    const SQL: &str = "UPDATE monitor_states SET recovered_at = $3
+        WHERE organisation_id = $1 AND monitor_id = $2 AND verdict <> 'down'";
+    tx.execute(SQL, params![claimed.organisation_id, claimed.monitor_id, at]).await.map(drop)
+}
+
+/// Lets the notifications of these resolved incidents wait if late results of their monitor are
+/// not in its record yet, and puts those records first. Each incident comes with its monitor.
+pub async fn hold_ends(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    resolved: &[(Uuid, Uuid)],
+    now: i64,
+) -> Result<(), StoreError> {
+    if resolved.is_empty() {
+        return Ok(());
+    }
+    let first = crate::among!(tx, "UPDATE outdated_records SET due_at = 0
+        WHERE organisation_id = $1 AND cause = 'late' AND monitor_id ", uuids "$2", " RETURNING monitor_id");
+    let hold = crate::among!(tx, "UPDATE page_intents SET due_at = $2, hold_reason = $3
+        WHERE organisation_id = $1 AND settled_at IS NULL AND incident_id ", uuids "$4", "");
+    let monitors: Vec<Uuid> = resolved.iter().map(|(_, monitor_id)| *monitor_id).collect();
+    let rows = tx.fetch_all(first, params![organisation_id, monitors]).await?;
+    let late = rows.iter().map(|row| row.get::<Uuid>("monitor_id"));
+    let late = late.collect::<Result<std::collections::BTreeSet<Uuid>, _>>()?;
+    let held = resolved.iter().filter(|(_, monitor_id)| late.contains(monitor_id));
+    let held: Vec<Uuid> = held.map(|(id, _)| *id).collect();
+    if !held.is_empty() {
+        tx.execute(hold, params![organisation_id, now + HOLD_MS, HOLD_REASON, held]).await?;
+    }
+    Ok(())
+}
+
+/// Ends the wait of [`hold_ends`] for these monitors. Returns how many notifications are due.
+pub async fn release_ends(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_ids: &[Uuid],
+    now: i64,
+) -> Result<u64, StoreError> {
+    if monitor_ids.is_empty() {
+        return Ok(0);
+    }
+    let sql = crate::among!(tx, "UPDATE page_intents SET due_at = $2, hold_reason = NULL
+        WHERE organisation_id = $1 AND settled_at IS NULL AND hold_reason = $3
+            AND incident_id IN (SELECT id FROM incidents WHERE organisation_id = $1
+                AND subject_kind = 'monitor' AND subject_id ", texts "$4", ")");
+    let monitors: Vec<String> = monitor_ids.iter().map(Uuid::to_string).collect();
+    tx.execute(sql, params![organisation_id, now, HOLD_REASON, monitors]).await
+}

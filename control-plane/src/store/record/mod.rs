@@ -1,0 +1,20 @@
+//! What it takes to compute a monitor's record again (`hyperverge_control_core::record`).
+//!
+//! | file | has |
+//! |---|---|
+//! | `marks` | which records are outdated |
+//! | `inputs` | the checks and everything else that the record depends on |
+//! | `corrections` | writes a record, and keeps what changed for explanations |
+//! | `incidents` | the incidents that follow the record |
+//!
+//! Lock a monitor's verdict ([`super::states::lock`]) before its mark.
+
+mod corrections;
+mod incidents;
+mod inputs;
+mod marks;
+
+pub use corrections::{correction_at, write};
+pub use incidents::{correct, hold_ends, known_incidents, release_ends, set_recovered};
+pub use inputs::{complete_through, inputs, kept_from};
+pub use marks::{Claimed, any_due, claim, finish, mark, mark_all, still_claimed};

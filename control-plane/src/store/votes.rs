@@ -1,0 +1,124 @@
+//! What decides whether a region has a vote: its first checks of a target, and revoked agents.
+
+use super::{Row, StoreError, Tx, listed_id, rows_text};
+use crate::{from_row, params};
+use hyperverge_control_core::correlation::Ability;
+use hyperverge_control_core::history::{RegionAbility, Revocation};
+use serde_json::json;
+use std::collections::{BTreeMap, BTreeSet};
+use uuid::Uuid;
+
+/// How many rows about the past are read, the newest ones.
+const PAST: i64 = 10_000;
+
+/// Stores what an agent's checks showed, by monitor and revision: when the first one started that
+/// succeeded or failed, or `None` for a refusal.
+pub async fn note_abilities(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    (region_id, agent_id): (Uuid, &str),
+    shown: &BTreeMap<(Uuid, i64), Option<i64>>,
+) -> Result<(), StoreError> {
+    if shown.is_empty() {
+        return Ok(());
+    }
+    let sql = crate::listed!(tx, "$4", [monitor_id uuid, revision bigint, able_at bigint],
+        "UPDATE assignments SET able_at = COALESCE(l.able_at, assignments.able_at),
+            has_refused = (assignments.has_refused OR l.able_at IS NULL)
+        FROM listed l WHERE assignments.organisation_id = $1
+            AND assignments.monitor_id = l.monitor_id AND assignments.region_id = $2
+            AND assignments.revision = l.revision AND assignments.agent_id = $3");
+    let rows = shown.iter().map(|((monitor_id, revision), able_at)| {
+        json!({ "monitor_id": listed_id(*monitor_id), "revision": revision, "able_at": able_at })
+    });
+    tx.execute(sql, params![organisation_id, region_id, agent_id, rows_text(rows)]).await.map(drop)
+}
+
+/// What is known about the present targets of these monitors, by monitor and region.
+pub async fn abilities(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_ids: Vec<Uuid>,
+) -> Result<BTreeMap<(Uuid, Uuid), Ability>, StoreError> {
+    if monitor_ids.is_empty() {
+        return Ok(BTreeMap::new());
+    }
+    let sql = crate::among!(tx, "SELECT a.monitor_id, a.region_id, MIN(a.able_at) AS able_at,
+            COUNT(CASE WHEN a.has_refused THEN 1 END) AS refusals,
+            MAX(CASE WHEN a.ended_at IS NULL THEN a.assigned_at END) AS assigned_at
+        FROM monitors m JOIN assignments a ON a.organisation_id = m.organisation_id
+            AND a.monitor_id = m.id AND a.revision >= m.target_revision
+        WHERE m.organisation_id = $1 AND m.id ", uuids "$2", " GROUP BY a.monitor_id, a.region_id");
+    let read = |row: &Row| {
+        let ability = from_row!(row => Ability {
+            get: able_at, assigned_at;
+            .. has_refused: row.get::<i64>("refusals")? > 0, is_revoked: false,
+        });
+        Ok(((row.get("monitor_id")?, row.get("region_id")?), ability))
+    };
+    tx.fetch_all(sql, params![organisation_id, monitor_ids]).await?.iter().map(read).collect()
+}
+
+/// What the checks of each revision of a monitor showed.
+pub async fn past_abilities(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_id: Uuid,
+) -> Result<Vec<RegionAbility>, StoreError> {
+    const SQL: &str = "SELECT region_id, revision, able_at, has_refused FROM assignments
+        WHERE organisation_id = $1 AND monitor_id = $2 AND (able_at IS NOT NULL OR has_refused)
+        ORDER BY revision DESC LIMIT $3";
+    let rows = tx.fetch_all(SQL, params![organisation_id, monitor_id, PAST]).await?;
+    let read = |row: &Row| {
+        Ok(from_row!(row => RegionAbility { get: region_id, revision, able_at, has_refused; }))
+    };
+    rows.iter().map(read).collect()
+}
+
+/// Begins or ends the revocation of a region, after one of its agents was revoked or has enrolled.
+pub async fn follow_agents(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    region_id: Uuid,
+    now: i64,
+) -> Result<(), StoreError> {
+    // Of two agents that are revoked at once, the second must see the first.
+    const LOCK: &str = "UPDATE regions SET id = id WHERE organisation_id = $1 AND id = $2";
+    const END: &str = "UPDATE revocations SET until_at = $3
+        WHERE organisation_id = $1 AND region_id = $2 AND until_at IS NULL AND EXISTS (SELECT 1
+            FROM agents WHERE organisation_id = $1 AND region_id = $2 AND state <> 'revoked')";
+    const BEGIN: &str = "INSERT INTO revocations (organisation_id, region_id, from_at)
+        SELECT $1, $2, $3 WHERE NOT EXISTS (SELECT 1
+            FROM agents WHERE organisation_id = $1 AND region_id = $2 AND state <> 'revoked')
+        AND NOT EXISTS (SELECT 1
+            FROM revocations WHERE organisation_id = $1 AND region_id = $2 AND until_at IS NULL)
+        ON CONFLICT (organisation_id, region_id, from_at) DO UPDATE SET until_at = NULL";
+    tx.execute(LOCK, params![organisation_id, region_id]).await?;
+    tx.execute(END, params![organisation_id, region_id, now]).await?;
+    tx.execute(BEGIN, params![organisation_id, region_id, now]).await.map(drop)
+}
+
+/// The revocations that lasted until `since` or later.
+pub async fn revocations(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    since: i64,
+) -> Result<Vec<Revocation>, StoreError> {
+    const SQL: &str = "SELECT region_id, from_at, until_at FROM revocations
+        WHERE organisation_id = $1 AND (until_at IS NULL OR until_at >= $2)
+        ORDER BY from_at DESC LIMIT $3";
+    let read = |row: &Row| {
+        let (from, until) = (row.get("from_at")?, row.get("until_at")?);
+        Ok(Revocation { region_id: row.get("region_id")?, from, until })
+    };
+    tx.fetch_all(SQL, params![organisation_id, since, PAST]).await?.iter().map(read).collect()
+}
+
+/// The regions whose agents are all revoked.
+pub async fn revoked_regions(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+) -> Result<BTreeSet<Uuid>, StoreError> {
+    let open = revocations(tx, organisation_id, i64::MAX).await?;
+    Ok(open.into_iter().map(|revocation| revocation.region_id).collect())
+}

@@ -1,0 +1,61 @@
+//! Computes the next part of one monitor's record, from one snapshot of the database.
+
+use crate::shared::Shared;
+use crate::store::record::{self, Claimed};
+use crate::store::{StoreError, history, uptime};
+use hyperverge_control_core::record::{Cause, Outage, Rewrite, Window, record, rewrite};
+use hyperverge_protocol::monitor::{Kind, MonitorSpec};
+
+const DAY_MS: i64 = 86_400_000;
+
+/// What became of a mark.
+#[derive(Debug)]
+pub(super) enum Step {
+    /// Its results are not complete yet.
+    Waits,
+    /// Nothing can be computed: the monitor is deleted, a job, or has no stored results.
+    Empty,
+    Computed(Box<Computed>),
+}
+
+/// A part of a record.
+#[derive(Debug)]
+pub(super) struct Computed {
+    pub(super) window: Window,
+    pub(super) rewrite: Rewrite,
+    pub(super) outages: Vec<Outage>,
+    /// The newest specification.
+    pub(super) spec: MonitorSpec,
+}
+
+pub(super) async fn step(shared: &Shared, claimed: &Claimed) -> Result<Step, StoreError> {
+    let Claimed { organisation_id, monitor_id, mut mark } = *claimed;
+    let mut tx = shared.store.read().await?;
+    let now = tx.now().await?;
+    let through = record::complete_through(&mut tx, claimed, now).await?;
+    if !mark.is_ready(through, now) {
+        return Ok(Step::Waits);
+    }
+    let revisions = history::revisions(&mut tx, organisation_id, monitor_id, now).await?;
+    let is_job = revisions.iter().all(|revision| revision.spec.kind == Kind::Heartbeat);
+    let newest = revisions.last().filter(|newest| !newest.deleted && !is_job);
+    let Some(spec) = newest.map(|newest| newest.spec.clone()) else { return Ok(Step::Empty) };
+    let mut kept_from = now - i64::from(shared.settings().retention.results_days) * DAY_MS;
+    if mark.cause == Cause::Upgrade {
+        // The retention may have been shorter in the past.
+        kept_from = kept_from.max(record::kept_from(&mut tx, claimed, now).await?);
+        mark.from = mark.from.max(kept_from);
+    }
+    let Some(mut window) = mark.window(&revisions, kept_from, through, now) else {
+        let is_early = mark.cause != Cause::Upgrade && through < mark.until.min(now);
+        return Ok(if is_early { Step::Waits } else { Step::Empty });
+    };
+    let inputs = record::inputs(&mut tx, claimed, revisions, &mut window).await?;
+    let read = window.read.start..window.read.end.max(window.range.end) + 1;
+    let mut stored = uptime::changes(&mut tx, organisation_id, vec![monitor_id], &read).await?;
+    drop(tx);
+    let stored = stored.remove(&monitor_id).unwrap_or_default();
+    let computed = record(inputs, &stored, &window);
+    let rewrite = rewrite(&stored, &computed.changes, &window.range);
+    Ok(Step::Computed(Box::new(Computed { window, rewrite, outages: computed.outages, spec })))
+}
