@@ -68,6 +68,11 @@ pub struct AppliedChange {
     pub changes: Changes,
     /// Why the resource is refused.
     pub errors: Vec<FieldProblem>,
+    /// For a monitor that `prune` deletes: the status pages, maintenance windows and silences that
+    /// still name it. Absent if there are none, and after the first 32 MiB of the answer.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(feature = "openapi", schema(required = false))]
+    pub warnings: Vec<String>,
 }
 
 /// What happens to a resource.

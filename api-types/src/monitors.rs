@@ -35,6 +35,39 @@ pub struct MonitorOutline {
     pub name: String,
     pub kind: Word<Kind>,
     pub target: String,
+    #[serde(default = "yes")]
+    pub enabled: bool,
+}
+
+fn yes() -> bool {
+    true
+}
+
+/// What names a monitor.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct MonitorReferences {
+    pub items: Vec<MonitorReference>,
+    /// True if more than 100 monitors depend on it. The others are left out.
+    pub truncated: bool,
+}
+
+/// A resource that names a monitor.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct MonitorReference {
+    /// `status-page`, `maintenance-window`, `silence`, or `monitor` for one that depends on it.
+    pub kind: String,
+    pub id: Uuid,
+    /// Its name, or the comment of a silence.
+    pub name: String,
+}
+
+impl MonitorReference {
+    /// What to tell people who delete the monitor.
+    pub fn warning(&self) -> String {
+        format!("the {} \"{}\" still names this monitor", self.kind.replace('-', " "), self.name)
+    }
 }
 
 /// The state of a monitor.
@@ -103,8 +136,9 @@ mod tests {
         let spec = MonitorSpec::from_json(br#"{"name": "shop", "target": "https://shop.example"}"#);
         let mut sent = json!(spec.unwrap());
         sent["http"]["later"] = json!(true);
-        let MonitorOutline { name, kind, target } = MonitorOutline::deserialize(sent).unwrap();
+        let MonitorOutline { name, kind, target, enabled } =
+            MonitorOutline::deserialize(sent).unwrap();
         assert_eq!((name.as_str(), target.as_str()), ("shop", "https://shop.example"));
-        assert!(kind.is(Kind::Http));
+        assert!(kind.is(Kind::Http) && enabled);
     }
 }

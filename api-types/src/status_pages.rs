@@ -22,6 +22,10 @@ pub struct StatusPage {
     pub networks: Embedded<Vec<Cidr>>,
     #[cfg_attr(feature = "openapi", schema(value_type = Vec<StatusPageGroup>))]
     pub groups: Embedded<Vec<StatusPageGroup>>,
+    /// Names in the parts for which there is no monitor now. Such a part shows no data.
+    #[serde(default)]
+    #[cfg_attr(feature = "openapi", schema(required = true))]
+    pub unknown_monitors: Vec<String>,
     /// Increases with each change.
     pub revision: i64,
     pub created_at: Timestamp,

@@ -72,7 +72,8 @@ pub struct NewMaintenanceWindow {
     pub starts_at: Option<Timestamp>,
     /// The end.
     pub ends_at: Timestamp,
-    /// Repeats the window at the same local time. The first time is the next one that has not started.
+    /// Repeats the window at the same local time. The first time is the next one that is not over. If
+    /// it is under way, it is active from now on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub repeats: Option<Repeats>,
 }

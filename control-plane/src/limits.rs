@@ -274,6 +274,10 @@ pub const UPTIME_MONITORS: usize = 100;
 pub const UPTIME_DAYS: i64 = 400;
 /// Maintenance windows that uptime leaves out.
 pub const PAST_MAINTENANCE_WINDOWS: i64 = 10_000;
+/// Past names and labels that one request reads, of all its monitors together.
+pub const PAST_IDENTITIES: i64 = 100_000;
+/// Dependent monitors that the references of a monitor list.
+pub const LISTED_DEPENDENTS: usize = 100;
 /// Results of each region that are shown beside an incident.
 pub const LANE_RESULTS: usize = 20_000;
 /// The age at which a check is packed, and the time between two compactions of a series.

@@ -16,7 +16,7 @@ const ACTIONS: [(ApplyAction, &str, &str); 4] = [
 
 pub(super) fn print(result: &ApplyResult, resources: &[Resource]) {
     let colours = std::io::stdout().is_terminal() && std::env::var_os("NO_COLOR").is_none();
-    for AppliedChange { index, kind, name, action, changes, .. } in &result.items {
+    for AppliedChange { index, kind, name, action, changes, warnings, .. } in &result.items {
         let (_, sign, colour) =
             ACTIONS.iter().find(|(one, _, _)| action.is(*one)).unwrap_or(&ACTIONS[1]);
         let written = index.and_then(|index| resources.get(index));
@@ -30,6 +30,9 @@ pub(super) fn print(result: &ApplyResult, resources: &[Resource]) {
                 // For a new resource, show only the fields that the file sets.
                 print::line(&format!("    {field}: {after}"));
             }
+        }
+        for warning in warnings {
+            print::line(&format!("    Warning: {warning}"));
         }
     }
     print::line(&match counted(result) {

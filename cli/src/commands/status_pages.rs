@@ -18,7 +18,7 @@ impl Resource for StatusPage {
     type List = Page<Self>;
     const PATH: &str = "status-pages";
     const NOUN: &str = "status page";
-    const HEAD: &[&str] = &["NAME", "TITLE", "PUBLISHED"];
+    const HEAD: &[&str] = &["NAME", "TITLE", "PUBLISHED", "LOST MONITORS"];
 
     fn id(&self) -> String {
         self.id.to_string()
@@ -29,7 +29,7 @@ impl Resource for StatusPage {
     }
 
     fn row(&self) -> Vec<String> {
-        row![self.name, self.title, self.published]
+        row![self.name, self.title, self.published, self.unknown_monitors.join(",")]
     }
 }
 

@@ -1,9 +1,11 @@
 //! `hyperverge monitors create`, `edit`, `pause`, `resume`, `delete` and `check`.
 
-use crate::client::Monitor;
+use crate::client::{ClientError, Monitor};
 use crate::print;
 use crate::session::{Output, client, monitor_id, yaml};
 use anyhow::{Context, Result, bail};
+use hyperverge_api_types::MonitorReferences;
+use reqwest::StatusCode;
 use serde_json::{Map, Value, json};
 use std::io::IsTerminal;
 use std::process::Command;
@@ -67,8 +69,18 @@ pub(super) async fn enable(monitor: &str, enabled: bool) -> Result<()> {
 pub(super) async fn delete(monitor: &str) -> Result<()> {
     let client = client()?;
     let id = monitor_id(&client, monitor).await?;
+    let references = match client.get(&format!("monitors/{id}/references")).await {
+        // An older control plane does not have this path.
+        Err(ClientError::Problem { status: StatusCode::NOT_FOUND, .. }) => {
+            MonitorReferences::default()
+        }
+        answer => answer?,
+    };
     client.delete(&format!("monitors/{id}")).await?;
     print::line(&format!("{monitor} is deleted"));
+    for reference in &references.items {
+        print::line(&format!("Warning: {}", reference.warning()));
+    }
     Ok(())
 }
 

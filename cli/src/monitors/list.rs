@@ -23,7 +23,8 @@ impl Resource for Monitor {
 
     fn row(&self) -> Vec<String> {
         let (spec, state) = (&self.spec, &self.state);
-        row![spec.name, state.verdict, optional(&state.scope), spec.kind, spec.target]
+        let verdict = if spec.enabled { state.verdict.to_string() } else { "paused".to_owned() };
+        row![spec.name, verdict, optional(&state.scope), spec.kind, spec.target]
     }
 }
 
@@ -42,4 +43,21 @@ pub(super) async fn run(options: Options) -> Result<()> {
     let items = Pages::of(&client, Monitor::PATH).raw().await?;
     options.output.printed(&json!(Page::whole(items)));
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::session::typed;
+
+    #[test]
+    fn paused_monitor_is_listed_as_paused() {
+        let at = "2026-01-31T12:00:00.000Z";
+        for (enabled, shown) in [(false, "paused"), (true, "unknown")] {
+            let answer = json!({ "id": "00000000-0000-0000-0000-000000000001", "name": "shop",
+                "kind": "http", "target": "https://shop.example", "enabled": enabled, "revision": 1,
+                "created_at": at, "updated_at": at, "state": { "verdict": "unknown", "scope": null } });
+            assert_eq!(typed::<Monitor>(&answer).unwrap().row()[1], shown);
+        }
+    }
 }

@@ -4,6 +4,7 @@ mod change;
 mod explain;
 mod list;
 mod new_key;
+mod references;
 mod results;
 mod show;
 
@@ -28,6 +29,12 @@ pub enum Command {
     Pause { monitor: String },
     /// Check a paused monitor again.
     Resume { monitor: String },
+    /// List the status pages, maintenance windows, silences and monitors that name a monitor.
+    References {
+        monitor: String,
+        #[command(flatten)]
+        output: Output,
+    },
     /// Delete a monitor. Its results and incidents stay.
     Delete { monitor: String },
     /// Check a monitor now, once from each region.
@@ -56,6 +63,7 @@ pub async fn run(command: Command) -> Result<()> {
         Command::Edit(options) => change::edit(options).await,
         Command::Pause { monitor } => change::enable(&monitor, false).await,
         Command::Resume { monitor } => change::enable(&monitor, true).await,
+        Command::References { monitor, output } => references::run(&monitor, output).await,
         Command::Delete { monitor } => change::delete(&monitor).await,
         Command::Check { monitor, output } => change::check(&monitor, output).await,
         Command::NewKey { monitor, output } => new_key::run(&monitor, output).await,

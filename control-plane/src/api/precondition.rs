@@ -7,6 +7,7 @@ use axum::extract::FromRequestParts;
 use http::HeaderValue;
 use http::header::IF_MATCH;
 use http::request::Parts;
+use sha2::{Digest, Sha256};
 
 /// The tags in `If-Match`. `None` without the header.
 #[derive(Debug, Clone)]
@@ -66,6 +67,11 @@ pub fn etag(revision: i64) -> HeaderValue {
 /// only the revision.
 pub fn etag_in_state(revision: i64, state: &str) -> HeaderValue {
     HeaderValue::from_str(&format!("\"{revision}-{state}\"")).unwrap_or_else(|_| etag(revision))
+}
+
+/// A short text for a tag that stands for these names.
+pub fn digest(names: &[String]) -> String {
+    hex::encode(&Sha256::digest(names.join(","))[..8])
 }
 
 #[cfg(test)]

@@ -193,6 +193,15 @@ pub(super) async fn revise<V: View>(
         return Ok((row, Changes::new()));
     }
     require::<V>(at, &row, problems).await?;
+    save::<V>(at, before, row).await
+}
+
+/// Stores the next revision of a locked row without checking it, and writes the audit log.
+pub(super) async fn save<V: View>(
+    at: &mut Context<'_>,
+    before: V::Row,
+    mut row: V::Row,
+) -> Result<(V::Row, Changes), Problem> {
     row.revise(at.now);
     let caller = at.caller;
     V::TABLE.update(at.tx, caller.organisation, &row).await.map_err(name_taken::<V>)?;

@@ -50,7 +50,7 @@ pub const MAINTENANCE_WINDOW: Resource = Resource {
 
 pub const STATUS_PAGE: Resource = Resource {
     requests: &["NewStatusPage", "StatusPageChange"],
-    fields: &["created_at", "updated_at"],
+    fields: &["created_at", "updated_at", "unknown_monitors"],
     sort: as_sent,
 };
 pub const STATUS_POST: Resource = Resource {

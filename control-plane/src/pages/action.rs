@@ -4,7 +4,7 @@
 use super::incident_link::{Chosen, Linked, NAME_CHARS};
 use crate::api::{Api, Problem};
 use crate::store::suppressions::{SILENCES, StoredSuppression};
-use crate::store::{audit, incidents};
+use crate::store::{audit, incidents, monitors};
 use hyperverge_control_core::notification::suppression::{Matchers, Suppression, SuppressionKind};
 
 const HOUR_MS: i64 = 3_600_000;
@@ -39,7 +39,12 @@ pub(super) async fn silence(
     let Linked { caller, incident, .. } = linked;
     let mut tx = api.shared.store.begin().await?;
     let now = tx.now().await?;
-    let monitors = vec![incident.subject_name.clone()];
+    // A resolved incident keeps the name of its time, which another monitor may have now.
+    let monitor = match incident.monitor_id() {
+        Some(id) => monitors::get(&mut tx, caller.organisation, id).await?,
+        None => None,
+    };
+    let monitors = vec![monitor.map_or_else(|| incident.subject_name.clone(), |one| one.spec.name)];
     let suppression = Suppression {
         id: crate::clock::new_id(),
         kind: SuppressionKind::Silence,
@@ -49,8 +54,14 @@ pub(super) async fn silence(
         ends_at: now.saturating_add(i64::from(hours) * HOUR_MS),
     };
     let (id, created_by) = (suppression.id, caller.user);
-    let row =
-        StoredSuppression { suppression, repeats: None, revision: 1, created_by, created_at: now };
+    let row = StoredSuppression {
+        suppression,
+        repeats: None,
+        name_changes: Default::default(),
+        revision: 1,
+        created_by,
+        created_at: now,
+    };
     SILENCES.insert(&mut tx, caller.organisation, &row).await?;
     audit::note(&mut tx, &caller, "created", ("silence", id, &incident.subject_name)).await?;
     tx.commit().await?;

@@ -3,7 +3,6 @@
 use crate::store::{Store, StoreError, Tx, monitors, states, status_pages, suppressions, uptime};
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::status_page::{DAYS, MonitorFacts, Standing, StatusPage, standing};
-use hyperverge_control_core::uptime::joined;
 use uuid::Uuid;
 
 const DAY_MS: i64 = 86_400_000;
@@ -29,23 +28,24 @@ pub(super) async fn now(
     (page, stored): (&StatusPage, Option<Uuid>),
 ) -> Result<Standing, StoreError> {
     let now = tx.now().await?;
-    let names = page.parts().flat_map(|part| part.monitors.iter().cloned()).collect();
+    let names = page.monitors().into_iter().collect();
     let ids = monitors::ids_of(tx, organisation, names).await?;
     let all: Vec<Uuid> = ids.values().copied().collect();
     let range = now - DAYS * DAY_MS..now;
     let verdicts = states::verdicts(tx, organisation, all.clone()).await?;
     let mut changes = uptime::changes(tx, organisation, all.clone(), &range).await?;
-    let planned = suppressions::maintenance(tx, organisation, &(range.start..now + 1)).await?;
+    let including_now = range.start..now + 1;
+    let mut planned =
+        suppressions::maintenance(tx, organisation, all.clone(), &including_now).await?;
     let specs = monitors::newest_specs(tx, organisation, all).await?;
     let facts = ids.into_iter().map(|(name, id)| {
-        let labels = specs.get(&id).map(|spec| spec.labels.clone()).unwrap_or_default();
-        let windows = planned.iter().filter(|one| one.matchers.take_monitor(&name, &labels));
         let state = verdicts.get(&id);
         let facts = MonitorFacts {
             verdict: state.map_or(Verdict::Unknown, |state| state.verdict),
             since: state.map_or(now, |state| state.since),
+            is_paused: specs.get(&id).is_some_and(|spec| !spec.enabled),
             changes: changes.remove(&id).unwrap_or_default(),
-            maintenance: joined(windows.map(|one| one.starts_at..one.ends_at).collect()),
+            maintenance: planned.remove(&id).unwrap_or_default(),
         };
         (name, facts)
     });

@@ -164,28 +164,6 @@ pub async fn naming_region(
     Ok(names)
 }
 
-/// The names of up to `limit` other monitors that depend on the one with this name.
-pub async fn depending_on(
-    tx: &mut Tx,
-    organisation: Uuid,
-    monitor: &str,
-    limit: usize,
-) -> Result<Vec<String>, StoreError> {
-    // LIKE finds candidates, as in [`naming_region`].
-    const SQL: &str = "SELECT name, open_spec FROM monitors
-        WHERE organisation_id = $1 AND name <> $2 AND open_spec LIKE $3 ORDER BY name";
-    let pattern = format!("%\"{monitor}\"%");
-    let rows = tx.fetch_all(SQL, params![organisation, monitor, pattern]).await?;
-    let mut names = Vec::new();
-    for row in &rows {
-        let spec = specs::read(row)?;
-        if names.len() < limit && spec.depends_on.iter().any(|name| name == monitor) {
-            names.push(row.get("name")?);
-        }
-    }
-    Ok(names)
-}
-
 /// Whether the monitor exists or existed.
 pub async fn existed(tx: &mut Tx, organisation: Uuid, id: Uuid) -> Result<bool, StoreError> {
     const SQL: &str = "SELECT revision FROM monitor_revisions

@@ -1,13 +1,16 @@
 //! Silences and maintenance windows.
 //!
-//! A row that has ended stays until the results of its time are deleted, because [`active`] also
+//! A row that has ended stays until the results of its time are deleted, because [`active_then`]
 //! reads the past.
 
-use super::{Record, Row, StoreError, Table, Tx, Value, json_text};
+use super::{Record, Row, StoreError, Table, Tx, Value, json_text, monitor_names};
 use crate::limits;
 use crate::params;
+use hyperverge_control_core::notification::coverage::{Coverage, covered};
+use hyperverge_control_core::notification::name_changes::NameChanges;
 use hyperverge_control_core::notification::repeat::Repeats;
 use hyperverge_control_core::notification::suppression::Suppression;
+use std::collections::BTreeMap;
 use std::ops::Range;
 use uuid::Uuid;
 
@@ -17,6 +20,7 @@ pub struct StoredSuppression {
     /// Its first occurrence, if it repeats.
     pub suppression: Suppression,
     pub repeats: Option<Repeats>,
+    pub name_changes: NameChanges,
     /// Starts at 1. It is also the ETag.
     pub revision: i64,
     pub created_by: Uuid,
@@ -37,13 +41,20 @@ impl StoredSuppression {
         }
     }
 
+    /// Makes it name these monitors from `at` on.
+    pub fn set_monitors(&mut self, names: Vec<String>, at: i64) {
+        self.name_changes.record(&self.suppression.matchers.monitors, &names, at);
+        self.suppression.matchers.monitors = names;
+    }
+
     /// Its occurrences within `range`, in order.
     pub fn times(&self, range: &Range<i64>) -> Vec<Range<i64>> {
         let first = self.suppression.starts_at..self.suppression.ends_at;
-        match &self.repeats {
-            Some(repeats) => repeats.times(&first, range),
-            None => Vec::from([first]),
-        }
+        let Some(repeats) = &self.repeats else { return Vec::from([first]) };
+        // An occurrence that was under way at the creation does not cover the time before.
+        let times = repeats.times(&first, range).into_iter();
+        let times = times.map(|time| time.start.max(self.created_at)..time.end);
+        times.filter(|time| time.start < time.end.min(range.end)).collect()
     }
 
     /// A suppression for each occurrence.
@@ -61,7 +72,7 @@ macro_rules! select {
     ($($which:literal),+) => {
         concat!(
             "SELECT kind, id, matchers, starts_at, ends_at, first_ends_at, repeats, text, revision,
-                created_by, created_at
+                created_by, created_at, name_changes
             FROM suppressions WHERE organisation_id = $1 AND ",
             $($which),+
         )
@@ -89,11 +100,11 @@ macro_rules! table {
                 "'"
             ),
             insert: "INSERT INTO suppressions (organisation_id, id, kind, text, matchers, starts_at,
-                    ends_at, first_ends_at, repeats, revision, created_by, created_at)
-                VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12)",
+                    ends_at, first_ends_at, repeats, revision, created_by, created_at, name_changes)
+                VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13)",
             update: "UPDATE suppressions SET kind = $3, text = $4, matchers = $5, starts_at = $6,
                     ends_at = $7, first_ends_at = $8, repeats = $9, revision = $10, created_by = $11,
-                    created_at = $12
+                    created_at = $12, name_changes = $13
                 WHERE organisation_id = $1 AND id = $2",
             read,
         }
@@ -103,41 +114,88 @@ macro_rules! table {
 pub const SILENCES: Table<StoredSuppression> = table!("silence");
 pub const MAINTENANCE_WINDOWS: Table<StoredSuppression> = table!("maintenance");
 
-/// Every suppression that is active at the time `at`.
+/// Every suppression that is active at the time `at`, with the present names of its monitors.
 pub async fn active(
     tx: &mut Tx,
     organisation: Uuid,
     at: i64,
 ) -> Result<Vec<Suppression>, StoreError> {
-    const SQL: &str = select!("starts_at <= $2 AND ends_at > $2 ORDER BY id LIMIT $3");
-    let limit = limits::SILENCES + limits::MAINTENANCE_WINDOWS;
-    each(tx, SQL, params![organisation, at, limit], &(at..at + 1)).await
+    let rows = active_rows(tx, organisation, at).await?;
+    Ok(rows.into_iter().flat_map(|row| row.each(&(at..at + 1))).collect())
 }
 
-/// The maintenance windows within `range`, once for each occurrence.
+/// The same, with the names that its monitors had at that time.
+pub async fn active_then(
+    tx: &mut Tx,
+    organisation: Uuid,
+    at: i64,
+) -> Result<Vec<Suppression>, StoreError> {
+    let (moment, mut found) = (at..at + 1, Vec::new());
+    for mut row in active_rows(tx, organisation, at).await? {
+        if let Some((_, then)) = row.name_changes.periods(&row.suppression.matchers, &moment).pop()
+        {
+            row.suppression.matchers = then;
+        }
+        found.extend(row.each(&moment));
+    }
+    Ok(found)
+}
+
+async fn active_rows(
+    tx: &mut Tx,
+    organisation: Uuid,
+    at: i64,
+) -> Result<Vec<StoredSuppression>, StoreError> {
+    const SQL: &str = select!("starts_at <= $2 AND ends_at > $2 ORDER BY id LIMIT $3");
+    let limit = limits::SILENCES + limits::MAINTENANCE_WINDOWS;
+    tx.fetch_all(SQL, params![organisation, at, limit]).await?.iter().map(read).collect()
+}
+
+/// When these monitors were in maintenance within `range`, by their names and labels of that time.
 pub async fn maintenance(
     tx: &mut Tx,
     organisation: Uuid,
+    monitors: Vec<Uuid>,
     range: &Range<i64>,
-) -> Result<Vec<Suppression>, StoreError> {
+) -> Result<BTreeMap<Uuid, Vec<Range<i64>>>, StoreError> {
     const SQL: &str = select!(
         "kind = 'maintenance' AND starts_at < $3 AND ends_at > $2 ORDER BY starts_at, id LIMIT $4"
     );
-    let values = params![organisation, range.start, range.end, limits::PAST_MAINTENANCE_WINDOWS];
-    each(tx, SQL, values, range).await
+    covered_times(tx, SQL, organisation, monitors, range).await
 }
 
-async fn each(
+/// When any silence or maintenance window matched the monitor as it was then, within `range`. The
+/// times are in order and do not overlap.
+pub async fn covering(
+    tx: &mut Tx,
+    organisation: Uuid,
+    monitor: Uuid,
+    range: &Range<i64>,
+) -> Result<Vec<Range<i64>>, StoreError> {
+    const SQL: &str = select!("starts_at < $3 AND ends_at > $2 ORDER BY starts_at, id LIMIT $4");
+    let mut times = covered_times(tx, SQL, organisation, vec![monitor], range).await?;
+    Ok(times.remove(&monitor).unwrap_or_default())
+}
+
+async fn covered_times(
     tx: &mut Tx,
     sql: &'static str,
-    values: Vec<Value>,
+    organisation: Uuid,
+    monitors: Vec<Uuid>,
     range: &Range<i64>,
-) -> Result<Vec<Suppression>, StoreError> {
-    let mut found = Vec::new();
+) -> Result<BTreeMap<Uuid, Vec<Range<i64>>>, StoreError> {
+    let values = params![organisation, range.start, range.end, limits::PAST_MAINTENANCE_WINDOWS];
+    let mut coverage = Vec::new();
     for row in &tx.fetch_all(sql, values).await? {
-        found.extend(read(row)?.each(range));
+        let row = read(row)?;
+        let matchers = &row.suppression.matchers;
+        coverage.extend(Coverage::of(matchers, &row.name_changes, &row.times(range), range));
     }
-    Ok(found)
+    if coverage.is_empty() {
+        return Ok(BTreeMap::new());
+    }
+    let identities = monitor_names::identities(tx, organisation, monitors, range).await?;
+    Ok(identities.iter().map(|(id, identities)| (*id, covered(&coverage, identities))).collect())
 }
 
 fn read(row: &Row) -> Result<StoredSuppression, StoreError> {
@@ -156,6 +214,7 @@ fn read(row: &Row) -> Result<StoredSuppression, StoreError> {
             ends_at: row.get::<Option<i64>>("first_ends_at")?.unwrap_or(over_at),
         },
         repeats,
+        name_changes: row.json("name_changes")?,
         revision: row.get("revision")?,
         created_by: row.get("created_by")?,
         created_at: row.get("created_at")?,
@@ -191,7 +250,8 @@ impl Record for StoredSuppression {
             repeats,
             self.revision,
             self.created_by,
-            self.created_at
+            self.created_at,
+            json_text("name_changes", &self.name_changes)?
         ])
     }
 }

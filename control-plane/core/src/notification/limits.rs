@@ -60,6 +60,8 @@ pub const ROUTE_CHANNELS: usize = 32;
 pub const MATCH_LABELS: usize = 32;
 /// Monitors that a silence or maintenance window may name.
 pub const SUPPRESSION_MONITORS: usize = 200;
+/// Changes of those names that a silence or maintenance window remembers, the newest ones.
+pub const SUPPRESSION_NAME_CHANGES: usize = 1_000;
 /// A silence's comment or a window's name.
 pub const SUPPRESSION_TEXT_CHARS: usize = 500;
 /// How long a silence or maintenance window may last: 400 days, in ms.

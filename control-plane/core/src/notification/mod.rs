@@ -3,13 +3,16 @@
 //! - [`Notice`] is the content of a notification. It is stored with the delivery, and never
 //!   changes.
 //! - [`route`] decides which channels are notified, and [`suppression`] what is suppressed for a time.
+//! - [`coverage`] decides when a monitor was suppressed in the past.
 //! - [`ChannelConfig`] is the configuration of a channel. To add a kind of channel, see
 //!   `channels/mod.rs`.
 //! - [`plan_lane`] decides which delivery is next, and [`after_attempt`] what follows an attempt.
 //! - [`compose`] puts a notification into words for all channels. [`Templates`] are a channel's own
 //!   words.
 
+pub mod coverage;
 pub mod limits;
+pub mod name_changes;
 pub mod repeat;
 pub mod route;
 pub mod suppression;

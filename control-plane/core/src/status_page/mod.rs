@@ -5,9 +5,10 @@
 //! independent of incidents.
 //!
 //! `page.rs` and `post.rs` have what people write, `standing.rs` what the page shows at one moment,
-//! `subscriber.rs` what subscribers get, and `places.rs` whose turn it is. The control plane's
-//! `pages/status` shows the page in each format.
+//! `combined.rs` the past of a part, `subscriber.rs` what subscribers get, and `places.rs` whose
+//! turn it is. The control plane's `pages/status` shows the page in each format.
 
+mod combined;
 mod page;
 mod places;
 mod post;

@@ -72,6 +72,11 @@ impl StatusPage {
         self.groups.iter().flat_map(|group| &group.parts)
     }
 
+    /// The names of the monitors of all its parts.
+    pub fn monitors(&self) -> BTreeSet<String> {
+        self.parts().flat_map(|part| part.monitors.iter().cloned()).collect()
+    }
+
     /// Its address for visitors. Other formats and the subscriptions are below this address.
     pub fn url(&self, public_url: &str) -> String {
         let (public_url, name) = (public_url.trim_end_matches('/'), &self.name);

@@ -1,8 +1,9 @@
 //! Decides what a page shows at one moment.
 
+use super::combined::combined;
 use super::{PartWord, Post, PostKind, StatusPage};
 use crate::correlation::Verdict;
-use crate::uptime::{TimeSpent, VerdictChange, joined, time_spent};
+use crate::uptime::{TimeSpent, VerdictChange, time_spent};
 use crate::words::words;
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -19,8 +20,10 @@ pub struct MonitorFacts {
     pub verdict: Verdict,
     /// Since when, ms.
     pub since: i64,
+    pub is_paused: bool,
     /// Its verdicts over the days, in order.
     pub changes: Vec<VerdictChange>,
+    /// In order and without overlap.
     pub maintenance: Vec<Range<i64>>,
 }
 
@@ -68,6 +71,8 @@ pub struct Day {
 pub struct PartStanding {
     pub name: String,
     pub state: PartState,
+    /// All its monitors are paused, so the headline does not miss their data.
+    pub is_paused: bool,
     /// The share of the known time in which it was not down.
     pub uptime: Option<f64>,
     pub days: Vec<Day>,
@@ -89,7 +94,7 @@ pub struct Standing {
     pub at: i64,
 }
 
-/// What the page shows at `now`. `monitors` are by name, and a missing one is unknown.
+/// What the page shows at `now`. `monitors` are by name, and a missing one is lost.
 pub fn standing(
     page: &StatusPage,
     monitors: &BTreeMap<String, MonitorFacts>,
@@ -105,6 +110,7 @@ pub fn standing(
     let part = |part: &super::Part| {
         let seen: Vec<&MonitorFacts> =
             part.monitors.iter().filter_map(|name| monitors.get(name)).collect();
+        let has_lost = seen.len() < part.monitors.len();
         let is_in = |kind| {
             under_way.iter().any(|post| post.kind == kind && post.parts.contains(&part.name))
         };
@@ -113,15 +119,16 @@ pub fn standing(
             PartWord::Disrupted => PartState::Disrupted,
             PartWord::Automatic if is_in(PostKind::Incident) => PartState::Disrupted,
             PartWord::Automatic if is_in(PostKind::Maintenance) => PartState::Maintenance,
-            PartWord::Automatic => seen_state(&seen, part.monitors.is_empty(), now),
+            PartWord::Automatic => seen_state(&seen, has_lost, now),
         };
-        let (changes, maintenance) = together(&seen);
+        let (changes, maintenance) = combined(&seen);
         let time = |range| time_spent(&changes, &maintenance, range);
         let first = (now.div_euclid(DAY_MS) + 1 - DAYS) * DAY_MS;
         let days = (0..DAYS).map(|day| first + day * DAY_MS);
         PartStanding {
             name: part.name.clone(),
             state,
+            is_paused: !has_lost && !seen.is_empty() && seen.iter().all(|one| one.is_paused),
             uptime: time(first..now).uptime(),
             days: days.map(|at| day(at, time(at..(at + DAY_MS).min(now)))).collect(),
         }
@@ -142,53 +149,25 @@ pub fn standing(
     }
 }
 
-fn seen_state(seen: &[&MonitorFacts], has_none: bool, now: i64) -> PartState {
+/// `has_lost`: the part names a monitor that does not exist.
+fn seen_state(seen: &[&MonitorFacts], has_lost: bool, now: i64) -> PartState {
+    let checked = || seen.iter().copied().filter(|one| !one.is_paused);
     let is_down =
-        |one: &&MonitorFacts| one.verdict == Verdict::Down && now - one.since >= DISRUPTED_MS;
+        |one: &MonitorFacts| one.verdict == Verdict::Down && now - one.since >= DISRUPTED_MS;
     let is_planned =
-        |one: &&MonitorFacts| one.maintenance.iter().any(|window| window.contains(&now));
-    if seen.iter().any(|one| is_down(one) && !is_planned(one)) {
+        |one: &MonitorFacts| one.maintenance.iter().any(|window| window.contains(&now));
+    if checked().any(|one| is_down(one) && !is_planned(one)) {
         PartState::Disrupted
-    } else if seen.iter().any(is_planned) {
+    } else if checked().any(is_planned) {
         PartState::Maintenance
-    } else if has_none || seen.iter().any(|one| one.verdict != Verdict::Unknown) {
+    } else if has_lost {
+        PartState::Unknown
+    } else if seen.is_empty() || checked().any(|one| one.verdict != Verdict::Unknown) {
         // A part without monitors is up until somebody says otherwise.
         PartState::Up
     } else {
         PartState::Unknown
     }
-}
-
-/// Joins several monitors into one with the worst verdict at each time.
-fn together(seen: &[&MonitorFacts]) -> (Vec<VerdictChange>, Vec<Range<i64>>) {
-    let maintenance = joined(seen.iter().flat_map(|one| one.maintenance.clone()).collect());
-    if let [one] = seen {
-        return (one.changes.clone(), maintenance);
-    }
-    let changes = seen.iter().enumerate();
-    let mut all: Vec<(i64, usize, Option<Verdict>)> = changes
-        .flat_map(|(place, one)| {
-            one.changes.iter().map(move |(at, verdict)| (*at, place, *verdict))
-        })
-        .collect();
-    all.sort_by_key(|(at, place, _)| (*at, *place));
-    let mut present = vec![None; seen.len()];
-    let mut merged: Vec<VerdictChange> = Vec::new();
-    for (at, place, verdict) in all {
-        present[place] = verdict;
-        let worst = present.iter().copied().flatten().max_by_key(|verdict| match verdict {
-            Verdict::Unknown => 0,
-            Verdict::Up => 1,
-            Verdict::Degraded => 2,
-            Verdict::Down => 3,
-        });
-        match merged.last_mut() {
-            Some(last) if last.0 == at => last.1 = worst,
-            _ => merged.push((at, worst)),
-        }
-    }
-    merged.dedup_by_key(|(_, verdict)| *verdict);
-    (merged, maintenance)
 }
 
 fn day(begins_at: i64, time: TimeSpent) -> Day {
@@ -224,8 +203,20 @@ fn headline(groups: &[(String, Vec<PartStanding>)], under_way: &[Post]) -> (Part
         _ if parts().next().is_some() && parts().all(|part| part.state == PartState::Unknown) => {
             (PartState::Unknown, "There is no data at the moment".to_owned())
         }
-        _ => (PartState::Up, "Everything is up".to_owned()),
+        _ => without_trouble(&parts().collect::<Vec<_>>()),
     }
+}
+
+/// The headline if nothing is disrupted and no work is under way.
+fn without_trouble(parts: &[&PartStanding]) -> (PartState, String) {
+    let unknown = parts.iter().filter(|part| part.state == PartState::Unknown && !part.is_paused);
+    let names = match unknown.map(|part| part.name.as_str()).collect::<Vec<_>>().as_slice() {
+        [] => return (PartState::Up, "Everything is up".to_owned()),
+        [one] => (*one).to_owned(),
+        [one, other] => format!("{one} and {other}"),
+        some => format!("{} of {} parts", some.len(), parts.len()),
+    };
+    (PartState::Unknown, format!("There is no data for {names}"))
 }
 
 #[cfg(test)]
@@ -238,7 +229,7 @@ mod tests {
 
     fn facts(verdict: Verdict, since: i64) -> MonitorFacts {
         let changes = vec![(NOW - 10 * DAY_MS, Some(Verdict::Up)), (since, Some(verdict))];
-        MonitorFacts { verdict, since, changes, maintenance: Vec::new() }
+        MonitorFacts { verdict, since, is_paused: false, changes, maintenance: Vec::new() }
     }
 
     fn page(state: PartWord) -> StatusPage {
@@ -285,6 +276,26 @@ mod tests {
             assert_eq!(now(&page, facts(Verdict::Down, since), Vec::new()).headline, headline);
         }
         assert_eq!(now(&page, facts(Verdict::Unknown, 0), Vec::new()).headline, "Everything is up");
+    }
+
+    #[test]
+    fn part_with_a_lost_monitor_or_without_data_is_in_the_headline() {
+        let (up, unknown) = (|| facts(Verdict::Up, NOW), || facts(Verdict::Unknown, NOW));
+        let paused = || MonitorFacts { is_paused: true, ..unknown() };
+        for (monitors, headline) in [
+            (vec![], "There is no data for Shop"),
+            (vec![up()], "There is no data for Shop"),
+            (vec![paused()], "There is no data for Shop"),
+            (vec![unknown(), unknown()], "There is no data for Shop"),
+            (vec![paused(), unknown()], "There is no data for Shop"),
+            (vec![facts(Verdict::Down, NOW - DAY_MS)], "Shop is disrupted"),
+            (vec![paused(), up()], "Everything is up"),
+            (vec![paused(), paused()], "Everything is up"),
+        ] {
+            let monitors = ["a", "b"].map(str::to_owned).into_iter().zip(monitors).collect();
+            let shown = standing(&page(PartWord::Automatic), &monitors, Vec::new(), NOW);
+            assert_eq!(shown.headline, headline, "{monitors:?}");
+        }
     }
 
     #[test]

@@ -5,6 +5,7 @@
 mod assignment;
 mod backtest;
 mod correlation;
+mod coverage;
 mod explain;
 mod incident;
 mod overlap;

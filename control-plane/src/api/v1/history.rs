@@ -6,7 +6,7 @@ use crate::limits::{UPTIME_DAYS, UPTIME_MONITORS};
 use crate::store::{Tx, charts, monitors, suppressions, uptime};
 use axum::Json;
 use axum::extract::State;
-use hyperverge_control_core::uptime::{TimeSpent, VerdictChange, joined, time_spent};
+use hyperverge_control_core::uptime::{TimeSpent, VerdictChange, time_spent};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -105,16 +105,14 @@ async fn history(
     let first = asked.first_day.min(asked.time.start).min(now - 365 * DAY_MS);
     let mut changes = uptime::changes(&mut tx, organisation, ids.clone(), &(first..now)).await?;
     let since = uptime::watched_since(&mut tx, organisation, ids.clone()).await?;
-    let planned = suppressions::maintenance(&mut tx, organisation, &(first..now)).await?;
+    let mut planned =
+        suppressions::maintenance(&mut tx, organisation, ids.clone(), &(first..now)).await?;
     let specs = monitors::newest_specs(&mut tx, organisation, ids.clone()).await?;
     let mut items = Vec::new();
-    for id in ids {
-        let Some(spec) = specs.get(&id) else { continue };
-        let windows =
-            planned.iter().filter(|one| one.matchers.take_monitor(&spec.name, &spec.labels));
+    for id in ids.into_iter().filter(|id| specs.contains_key(id)) {
         let monitor = Watched {
             changes: changes.remove(&id).unwrap_or_default(),
-            maintenance: joined(windows.map(|one| one.starts_at..one.ends_at).collect()),
+            maintenance: planned.remove(&id).unwrap_or_default(),
         };
         let latency = match query.latency {
             Some(true) => latency(&mut tx, organisation, id, now).await?,

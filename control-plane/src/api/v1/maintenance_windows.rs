@@ -8,16 +8,19 @@ use crate::api::input::{Id, JsonBody, Params};
 use crate::api::page::{Page, Paged};
 use crate::api::precondition::IfMatch;
 use crate::api::{Api, Problem, Timestamp, resource, returned};
-use crate::store::Tx;
-use crate::store::suppressions::MAINTENANCE_WINDOWS;
+use crate::store::suppressions::{MAINTENANCE_WINDOWS, StoredSuppression};
+use crate::store::{Record, Tx, monitors};
 use crate::{limits, params};
 use axum::extract::State;
 use axum::response::Response;
 use http::StatusCode;
 use hyperverge_api_types as types;
 use hyperverge_api_types::inputs;
+use hyperverge_control_core::notification::limits::SUPPRESSION_MONITORS;
+use hyperverge_control_core::notification::name_changes::rename_in;
 use hyperverge_control_core::notification::suppression::SuppressionKind;
 use hyperverge_control_core::people::Caller;
+use hyperverge_protocol::json::Draft;
 use serde::Deserialize;
 use serde_json::Value;
 use utoipa_axum::router::OpenApiRouter;
@@ -78,6 +81,7 @@ impl From<MaintenanceWindowChange> for Change {
         Self {
             text: change.name,
             matchers: change.matchers,
+            is_from_file: false,
             starts_at: change.starts_at,
             ends_at: change.ends_at,
             repeats: change.repeats,
@@ -170,11 +174,16 @@ impl Applied for MaintenanceWindows {
         let resource = &returned::MAINTENANCE_WINDOW;
         let new =
             || body.copied(resource).map(|draft| draft.map(types::NewMaintenanceWindow::into));
-        let change = |id| {
-            let (_, draft) = body.returned(resource, id)?;
-            Ok(draft.map(MaintenanceWindowChange::into))
+        let present = match present {
+            Some(row) => MAINTENANCE_WINDOWS.lock(tx, caller.organisation, row.id()).await?,
+            None => None,
         };
-        resource::put::<types::MaintenanceWindow>((tx, caller), name, present, (new, change)).await
+        let change = match &present {
+            Some(row) => change_of_file(tx, caller.organisation, row, &body).await,
+            None => Err(Problem::not_found("maintenance window")),
+        };
+        resource::put::<types::MaintenanceWindow>((tx, caller), name, present, (new, |_| change))
+            .await
     }
 
     async fn end(tx: &mut Tx, caller: Caller, id: Uuid) -> Result<Option<String>, Problem> {
@@ -185,4 +194,29 @@ impl Applied for MaintenanceWindows {
             !suppressions::end_row::<types::MaintenanceWindow>(tx, caller, window).await?;
         Ok((!is_over).then_some(name))
     }
+}
+
+/// The change that a file asks for. The former name of a renamed monitor still means that monitor,
+/// unless another monitor has taken the name.
+async fn change_of_file(
+    tx: &mut Tx,
+    organisation: Uuid,
+    row: &StoredSuppression,
+    body: &JsonBody,
+) -> Result<Draft<Change>, Problem> {
+    let (_, draft) = body.returned(&returned::MAINTENANCE_WINDOW, row.id())?;
+    let mut draft: Draft<Change> = draft.map(MaintenanceWindowChange::into);
+    draft.value.is_from_file = true;
+    let Some(wanted) = &mut draft.value.matchers else { return Ok(draft) };
+    let present = &row.suppression.matchers.monitors;
+    let other = wanted.monitors.iter().take(SUPPRESSION_MONITORS);
+    let other: Vec<String> = other.filter(|name| !present.contains(name)).cloned().collect();
+    let known = monitors::ids_of(tx, organisation, other.clone()).await?;
+    for name in other.iter().filter(|name| !known.contains_key(*name)) {
+        let successor = row.name_changes.successor(name);
+        if present.iter().any(|one| one == successor) {
+            rename_in(&mut wanted.monitors, name, successor);
+        }
+    }
+    Ok(draft)
 }

@@ -111,6 +111,7 @@ async fn patch(
     let change = change.map(|change: SilenceChange| Change {
         text: change.comment,
         matchers: change.matchers,
+        is_from_file: false,
         starts_at: change.starts_at,
         ends_at: change.ends_at,
         repeats: None,

@@ -5,12 +5,12 @@ use crate::api::caller::{Editor, Viewer};
 use crate::api::create::CreateRequest;
 use crate::api::input::{Id, JsonBody, Params};
 use crate::api::page::{Page, PageQuery, Paged};
-use crate::api::precondition::{IfMatch, etag};
+use crate::api::precondition::{IfMatch, digest, etag, etag_in_state};
 use crate::api::resource::{self, Context, View};
 use crate::api::returned::ClientRevision;
 use crate::api::{Api, Problem, Timestamp, returned};
 use crate::store::status_pages::{self, STATUS_PAGES, StoredPage};
-use crate::store::{StoreError, Table, Tx, monitors};
+use crate::store::{StoreError, Table, Tx, monitors, references};
 use crate::{limits, status};
 use axum::Json;
 use axum::extract::State;
@@ -26,6 +26,7 @@ use hyperverge_protocol::names::{slugs, to_slug};
 use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use std::collections::BTreeSet;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 use uuid::Uuid;
@@ -191,9 +192,11 @@ impl View for types::StatusPage {
         {
             problems.push(FieldProblem::new("host", "is the host of another status page"));
         }
-        let named: Vec<String> =
-            row.page.parts().flat_map(|part| part.monitors.iter().cloned()).collect();
-        let known = monitors::ids_of(at.tx, at.caller.organisation, named).await?;
+        let (organisation, named) = (at.caller.organisation, row.page.monitors());
+        let stored = STATUS_PAGES.get(at.tx, organisation, row.id).await?;
+        let stored = stored.map(|stored| stored.page.monitors()).unwrap_or_default();
+        references::hold(at.tx, organisation, named.difference(&stored).cloned().collect()).await?;
+        let known = monitors::ids_of(at.tx, organisation, named.into_iter().collect()).await?;
         for (group, one) in row.page.groups.iter().enumerate() {
             for (part, one) in one.parts.iter().enumerate() {
                 for (monitor, name) in one.monitors.iter().enumerate() {
@@ -208,7 +211,11 @@ impl View for types::StatusPage {
         Ok(problems)
     }
 
-    async fn show(_: &mut Context<'_>, rows: Vec<StoredPage>) -> Result<Vec<Self>, StoreError> {
+    async fn show(at: &mut Context<'_>, rows: Vec<StoredPage>) -> Result<Vec<Self>, StoreError> {
+        let named: BTreeSet<String> = rows.iter().flat_map(|row| row.page.monitors()).collect();
+        let known =
+            monitors::ids_of(at.tx, at.caller.organisation, named.into_iter().collect()).await?;
+        let is_unknown = |name: &String| !known.contains_key(name);
         let part = |Part { name, monitors, state }| types::StatusPagePart { name, monitors, state };
         let group = |Group { name, parts }: Group| types::StatusPageGroup {
             name,
@@ -216,6 +223,7 @@ impl View for types::StatusPage {
         };
         let show = |stored: StoredPage| Self {
             id: stored.id,
+            unknown_monitors: stored.page.monitors().into_iter().filter(is_unknown).collect(),
             name: stored.page.name,
             title: stored.page.title,
             published: stored.page.published,
@@ -230,7 +238,10 @@ impl View for types::StatusPage {
     }
 
     fn etag(&self) -> HeaderValue {
-        etag(self.revision)
+        match self.unknown_monitors.as_slice() {
+            [] => etag(self.revision),
+            unknown => etag_in_state(self.revision, &digest(unknown)),
+        }
     }
 }
 
@@ -369,7 +380,10 @@ impl Applied for StatusPages {
         let change = JsonBody(wanted.to_string().into());
         let new = || new_page(api, &body);
         let change = |id| Ok(page_change(api, &change, id)?.1);
-        let present = present.map(|(_, page)| page);
+        let present = match present {
+            Some((organisation, page)) => STATUS_PAGES.lock(tx, organisation, page.id).await?,
+            None => None,
+        };
         resource::put::<types::StatusPage>((tx, caller), name, present, (new, change)).await
     }
 

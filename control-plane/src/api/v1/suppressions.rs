@@ -1,7 +1,7 @@
 //! The common part of silences and maintenance windows. Only the name of their text differs.
 
 use crate::api::page::{PageQuery, Paged};
-use crate::api::precondition::{IfMatch, etag_in_state};
+use crate::api::precondition::{IfMatch, digest, etag_in_state};
 use crate::api::resource::{self, Context, View};
 use crate::api::{Api, Problem, Timestamp};
 use crate::store::suppressions::{MAINTENANCE_WINDOWS, SILENCES, StoredSuppression};
@@ -12,12 +12,12 @@ use hyperverge_api_types as types;
 use hyperverge_api_types::SuppressionState;
 use hyperverge_control_core::notification::ANY;
 use hyperverge_control_core::notification::limits::SUPPRESSION_MONITORS;
+use hyperverge_control_core::notification::name_changes::NameChanges;
 use hyperverge_control_core::notification::repeat::{NEVER, Repeats};
 use hyperverge_control_core::notification::suppression::{Matchers, Suppression, SuppressionKind};
 use hyperverge_control_core::people::Caller;
 use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
-use sha2::{Digest, Sha256};
 use std::collections::BTreeSet;
 use uuid::Uuid;
 
@@ -67,6 +67,8 @@ pub(in crate::api) struct New {
 pub(in crate::api) struct Change {
     pub text: Option<String>,
     pub matchers: Option<types::Matchers>,
+    /// A file may change `matchers.monitors`, because a rename must not block it.
+    pub is_from_file: bool,
     pub starts_at: Option<Timestamp>,
     pub ends_at: Option<Timestamp>,
     pub repeats: Option<types::Repeats>,
@@ -119,10 +121,10 @@ impl<V: SuppressionView> View for V {
         }
         let repeats = new.repeats.map(read_repeats);
         let asked = new.starts_at.map_or(now, |at| at.0)..new.ends_at.0;
-        // The first time that has not started yet, on one of its days.
+        // The first time that is not over yet, on one of its days.
         let first = repeats.as_ref().filter(|_| !asked.is_empty()).and_then(|repeats| {
             let soon = now.max(asked.start)..now.max(asked.start) + NEXT_WITHIN_MS;
-            repeats.times(&asked, &soon).into_iter().find(|time| time.start >= soon.start)
+            repeats.times(&asked, &soon).into_iter().next()
         });
         // A start in the past would also cover notifications that were sent already.
         let first = first.unwrap_or(asked.start.max(now)..asked.end);
@@ -135,7 +137,14 @@ impl<V: SuppressionView> View for V {
             ends_at: first.end,
         };
         let created_by = caller.user;
-        Ok(StoredSuppression { suppression, repeats, revision: 1, created_by, created_at: now })
+        Ok(StoredSuppression {
+            suppression,
+            repeats,
+            name_changes: NameChanges::default(),
+            revision: 1,
+            created_by,
+            created_at: now,
+        })
     }
 
     fn change(
@@ -146,6 +155,9 @@ impl<V: SuppressionView> View for V {
         // It must not change any more, because `explain` shows what was active in the past.
         if row.over_at() <= now {
             return Err(Problem::conflict("it has ended, so it cannot change; create a new one"));
+        }
+        if let Some(sent) = change.matchers.as_ref().filter(|_| change.is_from_file) {
+            row.set_monitors(sent.monitors.clone(), now);
         }
         let present = &mut row.suppression;
         let matchers = change.matchers.is_some_and(|sent| read_matchers(sent) != present.matchers);
@@ -244,8 +256,7 @@ impl<V: SuppressionView> View for V {
         if unknown_monitors.is_empty() {
             return etag_in_state(*revision, &state);
         }
-        let unknown = hex::encode(&Sha256::digest(unknown_monitors.join(","))[..8]);
-        etag_in_state(*revision, &format!("{state}-{unknown}"))
+        etag_in_state(*revision, &format!("{state}-{}", digest(unknown_monitors)))
     }
 }
 

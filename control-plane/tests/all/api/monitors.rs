@@ -174,7 +174,7 @@ async fn the_same_key_and_body_make_one_monitor() {
 }
 
 #[tokio::test]
-async fn what_others_depend_on_is_neither_renamed_nor_deleted() {
+async fn monitor_with_dependents_is_not_deleted() {
     on_both(async |store| {
         let app = App::over(store);
         let (_, token) = app.organisation().await;
@@ -191,17 +191,11 @@ async fn what_others_depend_on_is_neither_renamed_nor_deleted() {
         let call = async |method: Method, path: &str, body: Value| {
             app.call(method, path, &token, body).await
         };
-        let refused = call(Method::PATCH, &parent, json!({ "name": "edge" })).await.expect(409);
-        let refused = refused.names("name");
+        let refused = call(Method::DELETE, &parent, Value::Null).await.expect(409);
         assert!(refused.text.contains("depends_on") && refused.text.contains("shop"));
         assert!(!refused.text.contains("other,"), "{}", refused.text);
-        let refused = call(Method::DELETE, &parent, Value::Null).await.expect(409);
-        assert!(refused.text.contains("shop"), "{}", refused.text);
         // Everything else of it can change, and the child can go.
         call(Method::PATCH, &parent, json!({ "interval": "30s" })).await.expect(200);
-        call(Method::PATCH, &child, json!({ "depends_on": [] })).await.expect(200);
-        call(Method::PATCH, &parent, json!({ "name": "edge" })).await.expect(200);
-        call(Method::PATCH, &child, json!({ "depends_on": ["edge"] })).await.expect(200);
         call(Method::DELETE, &child, Value::Null).await.expect(204);
         call(Method::DELETE, &parent, Value::Null).await.expect(204);
     })

@@ -227,6 +227,7 @@ async fn silence_suppresses_with_one_event_and_its_end_notifies_if_still_failing
                 text: "known".to_owned(),
             },
             repeats: None,
+            name_changes: Default::default(),
             revision: 1,
             created_by: clock::new_id(),
             created_at: now,

@@ -62,6 +62,7 @@ async fn suppression_is_kept_as_long_as_what_it_explains() {
                 let row = StoredSuppression {
                     suppression,
                     repeats: None,
+                    name_changes: Default::default(),
                     revision,
                     created_by,
                     created_at,

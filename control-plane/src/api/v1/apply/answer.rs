@@ -55,15 +55,31 @@ impl Answer {
         self.add(AppliedChange { errors, ..item })
     }
 
-    /// Adds a resource that `prune` deletes, or with `errors` one that it cannot delete.
+    /// Adds a resource that `prune` deletes.
     pub(super) fn prune(
+        &mut self,
+        kind: Kind,
+        name: String,
+        warnings: Vec<String>,
+    ) -> Result<(), Problem> {
+        let warnings = if self.bytes < APPLY_CHANGES_BYTES { warnings } else { Vec::new() };
+        self.add(AppliedChange {
+            warnings,
+            ..change(None, kind.as_ref(), name, ApplyAction::Ended)
+        })
+    }
+
+    /// Adds a resource that `prune` cannot delete.
+    pub(super) fn refuse_prune(
         &mut self,
         kind: Kind,
         name: String,
         errors: Vec<FieldProblem>,
     ) -> Result<(), Problem> {
-        let action = if errors.is_empty() { ApplyAction::Ended } else { ApplyAction::Refused };
-        self.add(AppliedChange { errors, ..change(None, kind.as_ref(), name, action) })
+        self.add(AppliedChange {
+            errors,
+            ..change(None, kind.as_ref(), name, ApplyAction::Refused)
+        })
     }
 
     fn add(&mut self, mut item: AppliedChange) -> Result<(), Problem> {
@@ -94,5 +110,13 @@ impl Answer {
 
 fn change(index: Option<usize>, kind: &str, name: String, action: ApplyAction) -> AppliedChange {
     let (kind, changes) = (kind.to_owned(), Changes::new());
-    AppliedChange { index, kind, name, action: action.into(), changes, errors: Vec::new() }
+    AppliedChange {
+        index,
+        kind,
+        name,
+        action: action.into(),
+        changes,
+        errors: Vec::new(),
+        warnings: Vec::new(),
+    }
 }

@@ -78,6 +78,7 @@ async fn apply(
     let applies = !wanted.dry_run && !answer.is_refused();
     if applies {
         tx.commit().await?;
+        api.shared.status_pages.outdate();
         for wake in
             [&api.shared.wake.planner, &api.shared.wake.correlator, &api.shared.wake.delivery]
         {

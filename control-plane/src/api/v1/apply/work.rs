@@ -4,8 +4,10 @@ use super::answer::Answer;
 use super::order::parents_first;
 use super::request::Resource;
 use super::{ApplyOptions, Kind, Put};
+use crate::api::v1::monitors::Referrers;
 use crate::api::{Api, Problem};
 use crate::store::{Tx, sources};
+use hyperverge_api_types::MonitorReference;
 use hyperverge_control_core::people::Caller;
 use hyperverge_protocol::problem::FieldProblem;
 use std::collections::{BTreeSet, VecDeque};
@@ -80,18 +82,30 @@ async fn prune(
     let known = sources::of(tx, organisation, source).await?;
     let known = known.into_iter().filter_map(|(kind, id)| Some((kind.parse().ok()?, id)));
     let mut rest: VecDeque<(Kind, Uuid)> = known.filter(|one| !seen.contains(one)).collect();
-    // Channels come last, because monitors and routes name them.
-    rest.make_contiguous().sort_by_key(|(kind, _)| *kind == Kind::Channel);
-    let mut waited = 0;
+    // Pages and windows name monitors, and monitors and routes name channels.
+    rest.make_contiguous().sort_by_key(|(kind, _)| match kind {
+        Kind::MaintenanceWindow | Kind::StatusPage => 0,
+        Kind::Monitor | Kind::Route => 1,
+        Kind::Channel => 2,
+    });
+    let (mut waited, mut referrers) = (0, None);
     while let Some((kind, id)) = rest.pop_front() {
+        if kind == Kind::Monitor && referrers.is_none() {
+            referrers = Some(Referrers::read(tx, organisation, None).await?);
+        }
         match kind.end(tx, caller, id).await {
             Ok(name) => {
                 sources::forget(tx, organisation, (kind.as_ref(), id)).await?;
-                name.map_or(Ok(()), |name| answer.prune(kind, name, Vec::new()))?;
+                if let Some(name) = name {
+                    let referrers = referrers.iter().filter(|_| kind == Kind::Monitor);
+                    let warnings = referrers.flat_map(|all| all.of(&name));
+                    let warnings = warnings.map(MonitorReference::warning).collect();
+                    answer.prune(kind, name, warnings)?;
+                }
                 waited = 0;
             }
             Err(problem) if waited > rest.len() => {
-                answer.prune(kind, id.to_string(), problem.into_errors()?)?;
+                answer.refuse_prune(kind, id.to_string(), problem.into_errors()?)?;
             }
             Err(_) => {
                 waited += 1;

@@ -145,7 +145,7 @@ async fn hold(
     at: i64,
 ) -> Result<Option<types::MomentSuppression>, StoreError> {
     let (Some(spec), Some(evaluation)) = (replay.spec(), evaluation) else { return Ok(None) };
-    let suppressions = suppressions::active(tx, organisation_id, at).await?;
+    let suppressions = suppressions::active_then(tx, organisation_id, at).await?;
     let scope = evaluation.scope.unwrap_or(Scope::Local);
     let facts = Facts {
         subject: SubjectKind::Monitor,

@@ -44,7 +44,7 @@ pub(super) async fn insert(
     organisation: Uuid,
     draft: Draft<MonitorSpec>,
 ) -> Result<Monitor, Problem> {
-    let spec = references::require(tx, organisation, draft).await?;
+    let spec = references::require(tx, organisation, draft, None).await?;
     let limit = i64::from(api.shared.settings().limits.monitors);
     if monitors::count(tx, organisation).await? >= limit {
         let detail = format!("an organisation may have at most {limit} monitors");

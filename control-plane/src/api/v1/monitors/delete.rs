@@ -1,19 +1,22 @@
 //! `DELETE /monitors/{id}`.
 
-use super::{references, wake};
+use super::wake;
 use crate::api::caller::Editor;
 use crate::api::precondition::IfMatch;
 use crate::api::{Api, Problem, input::Id};
 use crate::evaluation;
 use crate::store::monitors::{self, Monitor};
-use crate::store::{Tx, audit};
+use crate::store::{Tx, audit, references};
 use axum::extract::State;
 use http::StatusCode;
 use hyperverge_control_core::incident::Ending;
 use hyperverge_control_core::people::Caller;
 
+/// How many dependent monitors a refusal names.
+const SHOWN: usize = 5;
+
 /// Deletes a monitor. Its incident resolves with a notification. Its results and incidents stay.
-/// Refused while other monitors depend on it.
+/// Refused while other monitors depend on it. `GET /monitors/{id}/references` lists what names it.
 #[utoipa::path(delete, path = "/monitors/{id}", tag = "monitors", operation_id = "delete_monitor",
     params(("id" = Uuid, Path, description = "The monitor"),
         ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
@@ -33,14 +36,19 @@ pub(super) async fn delete(
     end(&mut tx, &caller, &monitor).await?;
     tx.commit().await?;
     wake(&api);
+    api.shared.status_pages.outdate();
     Ok(StatusCode::NO_CONTENT)
 }
 
 /// Deletes a locked monitor.
 pub(super) async fn end(tx: &mut Tx, caller: &Caller, monitor: &Monitor) -> Result<(), Problem> {
     let (organisation, id) = (caller.organisation, monitor.id);
-    let why = references::dependents(tx, organisation, &monitor.spec.name).await?;
-    why.map_or(Ok(()), |why| Err(Problem::conflict(format!("this monitor {why}"))))?;
+    let dependents = references::dependents(tx, organisation, &monitor.spec.name).await?;
+    if !dependents.is_empty() {
+        let names: Vec<&str> = dependents.iter().take(SHOWN).map(|(_, name)| &**name).collect();
+        let why = "this monitor is in `depends_on` of other monitors; change them first";
+        return Err(Problem::conflict(format!("{why}: {}", names.join(", "))));
+    }
     let now = tx.now().await?;
     evaluation::end(tx, organisation, id, &monitor.spec, Ending::Deleted, now).await?;
     monitors::delete(tx, organisation, monitor, now).await?;

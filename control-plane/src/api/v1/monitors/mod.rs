@@ -16,7 +16,9 @@ mod patch;
 mod patch_many;
 mod put;
 mod references;
+mod referrers;
 mod regions;
+mod rename;
 mod results;
 mod seats;
 mod series;
@@ -38,6 +40,7 @@ use utoipa_axum::routes;
 
 pub(super) use applied::Monitors;
 pub(super) use patch::merge;
+pub(super) use referrers::Referrers;
 
 pub(super) fn router() -> OpenApiRouter<Api> {
     OpenApiRouter::default()
@@ -52,6 +55,7 @@ pub(super) fn overview_router() -> OpenApiRouter<Api> {
     OpenApiRouter::default()
         .routes(routes!(overview::overview))
         .routes(routes!(series::series))
+        .routes(routes!(referrers::references))
         .routes(routes!(trial::check))
         .routes(routes!(check::check))
         .routes(routes!(heartbeat::heartbeat))

@@ -1,8 +1,10 @@
 //! `PUT /monitors/{id}`: replaces a monitor.
 
+use super::rename::Rename;
 use super::{ability, heartbeat, judge, name_taken, references, wake};
 use crate::api::caller::Editor;
 use crate::api::precondition::IfMatch;
+use crate::api::resource::Context;
 use crate::api::returned::{self, ClientRevision};
 use crate::api::{Api, Problem, input::Id, input::JsonBody};
 use crate::evaluation;
@@ -92,11 +94,8 @@ pub(super) async fn revise(
     if Some(&draft.value) == present.as_ref() && draft.problems.is_empty() {
         return Ok(Revised { monitor, warnings: Vec::new(), is_new: false });
     }
-    let spec = references::require(tx, organisation, draft).await?;
-    if spec.name != monitor.spec.name {
-        let why = references::dependents(tx, organisation, &monitor.spec.name).await?;
-        why.map_or(Ok(()), |why| Err(Problem::taken("name", why)))?;
-    }
+    let spec = references::require(tx, organisation, draft, Some(&monitor.spec)).await?;
+    let rename = Rename::lock(tx, organisation, &monitor, &spec.name).await?;
     let now = tx.now().await?;
     if let Some(ending) = Ending::of(&monitor.spec, &spec) {
         evaluation::end(tx, organisation, id, &monitor.spec, ending, now).await?;
@@ -106,6 +105,9 @@ pub(super) async fn revise(
     monitors::replace(tx, keys, organisation, id, monitor.revision, &spec, now)
         .await
         .map_err(name_taken)?;
+    if let Some(rename) = rename {
+        rename.follow(&mut Context { tx, caller, now }, keys).await?;
+    }
     let is_resumed = spec.enabled && !monitor.spec.enabled;
     heartbeat::expect(tx, api, (organisation, id), &spec, is_resumed, now).await?;
     comparisons::expect(tx, (organisation, id), !spec.agree.is_empty()).await?;

@@ -1,7 +1,7 @@
 //! Checks that the regions, channels and monitors that a monitor names exist.
 
 use crate::api::Problem;
-use crate::store::{Tx, channels, monitors, regions};
+use crate::store::{Tx, channels, monitors, references, regions};
 use hyperverge_protocol::json::Draft;
 use hyperverge_protocol::limits;
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -16,6 +16,7 @@ pub(super) async fn require(
     tx: &mut Tx,
     organisation: Uuid,
     draft: Draft<MonitorSpec>,
+    stored: Option<&MonitorSpec>,
 ) -> Result<MonitorSpec, Problem> {
     let spec = &draft.value;
     let mut problems = Vec::new();
@@ -33,8 +34,14 @@ pub(super) async fn require(
         let rule = "names a channel that does not exist";
         problems.push(FieldProblem::new(format!("notify[{index}]"), rule));
     }
-    for (index, name) in names(&spec.depends_on, limits::PARENTS) {
-        if monitors::by_name(tx, organisation, name).await?.is_none() {
+    let parents = || names(&spec.depends_on, limits::PARENTS);
+    let is_new = |name: &&String| stored.is_none_or(|stored| !stored.depends_on.contains(name));
+    let new = parents().map(|(_, name)| name).filter(is_new).cloned().collect();
+    references::hold(tx, organisation, new).await?;
+    for (index, name) in parents() {
+        // After a rename, no monitor has the old name.
+        let is_given_up = stored.is_some_and(|stored| stored.name == *name && spec.name != *name);
+        if is_given_up || monitors::by_name(tx, organisation, name).await?.is_none() {
             let rule = "names a monitor that does not exist";
             problems.push(FieldProblem::new(format!("depends_on[{index}]"), rule));
         }
@@ -45,18 +52,4 @@ pub(super) async fn require(
 /// The valid names. The draft already has an error for each other one.
 fn names(list: &[String], most: usize) -> impl Iterator<Item = (usize, &String)> {
     list.iter().take(most).enumerate().filter(|(_, name)| is_slug(name))
-}
-
-/// Returns an error message if other monitors depend on this one. It can then not be renamed or
-/// deleted, because the dependency would silently stop working.
-pub(super) async fn dependents(
-    tx: &mut Tx,
-    organisation: Uuid,
-    name: &str,
-) -> Result<Option<String>, Problem> {
-    const SHOWN: usize = 5;
-    let names = monitors::depending_on(tx, organisation, name, SHOWN).await?;
-    Ok((!names.is_empty()).then(|| {
-        format!("is in `depends_on` of other monitors; change them first: {}", names.join(", "))
-    }))
 }

@@ -51,7 +51,7 @@ pub(super) async fn check(
     };
     let stored = stored.and_then(|monitor| monitor.whole_spec(keys, organisation).ok());
     let draft = judge(draft, stored.as_ref());
-    let spec = references::require(&mut tx, organisation, draft).await?;
+    let spec = references::require(&mut tx, organisation, draft, None).await?;
     if spec.kind == Kind::Heartbeat {
         return Err(Problem::field("kind", "must not be heartbeat: agents do not check jobs"));
     }

@@ -1,0 +1,62 @@
+//! Decides when silences and maintenance windows covered a monitor.
+//!
+//! At each moment, the matchers of that moment meet the name and the labels of that moment. So no
+//! later rename or label changes the past.
+
+use super::labels::Labels;
+use super::name_changes::NameChanges;
+use super::suppression::Matchers;
+use crate::uptime::joined;
+use std::ops::Range;
+
+/// The name and the labels of a monitor, from a time on.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Identity {
+    /// ms.
+    pub since: i64,
+    pub name: String,
+    pub labels: Labels,
+}
+
+/// The times in which a silence or maintenance window was active with the same matchers.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Coverage {
+    matchers: Matchers,
+    times: Vec<Range<i64>>,
+}
+
+impl Coverage {
+    /// Divides the `times` of one suppression within `range` at each change of its names.
+    pub fn of(
+        present: &Matchers,
+        changes: &NameChanges,
+        times: &[Range<i64>],
+        range: &Range<i64>,
+    ) -> Vec<Self> {
+        let periods = changes.periods(present, range).into_iter();
+        let all = periods
+            .map(|(period, matchers)| Self { matchers, times: within(times, &period).collect() });
+        all.filter(|coverage| !coverage.times.is_empty()).collect()
+    }
+}
+
+/// The times in which a monitor was covered, in order and without overlap. `identities` are in
+/// order. The first one also stands for the time before it.
+pub fn covered(coverage: &[Coverage], identities: &[Identity]) -> Vec<Range<i64>> {
+    let mut times = Vec::new();
+    for (place, identity) in identities.iter().enumerate() {
+        let since = if place == 0 { i64::MIN } else { identity.since };
+        let period = since..identities.get(place + 1).map_or(i64::MAX, |next| next.since);
+        for one in coverage {
+            if one.matchers.take_monitor(&identity.name, &identity.labels) {
+                times.extend(within(&one.times, &period));
+            }
+        }
+    }
+    joined(times)
+}
+
+fn within(times: &[Range<i64>], range: &Range<i64>) -> impl Iterator<Item = Range<i64>> {
+    let cut = times.iter().map(|time| time.start.max(range.start)..time.end.min(range.end));
+    cut.filter(|time| !time.is_empty())
+}

@@ -1,0 +1,72 @@
+//! `GET /monitors/{id}/references`: what names a monitor, and would lose it if it were deleted.
+
+use crate::api::caller::Viewer;
+use crate::api::{Api, Problem, input::Id};
+use crate::limits::LISTED_DEPENDENTS;
+use crate::store::{StoreError, Tx, monitors, references as stored};
+use axum::Json;
+use axum::extract::State;
+use hyperverge_api_types::{MonitorReference, MonitorReferences};
+use hyperverge_control_core::notification::suppression::SuppressionKind;
+use std::collections::BTreeSet;
+use uuid::Uuid;
+
+/// Lists what names a monitor: status pages, maintenance windows and silences that have not ended,
+/// and monitors that depend on it. Read it before you delete the monitor.
+#[utoipa::path(get, path = "/monitors/{id}/references", tag = "monitors", operation_id = "list_monitor_references",
+    params(("id" = Uuid, Path, description = "The monitor")),
+    responses((status = 200, body = MonitorReferences)))]
+pub(super) async fn references(
+    State(api): State<Api>,
+    Viewer(caller): Viewer,
+    Id(id): Id,
+) -> Result<Json<MonitorReferences>, Problem> {
+    let organisation = caller.organisation;
+    let mut tx = api.shared.store.read().await?;
+    let monitor = monitors::get(&mut tx, organisation, id).await?;
+    let name = monitor.ok_or_else(|| Problem::not_found("monitor"))?.spec.name;
+    let referrers = Referrers::read(&mut tx, organisation, Some(&name)).await?;
+    let dependents = stored::dependents(&mut tx, organisation, &name).await?;
+    let truncated = dependents.len() > LISTED_DEPENDENTS;
+    let dependents = dependents.into_iter().take(LISTED_DEPENDENTS);
+    let dependents = dependents.map(|(id, name)| reference("monitor", id, name));
+    let items = referrers.of(&name).cloned().chain(dependents).collect();
+    Ok(Json(MonitorReferences { items, truncated }))
+}
+
+/// Status pages, silences and maintenance windows, each with the monitors that it names.
+pub(in crate::api::v1) struct Referrers(Vec<(MonitorReference, BTreeSet<String>)>);
+
+impl Referrers {
+    /// Reads those that may name the monitor `name`, or without a name, all of them.
+    pub(in crate::api::v1) async fn read(
+        tx: &mut Tx,
+        organisation: Uuid,
+        name: Option<&str>,
+    ) -> Result<Self, StoreError> {
+        let now = tx.now().await?;
+        let found = stored::candidates(tx, organisation, name, now).await?;
+        let pages = found.pages.into_iter().map(|row| {
+            let monitors = row.page.monitors();
+            (reference("status-page", row.id, row.page.name), monitors)
+        });
+        let suppressions = found.suppressions.into_iter().map(|row| {
+            let one = row.suppression;
+            let kind = match one.kind {
+                SuppressionKind::Silence => "silence",
+                SuppressionKind::Maintenance => "maintenance-window",
+            };
+            (reference(kind, one.id, one.text), one.matchers.monitors.into_iter().collect())
+        });
+        Ok(Self(pages.chain(suppressions).collect()))
+    }
+
+    /// Those that name this monitor.
+    pub(in crate::api::v1) fn of(&self, name: &str) -> impl Iterator<Item = &MonitorReference> {
+        self.0.iter().filter(move |(_, names)| names.contains(name)).map(|(one, _)| one)
+    }
+}
+
+fn reference(kind: &str, id: Uuid, name: String) -> MonitorReference {
+    MonitorReference { kind: kind.to_owned(), id, name }
+}

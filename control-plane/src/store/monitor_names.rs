@@ -1,0 +1,58 @@
+//! The names and labels that monitors had in the past.
+
+use super::{Dialect, StoreError, Tx};
+use crate::{from_row, limits, params};
+use hyperverge_control_core::notification::coverage::Identity;
+use std::collections::BTreeMap;
+use std::ops::Range;
+use uuid::Uuid;
+
+/// Leaves out revisions that changed neither name nor labels. At the limit, the monitors with the
+/// most changes lose their oldest ones.
+macro_rules! select {
+    ($spec:literal, $these:literal) => {
+        concat!(
+            "WITH oldest AS (
+                SELECT monitor_id, MAX(CASE WHEN created_at <= $2 THEN revision ELSE 1 END) AS revision
+                FROM monitor_revisions WHERE organisation_id = $1 AND monitor_id ", $these,
+            " GROUP BY monitor_id
+            ), named AS (
+                SELECT r.monitor_id, r.revision, r.created_at AS since, ", $spec, " ->> 'name' AS name,
+                    COALESCE(", $spec, " ->> 'labels', '{}') AS labels
+                FROM oldest o CROSS JOIN monitor_revisions r
+                WHERE r.organisation_id = $1 AND r.monitor_id = o.monitor_id
+                    AND r.revision >= o.revision AND (r.created_at < $3 OR r.revision = o.revision)
+            ), compared AS (
+                SELECT n.*, LAG(name || labels, 1, '')
+                    OVER (PARTITION BY monitor_id ORDER BY revision) AS earlier
+                FROM named n
+            )
+            SELECT monitor_id, since, name, labels,
+                ROW_NUMBER() OVER (PARTITION BY monitor_id ORDER BY revision DESC) AS age
+            FROM compared WHERE earlier <> name || labels ORDER BY age LIMIT $5"
+        )
+    };
+}
+
+/// The names and labels of these monitors within `range`, in order.
+pub async fn identities(
+    tx: &mut Tx,
+    organisation: Uuid,
+    ids: Vec<Uuid>,
+    range: &Range<i64>,
+) -> Result<BTreeMap<Uuid, Vec<Identity>>, StoreError> {
+    let sql = match tx.dialect() {
+        Dialect::Sqlite => select!("r.open_spec", "IN (SELECT unhex(value) FROM json_each($4))"),
+        // PostgreSQL refuses JSON with a NUL, which a check may send. Names and labels have none.
+        Dialect::Postgres => {
+            select!(r"CAST(REPLACE(r.open_spec, E'\\u0000', E'\\u0001') AS json)", "= ANY($4)")
+        }
+    };
+    let values = params![organisation, range.start, range.end, ids, limits::PAST_IDENTITIES];
+    let mut found: BTreeMap<Uuid, Vec<Identity>> = BTreeMap::new();
+    for row in tx.fetch_all(sql, values).await?.iter().rev() {
+        let identity = from_row!(row => Identity { get: since, name; json: labels; });
+        found.entry(row.get("monitor_id")?).or_default().push(identity);
+    }
+    Ok(found)
+}
