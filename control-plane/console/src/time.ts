@@ -22,6 +22,18 @@ export function span(ms: number): string {
   return `${Math.floor(hours / 24)} d`;
 }
 
+interface IncidentTimes {
+  started_at: string;
+  recovered_at?: string | null;
+  resolved_at?: string | null;
+}
+
+/** How long an incident lasted, or has lasted so far. It ends when the checks saw the target recover. */
+export function lasted(incident: IncidentTimes, now: number): string {
+  const end = incident.recovered_at ?? incident.resolved_at;
+  return span((end ? Date.parse(end) : now) - Date.parse(incident.started_at));
+}
+
 /** The time of a moment that is near, or its day. */
 export function moment(at: string | number, now: number): string {
   const date = new Date(at);
@@ -55,7 +67,9 @@ export function millis(ms: number | null | undefined): string {
 export function percent(share: number | null | undefined): string {
   if (share === null || share === undefined) return "–";
   if (share === 1) return "100%";
-  return `${(Math.floor(share * 10_000) / 100).toFixed(2)}%`;
+  // 0.29 * 10_000 is a little less than 2900.
+  const hundredths = Math.min(Math.floor(share * 10_000 + 1e-6), 9999);
+  return `${(hundredths / 100).toFixed(2)}%`;
 }
 
 export function bytes(count: number): string {

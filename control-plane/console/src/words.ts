@@ -44,3 +44,16 @@ export const PHASE: Record<(typeof PHASES)[number], string> = {
   processing: "Waiting",
   transfer: "Transfer",
 };
+
+/** How many references a question lists. */
+const LISTED = 10;
+
+/** What to ask before a monitor is deleted. */
+export function deletionQuestion(monitor: string, references: { kind: string; name: string }[]): string {
+  const question = `Delete ${monitor}? Its results and incidents stay.`;
+  if (references.length === 0) return question;
+  const line = ({ kind, name }: { kind: string; name: string }): string =>
+    kind === "monitor" ? `the monitor "${name}", which must stop depending on it first` : `the ${kind.replaceAll("-", " ")} "${name}"`;
+  const more = references.length > LISTED ? ["and more"] : [];
+  return [question, "", "These still name it:", ...references.slice(0, LISTED).map(line), ...more].join("\n");
+}

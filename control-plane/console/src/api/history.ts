@@ -1,23 +1,35 @@
-// Uptime of the monitors that are in sight. What was asked lately is not asked again.
+// Uptime of the monitors that are in sight. It is asked for again when it is old, or when a verdict changes.
 import { signal } from "@preact/signals";
+import { type Asked, isDue } from "../uptime";
 import { get } from "./client";
-import type { History, MonitorHistory } from "./types";
+import type { BoardItem, History, MonitorHistory } from "./types";
 
-const FRESH_MS = 120_000;
 const MOST = 50;
 
-export const histories = signal(new Map<string, MonitorHistory>());
-const asked = new Map<string, number>();
+export interface LoadedHistory {
+  history: MonitorHistory;
+  asked: Asked;
+}
 
-export async function wantHistory(ids: string[]): Promise<void> {
-  const now = Date.now();
-  const wanted = ids.filter((id) => now - (asked.get(id) ?? 0) > FRESH_MS).slice(0, MOST);
-  if (wanted.length === 0) return;
-  for (const id of wanted) asked.set(id, now);
+export const histories = signal(new Map<string, LoadedHistory>());
+const newest = new Map<string, Asked>();
+
+export async function wantHistory(monitors: BoardItem[]): Promise<void> {
+  const at = Date.now();
+  const due = monitors.filter((monitor) => isDue(newest.get(monitor.id), monitor, at)).slice(0, MOST);
+  if (due.length === 0) return;
+  const wanted = new Map(due.map(({ id, verdict, since }) => [id, { at, verdict, since }]));
+  for (const [id, asked] of wanted) newest.set(id, asked);
   try {
-    const { items } = await get<History>(`/history?latency=true&monitor=${wanted.join(",")}`);
-    histories.value = new Map([...histories.value, ...items.map((item) => [item.monitor, item] as const)]);
+    const { items } = await get<History>(`/history?latency=true&monitor=${[...wanted.keys()].join(",")}`);
+    const next = new Map(histories.value);
+    for (const history of items) {
+      const asked = wanted.get(history.monitor);
+      // A slow answer must not replace that of a later request.
+      if (asked && asked === newest.get(history.monitor)) next.set(history.monitor, { history, asked });
+    }
+    histories.value = next;
   } catch {
-    for (const id of wanted) asked.delete(id);
+    for (const id of wanted.keys()) newest.delete(id);
   }
 }

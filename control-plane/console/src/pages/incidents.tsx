@@ -8,7 +8,7 @@ import { Glyph, toState } from "../parts/glyph";
 import { Card, Nothing, Page } from "../parts/page";
 import { Time } from "../parts/time";
 import { href, narrow, query } from "../routes";
-import { span } from "../time";
+import { lasted } from "../time";
 
 const STATES = [["", "All"], ["unresolved", "Open"], ["resolved", "Resolved"]] as const;
 const SUBJECTS = [["", "Everything"], ["monitor", "Monitors"], ["agent", "Agents"], ["region", "Regions"], ["database", "Database"]] as const;
@@ -43,20 +43,17 @@ export function Incidents(): JSX.Element {
 const Day = ({ title, incidents }: { title: string; incidents: Incident[] }): JSX.Element => (
   <Card title={title}>
     <ul class="lines">
-      {incidents.map((incident) => {
-        const end = incident.resolved_at ? Date.parse(incident.resolved_at) : now();
-        return (
-          <li key={incident.id}>
-            <a href={href(`/incidents/${incident.id}`)}>
-              <Time at={incident.started_at} now={now()} />
-              <Glyph state={incident.resolved_at ? "up" : toState(incident.verdict)} label />
-              <span class="grow">{incident.summary}</span>
-              <small class="wide">{incident.paged ? "" : "nobody was notified"}</small>
-              <span>{span(end - Date.parse(incident.started_at))}</span>
-            </a>
-          </li>
-        );
-      })}
+      {incidents.map((incident) => (
+        <li key={incident.id}>
+          <a href={href(`/incidents/${incident.id}`)}>
+            <Time at={incident.started_at} now={now()} />
+            <Glyph state={incident.resolved_at ? "up" : toState(incident.verdict)} label />
+            <span class="grow">{incident.summary}</span>
+            <small class="wide">{incident.paged ? "" : "nobody was notified"}</small>
+            <span>{lasted(incident, now())}</span>
+          </a>
+        </li>
+      ))}
     </ul>
   </Card>
 );

@@ -72,7 +72,7 @@ function Line({ held, reload }: { held: Held; reload: () => void }): JSX.Element
       <Glyph state="paused" />
       <span class="grow">
         <b>{text}</b> <small>{kind === "silences" ? "silence" : "maintenance"} of {[...(one.matchers.monitors ?? []), ...labels].join(", ").replace(/^\*$/, "every monitor")}</small>
-        {one.unknown_monitors.length > 0 && <span class="rule">no monitor is called {one.unknown_monitors.join(", ")}</span>}
+        {state !== "over" && one.unknown_monitors.length > 0 && <span class="rule">no monitor is called {one.unknown_monitors.join(", ")}</span>}
       </span>
       <span>{times(one, state)}</span>
       {state !== "over" && <Action class="button small" act={async () => { await call("DELETE", `/${kind}/${one.id}`); reload(); }}>End</Action>}

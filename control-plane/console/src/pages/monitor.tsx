@@ -1,10 +1,11 @@
 // One monitor: how it stands, its uptime, latency by region, its checks and incidents.
 import type { JSX } from "preact";
+import { useEffect, useRef } from "preact/hooks";
 import { askNow, live } from "../api/board";
-import { call, now } from "../api/client";
+import { call, get, now } from "../api/client";
 import { useLoad } from "../api/load";
 import { silence } from "../api/silence";
-import type { History, Monitor, Page_CheckResult, Page_Incident } from "../api/types";
+import type { History, Monitor, MonitorReferences, MonitorRegions, Page_CheckResult, Page_Incident } from "../api/types";
 import { Checks } from "../parts/checks";
 import { Action } from "../parts/form";
 import { Badge, Glyph, toState } from "../parts/glyph";
@@ -18,8 +19,8 @@ import { Try } from "../parts/try";
 import { did } from "../parts/undo";
 import { When } from "../parts/when";
 import { go, href } from "../routes";
-import { full, percent, plural, span } from "../time";
-import { KIND, reason } from "../words";
+import { full, lasted, percent, plural, span } from "../time";
+import { KIND, type State, deletionQuestion, reason } from "../words";
 import { momentOf } from "./moment";
 
 export function MonitorPage({ id }: { id: string }): JSX.Element {
@@ -42,6 +43,8 @@ export function MonitorPage({ id }: { id: string }): JSX.Element {
     did(`${monitor.name} is ${enabled ? "paused" : "checked again"}.`, () => change({ enabled }));
   };
   const remove = async (): Promise<void> => {
+    const references = await get<MonitorReferences>(`/monitors/${id}/references`);
+    if (!window.confirm(deletionQuestion(monitor.name, references.items))) return;
     await call("DELETE", `/monitors/${id}`);
     askNow();
     go("/");
@@ -54,11 +57,11 @@ export function MonitorPage({ id }: { id: string }): JSX.Element {
           <Action act={pause}>{monitor.enabled ? "Pause" : "Resume"}</Action>
           {!isJob && <a class="button" href={href(`/monitors/${id}/what-if`)}>What if</a>}
           <a class="button" data-key="e" href={href(`/monitors/${id}/edit`)}>Edit</a>
-          <Action act={remove} sure={`Delete ${monitor.name}? Its results and incidents stay.`}>Delete</Action>
+          <Action act={remove}>Delete</Action>
         </>
       }>
       <Standing id={id} monitor={monitor} />
-      <Uptime id={id} />
+      <Uptime id={id} state={state} />
       {!isJob && <LatencyCard id={id} interval={monitor.interval ?? "30s"} createdAt={monitor.created_at} />}
       <div class="two">
         {isJob ? <div><Job id={id} monitor={monitor} /></div> : <Checks id={id} />}
@@ -90,6 +93,7 @@ function Standing({ id, monitor }: { id: string; monitor: Monitor }): JSX.Elemen
   return (
     <div class="standing">
       <p>{sentence}</p>
+      {monitor.enabled && monitor.kind !== "heartbeat" && <WithoutVote id={id} />}
       <ul class="facts">
         <li><code>{KIND[monitor.kind ?? "http"] ?? monitor.kind} {monitor.target}</code></li>
         {labels.map(([name, value]) => (
@@ -102,8 +106,20 @@ function Standing({ id, monitor }: { id: string; monitor: Monitor }): JSX.Elemen
   );
 }
 
-function Uptime({ id }: { id: string }): JSX.Element {
-  const { data, error } = useLoad<History>(`/history?monitor=${id}`, 60);
+/** The regions that do not count for the quorum, and why. */
+function WithoutVote({ id }: { id: string }): JSX.Element {
+  const { data } = useLoad<MonitorRegions>(`/monitors/${id}/regions`, 15);
+  const regions = data?.items.filter((item) => item.no_vote) ?? [];
+  return <>{regions.map((item) => <p key={item.region} class="hint"><b>{item.region}</b> has no vote: {item.no_vote}</p>)}</>;
+}
+
+function Uptime({ id, state }: { id: string; state: State }): JSX.Element {
+  const { data, error, reload } = useLoad<History>(`/history?monitor=${id}`, 60);
+  const loadedIn = useRef(state);
+  useEffect(() => {
+    if (loadedIn.current !== state) reload();
+    loadedIn.current = state;
+  }, [state, reload]);
   const item = data?.items[0];
   const isNarrow = useNarrow();
   const shares = [["24 h", "1"], ["7 days", "7"], ["30 days", "30"], ["90 days", "90"]] as const;
@@ -138,7 +154,7 @@ function Incidents({ id }: { id: string }): JSX.Element {
                 <Time at={incident.started_at} now={now()} />
                 <Glyph state={incident.resolved_at ? "up" : toState(incident.verdict)} label />
                 <span class="grow">{incident.summary}</span>
-                <span>{span(Date.parse(incident.resolved_at ?? new Date(now()).toISOString()) - Date.parse(incident.started_at))}</span>
+                <span>{lasted(incident, now())}</span>
               </a>
             </li>
           ))}

@@ -12,7 +12,7 @@ import { Glyph, toState } from "../parts/glyph";
 import { Matrix } from "../parts/matrix";
 import { Nothing, Page } from "../parts/page";
 import { href, narrow, query } from "../routes";
-import { span } from "../time";
+import { lasted } from "../time";
 import { ORDER, STATE, type State } from "../words";
 import { FirstRun } from "./first";
 
@@ -84,7 +84,7 @@ function OpenIncidents(): JSX.Element | null {
             <Glyph state={toState(incident.verdict === "up" ? "degraded" : incident.verdict)} label />
             <span class="grow">{incident.summary}</span>
             <small>{incident.acknowledged_by ? `${incident.acknowledged_by.email ?? "somebody"} has it` : incident.paged ? "nobody has it yet" : "nobody was notified"}</small>
-            <b>{span(now() - Date.parse(incident.started_at))}</b>
+            <b>{lasted(incident, now())}</b>
           </a>
         </li>
       ))}

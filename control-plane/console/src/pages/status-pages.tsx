@@ -39,7 +39,10 @@ function PageLine({ page, edit, reload }: { page: StatusPage; edit: () => void; 
   return (
     <li class="channel">
       <Glyph state={page.published ? "up" : "paused"} />
-      <span class="grow"><b>{page.title}</b> <small>/status/{page.name}{page.published ? "" : ", not published"}</small></span>
+      <span class="grow">
+        <b>{page.title}</b> <small>/status/{page.name}{page.published ? "" : ", not published"}</small>
+        {page.unknown_monitors.length > 0 && <span class="rule">no monitor is called {page.unknown_monitors.join(", ")}</span>}
+      </span>
       {page.published && <a class="button small" href={`/status/${page.name}`} target="_blank" rel="noreferrer">Open</a>}
       <button type="button" class="button small" onClick={edit}>Edit</button>
       <Action class="button small" sure={`Delete ${page.title} with its posts?`} act={async () => { await call("DELETE", `/status-pages/${page.id}`); reload(); }}>Delete</Action>

@@ -1,18 +1,22 @@
 // Monitors by regions. Only the rows in sight are in the document.
 import { memo } from "preact/compat";
 import type { JSX } from "preact";
-import { useCallback, useEffect } from "preact/hooks";
+import { useCallback, useEffect, useRef } from "preact/hooks";
 import { now } from "../api/client";
-import { histories, wantHistory } from "../api/history";
-import type { BoardItem, BoardSeat, MonitorHistory } from "../api/types";
+import { type LoadedHistory, histories, wantHistory } from "../api/history";
+import type { BoardItem, BoardSeat } from "../api/types";
 import { href } from "../routes";
 import { full, millis, percent, span } from "../time";
+import { fits } from "../uptime";
 import { reason } from "../words";
 import { type Head, type Line, stateOf } from "./arrange";
 import { choose, chosen } from "./bulk";
 import { Badge, Glyph, toState } from "./glyph";
 import { useNarrow, useRows } from "./rows";
 import { DayStrip, Spark } from "./strip";
+
+/** How often the list looks for uptime that is too old. */
+const AGAIN_MS = 10_000;
 
 interface MatrixProps {
   lines: Line[];
@@ -26,12 +30,18 @@ export function Matrix({ lines, regions, fold }: MatrixProps): JSX.Element {
   const height = isNarrow ? 64 : 36;
   const { list, first, last } = useRows(lines.length, height);
   const seen = lines.slice(first, last);
-  const ids = seen.flatMap((line) => ("id" in line ? line.id : [])).join(",");
+  const monitors = useRef<BoardItem[]>([]);
+  monitors.current = seen.flatMap((line) => ("id" in line ? line : []));
+  const verdicts = monitors.current.map(({ id, verdict, since }) => `${id} ${verdict} ${since}`).join();
   useEffect(() => {
     // Nobody reads what flies past.
-    const timer = window.setTimeout(() => void wantHistory(ids.split(",").filter(Boolean)), 150);
-    return () => window.clearTimeout(timer);
-  }, [ids]);
+    const soon = window.setTimeout(() => void wantHistory(monitors.current), 150);
+    const again = window.setInterval(() => document.hidden || void wantHistory(monitors.current), AGAIN_MS);
+    return () => {
+      window.clearTimeout(soon);
+      window.clearInterval(again);
+    };
+  }, [verdicts]);
   const known = histories.value;
   const pick = useCallback((id: string, range: boolean) => choose(id, lines.flatMap((line) => ("id" in line ? line.id : [])), range), [lines]);
   return (
@@ -50,7 +60,7 @@ export function Matrix({ lines, regions, fold }: MatrixProps): JSX.Element {
           {seen.map((line, place) => ("group" in line ? (
             <GroupRow key={`group ${line.group}`} head={line} place={first + place + 2} fold={fold} />
           ) : (
-            <Row key={line.id} item={line} history={known.get(line.id)} place={first + place + 2} isNarrow={isNarrow}
+            <Row key={line.id} item={line} loaded={known.get(line.id)} place={first + place + 2} isNarrow={isNarrow}
               isChosen={chosen.value.has(line.id)} pick={pick} />
           )))}
         </div>
@@ -70,14 +80,15 @@ const GroupRow = ({ head, place, fold }: { head: Head; place: number; fold: (gro
 
 interface RowProps {
   item: BoardItem;
-  history: MonitorHistory | undefined;
+  loaded: LoadedHistory | undefined;
   place: number;
   isNarrow: boolean;
   isChosen: boolean;
   pick: (id: string, range: boolean) => void;
 }
 
-const Row = memo(({ item, history, place, isNarrow, isChosen, pick }: RowProps): JSX.Element => {
+const Row = memo(({ item, loaded, place, isNarrow, isChosen, pick }: RowProps): JSX.Element => {
+  const history = loaded?.history;
   const state = stateOf(item);
   const isWrong = state !== "up" && state !== "paused";
   return (
@@ -95,7 +106,7 @@ const Row = memo(({ item, history, place, isNarrow, isChosen, pick }: RowProps):
       <span role="cell" class="days">
         {history && <DayStrip days={history.days} watchedSince={history.watched_since} now={now()} count={isNarrow ? 45 : 90} thin />}
       </span>
-      <span role="cell" class="uptime">{history ? percent(history.uptime["90"] as number | null) : ""}</span>
+      <span role="cell" class="uptime">{loaded && fits(loaded.asked, item) ? percent(loaded.history.uptime["90"] as number | null) : ""}</span>
     </div>
   );
 });

@@ -24,6 +24,8 @@ export function PageEditor({ page, done }: EditorProps): JSX.Element {
   const [problems, setProblems] = useState<Problems>({});
   const [shown, setShown] = useState("");
   const body = { name: draft.name, title: draft.title, published: draft.published, host: draft.host ?? "", networks: draft.networks, groups: draft.groups };
+  const named = draft.groups.flatMap((group) => group.parts).flatMap((part) => part.monitors ?? []);
+  const lost = page?.unknown_monitors.filter((name) => named.includes(name)) ?? [];
   const text = JSON.stringify(body);
   useEffect(() => {
     const look = async (): Promise<void> => {
@@ -55,6 +57,7 @@ export function PageEditor({ page, done }: EditorProps): JSX.Element {
             <input placeholder="store" value={draft.name} onInput={(event) => setDraft({ ...draft, name: event.currentTarget.value })} />
           </Field>
         </div>
+        {lost.length > 0 && <p class="refusal">No monitor is called {lost.join(", ")}. A part with such a name shows no data.</p>}
         {draft.groups.map((group, place) => (
           // Groups have no id, and their order is what people see.
           <Group key={place} at={`groups[${place}]`} group={group} problems={problems} change={(next) => change(place, next)} remove={() => setDraft({ ...draft, groups: draft.groups.filter((_, index) => index !== place) })} />
