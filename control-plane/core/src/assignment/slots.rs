@@ -162,7 +162,7 @@ mod tests {
             anchor in 0i64..86_400_000, interval in 1_000i64..86_400_000,
             time in 0i64..4_000_000_000_000,
         ) {
-            let slots = Slots { anchor_ms: anchor % interval, interval_ms: interval };
+            let slots = Slots { anchor_ms: anchor % interval, interval_ms: interval, first_due_ms: None,};
             let slot = slots.first_after(time);
             prop_assert!(slots.due(slot) > time && slots.due(slot - 1) <= time);
         }

@@ -49,7 +49,7 @@ mod tests {
 
     /// The state at each of these minutes, of a job that reported at minute 0.
     fn states(spec: &MonitorSpec, absence: Range<i64>, minutes: [i64; 4]) -> [&'static str; 4] {
-        let absences = Vec::from([absence.start * MINUTE..absence.end * MINUTE]);
+        let absences = vec![Range { start: absence.start * MINUTE, end: absence.end * MINUTE }];
         let reported = Reported { ended_at: Some(0), absences, ..Reported::default() };
         minutes.map(|minute| {
             let standing = standing(spec, &reported, minute * MINUTE);

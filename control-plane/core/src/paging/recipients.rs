@@ -193,8 +193,7 @@ mod tests {
             last_event: 1,
             paged: false,
             notified_quietly: false,
-            flaps: false,
-        };
+            flaps: false, recovered_at: None,};
         let incidents = BTreeMap::from([(id, incident)]);
         RecipientResolver::nobody(&PagingSnapshot { incidents, ..PagingSnapshot::default() }, id)
     }

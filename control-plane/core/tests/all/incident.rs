@@ -43,8 +43,7 @@ fn input(open: Option<Open>, evaluation: Evaluation) -> Input {
         flap: Rule::default(),
         turns: Vec::new(),
         settle_until: None,
-        unknown_since: None,
-    }
+        unknown_since: None, recovered_at: None,}
 }
 
 /// What the store makes of a change.

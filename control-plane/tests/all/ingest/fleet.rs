@@ -126,8 +126,7 @@ impl Fleet {
                 assigned_at: 1,
                 ended_at: None,
                 last_slot: None,
-                predecessor_through: None,
-            };
+                predecessor_through: None, able_at: None, first_due_ms: None, has_refused: false,};
             assignments::assign(&mut tx, self.organisation, &assignment).await.unwrap();
         }
         tx.commit().await.unwrap();

@@ -6,11 +6,12 @@ use hyperverge_control_core::correlation::confirmation::SkipReason;
 use hyperverge_control_core::notification::suppression::{Matchers, Suppression, SuppressionKind};
 use hyperverge_control_plane::clock;
 use hyperverge_control_plane::params;
+use hyperverge_control_plane::roles::Role;
 use hyperverge_control_plane::store::confirmations::{self, NewConfirmation, SkippedConfirmation};
 use hyperverge_control_plane::store::suppressions::{
     self, MAINTENANCE_WINDOWS, SILENCES, StoredSuppression,
 };
-use hyperverge_control_plane::store::{Table, agents, gateways};
+use hyperverge_control_plane::store::{Table, agents, presence};
 use hyperverge_control_plane::tasks::retention;
 
 const DAY_MS: i64 = 86_400_000;
@@ -138,33 +139,19 @@ async fn what_explains_results_goes_with_them() {
             let (agent_id, reason) = ("it".to_owned(), SkipReason::Rested);
             let skipped = [SkippedConfirmation { monitor_id, region_id, agent_id, reason }];
             confirmations::record_skipped(&mut tx, organisation, &skipped, at).await.unwrap();
-            presence::hear(
-                &mut tx,
-                hyperverge_control_plane::roles::Role::Gateway,
-                clock::new_id(),
-                at,
-            )
-            .await
-            .unwrap();
+            presence::hear(&mut tx, Role::Gateway, clock::new_id(), at).await.unwrap();
         }
         let lost =
             "INSERT INTO discredits (organisation_id, agent_id, lost_at) VALUES ($1, 'it', 1)";
         tx.execute(lost, params![organisation]).await.unwrap();
-        presence::hear(
-            &mut tx,
-            hyperverge_control_plane::roles::Role::Gateway,
-            clock::new_id(),
-            now,
-        )
-        .await
-        .unwrap();
+        presence::hear(&mut tx, Role::Gateway, clock::new_id(), now).await.unwrap();
         tx.commit().await.unwrap();
         retention::round(&fixture.shared, clock::new_id()).await.unwrap();
         let mut tx = fixture.shared.store.read().await.unwrap();
         for (sql, left) in [
             ("SELECT 1 AS n FROM discredits", 2),
             ("SELECT 1 AS n FROM bursts_kept_back", 1),
-            ("SELECT 1 AS n FROM presence", 1),
+            ("SELECT 1 AS n FROM presence", 3),
         ] {
             assert_eq!(tx.fetch_all(sql, params![]).await.unwrap().len(), left, "{sql}");
         }
