@@ -28,4 +28,5 @@ mod secrets;
 mod shell;
 mod silence;
 mod status_page;
+mod timeline;
 mod twins;

@@ -1,0 +1,31 @@
+//! Drawn outages and edits are played against real processes, while the control plane is stopped for a time.
+//!
+//! `testing/timeline/` does the work, in Python, so that its truth shares no code with the product.
+//! `make campaign NAME=timeline` plays 1,000 outages with all events.
+
+use anyhow::{Result, ensure};
+use hyperverge_e2e::variable;
+use std::process::Command;
+
+const TESTING: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
+/// It draws each kind of outage, and outages that begin, end and lie wholly in the absence.
+const SEED: &str = "86";
+
+fn run_module(arguments: &[&str]) -> Result<()> {
+    let mut python = Command::new(variable("HYPERVERGE_TEST_PYTHON")?);
+    let status = python.current_dir(TESTING).arg("-m").args(arguments).status()?;
+    ensure!(status.success(), "in testing/, `python3 -m {}` failed", arguments.join(" "));
+    Ok(())
+}
+
+#[test]
+fn all_places_report_what_the_targets_saw() -> Result<()> {
+    let programs = variable("HYPERVERGE_TEST_BIN_DIR")?;
+    let event = "--event=control-plane-stopped";
+    run_module(&["timeline", &programs, "--seed", SEED, "--outages=20", event])
+}
+
+#[test]
+fn truth_matches_its_examples() -> Result<()> {
+    run_module(&["unittest", "timeline.test_truth"])
+}

@@ -1,0 +1,137 @@
+"""Plays drawn outages against real processes. The exit code is 1 for a wrong answer, and 2 if the test cannot run."""
+
+import argparse
+import resource
+import shutil
+import signal
+import sys
+import tempfile
+import time
+import traceback
+from collections.abc import Sequence
+from concurrent.futures import ThreadPoolExecutor, as_completed
+from contextlib import closing
+from pathlib import Path
+
+from . import installation_events, monitor_events, report
+from .clock import INTERRUPTED
+from .draw import RoundPlan, draw
+from .installation import Installation
+from .limits import PRINTED_FAILURES, SETTLE_DEADLINE
+from .programs import scratch_database
+from .rounds import Round
+from .servers import Servers
+
+
+class Options(argparse.Namespace):
+    programs: Path
+    seed: int
+    outages: int
+    per_monitor: int
+    postgres: str | None
+    installations: int
+    round: list[int] | None
+    event: list[str] | None
+    monitor_event: list[str] | None
+    deadline: float
+    print: int
+
+
+def parse_options() -> Options:
+    parser = argparse.ArgumentParser(prog="python3 -m timeline", description=__doc__)
+    add = parser.add_argument
+    add("programs", type=Path, help="the folder with the control plane and the agent")
+    add("--seed", type=int, default=1)
+    add("--outages", type=int, default=40, help="how many to draw; each round has four jobs besides")
+    add("--per-monitor", type=int, default=2, help="outages of a monitor; more need longer rounds, but fewer checks")
+    add("--postgres", metavar="URL", help="a server on which to create scratch databases; the default is SQLite")
+    add("--installations", type=int, default=3, help="how many share the rounds, and run at the same time")
+    add("--round", type=int, action="append", help="play only this round")
+    add("--event", action="append", choices=installation_events.EVENTS, help="draw only this for the installation")
+    add("--monitor-event", action="append", choices=monitor_events.EVENTS, help="draw only this for monitors")
+    add("--deadline", type=float, default=SETTLE_DEADLINE, help="seconds to wait for right answers after a round")
+    add("--print", type=int, default=PRINTED_FAILURES, help="how many failures to describe in full")
+    return parser.parse_args(namespace=Options())
+
+
+def play(options: Options, plans: Sequence[RoundPlan], folder: Path, servers: Servers, played: list[Round]) -> None:
+    """Plays rounds on one installation. After each, it compares the earlier ones again."""
+    folder.mkdir()
+    rounds: list[Round] = []
+    with (
+        scratch_database(options.postgres, folder) as database,
+        closing(Installation(options.programs.resolve(), folder, database, servers)) as installation,
+    ):
+        installation.open()
+        for plan in plans:
+            current = Round(installation, plan)
+            current.play()
+            current.settle(options.deadline)
+            played.append(current)
+            wrong = sum(bool(finding.problems) for finding in current.findings.values())
+            took = f"played {current.span.length:.0f} s, asked {time.time() - current.span.end:.0f} s"
+            print(
+                f"round {plan.number} ({plan.event}): {wrong} of {len(plan.monitors)} monitors wrong; {took}",
+                flush=True,
+            )
+            for earlier in rounds:
+                earlier.compare_again(options.deadline)
+            rounds.append(current)
+        for earlier in rounds:
+            earlier.compare_again(options.deadline)
+
+
+def play_all(options: Options, plans: Sequence[RoundPlan], folder: Path, played: list[Round]) -> bool:
+    """Returns whether every round was played."""
+    servers, count = Servers(), min(options.installations, len(plans))
+    with ThreadPoolExecutor(count) as threads:
+        shares = [
+            threads.submit(play, options, plans[index::count], folder / f"installation-{index + 1}", servers, played)
+            for index in range(count)
+        ]
+        for share in as_completed(shares):
+            if error := share.exception():
+                traceback.print_exception(error)
+                INTERRUPTED.set()
+                return False
+    return True
+
+
+def main() -> int:
+    options, started = parse_options(), time.monotonic()
+    for number in (signal.SIGINT, signal.SIGTERM):
+        signal.signal(number, lambda *_: INTERRUPTED.set())
+    # Each monitor has a listening socket.
+    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
+    events = options.event or list(installation_events.EVENTS)
+    edits = options.monitor_event or list(monitor_events.EVENTS)
+    plans = draw(options.seed, options.outages, options.per_monitor, events, edits)
+    plans = [plan for plan in plans if options.round is None or plan.number in options.round]
+    if not plans:
+        print("There is no round to play. Check --outages and --round.")
+        return 2
+    print(
+        f"seed {options.seed}, {options.outages} outages, {'PostgreSQL' if options.postgres else 'SQLite'}", flush=True
+    )
+    folder = Path(tempfile.mkdtemp(prefix="hyperverge-timeline-"))
+    played: list[Round] = []
+    is_complete = play_all(options, plans, folder, played)
+
+    played.sort(key=lambda one: one.plan.number)
+    failures = [(one, finding) for one in played for finding in one.findings.values() if finding.problems]
+    for failure in failures[: options.print]:
+        print(*report.failure(*failure), sep="\n")
+    for _, finding in failures[options.print :]:
+        print(f"WRONG: {finding.plan.settings.name}: {': '.join(finding.problems[0])}")
+    print(*report.summary(played), sep="\n")
+    usages = [resource.getrusage(who) for who in (resource.RUSAGE_SELF, resource.RUSAGE_CHILDREN)]
+    processor = sum(usage.ru_utime + usage.ru_stime for usage in usages)
+    print(f"The run took {time.monotonic() - started:.0f} s, and {processor:.0f} s of processor time.")
+    if is_complete and not failures:
+        shutil.rmtree(folder)
+        return 0
+    print(f"FAILED with seed {options.seed}. `--round N` repeats one round. The logs are in {folder}.")
+    return 1 if failures else 2
+
+
+sys.exit(main())

@@ -1,0 +1,78 @@
+"""A client of the REST API."""
+
+import json
+from collections.abc import Mapping
+from http.client import HTTPConnection, HTTPException
+from typing import Any
+from urllib.parse import urlencode
+
+from .answers import History, Incident, Page
+from .clock import Broken, to_text
+from .limits import REQUEST_DEADLINE
+from .spans import Span
+
+OWNER = {"email": "owner@example.com", "password": "correct horse 9 battery"}
+
+
+class Api:
+    def __init__(self, address: str) -> None:
+        self.address = address
+        self.token = ""
+
+    def exchange(self, method: str, path: str, body: Mapping[str, object] | None = None) -> tuple[int, bytes]:
+        headers = {"authorization": f"Bearer {self.token}"} if self.token else {}
+        if body is not None:
+            headers["content-type"] = "application/json"
+        connection = HTTPConnection(self.address, timeout=REQUEST_DEADLINE)
+        try:
+            connection.request(method, path, None if body is None else json.dumps(body), headers)
+            answer = connection.getresponse()
+            return answer.status, answer.read()
+        finally:
+            connection.close()
+
+    def accepts(self, path: str) -> bool:
+        try:
+            return self.exchange("GET", path)[0] < 300
+        except (OSError, HTTPException):
+            return False
+
+    def call(self, method: str, path: str, body: Mapping[str, object] | None = None) -> Any:
+        """The answer as JSON. A path without a leading slash is below `/api/v1`."""
+        status, text = self.exchange(method, path if path.startswith("/") else f"/api/v1/{path}", body)
+        if status >= 300:
+            raise Broken(f"{method} {path} {body or ''} answers {status}: {text.decode()}")
+        return json.loads(text) if text else None
+
+    def register(self) -> None:
+        self.call("POST", "auth/register", OWNER)
+
+    def log_in(self) -> None:
+        self.token = ""
+        self.token = self.call("POST", "auth/login", OWNER)["access_token"]
+
+    def create(self, collection: str, body: Mapping[str, object]) -> str:
+        return str(self.call("POST", collection, body)["id"])
+
+    def items(self, collection: str, **filters: str) -> list[Any]:
+        found: list[Any] = []
+        while True:
+            page = self.call("GET", f"{collection}?{urlencode({'limit': 200, **filters})}")
+            found += page["items"]
+            if not page.get("next_cursor"):
+                return found
+            filters["cursor"] = page["next_cursor"]
+
+    def history(self, monitor: str, span: Span) -> History:
+        query = urlencode({"monitor": monitor, "days": 1, "from": to_text(span.start), "to": to_text(span.end)})
+        return History.parse(self.call("GET", f"history?{query}")["items"][0]["time"], span)
+
+    def incidents(self, span: Span) -> list[Incident]:
+        found = self.items("incidents", subject="monitor", since=to_text(span.start), until=to_text(span.end))
+        return sorted(map(Incident.parse, found), key=lambda incident: incident.span.start)
+
+    def timeline(self, incident: str) -> list[str]:
+        return [event["summary"] for event in self.items(f"incidents/{incident}/timeline")]
+
+    def page(self, name: str) -> Page:
+        return Page.parse(self.call("GET", f"/status/{name}.json"))

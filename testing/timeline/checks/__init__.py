@@ -1,0 +1,29 @@
+"""Compares what each place says about a monitor with the truth.
+
+To add a check, write a function that yields a sentence for each problem, and add it to `CHECKS`.
+The round asks again until no check has a problem, or until its deadline.
+"""
+
+from collections.abc import Callable, Iterator, Mapping
+
+from ..answers import Answers
+from ..truth import Truth
+from . import history, incidents, notifications, status_page
+
+Check = Callable[[Truth, Answers], Iterator[str]]
+
+CHECKS: Mapping[str, Check] = {
+    "history": history.times_are_true,
+    "invented state": history.no_state_is_invented,
+    "page uptime": status_page.uptime_equals_history,
+    "page state": status_page.state_is_true,
+    "incident": incidents.each_outage_has_its_incident,
+    "invented incident": incidents.no_incident_is_invented,
+    "same figure": incidents.length_equals_history,
+    "notification": notifications.each_outage_is_notified_once,
+    "invented notification": notifications.no_notification_is_invented,
+}
+
+
+def problems(truth: Truth, answers: Answers) -> list[tuple[str, str]]:
+    return [(name, problem) for name, check in CHECKS.items() for problem in check(truth, answers)]

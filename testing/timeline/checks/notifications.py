@@ -1,0 +1,74 @@
+"""Checks what the webhook received."""
+
+import re
+from collections.abc import Iterator
+
+from ..answers import Answers, Incident
+from ..limits import GROUP_WAIT, STALE_AFTER
+from ..spans import Span, time_in
+from ..truth import DELIVERY, Outage, Truth
+from .incidents import incidents_of
+
+OPENED, RESOLVED = "incident.opened", "incident.resolved"
+BELOW_QUORUM = "fell below its quorum before the notification was due"
+# The type and `opening_included` of each notification of an incident, without `incident.widened`.
+SEQUENCES = ([(OPENED, False), (RESOLVED, False)], [(RESOLVED, True)])
+
+
+def each_outage_is_notified_once(truth: Truth, answers: Answers) -> Iterator[str]:
+    for outage in truth.outages:
+        found = incidents_of(outage, answers)
+        if outage.is_distinct and len(found) == 1:
+            for problem in problems_of(truth, outage, found[0], answers):
+                yield f"the outage from {outage.span.text(truth.span.start)} {problem}"
+
+
+def problems_of(truth: Truth, outage: Outage, incident: Incident, answers: Answers) -> Iterator[str]:
+    received = answers.notifications
+    own = [one for one in received if one.incident == incident.id and one.type in (OPENED, RESOLVED)]
+    of_group = [one for one in received if incident.group and one.group == incident.group]
+    # The incident stays open until every region has seen enough good checks.
+    suppressed = truth.suppressed_during(Span(outage.span.start, outage.span.end + truth.tolerance + DELIVERY))
+    if suppressed == {True}:
+        if own:
+            yield "is notified, although it was suppressed"
+    elif not own and not of_group:
+        if (
+            outage.is_certain
+            and suppressed == {False}
+            and not is_dropped(truth, outage, answers.timelines.get(incident.id, []))
+        ):
+            yield "is not notified"
+    elif of_group or any(one.group for one in own):
+        # The times in the notifications of a group are those of all its members.
+        if suppressed == {False} and not any(one.type == RESOLVED for one in [*own, *of_group]):
+            yield "is in a group whose end is not notified"
+    elif [(one.type, one.opening_included) for one in own] not in SEQUENCES:
+        yield f"has the notifications {', '.join(one.type for one in own)}"
+    else:
+        end = own[-1]
+        if outage.length.error(end.span.length) > truth.tolerance:
+            yield f"is notified as {end.span.length:.1f} s instead of {outage.length}"
+        if end.opening_included and is_found_late(truth, outage) and not re.search(r"\blate\b", end.summary):
+            yield "is notified late, but the summary does not say so"
+
+
+def is_dropped(truth: Truth, outage: Outage, timeline: list[str]) -> bool:
+    """Nobody is notified if the group wait ends after the quorum has recovered, but before the last region has."""
+    is_short = outage.length.least < GROUP_WAIT + truth.tolerance + DELIVERY
+    return is_short and not is_found_late(truth, outage) and any(BELOW_QUORUM in event for event in timeline)
+
+
+def is_found_late(truth: Truth, outage: Outage) -> bool:
+    """Whether it lies wholly in an absence, and was long over when the control plane returned."""
+    return any(Span(one.start + 1, one.end - STALE_AFTER).covers(outage.span) for one in truth.installation.absences)
+
+
+def no_notification_is_invented(truth: Truth, answers: Answers) -> Iterator[str]:
+    for notification in answers.notifications:
+        near = notification.span.widened(truth.tolerance)
+        if notification.group or notification.verdict == "unknown":
+            continue
+        within = Span(max(near.start, truth.span.start), min(near.end, notification.arrived_at))
+        if not any(time_in(state, truth.verdicts, within).most > 0 for state in ("down", "degraded")):
+            yield f"nothing was wrong for the notification {notification.text(truth.span.start)}"

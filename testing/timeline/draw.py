@@ -1,0 +1,133 @@
+"""Draws rounds from a seed. Times are seconds after the start of the round."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from math import ceil, inf
+from random import Random
+from typing import Literal
+
+from .limits import JOB_INTERVAL, LOCAL_OUTAGES_PER_REGION, OUTAGES_PER_ROUND, REGIONS
+from .log import Fault, Settings
+from .monitor_events import EVENTS
+from .spans import Span
+
+FAULT_WEIGHTS = {"all-regions": 10, "quorum": 4, "below-quorum": 2, "slow": 2}
+QUORUMS: Sequence[int | Literal["majority", "all"]] = ("majority",) * 6 + (2, "all")
+FIRST_FAULT = (5.0, 13.0)
+FAULT_SECONDS = (8.0, 14.0)
+# Over before the group wait of 5 seconds.
+SHORT_FAULT_SECONDS = (3.5, 4.5)
+# Longer than `stale_after`, so that an incident can resolve although an agent has gone.
+BETWEEN_FAULTS = (14.0, 17.0)
+# Only a monitor that checks every second is sure to see a short fault. Such monitors cost twice as much.
+SHARE_OF_FAST_MONITORS = 0.15
+FIRST_INSTALLATION_EVENT = 8.0
+JOB_STOP = (4.0, 16.0)
+JOB_STOP_SECONDS = 2 * JOB_INTERVAL
+
+
+@dataclass(frozen=True)
+class Cue:
+    """An event of a monitor, with its time and its outage."""
+
+    event: str
+    at: float
+    outage: Span
+
+
+@dataclass(frozen=True)
+class MonitorPlan:
+    settings: Settings
+    faults: Sequence[Fault]
+    cues: Sequence[Cue] = ()
+    # The time between the first two reports of a job.
+    first_wait: float = JOB_INTERVAL
+
+
+@dataclass(frozen=True)
+class RoundPlan:
+    seed: int
+    number: int
+    event: str
+    event_at: float
+    monitors: Sequence[MonitorPlan]
+
+    def random(self, purpose: str) -> Random:
+        """A generator that does not depend on the order in which threads run."""
+        return Random(f"{self.seed} {self.number} {purpose}")
+
+
+def draw(
+    seed: int, outages: int, per_monitor: int, installation_events: Sequence[str], monitor_events: Sequence[str]
+) -> list[RoundPlan]:
+    """Each installation event has a round before any has a second one."""
+    order = Random(seed).sample(installation_events, len(installation_events))
+    count = ceil(outages / OUTAGES_PER_ROUND)
+    rounds = []
+    for index in range(count):
+        number, random = index + 1, Random(f"{seed} {index}")
+        share = len(range(index, outages, count))
+        local_regions = list(REGIONS) * LOCAL_OUTAGES_PER_REGION
+        monitors: list[MonitorPlan] = []
+        for first in range(0, share, per_monitor):
+            name, faults = f"r{number}-m{len(monitors) + 1}", min(per_monitor, share - first)
+            events = random.sample(monitor_events, min(faults, len(monitor_events)))
+            monitors.append(draw_monitor(random, name, faults, events, local_regions))
+        monitors += draw_jobs(random, f"r{number}")
+        # Early enough that a long event is over about when the last fault is.
+        event_at = FIRST_INSTALLATION_EVENT + random.uniform(0, BETWEEN_FAULTS[1] * (per_monitor - 1))
+        rounds.append(RoundPlan(seed, number, order[index % len(order)], event_at, monitors))
+    return rounds
+
+
+def draw_monitor(random: Random, name: str, count: int, events: list[str], local_regions: list[str]) -> MonitorPlan:
+    regions = tuple(sorted(random.sample(REGIONS, min(EVENTS[event].regions for event in events))))
+    is_fast = random.random() < SHARE_OF_FAST_MONITORS
+    faults: list[Fault] = []
+    for _ in range(count):
+        start = faults[-1].span.end + random.uniform(*BETWEEN_FAULTS) if faults else random.uniform(*FIRST_FAULT)
+        if is_fast:
+            faults.append(Fault("short", Span(start, start + random.uniform(*SHORT_FAULT_SECONDS)), "down"))
+        else:
+            faults.append(draw_fault(random, start, regions, local_regions))
+    interval, is_slow = 1 if is_fast else 2, any(fault.kind == "slow" for fault in faults)
+    settings = Settings(name, {"team": "shop"}, interval, timeout=interval, warns_if_slow=is_slow)
+    is_named = len(regions) < len(REGIONS) or random.random() < 0.25
+    settings = replace(settings, regions=regions if is_named else ("*",), quorum=random.choice(QUORUMS))
+    events = sorted(events, key=lambda event: EVENTS[event].ends_monitor)
+    cues = [Cue(event, draw_moment(random, one.span), one.span) for event, one in zip(events[::-1], faults[::-1])]
+    return MonitorPlan(settings, faults, cues[::-1])
+
+
+def draw_fault(random: Random, start: float, regions: Sequence[str], local_regions: list[str]) -> Fault:
+    """`local_regions` has an entry for each fault below the quorum that the round may still have."""
+    [kind] = random.choices(list(FAULT_WEIGHTS), list(FAULT_WEIGHTS.values()))
+    span = Span(start, start + random.uniform(*FAULT_SECONDS))
+    two, one = tuple(sorted(random.sample(regions, 2))), random.choice(regions)
+    if kind == "slow":
+        return Fault(kind, span, "degraded", random.choice([two, None]))
+    if kind == "quorum":
+        return Fault(kind, span, "down", two)
+    if kind == "below-quorum" and one in local_regions:
+        local_regions.remove(one)
+        return Fault(kind, span, "down", (one,))
+    return Fault("all-regions", span, "down")
+
+
+def draw_moment(random: Random, outage: Span) -> float:
+    before, after = outage.start - random.uniform(0, 4), outage.end + random.uniform(0, 5)
+    during = random.uniform(outage.start, outage.end)
+    return random.choice([before, during, during, after])
+
+
+def draw_jobs(random: Random, prefix: str) -> list[MonitorPlan]:
+    def job(name: str) -> Settings:
+        return Settings(f"{prefix}-job-{name}", interval=JOB_INTERVAL, is_job=True)
+
+    stop = random.uniform(*JOB_STOP)
+    return [
+        MonitorPlan(job("punctual"), []),
+        MonitorPlan(job("punctual-too"), [], first_wait=JOB_INTERVAL / 2),
+        MonitorPlan(job("stops"), [Fault("job-stops", Span(stop, stop + JOB_STOP_SECONDS), "down")]),
+        MonitorPlan(job("never-reports"), [Fault("job-never-reports", Span(-inf, inf), "down")]),
+    ]

@@ -1,0 +1,73 @@
+"""The targets and the webhook receiver. They share one thread, and listen only on loopback."""
+
+import asyncio
+import json
+import threading
+import time
+from collections.abc import Awaitable, Callable, Mapping
+from contextlib import suppress
+
+from .answers import Notification
+from .limits import REQUEST_DEADLINE, SLOW_ANSWER, STALL
+from .log import MonitorLog, Request
+from .spans import Span, State
+
+# Takes the headers and the body of a request, and returns the status of the answer.
+Handler = Callable[[Mapping[str, str], bytes], Awaitable[int]]
+TICK = 0.1
+
+
+class Servers:
+    def __init__(self) -> None:
+        self.stalls: list[Span] = []
+        self.loop = asyncio.new_event_loop()
+        self.loop.call_soon(self.tick, time.time())
+        threading.Thread(target=self.loop.run_forever, daemon=True).start()
+
+    def tick(self, previous: float) -> None:
+        now = time.time()
+        if now - previous > STALL + TICK:
+            self.stalls.append(Span(previous, now))
+        self.loop.call_later(TICK, self.tick, now)
+
+    def listen(self, host: str, handler: Handler) -> str:
+        """Starts a server that lives as long as the test, and returns its `host:port`."""
+
+        async def serve(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+            with suppress(OSError, asyncio.IncompleteReadError):
+                lines = (await reader.readuntil(b"\r\n\r\n")).decode("latin-1").split("\r\n")[1:]
+                headers = {name.lower(): value.strip() for name, _, value in (line.partition(":") for line in lines)}
+                status = await handler(headers, await reader.readexactly(int(headers.get("content-length", 0))))
+                writer.write(f"HTTP/1.1 {status} Status\r\nContent-Length: 0\r\nConnection: close\r\n\r\n".encode())
+            writer.close()
+
+        starting = asyncio.run_coroutine_threadsafe(asyncio.start_server(serve, host, 0), self.loop)
+        return f"{host}:{starting.result(REQUEST_DEADLINE).sockets[0].getsockname()[1]}"
+
+
+def target(log: MonitorLog) -> Handler:
+    """Answers as the faults in the log say, and adds each check to the log."""
+
+    async def handle(headers: Mapping[str, str], _body: bytes) -> int:
+        now = time.time()
+        _monitor, region, _slot = headers["x-hyperverge-check"].split("/")
+        answer: State = "up"
+        for fault in log.faults:
+            if fault.span.contains(now) and (fault.regions is None or region in fault.regions):
+                answer = fault.answer
+        log.requests.append(Request(now, region, answer))
+        if answer == "degraded":
+            await asyncio.sleep(SLOW_ANSWER)
+        return 500 if answer == "down" else 200
+
+    return handle
+
+
+def receiver(notifications: dict[str, Notification]) -> Handler:
+    """Keeps each notification once, by its id, because delivery may repeat it."""
+
+    async def handle(headers: Mapping[str, str], body: bytes) -> int:
+        notifications.setdefault(headers["webhook-id"], Notification.parse(json.loads(body), time.time()))
+        return 200
+
+    return handle
