@@ -49,7 +49,7 @@ def parse_options() -> Options:
     add("--round", type=int, action="append", help="play only this round")
     add("--event", action="append", choices=installation_events.EVENTS, help="draw only this for the installation")
     add("--monitor-event", action="append", choices=monitor_events.EVENTS, help="draw only this for monitors")
-    add("--deadline", type=float, default=SETTLE_DEADLINE, help="seconds to wait for right answers after a round")
+    add("--deadline", type=float, default=SETTLE_DEADLINE, help="seconds to wait for right answers, at least 20")
     add("--print", type=int, default=PRINTED_FAILURES, help="how many failures to describe in full")
     return parser.parse_args(namespace=Options())
 

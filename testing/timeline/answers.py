@@ -130,6 +130,8 @@ class Answers:
     incidents: list[Incident]
     # Its own, and those of the groups of its incidents.
     notifications: list[Notification]
+    # Those of its groups that still have an open incident.
+    open_groups: set[str]
     # The timelines of the incidents with the verdict `down` that have no notification, by id.
     timelines: Mapping[str, list[str]]
     # Only while the round's monitors run.

@@ -15,6 +15,7 @@ from .spans import Span
 
 # The good checks that each region makes before a round begins.
 WARM_UP_CHECKS = 2
+SUPPRESSION_LEAD = 2.0
 
 
 class Monitor:
@@ -63,14 +64,16 @@ class Monitor:
         self.log.deleted = True
 
     def suppress(self, suppression: Suppression) -> None:
-        span, label = suppression.span, suppression.label
+        # On a busy machine the round may have begun. A window must not begin in the past.
+        earliest, label = time.time() + SUPPRESSION_LEAD, suppression.label
+        span = Span(max(suppression.span.start, earliest), max(suppression.span.end, earliest + SUPPRESSION_LEAD))
         matchers = {"labels": dict([label])} if label else {"monitors": [self.settings.name]}
         body = {"matchers": matchers, "starts_at": to_text(span.start), "ends_at": to_text(span.end)}
         if suppression.kind == "silence":
             self.api.create("silences", {**body, "comment": "a known problem"})
         else:
             self.api.create("maintenance-windows", {**body, "name": f"{self.first_name}-{len(self.log.suppressions)}"})
-        self.log.suppressions.append(suppression)
+        self.log.suppressions.append(replace(suppression, span=span))
         self.log.notes.append(Note(span, f"{suppression.kind} for {matchers}"))
 
     def start_job(self, first_wait: float) -> None:

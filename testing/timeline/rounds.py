@@ -64,10 +64,11 @@ class Round:
         self.monitors.update({Monitor(self.installation, plan.settings): plan for plan in plans})
 
     def publish_pages(self) -> None:
-        """Monitors that will be deleted have a page of their own, because they change its headline."""
+        """Monitors that will be deleted change the headline, so they share a second page with one healthy job."""
+        healthy = next(monitor for monitor, plan in self.monitors.items() if not plan.faults)
         for monitor, plan in self.monitors.items():
-            is_deleted = any(monitor_events.EVENTS[cue.event].ends_monitor for cue in plan.cues)
-            self.page_names[monitor] = f"round-{self.plan.number}{'-deleted' if is_deleted else ''}"
+            is_apart = monitor is healthy or any(monitor_events.EVENTS[cue.event].ends_monitor for cue in plan.cues)
+            self.page_names[monitor] = f"round-{self.plan.number}{'-deleted' if is_apart else ''}"
         for name in sorted(set(self.page_names.values())):
             members = [monitor.first_name for monitor, page in self.page_names.items() if page == name]
             groups = [{"name": "All", "parts": [{"name": one, "monitors": [one]} for one in members]}]
@@ -82,6 +83,7 @@ class Round:
             monitor.log.faults = [replace(fault, span=fault.span.shifted(start)) for fault in plan.faults]
             if plan.settings.is_job:
                 monitor.start_job(plan.first_wait)
+        for monitor, plan in self.monitors.items():
             for cue in plan.cues:
                 event, random = monitor_events.EVENTS[cue.event], self.plan.random(f"{monitor.first_name} {cue.event}")
                 scene = monitor_events.Scene(monitor, cue.outage.shifted(start), random)
@@ -104,6 +106,8 @@ class Round:
         self.compare_until_right(right, seconds)
         for monitor in right:
             finding = self.findings[monitor]
+            if finding.problems:
+                finding.problems.append(("past", "the answers were right before the monitor was retired"))
             earlier = self.final_history.setdefault(monitor, finding.answers.history)
             if earlier != finding.answers.history:
                 finding.problems.append(
@@ -129,6 +133,7 @@ class Round:
         history = [self.api.history(monitor.id, section) for section in truth.sections() if exists]
         incidents = [one for one in all_incidents if one.monitor == monitor.id]
         groups = {one.group for one in incidents if one.group}
+        open_groups = groups & {one.group for one in all_incidents if not one.is_resolved}
         received = list(self.installation.notifications.values())
         notifications = [one for one in received if one.monitor == monitor.id or one.group in groups]
         notified = {one.incident for one in notifications}
@@ -141,7 +146,7 @@ class Round:
             view = PageView(
                 page, page.parts[monitor.first_name], self.api.history(monitor.id, lifetime) if exists else None
             )
-        answers = Answers(history, incidents, notifications, timelines, view)
+        answers = Answers(history, incidents, notifications, open_groups, timelines, view)
         return Finding(self.monitors[monitor], truth, answers, checks.problems(truth, answers))
 
 

@@ -41,7 +41,8 @@ def problems_of(truth: Truth, outage: Outage, incident: Incident, answers: Answe
             yield "is not notified"
     elif of_group or any(one.group for one in own):
         # The times in the notifications of a group are those of all its members.
-        if suppressed == {False} and not any(one.type == RESOLVED for one in [*own, *of_group]):
+        is_due = suppressed == {False} and incident.group not in answers.open_groups
+        if is_due and not any(one.type == RESOLVED for one in [*own, *of_group]):
             yield "is in a group whose end is not notified"
     elif [(one.type, one.opening_included) for one in own] not in SEQUENCES:
         yield f"has the notifications {', '.join(one.type for one in own)}"
