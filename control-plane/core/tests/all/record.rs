@@ -1,6 +1,6 @@
 //! The record: what the checks saw, whenever they arrived.
 
-#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
+#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use hyperverge_control_core::assignment::Slots;
 use hyperverge_control_core::correlation::Verdict::{Degraded, Down, Unknown, Up};
