@@ -314,7 +314,11 @@ async fn assign(
         assigned_at: 1,
         ended_at: None,
         last_slot: None,
-        predecessor_through: None, able_at: None, first_due_ms: None, has_refused: false,};
+        predecessor_through: None,
+        able_at: None,
+        first_due_ms: None,
+        has_refused: false,
+    };
     assignments::assign(tx, agent.source.organisation_id, &assignment).await.unwrap();
 }
 

@@ -5,13 +5,12 @@
 //! work.
 //!
 //! Stop: new connections are refused, commits under way are finished and acknowledged, and sessions
-//! get the reason. All of this takes at most [`limits::SHUTDOWN`].
+//! get the reason. Leases are released. All of this takes at most [`limits::SHUTDOWN`].
 
 mod routes;
 
 pub use routes::api_router;
 
-use crate::clock;
 use crate::console;
 use crate::ingest::{self, IngestHandle};
 use crate::keys::{self, Absent};
@@ -24,7 +23,7 @@ use crate::server::{self, Certificate, Readiness};
 use crate::settings::{Bound, with_port};
 use crate::shared::Shared;
 use crate::startup::{self, Configured, known_keys};
-use crate::store::{Store, sealing};
+use crate::store::{Store, StoreError, leases, sealing};
 use crate::tasks::{
     capacity, census, channels, compaction, confirmations, correlator, liveness, planner, presence,
     provider, record, retention, status_pages, trials, upkeep,
@@ -56,7 +55,15 @@ pub async fn serve(
     let early = tasks.first_to_end().await;
     app.readiness.stop();
     stop.cancel();
-    let finished = tokio::time::timeout(limits::SHUTDOWN, tasks.all_end()).await;
+    let finished = tokio::time::timeout(limits::SHUTDOWN, async {
+        tasks.all_end().await;
+        if roles.has(Role::Scheduler)
+            && let Err(error) = release_leases(&app.shared).await
+        {
+            tracing::warn!(%error, "the next process must wait until the leases of this one end");
+        }
+    })
+    .await;
     app.shared.store.close().await;
     match (early, finished) {
         (Some(name), _) => bail!("the {name} task stopped unexpectedly"),
@@ -69,6 +76,12 @@ pub async fn serve(
             Ok(())
         }
     }
+}
+
+async fn release_leases(shared: &Shared) -> Result<(), StoreError> {
+    let mut tx = shared.store.begin().await?;
+    leases::release(&mut tx, shared.run).await?;
+    tx.commit().await
 }
 
 struct App {
@@ -138,9 +151,8 @@ impl App {
         let shared = &self.shared;
         if roles.has(Role::Api) {
             // Jobs must not be judged before this absence is stored. The task logs a failure.
-            let run = clock::new_id();
-            presence::round(shared, run).await.ok();
-            tasks.spawn("presence", presence::run(shared.clone(), run, tasks.stop.clone()));
+            presence::round(shared, shared.run).await.ok();
+            tasks.spawn("presence", presence::run(shared.clone(), shared.run, tasks.stop.clone()));
         }
         if let (Some(listener), Some(reload)) = (self.listener.take(), self.reload.take()) {
             let tls = watch::Sender::new(reload.certificate.as_ref().map(Certificate::acceptor));

@@ -3,6 +3,7 @@
 //! Only public pages are cached here. Replicas share nothing but the database, so everything else
 //! must be read from the store.
 
+use crate::clock;
 use crate::keys::Keys;
 use crate::metrics::Metrics;
 use crate::settings::Settings;
@@ -12,10 +13,13 @@ use crate::store::status_subscribers::Queue;
 use hyperverge_trust::Roots;
 use std::sync::Arc;
 use tokio::sync::{Notify, watch};
+use uuid::Uuid;
 
 /// The shared services of a process.
 #[derive(Debug)]
 pub struct Shared {
+    /// Identifies this run of the process, as the holder of its leases.
+    pub(crate) run: Uuid,
     pub store: Store,
     pub keys: Keys,
     pub metrics: Metrics,
@@ -31,7 +35,8 @@ impl Shared {
     pub fn new(store: Store, keys: Keys, settings: Settings) -> Self {
         let settings = watch::Sender::new(Arc::new(settings));
         let (metrics, wake, roots) = (Metrics::new(), Wake::default(), watch::Sender::default());
-        Self { store, keys, metrics, wake, status_pages: PageCache::default(), settings, roots }
+        let (run, status_pages) = (clock::new_id(), PageCache::default());
+        Self { run, store, keys, metrics, wake, status_pages, settings, roots }
     }
 
     /// The present settings. A reload may change them at any time, so read them once for each piece

@@ -20,7 +20,9 @@ fn wire_assignment(monitor: u128, spec: &str) -> Assignment {
         spec_json: Bytes::copy_from_slice(spec.as_bytes()),
         anchor_ms: 5,
         interval_ms: 1_000,
-        first_slot: 7, first_due_ms: None,}
+        first_slot: 7,
+        first_due_ms: None,
+    }
 }
 
 fn parts() -> Vec<Bytes> {

@@ -58,7 +58,9 @@ fn held(monitor: u128, name: &str, interval_ms: i64) -> HeldAssignment {
         anchor_ms: 0,
         interval_ms,
         first_slot: 0,
-        spec_json: format!(r#"{{"name": "{name}", "target": "https://example.com/"}}"#).into(), first_due_ms: None,}
+        spec_json: format!(r#"{{"name": "{name}", "target": "https://example.com/"}}"#).into(),
+        first_due_ms: None,
+    }
 }
 
 fn set(version: u64, new: u128) -> Arc<HeldSet> {

@@ -96,7 +96,9 @@ fn set(address: SocketAddr, from_ms: i64) -> HeldSet {
             anchor_ms: from_ms + anchor(index),
             interval_ms: INTERVAL_MS,
             first_slot: 0,
-            spec_json: spec.into(), first_due_ms: None,}
+            spec_json: spec.into(),
+            first_due_ms: None,
+        }
     });
     HeldSet {
         version: 1,

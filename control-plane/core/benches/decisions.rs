@@ -33,7 +33,7 @@ const THRESHOLDS: Thresholds =
 const INTERVAL_MS: i64 = 60_000;
 
 fn slots() -> Slots {
-    Slots { anchor_ms: 0, interval_ms: INTERVAL_MS, first_due_ms: None,}
+    Slots { anchor_ms: 0, interval_ms: INTERVAL_MS, first_due_ms: None }
 }
 
 fn sight(slots_ago: i64, outcome: Outcome) -> SlotReport {
@@ -74,7 +74,9 @@ fn vote(rows: [Option<StateRow>; 3]) -> Evaluation {
             region_id: None,
             held: Some(held),
             row,
-            differs: None, no_vote: None,};
+            differs: None,
+            no_vote: None,
+        };
         view(&seat, THRESHOLDS.stale_after_ms, NOW)
     });
     evaluate(seats.collect(), Quorum::Majority)
@@ -90,7 +92,9 @@ fn decide(name: &str, evaluation: Evaluation) -> Option<incident::Change> {
         flap: flap::Rule { changes: 4, within_ms: 1_800_000, settle_ms: 600_000 },
         turns: Vec::new(),
         settle_until: None,
-        unknown_since: None, recovered_at: None,};
+        unknown_since: None,
+        recovered_at: None,
+    };
     incident::plan(&input, NOW).change
 }
 

@@ -55,10 +55,8 @@ pub async fn guard(tx: &mut Tx, lease: &Lease) -> Result<bool, StoreError> {
     Ok(tx.fetch_optional(sql, values).await?.is_some())
 }
 
-/// Releases the lease, so that another process need not wait for its end.
-pub async fn release(tx: &mut Tx, lease: &Lease) -> Result<(), StoreError> {
-    const SQL: &str = "UPDATE leases SET held_until = 0
-        WHERE organisation_id = $1 AND name = $2 AND holder = $3 AND fence = $4";
-    tx.execute(SQL, params![lease.organisation_id, lease.name, lease.holder, lease.fence]).await?;
+/// Releases all leases of `holder`, so that another process need not wait for their end.
+pub async fn release(tx: &mut Tx, holder: Uuid) -> Result<(), StoreError> {
+    tx.execute("UPDATE leases SET held_until = 0 WHERE holder = $1", params![holder]).await?;
     Ok(())
 }

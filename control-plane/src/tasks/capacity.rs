@@ -1,7 +1,6 @@
 //! Notifies people days before the disk of the database is full.
 
 use super::reconcile;
-use crate::clock;
 use crate::shared::Shared;
 use crate::store::incidents::{self, Subject};
 use crate::store::{StoreError, leases, organisations, size};
@@ -23,7 +22,7 @@ const NAME: &str = "control-plane";
 
 /// Runs until stopped.
 pub async fn run(shared: Arc<Shared>, stop: CancellationToken) {
-    let (holder, nobody) = (clock::new_id(), Notify::new());
+    let (holder, nobody) = (shared.run, Notify::new());
     reconcile("capacity", &shared, &nobody, PERIOD, stop, || round(&shared, holder)).await;
 }
 

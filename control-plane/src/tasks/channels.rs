@@ -1,7 +1,6 @@
 //! Reports a channel that keeps failing through the other channels.
 
 use super::reconcile;
-use crate::clock;
 use crate::evaluation::evaluate_channel;
 use crate::shared::Shared;
 use crate::store::{StoreError, channels, leases, organisations};
@@ -17,7 +16,7 @@ const LEASE_MS: i64 = 60_000;
 
 /// Runs until stopped.
 pub async fn run(shared: Arc<Shared>, stop: CancellationToken) {
-    let (holder, nobody) = (clock::new_id(), Notify::new());
+    let (holder, nobody) = (shared.run, Notify::new());
     reconcile("channels", &shared, &nobody, PERIOD, stop, || round(&shared, holder)).await;
 }
 

@@ -5,7 +5,6 @@
 //! ends in between, nothing has changed.
 
 use super::reconcile;
-use crate::clock;
 use crate::limits::{
     COMPACTED_AFTER, COMPACTED_CHECKS, COMPACTED_SERIES, COMPACTION_INTERVAL, CONVERTED_RESULTS,
 };
@@ -37,7 +36,7 @@ pub struct Progress {
 
 /// Runs until stopped.
 pub async fn run(shared: Arc<Shared>, stop: CancellationToken) {
-    let holder = clock::new_id();
+    let holder = shared.run;
     let (more, progress) = (Notify::new(), Mutex::new(Progress::default()));
     reconcile("compaction", &shared, &more, PERIOD, stop, || async {
         if round(&shared, holder, &progress).await? {

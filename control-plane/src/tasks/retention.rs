@@ -3,7 +3,6 @@
 //! Small transactions leave room for results between them. What is left waits for the next round.
 
 use super::reconcile;
-use crate::clock;
 use crate::shared::Shared;
 use crate::store::StoreError;
 use crate::store::leases;
@@ -24,7 +23,7 @@ const DAY_MS: i64 = 86_400_000;
 
 /// Runs until stopped.
 pub async fn run(shared: Arc<Shared>, stop: CancellationToken) {
-    let holder = clock::new_id();
+    let holder = shared.run;
     let nobody = Notify::new();
     reconcile("retention", &shared, &nobody, PERIOD, stop, || round(&shared, holder)).await;
 }

@@ -254,7 +254,9 @@ fn what_is_signed() {
         spec_json: Bytes::from_static(br#"{"name":"checkout"}"#),
         anchor_ms: 1_764_000_000_000,
         interval_ms: 30_000,
-        first_slot: 29_000_001, first_due_ms: None,};
+        first_slot: 29_000_001,
+        first_due_ms: None,
+    };
     check("assignment_part", &AssignmentPart { assignments: vec![assignment] });
     // ed25519 is deterministic, so the signature is as fixed as the rest.
     let batch = result_batch().encode_to_vec().into();

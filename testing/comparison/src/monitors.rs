@@ -105,7 +105,9 @@ impl Workload {
             spec_json: spec.to_string().into(),
             anchor_ms: slots.anchor_ms,
             interval_ms: self.interval_ms,
-            first_slot: slots.first_after(starts_ms), first_due_ms: None,}
+            first_slot: slots.first_after(starts_ms),
+            first_due_ms: None,
+        }
     }
 }
 

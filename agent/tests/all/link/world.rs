@@ -14,7 +14,9 @@ pub(crate) fn monitor(id: u128, name: &str, target: &str) -> Assignment {
         spec_json: Bytes::from(spec),
         anchor_ms,
         interval_ms: 1_000,
-        first_slot: (now_ms() - anchor_ms) / 1_000 + 1, first_due_ms: None,}
+        first_slot: (now_ms() - anchor_ms) / 1_000 + 1,
+        first_due_ms: None,
+    }
 }
 
 /// A monitor that always succeeds.

@@ -190,7 +190,7 @@ mod tests {
             held: Some(SeatAssignment {
                 revision: 1,
                 first_slot: 0,
-                slots: Slots { anchor_ms: 0, interval_ms: 1_000, first_due_ms: None,},
+                slots: Slots { anchor_ms: 0, interval_ms: 1_000, first_due_ms: None },
                 predecessor_through: None,
                 complete_through: Some(NOW - 700),
                 distrusted: true,
@@ -210,7 +210,9 @@ mod tests {
                 reason: Some(reason.to_owned()),
                 message: None,
             }),
-            differs: None, no_vote: None,}
+            differs: None,
+            no_vote: None,
+        }
     }
 
     fn row_of(seat: &mut Seat) -> &mut StateRow {

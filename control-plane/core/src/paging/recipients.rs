@@ -193,7 +193,9 @@ mod tests {
             last_event: 1,
             paged: false,
             notified_quietly: false,
-            flaps: false, recovered_at: None,};
+            flaps: false,
+            recovered_at: None,
+        };
         let incidents = BTreeMap::from([(id, incident)]);
         RecipientResolver::nobody(&PagingSnapshot { incidents, ..PagingSnapshot::default() }, id)
     }

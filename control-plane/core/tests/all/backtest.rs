@@ -48,7 +48,7 @@ fn history(arrivals: Vec<Arrival>) -> History {
         agent_id: format!("agent-{index}"),
         revision: 1,
         first_slot: FIRST_SLOT,
-        slots: Slots { anchor_ms: 0, interval_ms: INTERVAL_MS, first_due_ms: None,},
+        slots: Slots { anchor_ms: 0, interval_ms: INTERVAL_MS, first_due_ms: None },
         assigned_at: BEGIN - 1,
         ended_at: None,
         predecessor_through: None,

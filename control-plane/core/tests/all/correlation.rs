@@ -192,13 +192,15 @@ fn seat(complete_through: Option<i64>, row: Option<StateRow>) -> Seat {
         held: Some(SeatAssignment {
             revision: 1,
             first_slot: 10,
-            slots: Slots { anchor_ms: 0, interval_ms: STEP_MS, first_due_ms: None,},
+            slots: Slots { anchor_ms: 0, interval_ms: STEP_MS, first_due_ms: None },
             predecessor_through: None,
             complete_through,
             distrusted: false,
         }),
         row,
-        differs: None, no_vote: None,}
+        differs: None,
+        no_vote: None,
+    }
 }
 
 fn judged(seat: &Seat, now: i64) -> (RegionState, Option<String>) {

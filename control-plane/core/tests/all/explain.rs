@@ -53,7 +53,9 @@ fn input(states: &[RegionState], open: Option<Open>) -> Input {
         flap: flap::Rule::default(),
         turns: Vec::new(),
         settle_until: None,
-        unknown_since: None, recovered_at: None,}
+        unknown_since: None,
+        recovered_at: None,
+    }
 }
 
 /// A change with its evidence, as the store keeps them.

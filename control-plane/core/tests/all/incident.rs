@@ -43,7 +43,9 @@ fn input(open: Option<Open>, evaluation: Evaluation) -> Input {
         flap: Rule::default(),
         turns: Vec::new(),
         settle_until: None,
-        unknown_since: None, recovered_at: None,}
+        unknown_since: None,
+        recovered_at: None,
+    }
 }
 
 /// What the store makes of a change.

@@ -16,7 +16,7 @@ fn validator(undated: bool) -> RowValidator {
     let span = |first_slot, last_slot| AssignedSlots {
         monitor_id: Uuid::from_u128(1),
         revision: 3,
-        slots: Slots { anchor_ms: 500, interval_ms: 1_000, first_due_ms: None,},
+        slots: Slots { anchor_ms: 500, interval_ms: 1_000, first_due_ms: None },
         first_slot,
         last_slot,
     };

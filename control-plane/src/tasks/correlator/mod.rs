@@ -62,7 +62,7 @@ impl Correlator {
 
 /// Runs until stopped.
 pub async fn run(shared: Arc<Shared>, stop: CancellationToken) {
-    let correlator = Mutex::new(Correlator::new(clock::new_id()));
+    let correlator = Mutex::new(Correlator::new(shared.run));
     reconcile("correlator", &shared, &shared.wake.correlator, PERIOD, stop, || async {
         round(&shared, &mut *correlator.lock().await).await
     })

@@ -18,7 +18,6 @@ mod jobs;
 mod stale;
 
 use super::reconcile;
-use crate::clock;
 use crate::shared::Shared;
 use crate::store::leases::{self, Lease};
 use crate::store::{StoreError, organisations, presence};
@@ -36,7 +35,7 @@ const LEASE: &str = "liveness";
 const LEASE_MS: i64 = 15_000;
 /// Runs until stopped.
 pub async fn run(shared: Arc<Shared>, stop: CancellationToken) {
-    let holder = clock::new_id();
+    let holder = shared.run;
     let cursor = Mutex::new(Cursor::default());
     let nobody = Notify::new();
     reconcile("liveness", &shared, &nobody, PERIOD, stop, || async {

@@ -68,7 +68,7 @@ struct Planned {
 
 /// Runs until stopped. Needs the assignment key.
 pub async fn run(shared: Arc<Shared>, stop: CancellationToken) {
-    let state = Mutex::new((Planner::new(clock::new_id()), Pace::default()));
+    let state = Mutex::new((Planner::new(shared.run), Pace::default()));
     reconcile("planner", &shared, &shared.wake.planner, PERIOD, stop.clone(), || async {
         let (planner, pace) = &mut *state.lock().await;
         tokio::select! {

@@ -28,7 +28,7 @@ const LEASE_MS: i64 = 15_000;
 
 /// Runs until stopped.
 pub async fn run(shared: Arc<Shared>, stop: CancellationToken) {
-    let (holder, more) = (clock::new_id(), Notify::new());
+    let (holder, more) = (shared.run, Notify::new());
     reconcile("record", &shared, &more, PERIOD, stop, || async {
         if round(&shared, holder).await? {
             more.notify_one();

@@ -36,7 +36,9 @@ pub(crate) async fn opened(app: &App, organisation: Uuid, name: &str) -> (String
         scope: Some(scope),
         since: STARTED,
         turns: Vec::new(),
-        settle_until: None, recovered_at: None,};
+        settle_until: None,
+        recovered_at: None,
+    };
     states::set_verdict(&mut tx, organisation, &state).await.unwrap();
     let region = RegionView {
         region: "eu-west".into(),

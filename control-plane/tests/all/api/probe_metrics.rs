@@ -33,7 +33,11 @@ async fn seen(app: &App, organisation_id: Uuid, monitor_id: Uuid, region: &str, 
         assigned_at: now,
         ended_at: None,
         last_slot: None,
-        predecessor_through: None, able_at: None, first_due_ms: None, has_refused: false,};
+        predecessor_through: None,
+        able_at: None,
+        first_due_ms: None,
+        has_refused: false,
+    };
     assignments::assign(&mut tx, organisation_id, &assignment).await.unwrap();
     let origin = Origin {
         organisation_id,

@@ -126,7 +126,11 @@ impl Fleet {
                 assigned_at: 1,
                 ended_at: None,
                 last_slot: None,
-                predecessor_through: None, able_at: None, first_due_ms: None, has_refused: false,};
+                predecessor_through: None,
+                able_at: None,
+                first_due_ms: None,
+                has_refused: false,
+            };
             assignments::assign(&mut tx, self.organisation, &assignment).await.unwrap();
         }
         tx.commit().await.unwrap();

@@ -147,6 +147,26 @@ async fn counted_successes_are_up_time() {
     .await;
 }
 
+#[tokio::test]
+async fn upgrade_corrects_what_the_results_cover_and_notifies_nobody() {
+    on_both(async |store| {
+        let mut fleet = Fleet::new(store, 3).await;
+        let (monitor, outage) = (fleet.monitor("shop").await, 20..50);
+        for seconds in [0..10, 90..99, 10..90] {
+            all_report(&mut fleet, monitor, seconds, &outage).await;
+        }
+        assert_eq!(spent(&fleet, monitor).await.down, 0);
+        const MIGRATED: &str =
+            "UPDATE outdated_records SET is_upgrade = TRUE, cause = 'upgrade', from_at = 0";
+        fleet.execute(MIGRATED).await;
+        compute(&fleet).await;
+        while tasks::record::round(&fleet.shared, Uuid::max()).await.unwrap() {}
+        assert_eq!(spent(&fleet, monitor).await.down, 30_000);
+        assert_eq!(waiting(&fleet).await, []);
+    })
+    .await;
+}
+
 /// Packs every check that may be packed.
 async fn pack(fleet: &Fleet) {
     let mut tx = fleet.shared.store.begin().await.unwrap();

@@ -20,7 +20,11 @@ fn assignment(monitor_id: Uuid, region_id: Uuid, agent_id: &str, first_slot: i64
         assigned_at: 77,
         ended_at: None,
         last_slot: None,
-        predecessor_through: None, able_at: None, first_due_ms: None, has_refused: false,}
+        predecessor_through: None,
+        able_at: None,
+        first_due_ms: None,
+        has_refused: false,
+    }
 }
 
 #[tokio::test]

@@ -19,14 +19,14 @@ async fn a_lease_has_one_holder_and_a_fence_that_rises_when_it_moves() {
         assert_eq!(renewed.fence, 1);
         assert!(leases::guard(&mut tx, &renewed).await.unwrap());
 
-        leases::release(&mut tx, &renewed).await.unwrap();
+        leases::release(&mut tx, renewed.holder).await.unwrap();
         assert!(!leases::guard(&mut tx, &renewed).await.unwrap());
         let moved = leases::acquire(&mut tx, nil, "work", two, 60_000).await.unwrap().unwrap();
         assert_eq!(moved.fence, 2);
         assert!(!leases::guard(&mut tx, &renewed).await.unwrap());
         assert!(leases::guard(&mut tx, &moved).await.unwrap());
-        leases::release(&mut tx, &renewed).await.unwrap();
-        assert!(leases::guard(&mut tx, &moved).await.unwrap(), "an old fence releases nothing");
+        leases::release(&mut tx, renewed.holder).await.unwrap();
+        assert!(leases::guard(&mut tx, &moved).await.unwrap(), "a former holder releases nothing");
     })
     .await;
 }

@@ -32,7 +32,11 @@ pub(crate) async fn assigned_monitor(tx: &mut Tx, fleet: &SmallFleet, first_slot
             assigned_at: 1,
             ended_at: None,
             last_slot: None,
-            predecessor_through: None, able_at: None, first_due_ms: None, has_refused: false,};
+            predecessor_through: None,
+            able_at: None,
+            first_due_ms: None,
+            has_refused: false,
+        };
         assignments::assign(tx, fleet.organisation_id, &assignment).await.unwrap();
     }
     id

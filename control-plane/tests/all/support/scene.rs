@@ -142,7 +142,11 @@ impl Scene {
                 assigned_at: now,
                 ended_at: None,
                 last_slot: None,
-                predecessor_through: None, able_at: None, first_due_ms: None, has_refused: false,};
+                predecessor_through: None,
+                able_at: None,
+                first_due_ms: None,
+                has_refused: false,
+            };
             assignments::assign(tx, self.organisation(), &assignment).await.unwrap();
         }
         id

@@ -296,7 +296,7 @@ async fn a_lost_lease_writes_nothing() {
         assert!(scene.outbox().await.is_empty());
         // One that believed it held the lease until it was taken over finds out inside.
         let mut tx = scene.begin().await;
-        leases::release(&mut tx, &lease).await.unwrap();
+        leases::release(&mut tx, lease.holder).await.unwrap();
         let successor = clock::new_id();
         let newer = leases::acquire(&mut tx, organisation, "correlator", successor, 30_000).await;
         let newer = newer.unwrap().unwrap();

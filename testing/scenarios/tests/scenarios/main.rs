@@ -11,6 +11,7 @@ mod differences;
 mod document;
 mod documentation;
 mod drill;
+mod edits;
 mod faults;
 mod four_services;
 mod import;

@@ -20,7 +20,16 @@ fn caps(in_flight: usize) -> Caps {
 fn assigned(monitor: u128, revision: u64, interval_ms: i64) -> Assigned<()> {
     let target = format!("{}.example", monitor % 3).into();
     let monitor = Uuid::from_u128(monitor);
-    Assigned { monitor, revision, anchor_ms: 0, interval_ms, first_slot: 0, target, check: (), first_due_ms: None,}
+    Assigned {
+        monitor,
+        revision,
+        anchor_ms: 0,
+        interval_ms,
+        first_slot: 0,
+        target,
+        check: (),
+        first_due_ms: None,
+    }
 }
 
 fn drain(schedule: &mut Schedule<()>) -> (Vec<Due<()>>, Vec<Missed>) {
