@@ -21,7 +21,8 @@ def verdicts(log: MonitorLog, installation: InstallationLog, reading: Reading, n
         if at < created or not log.settings_at(at, reading).enabled:
             return "none"
         last = bisect_right(starts, at) - 1
-        in_time: State = "up" if last > 0 else "unknown"
+        # History begins with the first report or the first deadline.
+        in_time: State = "up" if last > 0 else "none"
         for absence, excused in zip(installation.absences, excuses):
             if excused.contains(at) and starts[last] < absence.end:
                 if reading is Reading.LATE:

@@ -25,6 +25,8 @@ JOB_PRECISION = 2.0
 SAME_FIGURE = 0.1
 # An agent that ends may lose the results of this time.
 UNSENT_RESULTS = 2.5
+# After an absence, the agents connect and deliver their results within this time.
+CATCH_UP = 30.0
 # A longer pause of the targets delays checks, so it adds to the tolerance.
 STALL = 0.5
 

@@ -65,9 +65,9 @@ class Checks(TestCase):
 
 
 class Jobs(TestCase):
-    def test_job_without_reports_is_unknown_and_then_down(self) -> None:
+    def test_job_without_reports_is_never_up(self) -> None:
         log = checked(replace(SETTINGS, is_job=True))
-        self.assertEqual((seconds("unknown", log, 20), seconds("down", log, 20)), (Bounds(16, 16), Bounds(4, 4)))
+        self.assertEqual((seconds("up", log, 20), seconds("down", log, 20)), (Bounds(0, 0), Bounds(4, 4)))
 
     def test_absence_excuses_missing_reports(self) -> None:
         log = checked(replace(SETTINGS, is_job=True))

@@ -4,7 +4,7 @@ import re
 from collections.abc import Iterator
 
 from ..answers import Answers, Incident
-from ..limits import GROUP_WAIT, STALE_AFTER
+from ..limits import CATCH_UP, GROUP_WAIT, STALE_AFTER
 from ..spans import Span, time_in
 from ..truth import DELIVERY, Outage, Truth
 from .incidents import incidents_of
@@ -29,6 +29,9 @@ def problems_of(truth: Truth, outage: Outage, incident: Incident, answers: Answe
     of_group = [one for one in received if incident.group and one.group == incident.group]
     # The incident stays open until every region has seen enough good checks.
     suppressed = truth.suppressed_during(Span(outage.span.start, outage.span.end + truth.tolerance + DELIVERY))
+    absences = [one for one in truth.installation.absences if one.overlap(outage.span.widened(GROUP_WAIT + DELIVERY))]
+    # A silence also holds a notification that an absence has delayed.
+    suppressed |= {True for one in absences if True in truth.suppressed_during(Span(one.end, one.end + CATCH_UP))}
     if suppressed == {True}:
         if own:
             yield "is notified, although it was suppressed"
@@ -48,7 +51,9 @@ def problems_of(truth: Truth, outage: Outage, incident: Incident, answers: Answe
         yield f"has the notifications {', '.join(one.type for one in own)}"
     else:
         end = own[-1]
-        if outage.length.error(end.span.length) > truth.tolerance:
+        # A pause ends an incident at once. If results are still on their way, its notification knows no recovery.
+        is_cut_short = absences and re.search("was (disabled|deleted) while", end.summary)
+        if outage.length.error(end.span.length) > truth.tolerance and not is_cut_short:
             yield f"is notified as {end.span.length:.1f} s instead of {outage.length}"
         if end.opening_included and is_found_late(truth, outage) and not re.search(r"\blate\b", end.summary):
             yield "is notified late, but the summary does not say so"
