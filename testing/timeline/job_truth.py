@@ -3,7 +3,7 @@
 from bisect import bisect_right
 from math import ceil
 
-from .limits import JOB_GRACE, JOB_INTERVAL, LIVENESS_GRACE
+from .limits import JOB_GRACE, JOB_INTERVAL
 from .log import InstallationLog, MonitorLog, Reading
 from .spans import Span, State, Track
 
@@ -39,7 +39,7 @@ def verdicts(log: MonitorLog, installation: InstallationLog, reading: Reading, n
 def excuse(absence: Span, reports: list[float], reading: Reading) -> Span:
     """From the start of an absence to the next deadline: in the rhythm of the job, or counted from the return."""
     if reading is Reading.LATE:
-        return Span(absence.start, absence.end + JOB_INTERVAL + JOB_GRACE + LIVENESS_GRACE)
+        return Span(absence.start, absence.end + JOB_INTERVAL + JOB_GRACE)
     last = max((at for at in reports if at < absence.end), default=absence.start)
     runs = max(1, ceil((absence.end - RETURN_DOUBT - last) / JOB_INTERVAL))
     return Span(absence.start, last + runs * JOB_INTERVAL + JOB_GRACE)

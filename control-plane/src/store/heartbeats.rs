@@ -127,19 +127,16 @@ pub async fn reported(
     Ok(jobs)
 }
 
-/// Monitors whose verdict may have changed by `now` without a report. With `only_recovered`, those
-/// whose delayed recovery counts by now.
+/// Monitors whose verdict may have changed by `now` without a report.
 pub async fn due(
     tx: &mut Tx,
     organisation_id: Uuid,
     now: i64,
-    only_recovered: bool,
     limit: i64,
 ) -> Result<Vec<Uuid>, StoreError> {
     const SQL: &str = "SELECT monitor_id FROM heartbeats
-        WHERE organisation_id = $1 AND look_at <= $2 AND (look_at = settles_at OR NOT $4)
-        ORDER BY look_at LIMIT $3";
-    let rows = tx.fetch_all(SQL, params![organisation_id, now, limit, only_recovered]).await?;
+        WHERE organisation_id = $1 AND look_at <= $2 ORDER BY look_at LIMIT $3";
+    let rows = tx.fetch_all(SQL, params![organisation_id, now, limit]).await?;
     rows.iter().map(|row| row.get("monitor_id")).collect()
 }
 

@@ -83,6 +83,10 @@ impl<'a> Replay<'a> {
         let (before, since) = (self.in_force(), self.now);
         self.now = now;
         self.ending = None;
+        // The row of a recovery is not stored. It counts only at its own moment.
+        for seat in self.seats.iter_mut().filter(|_| now != since) {
+            seat.row.take_if(|_| seat.region_id.is_none_or(|id| !self.rows.contains_key(&id)));
+        }
         let mut turned = false;
         while self.turns.pop_if(|at| *at <= now).is_some() {
             turned = true;
@@ -256,11 +260,13 @@ impl<'a> Replay<'a> {
             }
             let newest = self.newest.get(&(region_id, held.revision)).copied();
             let rule = (held.revision, Thresholds::of(spec));
-            seat.row = count_reports(rule, seat.row.take(), newest, reports, self.now).row;
-            match &seat.row {
+            let row = self.rows.get(&region_id).cloned();
+            let counted = count_reports(rule, row, newest, reports, self.now);
+            match &counted.row {
                 Some(row) => drop(self.rows.insert(region_id, row.clone())),
                 None => drop(self.rows.remove(&region_id)),
             }
+            seat.row = counted.row.or(counted.recovered);
         }
     }
 

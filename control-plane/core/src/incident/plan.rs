@@ -12,6 +12,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The shortest time between two changes of nothing but the cause, ms.
 const REWORD_AFTER_MS: i64 = 60_000;
+/// A result that is older on arrival has waited on its agent, ms.
+const LATE_MS: i64 = 5_000;
 
 /// Plans the change of the incident at `now`.
 pub fn plan(input: &Input, now: i64) -> Plan {
@@ -53,6 +55,9 @@ fn turns(input: &Input, change: &Change, now: i64) -> Vec<flap::Turn> {
     let turned = |loud| flap::turned(&input.turns, flap::Turn { at: now, loud });
     match (&input.open, change.kind) {
         (Some(open), EventKind::Resolved) if open.is_loud() => turned(true),
+        (Some(open), EventKind::Resolved) if over_before(open, &input.evaluation).is_some() => {
+            input.turns.iter().copied().filter(|turn| turn.at < open.opened_at).collect()
+        }
         // Nobody was notified of this incident, so its turns do not count as loud.
         (Some(open), EventKind::Resolved) => flap::turned(
             &flap::unheard(&input.turns, open.opened_at),
@@ -80,6 +85,7 @@ fn well(input: &Input, open: &Open, now: i64) -> (Option<Change>, Option<i64>) {
     let until = match input.settle_until {
         // If the clock was set back, the stored time may be too far away.
         Some(until) => Some(until.min(latest)).filter(|until| now < *until),
+        None if over_before(open, evaluation).is_some() => None,
         None => {
             let next = flap::Turn { at: now, loud: open.is_loud() };
             let flaps = input.flap.flaps(&input.turns, next)
@@ -112,8 +118,19 @@ pub fn recovered_at(input: &Input, now: i64) -> i64 {
     // After flapping, the target is up since its resolution was first delayed.
     let settled = input.settle_until.map(|until| until - input.flap.settle_ms);
     let is_seen = unseen(open, &input.evaluation).is_empty();
-    let since = input.recovered_at.or(settled.or(input.evaluation.since).filter(|_| is_seen));
+    let seen = over_before(open, &input.evaluation).or(settled).or(input.evaluation.since);
+    let since = input.recovered_at.or(seen.filter(|_| is_seen));
     since.filter(|since| (open.started_at + 1..=now).contains(since)).unwrap_or(now)
+}
+
+/// When a failure below the quorum ended, if that was long before its incident opened. After an
+/// absence, each region delivers its old results in turn. That is no flapping.
+fn over_before(open: &Open, evaluation: &Evaluation) -> Option<i64> {
+    let failing: BTreeSet<&str> = failing_regions(&open.regions).map(|(name, _)| name).collect();
+    let recovered = evaluation.of(RegionState::Up).filter(|now| failing.contains(&*now.region));
+    let is_quiet = !open.is_loud() && !open.flaps && open.widest_down.is_none();
+    let ended_at = recovered.filter_map(|region| region.since).max();
+    ended_at.filter(|at| is_quiet && *at > open.started_at && open.opened_at - at > LATE_MS)
 }
 
 /// Regions that saw it fail and have no data now. Nobody knows whether it recovered there.

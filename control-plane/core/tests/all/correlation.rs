@@ -300,7 +300,6 @@ fn what_each_quorum_needs() {
         (Quorum::All, 4),
         (Quorum::Count(2), 2),
         (Quorum::Count(0), 1),
-        (Quorum::Count(9), 4),
     ] {
         for down in 0..=4u32 {
             let state = |index: u32| region(if index < down { D } else { O }, None);
@@ -324,6 +323,13 @@ fn what_each_quorum_needs() {
             assert_eq!((judged.down, judged.verdict), (votes, verdict), "{quorum:?}, {down} down");
         }
     }
+}
+
+#[test]
+fn quorum_above_the_regions_is_not_lowered() {
+    let regions = (0..4).map(|_| region(RegionState::Down, None));
+    let judged = evaluate(regions.collect(), Quorum::Count(9));
+    assert_eq!((judged.needed, judged.verdict), (9, Verdict::Unknown));
 }
 
 #[test]

@@ -8,17 +8,16 @@ use crate::store::leases::Lease;
 use crate::store::{StoreError, heartbeats, states};
 use uuid::Uuid;
 
-/// Runs one round for an organisation. A job that has just reported is never missing, so its
-/// recovery counts even before the control plane `may_judge`.
+/// Runs one round for an organisation. Jobs need no wait after a start, because their evaluation
+/// allows for our absences.
 pub(super) async fn round(
     shared: &Shared,
     lease: &Lease,
     organisation_id: Uuid,
-    may_judge: bool,
 ) -> Result<(), StoreError> {
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
-    let due = heartbeats::due(&mut tx, organisation_id, now, !may_judge, JOBS_JUDGED).await?;
+    let due = heartbeats::due(&mut tx, organisation_id, now, JOBS_JUDGED).await?;
     drop(tx);
     if due.is_empty() {
         return Ok(());

@@ -79,9 +79,8 @@ pub async fn everywhere(
             }
         }
         failed = failed.and(fleet::round(shared, &lease, organisation_id, settings, since).await);
-        let may_judge = settings.may_judge(since, now);
-        failed = failed.and(jobs::round(shared, &lease, organisation_id, may_judge).await);
-        if may_judge {
+        failed = failed.and(jobs::round(shared, &lease, organisation_id).await);
+        if settings.may_judge(since, now) {
             failed = failed.and(stale::round(shared, &lease, organisation_id, cursor).await);
             failed = failed.and(differences::round(shared, &lease, organisation_id).await);
         }

@@ -169,7 +169,6 @@ async fn who_stops_looking_resolves_the_incident_and_says_why() {
     let changes = [
         (Method::DELETE, Value::Null, "was deleted"),
         (Method::PATCH, json!({ "enabled": false }), "was disabled"),
-        (Method::PATCH, json!({ "regions": ["us-east"] }), "other regions"),
     ];
     for (index, (method, body, why)) in changes.into_iter().enumerate() {
         let (incident, monitor) = opened(&app, organisation, &format!("m{index}")).await;
@@ -184,9 +183,9 @@ async fn who_stops_looking_resolves_the_incident_and_says_why() {
             assert_eq!(answer.json()["state"], json!({ "verdict": "unknown", "scope": null }));
         }
     }
-    // A change that leaves the vote as it is leaves the incident too.
+    // No other change ends the incident.
     let (incident, monitor) = opened(&app, organisation, "m9").await;
-    let patch = json!({ "interval": "30s" });
+    let patch = json!({ "interval": "30s", "regions": ["us-east"] });
     app.call(Method::PATCH, &format!("/monitors/{monitor}"), &token, patch).await.expect(200);
     let path = format!("/api/v1/incidents/{incident}");
     assert_eq!(app.get(&path, &token).await.json()["state"], "open");

@@ -44,7 +44,7 @@ pub(super) async fn spent(fleet: &Fleet, monitor: Uuid) -> TimeSpent {
     let mut tx = fleet.shared.store.read().await.unwrap();
     let range = fleet.slot * 1_000 + 1..(fleet.slot + 90) * 1_000 + 1;
     let changes = uptime::changes(&mut tx, fleet.organisation, vec![monitor], &range).await;
-    time_spent(&changes.unwrap()[&monitor], &[], range)
+    time_spent(&changes.unwrap().remove(&monitor).unwrap_or_default(), &[], range)
 }
 
 async fn waiting(fleet: &Fleet) -> Vec<(NoticeKind, bool)> {
@@ -79,7 +79,9 @@ async fn outage_in_a_backlog_gets_its_time_and_one_incident() {
                 waiting(&fleet).await,
                 [(NoticeKind::Opened, false), (NoticeKind::Resolved, false)]
             );
-            fleet.execute("UPDATE outdated_records SET from_at = 0, cause = 'late'").await;
+            fleet
+                .execute("UPDATE outdated_records SET from_at = from_at - 120000, cause = 'late'")
+                .await;
         }
         let mut tx = fleet.shared.store.read().await.unwrap();
         let at = (fleet.slot + 30) * 1_000;
@@ -107,6 +109,26 @@ async fn end_of_an_outage_waits_for_the_backlog_and_has_the_true_time() {
         assert_eq!(incident.recovered_at, Some(incident.started_at + 35_000));
         assert!(incident.summary.starts_with("shop is up again after 35s;"), "{incident:?}");
         assert_eq!(waiting(&fleet).await, [(NoticeKind::Resolved, false)]);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn regions_that_catch_up_in_turn_do_not_flap() {
+    on_both(async |store| {
+        let mut fleet = Fleet::new(store, 3).await;
+        let (monitor, outage) = (fleet.monitor("shop").await, 20..50);
+        all_report(&mut fleet, monitor, 0..10, &outage).await;
+        for probe in 0..3 {
+            report(&mut fleet, (probe, monitor), 10..30, &outage).await;
+            report(&mut fleet, (probe, monitor), 30..99, &outage).await;
+        }
+        compute(&fleet).await;
+        let incidents = fleet.incidents().await;
+        for incident in &incidents {
+            assert_eq!(incident.recovered_at, Some(incident.started_at + 30_000), "{incident:?}");
+        }
+        assert_eq!(incidents.iter().filter(|it| it.verdict == Verdict::Down).count(), 1);
     })
     .await;
 }
@@ -159,6 +181,9 @@ async fn upgrade_corrects_what_the_results_cover_and_notifies_nobody() {
         const MIGRATED: &str =
             "UPDATE outdated_records SET is_upgrade = TRUE, cause = 'upgrade', from_at = 0";
         fleet.execute(MIGRATED).await;
+        const CREATED: &str = "UPDATE monitor_revisions
+            SET created_at = (SELECT MIN(first_slot) * 1000 FROM assignments)";
+        fleet.execute(CREATED).await;
         compute(&fleet).await;
         while tasks::record::round(&fleet.shared, Uuid::max()).await.unwrap() {}
         assert_eq!(spent(&fleet, monitor).await.down, 30_000);
@@ -206,7 +231,7 @@ async fn history_is_the_same_in_any_order_and_after_packing() {
 
             pack(&fleet).await;
             fleet.execute("UPDATE verdicts SET verdict = 'degraded'").await;
-            fleet.execute("UPDATE outdated_records SET from_at = 0").await;
+            fleet.execute("UPDATE outdated_records SET from_at = from_at - 120000").await;
             compute(&fleet).await;
             assert_eq!(spent(&fleet, monitor).await, before, "seed {seed}");
         }

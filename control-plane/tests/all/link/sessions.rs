@@ -135,6 +135,7 @@ async fn a_gateway_says_that_it_is_there_with_or_without_agents() {
     let kept = "SELECT COUNT(*) AS n FROM presence WHERE since = 7";
     assert_eq!(site.number(kept).await, Some(2), "without a pause");
     site.execute("UPDATE presence SET heard_at = heard_at - 20000").await;
-    eventually("a pause begins anew", async || site.number(kept).await == Some(0)).await;
+    eventually("a pause begins anew", async || site.number(there).await == Some(4)).await;
+    assert_eq!(site.number(kept).await, Some(2), "the earlier runs stay");
     drop(replica);
 }

@@ -5,6 +5,7 @@ use crate::support::back_ends::on_both;
 use crate::support::fixture::Fixture;
 use hyperverge_control_plane::clock;
 use hyperverge_control_plane::params;
+use hyperverge_control_plane::roles::Role;
 use hyperverge_control_plane::store::leases;
 use hyperverge_control_plane::store::{Value, heartbeats, presence};
 use hyperverge_control_plane::tasks::liveness::{Cursor, everywhere, round};
@@ -30,9 +31,7 @@ impl Fixture {
         let now = tx.now().await.unwrap();
         let (first, newest) = (now - first, now - newest);
         for at in (first..newest).step_by(10_000).chain([newest]) {
-            presence::hear(&mut tx, hyperverge_control_plane::roles::Role::Gateway, run, at)
-                .await
-                .unwrap();
+            presence::hear(&mut tx, Role::Gateway, run, at).await.unwrap();
         }
         tx.commit().await.unwrap();
     }
@@ -210,13 +209,13 @@ async fn a_job_that_does_not_report_is_missed() {
         fixture.listened(61_000, 0).await;
         planner::round(&fixture.shared, holder).await.unwrap();
         round(&fixture.shared, holder, &mut cursor).await.unwrap();
-        assert_eq!(fixture.text(VERDICT).await.as_deref(), Some("up"));
+        assert_eq!(fixture.text(VERDICT).await.as_deref(), Some("unknown"));
 
         let back =
             "UPDATE heartbeats SET watched_since = watched_since - $1, look_at = look_at - $1";
         fixture.run(back, params![64 * 60_000]).await;
         round(&fixture.shared, holder, &mut cursor).await.unwrap();
-        assert_eq!(fixture.text(VERDICT).await.as_deref(), Some("up"), "it has a grace");
+        assert_eq!(fixture.text(VERDICT).await.as_deref(), Some("unknown"), "it has a grace");
         fixture.run(back, params![2 * 60_000]).await;
         round(&fixture.shared, holder, &mut cursor).await.unwrap();
         assert_eq!(fixture.text(VERDICT).await.as_deref(), Some("down"));
@@ -224,6 +223,32 @@ async fn a_job_that_does_not_report_is_missed() {
         let summary = fixture.text(summary).await;
         assert_eq!(summary.as_deref(), Some("backup is down: no report yet"));
         assert_eq!(fixture.text(INTENT).await.as_deref(), Some("opened"));
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn job_is_unknown_as_soon_as_an_absence_has_ended() {
+    on_both(async |store| {
+        let fixture = Fixture::new(store).await;
+        let (holder, mut cursor) = (clock::new_id(), Cursor::default());
+        let job = r#"{"name": "backup", "kind": "heartbeat", "target": "a job", "interval": "1h"}"#;
+        let id = fixture.monitor_from(job).await;
+        let mut tx = fixture.shared.store.begin().await.unwrap();
+        let now = tx.now().await.unwrap();
+        let job = (fixture.organisation, id);
+        heartbeats::expect(&mut tx, &fixture.shared.keys, job, "key", false, now).await.unwrap();
+        for at in [now - 30 * 60_000, now] {
+            presence::hear(&mut tx, Role::Api, clock::new_id(), at).await.unwrap();
+        }
+        tx.commit().await.unwrap();
+        let reported = "UPDATE heartbeats SET watched_since = $1, ended_at = $1, look_at = $1";
+        fixture.run(reported, params![now - 60_000]).await;
+        round(&fixture.shared, holder, &mut cursor).await.unwrap();
+        assert_eq!(fixture.text(VERDICT).await.as_deref(), Some("up"));
+        fixture.run(reported, params![now - 70 * 60_000]).await;
+        round(&fixture.shared, holder, &mut cursor).await.unwrap();
+        assert_eq!(fixture.text(VERDICT).await.as_deref(), Some("unknown"));
     })
     .await;
 }
