@@ -313,7 +313,7 @@ impl Process {
                     first_slot,
                     target: monitor.monitor.host.as_str().into(),
                     check: it.monitor,
-                    first_due_ms: None,
+                    first_due_ms: it.first_due_ms.filter(|_| dated),
                 }
             })
             .collect();

@@ -38,6 +38,8 @@ pub struct Place {
     pub anchor_ms: i64,
     pub interval_ms: i64,
     pub first_slot: i64,
+    /// When the first slot is due, if that is later than its beginning.
+    pub first_due_ms: Option<i64>,
 }
 
 /// From an agent to the control plane.

@@ -2,11 +2,12 @@
 
 use super::confirmations;
 use super::database::Database;
-use super::incidents::{open_of, record};
+use super::incidents::{open_of, record_with_recovery};
 use super::note::{Changed, Note};
 use crate::world::cast::{Cast, MonitorIndex};
 use hyperverge_control_core::correlation::{Verdict, evaluate};
 use hyperverge_control_core::evaluation::MonitorState;
+use hyperverge_control_core::history::Revision;
 use hyperverge_control_core::incident::{Ending, end as end_incident};
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -27,6 +28,9 @@ pub(super) fn change(
         Some(_) => Changed::Edited,
     };
     notes.push(Note::Changed { monitor, how });
+    let (number, spec) = (cast.monitors[monitor].revision + 1, after.unwrap_or(before).clone());
+    let revision = Revision { number, spec, created_at: now, deleted: after.is_none() };
+    db.revisions.put((monitor, number), revision);
     let ending = match after {
         None => Some(Ending::Deleted),
         Some(after) => Ending::of(before, after),
@@ -48,7 +52,9 @@ fn end(
     now: i64,
 ) {
     let spec = &cast.monitors[monitor].spec;
+    let mut recovered_at = None;
     if let Some(state) = db.monitor_states.lock(&monitor).cloned() {
+        recovered_at = state.recovered_at;
         let (from, to, scope) = (state.verdict, Verdict::Unknown, None);
         let next = MonitorState {
             generation: state.generation + 1,
@@ -56,6 +62,7 @@ fn end(
             scope,
             since: now,
             settle_until: None,
+            recovered_at: None,
             ..state
         };
         db.monitor_states.put(monitor, next);
@@ -71,6 +78,6 @@ fn end(
     let subject = (SubjectKind::Monitor, monitor);
     if let Some((incident, open)) = open_of(db, subject) {
         let change = end_incident(&spec.name, &spec.labels, &open, ending, now);
-        record(db, subject, Some(incident), change, notes, now);
+        record_with_recovery(db, subject, Some(incident), (change, recovered_at), notes, now);
     }
 }

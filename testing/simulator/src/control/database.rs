@@ -8,6 +8,7 @@ use hyperverge_agent_core::Lane;
 use hyperverge_control_core::assignment::Slots;
 use hyperverge_control_core::correlation::{Newest, RegionView, Scope, StateRow, Verdict};
 use hyperverge_control_core::evaluation::MonitorState;
+use hyperverge_control_core::history::Revision;
 use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::paging::StoredGroup;
 use hyperverge_control_core::severity::Severity;
@@ -37,6 +38,8 @@ pub struct AssignmentRow {
     pub first_slot: i64,
     pub slots: Slots,
     pub last_slot: Option<i64>,
+    pub assigned_at: i64,
+    pub ended_at: Option<i64>,
     pub predecessor_through: Option<i64>,
 }
 
@@ -64,6 +67,8 @@ pub struct IncidentRow {
     pub started_at: i64,
     pub opened_at: i64,
     pub resolved_at: Option<i64>,
+    /// When the failure ended by the checks, if the incident is resolved and that is known.
+    pub recovered_at: Option<i64>,
     pub last_event: i64,
     pub changed_at: i64,
     pub widest_down: Option<Scope>,
@@ -188,6 +193,10 @@ tables! {
     /// Everything an agent was ever asked.
     asked: (AgentIndex, MonitorIndex) => Vec<AssignmentRow>,
     sets: AgentIndex => Arc<AgentSet>,
+    /// Every specification that a monitor had, by its number.
+    revisions: (MonitorIndex, i64) => Revision,
+    /// When a region's first check started that succeeded or failed. Targets never change here.
+    able: (MonitorIndex, RegionIndex) => i64,
     results: ResultKey => (),
     /// The newest stored slot, with the revision.
     newest: (MonitorIndex, RegionIndex) => (i64, Newest),

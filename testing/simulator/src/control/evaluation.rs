@@ -2,10 +2,10 @@
 //! `control-plane/src/evaluation/` does.
 
 use super::database::{Database, IncidentId};
-use super::incidents::{open_of, record};
+use super::incidents::{open_of, record_with_recovery};
 use super::note::Note;
 use crate::world::cast::{Cast, MonitorIndex, RegionIndex};
-use hyperverge_control_core::correlation::{Seat, SeatAssignment};
+use hyperverge_control_core::correlation::{Ability, NoVote, Seat, SeatAssignment, without_vote};
 use hyperverge_control_core::evaluation::{
     MonitorChanges, MonitorSnapshot, RegionReports, WatchedMonitor, evaluate as decide,
 };
@@ -41,17 +41,32 @@ fn load(
 /// A monitor with what is known of its regions.
 pub(super) fn watched(db: &Database, cast: &Cast, monitor: MonitorIndex) -> WatchedMonitor {
     let watched = &cast.monitors[monitor];
+    let ability = |region: &RegionIndex| Ability {
+        able_at: db.able.get(&(monitor, *region)).copied(),
+        assigned_at: db.current.get(&(monitor, *region)).map(|current| current.assigned_at),
+        // No simulated agent refuses a check or is revoked.
+        ..Ability::default()
+    };
+    let no_votes = without_vote(&watched.seats.iter().map(ability).collect::<Vec<_>>());
+    let seats = watched.seats.iter().zip(no_votes);
+    let revised = db.revisions.get(&(monitor, watched.revision)).filter(|it| it.number > 1);
     WatchedMonitor {
         monitor_id: watched.id,
         revision: watched.revision,
         spec: Arc::clone(&watched.spec),
-        seats: watched.seats.iter().map(|region| seat(db, cast, monitor, *region)).collect(),
-        revised_at: None,
+        seats: seats.map(|(region, no_vote)| seat(db, cast, (monitor, *region), no_vote)).collect(),
+        revised_at: revised.map(|revision| revision.created_at),
     }
 }
 
-fn seat(db: &Database, cast: &Cast, monitor: MonitorIndex, region: RegionIndex) -> Seat {
-    let current = db.current.get(&(monitor, region));
+fn seat(
+    db: &Database,
+    cast: &Cast,
+    (monitor, region): (MonitorIndex, RegionIndex),
+    no_vote: Option<NoVote>,
+) -> Seat {
+    let revision = cast.monitors[monitor].revision;
+    let current = db.current.get(&(monitor, region)).filter(|it| it.revision == revision);
     Seat {
         region: cast.regions[region].name.clone(),
         region_id: Some(cast.regions[region].id),
@@ -65,7 +80,7 @@ fn seat(db: &Database, cast: &Cast, monitor: MonitorIndex, region: RegionIndex) 
         }),
         row: db.region_states.get(&(monitor, region)).cloned(),
         differs: None,
-        no_vote: None,
+        no_vote,
     }
 }
 
@@ -100,6 +115,7 @@ fn apply(
         db.monitor_states.put(monitor, next);
     }
     if let Some(change) = changes.change.take() {
-        record(db, (SubjectKind::Monitor, monitor), incident, change, notes, now);
+        let change = (change, changes.recovered_at);
+        record_with_recovery(db, (SubjectKind::Monitor, monitor), incident, change, notes, now);
     }
 }

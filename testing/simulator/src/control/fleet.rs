@@ -16,6 +16,7 @@ use hyperverge_control_core::incident::{
 };
 use hyperverge_control_core::liveness::{self, Settings};
 use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_protocol::FIRST_CHECK_CAPABILITY;
 use hyperverge_protocol::monitor::Kind;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -151,7 +152,7 @@ pub(super) fn stale(
 /// Plans assignments and renews the sets that change.
 pub(super) fn plan(db: &mut Database, cast: &Cast, notes: &mut Vec<Note>, now: i64) {
     let plan = assignment::plan(&input(db, cast), now);
-    write(db, cast, &plan);
+    write(db, cast, &plan, now);
     let changed = plan.agents();
     for agent in 0..cast.agents.len() {
         let due = db.sets.get(&agent).is_some_and(|set| now - set.issued_at >= RENEW_AFTER_MS);
@@ -163,6 +164,8 @@ pub(super) fn plan(db: &mut Database, cast: &Cast, notes: &mut Vec<Note>, now: i
 }
 
 fn input(db: &Database, cast: &Cast) -> assignment::Input {
+    let capabilities =
+        Kind::ALL.iter().map(|kind| kind.capability()).chain([FIRST_CHECK_CAPABILITY]);
     let agents = (0..cast.agents.len()).map(|index| assignment::Agent {
         id: cast.agents[index].name.clone(),
         region_id: cast.regions[cast.agents[index].region].id,
@@ -170,7 +173,7 @@ fn input(db: &Database, cast: &Cast) -> assignment::Input {
             (Some(_), None) => Health::Healthy,
             _ => Health::Silent,
         },
-        capabilities: Kind::ALL.iter().map(|kind| kind.capability().to_owned()).collect(),
+        capabilities: capabilities.clone().map(str::to_owned).collect(),
         complete_through: db.complete.get(&index).copied(),
         distrusted: db.distrusted.get(&index).is_some(),
     });
@@ -209,14 +212,14 @@ fn input(db: &Database, cast: &Cast) -> assignment::Input {
     }
 }
 
-fn write(db: &mut Database, cast: &Cast, plan: &Plan) {
+fn write(db: &mut Database, cast: &Cast, plan: &Plan, now: i64) {
     for end in &plan.ends {
         let Some(place) = place_of(cast, end.monitor_id, end.region_id) else { continue };
         let Some(row) = db.current.lock(&place).cloned() else { continue };
-        let ended = AssignmentRow { last_slot: Some(end.last_slot), ..row };
+        let ended = AssignmentRow { last_slot: Some(end.last_slot), ended_at: Some(now), ..row };
         let mut asked = db.asked.get(&(ended.agent, place.0)).cloned().unwrap_or_default();
         if let Some(span) = asked.iter_mut().find(|span| span.last_slot.is_none()) {
-            span.last_slot = Some(end.last_slot);
+            span.clone_from(&ended);
         }
         db.asked.put((ended.agent, place.0), asked);
         db.ended.put(place, ended);
@@ -225,7 +228,7 @@ fn write(db: &mut Database, cast: &Cast, plan: &Plan) {
     for assign in &plan.assigns {
         let Some(place) = place_of(cast, assign.monitor_id, assign.region_id) else { continue };
         db.current.lock(&place);
-        let Some(row) = row_of(cast, assign) else { continue };
+        let Some(row) = row_of(cast, assign, now) else { continue };
         let mut asked = db.asked.get(&(row.agent, place.0)).cloned().unwrap_or_default();
         asked.push(row.clone());
         db.asked.put((row.agent, place.0), asked);
@@ -237,13 +240,15 @@ fn place_of(cast: &Cast, monitor: uuid::Uuid, region: uuid::Uuid) -> Option<(usi
     Some((*cast.monitor_by_id.get(&monitor)?, *cast.region_by_id.get(&region)?))
 }
 
-fn row_of(cast: &Cast, assign: &Assign) -> Option<AssignmentRow> {
+fn row_of(cast: &Cast, assign: &Assign, now: i64) -> Option<AssignmentRow> {
     Some(AssignmentRow {
         agent: cast.agents.iter().position(|agent| agent.name == assign.agent_id)?,
         revision: assign.revision,
         first_slot: assign.first_slot,
         slots: assign.slots,
         last_slot: None,
+        assigned_at: now,
+        ended_at: None,
         predecessor_through: assign.predecessor_through,
     })
 }
@@ -257,6 +262,7 @@ fn renew(db: &mut Database, agent: AgentIndex, now: i64) {
             anchor_ms: row.slots.anchor_ms,
             interval_ms: row.slots.interval_ms,
             first_slot: row.first_slot,
+            first_due_ms: row.slots.first_due_ms,
         })
         .collect();
     let last = db.sets.get(&agent);

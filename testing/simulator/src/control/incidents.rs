@@ -90,6 +90,18 @@ pub(super) fn record(
     notes: &mut Vec<Note>,
     now: i64,
 ) -> IncidentId {
+    record_with_recovery(db, subject, incident, (change, None), notes, now)
+}
+
+/// Like [`record`], with the time at which a monitor's checks saw the failure end.
+pub(super) fn record_with_recovery(
+    db: &mut Database,
+    subject: Subject,
+    incident: Option<IncidentId>,
+    (change, recovered_at): (Change, Option<i64>),
+    notes: &mut Vec<Note>,
+    now: i64,
+) -> IncidentId {
     let before = incident.and_then(|id| db.incidents.get(&id).cloned().map(|row| (id, row)));
     let (id, mut row) = before.unwrap_or_else(|| {
         db.next_incident += 1;
@@ -103,6 +115,7 @@ pub(super) fn record(
     row.summary = change.summary;
     row.regions = change.regions;
     row.started_at = change.started_at;
+    row.recovered_at = recovered_at;
     if change.verdict != Verdict::Down {
         (row.notified_alone, row.notified_grouped) = (None, None);
     }
@@ -152,6 +165,7 @@ impl IncidentRow {
             started_at: change.started_at,
             opened_at: now,
             resolved_at: None,
+            recovered_at: None,
             last_event: 0,
             changed_at: now,
             widest_down: None,
@@ -191,7 +205,7 @@ impl IncidentRow {
             paged: self.paged,
             notified_quietly: self.notified_quietly,
             flaps: self.flaps,
-            recovered_at: None,
+            recovered_at: self.recovered_at,
         }
     }
 }

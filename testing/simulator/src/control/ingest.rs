@@ -7,7 +7,7 @@ use super::note::{Note, StoredResult};
 use super::reports::GroupReports;
 use crate::world::cast::{AgentIndex, Cast, MonitorIndex, RegionIndex};
 use hyperverge_agent_core::Lane;
-use hyperverge_control_core::correlation::Newest;
+use hyperverge_control_core::correlation::{Newest, SlotReport, shows_ability};
 use hyperverge_control_core::results::{
     AcceptedRow, AssignedSlots, NewResult, RowValidator, SKEW_MS,
 };
@@ -131,6 +131,7 @@ fn rows(
             count.refused += 1;
             continue;
         };
+        note_ability(db, (monitor, region), report.as_ref());
         accepted.push(seen(monitor, agent, region, &row, outcome, !batch.undated));
         reports.add((monitor, region, row.revision), agent, report);
     }
@@ -158,6 +159,20 @@ fn rows(
         }
     }
     count
+}
+
+/// Stores the first check that gives a region its vote, as `control-plane/src/ingest/abilities.rs`.
+fn note_ability(
+    db: &mut Database,
+    place: (MonitorIndex, RegionIndex),
+    report: Option<&SlotReport>,
+) {
+    if let Some(SlotReport::Check(check)) = report
+        && db.able.get(&place).is_none_or(|first| check.started_at < *first)
+        && shows_ability(check.outcome, check.reason.as_deref()) == Some(true)
+    {
+        db.able.put(place, check.started_at);
+    }
 }
 
 /// What the agent was asked of the monitors in the batch.

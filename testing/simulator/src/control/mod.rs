@@ -30,6 +30,7 @@ use crate::world::cast::{Cast, MonitorIndex};
 use database::Database;
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::evaluation::MonitorState;
+use hyperverge_control_core::history::Revision;
 use hyperverge_protocol::monitor::MonitorSpec;
 use note::Note;
 
@@ -71,6 +72,9 @@ impl Control {
                 recovered_at: None,
             };
             db.monitor_states.put(monitor, state);
+            let spec = cast.monitors[monitor].monitor.spec.clone();
+            let first = Revision { number: 1, spec, created_at: EPOCH_MS, deleted: false };
+            db.revisions.put((monitor, 1), first);
         }
         let enrolled = db.roll_back();
         db.commit(enrolled);

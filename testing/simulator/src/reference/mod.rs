@@ -95,6 +95,21 @@ fn was_changed_lately(at: &At<'_>, monitor: MonitorIndex) -> bool {
     watched.changed_at.is_some_and(|then| at.now - then < AFTERMATH_MS + slowest(watched))
 }
 
+/// The fewest regions that may have a vote, and their quorum. Once a region has checked the target,
+/// those that never did need not count.
+fn fewest_votes(at: &At<'_>, monitor: MonitorIndex) -> (usize, usize) {
+    let watched = &at.cast.monitors[monitor];
+    let has_checked = |region: &&usize| at.control.db.able.contains(&(monitor, **region));
+    match watched.seats.iter().filter(has_checked).count() {
+        0 => (watched.seats.len(), watched.needed),
+        voters => {
+            let needed =
+                watched.spec.policy.quorum.votes(u32::try_from(voters).unwrap_or(u32::MAX));
+            (voters, needed as usize)
+        }
+    }
+}
+
 impl Reference {
     /// A model of a world in which nothing happened yet.
     pub fn new(scenario: &Scenario, cast: &Cast) -> Self {
@@ -226,8 +241,8 @@ impl Reference {
         let watched = &at.cast.monitors[monitor];
         let found = self.observed.present_votes(at, monitor, Age::Any).len();
         let judged = !self.clock_is_set && !was_changed_lately(at, monitor);
-        (judged && found < watched.needed).then(|| {
-            let (name, needed) = (watched.name(), watched.needed);
+        let (name, (_, needed)) = (watched.name(), fewest_votes(at, monitor));
+        (judged && found < needed).then(|| {
             format!("{name} turns down while {found} regions of the {needed} it needs see it fail")
         })
     }

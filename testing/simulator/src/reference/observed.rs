@@ -1,8 +1,8 @@
 //! What was really observed, and when it was known: a quorum, counted by hand.
 
-use super::At;
 use super::believed::Believed;
 use super::related::unrelated;
+use super::{At, fewest_votes};
 use crate::control::note::StoredResult;
 use crate::world::cast::{AgentIndex, Cast, MonitorIndex, RegionIndex};
 use hyperverge_protocol::outcome::Outcome;
@@ -130,7 +130,7 @@ impl Observed {
 
     fn look_for_quorum(&mut self, at: &At<'_>, monitor: MonitorIndex) {
         let votes = self.votes(at, monitor, Age::Within(0)).len();
-        if votes >= at.cast.monitors[monitor].needed {
+        if votes >= fewest_votes(at, monitor).1 {
             self.quorum_at[monitor] = Some(at.now);
         }
     }
@@ -262,7 +262,7 @@ impl Observed {
         believed: &Believed,
     ) -> Option<String> {
         let age = if any_age { Age::Any } else { Age::Within(SLACK_MS) };
-        let needed = at.cast.monitors[monitor].needed;
+        let (_, needed) = fewest_votes(at, monitor);
         let down = self.votes(at, monitor, age);
         let found = down.len();
         if found < needed {

@@ -1,6 +1,6 @@
 //! Silence is neither up nor down, and a region that is silent is one incident about us.
 
-use super::At;
+use super::{At, fewest_votes};
 use crate::scenario::FaultKind;
 use crate::world::cast::{AgentIndex, Cast, MonitorIndex};
 use hyperverge_control_core::subject::SubjectKind;
@@ -52,7 +52,8 @@ impl Silence {
         let heard = |agent: AgentIndex| self.heard[agent].is_some_and(|it| age(it) <= patience);
         let speaks = |region: &&usize| at.cast.agents_of(**region).any(heard);
         let speaking = watched.seats.iter().filter(speaks).count();
-        let enough = watched.seats.len() - watched.needed + 1;
+        let (voters, needed) = fewest_votes(at, monitor);
+        let enough = voters.saturating_sub(needed) + 1;
         let name = watched.name();
         (speaking < enough)
             .then(|| format!("{name} is up with {speaking} regions heard; {enough} must be"))

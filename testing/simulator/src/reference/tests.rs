@@ -48,6 +48,8 @@ impl Case {
                     first_slot: 0,
                     slots,
                     last_slot: None,
+                    assigned_at: EPOCH_MS,
+                    ended_at: None,
                     predecessor_through: None,
                 };
                 control.db.current.put((monitor, region), row);
@@ -101,6 +103,7 @@ impl Case {
             started_at: 0,
             opened_at: 0,
             resolved_at: None,
+            recovered_at: None,
             last_event: 1,
             changed_at: 0,
             widest_down: None,

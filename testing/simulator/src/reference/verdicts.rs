@@ -3,7 +3,7 @@
 use super::course::{Course, TRANSACTIONS, slowest};
 use super::observed::{Age, Observed};
 use super::silence::Silence;
-use super::{At, was_changed_lately};
+use super::{At, fewest_votes, was_changed_lately};
 use crate::scenario::FaultKind;
 use crate::world::cast::{Cast, MonitorIndex};
 use crate::world::truth::Failure;
@@ -84,7 +84,7 @@ impl Verdicts {
             stored != Verdict::Down && votes().iter().filter(|it| current(it)).count() >= needed;
         let invented = stored == Verdict::Down
             && !ours
-            && observed.votes(at, monitor, Age::Within(0)).len() < needed;
+            && observed.votes(at, monitor, Age::Within(0)).len() < fewest_votes(at, monitor).1;
         lasts(&mut since.missed, missed, at.now, lag)
             .map(|()| format!("{name} is {stored} though {needed} regions say that it is down"))
             .or_else(|| {
