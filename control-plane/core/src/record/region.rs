@@ -169,6 +169,7 @@ impl<'a> Timeline<'a> {
     fn revise(&mut self, revision: &Revision, last: Newest, check: &CheckReport) -> Option<Newest> {
         let succeeds = matches!(check.outcome, Outcome::Ok | Outcome::Degraded);
         if succeeds && self.state() != RegionState::Up {
+            self.finish_recovery();
             self.row = None;
             return None;
         }
@@ -188,9 +189,20 @@ impl<'a> Timeline<'a> {
         let is_stale = gap > Thresholds::of(&revision.spec).stale_after_ms;
         let missed = is_stale.then(|| last.started_at + interval_ms(&revision.spec).min(gap));
         let Some(at) = missed.or(paused) else { return };
+        if missed.is_none() {
+            self.finish_recovery();
+        }
         (self.last, self.row) = (None, None);
         let reason = Some(SILENT.to_owned());
         self.enter(Transition { at, state: RegionState::Unknown, reason, message: None });
+    }
+
+    /// Ends an outage at its first good check if an edit or a pause cuts the recovery short.
+    fn finish_recovery(&mut self) {
+        let row = self.row.as_ref().filter(|it| it.state == RegionState::Down && it.successes > 0);
+        if let Some(at) = row.and_then(|row| row.streak_began) {
+            self.enter(Transition { at, state: RegionState::Up, reason: None, message: None });
+        }
     }
 
     fn state(&self) -> RegionState {
