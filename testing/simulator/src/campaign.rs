@@ -24,6 +24,8 @@ pub struct Summary {
     pub region_incidents: u64,
     pub groups: u64,
     pub votes_lost: u64,
+    /// Changes of monitors.
+    pub changes: u64,
     /// Confirmations that a cap kept from being asked for.
     pub capped: u64,
     pub judged: Judged,
@@ -51,6 +53,7 @@ impl Summary {
         self.votes_lost += report.votes_lost.iter().filter(|it| it.lost).count() as u64;
         let caps = report.confirmations_skipped.iter().filter(|(why, _)| why.ends_with("_cap"));
         self.capped += caps.map(|(_, count)| count).sum::<u64>();
+        self.changes += report.changes.len() as u64;
         self.judged.add(&report.judged);
         if let Some(first) = report.violations.first() {
             self.broken.push((seed, first.clone()));
@@ -99,6 +102,8 @@ impl std::fmt::Display for Summary {
             judged.agents, judged.regions
         )?;
         writeln!(f, "| verdicts recounted | {} |", judged.verdicts)?;
+        writeln!(f, "| outages compared with history | {} |", judged.outages)?;
+        writeln!(f, "| edits, pauses, resumptions and deletions | {} |", self.changes)?;
         if !self.broken.is_empty() {
             writeln!(f)?;
         }

@@ -6,7 +6,9 @@ use crate::agent::AgentSet;
 use crate::world::cast::{AgentIndex, MonitorIndex, RegionIndex};
 use hyperverge_agent_core::Lane;
 use hyperverge_control_core::assignment::Slots;
-use hyperverge_control_core::correlation::{Newest, RegionView, Scope, StateRow, Verdict};
+use hyperverge_control_core::correlation::{
+    Newest, RegionView, Scope, SlotReport, StateRow, Verdict,
+};
 use hyperverge_control_core::evaluation::MonitorState;
 use hyperverge_control_core::history::Revision;
 use hyperverge_control_core::notification::NoticeKind;
@@ -44,11 +46,13 @@ pub struct AssignmentRow {
 }
 
 /// A batch that was stored.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct BatchRow {
     pub stored: u32,
     pub duplicates: u32,
     pub refused: u32,
+    /// Those of the refused rows that checked an older revision of their monitor.
+    pub outdated: u32,
 }
 
 /// (monitor, region, revision, slot, confirmation, index in it).
@@ -182,6 +186,8 @@ tables! {
     lost: AgentIndex => i64,
     /// Agents that lost their vote, since when.
     distrusted: AgentIndex => i64,
+    /// Every such time by its start, with its end.
+    distrust_periods: (AgentIndex, i64) => Option<i64>,
     /// All slots of the agent up to here are known.
     complete: AgentIndex => i64,
     /// The number that is expected next.
@@ -197,7 +203,8 @@ tables! {
     revisions: (MonitorIndex, i64) => Revision,
     /// When a region's first check started that succeeded or failed. Targets never change here.
     able: (MonitorIndex, RegionIndex) => i64,
-    results: ResultKey => (),
+    /// `None`: it cannot be dated.
+    results: ResultKey => Option<SlotReport>,
     /// The newest stored slot, with the revision.
     newest: (MonitorIndex, RegionIndex) => (i64, Newest),
     region_states: (MonitorIndex, RegionIndex) => StateRow,
@@ -220,6 +227,11 @@ tables! {
 }
 
 impl Database {
+    /// The revisions of a monitor, the oldest first.
+    pub fn revisions_of(&self, monitor: MonitorIndex) -> impl Iterator<Item = &Revision> {
+        self.revisions.range((monitor, 0)..(monitor + 1, 0)).map(|(_, revision)| revision)
+    }
+
     /// The intents of an incident that wait.
     pub fn waiting(&self, incident: IncidentId) -> impl Iterator<Item = (i64, &IntentRow)> {
         self.unsettled

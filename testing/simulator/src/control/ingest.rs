@@ -73,7 +73,7 @@ fn one(
     if batch.number < expected {
         let known = db.batches.get(&(agent, lane, batch.number)).copied();
         let rows = u32::try_from(batch.rows.len()).unwrap_or(u32::MAX);
-        return acknowledge(known.unwrap_or(BatchRow { stored: 0, duplicates: rows, refused: 0 }));
+        return acknowledge(known.unwrap_or(BatchRow { duplicates: rows, ..BatchRow::default() }));
     }
     if batch.number > expected {
         return Answer::Refused(Refusal {
@@ -92,7 +92,8 @@ fn one(
     }
     db.batches.put((agent, lane, batch.number), row);
     db.lanes.put((agent, lane), expected + 1);
-    notes.push(Note::Batch { agent, lane, number: batch.number, refused: row.refused });
+    let BatchRow { refused, outdated, .. } = row;
+    notes.push(Note::Batch { agent, lane, number: batch.number, refused, outdated });
     acknowledge(row)
 }
 
@@ -122,17 +123,18 @@ fn rows(
     let region = cast.agents[agent].region;
     let validator = validator(db, cast, agent, batch, now);
     let monitor_of = |id: &Uuid| cast.monitor_by_id.get(id).copied();
-    let mut count = BatchRow { stored: 0, duplicates: 0, refused: 0 };
+    let mut count = BatchRow::default();
     let mut accepted = Vec::with_capacity(batch.rows.len());
     for row in &batch.rows {
         let found =
             validator.row(row).ok().and_then(|it| Some((monitor_of(&it.row.monitor_id)?, it)));
         let Some((monitor, AcceptedRow { row, outcome, report })) = found else {
-            count.refused += 1;
+            count.refuse(cast, &row.monitor_id, row.revision);
             continue;
         };
         note_ability(db, (monitor, region), report.as_ref());
-        accepted.push(seen(monitor, agent, region, &row, outcome, !batch.undated));
+        accepted
+            .push((seen(monitor, agent, region, &row, outcome, !batch.undated), report.clone()));
         reports.add((monitor, region, row.revision), agent, report);
     }
     for missed in &batch.missed {
@@ -141,15 +143,15 @@ fn rows(
             Some((monitor, it)) => {
                 reports.add((monitor, region, it.range.revision), agent, it.report);
             }
-            None => count.refused += 1,
+            None => count.refuse(cast, &missed.monitor_id, missed.revision),
         }
     }
     // Before the rows are there: the newest until now.
     reports.read_newest(db, region);
-    for (mut seen, confirmation) in accepted {
+    for ((mut seen, confirmation), report) in accepted {
         let index = seen.confirmation.map_or(0, |(_, index)| index);
         let key = (seen.monitor, region, seen.revision, seen.slot, confirmation, index);
-        if db.results.put_new(key, ()) {
+        if db.results.put_new(key, report) {
             confirmations::answer(db, &seen);
             count.stored += 1;
             seen.late = !note_newest(db, &seen, batch.undated);
@@ -159,6 +161,15 @@ fn rows(
         }
     }
     count
+}
+
+impl BatchRow {
+    fn refuse(&mut self, cast: &Cast, monitor_id: &[u8], revision: u64) {
+        let monitor = Uuid::from_slice(monitor_id).ok().and_then(|id| cast.monitor_by_id.get(&id));
+        let newest = monitor.map(|monitor| cast.monitors[*monitor].revision.unsigned_abs());
+        self.refused += 1;
+        self.outdated += u32::from(newest.is_some_and(|newest| revision < newest));
+    }
 }
 
 /// Stores the first check that gives a region its vote, as `control-plane/src/ingest/abilities.rs`.

@@ -7,6 +7,7 @@
 //! product's, and named after them.
 
 pub mod database;
+pub mod history;
 pub mod ingest;
 pub mod note;
 pub mod table;

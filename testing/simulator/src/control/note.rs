@@ -104,6 +104,8 @@ pub enum Note {
         lane: Lane,
         number: u64,
         refused: u32,
+        /// Those of the refused rows that checked an older revision of their monitor.
+        outdated: u32,
     },
     Verdict {
         monitor: MonitorIndex,

@@ -34,9 +34,13 @@ pub(super) fn judge(db: &mut Database, cast: &Cast, notes: &mut Vec<Note>, now: 
     let index_of = |id: &String| cast.agents.iter().position(|agent| agent.name == *id);
     for agent in changes.plan.lose.iter().filter_map(index_of) {
         db.distrusted.put(agent, now);
+        db.distrust_periods.put((agent, now), None);
         notes.push(Note::VoteLost(agent));
     }
     for agent in changes.plan.regain.iter().filter_map(index_of) {
+        if let Some(from) = db.distrusted.get(&agent).copied() {
+            db.distrust_periods.put((agent, from), Some(now));
+        }
         db.distrusted.remove(&agent);
         notes.push(Note::VoteRegained(agent));
     }

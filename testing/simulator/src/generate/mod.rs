@@ -1,10 +1,11 @@
-//! Scenarios made up by a seed: small fleets, odd policies, several faults at once.
+//! Scenarios made up by a seed: small fleets, odd policies, several faults at once, and changes.
 //!
 //! What a promise needs is kept: agents' own faults stay within one region, since with
 //! a quorum of broken agents nobody can know better. Some fleets have so many monitors
 //! that the caps of confirmations are reached; most targets share neither site nor network, so
 //! that an agent at fault can be known.
 
+mod changes;
 mod pick;
 mod shrink;
 
@@ -60,6 +61,7 @@ pub fn scenario(seed: u64) -> Result<Scenario, Unreadable> {
         "routes": routes(&mut random),
         "maintenance_windows": windows(&whom, &mut random),
         "faults": faults,
+        "changes": changes::changes(&monitors, &names, &mut random),
     });
     let text = toml::to_string(&file).map_err(|error| Unreadable::Syntax(error.to_string()))?;
     read(&text, "generated")

@@ -41,6 +41,11 @@ fn candidates(file: &File) -> Vec<File> {
         file.faults.remove(index);
         smaller.push(file);
     }
+    for index in 0..file.changes.len() {
+        let mut file = file.clone();
+        file.changes.remove(index);
+        smaller.push(file);
+    }
     for index in 0..file.monitors.len() {
         let mut file = file.clone();
         file.monitors.remove(index);

@@ -116,12 +116,12 @@ impl Believed {
 }
 
 /// Whether it makes an agent see failures that are not there.
-fn is_of_sight(kind: FaultKind) -> bool {
+pub(super) fn is_of_sight(kind: FaultKind) -> bool {
     matches!(kind, FaultKind::AgentDns | FaultKind::AgentEgress)
 }
 
 /// Whether it keeps an agent from being heard.
-fn is_mute(kind: FaultKind) -> bool {
+pub(super) fn is_mute(kind: FaultKind) -> bool {
     matches!(
         kind,
         FaultKind::AgentCrash

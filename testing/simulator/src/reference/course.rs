@@ -47,6 +47,8 @@ pub struct Judged {
     pub regions: u64,
     /// Comparisons of a verdict with what arrived.
     pub verdicts: u64,
+    /// Outages that history had to show.
+    pub outages: u64,
 }
 
 impl Judged {
@@ -60,6 +62,7 @@ impl Judged {
         self.agents += other.agents;
         self.regions += other.regions;
         self.verdicts += other.verdicts;
+        self.outages += other.outages;
     }
 }
 

@@ -15,6 +15,7 @@
 //! | `believed` | an agent at fault is known, and nobody else is blamed |
 //! | `silence` | silence is neither up nor down, and ours is nobody's outage |
 //! | `results` | acknowledged is stored, once |
+//! | `uptime` | history has the true down time |
 //! | `settled` | it all ends |
 //!
 //! To add an invariant: a method in the file it belongs to, called from
@@ -32,6 +33,7 @@ mod settled;
 mod silence;
 #[cfg(test)]
 mod tests;
+mod uptime;
 mod verdicts;
 
 use crate::control::Control;
@@ -144,9 +146,9 @@ impl Reference {
                 broken.extend(self.results.stored(at, seen));
                 self.observed.arrived(at, seen);
             }
-            Note::Batch { agent, lane, number, refused } => {
-                let batch = (*agent, *lane, *number);
-                broken.extend(self.results.committed(at, batch, *refused, self.clock_is_set));
+            Note::Batch { agent, lane, number, refused, outdated } => {
+                let (batch, refused) = ((*agent, *lane, *number), (*refused, *outdated));
+                broken.extend(self.results.committed(at, batch, refused, self.clock_is_set));
                 self.silence.heard(at, *agent);
             }
             Note::Verdict { monitor, from, to, .. } => {
@@ -275,6 +277,15 @@ impl Reference {
         };
         broken.extend(late);
         self.violated(at.now, broken);
+    }
+
+    /// Compares the history of the whole run with the truth, unless our clock was set.
+    pub(crate) fn compare_history(&mut self, at: &At<'_>) {
+        if !self.clock_is_set {
+            let (outages, broken) = uptime::compare_all(at);
+            self.judged.outages = outages;
+            self.violated(at.now, broken);
+        }
     }
 
     fn violated(&mut self, now: i64, broken: impl IntoIterator<Item = String>) {

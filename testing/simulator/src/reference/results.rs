@@ -38,17 +38,18 @@ impl Results {
     }
 
     /// A batch is stored. Agents report what they were asked, so while no clock is set
-    /// and nobody took their place, nothing of it is refused.
+    /// and nobody took their place, nothing of it is refused. An agent may learn of a change
+    /// late, and its checks of the `outdated` revision are refused.
     pub(super) fn committed(
         &mut self,
         at: &At<'_>,
         (agent, lane, number): (AgentIndex, Lane, u64),
-        refused: u32,
+        (refused, outdated): (u32, u32),
         clock_is_set: bool,
     ) -> Option<String> {
         self.committed.insert((agent, lane, number), refused);
         let name = &at.cast.agents[agent].name;
-        (refused > 0 && !clock_is_set && !self.lost.contains(&agent))
+        (refused > outdated && !clock_is_set && !self.lost.contains(&agent))
             .then(|| format!("{refused} rows of batch {number} of {name} are refused"))
     }
 

@@ -280,7 +280,7 @@ fn failing_target_with_verdict_up_is_found() {
 #[test]
 fn an_up_that_nobody_says() {
     let mut case = Case::new("");
-    case.note(&Note::Batch { agent: 0, lane: Lane::Live, number: 1, refused: 0 });
+    case.note(&Note::Batch { agent: 0, lane: Lane::Live, number: 1, refused: 0, outdated: 0 });
     case.turns(0, Verdict::Up);
     case.breaks("m0 is up with 1 regions heard; 2 must be");
     case.wait(6);
@@ -445,10 +445,11 @@ fn results_that_are_lost_doubled_or_refused() {
     case.sees(0, 0, false);
     case.sees(0, 0, false);
     case.breaks("slot 200 of m0 is counted twice");
-    case.note(&Note::Batch { agent: 0, lane: Lane::Live, number: 1, refused: 2 });
+    case.note(&Note::Batch { agent: 0, lane: Lane::Live, number: 1, refused: 2, outdated: 0 });
     case.breaks("2 rows of batch 1 of a-1 are refused");
+    case.note(&Note::Batch { agent: 1, lane: Lane::Live, number: 1, refused: 2, outdated: 2 });
     case.note(&Note::AgentLost(0));
-    case.note(&Note::Batch { agent: 0, lane: Lane::Live, number: 2, refused: 2 });
+    case.note(&Note::Batch { agent: 0, lane: Lane::Live, number: 2, refused: 2, outdated: 0 });
     case.holds();
     let batch = ResultBatch { number: 3, ..ResultBatch::default() };
     let at = At { cast: &case.cast, truth: &case.truth, control: &case.control, now: case.now };
@@ -461,4 +462,22 @@ fn what_the_store_refuses() {
     let mut case = Case::new("");
     case.note(&Note::Refused("#1 leads a group already".to_owned()));
     case.breaks("#1 leads a group already");
+}
+
+#[test]
+fn history_off_by_more_than_two_intervals_is_wrong() {
+    let mut case = Case::new(REFUSED);
+    (0..3).for_each(|region| case.control.db.able.put((0, region), EPOCH_MS));
+    let at = At { cast: &case.cast, truth: &case.truth, control: &case.control, now: 1_500_000 };
+    let wrong = |from: i64, until: i64| {
+        let changes = [(0, Verdict::Up), (from, Verdict::Down), (until, Verdict::Up)];
+        let changes = changes.map(|(second, verdict)| (EPOCH_MS + second * 1_000, Some(verdict)));
+        uptime::compare(&at, 0, &changes).1.concat()
+    };
+    assert_eq!(wrong(200, 420), "");
+    assert_eq!(wrong(220, 400), "");
+    assert_eq!(wrong(225, 400), "the history of m0 lacks an outage from 220000 to 225000 ms");
+    assert_eq!(wrong(200, 390), "the history of m0 lacks an outage from 390000 to 399000 ms");
+    assert_eq!(wrong(190, 400), "the history of m0 has a false outage from 190000 to 200000 ms");
+    assert_eq!(wrong(200, 425), "the history of m0 has a false outage from 420000 to 425000 ms");
 }

@@ -138,15 +138,20 @@ impl Cast {
 
     /// Changes a monitor; without a specification it is deleted, and is paused from then on.
     pub fn change(&mut self, monitor: MonitorIndex, spec: Option<&MonitorSpec>, now: i64) {
+        let (revision, changed_at) = (self.monitors[monitor].revision + 1, Some(now));
+        self.monitors[monitor] =
+            CastMonitor { revision, changed_at, ..self.changed(monitor, spec) };
+    }
+
+    /// A monitor as it is with another specification; without one it is paused.
+    pub fn changed(&self, monitor: MonitorIndex, spec: Option<&MonitorSpec>) -> CastMonitor {
         let before = &self.monitors[monitor];
         let mut after = before.monitor.clone();
         match spec {
             Some(spec) => after.spec.clone_from(spec),
             None => after.spec.enabled = false,
         }
-        let (revision, changed_at) = (before.revision + 1, Some(now));
-        let after = cast(&after, &self.regions, before.id);
-        self.monitors[monitor] = CastMonitor { revision, changed_at, ..after };
+        cast(&after, &self.regions, before.id)
     }
 
     /// The agents of a region.

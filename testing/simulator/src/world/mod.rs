@@ -225,6 +225,9 @@ impl World {
         let (cast, truth, control) = (&self.cast, &self.truth, &self.control);
         let at = At { cast, truth, control, now: self.now };
         self.reference.finish(&at, &waiting);
+        if control.decides() {
+            self.reference.compare_history(&at);
+        }
     }
 
     fn happen(&mut self, event: Event) {

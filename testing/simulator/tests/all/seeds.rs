@@ -17,6 +17,8 @@ fn hold(from: u64) {
         ("agents known to be at fault", summary.judged.agents),
         ("silent regions noticed", summary.judged.regions),
         ("faults seen to be over", summary.judged.recovered),
+        ("outages in history", summary.judged.outages),
+        ("changes of monitors", summary.changes),
     ] {
         assert!(count > 0, "no {what}: {summary}");
     }

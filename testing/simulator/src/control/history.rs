@@ -1,0 +1,65 @@
+//! Lets the product compute a monitor's history from what is stored, as
+//! `control-plane/src/tasks/record/` does, but for the whole run at once.
+
+use super::EPOCH_MS;
+use super::database::Database;
+use crate::world::cast::{Cast, MonitorIndex};
+use hyperverge_control_core::history::{Arrival, DistrustPeriod, History, Place, Tenure, Through};
+use hyperverge_control_core::record::{Window, record};
+use hyperverge_control_core::uptime::VerdictChange;
+
+/// The verdicts of a monitor from the start until `now`.
+pub fn verdicts(db: &Database, cast: &Cast, monitor: MonitorIndex, now: i64) -> Vec<VerdictChange> {
+    let regions = cast.regions.iter().map(|region| Place {
+        id: region.id,
+        name: region.name.clone(),
+        first_agent_at: Some(EPOCH_MS),
+        retired_at: None,
+    });
+    let distrust_periods = db.distrust_periods.iter().map(|((agent, from), until)| {
+        DistrustPeriod { agent_id: cast.agents[*agent].name.clone(), from: *from, until: *until }
+    });
+    let history = History {
+        revisions: db.revisions_of(monitor).cloned().collect(),
+        regions: regions.collect(),
+        tenures: tenures(db, cast, monitor),
+        arrivals: arrivals(db, cast, monitor, now),
+        distrust_periods: distrust_periods.collect(),
+        ..History::default()
+    };
+    let window = Window { range: EPOCH_MS..now, read: EPOCH_MS..now, complete_through: now };
+    record(history, &[], &window).changes
+}
+
+fn tenures(db: &Database, cast: &Cast, monitor: MonitorIndex) -> Vec<Tenure> {
+    let rows = (0..cast.agents.len()).filter_map(|agent| db.asked.get(&(agent, monitor)));
+    let tenures = rows.flatten().map(|row| Tenure {
+        region_id: cast.regions[cast.agents[row.agent].region].id,
+        agent_id: cast.agents[row.agent].name.clone(),
+        revision: row.revision,
+        first_slot: row.first_slot,
+        slots: row.slots,
+        assigned_at: row.assigned_at,
+        ended_at: row.ended_at,
+        predecessor_through: row.predecessor_through,
+    });
+    let mut tenures: Vec<Tenure> = tenures.collect();
+    tenures.sort_by_key(|tenure| tenure.assigned_at);
+    tenures
+}
+
+/// History does not depend on when results arrived, so they all arrive `now`.
+fn arrivals(db: &Database, cast: &Cast, monitor: MonitorIndex, now: i64) -> Vec<Arrival> {
+    let first = |monitor| (monitor, 0, 0, i64::MIN, 0, 0);
+    let results = db.results.range(first(monitor)..first(monitor + 1));
+    let arrivals = results.filter_map(|((_, region, revision, ..), report)| {
+        Some(Arrival {
+            received_at: now,
+            region_id: cast.regions[*region].id,
+            revision: *revision,
+            step: report.clone()?,
+            through: Through::Unsaid,
+        })
+    });
+    arrivals.collect()
+}

@@ -1,0 +1,171 @@
+//! History has the true down time, within two intervals for each outage.
+//!
+//! Second by second, it must be down where a quorum surely fails, and must not be down where no
+//! quorum can fail. Either may lag by two intervals. A late start shortens an outage and a late end
+//! lengthens it, so the two errors never add up.
+
+use super::At;
+use super::believed::{is_mute, is_of_sight};
+use crate::control::{EPOCH_MS, history};
+use crate::scenario::{FaultKind, Side};
+use crate::world::cast::{CastMonitor, MonitorIndex, RegionIndex};
+use crate::world::truth::{Extent, Failure};
+use hyperverge_control_core::correlation::Verdict;
+use hyperverge_control_core::uptime::VerdictChange;
+use std::ops::Range;
+
+/// The time between two comparisons, ms. An agent's clock is off by less.
+const STEP_MS: i64 = 1_000;
+/// How long before and after a fault of ours results may be missing, ms: those that an agent had
+/// not yet written, and those until it has its monitors again.
+const GAP_MS: i64 = 60_000;
+
+/// Compares the history of every monitor. Returns the number of sure outages, and what is wrong.
+pub(super) fn compare_all(at: &At<'_>) -> (u64, Vec<String>) {
+    let (mut outages, mut broken) = (0, Vec::new());
+    for monitor in 0..at.cast.monitors.len() {
+        let changes = history::verdicts(&at.control.db, at.cast, monitor, EPOCH_MS + at.now);
+        let (found, wrong) = compare(at, monitor, &changes);
+        outages += found;
+        broken.extend(wrong);
+    }
+    (outages, broken)
+}
+
+/// The same for one monitor whose history has these `changes`.
+pub(super) fn compare(
+    at: &At<'_>,
+    monitor: MonitorIndex,
+    changes: &[VerdictChange],
+) -> (u64, Vec<String>) {
+    let past = Past::of(at, monitor);
+    let is_down = |now: i64| {
+        let newest = changes.iter().rfind(|(since, _)| since - EPOCH_MS <= now);
+        newest.is_some_and(|(_, verdict)| *verdict == Some(Verdict::Down))
+    };
+    let regions = 0..at.cast.regions.len();
+    let failures: Vec<_> = regions.map(|region| past.sure_failures(region)).collect();
+    let surely_fails = |region: usize, now| failures[region].iter().any(|it| it.contains(&now));
+    let outages = spans(at, |now| past.has_quorum(now, |region| surely_fails(region, now)));
+    let missed = spans(at, |now| outages.iter().any(|it| it.contains(&now)) && !is_down(now));
+    let invented =
+        spans(at, |now| is_down(now) && !past.has_quorum(now, |region| past.may_fail(region, now)));
+    let name = at.cast.monitors[monitor].name();
+    let wrong = [("lacks an outage", missed), ("has a false outage", invented)];
+    let wrong = wrong.into_iter().filter_map(|(what, spans)| {
+        let Range { start, end } = spans.first()?;
+        Some(format!("the history of {name} {what} from {start} to {end} ms"))
+    });
+    (outages.len() as u64, wrong.collect())
+}
+
+/// The times of the run in which something holds.
+fn spans(at: &At<'_>, holds: impl Fn(i64) -> bool) -> Vec<Range<i64>> {
+    let mut found: Vec<Range<i64>> = Vec::new();
+    for now in (0..at.now / STEP_MS).map(|step| step * STEP_MS).filter(|now| holds(*now)) {
+        match found.last_mut() {
+            Some(last) if last.end == now => last.end += STEP_MS,
+            _ => found.push(now..now + STEP_MS),
+        }
+    }
+    found
+}
+
+/// A monitor over the whole run. Times are virtual.
+struct Past<'a> {
+    at: &'a At<'a>,
+    monitor: MonitorIndex,
+    /// Each with its start.
+    revisions: Vec<(i64, CastMonitor)>,
+    /// The longest interval that it had, ms.
+    interval: i64,
+    /// By region: when its results may be missing, or do not count.
+    gaps: Vec<Vec<Range<i64>>>,
+}
+
+impl<'a> Past<'a> {
+    fn of(at: &'a At<'a>, monitor: MonitorIndex) -> Self {
+        let revisions = at.control.db.revisions_of(monitor).map(|revision| {
+            let spec = Some(&revision.spec).filter(|_| !revision.deleted);
+            (revision.created_at - EPOCH_MS, at.cast.changed(monitor, spec))
+        });
+        let revisions: Vec<_> = revisions.collect();
+        let interval = revisions.iter().map(|(_, it)| it.interval).max().unwrap_or(0);
+        let gaps = (0..at.cast.regions.len()).map(|region| gaps(at, monitor, region)).collect();
+        Self { at, monitor, revisions, interval, gaps }
+    }
+
+    /// The monitor as it was, unless it was paused or deleted.
+    fn running(&self, now: i64) -> Option<&CastMonitor> {
+        let newest = self.revisions.iter().rfind(|(since, _)| *since <= now);
+        newest.map(|(_, watched)| watched).filter(|watched| watched.spec.enabled)
+    }
+
+    fn is_checked(&self, region: RegionIndex, now: i64) -> bool {
+        self.running(now).is_some_and(|watched| watched.seats.contains(&region))
+    }
+
+    fn has_quorum(&self, now: i64, fails: impl Fn(RegionIndex) -> bool) -> bool {
+        self.running(now).is_some_and(|watched| {
+            watched.seats.iter().filter(|region| fails(**region)).count() >= watched.needed
+        })
+    }
+
+    /// When a region must be down: every check fails, and there are `fail_after` of them.
+    fn sure_failures(&self, region: RegionIndex) -> Vec<Range<i64>> {
+        let hits = |it: &Extent| {
+            it.failure == Failure::Down && it.share >= 1.0 && it.regions.contains(&region)
+        };
+        let failures = spans(self.at, |now| {
+            self.at.truth.hitting_at(self.monitor, now).any(hits)
+                && self.is_checked(region, now)
+                && !self.gaps[region].iter().any(|gap| gap.contains(&now))
+        });
+        let checks = self.revisions.iter().map(|(_, it)| it.thresholds.fail_after).max();
+        let least = (i64::from(checks.unwrap_or(0)) + 1) * self.interval;
+        let long = failures.into_iter().filter(|span| span.end - span.start >= least);
+        long.map(|span| span.start + 2 * self.interval..span.end - STEP_MS).collect()
+    }
+
+    /// Whether a region may be down, or lacks a vote and so lowers the quorum.
+    fn may_fail(&self, region: RegionIndex, now: i64) -> bool {
+        let Self { at, monitor, .. } = *self;
+        let Some(policy) = self.running(now).map(|watched| watched.thresholds) else {
+            return false;
+        };
+        let fails = |from, until| {
+            let errs = |agent| at.truth.agent_had(agent, from, until, is_of_sight);
+            at.truth.fails_within(monitor, region, from, until)
+                || at.cast.agents_of(region).any(errs)
+        };
+        // A state lasts through a short gap, and through fewer than `recover_after` successes.
+        let recovery = (i64::from(policy.recover_after) + 1) * self.interval;
+        let meets = |gap: &Range<i64>| gap.start < now + recovery && now - recovery < gap.end;
+        let has_gap = self.gaps[region].iter().any(meets);
+        let lag = if has_gap { recovery + policy.stale_after_ms } else { 2 * self.interval };
+        let first_check = at.control.db.able.get(&(monitor, region));
+        fails(now - lag, now + STEP_MS)
+            || (fails(now - recovery, now)
+                && (fails(now, now + recovery) || now + recovery > at.now))
+            || first_check.is_none_or(|first| first - EPOCH_MS > now)
+    }
+}
+
+/// When results of a region may be missing, or do not count. An agent that only cannot reach the
+/// control plane delivers them later, unless its assignment changes meanwhile.
+fn gaps(at: &At<'_>, monitor: MonitorIndex, region: RegionIndex) -> Vec<Range<i64>> {
+    let is_here = |agent: &usize| at.cast.agents[*agent].region == region;
+    let is_changed = at.cast.monitors[monitor].changed_at.is_some();
+    let loses_results = |it: &&Extent| match it.kind.side() {
+        Side::Target => false,
+        Side::Control => is_changed,
+        _ if !it.agents.iter().any(is_here) => false,
+        Side::Link => is_changed || at.cast.agents_of(region).count() > 1,
+        Side::Agent => is_mute(it.kind) || it.kind == FaultKind::AgentResolver,
+    };
+    let faults = at.truth.extents.iter().filter(loses_results).map(|it| (it.from, it.until));
+    let periods = at.control.db.distrust_periods.iter().filter(|((agent, _), _)| is_here(agent));
+    let distrust = periods
+        .map(|((_, from), until)| (from - EPOCH_MS, until.map_or(at.now, |it| it - EPOCH_MS)));
+    faults.chain(distrust).map(|(from, until)| from - GAP_MS..until + GAP_MS).collect()
+}
