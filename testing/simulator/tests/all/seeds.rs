@@ -1,11 +1,14 @@
 //! A few hundred seeds; `make campaign NAME=seeds` runs ten thousand.
 
 use hyperverge_sim::campaign;
+use std::ops::Range;
 
-fn hold(from: u64) {
-    let summary = campaign::run(from, 60);
+/// Each range must be long enough to meet every kind of event.
+fn hold(seeds: Range<u64>) {
+    let count = seeds.end - seeds.start;
+    let summary = campaign::run(seeds.start, count);
     assert!(summary.broken.is_empty(), "{summary}");
-    assert_eq!(summary.seeds, 60);
+    assert_eq!(summary.seeds, count);
     for (what, count) in [
         ("notices", summary.pages),
         ("checks of bursts", summary.confirmation_checks),
@@ -28,20 +31,20 @@ fn hold(from: u64) {
 
 #[test]
 fn the_first_seeds_hold() {
-    hold(1);
+    hold(1..61);
 }
 
 #[test]
 fn the_second_seeds_hold() {
-    hold(61);
+    hold(61..121);
 }
 
 #[test]
 fn the_third_seeds_hold() {
-    hold(121);
+    hold(121..186);
 }
 
 #[test]
 fn the_fourth_seeds_hold() {
-    hold(181);
+    hold(186..241);
 }
