@@ -6,8 +6,11 @@ use crate::agent::AgentSet;
 use crate::world::cast::{AgentIndex, MonitorIndex, RegionIndex};
 use hyperverge_agent_core::Lane;
 use hyperverge_control_core::assignment::Slots;
-use hyperverge_control_core::correlation::{Newest, RegionView, Scope, StateRow, Verdict};
+use hyperverge_control_core::correlation::{
+    Newest, RegionView, Scope, SlotReport, StateRow, Verdict,
+};
 use hyperverge_control_core::evaluation::MonitorState;
+use hyperverge_control_core::history::Revision;
 use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::paging::StoredGroup;
 use hyperverge_control_core::severity::Severity;
@@ -37,15 +40,19 @@ pub struct AssignmentRow {
     pub first_slot: i64,
     pub slots: Slots,
     pub last_slot: Option<i64>,
+    pub assigned_at: i64,
+    pub ended_at: Option<i64>,
     pub predecessor_through: Option<i64>,
 }
 
 /// A batch that was stored.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct BatchRow {
     pub stored: u32,
     pub duplicates: u32,
     pub refused: u32,
+    /// Those of the refused rows that checked an older revision of their monitor.
+    pub outdated: u32,
 }
 
 /// (monitor, region, revision, slot, confirmation, index in it).
@@ -64,6 +71,8 @@ pub struct IncidentRow {
     pub started_at: i64,
     pub opened_at: i64,
     pub resolved_at: Option<i64>,
+    /// When the failure ended by the checks, if the incident is resolved and that is known.
+    pub recovered_at: Option<i64>,
     pub last_event: i64,
     pub changed_at: i64,
     pub widest_down: Option<Scope>,
@@ -177,6 +186,8 @@ tables! {
     lost: AgentIndex => i64,
     /// Agents that lost their vote, since when.
     distrusted: AgentIndex => i64,
+    /// Every such time by its start, with its end.
+    distrust_periods: (AgentIndex, i64) => Option<i64>,
     /// All slots of the agent up to here are known.
     complete: AgentIndex => i64,
     /// The number that is expected next.
@@ -188,7 +199,12 @@ tables! {
     /// Everything an agent was ever asked.
     asked: (AgentIndex, MonitorIndex) => Vec<AssignmentRow>,
     sets: AgentIndex => Arc<AgentSet>,
-    results: ResultKey => (),
+    /// Every specification that a monitor had, by its number.
+    revisions: (MonitorIndex, i64) => Revision,
+    /// When a region's first check started that succeeded or failed. Targets never change here.
+    able: (MonitorIndex, RegionIndex) => i64,
+    /// `None`: it cannot be dated.
+    results: ResultKey => Option<SlotReport>,
     /// The newest stored slot, with the revision.
     newest: (MonitorIndex, RegionIndex) => (i64, Newest),
     region_states: (MonitorIndex, RegionIndex) => StateRow,
@@ -211,6 +227,11 @@ tables! {
 }
 
 impl Database {
+    /// The revisions of a monitor, the oldest first.
+    pub fn revisions_of(&self, monitor: MonitorIndex) -> impl Iterator<Item = &Revision> {
+        self.revisions.range((monitor, 0)..(monitor + 1, 0)).map(|(_, revision)| revision)
+    }
+
     /// The intents of an incident that wait.
     pub fn waiting(&self, incident: IncidentId) -> impl Iterator<Item = (i64, &IntentRow)> {
         self.unsettled

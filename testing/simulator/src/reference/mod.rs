@@ -15,6 +15,7 @@
 //! | `believed` | an agent at fault is known, and nobody else is blamed |
 //! | `silence` | silence is neither up nor down, and ours is nobody's outage |
 //! | `results` | acknowledged is stored, once |
+//! | `uptime` | history has the true down time |
 //! | `settled` | it all ends |
 //!
 //! To add an invariant: a method in the file it belongs to, called from
@@ -32,6 +33,7 @@ mod settled;
 mod silence;
 #[cfg(test)]
 mod tests;
+mod uptime;
 mod verdicts;
 
 use crate::control::Control;
@@ -95,6 +97,21 @@ fn was_changed_lately(at: &At<'_>, monitor: MonitorIndex) -> bool {
     watched.changed_at.is_some_and(|then| at.now - then < AFTERMATH_MS + slowest(watched))
 }
 
+/// The fewest regions that may have a vote, and their quorum. Once a region has checked the target,
+/// those that never did need not count.
+fn fewest_votes(at: &At<'_>, monitor: MonitorIndex) -> (usize, usize) {
+    let watched = &at.cast.monitors[monitor];
+    let has_checked = |region: &&usize| at.control.db.able.contains(&(monitor, **region));
+    match watched.seats.iter().filter(has_checked).count() {
+        0 => (watched.seats.len(), watched.needed),
+        voters => {
+            let needed =
+                watched.spec.policy.quorum.votes(u32::try_from(voters).unwrap_or(u32::MAX));
+            (voters, needed as usize)
+        }
+    }
+}
+
 impl Reference {
     /// A model of a world in which nothing happened yet.
     pub fn new(scenario: &Scenario, cast: &Cast) -> Self {
@@ -129,9 +146,9 @@ impl Reference {
                 broken.extend(self.results.stored(at, seen));
                 self.observed.arrived(at, seen);
             }
-            Note::Batch { agent, lane, number, refused } => {
-                let batch = (*agent, *lane, *number);
-                broken.extend(self.results.committed(at, batch, *refused, self.clock_is_set));
+            Note::Batch { agent, lane, number, refused, outdated } => {
+                let (batch, refused) = ((*agent, *lane, *number), (*refused, *outdated));
+                broken.extend(self.results.committed(at, batch, refused, self.clock_is_set));
                 self.silence.heard(at, *agent);
             }
             Note::Verdict { monitor, from, to, .. } => {
@@ -226,8 +243,8 @@ impl Reference {
         let watched = &at.cast.monitors[monitor];
         let found = self.observed.present_votes(at, monitor, Age::Any).len();
         let judged = !self.clock_is_set && !was_changed_lately(at, monitor);
-        (judged && found < watched.needed).then(|| {
-            let (name, needed) = (watched.name(), watched.needed);
+        let (name, (_, needed)) = (watched.name(), fewest_votes(at, monitor));
+        (judged && found < needed).then(|| {
             format!("{name} turns down while {found} regions of the {needed} it needs see it fail")
         })
     }
@@ -260,6 +277,15 @@ impl Reference {
         };
         broken.extend(late);
         self.violated(at.now, broken);
+    }
+
+    /// Compares the history of the whole run with the truth, unless our clock was set.
+    pub(crate) fn compare_history(&mut self, at: &At<'_>) {
+        if !self.clock_is_set {
+            let (outages, broken) = uptime::compare_all(at);
+            self.judged.outages = outages;
+            self.violated(at.now, broken);
+        }
     }
 
     fn violated(&mut self, now: i64, broken: impl IntoIterator<Item = String>) {
