@@ -105,7 +105,11 @@ fn fields(set: &[String]) -> Result<Value> {
         let Some((field, value)) = pair.split_once('=') else {
             bail!("--set {pair}: write FIELD=VALUE");
         };
-        let value: Value = serde_saphyr::from_str(value).unwrap_or_else(|_| json!(value));
+        let is_text = field.trim() == "name" || field.trim().starts_with("labels.");
+        let value = match serde_saphyr::from_str::<Value>(value) {
+            Ok(Value::Bool(_) | Value::Number(_)) if is_text => json!(value.trim()),
+            parsed => parsed.unwrap_or_else(|_| json!(value)),
+        };
         let mut place = &mut body;
         for name in field.trim().split('.') {
             if !place.is_object() {
@@ -153,6 +157,9 @@ mod tests {
             .map(str::to_owned);
         let expected = json!({ "interval": "30s", "policy": { "fail_after": 3 }, "labels": { "team": "payments" }, "runbook": null });
         assert_eq!(fields(&set).expect("read"), expected);
+        let texts = ["name=y", "labels.country=no", "labels.tier=1.10"].map(str::to_owned);
+        let expected = json!({ "name": "y", "labels": { "country": "no", "tier": "1.10" } });
+        assert_eq!(fields(&texts).expect("read"), expected);
         assert!(fields(&["interval".to_owned()]).is_err());
     }
 }

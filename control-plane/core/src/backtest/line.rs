@@ -146,6 +146,7 @@ impl Line {
             others_healthy_at: None,
             notified_by_region: false,
             before_upgrade: false,
+            found_late: false,
         }
     }
 

@@ -48,7 +48,10 @@ impl<'a> Planner<'a> {
                 Stage::Opens { quiet: false, .. } => loud.push(position),
             }
         }
+        let (late, loud): (Vec<usize>, Vec<usize>) =
+            loud.into_iter().partition(|position| self.input.candidates[*position].found_late);
         self.open(&loud, false);
+        self.open_late(late);
         self.open(&quiet, true);
         // Incidents that are over are part of the notification of their group's end.
         for (candidate, event, quiet) in ends {
@@ -260,6 +263,17 @@ impl<'a> Planner<'a> {
         for position in ready.difference(&grouped) {
             self.alone(*position, quiet);
         }
+    }
+
+    /// Outages that were found late are grouped only with each other. The notification of a present
+    /// group could not say that they are over.
+    fn open_late(&mut self, mut late: Vec<usize>) {
+        for cluster in clusters(self.input, &late) {
+            self.form(&cluster.cause, &cluster.members, false);
+            let members: BTreeSet<&usize> = cluster.members.iter().collect();
+            late.retain(|position| !members.contains(position));
+        }
+        late.into_iter().for_each(|position| self.alone(position, false));
     }
 
     /// An open group with a cause of `candidate` that began at about the same time.

@@ -133,6 +133,9 @@ pub struct Candidate {
     /// It was degraded or without data before an upgrade. The older version did not notify of that.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub before_upgrade: bool,
+    /// It was already over when late results revealed it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub found_late: bool,
 }
 
 impl Candidate {

@@ -185,6 +185,7 @@ impl PagingSnapshot {
             suppression: matching_suppression(&self.suppressions, &facts, now),
             others_healthy_at: self.others_healthy_at(incident),
             notified_by_region: self.is_notified_by_region(incident),
+            found_late: incident.resolved_at == Some(incident.opened_at),
             before_upgrade: self.upgraded_at.is_some_and(|at| incident.started_at < at)
                 && incident.monitor_id().is_some()
                 && matches!(

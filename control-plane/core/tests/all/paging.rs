@@ -39,6 +39,7 @@ fn down(number: u128, host: &str) -> Candidate {
         others_healthy_at: None,
         notified_by_region: false,
         before_upgrade: false,
+        found_late: false,
         group: None,
         waiting: vec![waits(1, Opened, NOW)],
         traits: Traits { host: Some(host.to_owned()), ..Traits::default() },
@@ -677,6 +678,21 @@ fn any_candidate() -> impl Strategy<Value = Candidate> {
             }
         },
     )
+}
+
+#[test]
+fn outage_found_late_is_notified_apart_from_present_ones() {
+    let late = Candidate {
+        found_late: true,
+        resolved: true,
+        verdict: Verdict::Up,
+        waiting: vec![waits(1, Opened, NOW), waits(2, Resolved, NOW)],
+        ..down(1, "edge.example")
+    };
+    let input = Input { candidates: vec![late, down(2, "edge.example")], ..Input::default() };
+    let sends = plan(&input, NOW).sends;
+    let sent: Vec<_> = sends.iter().map(|send| (send.incident_id, send.kind, send.group)).collect();
+    assert_eq!(sent, [(id(2), Opened, None), (id(1), Resolved, None)]);
 }
 
 proptest! {

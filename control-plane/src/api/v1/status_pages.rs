@@ -200,7 +200,8 @@ impl View for types::StatusPage {
         for (group, one) in row.page.groups.iter().enumerate() {
             for (part, one) in one.parts.iter().enumerate() {
                 for (monitor, name) in one.monitors.iter().enumerate() {
-                    if !known.contains_key(name) {
+                    // The page may keep the name of a monitor that was deleted.
+                    if !known.contains_key(name) && !stored.contains(name) {
                         let field = format!("groups[{group}].parts[{part}].monitors[{monitor}]");
                         let rule = "names a monitor that does not exist";
                         problems.push(FieldProblem::new(field, rule));

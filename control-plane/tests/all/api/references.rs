@@ -43,6 +43,9 @@ async fn page_shows_a_lost_monitor_until_its_name_is_back() {
         let lost = editor.app.get(&page, &editor.token).await;
         assert_eq!(lost.json()["unknown_monitors"], json!(["shop"]));
         assert_ne!(lost.headers["etag"], whole.headers["etag"]);
+        let retitled = editor.patch(&page, json!({ "title": "Another title" })).await;
+        assert_eq!(retitled["unknown_monitors"], json!(["shop"]));
+        let lost = editor.app.get(&page, &editor.token).await;
 
         editor.monitor("shop", json!({ "enabled": false })).await;
         assert_eq!(editor.patch(&page, lost.json()).await["unknown_monitors"], json!([]));

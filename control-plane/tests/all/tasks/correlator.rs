@@ -272,6 +272,8 @@ async fn votes_that_grew_old_while_nobody_looked_page_nobody() {
         let mut tx = scene.begin().await;
         let ago = "UPDATE agents SET complete_through = complete_through - 3600000";
         tx.execute(ago, params![]).await.unwrap();
+        let ago = "UPDATE region_states SET observed_at = observed_at - 3600000";
+        tx.execute(ago, params![]).await.unwrap();
         tx.commit().await.unwrap();
         scene.round().await;
         assert!(scene.outbox().await.is_empty());

@@ -59,7 +59,8 @@ async fn a_change_among_2000_monitors_reads_one_specification_and_rewrites_one_p
         let mut before = parts(&fixture).await;
         assert!(before.len() > 3, "{} parts", before.len());
         // A monitor that the planner cannot read would lose its agent.
-        execute(&fixture, "UPDATE monitors SET open_spec = 'not to be read'").await;
+        let others = "UPDATE monitors SET open_spec = 'not to be read' WHERE name <> 'm1000'";
+        execute(&fixture, others).await;
 
         let mut wanted: BTreeMap<Uuid, u64> = ids.iter().map(|id| (*id, 1)).collect();
         let (organisation, keys) = (fixture.organisation, &fixture.shared.keys);
