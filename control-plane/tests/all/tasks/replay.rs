@@ -190,6 +190,8 @@ async fn single_withdrawn_and_unrouted_notifications_are_recorded() {
         let mut tx = asked.scene.begin().await;
         let ago = "UPDATE agents SET complete_through = complete_through - 3600000";
         tx.execute(ago, params![]).await.unwrap();
+        let ago = "UPDATE region_states SET observed_at = observed_at - 3600000";
+        tx.execute(ago, params![]).await.unwrap();
         tx.commit().await.unwrap();
         asked.settle().await;
         let said = asked.all_the_same().await;
