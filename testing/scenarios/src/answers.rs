@@ -99,6 +99,8 @@ fn varying(path: &str) -> &'static [&'static str] {
     match path.rsplit('/').next() {
         Some("overview" | "regions") => &AGEING,
         Some("explain") => &COMPOSED,
+        // A report may have come while no control plane was running, so the next one is awaited.
+        Some("heartbeat") => &["due_at"],
         Some("people") => &["seen_at"],
         // These reach up to the present.
         Some("history") => &["days", "uptime"],
