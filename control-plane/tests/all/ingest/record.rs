@@ -207,6 +207,8 @@ async fn history_is_the_same_in_any_order_and_after_packing() {
     on_both(async |store| {
         let mut fleet = Fleet::new(store, 3).await;
         for seed in 0..4 {
+            // A round has a time limit, so it may not reach a second monitor.
+            fleet.execute("DELETE FROM outdated_records").await;
             let mut rng = StdRng::seed_from_u64(seed);
             let monitor = fleet.monitor(&format!("shop-{seed}")).await;
             let outages = [(); 3].map(|()| rng.random_range(10..30)..rng.random_range(40..80));
