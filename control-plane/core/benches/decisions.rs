@@ -145,6 +145,7 @@ fn candidate(
         others_healthy_at: None,
         notified_by_region: false,
         before_upgrade: false,
+        found_late: false,
         group: None,
         waiting: vec![paging::Waiting {
             event_number: 1,
