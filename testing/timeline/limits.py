@@ -4,7 +4,6 @@ REGIONS = ("east", "north", "west")
 STALE_AFTER = 10.0
 LIVENESS_GRACE = 5.0
 GROUP_WAIT = 5.0
-# More than twice the grace above, so that one of two punctual jobs reports only after it.
 JOB_INTERVAL = 12.0
 JOB_GRACE = 4.0
 # A monitor with a slow outage warns at the first value, and its slow target takes the second.

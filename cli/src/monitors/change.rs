@@ -98,7 +98,8 @@ fn show(monitor: &Monitor) {
     }
 }
 
-/// Converts `a.b=value` to `{"a": {"b": value}}`. The value is YAML.
+/// Converts `a.b=value` to `{"a": {"b": value}}`. The value is YAML, but a name or a label is
+/// never a number or a boolean.
 fn fields(set: &[String]) -> Result<Value> {
     let mut body = Value::Object(Map::new());
     for pair in set {

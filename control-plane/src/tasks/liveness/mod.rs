@@ -8,9 +8,9 @@
 //! | [`jobs`] | jobs that did not report |
 //! | [`differences`] | monitors whose regions see different things |
 //!
-//! Nothing is judged until some gateway has run for the grace period. After a start, a pause or an
-//! outage of the database, the control plane itself missed the heartbeats. Each gateway stores once
-//! a second that it is running, so it does not matter whether this process was.
+//! Only jobs are judged before some gateway has run for the grace period. After a start, a pause or
+//! an outage of the database, the control plane itself missed the heartbeats. Each gateway stores
+//! once a second that it is running, so it does not matter whether this process was.
 
 mod differences;
 mod fleet;

@@ -16,8 +16,8 @@ use std::ops::Range;
 
 /// The time between two comparisons, ms. An agent's clock is off by less.
 const STEP_MS: i64 = 1_000;
-/// How long before and after a fault of ours results may be missing, ms: those that an agent had
-/// not yet written, and those until it has its monitors again.
+/// How long results may be missing before and after HyperVerge itself fails, ms. An agent loses
+/// what it has not written yet, and checks nothing until it has its monitors again.
 const GAP_MS: i64 = 60_000;
 
 /// Compares the history of every monitor. Returns the number of sure outages, and what is wrong.
