@@ -37,6 +37,10 @@ impl Delay {
         *self = Self { failures: self.failures + 1, last: now };
     }
 
+    pub(super) fn restart(&mut self, now: Instant) {
+        self.last = now;
+    }
+
     /// Takes one failure back. Returns whether none is left.
     pub(super) fn take_failure_back(&mut self) -> bool {
         self.failures = self.failures.saturating_sub(1);

@@ -92,6 +92,13 @@ impl Throttle {
         counts.give_back(origin);
     }
 
+    /// Starts the delay of a failed attempt again, because a busy server takes long to check it.
+    pub fn failed(&self, origin: &Origin, now: Instant) {
+        if let Some(delay) = self.lock().delays(origin).get_mut(&origin.key()) {
+            delay.restart(now);
+        }
+    }
+
     /// Takes back an attempt whose password could not be checked.
     pub fn undecided(&self, origin: &Origin) {
         let mut counts = self.lock();

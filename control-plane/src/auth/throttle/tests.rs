@@ -37,6 +37,15 @@ fn each_failure_doubles_the_wait_and_a_success_ends_it() {
 }
 
 #[test]
+fn wait_counts_from_the_answer() {
+    let (throttle, ann) = (Throttle::default(), at_new_address("ann", HOME));
+    let start = clock::monotonic();
+    assert_eq!(throttle.attempt(&ann, start), Ok(()));
+    throttle.failed(&ann, start + second(3));
+    assert_eq!(throttle.attempt(&ann, start + second(3)), Err(second(1)));
+}
+
+#[test]
 fn guesses_from_many_addresses_leave_the_known_one_free() {
     let throttle = Throttle::default();
     let now = clock::monotonic();

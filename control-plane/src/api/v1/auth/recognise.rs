@@ -34,7 +34,11 @@ pub(in crate::api::v1) async fn recognise(
     let matches = api.passwords.matches(credentials.password, stored, is_known).await;
     let matches = matches.inspect_err(|_| throttle.undecided(&origin))?;
     let wrong = Problem::unauthenticated("e-mail or password is wrong");
-    let Some(user) = user else { return Err(wrong) };
+    let failed = |problem| {
+        throttle.failed(&origin, crate::clock::monotonic());
+        Err(problem)
+    };
+    let Some(user) = user else { return failed(wrong) };
     let (reason, problem) = match barrier {
         _ if !matches => ("wrong password", wrong),
         Some(why) => (why, Problem::forbidden(why)),
@@ -57,7 +61,7 @@ pub(in crate::api::v1) async fn recognise(
     let changes = fields([("method", "password"), ("reason", reason)]);
     audit::refused_sign_in(&mut tx, &Author::person(&user, network), changes).await?;
     tx.commit().await?;
-    Err(problem)
+    failed(problem)
 }
 
 /// Why even the correct password does not sign this person in.

@@ -79,6 +79,7 @@ async fn require_password(
     let stored = users::by_email(&mut tx, &user.email).await?.map(|(_, stored)| stored);
     drop(tx);
     if !api.passwords.matches(password, stored, true).await? {
+        api.throttle.failed(&origin, crate::clock::monotonic());
         return Err(Problem::field(field, "is not your present password"));
     }
     api.throttle.succeeded(&origin);
