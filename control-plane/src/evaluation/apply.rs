@@ -42,7 +42,10 @@ pub(crate) async fn apply(
         let Some(new) = incident_change(monitor)? else { continue };
         match &new.incident {
             None => opened.push(monitor_id),
-            Some(known) if new.recovered_at.is_some() => resolved.push((known.id, monitor_id)),
+            Some(known) if new.recovered_at.is_some() => {
+                let is_uncertain = monitor.changes.is_recovery_uncertain;
+                resolved.push(record::End { incident_id: known.id, monitor_id, is_uncertain });
+            }
             Some(_) => {}
         }
         changes.push(new);
@@ -53,10 +56,10 @@ pub(crate) async fn apply(
     incidents::record_all(tx, organisation_id, &changes, now).await?;
     states::set_verdicts(tx, organisation_id, &verdicts).await?;
     record::mark(tx, organisation_id, &outdated, false, now).await?;
-    resolved.retain(|(_, monitor_id)| outdated.contains_key(monitor_id));
+    resolved.retain(|end| outdated.contains_key(&end.monitor_id));
     record::hold_ends(tx, organisation_id, &resolved, now).await?;
     // The end of an outage must not arrive after the beginning of the next one.
-    summary.intents += record::release_ends(tx, organisation_id, &opened, now).await? as usize;
+    summary.intents += record::release_ends(tx, organisation_id, &opened).await? as usize;
     for NewChange { subject, change, .. } in &changes {
         summary.note(&subject.name, change);
     }

@@ -1,10 +1,11 @@
 //! Turns the reports of a monitor's regions into its verdict and the change of its incident.
 
+use super::restart::{keeps_incident, was_edited};
 use super::state::next_state;
 use super::{
     FailureStreak, MonitorChanges, MonitorSnapshot, Outdated, RegionReports, count_reports,
 };
-use crate::correlation::{Thresholds, Verdict};
+use crate::correlation::{Scope, Thresholds, Verdict};
 use crate::incident::{EventKind, Input, Plan, flap, plan, recovered_at};
 
 /// Counts `reports` and evaluates the monitor. Updates the rows of the snapshot's seats, and
@@ -39,10 +40,18 @@ pub fn evaluate(
         settle_until: next.settle_until,
         recovered_at: next.recovered_at,
     };
-    let Plan { change, settle_until, turns } = plan(&input, now);
+    let Plan { change, settle_until, turns } =
+        match keeps_incident(snapshot, &input.evaluation, now) {
+            true => {
+                next.scope = Some(Scope::Local);
+                Plan { change: None, settle_until: input.settle_until, turns: input.turns.clone() }
+            }
+            false => plan(&input, now),
+        };
     (next.settle_until, next.turns) = (settle_until, turns);
     if change.as_ref().is_some_and(|change| change.kind == EventKind::Resolved) {
         changes.recovered_at = Some(recovered_at(&input, now));
+        changes.is_recovery_uncertain = was_edited(monitor, now);
     }
     let changed = (next.verdict != state.verdict).then_some(next.since);
     for from in changed.into_iter().chain(changes.recovered_at) {

@@ -12,6 +12,7 @@
 mod confirm;
 mod count;
 mod evaluate;
+mod restart;
 mod state;
 mod vote;
 
@@ -49,7 +50,7 @@ pub struct MonitorState {
     /// Increases with each change.
     pub generation: i64,
     pub verdict: Verdict,
-    /// `None` while nothing fails.
+    /// `None` while nothing fails. A monitor with a scope is evaluated in every round.
     pub scope: Option<Scope>,
     pub since: i64,
     /// When its incidents last opened or resolved, the oldest first.
@@ -92,6 +93,8 @@ pub struct MonitorChanges {
     pub change: Option<Change>,
     /// When the failure ended, if `change` resolves the incident.
     pub recovered_at: Option<i64>,
+    /// An edit may have hidden that time, so its notification waits for the record.
+    pub is_recovery_uncertain: bool,
     pub outdated: Option<Outdated>,
 }
 

@@ -1,14 +1,10 @@
 //! Derives a monitor's stored state from an evaluation: its verdict, since when, and when its
 //! outage ended.
 
-use super::{MonitorSnapshot, MonitorState, WatchedMonitor};
-use crate::correlation::{
-    DISTRUSTED, Evaluation, RegionState, RegionView, SILENT, Thresholds, Verdict, is_inconclusive,
-};
+use super::restart::is_restarting;
+use super::{MonitorSnapshot, MonitorState};
+use crate::correlation::{Evaluation, RegionState, RegionView, Verdict};
 use crate::incident::Open;
-
-/// How long after an edit a failing monitor keeps its verdict while its regions start again, ms.
-const RESTART_MS: i64 = 90_000;
 
 /// The monitor's state with the verdict of `evaluation`.
 pub(super) fn next_state(
@@ -31,18 +27,6 @@ pub(super) fn next_state(
         }
     });
     MonitorState { verdict, scope, since, recovered_at, ..state.clone() }
-}
-
-/// Whether the verdict is unknown only because an edit has restarted the checks.
-fn is_restarting(monitor: &WatchedMonitor, evaluation: &Evaluation, now: i64) -> bool {
-    let within = RESTART_MS.min(Thresholds::of(&monitor.spec).stale_after_ms);
-    let starts = |region: &RegionView| {
-        let reason = region.reason.as_deref().unwrap_or_default();
-        ![SILENT, DISTRUSTED].contains(&reason) && !is_inconclusive(reason)
-    };
-    evaluation.verdict == Verdict::Unknown
-        && monitor.revised_at.is_some_and(|at| (0..within).contains(&(now - at)))
-        && evaluation.of(RegionState::Unknown).any(starts)
 }
 
 fn since(state: &MonitorState, evaluation: &Evaluation, now: i64) -> i64 {

@@ -1,30 +1,31 @@
-//! Incidents that follow the record: an outage that is found late, and a span that is corrected.
+//! Opens and resolves incidents for what only the record shows.
 
-use super::sentence::UP_AGAIN;
-use super::{Change, EventKind, Incident, Input, Intent, flap, plan};
+use super::plan::{plan, resolved};
+use super::sentence::{self, UP_AGAIN};
+use super::{Change, EventKind, Input, Intent, Open, flap};
 use crate::correlation::Evaluation;
 use crate::notification::{FOUND_LATE, NoticeKind, seen_by};
 use crate::time_text::{elapsed, utc};
 use hyperverge_protocol::monitor::MonitorSpec;
 use std::ops::Range;
 
-/// A span that moves by less than this gets no event in the timeline, ms.
-const NOTABLE_MS: i64 = 1_000;
-
-/// Why results came late.
+/// Why an outage was found late.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Delay {
     /// No control plane was running, or it had no database.
     Absence,
     /// The agents did not reach the control plane.
     Connection,
+    /// An edit restarted the checks before they had failed often enough.
+    Edit,
 }
 
 impl Delay {
-    fn sentence(self) -> String {
+    pub(super) fn sentence(self) -> String {
         let why = match self {
             Self::Absence => "HyperVerge was not running when the outage happened",
             Self::Connection => "the agents could not deliver their results earlier",
+            Self::Edit => "the monitor was changed during the outage",
         };
         format!("{FOUND_LATE}, because {why}")
     }
@@ -40,20 +41,22 @@ pub struct FoundOutage<'a> {
     pub delay: Option<Delay>,
     /// A silence or a maintenance window covered all of it.
     pub is_suppressed: bool,
+    /// It ended because the monitor was paused.
+    pub is_paused: bool,
 }
 
-/// The opening of the outage's incident with the input that leads to it, and its end. People get
-/// one notification for both.
-pub fn found_late(
-    outage: &FoundOutage<'_>,
+/// Opens the incident of an outage of the record. Also returns the input that leads to it.
+pub fn opened_late(
+    spec: &MonitorSpec,
+    worst: &Evaluation,
+    started_at: i64,
     group_wait_ms: i64,
     now: i64,
-) -> Option<(Input, Change, Change)> {
-    let FoundOutage { spec, span, worst, delay, is_suppressed } = outage;
+) -> Option<(Input, Change)> {
     let input = Input {
         name: spec.name.clone(),
         open: None,
-        evaluation: (*worst).clone(),
+        evaluation: worst.clone(),
         group_wait_ms,
         labels: spec.labels.clone(),
         flap: flap::Rule::default(),
@@ -62,7 +65,27 @@ pub fn found_late(
         unknown_since: None,
         recovered_at: None,
     };
-    let mut opened = Change { started_at: span.start, ..plan(&input, now).change? };
+    let opened = Change { started_at, ..plan(&input, now).change? };
+    Some((input, opened))
+}
+
+/// Resolves an open incident because the record shows that the monitor was up during `up`.
+pub fn ended_late(spec: &MonitorSpec, open: &Open, up: &Range<i64>, now: i64) -> Change {
+    let recovered = sentence::recovered(&spec.name, open, up.start);
+    let summary =
+        format!("{recovered}. It failed again at {}, which is a new incident", utc(up.end));
+    let why = format!("the checks show a recovery {}", from_to(up.start, Some(up.end)));
+    resolved(open, &spec.labels, summary, why, now)
+}
+
+/// The opening and the end of an outage's incident. People get one notification for both.
+pub fn found_late(
+    outage: &FoundOutage<'_>,
+    group_wait_ms: i64,
+    now: i64,
+) -> Option<(Input, Change, Change)> {
+    let FoundOutage { spec, span, worst, delay, is_suppressed, is_paused } = outage;
+    let (input, mut opened) = opened_late(spec, worst, span.start, group_wait_ms, now)?;
     let why_silent = match (delay, is_suppressed) {
         (None, _) => Some("it was over before its results arrived"),
         (_, true) => Some("a silence or a maintenance window covered it"),
@@ -76,9 +99,10 @@ pub fn found_late(
     let (name, lasted) = (&spec.name, elapsed(span.end - span.start));
     let late = delay.map(|delay| format!(". {}", delay.sentence()));
     let (seen, late) = (seen.unwrap_or_default(), late.unwrap_or_default());
-    let resolved = Change {
+    let ended = if *is_paused { " was disabled while it was down, after " } else { UP_AGAIN };
+    let end = Change {
         kind: EventKind::Resolved,
-        summary: format!("{name}{UP_AGAIN}{lasted}{seen}{late}"),
+        summary: format!("{name}{ended}{lasted}{seen}{late}"),
         intent: opened.intent.map(|_| Intent {
             kind: NoticeKind::Resolved,
             due_at: now,
@@ -87,47 +111,10 @@ pub fn found_late(
         reasons: vec![format!("the checks show an outage {}", from_to(span.start, Some(span.end)))],
         ..opened.clone()
     };
-    Some((input, opened, resolved))
+    Some((input, opened, end))
 }
 
-/// An incident with the span of the record.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct CorrectedSpan {
-    pub started_at: i64,
-    pub recovered_at: Option<i64>,
-    pub summary: String,
-    /// The sentence for the timeline, if the span moved noticeably.
-    pub event: Option<String>,
-}
-
-/// Gives an incident the start and the end that the record shows. `None` if it has them.
-pub fn corrected(
-    incident: &Incident,
-    (started_at, recovered_at): (Option<i64>, Option<i64>),
-    delay: Option<Delay>,
-) -> Option<CorrectedSpan> {
-    let started_at = started_at.unwrap_or(incident.started_at);
-    let recovered_at = incident.resolved_at.and(recovered_at).or(incident.recovered_at);
-    let mut summary = incident.summary.clone();
-    if let (Some(end), Some((name, rest))) = (recovered_at, incident.summary.split_once(UP_AGAIN)) {
-        let rest = &rest[rest.find([';', '.']).unwrap_or(rest.len())..];
-        summary = format!("{name}{UP_AGAIN}{}{rest}", elapsed(end - started_at));
-        let is_news = !incident.paged && end < incident.opened_at && !rest.contains(FOUND_LATE);
-        if let Some(delay) = delay.filter(|_| is_news) {
-            summary = format!("{summary}. {}", delay.sentence());
-        }
-    }
-    let end_moved = recovered_at.zip(incident.ended_at()).map_or(0, |(new, old)| (new - old).abs());
-    let event =
-        (end_moved.max((started_at - incident.started_at).abs()) >= NOTABLE_MS).then(|| {
-            format!("The checks show that the outage lasted {}", from_to(started_at, recovered_at))
-        });
-    let before = (incident.started_at, incident.recovered_at, &incident.summary);
-    let changes = (started_at, recovered_at, &summary) != before;
-    changes.then_some(CorrectedSpan { started_at, recovered_at, summary, event })
-}
-
-fn from_to(start: i64, end: Option<i64>) -> String {
+pub(super) fn from_to(start: i64, end: Option<i64>) -> String {
     match end {
         Some(end) => format!("from {} to {}", utc(start), utc(end)),
         None => format!("from {} on", utc(start)),

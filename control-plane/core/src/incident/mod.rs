@@ -14,7 +14,7 @@
 //!
 //! | subject | functions |
 //! |---|---|
-//! | monitor | [`plan()`]; [`end`] if the monitor is deleted or disabled; [`found_late`] and [`corrected`] by the record |
+//! | monitor | [`plan()`]; [`end`] if the monitor is deleted or disabled; [`found_late`], [`ended_late`] and [`corrected`] by the record |
 //! | region | [`fall_silent`], [`stay_silent`], [`hear_again`] |
 //! | agent | [`stay_offline`], [`back_online`] |
 //! | distrusted agent or region | see [`crate::vantage`] |
@@ -23,6 +23,7 @@
 //! ([`Intent`]). When that is due, [`crate::paging`] decides who is notified.
 
 mod channel;
+mod correction;
 mod disk;
 mod finding;
 pub mod flap;
@@ -41,9 +42,10 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
 pub use channel::{CHANNEL_FAILS, CHANNEL_FAILS_MS, channel_fails, channel_works};
+pub use correction::{CorrectedSpan, corrected};
 pub use disk::{DISK, fills_up, has_room};
 pub use finding::{Finding, NO_DATA_AFTER_MS, UNCONFIRMED_AFTER_MS};
-pub use late::{CorrectedSpan, Delay, FoundOutage, corrected, found_late};
+pub use late::{Delay, FoundOutage, ended_late, found_late, opened_late};
 pub use plan::{Ending, end, plan, recovered_at};
 pub use region::{back_online, fall_silent, hear_again, stay_offline, stay_silent};
 pub use severity::{SEVERITY_LABEL, severity};

@@ -330,7 +330,7 @@ fn change(
     }
 }
 
-fn resolved(
+pub(super) fn resolved(
     open: &Open,
     labels: &BTreeMap<String, String>,
     summary: String,

@@ -9,13 +9,15 @@
 //! |---|---|
 //! | `window.rs` | when an outdated record is computed, which part of it, and what remains |
 //! | `region.rs` | the states of one region |
-//! | `sweep.rs` | verdicts and outages |
+//! | `sweep.rs` | verdicts |
+//! | `outages.rs` | where outages begin and end |
 //! | `rewrite.rs` | which stored verdicts change |
 //! | `repair.rs` | which incidents are missing or have another span |
 //!
 //! [`StreakCounter`]: crate::correlation::StreakCounter
 //! [`evaluate_votes`]: crate::correlation::evaluate_votes
 
+mod outages;
 mod region;
 mod repair;
 mod rewrite;
@@ -49,6 +51,12 @@ pub struct Outage {
     pub ended_at: Option<i64>,
     /// The regions when the most of them were down.
     pub worst: Evaluation,
+    /// No region failed for a while since the previous outage, so an incident would have resolved.
+    pub follows_recovery: bool,
+    /// An edit restarted the checks around this time, so the live verdict may have missed it.
+    pub is_edited: bool,
+    /// It ended because the monitor was paused.
+    pub is_paused: bool,
 }
 
 /// Computes the record within `window.range`.

@@ -27,6 +27,15 @@ pub(super) struct Transition {
     pub(super) message: Option<String>,
 }
 
+/// The transitions of each region, in order.
+pub(super) type States = BTreeMap<Uuid, Vec<Transition>>;
+
+/// The transitions of a region up to `at`.
+pub(super) fn past(states: &States, region_id: Option<Uuid>, at: i64) -> &[Transition] {
+    let all = region_id.and_then(|id| states.get(&id)).map_or(&[][..], Vec::as_slice);
+    &all[..all.partition_point(|transition| transition.at <= at)]
+}
+
 /// Takes the checks out of `history`, by region and in the order of their start. Adds the successes
 /// within `read` that agents only counted.
 pub(super) fn checks(history: &mut History, read: &Range<i64>) -> BTreeMap<Uuid, Vec<Check>> {

@@ -22,6 +22,8 @@ pub enum Repair<'a> {
     Missing(&'a Outage),
     /// The span of an incident, as far as the record shows it.
     Span { incident_id: Uuid, started_at: Option<i64>, recovered_at: Option<i64> },
+    /// The live verdict has missed a recovery. The open incident ends, and `next` gets its own.
+    Split { recovered_at: i64, next: &'a Outage },
 }
 
 /// Compares the outages of a window with the incidents that touch it.
@@ -38,18 +40,46 @@ pub fn repairs<'a>(
     for incident in incidents {
         let own = outages.iter().zip(&owners).filter(|(_, owner)| **owner == Some(incident.id));
         let own: Vec<&Outage> = own.map(|(outage, _)| outage).collect();
-        if let (Some(first), Some(last)) = (own.first(), own.last()) {
-            repairs.push(span(incident, (first, last), window));
-        }
+        repairs.extend(of_incident(incident, &own, window, cause));
     }
     let is_missing = |(outage, owner): &(&Outage, &Option<Uuid>)| {
         // Regions that fail one after the other may overlap for a moment. The incident below the
         // quorum already reports that.
-        let is_known = !is_late && incidents.iter().any(|incident| overlap(incident, outage));
+        let was_seen = !is_late && !outage.is_edited;
+        let is_known = was_seen && incidents.iter().any(|incident| overlap(incident, outage));
         owner.is_none() && outage.ended_at.is_some() && !is_known && cause != Cause::Upgrade
     };
     let missing = outages.iter().zip(&owners).filter(is_missing);
     repairs.extend(missing.map(|(outage, _)| Repair::Missing(outage)));
+    repairs
+}
+
+/// The repairs of an incident that overlaps the outages `own`. Unless it flaps, it keeps only those
+/// before the first recovery.
+fn of_incident<'a>(
+    incident: &KnownIncident,
+    own: &[&'a Outage],
+    window: &Window,
+    cause: Cause,
+) -> Vec<Repair<'a>> {
+    let (Some(&first), Some(&last)) = (own.first(), own.last()) else { return Vec::new() };
+    let (started_at, recovered_at) = span(incident, (first, last), window);
+    let span = |recovered_at| Repair::Span { incident_id: incident.id, started_at, recovered_at };
+    let is_open = incident.ended_at.is_none();
+    let may_split =
+        !incident.flaps && cause != Cause::Upgrade && (is_open || last.ended_at.is_some());
+    let recovers_before = |place: &usize| may_split && own[*place].follows_recovery;
+    let Some(second) = (1..own.len()).find(recovers_before) else {
+        return vec![span(recovered_at)];
+    };
+    let recovered_at = own[second - 1].ended_at;
+    let newest = (1..own.len()).rfind(recovers_before).filter(|_| is_open);
+    let over = &own[second..newest.unwrap_or(own.len())];
+    let mut repairs = match newest.zip(recovered_at) {
+        Some((place, at)) => vec![span(None), Repair::Split { recovered_at: at, next: own[place] }],
+        None => vec![span(recovered_at)],
+    };
+    repairs.extend(over.iter().copied().map(Repair::Missing));
     repairs
 }
 
@@ -70,12 +100,13 @@ fn overlap(incident: &KnownIncident, outage: &Outage) -> bool {
         && incident.ended_at.is_none_or(|end| outage.started_at <= end)
 }
 
-/// An incident may have further outages before and after the window.
+/// The start and the end of an incident, if the window shows them. It may have further outages
+/// before and after the window.
 fn span(
     incident: &KnownIncident,
     (first, last): (&Outage, &Outage),
     window: &Window,
-) -> Repair<'static> {
+) -> (Option<i64>, Option<i64>) {
     let range = &window.range;
     let sees_start = range.start < first.started_at
         && (range.start <= incident.started_at || first.started_at < incident.started_at);
@@ -84,9 +115,5 @@ fn span(
             || incident.ended_at.is_some_and(|known| known <= range.end)
             || (!incident.flaps && incident.last_down_at <= Some(*end))
     };
-    Repair::Span {
-        incident_id: incident.id,
-        started_at: sees_start.then_some(first.started_at),
-        recovered_at: last.ended_at.filter(sees_end),
-    }
+    (sees_start.then_some(first.started_at), last.ended_at.filter(sees_end))
 }

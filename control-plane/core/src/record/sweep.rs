@@ -1,17 +1,15 @@
-//! Goes through the states of all regions, and finds the verdicts and outages.
+//! Goes through the states of all regions, and computes the verdicts.
 
-use super::region::Transition;
-use super::{Outage, Record, Window, change_at, verdict_at, within};
+use super::outages::OutageFinder;
+use super::region::{States, past};
+use super::{Record, Window, change_at, verdict_at, within};
 use crate::correlation::{
     DISTRUSTED, Evaluation, RegionState, RegionView, Thresholds, Verdict, evaluate_votes,
 };
 use crate::history::{History, PastRegion};
 use crate::uptime::VerdictChange;
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
-use std::collections::{BTreeMap, BTreeSet};
-use uuid::Uuid;
-
-type States = BTreeMap<Uuid, Vec<Transition>>;
+use std::collections::BTreeSet;
 
 pub(super) fn sweep(
     history: &History,
@@ -22,7 +20,7 @@ pub(super) fn sweep(
     let mut moments: BTreeSet<i64> = history.turns().into_iter().collect();
     moments.extend(states.values().flatten().map(|transition| transition.at));
     moments.extend(stored.iter().map(|(since, _)| *since).chain([window.read.start]));
-    let (mut changes, mut outages) = (Vec::new(), Vec::new());
+    let (mut changes, mut finder) = (Vec::new(), OutageFinder::new(history, states));
     for at in moments.range(window.read.clone()).copied() {
         let revision = history.in_force(at).filter(|revision| revision.spec.enabled);
         let spec = revision.map(|revision| &revision.spec);
@@ -36,12 +34,12 @@ pub(super) fn sweep(
         };
         changes.push((at, verdict));
         if at < window.range.end {
-            follow_outage(&mut outages, evaluation, states, at);
+            finder.follow(checked.zip(evaluation), at);
         }
     }
     changes.dedup_by_key(|(_, verdict)| *verdict);
     skip_first_wait(&mut changes, history, window);
-    let start = window.range.start;
+    let (start, mut outages) = (window.range.start, finder.outages);
     outages.retain(|outage| outage.ended_at.is_none_or(|at| at > start));
     if let (Some(first), Some((since, Some(Verdict::Down)))) =
         (outages.first_mut().filter(|first| first.started_at <= start), change_at(stored, start))
@@ -74,38 +72,6 @@ fn evaluation(history: &History, states: &States, spec: &MonitorSpec, at: i64) -
         (view, region.no_vote.is_none())
     };
     evaluate_votes(history.regions_at(spec, at).into_iter().map(view), spec.policy.quorum)
-}
-
-/// The transitions of a region up to `at`.
-fn past(states: &States, region_id: Option<Uuid>, at: i64) -> &[Transition] {
-    let all = region_id.and_then(|id| states.get(&id)).map_or(&[][..], Vec::as_slice);
-    &all[..all.partition_point(|transition| transition.at <= at)]
-}
-
-fn follow_outage(outages: &mut Vec<Outage>, seen: Option<Evaluation>, states: &States, at: i64) {
-    let open = outages.last_mut().filter(|outage| outage.ended_at.is_none());
-    match (open, seen) {
-        (None, Some(worst)) if worst.verdict == Verdict::Down => {
-            outages.push(Outage { started_at: at, ended_at: None, worst });
-        }
-        (Some(outage), Some(seen)) if seen.verdict == Verdict::Down => {
-            outage.worst = std::cmp::max_by_key(seen, outage.worst.clone(), |one| one.down);
-        }
-        (Some(outage), seen) if !seen.as_ref().is_some_and(|it| may_be_down(it, states, at)) => {
-            outage.ended_at = Some(at);
-        }
-        _ => {}
-    }
-}
-
-/// Whether a quorum of regions was down when each last had data.
-fn may_be_down(seen: &Evaluation, states: &States, at: i64) -> bool {
-    let was_down = |region: &&RegionView| {
-        let mut known = past(states, region.region_id, at).iter().map(|one| one.state);
-        known.rfind(|state| *state != RegionState::Unknown) == Some(RegionState::Down)
-    };
-    seen.verdict == Verdict::Unknown
-        && seen.regions.iter().filter(was_down).count() >= seen.needed as usize
 }
 
 /// The wait for the first checks of a new or resumed monitor is not unknown time, unless it is

@@ -102,6 +102,11 @@ impl Mark {
         (start < end).then_some(Window { range: start..end, read, complete_through })
     }
 
+    /// Whether `window` shows what the mark is about, so that a notification may rely on it.
+    pub fn is_covered_by(&self, window: &Window) -> bool {
+        window.is_last() && (self.cause == Cause::Late || window.range.end >= self.until)
+    }
+
     /// What remains after a step. While the record differs from the live verdict, the mark stays,
     /// because one of them will change.
     pub fn remainder(&self, window: &Window, rewrite: &Rewrite) -> Option<Self> {

@@ -14,6 +14,7 @@ mod post_mortem;
 mod recipients;
 mod record;
 mod recorded;
+mod restart;
 mod results;
 mod series;
 mod uptime;

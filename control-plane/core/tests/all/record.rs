@@ -198,8 +198,42 @@ fn second_outage_of_an_absence_gets_its_own_incident() {
     };
     let late = repairs(&record.outages, &live, &window(20), Cause::Late);
     assert_eq!(late, [span(6), Repair::Missing(&record.outages[1])]);
-    assert_eq!(repairs(&record.outages, &live, &window(20), Cause::Change), [span(13)]);
+    assert_eq!(repairs(&record.outages, &live, &window(20), Cause::Change), late);
     assert_eq!(repairs(&record.outages, &[], &window(20), Cause::Upgrade), []);
+}
+
+#[test]
+fn open_incident_splits_at_a_recovery_that_the_live_verdict_missed() {
+    let (id, started_at, last_down_at) = (Uuid::from_u128(7), 2 * SECOND, Some(17 * SECOND));
+    let open = KnownIncident { id, started_at, ended_at: None, last_down_at, flaps: false };
+    let span = Repair::Span { incident_id: id, started_at: Some(started_at), recovered_at: None };
+    let outages = whole(history(&["..xxx....xxx....xxxx"], &[]), 20).outages;
+    let split = Repair::Split { recovered_at: 5 * SECOND, next: &outages[2] };
+    let repaired = repairs(&outages, std::slice::from_ref(&open), &window(20), Cause::Late);
+    assert_eq!(repaired, [span.clone(), split, Repair::Missing(&outages[1])]);
+
+    let unchanged = [span];
+    let flapping = KnownIncident { flaps: true, ..open };
+    assert_eq!(repairs(&outages, &[flapping], &window(20), Cause::Late), unchanged);
+    // A short recovery, and a region that goes on failing, keep an incident open.
+    let (twice, always) = ("..xxx......xxxxxxxxx", "..xxxxxxxxxxxxxxxxxx");
+    for regions in [&["..xxx..xxxxxxxxxxxxx"][..], &[twice, twice, always]] {
+        let outages = whole(history(regions, &[]), 20).outages;
+        assert_eq!(outages.len(), 2);
+        let repaired = repairs(&outages, std::slice::from_ref(&open), &window(20), Cause::Late);
+        assert_eq!(repaired, unchanged, "{regions:?}");
+    }
+}
+
+#[test]
+fn outage_that_an_edit_kept_below_its_quorum_gets_an_incident() {
+    let (id, started_at, ended_at) = (Uuid::from_u128(7), 2 * SECOND, Some(8 * SECOND));
+    let local = [KnownIncident { id, started_at, ended_at, last_down_at: None, flaps: false }];
+    let regions = ["..xxxx....", "....xx....", ".........."];
+    let edited = whole(history(&regions, &[(5, json!({ "name": "store" }))]), 10).outages;
+    assert_eq!(repairs(&edited, &local, &window(10), Cause::Change), [Repair::Missing(&edited[0])]);
+    let unedited = whole(history(&regions, &[]), 10).outages;
+    assert_eq!(repairs(&unedited, &local, &window(10), Cause::Change), []);
 }
 
 #[test]

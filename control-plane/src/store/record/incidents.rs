@@ -1,17 +1,15 @@
-//! Reads and corrects the incidents that follow a record, and lets the end of one wait for it.
+//! Reads and corrects the incidents that follow a record.
 
 use super::Claimed;
 use crate::store::{Row, StoreError, Tx};
 use crate::{from_row, params};
 use hyperverge_control_core::incident::CorrectedSpan;
-use hyperverge_control_core::record::{HOLD_MS, KnownIncident};
+use hyperverge_control_core::record::KnownIncident;
 use std::ops::Range;
 use uuid::Uuid;
 
 /// How many incidents of one step are read. A step has fewer checks than they would need.
 const INCIDENTS: i64 = 10_000;
-/// Why the notification of an end waits.
-const HOLD_REASON: &str = "late results may change when it ended";
 
 /// The incidents of a monitor that touch `range`.
 pub async fn known_incidents(
@@ -65,49 +63,4 @@ pub async fn set_recovered(tx: &mut Tx, claimed: &Claimed, at: i64) -> Result<()
     const SQL: &str = "UPDATE monitor_states SET recovered_at = $3
         WHERE organisation_id = $1 AND monitor_id = $2 AND verdict <> 'down'";
     tx.execute(SQL, params![claimed.organisation_id, claimed.monitor_id, at]).await.map(drop)
-}
-
-/// Lets the notifications of these resolved incidents wait if late results of their monitor are
-/// not in its record yet, and puts those records first. Each incident comes with its monitor.
-pub async fn hold_ends(
-    tx: &mut Tx,
-    organisation_id: Uuid,
-    resolved: &[(Uuid, Uuid)],
-    now: i64,
-) -> Result<(), StoreError> {
-    if resolved.is_empty() {
-        return Ok(());
-    }
-    let first = crate::among!(tx, "UPDATE outdated_records SET due_at = 0
-        WHERE organisation_id = $1 AND cause = 'late' AND monitor_id ", uuids "$2", " RETURNING monitor_id");
-    let hold = crate::among!(tx, "UPDATE page_intents SET due_at = $2, hold_reason = $3
-        WHERE organisation_id = $1 AND settled_at IS NULL AND incident_id ", uuids "$4", "");
-    let monitors: Vec<Uuid> = resolved.iter().map(|(_, monitor_id)| *monitor_id).collect();
-    let rows = tx.fetch_all(first, params![organisation_id, monitors]).await?;
-    let late = rows.iter().map(|row| row.get::<Uuid>("monitor_id"));
-    let late = late.collect::<Result<std::collections::BTreeSet<Uuid>, _>>()?;
-    let held = resolved.iter().filter(|(_, monitor_id)| late.contains(monitor_id));
-    let held: Vec<Uuid> = held.map(|(id, _)| *id).collect();
-    if !held.is_empty() {
-        tx.execute(hold, params![organisation_id, now + HOLD_MS, HOLD_REASON, held]).await?;
-    }
-    Ok(())
-}
-
-/// Ends the wait of [`hold_ends`] for these monitors. Returns how many notifications are due.
-pub async fn release_ends(
-    tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_ids: &[Uuid],
-    now: i64,
-) -> Result<u64, StoreError> {
-    if monitor_ids.is_empty() {
-        return Ok(0);
-    }
-    let sql = crate::among!(tx, "UPDATE page_intents SET due_at = $2, hold_reason = NULL
-        WHERE organisation_id = $1 AND settled_at IS NULL AND hold_reason = $3
-            AND incident_id IN (SELECT id FROM incidents WHERE organisation_id = $1
-                AND subject_kind = 'monitor' AND subject_id ", texts "$4", ")");
-    let monitors: Vec<String> = monitor_ids.iter().map(Uuid::to_string).collect();
-    tx.execute(sql, params![organisation_id, now, HOLD_REASON, monitors]).await
 }

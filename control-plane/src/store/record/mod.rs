@@ -10,11 +10,13 @@
 //! Lock a monitor's verdict ([`super::states::lock`]) before its mark.
 
 mod corrections;
+mod ends;
 mod incidents;
 mod inputs;
 mod marks;
 
 pub use corrections::{correction_at, write};
-pub use incidents::{correct, hold_ends, known_incidents, release_ends, set_recovered};
+pub use ends::{End, hold_ends, release_ends};
+pub use incidents::{correct, known_incidents, set_recovered};
 pub use inputs::{complete_through, inputs, kept_from};
 pub use marks::{Claimed, any_due, claim, finish, mark, mark_all, still_claimed};

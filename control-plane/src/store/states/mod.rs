@@ -123,7 +123,8 @@ pub async fn unsteady(
 ) -> Result<Vec<Uuid>, StoreError> {
     let sql = crate::among!(tx, "SELECT m.monitor_id FROM monitor_states m
         WHERE m.organisation_id = $1
-            AND (m.verdict <> 'up' OR m.hold_until IS NOT NULL OR EXISTS (SELECT 1 FROM region_states r
+            AND (m.verdict <> 'up' OR m.hold_until IS NOT NULL OR m.scope IS NOT NULL
+                OR EXISTS (SELECT 1 FROM region_states r
                 WHERE r.organisation_id = m.organisation_id AND r.monitor_id = m.monitor_id
                     AND r.region_id = $2))
             AND m.monitor_id ", uuids "$3", " ORDER BY m.monitor_id");
@@ -147,7 +148,7 @@ pub async fn up_of(
 /// Monitors after the id `after` whose verdict or incident may change only because time passes:
 ///
 /// - a region is not steadily up
-/// - the monitor is degraded or down, or its resolution waits because it flaps
+/// - the monitor is degraded or down, or its resolution waits because it flaps or was edited
 /// - its agent's newest report is not in `fresh`, because it is late or the clock was set back
 /// - the verdict is unknown, but an agent that reports checks the monitor
 ///
@@ -163,7 +164,8 @@ pub async fn due_for_evaluation(
             SELECT monitor_id FROM region_states WHERE organisation_id = $1
             UNION SELECT monitor_id FROM monitor_states
                 WHERE organisation_id = $1
-                    AND (verdict NOT IN ('up', 'unknown') OR hold_until IS NOT NULL)
+                    AND (verdict NOT IN ('up', 'unknown') OR hold_until IS NOT NULL
+                        OR (verdict = 'up' AND scope IS NOT NULL))
             UNION SELECT a.monitor_id FROM agents g
                 JOIN assignments a ON a.organisation_id = g.organisation_id AND a.agent_id = g.id
                 JOIN monitor_states m

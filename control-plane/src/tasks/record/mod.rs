@@ -6,6 +6,7 @@
 
 mod apply;
 mod compute;
+mod repair;
 
 use super::reconcile;
 use crate::clock;

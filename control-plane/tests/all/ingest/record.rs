@@ -114,6 +114,46 @@ async fn end_of_an_outage_waits_for_the_backlog_and_has_the_true_time() {
 }
 
 #[tokio::test]
+async fn recovery_in_a_backlog_splits_the_open_incident() {
+    on_both(async |store| {
+        let mut fleet = Fleet::new(store, 2).await;
+        let (monitor, first, second) = (fleet.monitor("shop").await, 5..40, 70..200);
+        all_report(&mut fleet, monitor, 0..10, &first).await;
+        fleet.execute("UPDATE page_intents SET settled_at = 1").await;
+        fleet.execute("UPDATE incidents SET paged = TRUE").await;
+        all_report(&mut fleet, monitor, 90..99, &second).await;
+        all_report(&mut fleet, monitor, 10..60, &first).await;
+        all_report(&mut fleet, monitor, 60..90, &second).await;
+        compute(&fleet).await;
+
+        let [open, over] = &fleet.incidents().await[..] else { panic!("two incidents") };
+        assert_eq!(over.recovered_at, Some(over.started_at + 35_000));
+        assert!(over.summary.contains(". It failed again at "), "{over:?}");
+        assert_eq!((open.started_at, open.resolved_at), (over.started_at + 65_000, None));
+        let both = [(NoticeKind::Opened, false), (NoticeKind::Resolved, false)];
+        assert_eq!(waiting(&fleet).await, both);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn wait_for_the_backlog_keeps_the_group_wait() {
+    on_both(async |store| {
+        let mut fleet = Fleet::new(store, 2).await;
+        let (monitor, outage) = (fleet.monitor("shop").await, 5..40);
+        all_report(&mut fleet, monitor, 0..10, &outage).await;
+        fleet.execute("UPDATE page_intents SET due_at = created_at + 300000").await;
+        all_report(&mut fleet, monitor, 90..99, &outage).await;
+        all_report(&mut fleet, monitor, 10..90, &outage).await;
+        compute(&fleet).await;
+        const WAITING: &str = "SELECT COUNT(*) AS n FROM page_intents WHERE kind = 'opened'
+            AND NOT quiet AND hold_reason IS NULL AND due_at = created_at + 300000";
+        assert_eq!(fleet.count(WAITING).await, 1);
+    })
+    .await;
+}
+
+#[tokio::test]
 async fn regions_that_catch_up_in_turn_do_not_flap() {
     on_both(async |store| {
         let mut fleet = Fleet::new(store, 3).await;

@@ -8,8 +8,8 @@ use hyperverge_e2e::variable;
 use std::process::Command;
 
 const TESTING: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
-/// It draws each kind of outage, and outages that end in the absence or lie wholly in it.
-const SEED: &str = "87";
+/// It draws each kind of outage, and outages that begin, end and lie wholly in the absence.
+const SEED: &str = "86";
 
 fn run_module(arguments: &[&str]) -> Result<()> {
     let mut python = Command::new(variable("HYPERVERGE_TEST_PYTHON")?);
@@ -22,8 +22,7 @@ fn run_module(arguments: &[&str]) -> Result<()> {
 fn all_places_report_what_the_targets_saw() -> Result<()> {
     let programs = variable("HYPERVERGE_TEST_BIN_DIR")?;
     let event = "--event=control-plane-stopped";
-    // Only the campaign draws several outages of a monitor. An absence can join two in one incident.
-    run_module(&["timeline", &programs, "--seed", SEED, "--outages=20", "--per-monitor=1", event])
+    run_module(&["timeline", &programs, "--seed", SEED, "--outages=20", event])
 }
 
 #[test]

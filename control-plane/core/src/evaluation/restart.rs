@@ -1,0 +1,52 @@
+//! An edit restarts the checks of a monitor. Until its regions have results again, the lack of them
+//! ends neither a verdict nor an incident.
+
+use super::{MonitorSnapshot, WatchedMonitor};
+use crate::correlation::{
+    DISTRUSTED, Evaluation, RegionState, RegionView, SILENT, Thresholds, Verdict, is_inconclusive,
+};
+
+/// How long after an edit the regions may need to start again, ms.
+const RESTART_MS: i64 = 90_000;
+
+/// Whether the verdict is unknown only because an edit has restarted the checks.
+pub(super) fn is_restarting(monitor: &WatchedMonitor, evaluation: &Evaluation, now: i64) -> bool {
+    evaluation.verdict == Verdict::Unknown && restarting(monitor, evaluation, now).next().is_some()
+}
+
+/// Whether the incident would resolve, although a region that failed has only restarted.
+pub(super) fn keeps_incident(
+    snapshot: &MonitorSnapshot,
+    evaluation: &Evaluation,
+    now: i64,
+) -> bool {
+    let failed = |region: &RegionView| {
+        let mut before = snapshot.incident.iter().flat_map(|open| &open.regions);
+        before.any(|one| one.region == region.region && one.state == RegionState::Down)
+    };
+    (evaluation.verdict, evaluation.down) == (Verdict::Up, 0)
+        && restarting(&snapshot.monitor, evaluation, now).any(failed)
+}
+
+/// Whether a recent edit may have kept results from the live verdict.
+pub(super) fn was_edited(monitor: &WatchedMonitor, now: i64) -> bool {
+    is_edited_within(monitor, RESTART_MS, now)
+}
+
+/// The regions that have no data only because of a recent edit.
+fn restarting<'a>(
+    monitor: &WatchedMonitor,
+    evaluation: &'a Evaluation,
+    now: i64,
+) -> impl Iterator<Item = &'a RegionView> {
+    let within = RESTART_MS.min(Thresholds::of(&monitor.spec).stale_after_ms);
+    let is_edited = is_edited_within(monitor, within, now);
+    evaluation.of(RegionState::Unknown).filter(move |region| {
+        let reason = region.reason.as_deref().unwrap_or_default();
+        is_edited && ![SILENT, DISTRUSTED].contains(&reason) && !is_inconclusive(reason)
+    })
+}
+
+fn is_edited_within(monitor: &WatchedMonitor, ms: i64, now: i64) -> bool {
+    monitor.revised_at.is_some_and(|at| (0..ms).contains(&(now - at)))
+}

@@ -1,0 +1,47 @@
+//! Gives an incident the span that the record shows.
+
+use super::late::from_to;
+use super::sentence::UP_AGAIN;
+use super::{Delay, Incident};
+use crate::notification::FOUND_LATE;
+use crate::time_text::elapsed;
+
+/// A span that moves by less than this gets no event in the timeline, ms.
+const NOTABLE_MS: i64 = 1_000;
+
+/// An incident with the span of the record.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct CorrectedSpan {
+    pub started_at: i64,
+    pub recovered_at: Option<i64>,
+    pub summary: String,
+    /// The sentence for the timeline, if the span moved noticeably.
+    pub event: Option<String>,
+}
+
+/// Gives an incident the start and the end that the record shows. `None` if it has them.
+pub fn corrected(
+    incident: &Incident,
+    (started_at, recovered_at): (Option<i64>, Option<i64>),
+    delay: Option<Delay>,
+) -> Option<CorrectedSpan> {
+    let started_at = started_at.unwrap_or(incident.started_at);
+    let recovered_at = incident.resolved_at.and(recovered_at).or(incident.recovered_at);
+    let mut summary = incident.summary.clone();
+    if let (Some(end), Some((name, rest))) = (recovered_at, incident.summary.split_once(UP_AGAIN)) {
+        let rest = &rest[rest.find([';', '.']).unwrap_or(rest.len())..];
+        summary = format!("{name}{UP_AGAIN}{}{rest}", elapsed(end - started_at));
+        let is_news = !incident.paged && end < incident.opened_at && !rest.contains(FOUND_LATE);
+        if let Some(delay) = delay.filter(|_| is_news) {
+            summary = format!("{summary}. {}", delay.sentence());
+        }
+    }
+    let end_moved = recovered_at.zip(incident.ended_at()).map_or(0, |(new, old)| (new - old).abs());
+    let event =
+        (end_moved.max((started_at - incident.started_at).abs()) >= NOTABLE_MS).then(|| {
+            format!("The checks show that the outage lasted {}", from_to(started_at, recovered_at))
+        });
+    let before = (incident.started_at, incident.recovered_at, &incident.summary);
+    let changes = (started_at, recovered_at, &summary) != before;
+    changes.then_some(CorrectedSpan { started_at, recovered_at, summary, event })
+}

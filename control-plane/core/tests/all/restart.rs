@@ -1,0 +1,73 @@
+//! An edit ends no incident while the regions that failed start again.
+
+#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
+
+use hyperverge_control_core::assignment::Slots;
+use hyperverge_control_core::correlation::{Scope, Seat, SeatAssignment, Verdict};
+use hyperverge_control_core::evaluation::{
+    MonitorChanges, MonitorSnapshot, MonitorState, WatchedMonitor, evaluate,
+};
+use hyperverge_protocol::monitor::MonitorSpec;
+use serde_json::json;
+use std::sync::Arc;
+use uuid::Uuid;
+
+const EDITED_AT: i64 = 100_000;
+
+fn seat(region: &str, complete_through: Option<i64>) -> Seat {
+    let held = SeatAssignment {
+        revision: 2,
+        first_slot: EDITED_AT / 1_000,
+        slots: Slots::new(0, 1_000),
+        predecessor_through: None,
+        complete_through,
+        distrusted: false,
+    };
+    let (region, held) = (region.to_owned(), Some(held));
+    Seat { region, region_id: None, held, row: None, differs: None, no_vote: None }
+}
+
+/// Evaluates a monitor that was down in `east` before the edit. The other regions are up.
+fn evaluate_at(now: i64, east_reported: bool) -> MonitorChanges {
+    let spec = br#"{"name": "shop", "target": "https://example.com/", "interval": "1s",
+        "timeout": "1s", "policy": {"stale_after": "10s"}}"#;
+    let east = seat("east", east_reported.then_some(now));
+    let monitor = WatchedMonitor {
+        monitor_id: Uuid::nil(),
+        revision: 2,
+        revised_at: Some(EDITED_AT),
+        spec: Arc::new(MonitorSpec::from_json(spec).unwrap()),
+        seats: vec![east, seat("north", Some(now)), seat("west", Some(now))],
+    };
+    let state = MonitorState {
+        monitor_id: Uuid::nil(),
+        generation: 1,
+        verdict: Verdict::Up,
+        scope: Some(Scope::Local),
+        since: 0,
+        turns: Vec::new(),
+        settle_until: None,
+        recovered_at: None,
+    };
+    let incident = json!({ "verdict": "up", "scope": "local", "started_at": 90_000,
+        "changed_at": 90_000, "paged": false, "opening_waits": false,
+        "regions": [{ "region": "east", "state": "down" }] });
+    let incident = Some(serde_json::from_value(incident).unwrap());
+    evaluate(&mut MonitorSnapshot { monitor, state, incident }, &[], 0, now)
+}
+
+#[test]
+fn incident_waits_for_the_first_result_after_an_edit() {
+    let waiting = evaluate_at(EDITED_AT + 2_000, false);
+    assert_eq!((waiting.change, waiting.state), (None, None));
+
+    let recovered = evaluate_at(EDITED_AT + 3_000, true);
+    assert_eq!(recovered.change.unwrap().summary, "shop is up again after 13s");
+    assert!(recovered.is_recovery_uncertain);
+}
+
+#[test]
+fn incident_waits_no_longer_than_stale_after() {
+    let summary = evaluate_at(EDITED_AT + 10_000, false).change.unwrap().summary;
+    assert!(summary.starts_with("shop is no longer seen failing after 20s: east has"), "{summary}");
+}
