@@ -146,6 +146,8 @@ fn candidate(
         notified_by_region: false,
         before_upgrade: false,
         found_late: false,
+        recovers: false,
+        was_covered: false,
         group: None,
         waiting: vec![paging::Waiting {
             event_number: 1,

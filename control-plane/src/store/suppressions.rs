@@ -164,17 +164,16 @@ pub async fn maintenance(
     covered_times(tx, SQL, organisation, monitors, range).await
 }
 
-/// When any silence or maintenance window matched the monitor as it was then, within `range`. The
+/// When any silence or maintenance window matched these monitors as they were then, within `range`. The
 /// times are in order and do not overlap.
 pub async fn covering(
     tx: &mut Tx,
     organisation: Uuid,
-    monitor: Uuid,
+    monitors: Vec<Uuid>,
     range: &Range<i64>,
-) -> Result<Vec<Range<i64>>, StoreError> {
+) -> Result<BTreeMap<Uuid, Vec<Range<i64>>>, StoreError> {
     const SQL: &str = select!("starts_at < $3 AND ends_at > $2 ORDER BY starts_at, id LIMIT $4");
-    let mut times = covered_times(tx, SQL, organisation, vec![monitor], range).await?;
-    Ok(times.remove(&monitor).unwrap_or_default())
+    covered_times(tx, SQL, organisation, monitors, range).await
 }
 
 async fn covered_times(

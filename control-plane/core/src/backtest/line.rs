@@ -147,6 +147,8 @@ impl Line {
             notified_by_region: false,
             before_upgrade: false,
             found_late: false,
+            recovers: false,
+            was_covered: false,
         }
     }
 

@@ -29,6 +29,8 @@ pub fn count_reports(
     now: i64,
 ) -> Counted {
     reports.sort_by_key(|report| report.order());
+    let before_edit = row.clone().filter(|row| row.revision != revision);
+    let mut first_started_at = None;
     let mut counter = StreakCounter::new(revision, thresholds, row, newest_before);
     let (mut asks, mut recovered, mut outdated) = (false, None, None);
     let state = |counter: &StreakCounter| counter.row().map_or(RegionState::Up, |row| row.state);
@@ -38,6 +40,7 @@ pub fn count_reports(
         let (before, newest_slot) = (state(&counter), counter.newest_slot());
         counter.step(report, now);
         let SlotReport::Check(check) = report else { continue };
+        first_started_at.get_or_insert(check.started_at);
         let changed = counter.row().filter(|row| row.state != before);
         if let Some(row) = changed {
             let from = row.since.unwrap_or(check.started_at);
@@ -60,9 +63,28 @@ pub fn count_reports(
     }
     let row = counter.into_row();
     let streak_began_at = failing_since(row.as_ref()).filter(|_| asks);
+    let recovered =
+        recovered.or_else(|| recovered_by_edit(before_edit?, revision, first_started_at?));
     let recovered = recovered.filter(|_| row.is_none());
     let recovered = recovered.map(|row| StateRow { observed_at: newest_at, ..row });
     Counted { row, streak_began_at, recovered, outdated }
+}
+
+/// The row of a region whose first check after an edit succeeded. `None` if it did not fail before.
+fn recovered_by_edit(row: StateRow, revision: i64, started_at: i64) -> Option<StateRow> {
+    let since = row.streak_began.filter(|_| row.successes > 0).or(Some(started_at));
+    let (state, reason, message) = (RegionState::Up, None, None);
+    matches!(row.state, RegionState::Down | RegionState::Degraded).then_some(StateRow {
+        revision,
+        state,
+        since,
+        failures: 0,
+        successes: 0,
+        streak_began: None,
+        reason,
+        message,
+        ..row
+    })
 }
 
 /// When the present failures began, unless they are inconclusive.

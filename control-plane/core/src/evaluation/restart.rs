@@ -22,7 +22,10 @@ pub(super) fn keeps_incident(
 ) -> bool {
     let failed = |region: &RegionView| {
         let mut before = snapshot.incident.iter().flat_map(|open| &open.regions);
-        before.any(|one| one.region == region.region && one.state == RegionState::Down)
+        before.any(|one| {
+            one.region == region.region
+                && matches!(one.state, RegionState::Down | RegionState::Degraded)
+        })
     };
     (evaluation.verdict, evaluation.down) == (Verdict::Up, 0)
         && restarting(&snapshot.monitor, evaluation, now).any(failed)

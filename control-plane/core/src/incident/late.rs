@@ -16,8 +16,8 @@ pub enum Delay {
     Absence,
     /// The agents did not reach the control plane.
     Connection,
-    /// An edit restarted the checks before they had failed often enough.
-    Edit,
+    /// Its end arrived before its failures counted, for example because an edit restarted them.
+    Overtaken,
 }
 
 impl Delay {
@@ -25,7 +25,7 @@ impl Delay {
         let why = match self {
             Self::Absence => "HyperVerge was not running when the outage happened",
             Self::Connection => "the agents could not deliver their results earlier",
-            Self::Edit => "the monitor was changed during the outage",
+            Self::Overtaken => "the outage was over before enough results had arrived",
         };
         format!("{FOUND_LATE}, because {why}")
     }
@@ -39,8 +39,6 @@ pub struct FoundOutage<'a> {
     pub worst: &'a Evaluation,
     /// `None`: its results were in time, and it was too short for the live verdict.
     pub delay: Option<Delay>,
-    /// A silence or a maintenance window covered all of it.
-    pub is_suppressed: bool,
     /// It ended because the monitor was paused.
     pub is_paused: bool,
 }
@@ -84,15 +82,11 @@ pub fn found_late(
     group_wait_ms: i64,
     now: i64,
 ) -> Option<(Input, Change, Change)> {
-    let FoundOutage { spec, span, worst, delay, is_suppressed, is_paused } = outage;
+    let FoundOutage { spec, span, worst, delay, is_paused } = outage;
     let (input, mut opened) = opened_late(spec, worst, span.start, group_wait_ms, now)?;
-    let why_silent = match (delay, is_suppressed) {
-        (None, _) => Some("it was over before its results arrived"),
-        (_, true) => Some("a silence or a maintenance window covered it"),
-        _ => None,
-    };
-    if let Some(why) = why_silent {
-        (opened.intent, opened.reasons) = (None, vec![worst.arithmetic(), why.to_owned()]);
+    if delay.is_none() {
+        let why = "it was over before its results arrived".to_owned();
+        (opened.intent, opened.reasons) = (None, vec![worst.arithmetic(), why]);
     }
     let regions: Vec<_> = worst.regions.iter().map(Into::into).collect();
     let seen = seen_by(opened.cause.as_deref(), &regions).map(|it| format!("; it was: {it}"));

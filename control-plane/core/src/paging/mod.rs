@@ -136,6 +136,12 @@ pub struct Candidate {
     /// It was already over when late results revealed it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub found_late: bool,
+    /// Its outage was no blip and has just ended. The last regions may still recover.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub recovers: bool,
+    /// It is over, and a silence or a maintenance window covered all of it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub was_covered: bool,
 }
 
 impl Candidate {

@@ -18,6 +18,10 @@ use uuid::Uuid;
 const ARRIVAL_MS: i64 = 2_000;
 /// How long a child waits at most for the confirmation of its parent, ms.
 const CONFIRMING_MS: i64 = 60_000;
+/// An outage that is shorter than this needs no notification if its incident is still open, ms.
+const BLIP_MS: i64 = 5_000;
+/// How long the last region may take to recover, besides its checks, ms.
+const LAST_REGION_MS: i64 = 30_000;
 /// How long an intent waits at most, ms; the group wait is at most 10 minutes. An intent further in
 /// the future comes from before the clock was set back, and is due at once.
 pub const INTENT_WAIT_MS: i64 = 660_000;
@@ -37,6 +41,8 @@ pub struct PagingSnapshot {
     /// Incidents with notifications of their own, and when the newest was made.
     pub notified: BTreeMap<Uuid, i64>,
     pub suppressions: Vec<Suppression>,
+    /// Incidents that are over, and that suppressions covered from start to end.
+    pub covered: BTreeSet<Uuid>,
     /// When each region last saw any target healthy, by region name. Only loaded if a monitor with
     /// one region is down.
     pub regions_healthy: BTreeMap<String, i64>,
@@ -62,6 +68,8 @@ pub struct WaitingIntent {
 pub struct MonitorFacts {
     pub spec: Arc<MonitorSpec>,
     pub verdict: Verdict,
+    /// When the outage of its open incident ended.
+    pub recovered_at: Option<i64>,
     /// Addresses that it was last reached at.
     pub addresses: BTreeSet<String>,
     /// SHA-256 of its certificate, if the failure is about it.
@@ -186,6 +194,8 @@ impl PagingSnapshot {
             others_healthy_at: self.others_healthy_at(incident),
             notified_by_region: self.is_notified_by_region(incident),
             found_late: incident.resolved_at == Some(incident.opened_at),
+            recovers: monitor.is_some_and(|monitor| recovers(monitor, incident, now)),
+            was_covered: self.covered.contains(&incident.id),
             before_upgrade: self.upgraded_at.is_some_and(|at| incident.started_at < at)
                 && incident.monitor_id().is_some()
                 && matches!(
@@ -218,6 +228,13 @@ impl PagingSnapshot {
 pub fn is_about_certificate(incident: &Incident) -> bool {
     let cause = incident.cause.as_deref().unwrap_or_default();
     cause.starts_with("tls_") || cause.starts_with("certificate")
+}
+
+fn recovers(monitor: &MonitorFacts, incident: &Incident, now: i64) -> bool {
+    monitor.recovered_at.is_some_and(|at| {
+        at - incident.started_at >= BLIP_MS
+            && (0..recheck_ms(&monitor.spec) + LAST_REGION_MS).contains(&(now - at))
+    })
 }
 
 fn traits(monitor: &MonitorFacts, incident: &Incident) -> Traits {

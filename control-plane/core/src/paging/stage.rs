@@ -96,6 +96,9 @@ fn opens<'a>(
     let suppressed_stage =
         || by_parent(candidate, graph, now).or_else(|| by_suppression(candidate, now));
     if over {
+        if candidate.was_covered {
+            return unnotified(candidate, ended, true);
+        }
         let loud = ended.filter(|ended| !ended.quiet);
         return match (suppressed_stage(), loud) {
             (None, Some(_)) if !due => Stage::Rests,
@@ -108,6 +111,7 @@ fn opens<'a>(
     let stage = match candidate.verdict {
         Verdict::Down => suppressed_stage().or_else(|| by_region(candidate, now)),
         Verdict::Unknown if candidate.subject == SubjectKind::Monitor => Some(not_fresh(now)),
+        _ if candidate.recovers => Some(waits_for_votes("its regions are recovering", now)),
         _ => Some(Stage::Shrank),
     };
     match stage {
@@ -171,10 +175,14 @@ fn by_region(candidate: &Candidate, now: i64) -> Option<Stage<'static>> {
 }
 
 fn not_fresh(now: i64) -> Stage<'static> {
+    waits_for_votes("the results of its regions are too old", now)
+}
+
+fn waits_for_votes(why: &str, now: i64) -> Stage<'static> {
     Stage::Suppressed {
         until: now.saturating_add(1_000),
         reason: SuppressionReason::Votes,
-        why: "the results of its regions are too old".to_owned(),
+        why: why.to_owned(),
         down: None,
     }
 }

@@ -53,8 +53,8 @@ pub struct Outage {
     pub worst: Evaluation,
     /// No region failed for a while since the previous outage, so an incident would have resolved.
     pub follows_recovery: bool,
-    /// An edit restarted the checks around this time, so the live verdict may have missed it.
-    pub is_edited: bool,
+    /// It was shorter than an interval. Regions that fail one after the other overlap like this.
+    pub is_brief: bool,
     /// It ended because the monitor was paused.
     pub is_paused: bool,
 }

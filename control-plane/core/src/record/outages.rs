@@ -4,16 +4,10 @@ use super::Outage;
 use super::region::{States, past};
 use super::window::interval_ms;
 use crate::correlation::{Evaluation, RegionState, RegionView, Thresholds, Verdict};
-use crate::history::History;
 use hyperverge_protocol::monitor::MonitorSpec;
-
-/// How long a failure may be on its way to the control plane, ms. An edit in this time keeps it
-/// from the live verdict.
-const ON_THE_WAY_MS: i64 = 3_000;
 
 /// Follows the evaluations of a monitor in the order of their time.
 pub(super) struct OutageFinder<'a> {
-    history: &'a History,
     states: &'a States,
     pub(super) outages: Vec<Outage>,
     /// When an incident would have resolved, if the monitor stays up and no region fails.
@@ -23,8 +17,8 @@ pub(super) struct OutageFinder<'a> {
 }
 
 impl<'a> OutageFinder<'a> {
-    pub(super) fn new(history: &'a History, states: &'a States) -> Self {
-        Self { history, states, outages: Vec::new(), resolves_at: None, has_recovered: false }
+    pub(super) fn new(states: &'a States) -> Self {
+        Self { states, outages: Vec::new(), resolves_at: None, has_recovered: false }
     }
 
     /// Takes the evaluation from `at` on. A monitor that is not checked has none.
@@ -41,17 +35,15 @@ impl<'a> OutageFinder<'a> {
                     ended_at: None,
                     worst,
                     follows_recovery: std::mem::take(&mut self.has_recovered),
-                    is_edited: false,
+                    is_brief: false,
                     is_paused: false,
                 });
             }
             (Some(outage), Some((_, seen))) if seen.verdict == Verdict::Down => {
                 outage.worst = std::cmp::max_by_key(seen, outage.worst.clone(), |one| one.down);
             }
-            (Some(outage), Some((spec, seen))) if !may_be_down(&seen, self.states, at) => {
-                let near = outage.started_at - interval_ms(spec)..at + ON_THE_WAY_MS;
-                let mut edits = self.history.revisions.iter().filter(|one| one.number > 1);
-                outage.is_edited = edits.any(|edit| near.contains(&edit.created_at));
+            (Some(outage), Some((spec, seen))) if !may_be_down(outage, &seen, self.states, at) => {
+                outage.is_brief = at - outage.started_at < interval_ms(spec);
                 outage.ended_at = Some(at);
             }
             (Some(outage), None) => (outage.ended_at, outage.is_paused) = (Some(at), true),
@@ -65,11 +57,15 @@ fn recovery_ms(spec: &MonitorSpec) -> i64 {
     interval_ms(spec).saturating_mul(i64::from(Thresholds::of(spec).recover_after) + 1)
 }
 
-/// Whether a quorum of regions was down when each last had data.
-fn may_be_down(seen: &Evaluation, states: &States, at: i64) -> bool {
+/// Whether a quorum of regions is down, or was down when it lost its data during the outage.
+fn may_be_down(outage: &Outage, seen: &Evaluation, states: &States, at: i64) -> bool {
     let was_down = |region: &&RegionView| {
-        let mut known = past(states, region.region_id, at).iter().map(|one| one.state);
-        known.rfind(|state| *state != RegionState::Unknown) == Some(RegionState::Down)
+        let past = past(states, region.region_id, at);
+        let last = past.iter().rposition(|one| one.state != RegionState::Unknown);
+        last.is_some_and(|last| {
+            past[last].state == RegionState::Down
+                && past.get(last + 1).is_none_or(|lost| lost.at >= outage.started_at)
+        })
     };
     seen.verdict == Verdict::Unknown
         && seen.regions.iter().filter(was_down).count() >= seen.needed as usize

@@ -104,15 +104,26 @@ pub(super) fn states(
         if check.outcome == Outcome::Fail && history.is_region_distrusted(region_id, at) {
             (check.outcome, check.reason) = (Outcome::Unsupported, Some(UNTRUSTED.to_owned()));
         }
-        // An agent goes on for a moment after a pause.
-        if let Some(revision) = history.revision(number)
-            && history.paused_after(number).is_none_or(|paused| at < paused)
-        {
+        if let Some(revision) = judged_by(history, (region_id, number), at) {
             timeline.count(revision, check);
         }
     }
     timeline.wait_until(window.complete_through.min(window.read.end));
     timeline.transitions
+}
+
+/// The revision that judges a check of the revision `number`. An agent goes on until it learns of an
+/// edit. Such a check does not count during a pause, for another target, or in a region that the
+/// monitor has lost.
+fn judged_by(history: &History, (region_id, number): (Uuid, i64), at: i64) -> Option<&Revision> {
+    let checked = history.revision(number)?;
+    let newest = history.revisions.iter().rfind(|one| one.created_at <= at);
+    let Some(later) = newest.filter(|one| one.number > number) else { return Some(checked) };
+    let spec = &later.spec;
+    let mut named = history.regions.iter().filter(|place| spec.regions.contains(&place.name));
+    let has_region = spec.every_region() || named.any(|place| place.id == region_id);
+    let is_running = !later.deleted && spec.enabled;
+    (is_running && has_region && spec.has_target_of(&checked.spec)).then_some(later)
 }
 
 /// The reason of a failure that does not count, because its agent was distrusted.

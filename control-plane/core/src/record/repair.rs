@@ -43,9 +43,8 @@ pub fn repairs<'a>(
         repairs.extend(of_incident(incident, &own, window, cause));
     }
     let is_missing = |(outage, owner): &(&Outage, &Option<Uuid>)| {
-        // Regions that fail one after the other may overlap for a moment. The incident below the
-        // quorum already reports that.
-        let was_seen = !is_late && !outage.is_edited;
+        // The incident below the quorum already reports a brief overlap of its regions.
+        let was_seen = !is_late && outage.is_brief;
         let is_known = was_seen && incidents.iter().any(|incident| overlap(incident, outage));
         owner.is_none() && outage.ended_at.is_some() && !is_known && cause != Cause::Upgrade
     };

@@ -20,7 +20,7 @@ pub(super) fn sweep(
     let mut moments: BTreeSet<i64> = history.turns().into_iter().collect();
     moments.extend(states.values().flatten().map(|transition| transition.at));
     moments.extend(stored.iter().map(|(since, _)| *since).chain([window.read.start]));
-    let (mut changes, mut finder) = (Vec::new(), OutageFinder::new(history, states));
+    let (mut changes, mut finder) = (Vec::new(), OutageFinder::new(states));
     for at in moments.range(window.read.clone()).copied() {
         let revision = history.in_force(at).filter(|revision| revision.spec.enabled);
         let spec = revision.map(|revision| &revision.spec);

@@ -153,7 +153,9 @@ impl RowValidator {
             return Ok((revision, 0));
         }
         let has = |one: &&AssignedSlots| {
-            first_slot >= one.first_slot && one.last_slot.is_none_or(|last| last_slot <= last)
+            first_slot >= one.first_slot
+                && (one.last_slot.is_none_or(|last| last_slot <= last)
+                    || self.is_continued(one, one.slots.due(last_slot)))
         };
         let Some(one) = assigned.iter().find(has) else {
             return Err(RejectedRow { field: "slot", rule: "must be one this agent owned" });
@@ -161,6 +163,14 @@ impl RowValidator {
         let due = one.slots.due(last_slot);
         unless(due <= self.now.saturating_add(SKEW_MS), "slot", "must not be in the future")?;
         Ok((revision, due.saturating_mul(1_000)))
+    }
+
+    /// Whether the agent still had the monitor at `due`, at a later revision than `ended`. An agent
+    /// that is out of reach does not learn of an edit, and goes on with the revision that it has.
+    fn is_continued(&self, ended: &AssignedSlots, due: i64) -> bool {
+        let later = (ended.monitor_id, ended.revision + 1)..=(ended.monitor_id, i64::MAX);
+        let mut later = self.assigned.range(later).flat_map(|(_, assigned)| assigned);
+        later.any(|one| one.last_slot.is_none_or(|last| due < one.slots.due(last + 1)))
     }
 
     fn check_times(

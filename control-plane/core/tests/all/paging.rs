@@ -40,6 +40,8 @@ fn down(number: u128, host: &str) -> Candidate {
         notified_by_region: false,
         before_upgrade: false,
         found_late: false,
+        recovers: false,
+        was_covered: false,
         group: None,
         waiting: vec![waits(1, Opened, NOW)],
         traits: Traits { host: Some(host.to_owned()), ..Traits::default() },
@@ -329,6 +331,26 @@ fn a_quorum_that_is_not_there_any_more_pages_nobody() {
         let plan = with(verdict);
         assert_eq!((plan.sends.len(), plan.folds.len()), (0, 1));
     }
+}
+
+#[test]
+fn notification_of_an_outage_waits_while_its_last_regions_recover() {
+    let plan =
+        decide(vec![Candidate { verdict: Verdict::Up, recovers: true, ..down(1, "a.example") }]);
+    assert_eq!((plan.sends.len(), plan.folds.len()), (0, 0));
+    assert_eq!(plan.suppressions[0].why, "its regions are recovering");
+}
+
+#[test]
+fn outage_within_a_past_silence_notifies_nobody() {
+    let over = |was_covered| Candidate {
+        resolved: true,
+        was_covered,
+        waiting: vec![waits(1, Opened, NOW), waits(2, Resolved, NOW)],
+        ..down(1, "a.example")
+    };
+    assert_eq!(decide(vec![over(false)]).sends.len(), 1);
+    assert_eq!(decide(vec![over(true)]).sends, []);
 }
 
 #[test]

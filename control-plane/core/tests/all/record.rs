@@ -226,14 +226,46 @@ fn open_incident_splits_at_a_recovery_that_the_live_verdict_missed() {
 }
 
 #[test]
-fn outage_that_an_edit_kept_below_its_quorum_gets_an_incident() {
+fn outage_that_stayed_below_its_quorum_gets_an_incident_unless_it_is_brief() {
     let (id, started_at, ended_at) = (Uuid::from_u128(7), 2 * SECOND, Some(8 * SECOND));
     let local = [KnownIncident { id, started_at, ended_at, last_down_at: None, flaps: false }];
-    let regions = ["..xxxx....", "....xx....", ".........."];
-    let edited = whole(history(&regions, &[(5, json!({ "name": "store" }))]), 10).outages;
-    assert_eq!(repairs(&edited, &local, &window(10), Cause::Change), [Repair::Missing(&edited[0])]);
-    let unedited = whole(history(&regions, &[]), 10).outages;
-    assert_eq!(repairs(&unedited, &local, &window(10), Cause::Change), []);
+    let mut history = history(&["..xxxx....", "....xxxx..", ".........."], &[]);
+    let outages = whole(history.clone(), 10).outages;
+    let repaired = repairs(&outages, &local, &window(10), Cause::Change);
+    assert_eq!(repaired, [Repair::Missing(&outages[0])]);
+
+    for arrival in history.arrivals.iter_mut().filter(|one| one.region_id == Uuid::from_u128(1)) {
+        let SlotReport::Check(check) = &mut arrival.step else { panic!("a check") };
+        check.started_at += 1_500;
+    }
+    let outages = whole(history, 10).outages;
+    assert_eq!((outages[0].started_at, outages[0].ended_at), (5_500, Some(6_000)));
+    assert_eq!(repairs(&outages, &local, &window(10), Cause::Change), []);
+}
+
+#[test]
+fn checks_of_an_agent_that_missed_an_edit_count_for_the_same_target() {
+    let unaware = |edits: &[(i64, Value)]| {
+        let mut history = history(&["..xxx.........xxx..."], edits);
+        history.arrivals.iter_mut().for_each(|arrival| arrival.revision = 1);
+        letters(&whole(history, 20).changes, 20)
+    };
+    assert_eq!(unaware(&[(7, json!({ "name": "store" }))]), "..xxx.........xxx...");
+    assert_eq!(
+        unaware(&[(7, json!({ "enabled": false })), (10, json!({}))]),
+        "..xxx..   ....xxx..."
+    );
+    assert_eq!(
+        unaware(&[(7, json!({ "target": "https://example.org/" }))]),
+        "..xxx..?????????????"
+    );
+}
+
+#[test]
+fn region_that_went_offline_in_an_earlier_outage_prolongs_no_later_one() {
+    let regions = ["..xxx...........xxx...", "..xxx...........xxxx..", "..xxx                 "];
+    let outages = whole(history(&regions, &[]), 22).outages;
+    assert_eq!(outages[1].ended_at, Some(19 * SECOND));
 }
 
 #[test]

@@ -189,3 +189,18 @@ fn what_was_observed_is_not_missed() {
         assert!(rows.missed(&wrong).is_err(), "{wrong:?}");
     }
 }
+
+#[test]
+fn agent_that_missed_an_edit_reports_the_earlier_revision_while_it_has_the_monitor() {
+    let span = |revision, first_slot, last_slot| AssignedSlots {
+        monitor_id: Uuid::from_u128(1),
+        revision,
+        slots: Slots { anchor_ms: 500, interval_ms: 1_000, first_due_ms: None },
+        first_slot,
+        last_slot: Some(last_slot),
+    };
+    let assigned = [span(3, 10, 20), span(4, 21, 50)];
+    let validator = RowValidator::new(assigned, [].into(), None, NOW);
+    assert!(validator.row(&row(50)).is_ok());
+    assert_eq!(validator.row(&row(51)).unwrap_err().field, "slot");
+}

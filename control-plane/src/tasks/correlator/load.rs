@@ -1,5 +1,6 @@
 //! Reads the pending notifications and the failing monitors: the snapshot for a plan.
 
+use super::covered::covered;
 use super::offline;
 use crate::limits;
 use crate::store::groups::{self, StoredGroup};
@@ -62,6 +63,7 @@ pub(super) async fn load(
         regions_healthy: offline::regions_healthy(tx, organisation_id, &waiting_now, now).await?,
         silent_regions: offline::silent_regions(tx, organisation_id, &waiting_now).await?,
         affected: offline::affected(tx, organisation_id, &waiting_now).await?,
+        covered: covered(tx, organisation_id, &waiting_now).await?,
         upgraded_at: upgraded_at(tx).await?,
         parents: parents(tx, organisation_id, named, now).await?,
         notified: notified
@@ -149,6 +151,7 @@ async fn monitors(
         let facts = MonitorFacts {
             spec: Arc::new(spec),
             verdict: verdicts.get(&id).copied().unwrap_or(Verdict::Unknown),
+            recovered_at: states.get(&id).and_then(|state| state.recovered_at),
             addresses: addresses.remove(&id).unwrap_or_default(),
             certificate: certificates.remove(&id),
         };

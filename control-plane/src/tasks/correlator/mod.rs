@@ -12,6 +12,7 @@
 //! nobody else can change the incidents of these monitors.
 
 mod apply;
+mod covered;
 mod load;
 mod offline;
 mod surroundings;

@@ -5,7 +5,7 @@ use crate::evaluation::EvaluationSummary;
 use crate::roles::Role;
 use crate::store::incidents::{self, NewChange, Subject};
 use crate::store::record::{self, Claimed};
-use crate::store::{StoreError, Tx, presence, suppressions};
+use crate::store::{StoreError, Tx, presence};
 use hyperverge_control_core::incident::{
     Change, CorrectedSpan, Delay, FoundOutage, Incident, corrected, ended_late, found_late,
     opened_late,
@@ -69,19 +69,16 @@ impl Repairer<'_> {
 
     /// Adds the resolved incident of an outage that the live verdict has missed.
     async fn add(&mut self, tx: &mut Tx, outage: &Outage) -> Result<(), StoreError> {
-        let Claimed { organisation_id, monitor_id, .. } = *self.claimed;
-        let Outage { started_at, ended_at, ref worst, is_edited, is_paused, .. } = *outage;
+        let Outage { started_at, ended_at, ref worst, is_brief, is_paused, .. } = *outage;
         let (spec, span) = (&self.computed.spec, started_at..ended_at.unwrap_or(self.now));
-        let covered = suppressions::covering(tx, organisation_id, monitor_id, &span).await?;
-        let is_suppressed = covered.iter().any(|it| it.start <= span.start && span.end <= it.end);
-        let delay = self.delay(tx, &span).await?.or(is_edited.then_some(Delay::Edit));
-        let found = FoundOutage { spec, span, worst, delay, is_suppressed, is_paused };
+        let delay = self.delay(tx, &span).await?.or((!is_brief).then_some(Delay::Overtaken));
+        let found = FoundOutage { spec, span, worst, delay, is_paused };
         let Some((input, opened, resolved)) = found_late(&found, self.group_wait_ms, self.now)
         else {
             return Ok(());
         };
         let id = self.write(tx, None, (opened, json!(input)), ended_at).await?;
-        let incident = incidents::get(tx, organisation_id, id).await?;
+        let incident = incidents::get(tx, self.claimed.organisation_id, id).await?;
         self.write(tx, incident, (resolved, recorded()), ended_at).await.map(drop)
     }
 

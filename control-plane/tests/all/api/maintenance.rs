@@ -92,10 +92,10 @@ async fn silence_covers_its_monitor_across_a_rename() {
         let heir = editor.monitor("old", json!({})).await;
         let (organisation, range) = (editor.organisation, now - HOUR_MS..now + HOUR_MS / 2);
         let mut tx = store.read().await.unwrap();
-        let covered = suppressions::covering(&mut tx, organisation, id(&monitor), &range).await;
+        let covered = covering(&mut tx, organisation, id(&monitor), &range).await;
         assert_eq!(covered.unwrap(), std::slice::from_ref(&range));
         let since_then = tx.now().await.unwrap()..range.end;
-        let covered = suppressions::covering(&mut tx, organisation, id(&heir), &since_then).await;
+        let covered = covering(&mut tx, organisation, id(&heir), &since_then).await;
         assert_eq!(covered.unwrap(), []);
         let then = suppressions::active_then(&mut tx, organisation, range.start).await.unwrap();
         assert_eq!(then[0].matchers.monitors, ["old"]);
@@ -116,12 +116,21 @@ async fn repeating_window_under_way_is_active_from_its_creation() {
         assert_eq!((&made["state"], &made["starts_at"]), (&json!("active"), &time(start)));
         let (organisation, day) = (editor.organisation, 24 * HOUR_MS);
         let mut tx = store.read().await.unwrap();
-        let times =
-            suppressions::covering(&mut tx, organisation, id(&monitor), &(0..end + day)).await;
+        let times = covering(&mut tx, organisation, id(&monitor), &(0..end + day)).await;
         let times = times.unwrap();
         assert_eq!((time(times[0].start), times[0].end), (made["created_at"].clone(), end));
         assert_eq!(times[1], start + day..end + day);
         assert_eq!(suppressions::active(&mut tx, organisation, now - 1).await.unwrap(), []);
     })
     .await;
+}
+
+async fn covering(
+    tx: &mut hyperverge_control_plane::store::Tx,
+    organisation: uuid::Uuid,
+    monitor: uuid::Uuid,
+    range: &std::ops::Range<i64>,
+) -> Result<Vec<std::ops::Range<i64>>, hyperverge_control_plane::store::StoreError> {
+    let mut times = suppressions::covering(tx, organisation, vec![monitor], range).await?;
+    Ok(times.remove(&monitor).unwrap_or_default())
 }

@@ -101,6 +101,7 @@ pub(super) fn snapshot(db: &Database, cast: &Cast, now: i64) -> PagingSnapshot {
         silent_regions: silent_regions(db, cast),
         affected: affected(db, cast, &waiting),
         upgraded_at: None,
+        covered: BTreeSet::new(),
         suppressions: cast.suppressions.clone(),
         intents: intents.collect(),
         incidents,
@@ -134,6 +135,7 @@ fn facts(db: &Database, cast: &Cast, monitor: MonitorIndex, waits: bool, now: i6
             true => evaluation::watched(db, cast, monitor).present_verdict(now),
             false => stored().unwrap_or(Verdict::Unknown),
         },
+        recovered_at: db.monitor_states.get(&monitor).and_then(|state| state.recovered_at),
         addresses: [cast.monitors[monitor].monitor.address.clone()].into(),
         certificate: None,
     }
