@@ -147,6 +147,7 @@ fn candidate(
         before_upgrade: false,
         found_late: false,
         recovers: false,
+        is_collected: false,
         was_covered: false,
         group: None,
         waiting: vec![paging::Waiting {

@@ -148,6 +148,7 @@ impl Line {
             before_upgrade: false,
             found_late: false,
             recovers: false,
+            is_collected: false,
             was_covered: false,
         }
     }

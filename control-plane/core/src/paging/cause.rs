@@ -108,6 +108,11 @@ pub(super) fn causes(candidate: &Candidate) -> BTreeSet<Cause> {
         .collect()
 }
 
+/// Whether any of its parents can be the cause.
+pub(super) fn has_parent_as_cause(candidate: &Candidate) -> bool {
+    candidate.parents.iter().any(|parent| may_cause(parent, candidate))
+}
+
 /// Whether `parent` can be the cause. It is not if it was healthy when `candidate` began to fail.
 fn may_cause(parent: &Parent, candidate: &Candidate) -> bool {
     !matches!(parent.state, ParentState::Well { since, .. } if since <= candidate.started_at)

@@ -2,7 +2,7 @@
 
 use super::cause::{self, Cause, CauseKind, clusters, together};
 use super::parents::Graph;
-use super::stage::{QUORUM_ENDED, Stage, is_known_down, stage, widening};
+use super::stage::{COLLECTED, QUORUM_ENDED, Stage, is_known_down, stage, widening};
 use super::{
     Candidate, Fold, Form, GROUP_UPDATE_MS, Group, GroupRef, Input, Join, Plan, Send,
     SuppressedIntents, SuppressionReason,
@@ -309,7 +309,7 @@ impl<'a> Planner<'a> {
     }
 
     fn suppress_until_update(&mut self, candidate: &Candidate, until: i64) {
-        let why = "people were notified of others with its cause a moment ago".to_owned();
+        let why = COLLECTED.to_owned();
         self.suppress(candidate, until, (SuppressionReason::Group, why));
     }
 

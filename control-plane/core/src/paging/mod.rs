@@ -139,6 +139,9 @@ pub struct Candidate {
     /// Its outage was no blip and has just ended. The last regions may still recover.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub recovers: bool,
+    /// Its opening waits to be part of a later notification about its group.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_collected: bool,
     /// It is over, and a silence or a maintenance window covered all of it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub was_covered: bool,

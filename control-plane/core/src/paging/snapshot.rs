@@ -1,5 +1,6 @@
 //! Builds the input of [`super::plan`] from what is stored.
 
+use super::stage::COLLECTED;
 use super::{
     AffectedMonitors, Candidate, Cause, CauseKind, Group, Input, Parent, ParentState, StoredGroup,
     Traits, Waiting, network_of, shared,
@@ -133,6 +134,9 @@ impl PagingSnapshot {
             let of_incident = waiting.entry(intent.incident_id).or_default();
             of_incident.push(Waiting { due_at, ..intent.waiting });
         }
+        let collected =
+            self.intents.iter().filter(|it| it.suppression_reason.as_deref() == Some(COLLECTED));
+        let collected: BTreeSet<Uuid> = collected.map(|it| it.incident_id).collect();
         let has_waiting = waiting.keys().any(|id| self.incidents.contains_key(id));
         let mut candidates = Vec::new();
         for incident in self.incidents.values() {
@@ -140,7 +144,11 @@ impl PagingSnapshot {
             waiting.sort_by_key(|waiting| waiting.event_number);
             let is_down = incident.resolved_at.is_none() && incident.verdict == Verdict::Down;
             if is_down || !waiting.is_empty() {
-                candidates.push(self.candidate(incident, waiting, has_waiting, now));
+                let is_collected = collected.contains(&incident.id);
+                candidates.push(Candidate {
+                    is_collected,
+                    ..self.candidate(incident, waiting, has_waiting, now)
+                });
             }
         }
         let groups = self.groups.values().map(|(group, unresolved)| Group {
@@ -195,6 +203,7 @@ impl PagingSnapshot {
             notified_by_region: self.is_notified_by_region(incident),
             found_late: incident.resolved_at == Some(incident.opened_at),
             recovers: monitor.is_some_and(|monitor| recovers(monitor, incident, now)),
+            is_collected: false,
             was_covered: self.covered.contains(&incident.id),
             before_upgrade: self.upgraded_at.is_some_and(|at| incident.started_at < at)
                 && incident.monitor_id().is_some()

@@ -1,5 +1,6 @@
 //! Decides what one incident needs now.
 
+use super::cause::has_parent_as_cause;
 use super::parents::Graph;
 use super::{Candidate, RECHECK_MS, SuppressionReason, Waiting};
 use crate::correlation::Verdict;
@@ -13,6 +14,9 @@ const REGION_UNSEEN_MS: i64 = 30_000;
 
 /// Why the notification of a quorum is not sent.
 pub const QUORUM_ENDED: &str = "it fell below its quorum before the notification was due";
+
+/// Why an opening waits for the next notification of its group.
+pub(super) const COLLECTED: &str = "people were notified of others with its cause a moment ago";
 
 /// What one incident needs now.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -110,8 +114,14 @@ fn opens<'a>(
     }
     let stage = match candidate.verdict {
         Verdict::Down => suppressed_stage().or_else(|| by_region(candidate, now)),
+        Verdict::Unknown if candidate.is_collected && candidate.subject == SubjectKind::Monitor => {
+            Some(waits_for_votes(COLLECTED, now))
+        }
         Verdict::Unknown if candidate.subject == SubjectKind::Monitor => Some(not_fresh(now)),
-        _ if candidate.recovers => Some(waits_for_votes("its regions are recovering", now)),
+        // People know of the failure of its group or its parent, so its end is no news.
+        _ if candidate.recovers && !candidate.is_collected && !has_parent_as_cause(candidate) => {
+            Some(waits_for_votes("its regions are recovering", now))
+        }
         _ => Some(Stage::Shrank),
     };
     match stage {

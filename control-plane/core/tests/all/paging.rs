@@ -41,6 +41,7 @@ fn down(number: u128, host: &str) -> Candidate {
         before_upgrade: false,
         found_late: false,
         recovers: false,
+        is_collected: false,
         was_covered: false,
         group: None,
         waiting: vec![waits(1, Opened, NOW)],
