@@ -129,10 +129,12 @@ fn replicas_race() {
 }
 
 /// 2,800 monitors behind one upstream, looked at for ten minutes.
+/// With a quarter of its monitors. `make campaign NAME=seeds` runs the whole scenario.
 #[test]
 fn a_shared_upstream_is_one_page() {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios/shared-upstream.toml");
-    let report = shown(&load(&path).unwrap());
+    let text = std::fs::read_to_string(path).unwrap().replace("2800", "700");
+    let report = shown(&read(&text, LARGE).unwrap());
     let opened: Vec<_> = report.pages.iter().filter(|page| page.kind == "opened").collect();
     assert_eq!(opened.len(), 1);
     assert!(opened[0].group.is_some());
