@@ -8,6 +8,9 @@ use super::{
 use crate::correlation::{Scope, Thresholds, Verdict};
 use crate::incident::{EventKind, Input, Plan, flap, plan, recovered_at};
 
+/// How much of a resolved incident is compared with the record again, ms.
+const RECHECKED_MS: i64 = 3_600_000;
+
 /// Counts `reports` and evaluates the monitor. Updates the rows of the snapshot's seats, and
 /// returns everything that changes.
 pub fn evaluate(
@@ -54,7 +57,10 @@ pub fn evaluate(
         changes.is_recovery_uncertain = was_edited(monitor, now);
     }
     let changed = (next.verdict != state.verdict).then_some(next.since);
-    for from in changed.into_iter().chain(changes.recovered_at) {
+    // The record may show an earlier end, or several outages.
+    let resolved = incident.as_ref().zip(changes.recovered_at);
+    let resolved = resolved.map(|(open, at)| open.started_at.max(at - RECHECKED_MS));
+    for from in changed.into_iter().chain(resolved) {
         changes.outdated = Outdated { from, is_late: false }.and(changes.outdated);
     }
     if next != *state {

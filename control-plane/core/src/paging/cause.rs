@@ -179,7 +179,7 @@ pub(super) fn clusters(input: &Input, pool: &[usize]) -> Vec<Cluster> {
             .iter()
             .map(|(cause, members)| (cause, run(input, cause, members)))
             .filter(|(cause, members)| {
-                members.len() >= least(input, cause, members)
+                subjects(input, members) >= least(input, cause, members)
                     && is_likely_cause(input, cause, members.len())
                     && !are_neighbours(input, cause, members)
             })
@@ -193,6 +193,11 @@ pub(super) fn clusters(input: &Input, pool: &[usize]) -> Vec<Cluster> {
         });
         clusters.push(Cluster { cause, members });
     }
+}
+
+/// How many different subjects these incidents have. Two outages of one monitor are no group.
+fn subjects(input: &Input, members: &[usize]) -> usize {
+    members.iter().map(|one| &input.candidates[*one].name).collect::<BTreeSet<_>>().len()
 }
 
 /// The earliest members that began together and are enough for a cluster. Members that began long

@@ -14,11 +14,19 @@ pub(super) struct OutageFinder<'a> {
     resolves_at: Option<i64>,
     /// That time has come since the last outage.
     has_recovered: bool,
+    /// When the verdict of the open outage was last `down`, if it is not any more.
+    down_until: Option<i64>,
 }
 
 impl<'a> OutageFinder<'a> {
     pub(super) fn new(states: &'a States) -> Self {
-        Self { states, outages: Vec::new(), resolves_at: None, has_recovered: false }
+        Self {
+            states,
+            outages: Vec::new(),
+            resolves_at: None,
+            has_recovered: false,
+            down_until: None,
+        }
     }
 
     /// Takes the evaluation from `at` on. A monitor that is not checked has none.
@@ -27,6 +35,8 @@ impl<'a> OutageFinder<'a> {
         let well = seen.as_ref().filter(|(_, it)| it.verdict == Verdict::Up && it.down == 0);
         self.resolves_at =
             well.map(|(spec, _)| self.resolves_at.unwrap_or(at.saturating_add(recovery_ms(spec))));
+        let is_down = seen.as_ref().is_some_and(|(_, it)| it.verdict == Verdict::Down);
+        self.down_until = (!is_down).then(|| self.down_until.unwrap_or(at));
         let open = self.outages.last_mut().filter(|outage| outage.ended_at.is_none());
         match (open, seen) {
             (None, Some((_, worst))) if worst.verdict == Verdict::Down => {
@@ -43,8 +53,11 @@ impl<'a> OutageFinder<'a> {
                 outage.worst = std::cmp::max_by_key(seen, outage.worst.clone(), |one| one.down);
             }
             (Some(outage), Some((spec, seen))) if !may_be_down(outage, &seen, self.states, at) => {
-                outage.is_brief = at - outage.started_at < interval_ms(spec);
-                outage.ended_at = Some(at);
+                // Beside an offline region, the others recover in turn, which is no lack of data.
+                let interval = interval_ms(spec);
+                let end = self.down_until.filter(|until| at - until <= interval).unwrap_or(at);
+                outage.is_brief = end - outage.started_at < interval;
+                outage.ended_at = Some(end);
             }
             (Some(outage), None) => (outage.ended_at, outage.is_paused) = (Some(at), true),
             _ => {}

@@ -217,9 +217,10 @@ impl<'a> Timeline<'a> {
         self.enter(Transition { at, state: RegionState::Unknown, reason, message: None });
     }
 
-    /// Ends an outage at its first good check if an edit or a pause cuts the recovery short.
+    /// Ends a failure at its first good check if an edit or a pause cuts the recovery short.
     fn finish_recovery(&mut self) {
-        let row = self.row.as_ref().filter(|it| it.state == RegionState::Down && it.successes > 0);
+        let fails = |state| matches!(state, RegionState::Down | RegionState::Degraded);
+        let row = self.row.as_ref().filter(|it| fails(it.state) && it.successes > 0);
         if let Some(at) = row.and_then(|row| row.streak_began) {
             self.enter(Transition { at, state: RegionState::Up, reason: None, message: None });
         }

@@ -35,7 +35,7 @@ pub fn repairs<'a>(
 ) -> Vec<Repair<'a>> {
     let is_late = cause == Cause::Late;
     let owners: Vec<Option<Uuid>> =
-        outages.iter().map(|outage| owner(outage, incidents, is_late)).collect();
+        outages.iter().map(|outage| owner(outage, incidents, window, is_late)).collect();
     let mut repairs = Vec::new();
     for incident in incidents {
         let own = outages.iter().zip(&owners).filter(|(_, owner)| **owner == Some(incident.id));
@@ -84,12 +84,20 @@ fn of_incident<'a>(
 
 /// The incident that reports an outage. An incident that was open during an absence does not report
 /// another outage that began and ended in that time.
-fn owner(outage: &Outage, incidents: &[KnownIncident], is_late: bool) -> Option<Uuid> {
+fn owner(
+    outage: &Outage,
+    incidents: &[KnownIncident],
+    window: &Window,
+    is_late: bool,
+) -> Option<Uuid> {
     let reports = |incident: &&KnownIncident| {
         let is_separate = |down_at: i64| {
             is_late && down_at < outage.started_at && outage.ended_at.is_some() && !incident.flaps
         };
-        overlap(incident, outage) && incident.last_down_at.is_some_and(|at| !is_separate(at))
+        // Nobody knows yet whether the outage lasts until an incident after the window.
+        incident.started_at <= window.range.end
+            && overlap(incident, outage)
+            && incident.last_down_at.is_some_and(|at| !is_separate(at))
     };
     incidents.iter().filter(reports).max_by_key(|one| (one.started_at, one.id)).map(|one| one.id)
 }
@@ -107,8 +115,8 @@ fn span(
     window: &Window,
 ) -> (Option<i64>, Option<i64>) {
     let range = &window.range;
-    let sees_start = range.start < first.started_at
-        && (range.start <= incident.started_at || first.started_at < incident.started_at);
+    let sees_start = first.started_at < incident.started_at
+        || (range.start < first.started_at && range.start <= incident.started_at);
     let sees_end = |end: &i64| {
         window.is_last()
             || incident.ended_at.is_some_and(|known| known <= range.end)

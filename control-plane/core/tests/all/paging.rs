@@ -343,6 +343,14 @@ fn notification_of_an_outage_waits_while_its_last_regions_recover() {
 }
 
 #[test]
+fn two_outages_of_one_monitor_are_no_group() {
+    let first = down(1, "a.example");
+    let second = Candidate { name: first.name.clone(), ..down(2, "a.example") };
+    let plan = decide(vec![first, second]);
+    assert_eq!((plan.forms.len(), plan.sends.len()), (0, 2));
+}
+
+#[test]
 fn outage_within_a_past_silence_notifies_nobody() {
     let over = |was_covered| Candidate {
         resolved: true,

@@ -269,6 +269,26 @@ fn region_that_went_offline_in_an_earlier_outage_prolongs_no_later_one() {
 }
 
 #[test]
+fn outage_at_the_end_of_a_window_takes_no_later_incident() {
+    let outages = whole(history(&["..xxxx"], &[]), 6).outages;
+    let (id, started_at, last_down_at) = (Uuid::from_u128(7), 30 * SECOND, Some(31 * SECOND));
+    let later = KnownIncident { id, started_at, ended_at: None, last_down_at, flaps: false };
+    assert_eq!(repairs(&outages, &[later], &window(6), Cause::Change), []);
+}
+
+#[test]
+fn outage_beside_an_offline_region_ends_with_its_down_time() {
+    let regions = ["..xxxxxxxxxxxxxx....", "..xxxxxxxxxxxxxxx...", "..xx                "];
+    assert_eq!(whole(history(&regions, &[]), 20).outages[0].ended_at, Some(16 * SECOND));
+}
+
+#[test]
+fn edit_during_a_recovery_keeps_the_end_of_a_warning() {
+    let policy = json!({ "policy": { "recover_after": 3, "stale_after": "10s" } });
+    assert_eq!(verdicts(&["..ssss......"], &[(1, policy.clone()), (8, policy)]), "..ssss......");
+}
+
+#[test]
 fn time_whose_results_are_deleted_is_not_computed() {
     let mark = Mark { cause: Cause::Upgrade, from: 0, until: 900 * SECOND, marked_at: 0 };
     let revisions = [revision(1, 0, &json!({}))];
