@@ -105,7 +105,7 @@ pub fn evaluate(regions: Vec<RegionView>, quorum: Quorum) -> Evaluation {
         _ => Some(Scope::Global),
     };
     let since = since(&regions, verdict, seats, needed);
-    let cause = cause(&regions);
+    let cause = cause(&regions, verdict);
     Evaluation { verdict, scope, since, seats, needed, down, degraded, up, silent, cause, regions }
 }
 
@@ -137,8 +137,13 @@ fn entered(regions: &[RegionView], states: &[RegionState], deciding: u32) -> Opt
     times.get(deciding.saturating_sub(1) as usize).copied().flatten()
 }
 
-fn cause(regions: &[RegionView]) -> Option<String> {
-    for state in [RegionState::Down, RegionState::Degraded] {
+/// The cause of `degraded` is that of the degraded regions. Those that are down are too few.
+fn cause(regions: &[RegionView], verdict: Verdict) -> Option<String> {
+    let states = match verdict {
+        Verdict::Degraded => [RegionState::Degraded, RegionState::Down],
+        _ => [RegionState::Down, RegionState::Degraded],
+    };
+    for state in states {
         let mut votes: BTreeMap<&str, u32> = BTreeMap::new();
         let failing = regions.iter().filter(|region| region.state == state);
         for reason in failing.filter_map(|region| region.reason.as_deref()) {

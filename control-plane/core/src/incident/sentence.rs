@@ -38,10 +38,18 @@ pub(super) fn failure(name: &str, finding: Finding, evaluation: &Evaluation) -> 
             return format!("{name} cannot be checked: {}", without_data(evaluation));
         }
     };
-    match &evaluation.cause {
-        Some(cause) => format!("{name} {what}: {}", because(cause, &evaluation.regions)),
-        None => format!("{name} {what}"),
-    }
+    let cause = evaluation.cause.as_deref().map(|it| because(it, &evaluation.regions));
+    let cause = cause.map(|cause| format!(": {cause}")).unwrap_or_default();
+    let down = evaluation.of(RegionState::Down).filter(|_| finding == Finding::Degraded);
+    let down: String = down.map(fails).collect();
+    format!("{name} {what}{cause}{down}")
+}
+
+/// `; it fails in eu-west: answers 500`.
+fn fails(region: &RegionView) -> String {
+    let seen = region.reason.as_deref().map(|reason| seen(reason, region.message.as_deref()));
+    let seen = seen.map(|seen| format!(": {seen}")).unwrap_or_default();
+    format!("; it fails in {}{seen}", region.region)
 }
 
 /// `us-east has no agent online, ap-south has not reported yet`.

@@ -9,7 +9,7 @@ use crate::correlation::confirmation::Last;
 use crate::correlation::{RegionState, Scope, TOO_FEW_REGIONS, Verdict};
 use crate::incident::{Finding, Incident};
 use crate::notification::suppression::{Suppression, matching_suppression};
-use hyperverge_protocol::monitor::MonitorSpec;
+use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
@@ -247,6 +247,10 @@ fn recovers(monitor: &MonitorFacts, incident: &Incident, now: i64) -> bool {
 }
 
 fn traits(monitor: &MonitorFacts, incident: &Incident) -> Traits {
+    // A job runs in no region, and its target is only a description.
+    if monitor.spec.kind == Kind::Heartbeat {
+        return Traits::default();
+    }
     Traits {
         host: Some(monitor.spec.asked_host().to_lowercase()),
         addresses: monitor.addresses.clone(),

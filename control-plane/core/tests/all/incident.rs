@@ -456,3 +456,16 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn warning_names_the_cause_of_each_state() {
+    let mut regions = vote(&[D, G, G]).regions;
+    for (region, reason) in regions.iter_mut().zip(["connect_refused", "latency", "latency"]) {
+        (region.reason, region.message) = (Some(reason.to_owned()), None);
+    }
+    let ending = format!("too slow; it fails in {}: connection refused", regions[0].region);
+    let evaluation = evaluate(regions, Quorum::Majority);
+    let opened = plan(&input(None, evaluation), 1_000).change.expect("an incident");
+    assert_eq!(opened.cause.as_deref(), Some("latency"));
+    assert!(opened.summary.ends_with(&ending), "{}", opened.summary);
+}
