@@ -45,8 +45,11 @@ pub struct Incident {
     pub cause: Option<String>,
     /// The group, if the incident shares a cause with others.
     pub group: Option<GroupReference>,
-    /// Whether people were notified that the incident began.
+    /// Whether people were notified that the quorum was reached.
     pub paged: bool,
+    /// Whether people were notified that the incident began, also as a warning.
+    #[serde(default)]
+    pub notified: bool,
 }
 
 /// What an incident is about.

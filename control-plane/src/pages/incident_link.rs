@@ -83,7 +83,7 @@ async fn show(
         }
         Act::Acknowledge => html! {
             h1 { (summary) }
-            p { "Do you take care of it? The others then see that somebody does, and are not notified again of the same." }
+            p { "Do you take care of it? The others then see that somebody does. They are still notified if it gets worse or ends." }
             form method="post" {
                 label {
                     "Your name"

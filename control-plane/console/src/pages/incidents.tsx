@@ -49,7 +49,7 @@ const Day = ({ title, incidents }: { title: string; incidents: Incident[] }): JS
             <Time at={incident.started_at} now={now()} />
             <Glyph state={incident.resolved_at ? "up" : toState(incident.verdict)} label />
             <span class="grow">{incident.summary}</span>
-            <small class="wide">{incident.paged ? "" : "nobody was notified"}</small>
+            <small class="wide">{incident.notified ? "" : "nobody was notified"}</small>
             <span>{lasted(incident, now())}</span>
           </a>
         </li>

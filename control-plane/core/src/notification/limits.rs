@@ -26,6 +26,16 @@ pub const TELEGRAM_CHARS: usize = 4_096;
 pub const NTFY_TITLE_CHARS: usize = 250;
 /// Characters of its text: more than 4,096 bytes become an attachment.
 pub const NTFY_TEXT_CHARS: usize = 1_300;
+/// Characters of the title of a push message by Pushover.
+pub const PUSHOVER_TITLE_CHARS: usize = 250;
+/// Characters of its text.
+pub const PUSHOVER_TEXT_CHARS: usize = 1_024;
+/// Characters of its link.
+pub const PUSHOVER_URL_CHARS: usize = 512;
+/// Characters of a title in Google Chat or Mattermost.
+pub const CHAT_TITLE_CHARS: usize = 250;
+/// Characters of one of their texts. A whole message stays below Google's 32,000 bytes.
+pub const CHAT_TEXT_CHARS: usize = 4_000;
 /// Characters of the summary of a PagerDuty alert.
 pub const PAGERDUTY_SUMMARY_CHARS: usize = 1_024;
 /// Characters of the message of an alert in Jira Service Management or Opsgenie.

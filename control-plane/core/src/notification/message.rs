@@ -140,7 +140,7 @@ pub fn compose(
 
 /// A summary of several notifications.
 fn summary(notice: &Notice, collected: &NoticeCollected, circumstances: &Circumstances) -> Message {
-    let NoticeCollected { lines, open, resolved } = collected;
+    let NoticeCollected { lines, open, resolved, .. } = collected;
     let what = match (open, resolved) {
         (open, 0) => format!("{open} open incidents"),
         (0, over) => format!("{over} incidents are over"),
@@ -228,6 +228,16 @@ fn member_line(member: &NoticeMember) -> String {
     }
 }
 
+/// Whether missing data is what the notification is about. Otherwise the target is, and advice
+/// about an agent would mislead.
+fn lacks_data(notice: &Notice) -> bool {
+    notice.subject.kind != "monitor"
+        || matches!(
+            (notice.verdict.as_str(), notice.scope.as_str()),
+            ("unknown", _) | ("down", "local")
+        )
+}
+
 fn facts(notice: &Notice, opening: Option<&Notice>) -> Vec<Fact> {
     let mut facts = Vec::new();
     let mut add = |label, text: Option<String>| {
@@ -253,7 +263,7 @@ fn facts(notice: &Notice, opening: Option<&Notice>) -> Vec<Fact> {
     let remedy = remedy.or_else(|| {
         notice.cause.as_deref().filter(|it| *it == TOO_FEW_REGIONS).and_then(super::reasons::remedy)
     });
-    add("To do", remedy.filter(|_| !is_over).map(str::to_owned));
+    add("To do", remedy.filter(|_| !is_over && lacks_data(notice)).map(str::to_owned));
     add("Runbook", notice.runbook.as_deref().map(clean));
     facts
 }
@@ -397,6 +407,16 @@ mod tests {
             incident_url: "https://hv.example.com/incidents/1".into(),
             group: None,
         }
+    }
+
+    #[test]
+    fn outage_has_no_advice_about_an_agent() {
+        let mut notice = notice(NoticeKind::Opened);
+        notice.regions[1] = region("us-east", "unknown", Some("pending"));
+        let has_advice = |notice: &Notice| facts(notice, None).iter().any(|it| it.label == "To do");
+        assert!(!has_advice(&notice));
+        notice.scope = "local".into();
+        assert!(has_advice(&notice), "the region without data keeps it from its quorum");
     }
 
     #[test]

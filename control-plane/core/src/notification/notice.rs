@@ -155,6 +155,9 @@ pub struct NoticeCollected {
     /// Incidents that are open, and those that are over.
     pub open: usize,
     pub resolved: usize,
+    /// The highest severity of the open ones.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub severity: Option<String>,
 }
 
 /// Monitors without data.

@@ -6,6 +6,7 @@
 use super::{Notice, NoticeCollected, NoticeKind};
 use crate::notification::headline::headline;
 use crate::notification::limits::NOTICE_MEMBERS;
+use crate::severity::Severity;
 use std::collections::BTreeMap;
 use uuid::Uuid;
 
@@ -45,14 +46,39 @@ pub fn collected(notices: &[Notice]) -> Option<Notice> {
     newest.sort_by_key(|notice| (notice.kind == NoticeKind::Resolved, notice.started_at_ms));
     let over = newest.iter().filter(|notice| notice.kind == NoticeKind::Resolved).count();
     let lines = newest.iter().take(NOTICE_MEMBERS).map(|notice| headline(notice, None));
-    let collected =
-        NoticeCollected { lines: lines.collect(), open: newest.len() - over, resolved: over };
+    let open = newest.iter().filter(|notice| notice.kind != NoticeKind::Resolved);
+    let severity = open.filter_map(|notice| notice.severity.parse::<Severity>().ok()).max();
+    let collected = NoticeCollected {
+        lines: lines.collect(),
+        open: newest.len() - over,
+        resolved: over,
+        severity: severity.map(|severity| severity.as_str().to_owned()),
+    };
     Some(Notice { collected: Some(collected), ..last.clone() })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn summary_has_the_severity_of_its_worst_open_incident() {
+        let of = |number, kind, severity: &str| Notice {
+            incident_id: Uuid::from_u128(number),
+            severity: severity.to_owned(),
+            ..crate::notification::sample::notice(kind, 0)
+        };
+        let severity =
+            |notices: &[Notice]| collected(notices).and_then(|it| it.collected?.severity);
+        let (outage, end) =
+            (of(1, NoticeKind::Opened, "critical"), of(1, NoticeKind::Resolved, "critical"));
+        let (warning, other_end) =
+            (of(2, NoticeKind::Opened, "warning"), of(3, NoticeKind::Resolved, "warning"));
+        let mixed = [outage.clone(), warning.clone(), other_end];
+        assert_eq!(severity(&mixed).as_deref(), Some("critical"));
+        assert_eq!(severity(&[outage.clone(), warning, end.clone()]).as_deref(), Some("warning"));
+        assert_eq!(severity(&[outage, end]), None);
+    }
 
     #[test]
     fn five_go_at_once_and_the_rest_together() {

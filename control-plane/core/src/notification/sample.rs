@@ -60,7 +60,7 @@ pub(super) fn outgoing(kind: NoticeKind, now: i64) -> Outgoing {
     }
 }
 
-fn notice(kind: NoticeKind, now: i64) -> Notice {
+pub(super) fn notice(kind: NoticeKind, now: i64) -> Notice {
     let is_over = kind == NoticeKind::Resolved;
     let failing = if kind == NoticeKind::Opened { 2 } else { 3 };
     let region = |(index, name): (usize, &str)| {

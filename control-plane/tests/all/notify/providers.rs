@@ -25,7 +25,7 @@ pub(crate) struct Provider {
 }
 
 pub(crate) fn providers() -> Vec<Provider> {
-    chats().into_iter().chain(alerting_systems()).collect()
+    chats().into_iter().chain(more_chats()).chain(alerting_systems()).collect()
 }
 
 fn chats() -> [Provider; 5] {
@@ -56,7 +56,7 @@ fn chats() -> [Provider; 5] {
         },
         Provider {
             kind: ChannelKind::Telegram,
-            config: json!({ "token": "123:abc", "chat_id": -1001, "url": "URL" }),
+            config: json!({ "token": "123:abc", "chat_id": -1001, "topic_id": "42", "url": "URL" }),
             line: "POST /bot123:abc/sendMessage HTTP/1.1",
             answer: (200, r#"{"ok":true,"result":{"message_id":9}}"#),
             headline: "/text",
@@ -64,11 +64,41 @@ fn chats() -> [Provider; 5] {
         },
         Provider {
             kind: ChannelKind::Ntfy,
-            config: json!({ "url": "URL/ops-x8k2", "token": "tk_1" }),
-            line: "POST / HTTP/1.1",
+            config: json!({ "url": "URL/ops-x8k2?auth=QmFzaWM", "token": "tk_1" }),
+            line: "POST /?auth=QmFzaWM HTTP/1.1",
             answer: (200, "{}"),
             headline: "/title",
             link: "/click",
+        },
+    ]
+}
+
+fn more_chats() -> [Provider; 3] {
+    [
+        Provider {
+            kind: ChannelKind::GoogleChat,
+            config: json!({ "url": "URL/v1/spaces/A/messages?key=k&token=t" }),
+            line: "POST /v1/spaces/A/messages?key=k&token=t\
+                &messageReplyOption=REPLY_MESSAGE_FALLBACK_TO_NEW_THREAD HTTP/1.1",
+            answer: (200, "{}"),
+            headline: "/cardsV2/0/card/header/title",
+            link: "/cardsV2/0/card/sections/0/widgets/3/buttonList/buttons/0/onClick/openLink/url",
+        },
+        Provider {
+            kind: ChannelKind::Mattermost,
+            config: json!({ "url": "URL/hooks/abc" }),
+            line: "POST /hooks/abc HTTP/1.1",
+            answer: (200, "ok"),
+            headline: "/text",
+            link: "/attachments/0/text",
+        },
+        Provider {
+            kind: ChannelKind::Pushover,
+            config: json!({ "token": "a1", "user": "u1", "url": "URL" }),
+            line: "POST /1/messages.json HTTP/1.1",
+            answer: (200, r#"{"status":1}"#),
+            headline: "/title",
+            link: "/url",
         },
     ]
 }
@@ -141,6 +171,43 @@ fn assert_links_and_credentials(provider: &Provider, first: &Received) {
     assert_eq!(message["topic"], topic);
 }
 
+/// `changes` are the requests that change the first message.
+fn assert_later_messages(
+    provider: &Provider,
+    incident: uuid::Uuid,
+    received: &[Received],
+    changes: &[Received],
+) {
+    let (message, last) = (received[0].json(), received[2].json());
+    match provider.kind {
+        ChannelKind::Slack => {
+            assert_eq!(message["thread_ts"], Value::Null);
+            assert_eq!((&last["channel"], &last["thread_ts"]), (&json!("C1"), &json!("17.1")));
+            assert_eq!(changes[1].json()["ts"], "17.1");
+        }
+        ChannelKind::Discord => {
+            assert_eq!(
+                changes[1].line,
+                "PATCH /api/webhooks/123/abc/messages/1?thread_id=7 HTTP/1.1"
+            );
+            assert_eq!(changes[1].json(), last);
+        }
+        ChannelKind::Telegram => {
+            assert_eq!(last["reply_parameters"]["message_id"], 9);
+            assert_eq!(last["message_thread_id"], 42);
+        }
+        ChannelKind::GoogleChat => assert_eq!(last["thread"]["threadKey"], json!(incident)),
+        ChannelKind::Pushover => {
+            assert_eq!([&message["priority"], &last["priority"]], [1, -1]);
+        }
+        ChannelKind::Custom => {
+            assert_eq!(received[0].header("x-api-key"), "k1");
+            assert_eq!(message["regions"][0]["region"], "eu-west");
+        }
+        _ => assert!(changes.is_empty(), "{}", provider.kind),
+    }
+}
+
 #[tokio::test]
 async fn each_provider_gets_an_incident_in_its_own_form() {
     let stage = Stage::new().await;
@@ -184,26 +251,7 @@ async fn each_provider_gets_an_incident_in_its_own_form() {
             }
             _ => assert!(text(&last, provider.headline).contains("RESOLVED"), "{last}"),
         }
-        match provider.kind {
-            ChannelKind::Slack => {
-                assert_eq!(message["thread_ts"], Value::Null);
-                assert_eq!((&last["channel"], &last["thread_ts"]), (&json!("C1"), &json!("17.1")));
-                assert_eq!(changes[1].json()["ts"], "17.1");
-            }
-            ChannelKind::Discord => {
-                assert_eq!(
-                    changes[1].line,
-                    "PATCH /api/webhooks/123/abc/messages/1?thread_id=7 HTTP/1.1"
-                );
-                assert_eq!(changes[1].json(), last);
-            }
-            ChannelKind::Telegram => assert_eq!(last["reply_parameters"]["message_id"], 9),
-            ChannelKind::Custom => {
-                assert_eq!(received[0].header("x-api-key"), "k1");
-                assert_eq!(message["regions"][0]["region"], "eu-west");
-            }
-            _ => assert!(changes.is_empty(), "{}", provider.kind),
-        }
+        assert_later_messages(&provider, incident, &received, &changes);
         assert_links_and_credentials(&provider, &received[0]);
 
         let channel = stage.channel(channel).await;
@@ -248,6 +296,12 @@ async fn texts_from_outside_mention_nobody_and_are_no_markup() {
                 assert!(!text(&message, "/text").contains("@everyone"), "{message}");
                 assert_eq!(message["parse_mode"], Value::Null);
             }
+            ChannelKind::GoogleChat => assert!(!message.to_string().contains("<@"), "{message}"),
+            ChannelKind::Mattermost => {
+                let message = message.to_string();
+                let is_safe = ["@everyone", "<"].iter().all(|text| !message.contains(text));
+                assert!(is_safe && message.contains(r"\\*\\*a"), "{message}");
+            }
             // A text run is never read as markup; a text block is.
             ChannelKind::Teams => {
                 assert!(!message.to_string().contains("TextBlock\",\"text"), "{message}")
@@ -284,6 +338,8 @@ async fn refusals_are_explained_and_final_ones_disable_the_channel() {
             "answered 429",
             false,
         ),
+        (ChannelKind::Pushover, 400, r#"{"user":"invalid","status":0}"#, "this user", true),
+        (ChannelKind::Pushover, 400, r#"{"message":"blank","status":0}"#, "answered 400", false),
         (ChannelKind::Ntfy, 403, "{\"code\":40301}", "answered 403", false),
         (ChannelKind::Pagerduty, 400, "{\"errors\":[]}", "answered 400", false),
         (ChannelKind::Teams, 410, "", "answered 410", true),
@@ -317,6 +373,11 @@ fn what_cannot_work_is_refused_before_it_is_stored() {
         (ChannelKind::Telegram, json!({ "token": "1:a/b", "chat_id": "1" }), "config.token"),
         (ChannelKind::Telegram, json!({ "token": "1:a", "chat_id": "a b" }), "config.chat_id"),
         (ChannelKind::Telegram, json!({ "token": "1:a" }), "config"),
+        (
+            ChannelKind::Telegram,
+            json!({ "token": "1:a", "chat_id": 1, "topic_id": "x" }),
+            "config.topic_id",
+        ),
         (ChannelKind::Ntfy, json!({ "url": "https://ntfy.sh" }), "config.url"),
         (ChannelKind::Ntfy, json!({ "url": "https://ntfy.sh/a", "token": " " }), "config.token"),
         (ChannelKind::Pagerduty, json!({ "routing_key": "" }), "config.routing_key"),

@@ -110,6 +110,7 @@ pub(crate) fn channel(kind: ChannelKind, secret: &str, targets: &Targets) -> Val
     let value = |name: &str, form: FieldForm| match (kind, name, form) {
         // These are no secrets.
         (_, "chat_id" | "channel", _) => json!("ops"),
+        (_, "topic_id", _) => json!(7),
         (_, "method", _) => json!("POST"),
         (ChannelKind::Alertmanager, "url", _) | (_, _, FieldForm::Optional(FieldForm::Url)) => {
             json!(base)

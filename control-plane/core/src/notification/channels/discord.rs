@@ -1,7 +1,7 @@
 //! `discord`: messages in one Discord channel, through a webhook.
 
 use super::webhook::check_url;
-use super::words::{Urgency, fitted, lists, page, sender, summary, urgency};
+use super::words::{escape_markdown, fitted, lists, page, sender, summary, urgency};
 use super::{Channel, FieldForm, KindInfo, SecretText};
 use crate::notification::limits::{DISCORD_FOOTER_CHARS, DISCORD_TEXT_CHARS, DISCORD_TITLE_CHARS};
 use crate::notification::{AttemptResult, HttpAnswer, HttpRequest, Link, Outgoing, Payload};
@@ -100,18 +100,13 @@ fn message(outgoing: &Outgoing) -> Value {
     let link = |link: &Link| format!("[{}]({})  ", link.label, link.url.replace(')', "%29"));
     let links: String = words.actions.iter().map(link).collect();
     let text = [summary(words), lists(words)].join("\n\n");
-    let text = fitted(text.trim_end(), DISCORD_TEXT_CHARS.saturating_sub(links.len()), escape);
-    let colour = match urgency(outgoing) {
-        Urgency::Critical => 0x00d0_021b,
-        Urgency::Warning => 0x00f5_a623,
-        Urgency::Info => 0x0034_98db,
-        Urgency::Good => 0x002e_cc71,
-    };
+    let text =
+        fitted(text.trim_end(), DISCORD_TEXT_CHARS.saturating_sub(links.len()), escape_markdown);
     let mut embed = json!({
-        "title": fitted(&words.headline, DISCORD_TITLE_CHARS, escape),
+        "title": fitted(&words.headline, DISCORD_TITLE_CHARS, escape_markdown),
         // The title links to the incident.
         "description": format!("{links}\n{text}").trim_start(),
-        "color": colour,
+        "color": urgency(outgoing).colour(),
         // Footers have no markup.
         "footer": { "text": fitted(&sender(outgoing), DISCORD_FOOTER_CHARS, |_| None) },
     });
@@ -119,24 +114,4 @@ fn message(outgoing: &Outgoing) -> Value {
         embed["url"] = json!(page);
     }
     json!({ "allowed_mentions": { "parse": [] }, "embeds": [embed] })
-}
-
-/// Escapes Markdown, mentions and links.
-fn escape(c: char) -> Option<&'static str> {
-    Some(match c {
-        '\\' => "\\\\",
-        '*' => "\\*",
-        '_' => "\\_",
-        '~' => "\\~",
-        '|' => "\\|",
-        '#' => "\\#",
-        '[' => "\\[",
-        ']' => "\\]",
-        '`' => "\\`",
-        '<' => "\\<",
-        '>' => "\\>",
-        ':' => "\\:",
-        '@' => "@\u{200b}",
-        _ => return None,
-    })
 }

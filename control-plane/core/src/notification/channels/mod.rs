@@ -9,9 +9,12 @@ mod alertmanager;
 mod custom;
 mod discord;
 mod email;
+mod google_chat;
+mod mattermost;
 mod ntfy;
 mod opsgenie;
 mod pagerduty;
+mod pushover;
 mod secrets;
 mod slack;
 mod slack_webhook;
@@ -26,9 +29,12 @@ pub use custom::CustomConfig;
 pub use discord::DiscordConfig;
 pub use email::EmailConfig;
 pub(crate) use email::is_address;
+pub use google_chat::GoogleChatConfig;
+pub use mattermost::MattermostConfig;
 pub use ntfy::NtfyConfig;
 pub use opsgenie::OpsgenieConfig;
 pub use pagerduty::PagerDutyConfig;
+pub use pushover::PushoverConfig;
 pub use secrets::{redact_answer, redact_channel, restore_channel};
 pub use slack::SlackConfig;
 pub use slack_webhook::SlackWebhookConfig;
@@ -258,6 +264,12 @@ channels! {
     Custom(CustomConfig),
     /// Alerts in Prometheus Alertmanager.
     Alertmanager(AlertmanagerConfig),
+    /// A webhook of Google Chat.
+    GoogleChat(GoogleChatConfig),
+    /// An incoming webhook of Mattermost.
+    Mattermost(MattermostConfig),
+    /// Push messages by Pushover.
+    Pushover(PushoverConfig),
 }
 
 /// A word that is no kind of channel.

@@ -32,12 +32,16 @@ impl NtfyConfig {
     };
 }
 
-/// The server's address, and the topic.
+/// The server's address, and the topic. The address keeps the credentials of `?auth=`.
 fn parts(url: &str) -> Option<(String, String)> {
     let mut url = parse_url(url).ok()?;
     let topic = url.path().trim_matches('/').to_owned();
     url.set_path("/");
+    let auth = url.query_pairs().find(|(name, _)| name == "auth").map(|(_, it)| it.into_owned());
     url.set_query(None);
+    if let Some(auth) = auth {
+        url.query_pairs_mut().append_pair("auth", &auth);
+    }
     url.set_fragment(None);
     (!topic.is_empty() && !topic.contains('/')).then(|| (url.to_string(), topic))
 }

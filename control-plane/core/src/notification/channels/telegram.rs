@@ -8,7 +8,7 @@ use crate::notification::{AttemptResult, HttpAnswer, HttpRequest, Outgoing, Payl
 use crate::secrets::Form;
 use hyperverge_protocol::json::trimmed;
 use hyperverge_protocol::problem::FieldProblem;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::{Value, json};
 use std::time::Duration;
 
@@ -21,9 +21,17 @@ pub struct TelegramConfig {
     /// A number, or the name of a public channel with its `@`.
     #[serde(deserialize_with = "key")]
     pub chat_id: String,
+    /// The number of a topic, in a group that has topics.
+    #[serde(default, deserialize_with = "topic", skip_serializing_if = "Option::is_none")]
+    pub topic_id: Option<String>,
     /// The server of the Bot API.
     #[serde(default = "telegram", deserialize_with = "trimmed")]
     pub url: String,
+}
+
+fn topic<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<String>, D::Error> {
+    let given = Option::<Value>::deserialize(deserializer)?;
+    given.map(key).transpose().map_err(serde::de::Error::custom)
 }
 
 fn telegram() -> String {
@@ -36,6 +44,7 @@ impl TelegramConfig {
         fields: &[
             ("token", FieldForm::Key),
             ("chat_id", FieldForm::Key),
+            ("topic_id", FieldForm::Optional(&FieldForm::Key)),
             ("url", FieldForm::Optional(&FieldForm::Url)),
         ],
         ..KindInfo::PLAIN
@@ -47,6 +56,9 @@ impl Channel for TelegramConfig {
         let mut problems = check_url(&self.url);
         problems.extend(check_key("config.token", &self.token));
         problems.extend(check_key("config.chat_id", &self.chat_id));
+        if self.topic_id.as_ref().is_some_and(|id| id.parse::<u32>().is_err()) {
+            problems.push(FieldProblem::new("config.topic_id", "must be a number"));
+        }
         if self.token.contains(['/', '?', '#']) {
             let rule = "must be the bot's token, such as 123:abc";
             problems.push(FieldProblem::new("config.token", rule));
@@ -83,6 +95,9 @@ impl Channel for TelegramConfig {
             "text": text,
             "link_preview_options": { "is_disabled": true },
         });
+        if let Some(id) = self.topic_id.as_ref().and_then(|id| id.parse::<u32>().ok()) {
+            body["message_thread_id"] = json!(id);
+        }
         if let Some(first) = &outgoing.reference {
             let answered = json!({ "message_id": first, "allow_sending_without_reply": true });
             body["reply_parameters"] = answered;

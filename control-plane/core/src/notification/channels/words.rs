@@ -13,15 +13,28 @@ pub(super) enum Urgency {
     Good,
 }
 
+impl Urgency {
+    /// As `0xRRGGBB`.
+    pub(super) fn colour(self) -> u32 {
+        match self {
+            Self::Critical => 0x00d0_021b,
+            Self::Warning => 0x00f5_a623,
+            Self::Info => 0x0034_98db,
+            Self::Good => 0x002e_cc71,
+        }
+    }
+}
+
+/// A summary is as urgent as the most severe incident that is open.
 pub(super) fn urgency(outgoing: &Outgoing) -> Urgency {
-    match &outgoing.content {
-        Content::Test { .. } => Urgency::Info,
-        Content::Notice(notice, _) if notice.kind == NoticeKind::Resolved => Urgency::Good,
-        Content::Notice(notice, _) => match notice.severity.as_str() {
-            "critical" => Urgency::Critical,
-            "warning" => Urgency::Warning,
-            _ => Urgency::Info,
-        },
+    let Content::Notice(notice, _) = &outgoing.content else { return Urgency::Info };
+    let own = (notice.kind != NoticeKind::Resolved).then_some(&notice.severity);
+    let collected = notice.collected.as_ref().and_then(|it| it.severity.as_ref());
+    match collected.or(own).map(String::as_str) {
+        None => Urgency::Good,
+        Some("critical") => Urgency::Critical,
+        Some("warning") => Urgency::Warning,
+        Some(_) => Urgency::Info,
     }
 }
 
@@ -106,4 +119,24 @@ pub(super) fn fitted(
         }
     }
     safe
+}
+
+/// Escapes Markdown, mentions and links.
+pub(super) fn escape_markdown(c: char) -> Option<&'static str> {
+    Some(match c {
+        '\\' => "\\\\",
+        '*' => "\\*",
+        '_' => "\\_",
+        '~' => "\\~",
+        '|' => "\\|",
+        '#' => "\\#",
+        '[' => "\\[",
+        ']' => "\\]",
+        '`' => "\\`",
+        '<' => "\\<",
+        '>' => "\\>",
+        ':' => "\\:",
+        '@' => "@\u{200b}",
+        _ => return None,
+    })
 }

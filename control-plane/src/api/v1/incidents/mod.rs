@@ -105,6 +105,7 @@ fn incident_view(
         cause: incident.cause,
         group,
         paged: incident.paged,
+        notified: incident.paged || incident.notified_quietly,
     }
 }
 

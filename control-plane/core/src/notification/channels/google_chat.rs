@@ -1,0 +1,88 @@
+//! `google_chat`: cards in a Google Chat space, through a webhook. Each incident has a thread.
+
+use super::webhook::check_url;
+use super::words::{fitted, links, lists, sender, summary};
+use super::{Channel, FieldForm, KindInfo, SecretText};
+use crate::notification::limits::{CHAT_TEXT_CHARS, CHAT_TITLE_CHARS};
+use crate::notification::{AttemptResult, Content, HttpAnswer, HttpRequest, Outgoing, Payload};
+use crate::secrets::Form;
+use hyperverge_protocol::egress::parse_url;
+use hyperverge_protocol::json::trimmed;
+use hyperverge_protocol::problem::FieldProblem;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+/// Anyone with the webhook's URL can post, so everything after the host is secret.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct GoogleChatConfig {
+    #[serde(deserialize_with = "trimmed")]
+    pub url: String,
+}
+
+impl GoogleChatConfig {
+    pub(super) const INFO: KindInfo = KindInfo {
+        example: r#"{"url": "https://chat.googleapis.com/v1/spaces/…/messages?key=…&token=…"}"#,
+        fields: &[("url", FieldForm::Url)],
+        ..KindInfo::PLAIN
+    };
+}
+
+impl Channel for GoogleChatConfig {
+    fn check(&self) -> Vec<FieldProblem> {
+        check_url(&self.url)
+    }
+
+    fn secrets(&mut self) -> Vec<SecretText<'_>> {
+        vec![SecretText { field: "config.url".into(), form: Form::AfterHost, text: &mut self.url }]
+    }
+
+    fn destination(&self) -> Option<&str> {
+        Some(&self.url)
+    }
+
+    fn payload(&self, outgoing: &Outgoing) -> Payload {
+        let (mut url, mut body) = (self.url.clone(), message(outgoing));
+        if let (Content::Notice(notice, _), Ok(mut parsed)) = (&outgoing.content, parse_url(&url))
+            && notice.collected.is_none()
+        {
+            // Without this option, Google ignores the key and starts a new thread.
+            let option = "REPLY_MESSAGE_FALLBACK_TO_NEW_THREAD";
+            parsed.query_pairs_mut().append_pair("messageReplyOption", option);
+            url = parsed.to_string();
+            body["thread"] = json!({ "threadKey": notice.incident_id });
+        }
+        Payload::Http(HttpRequest::new(url, &body))
+    }
+
+    fn judge(&self, answer: HttpAnswer) -> AttemptResult {
+        answer.refused_by_status()
+    }
+}
+
+/// Everything is in a card, because the field `text` has markup that cannot be escaped.
+fn message(outgoing: &Outgoing) -> Value {
+    let words = &outgoing.message;
+    let title = fitted(&words.headline, CHAT_TITLE_CHARS, |c| (c == '<').then_some("‹"));
+    let texts = [summary(words), lists(words), sender(outgoing)];
+    let paragraph = |text: &String| json!({ "textParagraph": { "text": fitted(text, CHAT_TEXT_CHARS, escape) } });
+    // Google refuses an empty paragraph.
+    let mut widgets: Vec<Value> = texts.iter().filter(|it| !it.is_empty()).map(paragraph).collect();
+    let button = |(label, url): (&str, String)| json!({ "text": label, "onClick": { "openLink": { "url": url } } });
+    let buttons: Vec<Value> = links(outgoing).into_iter().map(button).collect();
+    if !buttons.is_empty() {
+        widgets.push(json!({ "buttonList": { "buttons": buttons } }));
+    }
+    let card = json!({ "header": { "title": title }, "sections": [{ "widgets": widgets }] });
+    json!({ "fallbackText": title, "cardsV2": [{ "cardId": "notification", "card": card }] })
+}
+
+fn escape(c: char) -> Option<&'static str> {
+    Some(match c {
+        '&' => "&amp;",
+        '<' => "&lt;",
+        '>' => "&gt;",
+        '\n' => "<br>",
+        _ => return None,
+    })
+}

@@ -1,0 +1,109 @@
+//! `pushover`: push messages to the phones of a person or a group.
+
+use super::webhook::check_url;
+use super::words::{Urgency, fitted, lists, page, page_label, summary, urgency};
+use super::{Channel, FieldForm, KindInfo, SecretText, check_key};
+use crate::notification::limits::{PUSHOVER_TEXT_CHARS, PUSHOVER_TITLE_CHARS, PUSHOVER_URL_CHARS};
+use crate::notification::{AttemptResult, HttpAnswer, HttpRequest, Outgoing, Payload};
+use crate::secrets::Form;
+use hyperverge_protocol::json::trimmed;
+use hyperverge_protocol::problem::FieldProblem;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct PushoverConfig {
+    /// The API token of an application.
+    #[serde(deserialize_with = "trimmed")]
+    pub token: String,
+    /// The key of a user or a group.
+    #[serde(deserialize_with = "trimmed")]
+    pub user: String,
+    #[serde(default = "pushover", deserialize_with = "trimmed")]
+    pub url: String,
+}
+
+fn pushover() -> String {
+    "https://api.pushover.net".to_owned()
+}
+
+impl PushoverConfig {
+    pub(super) const INFO: KindInfo = KindInfo {
+        example: r#"{"token": "a…", "user": "u…"}"#,
+        fields: &[
+            ("token", FieldForm::Key),
+            ("user", FieldForm::Key),
+            ("url", FieldForm::Optional(&FieldForm::Url)),
+        ],
+        ..KindInfo::PLAIN
+    };
+}
+
+/// The fields of a refusal that name a wrong key.
+#[derive(Default, Deserialize)]
+struct Refusal {
+    token: Option<String>,
+    user: Option<String>,
+}
+
+impl Channel for PushoverConfig {
+    fn check(&self) -> Vec<FieldProblem> {
+        let mut problems = check_url(&self.url);
+        problems.extend(check_key("config.token", &self.token));
+        problems.extend(check_key("config.user", &self.user));
+        problems
+    }
+
+    fn secrets(&mut self) -> Vec<SecretText<'_>> {
+        vec![
+            SecretText { field: "config.token".into(), form: Form::Secret, text: &mut self.token },
+            SecretText { field: "config.user".into(), form: Form::Secret, text: &mut self.user },
+        ]
+    }
+
+    fn destination(&self) -> Option<&str> {
+        Some(&self.url)
+    }
+
+    fn payload(&self, outgoing: &Outgoing) -> Payload {
+        let words = &outgoing.message;
+        // The text is cut before the links are added, so that they stay whole.
+        let links = words.actions.iter().map(|link| format!("\n{}: {}", link.label, link.url));
+        let links =
+            Some(links.collect::<String>()).filter(|it| it.len() < PUSHOVER_TEXT_CHARS * 2 / 3);
+        let links = links.unwrap_or_default();
+        let text = [summary(words), lists(words)].join("\n\n");
+        let text = fitted(text.trim_end(), PUSHOVER_TEXT_CHARS - links.len(), |_| None);
+        let priority = match urgency(outgoing) {
+            // It sounds during quiet hours too.
+            Urgency::Critical => 1,
+            Urgency::Warning | Urgency::Info => 0,
+            Urgency::Good => -1,
+        };
+        let mut body = json!({
+            "token": self.token,
+            "user": self.user,
+            "title": fitted(&words.headline, PUSHOVER_TITLE_CHARS, |_| None),
+            "message": text + &links,
+            "priority": priority,
+        });
+        if let Some(page) = page(words).filter(|page| page.len() <= PUSHOVER_URL_CHARS) {
+            body["url"] = json!(page);
+            body["url_title"] = json!(page_label(outgoing));
+        }
+        let url = format!("{}/1/messages.json", self.url.trim_end_matches('/'));
+        Payload::Http(HttpRequest::new(url, &body))
+    }
+
+    fn judge(&self, answer: HttpAnswer) -> AttemptResult {
+        let refusal: Refusal = serde_json::from_str(&answer.body).unwrap_or_default();
+        let is_invalid = |field: Option<String>| field.as_deref() == Some("invalid");
+        let why = match answer.status {
+            400..=403 if is_invalid(refusal.token) => "Pushover does not know this token",
+            400..=403 if is_invalid(refusal.user) => "Pushover does not know this user or group",
+            _ => return answer.refused_by_status(),
+        };
+        AttemptResult::Gone { why: format!("{why} ({})", answer.why) }
+    }
+}
