@@ -59,6 +59,8 @@ class Witness:
 
     def delay(self) -> float:
         """Closes the target, and returns the seconds until the webhook is notified."""
+        if any(one.monitor == self.id for one in list(self.installation.notifications.values())):
+            raise AssertionError("a healthy monitor was notified")
         self.server.close()
         start, notified = time.time(), self.installation.notifications
         wait_for("an alert", lambda: any(one.monitor == self.id for one in list(notified.values())), DEADLINE)

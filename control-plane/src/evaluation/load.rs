@@ -3,6 +3,7 @@
 use crate::store::incidents::{self, Incident};
 use crate::store::states::{self, MonitorState};
 use crate::store::{StoreError, Tx};
+use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::evaluation::{MonitorChanges, MonitorSnapshot};
 use hyperverge_control_core::subject::SubjectKind;
 use std::collections::BTreeMap;
@@ -25,6 +26,9 @@ pub(crate) async fn load(
     locked: Vec<MonitorState>,
 ) -> Result<Vec<LoadedMonitor>, StoreError> {
     let ids: Vec<Uuid> = locked.iter().map(|state| state.monitor_id).collect();
+    let unknown = locked.iter().filter(|state| state.verdict == Verdict::Unknown);
+    let unknown = unknown.map(|state| state.monitor_id).collect();
+    let delays = states::delayed_until(tx, organisation_id, unknown).await?;
     let mut states: BTreeMap<Uuid, MonitorState> =
         locked.into_iter().map(|state| (state.monitor_id, state)).collect();
     let watched = states::watched(tx, organisation_id, &ids).await?;
@@ -34,7 +38,8 @@ pub(crate) async fn load(
     let loaded = watched.into_iter().filter_map(|monitor| {
         let state = states.remove(&monitor.monitor_id)?;
         let (incident, open) = open.remove(&monitor.monitor_id.to_string()).unzip();
-        let snapshot = MonitorSnapshot { monitor, state, incident: open };
+        let delayed_until = delays.get(&monitor.monitor_id).copied();
+        let snapshot = MonitorSnapshot { monitor, state, incident: open, delayed_until };
         Some(LoadedMonitor { snapshot, incident, changes: MonitorChanges::default() })
     });
     Ok(loaded.collect())

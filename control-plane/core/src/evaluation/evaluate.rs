@@ -23,7 +23,7 @@ pub fn evaluate(
     for region in reports {
         count(snapshot, region, now, &mut changes);
     }
-    let MonitorSnapshot { monitor, state, incident } = &*snapshot;
+    let MonitorSnapshot { monitor, state, incident, delayed_until } = &*snapshot;
     if !monitor.spec.enabled {
         return changes;
     }
@@ -31,8 +31,9 @@ pub fn evaluate(
     let mut next = next_state(snapshot, &evaluation, now);
     // Only if the verdict was unknown before: the start of a new verdict may lie in the past.
     let is_unknown = (evaluation.verdict, state.verdict) == (Verdict::Unknown, Verdict::Unknown);
+    let missing_since = delayed_until.map_or(next.since, |until| until.max(next.since));
     let input = Input {
-        unknown_since: is_unknown.then(|| monitor.missing_since(next.since)),
+        unknown_since: is_unknown.then(|| monitor.missing_since(missing_since)),
         name: monitor.spec.name.clone(),
         open: incident.clone(),
         evaluation,

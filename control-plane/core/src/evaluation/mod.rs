@@ -67,6 +67,9 @@ pub struct MonitorSnapshot {
     pub monitor: WatchedMonitor,
     pub state: MonitorState,
     pub incident: Option<Open>,
+    /// Until when results could not arrive or were still arriving: the end of our own absence, or
+    /// the newest batch of a backlog. The wait for missing data begins no earlier.
+    pub delayed_until: Option<i64>,
 }
 
 /// The reports of one region about a monitor's current revision.

@@ -12,7 +12,7 @@ pub(super) fn next_state(
     evaluation: &Evaluation,
     now: i64,
 ) -> MonitorState {
-    let MonitorSnapshot { monitor, state, incident } = snapshot;
+    let MonitorSnapshot { monitor, state, incident, .. } = snapshot;
     if state.verdict.gravity() > 0 && is_restarting(monitor, evaluation, now) {
         return state.clone();
     }

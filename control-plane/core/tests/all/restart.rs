@@ -1,4 +1,4 @@
-//! An edit ends no incident while the regions that failed start again.
+//! Regions that start again, after an edit or an absence, neither end nor open an incident.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -27,8 +27,12 @@ fn seat(region: &str, complete_through: Option<i64>) -> Seat {
     Seat { region, region_id: None, held, row: None, differs: None, no_vote: None }
 }
 
-/// Evaluates a monitor that was down in `east` before the edit. The other regions are up.
 fn evaluate_at(now: i64, east_reported: bool) -> MonitorChanges {
+    evaluate(&mut snapshot(now, east_reported), &[], 0, now)
+}
+
+/// A monitor that was down in `east` before the edit. The other regions are up.
+fn snapshot(now: i64, east_reported: bool) -> MonitorSnapshot {
     let spec = br#"{"name": "shop", "target": "https://example.com/", "interval": "1s",
         "timeout": "1s", "policy": {"stale_after": "10s"}}"#;
     let east = seat("east", east_reported.then_some(now));
@@ -53,7 +57,7 @@ fn evaluate_at(now: i64, east_reported: bool) -> MonitorChanges {
         "changed_at": 90_000, "paged": false, "opening_waits": false,
         "regions": [{ "region": "east", "state": "down" }] });
     let incident = Some(serde_json::from_value(incident).unwrap());
-    evaluate(&mut MonitorSnapshot { monitor, state, incident }, &[], 0, now)
+    MonitorSnapshot { monitor, state, incident, delayed_until: None }
 }
 
 #[test]
@@ -70,4 +74,16 @@ fn incident_waits_for_the_first_result_after_an_edit() {
 fn incident_waits_no_longer_than_stale_after() {
     let summary = evaluate_at(EDITED_AT + 10_000, false).change.unwrap().summary;
     assert!(summary.starts_with("shop is no longer seen failing after 20s: east has"), "{summary}");
+}
+
+#[test]
+fn missing_data_counts_from_the_end_of_a_delay() {
+    let now = EDITED_AT + 600_000;
+    let opens = |delayed_until| {
+        let mut silent =
+            MonitorSnapshot { incident: None, delayed_until, ..snapshot(EDITED_AT, true) };
+        (silent.state.verdict, silent.state.since) = (Verdict::Unknown, EDITED_AT);
+        evaluate(&mut silent, &[], 0, now).change.is_some()
+    };
+    assert_eq!([None, Some(now - 300_000), Some(now - 299_000)].map(opens), [true, true, false]);
 }

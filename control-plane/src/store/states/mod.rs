@@ -3,6 +3,7 @@
 //! `region_states` has only regions that are not steadily up. `monitor_states` has one row for each
 //! monitor. Lock that row to change the verdict.
 
+mod delays;
 mod overview;
 mod seats;
 
@@ -14,6 +15,7 @@ use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use uuid::Uuid;
 
+pub use delays::delayed_until;
 pub use hyperverge_control_core::evaluation::{MonitorState, WatchedMonitor};
 pub(in crate::store) use overview::phases;
 pub use overview::{MonitorRegions, RegionItem, monitor_regions, overview};

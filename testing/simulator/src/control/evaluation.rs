@@ -35,7 +35,7 @@ fn load(
     let state = db.monitor_states.lock(&monitor)?.clone();
     let (id, incident) = open_of(db, (SubjectKind::Monitor, monitor)).unzip();
     let monitor = watched(db, cast, monitor);
-    Some((MonitorSnapshot { monitor, state, incident }, id))
+    Some((MonitorSnapshot { monitor, state, incident, delayed_until: None }, id))
 }
 
 /// A monitor with what is known of its regions.
