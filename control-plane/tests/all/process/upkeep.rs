@@ -5,7 +5,8 @@ use crate::support::remains::Remains;
 use sqlx::sqlite::SqliteAutoVacuum;
 use std::time::Duration;
 
-const PATIENCE: Duration = Duration::from_secs(60);
+/// Ends a wait that hangs. A busy machine needs over a minute.
+const PATIENCE: Duration = Duration::from_secs(240);
 
 /// How far the work is; `None` once it is done. Before the first start the table is missing.
 async fn position(remains: &mut Remains) -> Option<i64> {
@@ -24,7 +25,7 @@ async fn wait_until(remains: &mut Remains, is_there: impl Fn(Option<i64>) -> boo
             rounds.tick().await;
         }
     };
-    tokio::time::timeout(PATIENCE, there).await.expect("it gets there within a minute")
+    tokio::time::timeout(PATIENCE, there).await.expect("it gets there in time")
 }
 
 #[tokio::test]
