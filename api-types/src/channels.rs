@@ -4,6 +4,7 @@
 use crate::inputs;
 use crate::{Embedded, Timestamp, Word};
 use hyperverge_control_core::notification::{ChannelConfig, ChannelKind, Templates};
+use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::names::slugs;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -25,6 +26,12 @@ pub struct Channel {
     #[serde(default)]
     #[cfg_attr(feature = "openapi", schema(value_type = inputs::Templates, required = true))]
     pub templates: Embedded<Templates>,
+    /// How often it is reminded of an outage that nobody acknowledges. Null: never.
+    #[serde(default)]
+    pub remind_every: Option<Span>,
+    /// The time zone of the times in its messages. Null: UTC.
+    #[serde(default)]
+    pub time_zone: Option<String>,
     /// The key to verify the `v1a` signatures of a webhook (`whpk_…`).
     pub public_key: Option<String>,
     /// Until when a webhook also signs with its old secret. Null if it has no old one.
@@ -62,6 +69,13 @@ pub struct NewChannel {
     #[serde(default)]
     #[cfg_attr(feature = "openapi", schema(value_type = inputs::Templates))]
     pub templates: Templates,
+    /// How often to remind of an outage that nobody acknowledges, 1m to 7d. The default is never.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub remind_every: Option<Span>,
+    /// The time zone of the times in its messages. The default is UTC.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(example = "Europe/Berlin"))]
+    pub time_zone: Option<String>,
     /// A disabled channel sends nothing.
     #[serde(default = "yes")]
     pub enabled: bool,

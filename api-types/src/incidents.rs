@@ -127,6 +127,9 @@ pub struct Person {
     pub id: Uuid,
     /// Null if the person was removed.
     pub email: Option<String>,
+    /// The name that somebody without an account gave on the page of a notification's link.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub name: Option<String>,
 }
 
 /// An event in the timeline of an incident.

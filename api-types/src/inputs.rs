@@ -4,8 +4,8 @@
 //! checks the values. To add a schema, add a line to `inputs!`.
 
 use hyperverge_control_core::notification::limits::{
-    CHANNEL_KEY_CHARS, EMAIL_BYTES, EMAIL_RECIPIENTS, MATCH_LABELS, SUPPRESSION_TEXT_CHARS,
-    TEMPLATE_CHARS,
+    CHANNEL_KEY_CHARS, EMAIL_BYTES, EMAIL_RECIPIENTS, MATCH_LABELS, PHONE_RECIPIENTS,
+    SUPPRESSION_TEXT_CHARS, TEMPLATE_CHARS,
 };
 use hyperverge_control_core::notification::{ChannelKind as Kind, FieldForm};
 use hyperverge_control_core::status_page::{TITLE_CHARS, UPDATE_CHARS};
@@ -89,7 +89,11 @@ fn text(shortest: usize, longest: usize) -> ObjectBuilder {
 }
 
 fn label() -> ObjectBuilder {
-    text(1, NAME_BYTES).pattern(Some("^[^\\x00-\\x1f\\x7f-\\x9f]*$"))
+    line(NAME_BYTES)
+}
+
+fn line(longest: usize) -> ObjectBuilder {
+    text(1, longest).pattern(Some("^[^\\x00-\\x1f\\x7f-\\x9f]*$"))
 }
 
 fn words(words: impl IntoIterator<Item = &'static str>) -> ObjectBuilder {
@@ -113,6 +117,9 @@ fn field(object: ObjectBuilder, name: &str, form: FieldForm) -> ObjectBuilder {
         FieldForm::Url => object.property(name, url()),
         FieldForm::Addresses => object.property(name, addresses()),
         FieldForm::Key => object.property(name, key()),
+        FieldForm::Line => object.property(name, line(CHANNEL_KEY_CHARS)),
+        FieldForm::Numbers => object.property(name, numbers()),
+        FieldForm::Flag => object.property(name, ObjectBuilder::new().schema_type(Type::Boolean)),
         FieldForm::Json => {
             object.property(name, ObjectBuilder::new().schema_type(SchemaType::AnyValue))
         }
@@ -136,5 +143,15 @@ fn addresses() -> ArrayBuilder {
         .items(text(3, EMAIL_BYTES).format(Some(email)))
         .min_items(Some(1))
         .max_items(Some(EMAIL_RECIPIENTS))
+        .unique_items(true)
+}
+
+fn numbers() -> ArrayBuilder {
+    ArrayBuilder::new()
+        .items(
+            ObjectBuilder::new().schema_type(Type::String).pattern(Some("^\\+[0-9 ()./-]{5,30}$")),
+        )
+        .min_items(Some(1))
+        .max_items(Some(PHONE_RECIPIENTS))
         .unique_items(true)
 }

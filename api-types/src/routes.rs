@@ -5,6 +5,8 @@ use crate::inputs;
 use crate::{Embedded, Timestamp, Word};
 use hyperverge_control_core::correlation::{Scope, Verdict};
 use hyperverge_control_core::notification::Labels;
+use hyperverge_control_core::notification::escalation::EscalationStep;
+use hyperverge_control_core::notification::hours::Hours;
 use hyperverge_control_core::notification::route::Match;
 use hyperverge_control_core::severity::Severity;
 use hyperverge_control_core::subject::SubjectKind;
@@ -24,6 +26,14 @@ pub struct Route {
     #[cfg_attr(feature = "openapi", schema(value_type = RouteMatch))]
     pub matches: Embedded<Match>,
     pub channels: Vec<String>,
+    /// More channels to notify while nobody acknowledges an incident.
+    #[serde(default)]
+    #[cfg_attr(feature = "openapi", schema(value_type = Vec<EscalationStep>))]
+    pub escalate: Embedded<Vec<EscalationStep>>,
+    /// When the route applies. Empty: always.
+    #[serde(default)]
+    #[cfg_attr(feature = "openapi", schema(value_type = Vec<Hours>))]
+    pub hours: Embedded<Vec<Hours>>,
     /// Increases with each change.
     pub revision: i64,
     pub created_at: Timestamp,
@@ -72,6 +82,9 @@ pub struct RouteTest {
     /// `monitor` (the default), `agent`, `region`, `database` or `channel`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub subject: Option<SubjectKind>,
+    /// When the incident begins, for routes with `hours`. The default is now.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub at: Option<Timestamp>,
 }
 
 /// Who would be notified, and why.
@@ -122,6 +135,10 @@ pub struct RouteOutcome {
     /// Why the route does not match. Empty if it matches.
     pub reasons: Vec<String>,
     pub channels: Vec<String>,
+    /// Who is notified later, while nobody acknowledges the incident.
+    #[serde(default)]
+    #[cfg_attr(feature = "openapi", schema(value_type = Vec<EscalationStep>))]
+    pub escalate: Embedded<Vec<EscalationStep>>,
 }
 
 /// Which channels would be notified.

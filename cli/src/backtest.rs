@@ -29,6 +29,9 @@ pub struct Options {
     /// Age at which the last result of a region no longer counts, such as 90s.
     #[arg(long, value_name = "DURATION")]
     stale_after: Option<String>,
+    /// How long an outage lasts until people are notified, such as 2m.
+    #[arg(long, value_name = "DURATION")]
+    notify_after: Option<String>,
     /// Number of openings and resolutions at which the monitor flaps. 0 means never.
     #[arg(long, value_name = "CHANGES")]
     flap_changes: Option<u32>,
@@ -58,8 +61,11 @@ fn question(options: &Options) -> Result<NewBacktest> {
     for (name, value) in numbers {
         policy.extend(value.map(|value| (name.to_owned(), json!(value))));
     }
-    let stale = options.stale_after.as_ref();
-    policy.extend(stale.map(|value| ("stale_after".to_owned(), json!(value))));
+    for (name, value) in
+        [("stale_after", &options.stale_after), ("notify_after", &options.notify_after)]
+    {
+        policy.extend(value.as_ref().map(|value| (name.to_owned(), json!(value))));
+    }
     flap.extend(options.flap_changes.map(|value| ("changes".to_owned(), json!(value))));
     for (name, value) in [("within", &options.flap_within), ("settle", &options.flap_settle)] {
         flap.extend(value.as_ref().map(|value| (name.to_owned(), json!(value))));

@@ -25,8 +25,8 @@ use crate::shared::Shared;
 use crate::startup::{self, Configured, known_keys};
 use crate::store::{Store, StoreError, leases, sealing};
 use crate::tasks::{
-    capacity, census, channels, compaction, confirmations, correlator, liveness, planner, presence,
-    provider, record, retention, status_pages, trials, upkeep,
+    capacity, census, certificates, channels, compaction, confirmations, correlator, liveness,
+    planner, presence, provider, record, retention, status_pages, trials, upkeep,
 };
 use anyhow::{Context, bail};
 use futures_util::FutureExt;
@@ -184,6 +184,8 @@ impl App {
             tasks.spawn("trials", trials::run(shared.clone(), stop.clone()));
             tasks.spawn("liveness", liveness::run(shared.clone(), stop.clone()));
             tasks.spawn("correlator", correlator::run(shared.clone(), stop.clone()));
+            tasks.spawn("follow_ups", correlator::follow_ups::run(shared.clone(), stop.clone()));
+            tasks.spawn("certificates", certificates::run(shared.clone(), stop.clone()));
             tasks.spawn("record", record::run(shared.clone(), stop.clone()));
             tasks.spawn("capacity", capacity::run(shared.clone(), stop.clone()));
             tasks.spawn("channels", channels::run(shared.clone(), stop.clone()));

@@ -76,8 +76,9 @@ pub const SESSION_BATCHES: usize = 4;
 /// The highest number of a batch that a Hello may name. At ten batches a second an agent
 /// needs 28 million years to get there.
 pub const HELLO_BATCH_NUMBER: u64 = 1 << 53;
-/// Unacknowledged backlog batches that an agent may send.
-pub const BACKLOG_CREDIT: u32 = 4;
+/// Unacknowledged backlog batches that an agent may send. The rest of [`SESSION_BATCHES`] is left
+/// for new results.
+pub const BACKLOG_CREDIT: u32 = 2;
 /// Connections whose handshake or first frame is under way.
 pub const PENDING_SESSIONS: usize = 4_096;
 /// Handshakes under way above which a client must prove its address first.
@@ -248,6 +249,9 @@ pub const INGEST_QUEUE_BATCHES: usize = 256;
 pub const INGEST_GROUP_BATCHES: usize = 64;
 /// See [`INGEST_GROUP_BATCHES`].
 pub const INGEST_GROUP_ROWS: usize = 20_000;
+/// About how many of these rows come from backlogs. An alert needs several commits in a row, and on
+/// SQLite each waits for the one before.
+pub const INGEST_BACKLOG_ROWS: usize = 1_000;
 /// Attempts of an ingest transaction that conflicts with another.
 pub const INGEST_ATTEMPTS: u32 = 4;
 /// When an agent whose batch could not be stored may send it again.

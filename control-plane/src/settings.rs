@@ -8,8 +8,10 @@
 mod args;
 mod bound;
 mod check;
+mod egress;
 mod error;
 mod load;
+mod mail;
 mod oidc;
 mod origin;
 pub(crate) mod postgres_urls;
@@ -19,9 +21,11 @@ pub mod smtp_url;
 pub use args::SettingsArgs;
 pub use bound::Bound;
 pub use check::SettingProblem;
+pub use egress::EgressSettings;
 pub use error::LoadError;
 pub(crate) use load::with_port;
 pub use load::{Loaded, Source, Sources, process_environment};
+pub use mail::{MailSettings, OauthSettings};
 pub use oidc::OidcSettings;
 pub use origin::origin;
 pub use secret::Secret;
@@ -40,12 +44,14 @@ pub struct Settings {
     pub database: DatabaseSettings,
     pub keys: KeysSettings,
     pub mail: MailSettings,
+    pub mail_oauth: OauthSettings,
     pub oidc: OidcSettings,
     pub egress: EgressSettings,
     pub tls: TlsSettings,
     pub log: LogSettings,
     pub retention: RetentionSettings,
     pub correlator: CorrelatorSettings,
+    pub certificates: CertificateSettings,
     pub liveness: LivenessSettings,
     pub watchdog: WatchdogSettings,
     pub limits: LimitsSettings,
@@ -104,24 +110,6 @@ pub struct KeysSettings {
     pub jwt_secret: Secret,
 }
 
-/// `[mail]`.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct MailSettings {
-    pub smtp_url: Secret,
-    pub from: String,
-}
-
-/// `[egress]`: private networks that webhooks and mail may reach.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct EgressSettings {
-    /// CIDRs.
-    pub allow: Vec<String>,
-    /// The same for webhooks of status page subscribers, which anybody can enter.
-    pub subscribers: Vec<String>,
-}
-
 /// `[tls]`: certificate authorities that outgoing connections trust, besides the public ones and
 /// the host's.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -164,6 +152,31 @@ pub struct RetentionSettings {
 pub struct CorrelatorSettings {
     /// How long a notification waits for others with the same cause. 0s is allowed.
     pub group_wait: Span,
+}
+
+/// `[certificates]`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct CertificateSettings {
+    /// Whether certificates that expire soon warn without being asked. An installation that was
+    /// upgraded from a version without such warnings must set this key itself.
+    pub warn: bool,
+    /// Whether the configuration sets `warn`.
+    #[serde(skip)]
+    pub is_set: bool,
+}
+
+impl Default for CertificateSettings {
+    fn default() -> Self {
+        Self { warn: true, is_set: false }
+    }
+}
+
+impl CertificateSettings {
+    /// Whether this installation warns.
+    pub fn warns(&self, is_upgraded: bool) -> bool {
+        self.warn && (self.is_set || !is_upgraded)
+    }
 }
 
 /// `[liveness]`.
@@ -236,15 +249,6 @@ impl Default for LinkSettings {
 impl Default for DatabaseSettings {
     fn default() -> Self {
         Self { url: Secret::new("sqlite:///var/lib/hyperverge/control-plane.db") }
-    }
-}
-
-impl Default for MailSettings {
-    fn default() -> Self {
-        Self {
-            smtp_url: Secret::new("smtp://127.0.0.1:25"),
-            from: "HyperVerge <hyperverge@localhost>".into(),
-        }
     }
 }
 

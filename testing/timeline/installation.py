@@ -1,4 +1,4 @@
-"""A control plane with its agents and a webhook. Each action on it is written to the log of the round."""
+"""A control plane with its agents and its receivers. Each action on it is written to the log of the round."""
 
 import secrets
 import threading
@@ -8,6 +8,7 @@ from contextlib import contextmanager
 from itertools import cycle
 from pathlib import Path
 
+from .alerting import Alerting
 from .answers import Notification
 from .api import Api
 from .clock import duration, wait_for
@@ -32,6 +33,7 @@ class Installation:
         # Each target has a network of its own. Otherwise its incidents would be grouped with others.
         self.target_hosts = cycle(f"{network}.{number}.1" for number in range(1, 256))
         self.webhook = servers.listen(f"{network}.0.1", receiver(self.notifications))
+        self.alerting = Alerting(servers, f"{network}.0.1", folder)
         self.api = Api(free_address(f"{network}.0.1"))
         config = folder / "control-plane.toml"
         config.write_text(f"""
@@ -51,8 +53,10 @@ class Installation:
         self.api.register()
         self.api.log_in()
         self.api.create("channels", {"name": "hook", "kind": "webhook", "config": {"url": f"http://{self.webhook}/"}})
+        self.alerting.connect(self.api)
 
     def close(self) -> None:
+        self.alerting.close()
         for program in [*self.agents.values(), self.control_plane]:
             program.stop(kill=True)
 

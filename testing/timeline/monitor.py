@@ -2,9 +2,11 @@
 
 import threading
 import time
+import zlib
 from dataclasses import replace
 from urllib.parse import urlsplit
 
+from .alerting import TEAMS, channels_of
 from .check_truth import is_assigned
 from .clock import INTERRUPTED, duration, to_text
 from .installation import Installation
@@ -24,7 +26,8 @@ class Monitor:
         self.first_name = settings.name
         self.log = MonitorLog()
         self.retired = threading.Event()
-        body = fields(settings)
+        self.team = TEAMS[zlib.crc32(settings.name.encode()) % len(TEAMS)]
+        body = {**fields(settings, self.team), "notify": ["hook", *channels_of(self.team)]}
         if settings.is_job:
             # Jobs with the same target would be grouped.
             body["target"] = settings.name
@@ -50,8 +53,8 @@ class Monitor:
 
     def edit(self, settings: Settings) -> None:
         """Sends the fields that differ. The caller holds `installation.present`."""
-        old = fields(self.settings)
-        changes = {name: value for name, value in fields(settings).items() if value != old.get(name)}
+        old, new = fields(self.settings, self.team), fields(settings, self.team)
+        changes = {name: value for name, value in new.items() if value != old.get(name)}
         if changes and not self.log.deleted:
             start = time.time()
             self.api.call("PATCH", f"monitors/{self.id}", changes)
@@ -99,11 +102,11 @@ class Monitor:
         self.retired.set()
 
 
-def fields(settings: Settings) -> dict[str, object]:
+def fields(settings: Settings, team: str) -> dict[str, object]:
     """The monitor as the API takes it, without its target."""
     body: dict[str, object] = {
         "name": settings.name,
-        "labels": dict(settings.labels),
+        "labels": {**settings.labels, "owner": team},
         "interval": duration(settings.interval),
         "enabled": settings.enabled,
     }

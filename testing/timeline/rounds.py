@@ -9,6 +9,7 @@ from math import inf
 
 from . import checks, installation_events, monitor_events
 from .answers import Answers, History, Incident, Page, PageView
+from .checks import alerts
 from .clock import sleep, sleep_until, wait_for
 from .draw import MonitorPlan, RoundPlan
 from .installation import Installation
@@ -147,7 +148,9 @@ class Round:
                 page, page.parts[monitor.first_name], self.api.history(monitor.id, lifetime) if exists else None
             )
         answers = Answers(history, incidents, notifications, open_groups, timelines, view)
-        return Finding(self.monitors[monitor], truth, answers, checks.problems(truth, answers))
+        of_team = [one for one in list(self.installation.alerting.alerts) if one.team == monitor.team]
+        problems = [("alert", problem) for problem in alerts.problems(truth, answers, of_team)]
+        return Finding(self.monitors[monitor], truth, answers, checks.problems(truth, answers) + problems)
 
 
 def run_at(at: float, action: Callable[[], None]) -> None:

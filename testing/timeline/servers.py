@@ -14,6 +14,8 @@ from .spans import Span, State
 
 # Takes the headers and the body of a request, and returns the status of the answer.
 Handler = Callable[[Mapping[str, str], bytes], Awaitable[int]]
+# The entry of the headers that holds the path.
+PATH = ":path"
 TICK = 0.1
 
 
@@ -35,8 +37,9 @@ class Servers:
 
         async def serve(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
             with suppress(OSError, asyncio.IncompleteReadError):
-                lines = (await reader.readuntil(b"\r\n\r\n")).decode("latin-1").split("\r\n")[1:]
+                first, *lines = (await reader.readuntil(b"\r\n\r\n")).decode("latin-1").split("\r\n")
                 headers = {name.lower(): value.strip() for name, _, value in (line.partition(":") for line in lines)}
+                headers[PATH] = first.split(" ")[1]
                 status = await handler(headers, await reader.readexactly(int(headers.get("content-length", 0))))
                 writer.write(f"HTTP/1.1 {status} Status\r\nContent-Length: 0\r\nConnection: close\r\n\r\n".encode())
             writer.close()

@@ -15,7 +15,7 @@ impl Resource for Channel {
     type List = Page<Self>;
     const PATH: &str = "channels";
     const NOUN: &str = "channel";
-    const HEAD: &[&str] = &["NAME", "KIND", "DEFAULT", "ENABLED", "FAILING SINCE"];
+    const HEAD: &[&str] = &["NAME", "KIND", "DEFAULT", "ENABLED", "FAILING SINCE", "REMINDS"];
 
     fn id(&self) -> String {
         self.id.to_string()
@@ -26,7 +26,14 @@ impl Resource for Channel {
     }
 
     fn row(&self) -> Vec<String> {
-        row![self.name, self.kind, self.default, self.enabled, optional(&self.failing_since)]
+        row![
+            self.name,
+            self.kind,
+            self.default,
+            self.enabled,
+            optional(&self.failing_since),
+            optional(&self.remind_every)
+        ]
     }
 }
 
@@ -34,7 +41,7 @@ impl Resource for Route {
     type List = Page<Self>;
     const PATH: &str = "routes";
     const NOUN: &str = "route";
-    const HEAD: &[&str] = &["NAME", "MATCHES", "CHANNELS"];
+    const HEAD: &[&str] = &["NAME", "MATCHES", "CHANNELS", "ESCALATES", "HOURS"];
 
     fn id(&self) -> String {
         self.id.to_string()
@@ -45,7 +52,8 @@ impl Resource for Route {
     }
 
     fn row(&self) -> Vec<String> {
-        row![self.name, fields(&json!(self.matches)), self.channels.join(", ")]
+        let (steps, hours) = (items(&json!(self.escalate)), items(&json!(self.hours)));
+        row![self.name, fields(&json!(self.matches)), self.channels.join(", "), steps, hours]
     }
 }
 
@@ -72,6 +80,11 @@ impl Resource for DeadLetter {
 fn fields(object: &Value) -> String {
     let fields = object.as_object().into_iter().flatten();
     fields.map(|(name, value)| format!("{name}:{value}")).collect::<Vec<_>>().join(", ")
+}
+
+/// The [`fields`] of each object in a list.
+fn items(list: &Value) -> String {
+    list.as_array().into_iter().flatten().map(fields).collect::<Vec<_>>().join("; ")
 }
 
 /// Commands for channels.
@@ -109,6 +122,9 @@ pub enum RoutesCommand {
         /// Severity of the incident: critical, warning or info.
         #[arg(long)]
         severity: Option<String>,
+        /// When the incident begins, RFC 3339. The default is now.
+        #[arg(long, value_name = "TIME")]
+        at: Option<String>,
         #[command(flatten)]
         output: Output,
     },
@@ -173,7 +189,7 @@ impl RoutesCommand {
     pub(crate) async fn run(self) -> Result<()> {
         match self {
             Self::List(output) => list::<Route>(output).await,
-            Self::Test { monitor, label, severity, output } => {
+            Self::Test { monitor, label, severity, at, output } => {
                 let test = RouteTest {
                     monitor,
                     labels: Some(labels(&label)?).filter(|labels| !labels.is_empty()),
@@ -181,6 +197,7 @@ impl RoutesCommand {
                     verdict: None,
                     scope: None,
                     subject: None,
+                    at: optional_argument("at", at.as_deref())?,
                 };
                 let answer = client()?.post("routes/test", &test).await?;
                 output.print(&answer, |result| print::line(&notified(result)))

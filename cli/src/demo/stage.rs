@@ -124,6 +124,8 @@ async fn make_channels(client: &Client, webhook_url: &str) -> Result<()> {
         config,
         default: true,
         templates: Templates::default(),
+        remind_every: None,
+        time_zone: None,
         enabled: true,
     };
     let webhook = channel("on-call-webhook", ChannelKind::Webhook, json!({ "url": webhook_url }));

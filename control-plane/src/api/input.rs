@@ -94,3 +94,13 @@ impl<T: DeserializeOwned> FromRequestParts<Api> for Params<T> {
         draft.and_then(|draft| draft.judge(Vec::new())).map(Self).map_err(Problem::invalid)
     }
 }
+
+/// Reads a field of a change. `null` restores the default, and a missing field changes nothing.
+pub(super) fn or_default<'de, D, T>(deserializer: D) -> Result<Option<T>, D::Error>
+where
+    D: serde::Deserializer<'de>,
+    T: serde::Deserialize<'de> + Default,
+{
+    let sent: Option<T> = serde::Deserialize::deserialize(deserializer)?;
+    Ok(Some(sent.unwrap_or_default()))
+}

@@ -1,9 +1,11 @@
 //! Writes the decisions about monitors.
 
-use super::{EvaluationSummary, LoadedMonitor};
+use super::{EvaluationSummary, LoadedMonitor, load};
 use crate::store::incidents::{self, NewChange, Subject};
 use crate::store::states::{self, Place};
 use crate::store::{StoreError, Tx, record};
+use hyperverge_control_core::evaluation::evaluate;
+use hyperverge_control_core::incident::{EventKind, Track};
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_protocol::monitor::Kind;
 use std::collections::BTreeMap;
@@ -12,6 +14,27 @@ use uuid::Uuid;
 /// Writes region states, verdicts and incidents. Takes the incident changes out of `monitors`, and
 /// leaves the rest for the decision about confirmation checks.
 pub(crate) async fn apply(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitors: &mut [LoadedMonitor],
+    group_wait_ms: i64,
+    now: i64,
+) -> Result<EvaluationSummary, StoreError> {
+    let mut summary = write(tx, organisation_id, monitors, now).await?;
+    let warning = monitors.iter().filter(|one| one.changes.has_warning_left);
+    let ids: Vec<Uuid> = warning.map(|one| one.snapshot.state.monitor_id).collect();
+    if !ids.is_empty() {
+        let locked = states::lock(tx, organisation_id, ids).await?;
+        let mut again = load(tx, organisation_id, locked).await?;
+        for one in &mut again {
+            one.changes = evaluate(&mut one.snapshot, &[], group_wait_ms, now);
+        }
+        summary.add(write(tx, organisation_id, &mut again, now).await?);
+    }
+    Ok(summary)
+}
+
+async fn write(
     tx: &mut Tx,
     organisation_id: Uuid,
     monitors: &mut [LoadedMonitor],
@@ -41,12 +64,13 @@ pub(crate) async fn apply(
         }
         let Some(new) = incident_change(monitor)? else { continue };
         match &new.incident {
-            None => opened.push(monitor_id),
+            None if new.change.intent.is_some_and(|it| !it.quiet) => opened.push(monitor_id),
             Some(known) if new.recovered_at.is_some() => {
                 let is_uncertain = monitor.changes.is_recovery_uncertain;
                 resolved.push(record::End { incident_id: known.id, monitor_id, is_uncertain });
             }
-            Some(_) => {}
+            Some(_) if new.change.intent.is_some_and(|it| !it.quiet) => opened.push(monitor_id),
+            _ => {}
         }
         changes.push(new);
     }
@@ -59,7 +83,7 @@ pub(crate) async fn apply(
     resolved.retain(|end| outdated.contains_key(&end.monitor_id));
     record::hold_ends(tx, organisation_id, &resolved, now).await?;
     // The end of an outage must not arrive after the beginning of the next one.
-    summary.intents += record::release_ends(tx, organisation_id, &opened).await? as usize;
+    record::hurry_ends(tx, organisation_id, &opened, now).await?;
     for NewChange { subject, change, .. } in &changes {
         summary.note(&subject.name, change);
     }
@@ -73,6 +97,10 @@ fn incident_change(monitor: &mut LoadedMonitor) -> Result<Option<NewChange>, Sto
     let watched = &monitor.snapshot.monitor;
     let (id, name) = (watched.monitor_id.to_string(), watched.spec.name.clone());
     let subject = Subject { kind: SubjectKind::Monitor, id, name };
-    let (incident, recovered_at) = (monitor.incident.take(), monitor.changes.recovered_at);
-    Ok(Some(NewChange { subject, incident, change, evidence, recovered_at }))
+    let recovered_at = monitor.changes.recovered_at;
+    let (track, incident) = match monitor.incident.take() {
+        Some(_) if change.kind == EventKind::Opened => (Track::Outage, None),
+        incident => (Track::Verdict, incident),
+    };
+    Ok(Some(NewChange { subject, track, incident, change, evidence, recovered_at }))
 }

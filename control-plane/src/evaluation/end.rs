@@ -1,4 +1,4 @@
-//! Ends the verdict and the incident of a monitor that is deleted, disabled or restored.
+//! Ends the verdict and the incidents of a monitor that is deleted, disabled or restored.
 
 use super::EvaluationSummary;
 use crate::store::incidents::{self, NewChange, Subject};
@@ -12,7 +12,7 @@ use hyperverge_protocol::monitor::MonitorSpec;
 use std::collections::BTreeMap;
 use uuid::Uuid;
 
-/// Resets the monitor's verdict and region states, and resolves its incident. Call this in the
+/// Resets the monitor's verdict and region states, and resolves its incidents. Call this in the
 /// transaction of the change, before the row of a deleted monitor is removed. Wake the correlator
 /// after the commit if [`EvaluationSummary::intents`] is above 0.
 pub async fn end(
@@ -48,17 +48,22 @@ pub async fn end(
     }
     states::delete_rows(tx, organisation_id, monitor_id).await?;
     confirmations::end(tx, organisation_id, monitor_id, now).await?;
-    let subject_id = monitor_id.to_string();
-    let found = incidents::open_of(tx, organisation_id, SubjectKind::Monitor, &subject_id).await?;
-    let Some((incident, open)) = found else { return Ok(summary) };
-    let (name, labels) = (&spec.name, &spec.labels);
-    let change = end_incident(name, labels, &open, ending, now);
-    let subject = Subject { kind: SubjectKind::Monitor, id: subject_id, name: name.clone() };
-    let evidence = serde_json::json!({
-        "name": name, "labels": labels, "ending": ending, "open": open,
-    });
-    summary.note(name, &change);
-    let change = NewChange { subject, incident: Some(incident), change, evidence, recovered_at };
-    incidents::record_one(tx, organisation_id, &change, now).await?;
+    let (name, labels, kind) = (&spec.name, &spec.labels, SubjectKind::Monitor);
+    let subject = Subject { kind, id: monitor_id.to_string(), name: name.clone() };
+    // An outage, the warning before it, and the warning of a certificate.
+    for of_certificates in [false, false, true] {
+        let ids = vec![subject.id.clone()];
+        let found = incidents::open_on(tx, organisation_id, kind, ids, of_certificates).await?;
+        let Some((incident, open)) = found.into_values().next() else { continue };
+        let change = end_incident(name, labels, &open, ending, now);
+        let evidence = serde_json::json!({
+            "name": name, "labels": labels, "ending": ending, "open": open,
+        });
+        summary.note(name, &change);
+        let (subject, track, recovered_at) = (subject.clone(), incident.track, recovered_at.take());
+        let change =
+            NewChange { subject, track, incident: Some(incident), change, evidence, recovered_at };
+        incidents::record_one(tx, organisation_id, &change, now).await?;
+    }
     Ok(summary)
 }

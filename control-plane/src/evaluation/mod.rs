@@ -54,5 +54,5 @@ pub async fn evaluate_locked(
     for monitor in &mut monitors {
         monitor.changes = core::evaluate(&mut monitor.snapshot, &[], group_wait_ms, now);
     }
-    apply(tx, organisation_id, &mut monitors, now).await
+    apply(tx, organisation_id, &mut monitors, group_wait_ms, now).await
 }

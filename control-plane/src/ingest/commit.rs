@@ -8,7 +8,7 @@ use super::{Answer, BatchOutcome, IngestRefusal};
 use crate::store::agents::{self, AgentState, Batch};
 use crate::store::confirmations;
 use crate::store::results::{self, Origin};
-use crate::store::{StoreError, Tx, assignments, votes};
+use crate::store::{StoreError, Tx, assignments, certificates, votes};
 use hyperverge_control_core::correlation::SlotReport;
 use hyperverge_control_core::record::LATE_AFTER_MS;
 use hyperverge_control_core::results::{
@@ -140,6 +140,7 @@ async fn store(
     reports.read_newest(tx, organisation_id, source.region_id).await?;
     let stored = results::insert(tx, &origin, &accepted.rows).await?;
     results::insert_missed(tx, &origin, &accepted.missed).await?;
+    certificates::watch(tx, organisation_id, &accepted.rows, now).await?;
     let (lane, number) = (sealed.stored_lane(), sealed.stored_number());
     let record = Batch {
         lane,

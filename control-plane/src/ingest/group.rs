@@ -3,11 +3,12 @@
 
 use super::commit::{self, Settled};
 use super::confirm::Confirmed;
+use super::lanes::WaitingBatches;
 use super::reports::GroupReports;
 use super::{Answer, IngestRefusal, Waiting};
 use crate::clock;
 use crate::evaluation::EvaluationSummary;
-use crate::limits::{INGEST_ATTEMPTS, INGEST_GROUP_BATCHES, INGEST_GROUP_ROWS};
+use crate::limits::INGEST_ATTEMPTS;
 use crate::metrics::labels::{self, Retrying, Stored};
 use crate::shared::Shared;
 use crate::store::StoreError;
@@ -25,25 +26,26 @@ pub(super) async fn run(
     mut queue: mpsc::Receiver<Waiting>,
     stop: CancellationToken,
 ) {
+    let mut lanes = WaitingBatches::default();
     loop {
-        let first = tokio::select! {
-            biased;
-            () = stop.cancelled(), if !queue.is_closed() => {
-                // Batches that are already queued are still stored and answered.
-                queue.close();
-                continue;
-            }
-            first = queue.recv() => first,
-        };
-        let Some(first) = first else { return };
-        let mut rows = first.sealed.batch.rows.len();
-        let mut group = vec![first];
-        while group.len() < INGEST_GROUP_BATCHES && rows < INGEST_GROUP_ROWS {
-            let Ok(next) = queue.try_recv() else { break };
-            rows += next.sealed.batch.rows.len();
-            group.push(next);
+        if lanes.is_empty() {
+            let first = tokio::select! {
+                biased;
+                () = stop.cancelled(), if !queue.is_closed() => {
+                    // Batches that are already queued are still stored and answered.
+                    queue.close();
+                    continue;
+                }
+                first = queue.recv() => first,
+            };
+            let Some(first) = first else { return };
+            lanes.push(first);
         }
-        store(&shared, group).await;
+        if stop.is_cancelled() {
+            queue.close();
+        }
+        lanes.fill_from(&mut queue);
+        store(&shared, lanes.next_group()).await;
     }
 }
 

@@ -25,6 +25,7 @@ mod abilities;
 mod commit;
 mod confirm;
 mod group;
+mod lanes;
 mod redact;
 mod reports;
 mod sealed;

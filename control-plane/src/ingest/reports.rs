@@ -14,6 +14,9 @@ use hyperverge_protocol::outcome::Outcome;
 use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
+/// An agent that has reported only up to this long ago is sending a backlog, ms.
+const BEHIND_MS: i64 = 90_000;
+
 /// A region of an organisation.
 type Place = (Uuid, Uuid);
 /// A monitor and its revision.
@@ -100,7 +103,7 @@ impl GroupReports {
             self.by_place.keys().map(|(id, _)| id).chain(self.late.keys()).copied().collect();
         for organisation_id in organisations {
             let mut late = self.late.remove(&organisation_id).unwrap_or_default();
-            let unsteady = self.unsteady(tx, organisation_id).await?;
+            let unsteady = self.unsteady(tx, organisation_id, now).await?;
             let mut monitors = Vec::new();
             if !unsteady.is_empty() {
                 let ids = unsteady.into_iter().collect();
@@ -114,7 +117,10 @@ impl GroupReports {
                             changed.and(late.remove(&one.snapshot.state.monitor_id));
                     }
                 }
-                summary.add(evaluation::apply(tx, organisation_id, &mut monitors, now).await?);
+                summary.add(
+                    evaluation::apply(tx, organisation_id, &mut monitors, group_wait_ms, now)
+                        .await?,
+                );
             }
             record::mark(tx, organisation_id, &late, true, now).await?;
             if let Some(answers) = self.answers.remove(&organisation_id) {
@@ -131,6 +137,7 @@ impl GroupReports {
         &self,
         tx: &mut Tx,
         organisation_id: Uuid,
+        now: i64,
     ) -> Result<BTreeSet<Uuid>, StoreError> {
         let mut unsteady = BTreeSet::new();
         for ((organisation, region_id), questions) in &self.by_place {
@@ -145,7 +152,9 @@ impl GroupReports {
                 .filter(|id| !eventful.contains_key(id))
                 .collect();
             let plain = plain.into_iter().collect();
-            unsteady.extend(states::unsteady(tx, organisation_id, *region_id, plain).await?);
+            unsteady.extend(
+                states::unsteady(tx, organisation_id, *region_id, plain, now - BEHIND_MS).await?,
+            );
             unsteady.extend(eventful.into_keys());
         }
         Ok(unsteady)

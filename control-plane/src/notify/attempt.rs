@@ -15,7 +15,7 @@ use crate::store::{StoreError, Tx};
 use futures_util::FutureExt;
 use hyperverge_control_core::notification::{
     AfterAttempt, AttemptResult, ChannelKind, Circumstances, Content, Next, Notice, Outgoing,
-    compose,
+    compose, in_time_zone,
 };
 use serde_json::Value;
 use std::panic::AssertUnwindSafe;
@@ -109,6 +109,9 @@ impl Attempt {
         outgoing.message.actions =
             action_links(&shared.keys, public_url, place, &delivery.notice, made_at);
         channel.templates.apply(&mut outgoing);
+        if let Some(zone) = &channel.time_zone {
+            in_time_zone(&mut outgoing.message, zone);
+        }
         Self { kind: channel.kind(), claimed: Arc::new(claimed), channel: opened, outgoing }
     }
 }

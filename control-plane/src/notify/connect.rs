@@ -1,11 +1,14 @@
 //! Connects to receivers, and only to allowed addresses.
 //!
 //! The name is resolved once, every address is checked, and the connection goes to one of them.
-//! Nothing resolves the name again, so a changed DNS answer cannot lead to another address. Proxy
-//! settings of the environment are ignored.
+//! Nothing resolves the name again, so a changed DNS answer cannot lead to another address. That does
+//! not hold behind `[egress] proxy` (`proxy.rs`). Proxy settings of the environment are ignored.
+
+mod proxy;
 
 use super::idle::Idle;
 use crate::limits::{DELIVERY_ADDRESSES, DELIVERY_CONNECT};
+use crate::settings::EgressSettings;
 use hyperverge_protocol::egress::{AddressRule, Cidr, Destination, EgressPolicy};
 use hyperverge_trust::Roots;
 use rustls::CertificateError;
@@ -46,10 +49,22 @@ pub enum ConnectError {
          add the authority to [tls] ca_file or to the control plane's host"
     )]
     Untrusted(String),
+    #[error("the proxy {0}")]
+    Proxy(String),
     #[error("the host is not a name that TLS can verify")]
     Name(#[from] InvalidDnsNameError),
     #[error("the TLS provider offers no usable version")]
     Provider(#[from] rustls::Error),
+}
+
+/// An open connection for HTTP requests.
+pub(super) struct Connection {
+    pub(super) stream: Box<dyn Stream>,
+    /// Whether its answers may be shown to the person who configured the URL. An answer from a
+    /// private network may not, even if `[egress] allow` lists it.
+    pub(super) may_quote: bool,
+    /// Set if a proxy reads the requests: the value of `Proxy-Authorization`, or an empty text.
+    pub(super) proxy_login: Option<String>,
 }
 
 /// Connects to allowed addresses.
@@ -59,6 +74,17 @@ pub struct Connector {
     tls: TlsConnector,
     roots: Arc<Roots>,
     idle: Idle,
+    egress: Arc<EgressSettings>,
+    /// Whose URLs it connects to.
+    owner: Owner,
+}
+
+/// Who chose a URL.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Owner {
+    Operator,
+    Editor,
+    Visitor,
 }
 
 impl std::fmt::Debug for Connector {
@@ -70,7 +96,11 @@ impl std::fmt::Debug for Connector {
 impl Connector {
     /// `allow` lists private networks that are allowed too. `roots` verify the receivers'
     /// certificates.
-    pub fn new(allow: Vec<Cidr>, roots: Arc<Roots>) -> Result<Self, ConnectError> {
+    pub fn new(
+        allow: Vec<Cidr>,
+        egress: &EgressSettings,
+        roots: Arc<Roots>,
+    ) -> Result<Self, ConnectError> {
         let provider = Arc::new(rustls::crypto::ring::default_provider());
         let config = rustls::ClientConfig::builder_with_provider(provider)
             .with_safe_default_protocol_versions()?
@@ -81,6 +111,8 @@ impl Connector {
             tls: TlsConnector::from(Arc::new(config)),
             roots,
             idle: Idle::default(),
+            egress: Arc::new(egress.clone()),
+            owner: Owner::Editor,
         })
     }
 
@@ -93,31 +125,45 @@ impl Connector {
     /// those of metadata services, because the operator chose the server.
     pub(super) fn for_operators_server(&self) -> Self {
         let everywhere = ["0.0.0.0/0", "::/0"].iter().filter_map(|network| network.parse().ok());
-        Self { policy: EgressPolicy { allow: everywhere.collect() }, ..self.clone() }
+        let policy = EgressPolicy { allow: everywhere.collect() };
+        Self { policy, owner: Owner::Operator, ..self.clone() }
     }
 
-    /// Whether an answer from this address may be shown to the person who configured the URL. An
-    /// answer from a private network may not, even if `[egress] allow` lists it.
-    pub(super) fn may_quote(address: SocketAddr) -> bool {
-        EgressPolicy::default().judge(address.ip()).is_ok()
+    /// A connector for URLs that anybody can enter. A proxy gets only names that resolve here.
+    pub(super) fn for_visitors(self) -> Self {
+        Self { owner: Owner::Visitor, ..self }
     }
 
     /// Connects to the host of an http or https URL.
-    pub(super) async fn to_url(
-        &self,
-        url: &Url,
-    ) -> Result<(Box<dyn Stream>, SocketAddr), ConnectError> {
-        let port = url.port_or_known_default().unwrap_or(443);
-        let addresses = self.judged(url, port).await?;
-        if url.scheme() != "https" {
+    pub(super) async fn to_url(&self, url: &Url) -> Result<Connection, ConnectError> {
+        let (host, is_tls) = (url.host_str().unwrap_or_default(), url.scheme() == "https");
+        let proxy =
+            self.egress.parsed_proxy().map_err(|rule| ConnectError::Proxy(rule.to_owned()))?;
+        let addresses = match self.judged(url, url.port_or_known_default().unwrap_or(443)).await {
+            // Behind a proxy, names of the internet often do not resolve.
+            Err(ConnectError::Resolve(..) | ConnectError::NoAddress(_))
+                if proxy.is_some()
+                    && !self.egress.is_direct(host, &[])
+                    && (self.owner == Owner::Operator
+                        || (self.owner == Owner::Editor && is_tls)) =>
+            {
+                Vec::new()
+            }
+            addresses => addresses?,
+        };
+        if !is_tls {
             self.require_listed(&addresses)?;
         }
-        let tcp = first_that_takes(&addresses).await?;
-        let peer = tcp.peer_addr().map_err(|error| ConnectError::Connect(addresses[0], error))?;
-        if url.scheme() != "https" {
-            return Ok((Box::new(tcp), peer));
-        }
-        Ok((Box::new(self.encrypt(url.host_str().unwrap_or_default(), tcp).await?), peer))
+        let ips: Vec<IpAddr> = addresses.iter().map(SocketAddr::ip).collect();
+        let may_quote = !ips.is_empty() && EgressPolicy::default().judge_all(&ips).is_ok();
+        let (stream, proxy_login): (Box<dyn Stream>, _) =
+            match proxy.filter(|_| !self.egress.is_direct(host, &ips)) {
+                None => (Box::new(first_that_takes(&addresses).await?), None),
+                Some(proxy) if is_tls => (self.tunnel(&proxy, url).await?, None),
+                Some(proxy) => (self.to_proxy(&proxy).await?, Some(proxy::login(&proxy))),
+            };
+        let stream = if is_tls { Box::new(self.encrypt(host, stream).await?) } else { stream };
+        Ok(Connection { stream, may_quote, proxy_login })
     }
 
     /// Connects without TLS to the host of any URL. The caller may start TLS later.
@@ -126,11 +172,11 @@ impl Connector {
     }
 
     /// Starts TLS and verifies the server as `host`.
-    pub(super) async fn encrypt(
+    pub(super) async fn encrypt<S: Stream>(
         &self,
         host: &str,
-        tcp: TcpStream,
-    ) -> Result<tokio_rustls::client::TlsStream<TcpStream>, ConnectError> {
+        tcp: S,
+    ) -> Result<tokio_rustls::client::TlsStream<S>, ConnectError> {
         let bare = host.trim_start_matches('[').trim_end_matches(']').trim_end_matches('.');
         let name = ServerName::try_from(bare.to_owned())?;
         let tls = self.tls.connect(name, tcp).await;

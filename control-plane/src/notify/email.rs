@@ -4,15 +4,25 @@
 //! delivery. Later messages about an incident answer the first one, so mail programs show them as a
 //! thread.
 
+mod html;
 mod letter;
+mod oauth;
 mod session;
 
 use super::connect::Connector;
 use super::sender::{NotifyError, Progress};
-use crate::settings::MailSettings;
+use crate::settings::Settings;
 use crate::settings::smtp_url::SmtpServer;
 use hyperverge_control_core::notification::{AttemptResult, Outgoing};
 use lettre::message::Mailbox;
+use lettre::transport::smtp::authentication::{Credentials, DEFAULT_MECHANISMS, Mechanism};
+use oauth::AccessTokens;
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, PoisonError};
+use tokio::sync::Semaphore;
+
+/// The places for connections, by server and limit. All senders of the process share them.
+static PLACES: Mutex<BTreeMap<(String, u32), Arc<Semaphore>>> = Mutex::new(BTreeMap::new());
 
 /// Sends mail.
 #[derive(Debug)]
@@ -20,23 +30,53 @@ pub(super) struct EmailSender {
     connector: Connector,
     server: SmtpServer,
     from: Mailbox,
+    tokens: Option<AccessTokens>,
+    places: Arc<Semaphore>,
 }
 
 impl EmailSender {
-    pub(super) fn new(settings: &MailSettings, connector: Connector) -> Result<Self, NotifyError> {
+    pub(super) fn new(settings: &Settings, connector: &Connector) -> Result<Self, NotifyError> {
+        let mail = &settings.mail;
+        let server = SmtpServer::parse(mail.smtp_url.expose()).map_err(NotifyError::SmtpUrl)?;
+        let key = (format!("{}:{}", server.host(), server.port), mail.connections);
+        let mut places = PLACES.lock().unwrap_or_else(PoisonError::into_inner);
+        let places = places
+            .entry(key)
+            .or_insert_with(|| Arc::new(Semaphore::new(mail.connections as usize)));
         Ok(Self {
             connector: connector.for_operators_server(),
-            server: SmtpServer::parse(settings.smtp_url.expose()).map_err(NotifyError::SmtpUrl)?,
-            from: settings.from.parse().map_err(|_| NotifyError::From)?,
+            server,
+            from: mail.from.parse().map_err(|_| NotifyError::From)?,
+            tokens: AccessTokens::new(&settings.mail_oauth),
+            places: places.clone(),
         })
     }
 
     pub(super) async fn send(&self, outgoing: &Outgoing, progress: &Progress) -> AttemptResult {
-        match letter::write(outgoing, &self.from) {
-            Ok(message) => session::send(&self.connector, &self.server, &message, progress).await,
-            Err(error) => {
-                AttemptResult::Failed { why: format!("no message: {error}"), retry_after: None }
-            }
+        let failed = |why| AttemptResult::Failed { why, retry_after: None };
+        let message = match letter::write(outgoing, &self.from) {
+            Ok(message) => message,
+            Err(error) => return failed(format!("no message: {error}")),
+        };
+        let _place = self.places.acquire().await;
+        let login = match self.login().await {
+            Ok(login) => login,
+            Err(why) => return failed(format!("no access token for the mail server: {why}")),
+        };
+        let result =
+            session::send(&self.connector, (&self.server, login), &message, progress).await;
+        // The token may have been revoked.
+        if let Some(tokens) = self.tokens.as_ref().filter(|_| result != AttemptResult::Accepted) {
+            tokens.forget().await;
         }
+        result
+    }
+
+    async fn login(&self) -> Result<Option<session::Login>, String> {
+        let Some((tokens, user)) = self.tokens.as_ref().zip(self.server.user.clone()) else {
+            return Ok(self.server.credentials.clone().map(|it| (DEFAULT_MECHANISMS, it)));
+        };
+        let token = tokens.present(&self.connector).await?;
+        Ok(Some((&[Mechanism::Xoauth2], Credentials::new(user, token))))
     }
 }

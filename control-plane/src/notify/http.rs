@@ -5,11 +5,12 @@
 //! read servers in the operator's network.
 
 use super::config::OpenChannel;
-use super::connect::Connector;
+use super::connect::{Connection, Connector};
 use super::idle::{Idle, Link};
 use super::sender::Progress;
 use crate::clock;
 use crate::limits::{CHANNEL_TEST, DELIVERY_ERROR_CHARS, FETCHED_BYTES, RECEIVER_ANSWER_BYTES};
+use crate::settings::Secret;
 use crate::shared::Shared;
 use bytes::Bytes;
 use futures_util::FutureExt;
@@ -81,7 +82,7 @@ async fn exchange(
     let mut may_have_arrived = false;
     if let Some(mut link) = idle.take(&origin) {
         progress.sent();
-        match link.sender.send_request(request.clone()).await {
+        match link.send(&url, request.clone()).await {
             Ok(response) => return Ok(finish(response, channel, link, (idle, origin)).await),
             // The receiver may close the connection at this moment. Then the message is sent again,
             // with the same id.
@@ -93,7 +94,7 @@ async fn exchange(
         false => failed(why),
     })?;
     progress.sent();
-    let response = link.sender.send_request(request).await;
+    let response = link.send(&url, request).await;
     let response =
         response.map_err(|error| AttemptResult::Unknown { why: format!("no answer: {error}") })?;
     Ok(finish(response, channel, link, (idle, origin)).await)
@@ -106,7 +107,7 @@ async fn finish(
     link: Link,
     (idle, origin): (&Idle, String),
 ) -> HttpAnswer {
-    let (answer, is_over) = read(response, &channel.config, Connector::may_quote(link.peer)).await;
+    let (answer, is_over) = read(response, &channel.config, link.may_quote).await;
     if is_over {
         idle.keep(origin, link);
     }
@@ -122,7 +123,7 @@ pub(super) async fn get(connector: &Connector, url: &str) -> Result<StatusCode, 
         .body(Full::default());
     let request = request.map_err(|error| format!("no request: {error}"))?;
     let mut link = connect(connector, &url).await?;
-    let response = link.sender.send_request(request).await;
+    let response = link.send(&url, request).await;
     response.map(|response| response.status()).map_err(|error| format!("no answer: {error}"))
 }
 
@@ -136,8 +137,16 @@ pub(crate) async fn fetch(
     shared: &Shared,
     request: http::Request<Vec<u8>>,
 ) -> Result<http::Response<Vec<u8>>, FetchError> {
-    let connector = Connector::new(Vec::new(), shared.roots());
+    let connector = Connector::new(Vec::new(), &shared.settings().egress, shared.roots());
     let connector = connector.map_err(|error| FetchError(error.to_string()))?;
+    fetch_with(&connector.for_operators_server(), request).await
+}
+
+/// Like [`fetch`], with a connector.
+pub(super) async fn fetch_with(
+    connector: &Connector,
+    request: http::Request<Vec<u8>>,
+) -> Result<http::Response<Vec<u8>>, FetchError> {
     let url = parse_url(&request.uri().to_string())
         .map_err(|rule| FetchError(format!("its URL {rule}")))?;
     let (mut parts, body) = request.into_parts();
@@ -145,12 +154,10 @@ pub(crate) async fn fetch(
     let host = host(&url).parse().map_err(|_| FetchError("its URL has no host".to_owned()))?;
     parts.headers.insert(http::header::HOST, host);
     let asking = async {
-        let mut link =
-            connect(&connector.for_operators_server(), &url).await.map_err(FetchError)?;
+        let mut link = connect(connector, &url).await.map_err(FetchError)?;
         let request = http::Request::from_parts(parts, Full::new(Bytes::from(body)));
         let unanswered = |error: hyper::Error| FetchError(format!("no answer: {error}"));
-        let (parts, body) =
-            link.sender.send_request(request).await.map_err(unanswered)?.into_parts();
+        let (parts, body) = link.send(&url, request).await.map_err(unanswered)?.into_parts();
         let body = Limited::new(body, FETCHED_BYTES).collect().await;
         let body = body.map_err(|error| FetchError(format!("no whole answer: {error}")))?;
         Ok(http::Response::from_parts(parts, body.to_bytes().to_vec()))
@@ -161,7 +168,7 @@ pub(crate) async fn fetch(
 
 async fn connect(connector: &Connector, url: &Url) -> Result<Link, String> {
     // Boxed: the state of a TLS handshake is large, and most messages reuse a connection.
-    let (stream, peer) =
+    let Connection { stream, may_quote, proxy_login } =
         Box::pin(connector.to_url(url)).await.map_err(|error| error.to_string())?;
     let handshake = http1::Builder::new()
         .max_buf_size(RECEIVER_ANSWER_BYTES)
@@ -173,7 +180,7 @@ async fn connect(connector: &Connector, url: &Url) -> Result<Link, String> {
             tracing::debug!(%error, "a receiver's connection ended with an error");
         }
     }));
-    Ok(Link { sender, _driver: driver, peer })
+    Ok(Link { sender, _driver: driver, may_quote, proxy_login: proxy_login.map(Secret::new) })
 }
 
 fn failed(why: String) -> AttemptResult {
@@ -184,13 +191,13 @@ fn build(
     url: &Url,
     channel: &OpenChannel,
     id: Uuid,
-    HttpRequest { method, body, headers, .. }: HttpRequest,
+    HttpRequest { method, content_type, body, headers, .. }: HttpRequest,
 ) -> Result<http::Request<Full<Bytes>>, http::Error> {
     let mut request = http::Request::builder()
         .method(method)
         .uri(path(url))
         .header(http::header::HOST, host(url))
-        .header(http::header::CONTENT_TYPE, "application/json")
+        .header(http::header::CONTENT_TYPE, content_type)
         .header(http::header::USER_AGENT, AGENT);
     for (name, value) in headers {
         request = request.header(name, value);

@@ -2,13 +2,17 @@
 
 use crate::clock;
 use crate::limits::{IDLE_RECEIVER_KEPT, IDLE_RECEIVERS};
+use crate::settings::Secret;
 use bytes::Bytes;
+use http::header::PROXY_AUTHORIZATION;
+use http::{HeaderValue, Request, Response};
 use http_body_util::Full;
+use hyper::body::Incoming;
 use hyper::client::conn::http1::SendRequest;
-use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 use tokio_util::task::AbortOnDropHandle;
+use url::{Position, Url};
 
 /// An HTTP connection.
 #[derive(Debug)]
@@ -16,7 +20,28 @@ pub(super) struct Link {
     pub(super) sender: SendRequest<Full<Bytes>>,
     /// Dropping this closes the connection.
     pub(super) _driver: AbortOnDropHandle<()>,
-    pub(super) peer: SocketAddr,
+    pub(super) may_quote: bool,
+    /// Set if a proxy reads the requests: the value of `Proxy-Authorization`, or an empty text.
+    pub(super) proxy_login: Option<Secret>,
+}
+
+impl Link {
+    /// Sends a request for `url`. A proxy needs the whole URL in it.
+    pub(super) async fn send(
+        &mut self,
+        url: &Url,
+        mut request: Request<Full<Bytes>>,
+    ) -> hyper::Result<Response<Incoming>> {
+        if let Some(login) = &self.proxy_login {
+            if let Ok(whole) = url[..Position::AfterQuery].parse() {
+                *request.uri_mut() = whole;
+            }
+            let login =
+                HeaderValue::from_str(login.expose()).ok().filter(|login| !login.is_empty());
+            request.headers_mut().extend(login.map(|login| (PROXY_AUTHORIZATION, login)));
+        }
+        self.sender.send_request(request).await
+    }
 }
 
 #[derive(Debug)]

@@ -69,8 +69,13 @@ impl Senders {
     pub fn new(settings: &Settings, roots: Arc<Roots>) -> Result<Self, NotifyError> {
         let allow = settings.egress.allow.iter().map(|network| network.parse());
         let allow = allow.collect::<Result<Vec<_>, _>>().map_err(|_| NotifyError::Egress)?;
-        let connector = Connector::new(allow, roots).map_err(NotifyError::Tls)?;
-        Ok(Self { email: EmailSender::new(&settings.mail, connector.clone())?, connector })
+        let connector = Connector::new(allow, &settings.egress, roots).map_err(NotifyError::Tls)?;
+        Ok(Self { email: EmailSender::new(settings, &connector)?, connector })
+    }
+
+    /// The same senders for URLs that anybody can enter.
+    pub(super) fn for_visitors(self) -> Self {
+        Self { connector: self.connector.for_visitors(), ..self }
     }
 
     /// Sends a mail that belongs to no channel.

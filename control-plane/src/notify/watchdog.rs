@@ -48,7 +48,8 @@ async fn beat(shared: &Shared) -> Result<(), String> {
         return Err(why.to_owned());
     }
     // The operator set the URL, so its address is allowed.
-    let connector = Connector::new(Vec::new(), shared.roots()).map_err(NotifyError::Tls);
+    let connector =
+        Connector::new(Vec::new(), &settings.egress, shared.roots()).map_err(NotifyError::Tls);
     let connector = connector.map_err(|error| error.to_string())?.for_operators_server();
     match tokio::time::timeout(CALL, http::get(&connector, url)).await {
         Ok(Ok(status)) if status.is_success() => Ok(()),

@@ -9,21 +9,26 @@ use hyperverge_control_core::notification::suppression::{Matchers, Suppression, 
 
 const HOUR_MS: i64 = 3_600_000;
 
-/// The person's name in a timeline: the name that they entered, and the channel of the link.
-fn name(linked: &Linked, chosen: &Chosen) -> String {
+/// The name that the person entered.
+fn given_name(chosen: &Chosen) -> Option<String> {
     let printable = |c: char| if c.is_control() { ' ' } else { c };
     let name: String = chosen.name.trim().chars().take(NAME_CHARS).map(printable).collect();
-    let name = if name.is_empty() { "somebody" } else { &name };
+    Some(name).filter(|name| !name.trim().is_empty())
+}
+
+/// The person's name in a timeline, with the channel of the link.
+fn name(linked: &Linked, chosen: &Chosen) -> String {
+    let name = given_name(chosen).unwrap_or_else(|| "somebody".to_owned());
     format!("{name} (by a link in {})", linked.channel.name)
 }
 
 pub(super) async fn acknowledge(api: &Api, linked: Linked, chosen: &Chosen) -> Result<(), Problem> {
     let who = name(&linked, chosen);
-    let Linked { caller, incident, .. } = linked;
+    let Linked { caller, incident, named, .. } = linked;
     let mut tx = api.shared.store.begin().await?;
-    let now = tx.now().await?;
-    let by = (caller.user, who.as_str());
-    incidents::acknowledge_as(&mut tx, caller.organisation, incident.id, by, now).await?;
+    let (now, name) = (tx.now().await?, given_name(chosen));
+    let by = incidents::Acknowledger { id: caller.user, description: &who, name: name.as_deref() };
+    incidents::acknowledge_as(&mut tx, caller.organisation, named, by, now).await?;
     let about = ("incident", incident.id, incident.subject_name.as_str());
     audit::note(&mut tx, &caller, "acknowledged", about).await?;
     Ok(tx.commit().await?)

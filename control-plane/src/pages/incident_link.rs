@@ -19,6 +19,7 @@ use hyperverge_control_core::people::{Caller, Role};
 use hyperverge_control_core::subject::SubjectKind;
 use maud::{Markup, html};
 use serde::Deserialize;
+use uuid::Uuid;
 
 /// How long a person without an account may silence a monitor, hours.
 const HOURS: [u32; 4] = [1, 4, 12, 24];
@@ -37,6 +38,9 @@ pub(super) struct Chosen {
 pub(super) struct Linked {
     pub(super) caller: Caller,
     pub(super) channel: Channel,
+    /// The incident that the link names.
+    pub(super) named: Uuid,
+    /// The same, or a member of its group that still needs somebody.
     pub(super) incident: Incident,
 }
 
@@ -72,7 +76,7 @@ async fn show(
     network: ClientNetwork,
     Path(token): Path<String>,
 ) -> Result<Response, Problem> {
-    let Some(linked) = find(&api, network, &token).await? else { return Ok(expired()) };
+    let Some(linked) = find(&api, network, act, &token).await? else { return Ok(expired()) };
     let summary = &linked.incident.summary;
     if linked.incident.state == IncidentState::Resolved {
         return Ok(done("It is over", &html! { p { (summary) } }));
@@ -83,7 +87,7 @@ async fn show(
         }
         Act::Acknowledge => html! {
             h1 { (summary) }
-            p { "Do you take care of it? The others then see that somebody does. They are still notified if it gets worse or ends." }
+            p { "Do you take care of it? The others then see that somebody does, and reminders and escalation stop. They are still notified if it gets worse or ends." }
             form method="post" {
                 label {
                     "Your name"
@@ -123,7 +127,7 @@ async fn act(
     Path(token): Path<String>,
     Form(chosen): Form<Chosen>,
 ) -> Result<Response, Problem> {
-    let Some(linked) = find(&api, network, &token).await? else { return Ok(expired()) };
+    let Some(linked) = find(&api, network, act, &token).await? else { return Ok(expired()) };
     if linked.incident.state == IncidentState::Resolved {
         return Ok(done("It is over", &html! { p { (linked.incident.summary) } }));
     }
@@ -150,6 +154,7 @@ fn in_hours(hours: u32) -> String {
 async fn find(
     api: &Api,
     ClientNetwork(network): ClientNetwork,
+    act: Act,
     token: &str,
 ) -> Result<Option<Linked>, Problem> {
     let Some(ticket) = ActionTicket::open(&api.shared.keys, token) else { return Ok(None) };
@@ -158,11 +163,17 @@ async fn find(
     if tx.now().await? >= ticket.until {
         return Ok(None);
     }
-    let incident = incidents::get(&mut tx, organisation, ticket.incident).await?;
+    let named = ticket.incident;
+    let mut incident = incidents::get(&mut tx, organisation, named).await?;
+    if act == Act::Acknowledge
+        && incident.as_ref().is_some_and(|it| it.state != IncidentState::Open)
+    {
+        incident = incidents::open_member(&mut tx, organisation, named).await?.or(incident);
+    }
     let channel = channels::get(&mut tx, organisation, ticket.channel).await?;
     let role = Role::Editor;
     let caller = Caller { organisation, user: ticket.channel, role, family: None, network };
-    Ok(incident.zip(channel).map(|(incident, channel)| Linked { caller, channel, incident }))
+    Ok(incident.zip(channel).map(|(incident, channel)| Linked { caller, channel, named, incident }))
 }
 
 fn done(title: &str, body: &Markup) -> Response {

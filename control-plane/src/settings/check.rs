@@ -4,7 +4,6 @@
 //! accepted at start is never refused later.
 
 use super::postgres_urls;
-use super::smtp_url::judge_smtp_url;
 use super::{Settings, Sources, origin};
 use crate::limits::{CORS_ORIGINS, PAGE_HOSTS, TRUSTED_PROXIES};
 use hyperverge_protocol::egress::{Cidr, parse_endpoint, parse_url};
@@ -44,7 +43,14 @@ impl Checker<'_> {
         }
     }
 
-    fn range(&mut self, value: u32, low: u32, high: u32, key: &'static str) {
+    pub(super) fn networks(&mut self, entries: &[String], key: &'static str) {
+        for entry in entries {
+            let judged = entry.parse::<Cidr>().map_err(|rule| format!("entry {entry:?} {rule}"));
+            self.judge(judged, key);
+        }
+    }
+
+    pub(super) fn range(&mut self, value: u32, low: u32, high: u32, key: &'static str) {
         let rule = format!("must be between {low} and {high}, not {value}");
         self.require((low..=high).contains(&value), key, rule);
     }
@@ -84,7 +90,7 @@ fn server_and_link(settings: &Settings, checker: &mut Checker<'_>) {
         "server.tls_cert",
         "and server.tls_key must be set together, or neither",
     );
-    networks(&server.trusted_proxies, "server.trusted_proxies", checker);
+    checker.networks(&server.trusted_proxies, "server.trusted_proxies");
     checker.require(
         server.trusted_proxies.len() <= TRUSTED_PROXIES,
         "server.trusted_proxies",
@@ -160,22 +166,12 @@ fn connects(url: &str) -> Result<(), String> {
 }
 
 fn mail_and_egress(settings: &Settings, checker: &mut Checker<'_>) {
-    checker.judge(judge_smtp_url(settings.mail.smtp_url.expose()), "mail.smtp_url");
-    let from = settings.mail.from.parse::<lettre::message::Mailbox>();
-    checker.require(from.is_ok(), "mail.from", "must be a mail address, such as Name <name@host>");
-    networks(&settings.egress.allow, "egress.allow", checker);
-    networks(&settings.egress.subscribers, "egress.subscribers", checker);
+    super::mail::check(&settings.mail, &settings.mail_oauth, checker);
+    settings.egress.check(checker);
     let watchdog = settings.watchdog.url.expose();
     if !watchdog.is_empty() {
         let judged = parse_url(watchdog).map_err(|rule| rule.to_string());
         checker.judge(judged, "watchdog.url");
-    }
-}
-
-fn networks(entries: &[String], key: &'static str, checker: &mut Checker<'_>) {
-    for entry in entries {
-        let judged = entry.parse::<Cidr>().map_err(|rule| format!("entry {entry:?} {rule}"));
-        checker.judge(judged, key);
     }
 }
 

@@ -5,7 +5,7 @@ use hyperverge_protocol::settings::SettingsError;
 use std::path::PathBuf;
 
 /// Keys whose value may come from a file.
-pub(super) const SECRET_KEYS: [&str; 8] = [
+pub(super) const SECRET_KEYS: [&str; 11] = [
     "database.url",
     "keys.link",
     "keys.assignment",
@@ -13,7 +13,10 @@ pub(super) const SECRET_KEYS: [&str; 8] = [
     "keys.wrapping",
     "keys.jwt_secret",
     "mail.smtp_url",
+    "mail_oauth.client_secret",
+    "mail_oauth.refresh_token",
     "oidc.client_secret",
+    "egress.proxy",
 ];
 /// The longest key file or configuration file that is read.
 pub(super) const FILE_BYTES: u64 = 1024 * 1024;

@@ -106,6 +106,7 @@ impl Source {
             sources.note(&over.key, &over.source_name);
         }
         trim(&mut settings);
+        settings.certificates.is_set = sources.is_set("certificates.warn");
         let listen_is_given = overrides.iter().any(|over| over.key == "server.listen");
         let port = self.environment.iter().find(|(name, _)| name == "PORT");
         if let Some((_, port)) = port.filter(|_| !listen_is_given) {

@@ -26,14 +26,6 @@ pub enum SmtpUrlRule {
     Encoding,
 }
 
-/// Checks whether mail can be sent with this `[mail] smtp_url`.
-///
-/// # Errors
-/// Returns the rule that the URL breaks.
-pub(super) fn judge_smtp_url(text: &str) -> Result<(), SmtpUrlRule> {
-    SmtpServer::parse(text).map(drop)
-}
-
 /// When TLS begins.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Tls {
@@ -48,6 +40,7 @@ pub(crate) struct SmtpServer {
     pub(crate) url: Url,
     pub(crate) port: u16,
     pub(crate) tls: Tls,
+    pub(crate) user: Option<String>,
     pub(crate) credentials: Option<Credentials>,
 }
 
@@ -65,11 +58,18 @@ impl SmtpServer {
         }
         let tls = tls(&url)?;
         let credentials = credentials(&url)?;
-        if credentials.is_some() && matches!(tls, Tls::Never | Tls::IfOffered) && !is_here(&url) {
-            return Err(SmtpUrlRule::PlainPassword);
-        }
+        let user = percent_decoded(url.username()).ok().filter(|user| !user.is_empty());
         let port = url.port().unwrap_or(if url.scheme() == "smtps" { 465 } else { 25 });
-        Ok(Self { url, port, tls, credentials })
+        let server = Self { url, port, tls, user, credentials };
+        match server.credentials.is_some() && !server.is_private() {
+            true => Err(SmtpUrlRule::PlainPassword),
+            false => Ok(server),
+        }
+    }
+
+    /// Whether nobody can listen to a login.
+    pub(super) fn is_private(&self) -> bool {
+        matches!(self.tls, Tls::Upgraded | Tls::FromTheStart) || is_here(&self.url)
     }
 
     pub(crate) fn host(&self) -> &str {

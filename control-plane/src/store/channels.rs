@@ -4,6 +4,8 @@ use super::{Row, StoreError, Tx, specs};
 use crate::{from_row, params};
 use hyperverge_control_core::notification::limits::ROUTE_CHANNELS;
 use hyperverge_control_core::notification::{ChannelConfig, ChannelKind, Templates};
+use hyperverge_protocol::duration::Span;
+use std::time::Duration;
 use uuid::Uuid;
 
 /// A stored channel.
@@ -18,6 +20,10 @@ pub struct Channel {
     pub sealed_config: Option<Vec<u8>>,
     /// The channel's own title and text.
     pub templates: Templates,
+    /// How often it is reminded of an outage that nobody acknowledges.
+    pub remind_every: Option<Span>,
+    /// The time zone of the times in its messages; `None` for UTC.
+    pub time_zone: Option<String>,
     /// Encrypted with the wrapping key, bound to organisation and id.
     pub sealed_secret: Option<Vec<u8>>,
     pub signing: Signing,
@@ -53,6 +59,11 @@ impl Channel {
     /// Whether somebody expects notifications from this channel.
     pub fn is_wanted(&self) -> bool {
         self.disabled.as_deref() != Some(DISABLED_BY_HAND)
+    }
+
+    /// [`Self::remind_every`] in ms.
+    pub fn remind_every_ms(&self) -> Option<i64> {
+        self.remind_every.map(|every| i64::try_from(every.as_millis()).unwrap_or(i64::MAX))
     }
 
     /// The kind of the channel.
@@ -201,8 +212,10 @@ pub async fn count(tx: &mut Tx, organisation_id: Uuid) -> Result<i64, StoreError
 pub async fn insert(tx: &mut Tx, channel: &Channel) -> Result<(), StoreError> {
     const SQL: &str = "INSERT INTO channels (organisation_id, id, name, kind, open_config,
             sealed_config, sealed_secret, is_default, state, state_reason, templates, sealed_signer,
-            public_key, sealed_previous, previous_until, failing_since, revision, created_at)
-        VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17, $18)";
+            public_key, sealed_previous, previous_until, remind_every, time_zone, failing_since,
+            revision, created_at)
+        VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17, $18,
+            $19, $20)";
     let mut values = params![channel.organisation_id, channel.id];
     values.extend(written(channel)?);
     values.extend(params![channel.failing_since, channel.revision, channel.created_at]);
@@ -216,8 +229,9 @@ pub async fn update(tx: &mut Tx, channel: &Channel, was: i64) -> Result<bool, St
     const SQL: &str = "UPDATE channels SET name = $3, kind = $4, open_config = $5,
             sealed_config = $6, sealed_secret = $7, is_default = $8, state = $9,
             state_reason = $10, templates = $11, sealed_signer = $12, public_key = $13,
-            sealed_previous = $14, previous_until = $15, revision = $16, failing_since = $17
-        WHERE organisation_id = $1 AND id = $2 AND revision = $18";
+            sealed_previous = $14, previous_until = $15, remind_every = $16, time_zone = $17,
+            revision = $18, failing_since = $19
+        WHERE organisation_id = $1 AND id = $2 AND revision = $20";
     let mut values = params![channel.organisation_id, channel.id];
     values.extend(written(channel)?);
     values.extend(params![channel.revision, channel.failing_since, was]);
@@ -283,7 +297,9 @@ fn written(channel: &Channel) -> Result<Vec<super::Value>, StoreError> {
         signing.sealed_signer,
         signing.public_key,
         signing.sealed_previous,
-        signing.previous_until
+        signing.previous_until,
+        channel.remind_every_ms(),
+        channel.time_zone.clone()
     ])
 }
 
@@ -291,11 +307,13 @@ fn written(channel: &Channel) -> Result<Vec<super::Value>, StoreError> {
 pub(super) fn read(row: &Row) -> Result<Channel, StoreError> {
     let state: String = row.get("state")?;
     let reason: Option<String> = row.get("state_reason")?;
+    let remind_every: Option<i64> = row.get("remind_every")?;
     Ok(from_row!(row => Channel {
         get: organisation_id, id, name, sealed_config, sealed_secret, is_default, failing_since,
-            revision, created_at;
+            time_zone, revision, created_at;
         .. config: read_config(row)?,
         templates: read_templates(row)?,
+        remind_every: remind_every.map(|ms| Span(Duration::from_millis(ms.unsigned_abs()))),
         signing: from_row!(row => Signing {
             get: sealed_signer, public_key, sealed_previous, previous_until;
         }),

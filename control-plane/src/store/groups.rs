@@ -165,7 +165,8 @@ pub async fn members(
     ids: Vec<Uuid>,
 ) -> Result<GroupMembers, StoreError> {
     let sql = crate::among!(tx, "SELECT group_id, id, subject_name, started_at,
-            COALESCE(recovered_at, resolved_at) AS resolved_at, paged, told_quietly, cause, regions
+            COALESCE(recovered_at, resolved_at) AS resolved_at, paged, told_quietly, cause, regions,
+            verdict
         FROM incidents WHERE organisation_id = $1 AND group_id ", uuids "$2", "");
     let mut members = GroupMembers::default();
     for row in &tx.fetch_all(sql, params![organisation_id, ids]).await? {
@@ -174,6 +175,7 @@ pub async fn members(
             started_at: row.get("started_at")?,
             resolved_at: row.get("resolved_at")?,
             notified: row.get("paged")? || row.get("told_quietly")?,
+            is_degraded: row.get::<String>("verdict")? == "degraded",
             seen: seen_by(
                 row.get::<Option<String>>("cause")?.as_deref(),
                 &row.json::<Vec<_>>("regions")?,

@@ -194,3 +194,32 @@ pub async fn reports(
         |row: &Row| Ok(from_row!(row => JobReport { get: id, at, exit_code, log; word: kind; }));
     rows.iter().map(read).collect()
 }
+
+/// What these jobs wrote last in their present or failed run, for a notification.
+pub async fn outputs(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_ids: Vec<Uuid>,
+) -> Result<BTreeMap<Uuid, String>, StoreError> {
+    if monitor_ids.is_empty() {
+        return Ok(BTreeMap::new());
+    }
+    let sql = crate::among!(tx, "SELECT h.monitor_id, (SELECT r.log FROM heartbeat_reports r
+            WHERE r.organisation_id = h.organisation_id AND r.monitor_id = h.monitor_id
+                AND r.log <> '' AND NOT EXISTS (SELECT 1 FROM heartbeat_reports n
+                    WHERE n.organisation_id = r.organisation_id AND n.monitor_id = r.monitor_id
+                        AND ((n.id >= r.id AND n.kind = 'success') OR (n.id > r.id AND n.kind = 'start')
+                            OR (n.id > r.id AND n.kind = 'failure' AND r.kind = 'failure')))
+            ORDER BY r.id DESC LIMIT 1) AS log
+        FROM heartbeats h WHERE h.organisation_id = $1 AND h.monitor_id ", uuids "$2", "");
+    let mut found = BTreeMap::new();
+    for row in &tx.fetch_all(sql, params![organisation_id, monitor_ids]).await? {
+        if let Some(log) = row.get::<Option<String>>("log")? {
+            found.insert(
+                row.get("monitor_id")?,
+                hyperverge_control_core::heartbeat::last_words(&log),
+            );
+        }
+    }
+    Ok(found)
+}

@@ -24,10 +24,10 @@ pub const ROUTES: Table<StoredRoute> = Table {
     newest_first: false,
     count: "SELECT COUNT(*) AS found FROM routes WHERE organisation_id = $1",
     insert: "INSERT INTO routes (organisation_id, id, name, matches, channels, revision,
-            created_at, updated_at)
-        VALUES ($1, $2, $3, $4, $5, $6, $7, $8)",
+            created_at, updated_at, escalate, hours)
+        VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)",
     update: "UPDATE routes SET name = $3, matches = $4, channels = $5, revision = $6,
-            created_at = $7, updated_at = $8
+            created_at = $7, updated_at = $8, escalate = $9, hours = $10
         WHERE organisation_id = $1 AND id = $2",
     read,
 };
@@ -47,7 +47,9 @@ pub async fn naming_channel(
     limit: usize,
 ) -> Result<Vec<String>, StoreError> {
     let routes = all(tx, organisation_id).await?;
-    let naming = routes.into_iter().filter(|route| route.channels.iter().any(|n| n == channel));
+    let naming = routes.into_iter().filter(|route| {
+        route.channel_lists().flat_map(|(_, names)| names).any(|name| name == channel)
+    });
     Ok(naming.map(|route| route.name).take(limit).collect())
 }
 
@@ -64,6 +66,8 @@ fn read(row: &Row) -> Result<StoredRoute, StoreError> {
             name: row.get("name")?,
             matches: row.json("matches")?,
             channels: row.json("channels")?,
+            escalate: row.json("escalate")?,
+            hours: row.json("hours")?,
         },
         revision: row.get("revision")?,
         created_at: row.get("created_at")?,
@@ -89,6 +93,12 @@ impl Record for StoredRoute {
         let matches = json_text("matches", &self.route.matches)?;
         let channels = json_text("channels", &self.route.channels)?;
         let (revision, created_at, updated_at) = (self.revision, self.created_at, self.updated_at);
-        Ok(params![self.id, &self.route.name, matches, channels, revision, created_at, updated_at])
+        let mut values =
+            params![self.id, &self.route.name, matches, channels, revision, created_at, updated_at];
+        values.extend(params![
+            json_text("escalate", &self.route.escalate)?,
+            json_text("hours", &self.route.hours)?
+        ]);
+        Ok(values)
     }
 }

@@ -10,6 +10,7 @@
 
 pub mod capacity;
 pub mod census;
+pub mod certificates;
 pub mod channels;
 pub mod compaction;
 pub mod confirmations;

@@ -136,10 +136,12 @@ pub struct MonitorSpec {
 /// Fields that only the control plane reads. They are removed, because released agents refuse
 /// fields that they do not know.
 const NOT_FOR_AGENTS: [&str; 2] = ["runbook", "agree"];
+/// The same for the fields of `policy`.
+const POLICY_NOT_FOR_AGENTS: [&str; 1] = ["notify_after"];
 
 /// Returns a specification's JSON as agents get it.
 pub fn for_agents(json: String) -> String {
-    if !NOT_FOR_AGENTS.iter().any(|field| json.contains(field)) {
+    if !NOT_FOR_AGENTS.iter().chain(&POLICY_NOT_FOR_AGENTS).any(|field| json.contains(field)) {
         return json;
     }
     let Ok(serde_json::Value::Object(mut fields)) = serde_json::from_str(&json) else {
@@ -150,6 +152,9 @@ pub fn for_agents(json: String) -> String {
     let hashes =
         fields.get("agree").and_then(|agree| agree.as_array()?.contains(&body).then_some(()));
     fields.retain(|name, _| !NOT_FOR_AGENTS.contains(&name.as_str()));
+    if let Some(serde_json::Value::Object(policy)) = fields.get_mut("policy") {
+        policy.retain(|name, _| !POLICY_NOT_FOR_AGENTS.contains(&name.as_str()));
+    }
     if hashes.is_some() {
         fields.insert("agree".to_owned(), serde_json::json!([body]));
     }
@@ -173,6 +178,16 @@ pub struct Policy {
     /// Whether the first failure makes every region run confirmation checks at once.
     pub confirm: bool,
     pub flap: Flap,
+    /// Nobody is notified of an incident that is shorter than this. It still counts for uptime.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub notify_after: Option<Span>,
+}
+
+impl Policy {
+    /// `notify_after` in ms, or 0.
+    pub fn notify_after_ms(&self) -> i64 {
+        self.notify_after.map_or(0, |span| i64::try_from(span.as_millis()).unwrap_or(i64::MAX))
+    }
 }
 
 fn quorum<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Quorum, D::Error> {
@@ -291,6 +306,7 @@ impl Default for Policy {
             stale_after: None,
             confirm: true,
             flap: Flap::default(),
+            notify_after: None,
         }
     }
 }

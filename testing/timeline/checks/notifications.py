@@ -25,9 +25,7 @@ def each_outage_is_notified_once(truth: Truth, answers: Answers) -> Iterator[str
 
 def problems_of(truth: Truth, outage: Outage, incident: Incident, answers: Answers) -> Iterator[str]:
     received = answers.notifications
-    # An incident may begin as a warning, which has its own notification.
-    of_outage = [one for one in received if one.incident == incident.id and one.verdict != "degraded"]
-    own = [one for one in of_outage if one.type in (OPENED, RESOLVED)]
+    own = [one for one in received if one.incident == incident.id and one.type in (OPENED, RESOLVED)]
     of_group = [one for one in received if incident.group and one.group == incident.group]
     # The incident stays open until every region has seen enough good checks.
     suppressed = truth.suppressed_during(Span(outage.span.start, outage.span.end + truth.tolerance + DELIVERY))

@@ -6,7 +6,7 @@
 use super::Judgement;
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::monitor::MonitorSpec;
-use hyperverge_protocol::outcome::{Observation, Reason};
+use hyperverge_protocol::outcome::{Observation, Phases, Reason};
 
 #[derive(Debug)]
 pub(super) struct Latency {
@@ -30,5 +30,21 @@ impl Latency {
 
 fn over(seen: &Observation, limit: Option<Span>) -> Option<String> {
     let (took, limit) = (seen.phases.total(), limit?);
-    (took > limit.0).then(|| format!("took {} ms, expected at most {limit}", took.as_millis()))
+    let phase = || slow_phase(&seen.phases).unwrap_or_default();
+    (took > limit.0)
+        .then(|| format!("took {} ms, expected at most {limit}{}", took.as_millis(), phase()))
+}
+
+/// `; mostly connecting (880 ms)`, if one of several phases took more than half of the time.
+fn slow_phase(phases: &Phases) -> Option<String> {
+    let named = [
+        (phases.resolve, "resolving the name"),
+        (phases.connect, "connecting"),
+        (phases.tls, "in the TLS handshake"),
+        (phases.processing, "waiting for the answer"),
+        (phases.transfer, "reading the answer"),
+    ];
+    let measured = || named.iter().filter_map(|(took, name)| Some(((*took)?, name)));
+    let (took, name) = measured().find(|(took, _)| *took > phases.total() / 2)?;
+    (measured().count() > 1).then(|| format!("; mostly {name} ({} ms)", took.as_millis()))
 }

@@ -45,7 +45,7 @@ export function IncidentPage({ id }: { id: string }): JSX.Element {
         <ul class="facts">
           <li>began {full(incident.started_at)}</li>
           {incident.subject.kind === "monitor" && <li><a href={href(`/monitors/${incident.subject.id}`)}>Monitor</a></li>}
-          {incident.acknowledged_by && <li>acknowledged by {incident.acknowledged_by.email ?? "somebody"}</li>}
+          {incident.acknowledged_by && <li>acknowledged by {incident.acknowledged_by.name ?? incident.acknowledged_by.email ?? "somebody"}</li>}
           {incident.group && <li>one of several: {incident.group.summary}</li>}
         </ul>
       </div>

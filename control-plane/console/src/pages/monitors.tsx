@@ -83,7 +83,7 @@ function OpenIncidents(): JSX.Element | null {
           <a href={href(`/incidents/${incident.id}`)}>
             <Glyph state={toState(incident.verdict === "up" ? "degraded" : incident.verdict)} label />
             <span class="grow">{incident.summary}</span>
-            <small>{incident.acknowledged_by ? `${incident.acknowledged_by.email ?? "somebody"} has it` : incident.notified ? "nobody has it yet" : "nobody was notified"}</small>
+            <small>{incident.acknowledged_by ? `${incident.acknowledged_by.name ?? incident.acknowledged_by.email ?? "somebody"} has it` : incident.notified ? "nobody has it yet" : "nobody was notified"}</small>
             <b>{lasted(incident, now())}</b>
           </a>
         </li>

@@ -50,7 +50,11 @@ function Routes(): JSX.Element {
               <tr key={route.id}>
                 <td><b>{route.name}</b></td>
                 <td>{Object.entries(route.match).flatMap(([field, value]) => (field === "labels" ? Object.entries(value as object).map((pair) => pair.join(":")) : [value].flat().map(String))).join(", ") || "everything"}</td>
-                <td>{route.channels.join(", ")}</td>
+                <td>
+                  {route.channels.join(", ")}
+                  {route.escalate?.map((step) => <div key={String(step.after)}><small>after {String(step.after)}: {step.channels.join(", ")}</small></div>)}
+                  {route.hours?.map((hours, index) => <div key={index}><small>{hours.on?.join(", ") || "every day"}, {hours.from} to {hours.until} ({hours.time_zone})</small></div>)}
+                </td>
               </tr>
             ))}
           </tbody>

@@ -10,6 +10,7 @@ export const KINDS = [
   ["telegram", "Telegram"],
   ["ntfy", "ntfy"],
   ["pushover", "Pushover"],
+  ["twilio", "SMS, call"],
   ["pagerduty", "PagerDuty"],
   ["opsgenie", "Jira, Opsgenie"],
   ["alertmanager", "Alertmanager"],
@@ -25,6 +26,8 @@ interface Entry {
   hint?: string;
   /** It has lines. */
   isLong?: boolean;
+  /** It is on or off. */
+  isFlag?: boolean;
 }
 const ADDRESS = { name: "url", label: "URL", example: "https://…" };
 /** What each kind must know. */
@@ -38,7 +41,10 @@ export const ENTRIES: Record<Kind, Entry[]> = {
   teams: [{ ...ADDRESS, hint: "Of a workflow that posts when a webhook request is received." }],
   google_chat: [{ ...ADDRESS, hint: "Of a webhook of the space, under Apps & integrations." }],
   mattermost: [{ ...ADDRESS, hint: "Of an incoming webhook, under Integrations." }],
-  discord: [{ ...ADDRESS, hint: "In the channel's settings, under Integrations." }],
+  discord: [
+    { ...ADDRESS, hint: "In the channel's settings, under Integrations." },
+    { name: "forum", label: "It is a forum", example: "", hint: "Each incident gets a post.", isFlag: true },
+  ],
   telegram: [
     { name: "token", label: "Token of the bot", example: "123:abc", hint: "@BotFather makes one." },
     { name: "chat_id", label: "Chat", example: "-1001234", hint: "Its number, or the @name of a public channel." },
@@ -52,6 +58,13 @@ export const ENTRIES: Record<Kind, Entry[]> = {
     { name: "token", label: "API token", example: "a…", hint: "Of an application that you register at Pushover." },
     { name: "user", label: "User key", example: "u…", hint: "Or the key of a group." },
   ],
+  twilio: [
+    { name: "account_sid", label: "Account SID at Twilio", example: "AC…" },
+    { name: "token", label: "Auth token", example: "" },
+    { name: "from", label: "From", example: "+15550100000", hint: "A number of your account." },
+    { name: "to", label: "Numbers", example: "+4915112345678", hint: "With their country, separated by commas." },
+    { name: "call", label: "Call instead of writing", example: "", isFlag: true },
+  ],
   pagerduty: [
     { name: "routing_key", label: "Integration key", example: "R0123…", hint: "Of an integration of the type Events API v2." },
     { name: "url", label: "Server", example: "https://events.pagerduty.com", hint: "Accounts in Europe: https://events.eu.pagerduty.com" },
@@ -63,6 +76,8 @@ export const ENTRIES: Record<Kind, Entry[]> = {
   alertmanager: [
     { name: "url", label: "Server", example: "https://alertmanager.example.com" },
     { name: "token", label: "Token", example: "", hint: "Only if it requires one." },
+    { name: "username", label: "User", example: "", hint: "For basic authentication, instead of a token." },
+    { name: "password", label: "Password", example: "" },
   ],
   webhook: [{ ...ADDRESS, hint: "It gets signed JSON." }],
   custom: [
@@ -78,7 +93,8 @@ export const NAMES: Record<string, string> = Object.fromEntries(KINDS);
 export function configOf(kind: Kind, typed: Record<string, string>): object {
   const given = ENTRIES[kind].map(({ name }) => [name, (typed[name] ?? "").trim()] as const).filter(([, text]) => text);
   const split = (name: string, text: string): unknown => {
-    if (name === "to") return text.split(/[\s,;]+/).filter(Boolean);
+    if (ENTRIES[kind].some((entry) => entry.name === name && entry.isFlag)) return true;
+    if (name === "to" && kind === "email") return text.split(/[\s,;]+/).filter(Boolean);
     if (name !== "headers") return text;
     const pairs = text.split("\n").filter((line) => line.trim()).map((line) => line.split(/:(.*)/s));
     return Object.fromEntries(pairs.map(([header = "", value = ""]) => [header.trim(), value.trim()]));

@@ -5,12 +5,13 @@ import { call, now } from "../api/client";
 import type { Channel, ChannelTest } from "../api/types";
 import { span } from "../time";
 import { NAMES } from "./channel-kinds";
+import { ChannelTimes } from "./channel-times";
 import { Action } from "./form";
 import { Glyph } from "./glyph";
 import { Words } from "./templates";
 
 /** The short ones of its configuration. */
-const valuesOf = (channel: Channel): unknown[] => Object.entries(channel.config).filter(([name]) => !/body|headers/.test(name)).flatMap(([, value]) => value);
+const valuesOf = (channel: Channel): unknown[] => Object.entries(channel.config).filter(([name]) => !/body|headers/.test(name)).flatMap(([name, value]) => (value === true ? name : value));
 
 /** What is shown of a configured value: nothing where all of it is secret. */
 const shown = (value: unknown): string => String(value).replace(/^__redacted__$/, "").replace("__redacted__", "…");
@@ -40,6 +41,7 @@ export function ChannelLine({ channel, reload }: { channel: Channel; reload: () 
         {trouble && <span class="rule">{trouble}</span>}
         {said && <span role="status">{said}</span>}
         <Words channel={channel} save={change} />
+        <ChannelTimes channel={channel} save={change} />
       </span>
       <label><input type="checkbox" checked={channel.default} onChange={() => void change({ default: !channel.default })} /> default</label>
       <Action class="button small" act={test}>Send a test</Action>

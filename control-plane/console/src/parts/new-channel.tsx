@@ -33,9 +33,11 @@ export function NewChannel({ reload }: { reload: () => void }): JSX.Element {
           <Field label="Name" name="name" problems={problems}>
             <input placeholder="on-call" value={name} onInput={(event) => setName(event.currentTarget.value)} />
           </Field>
-          {ENTRIES[kind].map(({ name: entry, label, example, hint, isLong }, index) => (
+          {ENTRIES[kind].map(({ name: entry, label, example, hint, isLong, isFlag }, index) => (
             <Field key={entry} label={label} name={`config.${entry}`} also={index === 0 && problems.config ? ["config"] : []} problems={problems} hint={hint ?? ""}>
-              {isLong
+              {isFlag
+                ? <input type="checkbox" checked={Boolean(typed[entry])} onChange={(event) => setTyped({ ...typed, [entry]: event.currentTarget.checked ? "on" : "" })} />
+                : isLong
                 ? <textarea rows={3} placeholder={example} value={typed[entry] ?? ""} onInput={(event) => setTyped({ ...typed, [entry]: event.currentTarget.value })} />
                 : <input placeholder={example} value={typed[entry] ?? ""} onInput={(event) => setTyped({ ...typed, [entry]: event.currentTarget.value })} />}
             </Field>

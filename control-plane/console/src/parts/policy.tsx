@@ -41,6 +41,9 @@ export function Policy({ spec, problems, change }: FieldsProps): JSX.Element {
             {quorum === "count" && <option value="count">{plural(counted, "region says", "regions say")} so</option>}
           </select>
         </Field>
+        <Field label="Notify after" name="policy.notify_after" problems={problems} hint="Shorter outages notify nobody.">
+          <input placeholder="0s" value={text(policy.notify_after ?? "")} onInput={(event) => change({ policy: { ...policy, notify_after: event.currentTarget.value.trim() || null } })} />
+        </Field>
       </div>
       {count > 0 && <p class="hint">Down when {needed} of {plural(count, "region")} {needed === 1 ? "fails" : "fail"} {plural(Number(policy.fail_after ?? 2), "time")} in a row.</p>}
       <Field label="" name="regions" problems={problems}><span /></Field>

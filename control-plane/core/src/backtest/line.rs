@@ -2,9 +2,9 @@
 
 use super::{Outage, Page};
 use crate::correlation::{Evaluation, RegionState, RegionView, Verdict};
-use crate::incident::{Change, Ending, EventKind, Input, Open, Plan, end, flap, plan};
+use crate::incident::{Change, Ending, EventKind, Input, Open, Plan, end, flap, plan, recheck_ms};
 use crate::notification::NoticeKind;
-use crate::paging::{self, Candidate, Send, Traits, Waiting};
+use crate::paging::{self, Candidate, Send, SuppressionReason, Traits, Waiting};
 use crate::subject::SubjectKind;
 use hyperverge_protocol::monitor::MonitorSpec;
 use std::collections::{BTreeMap, BTreeSet};
@@ -21,9 +21,10 @@ pub(super) struct Line {
     /// The monitor flaps, so its incident does not resolve before this time.
     settle_until: Option<i64>,
     verdict: Verdict,
+    notify_after_ms: i64,
     /// When due notifications were last checked.
     looked_at: i64,
-    /// At most the last is open.
+    /// The last open one follows the verdict.
     incidents: Vec<Incident>,
 }
 
@@ -45,6 +46,7 @@ impl Line {
             turns: Vec::new(),
             settle_until: None,
             verdict: Verdict::Unknown,
+            notify_after_ms: 0,
             looked_at: i64::MIN,
             incidents: Vec::new(),
         }
@@ -70,6 +72,7 @@ impl Line {
         }
         let first_failing = evaluation.first_failing();
         self.verdict = evaluation.verdict;
+        self.notify_after_ms = spec.policy.notify_after_ms();
         let input = Input {
             name: self.name.clone(),
             open: self.running().map(|incident| incident.open.clone()),
@@ -82,20 +85,25 @@ impl Line {
             // A backtest compares policies, so it ignores incidents about missing data.
             unknown_since: None,
             recovered_at: None,
+            recheck_ms: Some(recheck_ms(spec)),
         };
         let Plan { change, settle_until, turns } = plan(&input, now);
         (self.settle_until, self.turns) = (settle_until, turns);
-        if let Some(change) = change {
-            self.apply(change, first_failing, now);
+        let Some(change) = change else { return };
+        let is_over = change.kind == EventKind::Resolved;
+        self.apply(change, first_failing, now);
+        if is_over && input.open.is_some_and(|open| open.is_outage()) {
+            self.decide(spec, input.evaluation, now);
         }
     }
 
-    /// Ends the open incident of a monitor that is not checked any more.
+    /// Ends the open incidents of a monitor that is not checked any more.
     pub(super) fn end(&mut self, ending: Ending, now: i64) {
-        let Some(open) = self.running().map(|incident| incident.open.clone()) else { return };
-        let change = end(&self.name, &self.labels, &open, ending, now);
-        self.settle_until = None;
-        self.apply(change, None, now);
+        while let Some(open) = self.running().map(|incident| incident.open.clone()) {
+            let change = end(&self.name, &self.labels, &open, ending, now);
+            self.settle_until = None;
+            self.apply(change, None, now);
+        }
     }
 
     /// Sends what is due, as if there were no other monitor.
@@ -114,6 +122,16 @@ impl Line {
             incident.settled(|event| event == send.event_number || send.folded.contains(&event));
             incident.tell(send, now);
             incident.note(now);
+        }
+        for suppressed in &plan.suppressions {
+            let Some(incident) = self.incidents.get_mut(at(suppressed.incident_id)) else {
+                continue;
+            };
+            let notify_at = incident.open.started_at + self.notify_after_ms;
+            if suppressed.reason == SuppressionReason::NotifyAfter {
+                incident.waiting.iter_mut().for_each(|intent| intent.due_at = notify_at);
+                incident.open.opening_suppressed = true;
+            }
         }
         for fold in &plan.folds {
             let Some(incident) = self.incidents.get_mut(at(fold.incident_id)) else { continue };
@@ -150,18 +168,24 @@ impl Line {
             recovers: false,
             is_collected: false,
             was_covered: false,
+            severity: None,
+            notify_at: (self.notify_after_ms > 0)
+                .then(|| incident.open.started_at + self.notify_after_ms),
+            ended_at: incident.outage.resolved_at,
         }
     }
 
     fn running(&self) -> Option<&Incident> {
-        self.incidents.last().filter(|incident| incident.outage.resolved_at.is_none())
+        self.incidents.iter().rfind(|incident| incident.outage.resolved_at.is_none())
     }
 
     fn apply(&mut self, change: Change, first_failing: Option<i64>, now: i64) {
         if change.kind == EventKind::Opened {
             self.incidents.push(Incident::opened(&change, now));
         }
-        if let Some(incident) = self.incidents.last_mut() {
+        if let Some(incident) =
+            self.incidents.iter_mut().rfind(|it| it.outage.resolved_at.is_none())
+        {
             incident.change(change, first_failing, now);
         }
     }
@@ -186,6 +210,8 @@ impl Incident {
                 flaps: false,
                 notified_quietly: false,
                 widest_down: None,
+                is_noticed: false,
+                is_above_warning: false,
             },
             event: 0,
             waiting: Vec::new(),
@@ -242,6 +268,8 @@ impl Incident {
     fn tell(&mut self, send: &Send, now: i64) {
         // A backtest compares only notifications with a quorum.
         if send.quiet {
+            // Without routes, nobody hears of a failure below the quorum.
+            self.open.is_noticed |= self.open.verdict == Verdict::Degraded;
             return self.open.notified_quietly = true;
         }
         self.open.paged |= send.kind == NoticeKind::Opened;
@@ -275,6 +303,7 @@ impl Incident {
             move |intent: &Waiting| intent.kind == NoticeKind::Opened && intent.quiet == quiet
         };
         self.open.opening_waits = self.waiting.iter().any(opening(false));
+        self.open.opening_suppressed &= self.open.opening_waits;
         let widening = |intent: &Waiting| intent.kind == NoticeKind::Widened;
         self.open.widening_waits = self.waiting.iter().any(widening);
         self.open.notified_quietly |= self.waiting.iter().any(opening(true));

@@ -29,6 +29,9 @@ pub struct Evaluation {
     pub cause: Option<String>,
     /// The regions with a vote. If they are too few for the quorum, the others follow.
     pub regions: Vec<RegionView>,
+    /// The verdict lasts only because regions need more successes to be up again.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_prolonged: bool,
 }
 
 impl Evaluation {
@@ -106,7 +109,20 @@ pub fn evaluate(regions: Vec<RegionView>, quorum: Quorum) -> Evaluation {
     };
     let since = since(&regions, verdict, seats, needed);
     let cause = cause(&regions, verdict);
-    Evaluation { verdict, scope, since, seats, needed, down, degraded, up, silent, cause, regions }
+    Evaluation {
+        verdict,
+        scope,
+        since,
+        seats,
+        needed,
+        down,
+        degraded,
+        up,
+        silent,
+        cause,
+        regions,
+        is_prolonged: false,
+    }
 }
 
 /// When the deciding region entered its state. For a quorum of *q* regions, this is:

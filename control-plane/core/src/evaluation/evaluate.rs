@@ -5,11 +5,13 @@ use super::state::next_state;
 use super::{
     FailureStreak, MonitorChanges, MonitorSnapshot, Outdated, RegionReports, count_reports,
 };
-use crate::correlation::{Scope, Thresholds, Verdict};
-use crate::incident::{EventKind, Input, Plan, flap, plan, recovered_at};
+use crate::correlation::{Evaluation, RegionState, Scope, Thresholds, Verdict, is_inconclusive};
+use crate::incident::{EventKind, Input, Open, Plan, flap, plan, recheck_ms, recovered_at};
 
 /// How much of a resolved incident is compared with the record again, ms.
 const RECHECKED_MS: i64 = 3_600_000;
+/// How long after it opened an incident waits for a region that has begun to fail, ms.
+const SPREAD_MS: i64 = 5_000;
 
 /// Counts `reports` and evaluates the monitor. Updates the rows of the snapshot's seats, and
 /// returns everything that changes.
@@ -43,9 +45,12 @@ pub fn evaluate(
         turns: next.turns,
         settle_until: next.settle_until,
         recovered_at: next.recovered_at,
+        recheck_ms: Some(recheck_ms(&monitor.spec)),
     };
     let Plan { change, settle_until, turns } =
-        match keeps_incident(snapshot, &input.evaluation, now) {
+        match keeps_incident(snapshot, &input.evaluation, now)
+            || is_spreading(snapshot, &input.evaluation, now)
+        {
             true => {
                 next.scope = Some(Scope::Local);
                 Plan { change: None, settle_until: input.settle_until, turns: input.turns.clone() }
@@ -56,6 +61,9 @@ pub fn evaluate(
     if change.as_ref().is_some_and(|change| change.kind == EventKind::Resolved) {
         changes.recovered_at = Some(recovered_at(&input, now));
         changes.is_recovery_uncertain = was_edited(monitor, now);
+        changes.has_warning_left = incident.as_ref().is_some_and(|open| {
+            open.is_above_warning || (open.is_outage() && input.evaluation.scope.is_some())
+        });
     }
     let changed = (next.verdict != state.verdict).then_some(next.since);
     // The record may show an earlier end, or several outages.
@@ -71,6 +79,24 @@ pub fn evaluate(
     changes.input = Some(input);
     changes.change = change;
     changes
+}
+
+/// Whether an incident that nobody knows would resolve while another region has begun to fail. One
+/// short pause of a target reaches the regions one after the other, and is one incident.
+fn is_spreading(snapshot: &MonitorSnapshot, evaluation: &Evaluation, now: i64) -> bool {
+    let MonitorSnapshot { monitor, incident, state, .. } = snapshot;
+    let is_young = |open: &Open| (0..SPREAD_MS).contains(&(now - open.opened_at));
+    let is_unknown =
+        incident.as_ref().is_some_and(|it| !it.paged && !it.is_noticed && is_young(it));
+    let mut rows = monitor.seats.iter().filter_map(|seat| seat.row.as_ref());
+    is_unknown
+        && state.settle_until.is_none()
+        && (evaluation.verdict, evaluation.down) == (Verdict::Up, 0)
+        && rows.any(|row| {
+            (row.state, row.revision) == (RegionState::Up, monitor.revision)
+                && row.failures > 0
+                && !row.reason.as_deref().is_some_and(is_inconclusive)
+        })
 }
 
 fn count(

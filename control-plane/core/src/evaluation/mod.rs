@@ -66,6 +66,7 @@ pub struct MonitorState {
 pub struct MonitorSnapshot {
     pub monitor: WatchedMonitor,
     pub state: MonitorState,
+    /// The open incident that follows the verdict.
     pub incident: Option<Open>,
     /// Until when results could not arrive or were still arriving: the end of our own absence, or
     /// the newest batch of a backlog. The wait for missing data begins no earlier.
@@ -98,6 +99,8 @@ pub struct MonitorChanges {
     pub recovered_at: Option<i64>,
     /// An edit may have hidden that time, so its notification waits for the record.
     pub is_recovery_uncertain: bool,
+    /// An outage has ended, and a warning is open or due. Evaluate the monitor again for that.
+    pub has_warning_left: bool,
     pub outdated: Option<Outdated>,
 }
 

@@ -59,7 +59,12 @@ pub fn vote(seats: &[Seat], spec: &MonitorSpec, before: Verdict, now: i64) -> Ev
     let present = evaluate_votes(present.zip(votes()), quorum);
     let makes_more = kept.verdict.gravity() > before.gravity().max(present.verdict.gravity());
     let is_as_grave = present.verdict.gravity() > 0 && present.verdict == kept.verdict;
-    if makes_more || is_as_grave { present } else { kept }
+    match makes_more || is_as_grave {
+        true => present,
+        false => {
+            Evaluation { is_prolonged: kept.verdict.gravity() > present.verdict.gravity(), ..kept }
+        }
+    }
 }
 
 /// Whether its newest checks succeeded, but too few for the region to be up again.

@@ -32,6 +32,16 @@ pub fn redact_log(log: &str, key: &str) -> String {
     Redactor::new([key], MARKER).text(log, &[])
 }
 
+/// The end of a job's log, short enough for a notification. The cause of a failure is usually there.
+pub fn last_words(log: &str) -> String {
+    const CHARS: usize = 280;
+    let log = log.trim();
+    match log.char_indices().nth_back(CHARS - 1).filter(|(at, _)| *at > 0) {
+        Some((at, _)) => format!("…{}", &log[at..]),
+        None => log.to_owned(),
+    }
+}
+
 /// What a job reports.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Report {

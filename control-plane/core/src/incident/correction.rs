@@ -1,7 +1,7 @@
 //! Gives an incident the span that the record shows.
 
 use super::late::from_to;
-use super::sentence::UP_AGAIN;
+use super::sentence::{UNSEEN, UP_AGAIN};
 use super::{Delay, Incident};
 use crate::notification::FOUND_LATE;
 use crate::time_text::elapsed;
@@ -28,9 +28,11 @@ pub fn corrected(
     let started_at = started_at.unwrap_or(incident.started_at);
     let recovered_at = incident.resolved_at.and(recovered_at).or(incident.recovered_at);
     let mut summary = incident.summary.clone();
-    if let (Some(end), Some((name, rest))) = (recovered_at, incident.summary.split_once(UP_AGAIN)) {
-        let rest = &rest[rest.find([';', '.']).unwrap_or(rest.len())..];
-        summary = format!("{name}{UP_AGAIN}{}{rest}", elapsed(end - started_at));
+    let split = |ended| Some((ended, incident.summary.split_once(ended)?));
+    let parts = split(UP_AGAIN).or_else(|| split(UNSEEN));
+    if let Some((end, (ended, (name, rest)))) = recovered_at.zip(parts) {
+        let rest = &rest[rest.find([';', '.', ':']).unwrap_or(rest.len())..];
+        summary = format!("{name}{ended}{}{rest}", elapsed(end - started_at));
         let is_news = !incident.paged && end < incident.opened_at && !rest.contains(FOUND_LATE);
         if let Some(delay) = delay.filter(|_| is_news) {
             summary = format!("{summary}. {}", delay.sentence());

@@ -54,6 +54,11 @@ impl Finding {
         }
     }
 
+    /// Whether people are woken for it. Everything else is a warning.
+    pub fn is_outage(self) -> bool {
+        self >= Self::Unconfirmed
+    }
+
     /// The scope to store with it.
     pub(super) fn scope(self, evaluation: &Evaluation) -> Scope {
         match self {

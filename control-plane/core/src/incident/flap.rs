@@ -9,8 +9,8 @@
 //!   break. Later recoveries of this incident must settle too, however far apart they are.
 //! - Nobody is notified of a return to the quorum that would be one turn too many.
 //!
-//! Turns below the quorum, and turns whose notification was suppressed, count only towards other
-//! such turns.
+//! Turns below the quorum, and turns whose notification was suppressed, are counted apart from the
+//! others.
 
 use hyperverge_protocol::monitor::Flap;
 use serde::{Deserialize, Serialize};
@@ -49,7 +49,7 @@ impl Rule {
     /// How many of `turns` count towards `next`.
     pub fn counted(self, turns: &[Turn], next: Turn) -> usize {
         let counts = |turn: &&Turn| {
-            (turn.loud || !next.loud) && (0..=self.within_ms).contains(&(next.at - turn.at))
+            turn.loud == next.loud && (0..=self.within_ms).contains(&(next.at - turn.at))
         };
         turns.iter().filter(counts).count()
     }
@@ -93,7 +93,8 @@ mod tests {
         let mut turns = turns(&[100, 200, 300]);
         turns[0].loud = false;
         assert!(!rule.flaps(&turns, Turn { at: 400, loud: true }));
-        assert!(rule.flaps(&turns, Turn { at: 400, loud: false }));
+        assert!(!rule.flaps(&turns, Turn { at: 400, loud: false }), "a warning, then an outage");
+        assert!(rule.flaps(&unheard(&turns, 0), Turn { at: 400, loud: false }));
     }
 
     #[test]

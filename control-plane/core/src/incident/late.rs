@@ -62,6 +62,7 @@ pub fn opened_late(
         settle_until: None,
         unknown_since: None,
         recovered_at: None,
+        recheck_ms: None,
     };
     let opened = Change { started_at, ..plan(&input, now).change? };
     Some((input, opened))

@@ -1,12 +1,12 @@
 //! Step 6: turns a verdict into a change of the subject's incident.
 //!
-//! A subject has at most one open incident. That of a monitor changes as follows:
+//! A subject has at most one open incident on each [`Track`]. That of a monitor changes as follows:
 //!
 //! - It opens when a region fails. Below the quorum it has low priority.
-//! - It widens when the quorum is reached, and narrows when fewer regions fail. If the quorum is
-//!   reached again, people are notified again.
-//! - It resolves when the verdict is up and no region is down. If it flaps, it must settle first
-//!   (`flap.rs`).
+//! - It widens when the quorum is reached, and narrows when fewer regions fail. If people know it as
+//!   a warning, the outage gets its own incident instead (`outage.rs`).
+//! - It resolves when the verdict is up and no region is down. An outage also resolves if a warning
+//!   remains. If it flaps, it must settle first (`flap.rs`).
 //!
 //! `unknown` resolves no incident, with one exception: if only distrusted agents saw the failure
 //! and nobody was notified, the incident is withdrawn. If `unknown` lasts, it is an incident itself
@@ -15,6 +15,7 @@
 //! | subject | functions |
 //! |---|---|
 //! | monitor | [`plan()`]; [`end`] if the monitor is deleted or disabled; [`found_late`], [`ended_late`] and [`corrected`] by the record |
+//! | its certificate | [`certificate::plan`] |
 //! | region | [`fall_silent`], [`stay_silent`], [`hear_again`] |
 //! | agent | [`stay_offline`], [`back_online`] |
 //! | distrusted agent or region | see [`crate::vantage`] |
@@ -22,12 +23,14 @@
 //! Every change has a sentence for people, its reasons, and the notification that it asks for
 //! ([`Intent`]). When that is due, [`crate::paging`] decides who is notified.
 
+pub mod certificate;
 mod channel;
 mod correction;
 mod disk;
 mod finding;
 pub mod flap;
 mod late;
+mod outage;
 mod plan;
 mod region;
 mod sentence;
@@ -46,6 +49,7 @@ pub use correction::{CorrectedSpan, corrected};
 pub use disk::{DISK, fills_up, has_room};
 pub use finding::{Finding, NO_DATA_AFTER_MS, UNCONFIRMED_AFTER_MS};
 pub use late::{Delay, FoundOutage, ended_late, found_late, opened_late};
+pub use outage::{Track, recheck_ms};
 pub use plan::{Ending, end, plan, recovered_at};
 pub use region::{back_online, fall_silent, hear_again, stay_offline, stay_silent};
 pub use severity::{SEVERITY_LABEL, severity};
@@ -130,6 +134,9 @@ pub struct Input {
     /// When the outage ended, if the incident had one and it is over.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub recovered_at: Option<i64>,
+    /// The monitor's [`recheck_ms`]. Older evidence does not have it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub recheck_ms: Option<i64>,
 }
 
 /// The decision of the planner.
@@ -182,6 +189,12 @@ pub struct Open {
     pub notified_quietly: bool,
     /// The widest scope it ever had while down.
     pub widest_down: Option<Scope>,
+    /// People may know it as a warning, so it cannot become an outage.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_noticed: bool,
+    /// An earlier warning of the monitor is open too.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_above_warning: bool,
 }
 
 impl Open {

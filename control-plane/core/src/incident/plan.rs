@@ -1,7 +1,7 @@
 //! Decides how a monitor's incident changes.
 
 use super::severity::severity;
-use super::{Change, EventKind, Finding, Input, Intent, Open, Plan, flap, sentence};
+use super::{Change, EventKind, Finding, Input, Intent, Open, Plan, flap, outage, sentence};
 use crate::correlation::{DISTRUSTED, Evaluation, RegionState, RegionView, Scope, Verdict};
 use crate::notification::NoticeKind;
 use crate::time_text::elapsed;
@@ -29,8 +29,12 @@ fn change_of(input: &Input, now: i64) -> (Option<Change>, Option<i64>) {
     let evaluation = &input.evaluation;
     let finding = Finding::of(evaluation, input.unknown_since, now);
     let Some(open) = &input.open else {
-        return (finding.map(|finding| opened(input, finding, now)), None);
+        let is_present = |finding: &Finding| finding.is_outage() || !evaluation.is_prolonged;
+        return (finding.filter(is_present).map(|finding| opened(input, finding, now)), None);
     };
+    if let Some(finding) = finding.filter(|finding| outage::begins_beside(open, *finding)) {
+        return (Some(opened(input, finding, now)), None);
+    }
     let before = Finding::stored(open.verdict, open.scope);
     if evaluation.verdict == Verdict::Unknown {
         // Without data the target is not known to be healthy, so settling starts again.
@@ -41,7 +45,12 @@ fn change_of(input: &Input, now: i64) -> (Option<Change>, Option<i64>) {
         };
         return (change, None);
     }
-    let Some(finding) = finding else { return well(input, open, now) };
+    let Some(finding) = finding.filter(|_| !outage::has_ended(input, open, now)) else {
+        return well(input, open, now);
+    };
+    if evaluation.is_prolonged && finding == before {
+        return (None, None);
+    }
     let kind = match (finding, finding.scope(evaluation)).cmp(&(before, open.scope)) {
         Ordering::Greater => Some(EventKind::Widened),
         Ordering::Less => Some(EventKind::Narrowed),
@@ -58,7 +67,8 @@ fn turns(input: &Input, change: &Change, now: i64) -> Vec<flap::Turn> {
         (Some(open), EventKind::Resolved) if over_before(open, &input.evaluation).is_some() => {
             input.turns.iter().copied().filter(|turn| turn.at < open.opened_at).collect()
         }
-        // Nobody was notified of this incident, so its turns do not count as loud.
+        (Some(open), EventKind::Resolved) if !open.is_outage() => turned(false),
+        // Nobody was notified of this outage, so its turns do not count as loud.
         (Some(open), EventKind::Resolved) => flap::turned(
             &flap::unheard(&input.turns, open.opened_at),
             flap::Turn { at: now, loud: false },
@@ -97,13 +107,20 @@ fn well(input: &Input, open: &Open, now: i64) -> (Option<Change>, Option<i64>) {
     if until.is_some() {
         return (input.settle_until.is_none().then(|| delayed_resolution(input, open, now)), until);
     }
-    let why = format!("the verdict is up and no region is down: {}", evaluation.arithmetic());
+    let remains = sentence::remains(evaluation);
+    let why = match remains {
+        None => format!("the verdict is up and no region is down: {}", evaluation.arithmetic()),
+        Some(_) => {
+            format!("the outage is over, and a warning remains: {}", evaluation.arithmetic())
+        }
+    };
     let unseen = unseen(open, evaluation);
     let ended_at = recovered_at(input, now);
     let summary = match unseen.is_empty() {
         true => sentence::recovered(&input.name, open, ended_at),
         false => sentence::unseen(&input.name, open, &unseen, ended_at),
     };
+    let summary = summary + &remains.unwrap_or_default();
     let regions = evaluation.regions.clone();
     let mut over = resolved(open, &input.labels, summary, why, now);
     over.reasons.extend(
@@ -270,13 +287,11 @@ fn altered(input: &Input, open: &Open, (kind, finding): (EventKind, Finding), no
     let news = returns || (everywhere && open.notified != Some(Scope::Global));
     let flaps = || input.flap.flaps(&input.turns, flap::Turn { at: now, loud: true });
     let later = now + input.group_wait_ms;
+    let is_worse = finding > Finding::stored(open.verdict, open.scope);
     let (intent, why_silent) = if finding != Finding::Down {
-        let is_worse = finding > Finding::stored(open.verdict, open.scope);
-        // The notification of the quorum that waits will not be sent. A low-priority one replaces
-        // it.
-        let was_down = open.opening_waits && !open.notified_quietly;
+        // What remains of an outage gets its own incident.
         let intent = Intent { kind: NoticeKind::Opened, due_at: later, quiet: true };
-        let is_news = !open.paged && (is_worse || was_down);
+        let is_news = !open.paged && is_worse && (finding.is_outage() || !open.is_outage());
         (is_news.then_some(intent), "it did not get worse")
     } else if open.opening_waits {
         (None, "the notification that waits will include it")
@@ -294,7 +309,9 @@ fn altered(input: &Input, open: &Open, (kind, finding): (EventKind, Finding), no
         (Some(Intent { kind: NoticeKind::Widened, due_at, quiet: false }), "")
     };
     // People are notified of an outage that began with the quorum, not with the first region.
-    let began = evaluation.since.filter(|_| returns && !open.paged && !open.opening_waits);
+    let degrades = finding == Finding::Degraded && intent.is_some() && !open.is_noticed;
+    let begins = degrades || (returns && !open.paged && !open.opening_waits);
+    let began = evaluation.since.filter(|_| begins);
     let started_at = began.unwrap_or(open.started_at);
     let mut change = change(input, (kind, finding), started_at, intent, why_silent);
     if let Some(before) = began.map(|began| began - open.started_at).filter(|before| *before > 0) {
@@ -379,9 +396,13 @@ fn changed(open: &Open, evaluation: &Evaluation, now: i64) -> bool {
 }
 
 /// The most frequent cause. If the regions that are down give none at the moment, the cause stays.
+/// An outage never takes the cause of a warning.
 fn cause(open: Option<&Open>, evaluation: &Evaluation) -> Option<String> {
     let before = open.filter(|_| evaluation.down > 0).and_then(|open| open.cause.clone());
-    evaluation.cause.clone().or(before)
+    match evaluation.verdict == Verdict::Degraded && open.is_some_and(Open::is_outage) {
+        true => before,
+        false => evaluation.cause.clone().or(before),
+    }
 }
 
 fn failing_regions(regions: &[RegionView]) -> impl Iterator<Item = (&str, RegionState)> {

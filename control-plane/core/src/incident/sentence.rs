@@ -1,13 +1,15 @@
 //! The sentences about incidents that people read.
 
 use super::{Finding, Open};
-use crate::correlation::{DISTRUSTED, Evaluation, RegionState, RegionView};
+use crate::correlation::{DISTRUSTED, Evaluation, RegionState, RegionView, Verdict};
 use crate::heartbeat::JOB;
 use crate::notification::{in_words, seen};
 use crate::time_text::elapsed;
 
 /// What follows the name in the sentence about a recovery, before the duration.
 pub(super) const UP_AGAIN: &str = " is up again after ";
+/// The same if a region that saw the failure has no data.
+pub(super) const UNSEEN: &str = " is no longer seen failing after ";
 
 /// `checkout-api is down in 3 of 3 regions: connection refused`.
 pub(super) fn failure(name: &str, finding: Finding, evaluation: &Evaluation) -> String {
@@ -112,11 +114,23 @@ pub(super) fn unseen(name: &str, open: &Open, regions: &[&RegionView], ended_at:
             None => format!("{} has no data", region.region),
         })
         .collect();
-    let what = format!("{name} is no longer seen failing after {after}: {}", all.join(", "));
+    let what = format!("{name}{UNSEEN}{after}: {}", all.join(", "));
     match &open.cause {
         Some(cause) => format!("{what}; it was: {}", because(cause, &open.regions)),
         None => what,
     }
+}
+
+/// `. It still fails in eu-west: answers 500`, if a warning remains after an outage.
+pub(super) fn remains(evaluation: &Evaluation) -> Option<String> {
+    let down: Vec<&str> = evaluation.of(RegionState::Down).map(|it| it.region.as_str()).collect();
+    let what = match evaluation.verdict {
+        Verdict::Degraded => "is still degraded".to_owned(),
+        _ if down.is_empty() => return None,
+        _ => format!("still fails in {}", down.join(", ")),
+    };
+    let cause = evaluation.cause.as_deref().map(|it| because(it, &evaluation.regions));
+    Some(format!(". It {what}{}", cause.map(|cause| format!(": {cause}")).unwrap_or_default()))
 }
 
 /// Why a region has no data, if the reason is a word of the control plane.

@@ -1,6 +1,6 @@
 //! An incident as it is stored.
 
-use super::{Finding, IncidentState};
+use super::{Finding, IncidentState, Track};
 use crate::correlation::{Scope, Verdict};
 use crate::notification::route::Facts;
 use crate::notification::{NoticeRegion, seen_by};
@@ -16,6 +16,7 @@ pub struct Incident {
     pub subject_kind: SubjectKind,
     pub subject_id: String,
     pub subject_name: String,
+    pub track: Track,
     pub state: IncidentState,
     pub verdict: Verdict,
     pub scope: Scope,
@@ -35,6 +36,8 @@ pub struct Incident {
     pub recovered_at: Option<i64>,
     pub acknowledged_at: Option<i64>,
     pub acknowledged_by: Option<Uuid>,
+    /// The name that somebody gave who acknowledged it by the link of a notification.
+    pub acknowledged_as: Option<String>,
     /// The number of the newest event.
     pub last_event: i64,
     /// People were notified that its quorum was reached.
@@ -50,6 +53,11 @@ impl Incident {
     pub fn monitor_id(&self) -> Option<Uuid> {
         let monitor = self.subject_kind == SubjectKind::Monitor;
         monitor.then(|| self.subject_id.parse().ok()).flatten()
+    }
+
+    /// Whether people were notified that it began, alone or with its group.
+    pub fn is_notified(&self) -> bool {
+        self.paged || self.notified_quietly
     }
 
     /// The end of its span. `None` while it is open.

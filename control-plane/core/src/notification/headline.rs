@@ -15,9 +15,15 @@ pub(super) fn headline(notice: &Notice, opening: Option<&Notice>) -> String {
     let topic = match notice.kind {
         // An incident that got worse has a new topic.
         NoticeKind::Opened => topic(notice),
-        NoticeKind::Widened | NoticeKind::Resolved => topic(opening.unwrap_or(notice)),
+        _ if notice.is_partial => topic(notice),
+        // Less time is left than the opening said.
+        NoticeKind::Widened if notice.verdict == "degraded" && notice.group.is_none() => {
+            topic(notice)
+        }
+        _ => topic(opening.unwrap_or(notice)),
     };
-    format!("[{}] {topic}", tag(notice))
+    let still = if notice.kind == NoticeKind::Reminder { "STILL " } else { "" };
+    format!("[{still}{}] {topic}", tag(notice))
 }
 
 fn tag(notice: &Notice) -> String {

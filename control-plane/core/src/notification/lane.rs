@@ -129,7 +129,9 @@ pub fn plan_lane(rows: &[LaneRow], now: i64) -> LanePlan {
 /// Whether the notification of an end is the first that the recipient gets. Decided before its
 /// first attempt, so that every attempt says the same.
 fn tells_the_opening(first: &LaneRow, rows: &[LaneRow], superseded: &[Uuid]) -> bool {
-    let mut openings = rows.iter().filter(|row| row.kind == NoticeKind::Opened);
+    // After many reminders, the opening is not among the rows that are read.
+    let mut openings =
+        rows.iter().filter(|row| matches!(row.kind, NoticeKind::Opened | NoticeKind::Reminder));
     first.kind == NoticeKind::Resolved
         && first.attempts == 0
         && openings.all(|row| superseded.contains(&row.id) || row.never_arrived())

@@ -1,5 +1,7 @@
 //! The limits of notifications.
 
+use hyperverge_protocol::duration::Span;
+
 /// Recipients of one e-mail channel.
 pub const EMAIL_RECIPIENTS: usize = 20;
 /// An e-mail address (RFC 5321: a path of 256 with its angle brackets).
@@ -66,6 +68,20 @@ pub const NOTICE_MEMBERS: usize = 30;
 pub const LANE_ROWS: usize = 200;
 /// Channels of one route.
 pub const ROUTE_CHANNELS: usize = 32;
+/// Spans of hours of one route.
+pub const ROUTE_HOURS: usize = 32;
+/// Steps of one route's escalation.
+pub const ESCALATION_STEPS: usize = 10;
+/// The shortest time between two reminders.
+pub const REMINDER_SHORTEST: Span = Span::from_secs(60);
+/// The longest time between two reminders, and until a step of an escalation.
+pub const FOLLOW_UP_LONGEST: Span = Span::from_secs(7 * 86_400);
+/// Phone numbers of one channel.
+pub const PHONE_RECIPIENTS: usize = 20;
+/// Characters of an SMS without its link. With the link it is at most three segments.
+pub const SMS_TEXT_CHARS: usize = 160;
+/// Characters of the name of a post in a Discord forum.
+pub const DISCORD_POST_CHARS: usize = 100;
 /// Labels that a route, silence or maintenance window may name.
 pub const MATCH_LABELS: usize = 32;
 /// Monitors that a silence or maintenance window may name.

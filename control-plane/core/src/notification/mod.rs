@@ -11,6 +11,8 @@
 //!   words.
 
 pub mod coverage;
+pub mod escalation;
+pub mod hours;
 pub mod limits;
 pub mod name_changes;
 pub mod repeat;
@@ -22,6 +24,7 @@ mod channels;
 mod headline;
 mod labels;
 mod lane;
+mod local_time;
 mod message;
 mod notice;
 mod outgoing;
@@ -34,11 +37,12 @@ pub use attempt::{AfterAttempt, AttemptResult, Next, after_attempt};
 pub use channels::*;
 pub use labels::{ANY, LabelMismatch, Labels, check as check_labels};
 pub use lane::{DeliveryState, LanePlan, LaneRow, UnknownDeliveryState, plan_lane};
+pub use local_time::{check_time_zone, in_time_zone};
 pub(crate) use message::clean;
 pub use message::{Circumstances, FOUND_LATE, Fact, Link, Message, Standing, compose};
 pub use notice::{
-    Notice, NoticeAffected, NoticeCollected, NoticeGroup, NoticeKind, NoticeMember, NoticeRegion,
-    NoticeSubject, UnknownNoticeKind,
+    Notice, NoticeAffected, NoticeCollected, NoticeFollowUp, NoticeGroup, NoticeKind, NoticeMember,
+    NoticeRegion, NoticeSubject, UnknownNoticeKind,
 };
 pub use outgoing::{Content, HttpAnswer, HttpRequest, Outgoing, Payload, Subscription};
 pub use reasons::{in_words, phrase, seen, seen_by};

@@ -19,6 +19,8 @@ pub enum NoticeKind {
     Widened,
     /// It is over.
     Resolved,
+    /// It goes on, and nobody has acknowledged it.
+    Reminder,
 }
 
 /// A word that is no kind of notice.
@@ -40,6 +42,7 @@ impl NoticeKind {
             Self::Opened => "opened",
             Self::Widened => "widened",
             Self::Resolved => "resolved",
+            Self::Reminder => "reminder",
         }
     }
 }
@@ -54,7 +57,7 @@ impl std::str::FromStr for NoticeKind {
     type Err = UnknownNoticeKind;
 
     fn from_str(word: &str) -> Result<Self, Self::Err> {
-        [Self::Opened, Self::Widened, Self::Resolved]
+        [Self::Opened, Self::Widened, Self::Resolved, Self::Reminder]
             .into_iter()
             .find(|kind| kind.as_str() == word)
             .ok_or_else(|| UnknownNoticeKind(word.to_owned()))
@@ -144,6 +147,26 @@ pub struct Notice {
     /// What a summary reports.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub collected: Option<NoticeCollected>,
+    /// The end of what a failed job wrote.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub output: Option<String>,
+    /// Set if it is sent because nobody has acknowledged the incident.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub follow_up: Option<NoticeFollowUp>,
+    /// It ends only those members of a group that notify this channel.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_partial: bool,
+}
+
+/// A reminder, or a step of an escalation.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NoticeFollowUp {
+    /// How long ago people were first notified.
+    pub unacknowledged_ms: i64,
+    /// The route that escalates.
+    pub route: Option<String>,
+    /// The first is 1.
+    pub step: Option<usize>,
 }
 
 /// Several notifications in one.

@@ -2,6 +2,8 @@
 //! receiver's answer.
 
 use super::{AttemptResult, Circumstances, Message, Notice};
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
 use serde_json::Value;
 use std::time::Duration;
 use uuid::Uuid;
@@ -52,20 +54,37 @@ pub enum Payload {
     Mail,
 }
 
-/// A request with a JSON body.
+/// A request with a body.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct HttpRequest {
     /// `POST`, unless the provider needs another.
     pub method: &'static str,
     pub url: String,
+    pub content_type: &'static str,
     pub body: String,
     /// Besides those that every request has.
     pub headers: Vec<(String, String)>,
 }
 
 impl HttpRequest {
+    pub const JSON: &str = "application/json";
+
     pub fn new(url: String, body: &Value) -> Self {
-        Self { method: "POST", url, body: body.to_string(), headers: Vec::new() }
+        let content_type = Self::JSON;
+        Self { method: "POST", url, content_type, body: body.to_string(), headers: Vec::new() }
+    }
+
+    /// A request with the fields of a form.
+    pub fn form(url: String, fields: &[(&str, String)]) -> Self {
+        let body =
+            url::form_urlencoded::Serializer::new(String::new()).extend_pairs(fields).finish();
+        let content_type = "application/x-www-form-urlencoded";
+        Self { method: "POST", url, content_type, body, headers: Vec::new() }
+    }
+
+    /// Adds basic authentication.
+    pub fn with_password(self, username: &str, password: &str) -> Self {
+        self.authorized(format!("Basic {}", STANDARD.encode(format!("{username}:{password}"))))
     }
 
     pub fn authorized(mut self, authorization: String) -> Self {

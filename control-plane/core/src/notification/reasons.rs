@@ -100,12 +100,19 @@ fn words(reason: Reason) -> &'static str {
 /// the agent's text, which has the value before what was expected.
 pub fn seen(reason: &str, message: Option<&str>) -> String {
     let value = message.and_then(|message| message.split_once(", expected"));
-    let Some((value, _)) = value.filter(|(value, _)| value.chars().count() <= SEEN_CHARS) else {
+    let Some((value, rest)) = value.filter(|(value, _)| value.chars().count() <= SEEN_CHARS) else {
         return phrase(reason);
     };
     let now = [("answered ", "answers "), ("took ", "takes ")];
     let now = now.iter().find_map(|(then, now)| Some((value.strip_prefix(then)?, *now)));
-    now.map_or_else(|| value.to_owned(), |(rest, now)| format!("{now}{rest}"))
+    let seen = now.map_or_else(|| value.to_owned(), |(rest, now)| format!("{now}{rest}"));
+    // A slow check ends with `; mostly connecting (880 ms)`.
+    let phase = rest.split_once("; mostly ").and_then(|(_, phase)| phase.split_once(" ("));
+    match phase.filter(|(phase, _)| reason == Reason::Latency.as_str() && phase.len() <= SEEN_CHARS)
+    {
+        Some((phase, _)) => format!("{seen}, mostly {phase}"),
+        None => seen,
+    }
 }
 
 /// What a region with the reason `cause` saw.

@@ -16,6 +16,14 @@ pub const NEVER: i64 = 253_402_300_799_999;
 /// Part of the program, so that every host knows the same zones.
 static ZONES: LazyLock<TimeZoneDatabase> = LazyLock::new(TimeZoneDatabase::bundled);
 
+/// The rule for the name of a time zone.
+pub(super) const ZONE_RULE: &str = "must be the name of a time zone, such as Europe/Berlin";
+
+/// The time zone with this name, in any case.
+pub(super) fn zone(name: &str) -> Option<TimeZone> {
+    ZONES.get(name.trim()).ok()
+}
+
 /// A day of the week.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Day {
@@ -42,7 +50,7 @@ words!(
 );
 
 impl Day {
-    fn of(date: Date) -> Self {
+    pub(super) fn of(date: Date) -> Self {
         match date.weekday() {
             Weekday::Monday => Self::Monday,
             Weekday::Tuesday => Self::Tuesday,
@@ -75,9 +83,8 @@ impl Repeats {
     /// Every rule that it breaks. `first` is its first occurrence.
     pub fn check(&self, first: &Range<i64>) -> Vec<FieldProblem> {
         let mut problems = Vec::new();
-        if self.zone().is_none() {
-            let rule = "must be the name of a time zone, such as Europe/Berlin";
-            problems.push(FieldProblem::new("repeats.time_zone", rule));
+        if zone(&self.time_zone).is_none() {
+            problems.push(FieldProblem::new("repeats.time_zone", ZONE_RULE));
         }
         if first.end.saturating_sub(first.start) > REPEATED_LONGEST_MS {
             let rule = "must be within 7 days of starts_at if it repeats";
@@ -96,7 +103,7 @@ impl Repeats {
 
     /// `None` for what [`Self::check`] refuses.
     fn all(&self, first: &Range<i64>, range: &Range<i64>) -> Option<Vec<Range<i64>>> {
-        let zone = self.zone()?;
+        let zone = zone(&self.time_zone)?;
         let local = |at: i64| Some(zone.to_datetime(Timestamp::from_millisecond(at).ok()?));
         let absolute = |at: DateTime| Some(zone.to_timestamp(at).ok()?.as_millisecond());
         let (begins, ends) = (local(first.start)?, local(first.end)?);
@@ -119,10 +126,6 @@ impl Repeats {
             day = day.tomorrow().ok()?;
         }
         Some(times)
-    }
-
-    fn zone(&self) -> Option<TimeZone> {
-        ZONES.get(&self.time_zone).ok()
     }
 }
 

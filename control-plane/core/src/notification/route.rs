@@ -10,6 +10,8 @@
 //! To match on something else, add a field to [`Facts`] and to [`Match`], a [`Mismatch`] that
 //! explains it, and a line to [`Match::mismatches`].
 
+use super::escalation::{self, EscalationStep};
+use super::hours::{self, Hours};
 use super::labels::{self, LabelMismatch, Labels};
 use super::limits::ROUTE_CHANNELS;
 use crate::correlation::{Scope, Verdict};
@@ -62,6 +64,11 @@ pub struct Route {
     pub matches: Match,
     /// Names of channels.
     pub channels: Vec<String>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub escalate: Vec<EscalationStep>,
+    /// When it applies. Empty: always.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub hours: Vec<Hours>,
 }
 
 /// Which incidents a route matches. All fields must match.
@@ -134,19 +141,44 @@ impl Route {
         repeated(&self.matches.severity, "match.severity", &mut problems);
         repeated(&self.matches.scope, "match.scope", &mut problems);
         repeated(&self.matches.subject, "match.subject", &mut problems);
-        if !(1..=ROUTE_CHANNELS).contains(&self.channels.len()) {
-            let rule = format!("must be 1 to {ROUTE_CHANNELS} channels by name");
-            problems.push(FieldProblem::new("channels", rule));
-            return problems;
-        }
-        for (index, name) in self.channels.iter().enumerate() {
-            if !is_slug(name) {
-                problems.push(FieldProblem::new(format!("channels[{index}]"), NAME_RULE));
-            }
-        }
-        repeated(&self.channels, "channels", &mut problems);
+        problems.extend(check_channels(&self.channels, "channels"));
+        problems.extend(escalation::check(&self.escalate));
+        problems.extend(hours::check(&self.hours));
         problems
     }
+
+    /// Since when it has applied without a break. `None`: `now` is outside its hours.
+    pub fn applies_since(&self, now: i64) -> Option<i64> {
+        if self.hours.is_empty() { Some(i64::MIN) } else { hours::since(&self.hours, now) }
+    }
+
+    /// Whether it may notify later than the beginning of an incident.
+    pub fn follows_up(&self) -> bool {
+        !self.escalate.is_empty() || !self.hours.is_empty()
+    }
+
+    /// Every list of channels that it has, with its field.
+    pub fn channel_lists(&self) -> impl Iterator<Item = (String, &[String])> {
+        let steps = self.escalate.iter().enumerate();
+        let steps =
+            steps.map(|(index, step)| (format!("escalate[{index}].channels"), &*step.channels));
+        [("channels".to_owned(), &*self.channels)].into_iter().chain(steps)
+    }
+}
+
+/// Every rule that a list of channels breaks.
+pub(super) fn check_channels(names: &[String], field: &str) -> Vec<FieldProblem> {
+    if !(1..=ROUTE_CHANNELS).contains(&names.len()) {
+        return vec![FieldProblem::new(
+            field,
+            format!("must be 1 to {ROUTE_CHANNELS} channels by name"),
+        )];
+    }
+    let wrong = names.iter().enumerate().filter(|(_, name)| !is_slug(name));
+    let mut problems =
+        wrong.map(|(index, _)| FieldProblem::new(format!("{field}[{index}]"), NAME_RULE)).collect();
+    repeated(names, field, &mut problems);
+    problems
 }
 
 /// Reports items that are in a list twice.
@@ -159,8 +191,8 @@ pub(super) fn repeated<T: PartialEq>(list: &[T], field: &str, problems: &mut Vec
 }
 
 /// The routes that match, in their order.
-pub fn matching<'a>(routes: &'a [Route], facts: &Facts) -> Vec<&'a Route> {
-    routes.iter().filter(|route| route.matches.mismatches(facts).is_empty()).collect()
+pub fn matching<'a>(routes: impl IntoIterator<Item = &'a Route>, facts: &Facts) -> Vec<&'a Route> {
+    routes.into_iter().filter(|route| route.matches.mismatches(facts).is_empty()).collect()
 }
 
 /// The channels to notify.
@@ -180,7 +212,11 @@ pub enum Recipients {
 pub const NO_ROUTE: &str = "no route names it";
 
 /// The channels to notify of an incident with these facts. `notify` are those of its monitor.
-pub fn recipients(notify: &[String], routes: &[Route], facts: &Facts) -> Recipients {
+pub fn recipients<'a>(
+    notify: &[String],
+    routes: impl IntoIterator<Item = &'a Route>,
+    facts: &Facts,
+) -> Recipients {
     let own = if facts.quiet() { &[] } else { notify };
     let routed = matching(routes, facts).into_iter().flat_map(|route| &route.channels);
     let mut names: Vec<String> = Vec::new();

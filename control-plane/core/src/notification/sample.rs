@@ -104,5 +104,8 @@ pub(super) fn notice(kind: NoticeKind, now: i64) -> Notice {
         group: None,
         affected: None,
         collected: None,
+        output: None,
+        follow_up: None,
+        is_partial: false,
     }
 }

@@ -1,6 +1,7 @@
 //! Finds what incidents that begin together have in common.
 
 use super::{Candidate, Input, Parent, ParentState};
+use crate::correlation::Verdict;
 use crate::words::words;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -73,11 +74,19 @@ impl Cause {
         format!("{members} monitors {shared}")
     }
 
-    /// The phrase as a sentence: `42 monitors on the host edge.example.com are down`.
-    pub fn sentence(&self, members: usize, quiet: bool) -> String {
-        let sentence =
-            format!("{} {}", self.phrase(members), if quiet { "fail" } else { "are down" });
+    /// The phrase as a sentence: `42 monitors on the host edge.example.com are down`. `verdict` is
+    /// `up` for failures below the quorum.
+    pub fn sentence(&self, members: usize, verdict: Verdict) -> String {
+        let state = match verdict {
+            Verdict::Down => "are down",
+            Verdict::Degraded => "are degraded",
+            Verdict::Up | Verdict::Unknown => "fail",
+        };
+        let sentence = format!("{} {state}", self.phrase(members));
         match self.kind {
+            CauseKind::Certificate if verdict == Verdict::Degraded => {
+                format!("{} need a new one soon", self.phrase(members))
+            }
             CauseKind::Upgrade => format!("{members} monitors are {}", self.value),
             CauseKind::Region if !self.value.contains(',') => {
                 format!("{sentence}; the network of {} is the likely cause", self.value)
@@ -244,4 +253,13 @@ pub(super) fn is_likely_cause(input: &Input, cause: &Cause, failing: usize) -> b
 
 fn began(candidate: &Candidate) -> (i64, uuid::Uuid) {
     (candidate.started_at, candidate.incident_id)
+}
+
+/// The verdict in the sentence about a group.
+pub(super) fn shared_verdict(quiet: bool, are_degraded: bool) -> Verdict {
+    match (quiet, are_degraded) {
+        (false, _) => Verdict::Down,
+        (true, true) => Verdict::Degraded,
+        (true, false) => Verdict::Up,
+    }
 }

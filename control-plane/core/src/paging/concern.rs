@@ -36,6 +36,8 @@ pub enum SuppressionReason {
     Votes,
     /// Others of its group still fail, or people were notified of them a moment ago.
     Group,
+    /// It has not lasted for its monitor's `notify_after` yet.
+    NotifyAfter,
 }
 words!(
     SuppressionReason,
@@ -44,7 +46,8 @@ words!(
     Maintenance = "maintenance",
     Parent = "parent",
     Votes = "votes",
-    Group = "group"
+    Group = "group",
+    NotifyAfter = "notify_after"
 );
 
 /// An input, indexed by what connects its candidates.

@@ -9,7 +9,8 @@ use super::{
     Candidate, EvidenceSelector, GroupEvidence, GroupRef, Input, PagingSnapshot, Plan, Reach,
     RecipientResolver, Send, SuppressionReason,
 };
-use crate::notification::{Notice, NoticeAffected, NoticeGroup, NoticeKind, NoticeSubject};
+use crate::incident::Incident;
+use crate::notification::{Notice, NoticeGroup, NoticeKind};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
@@ -123,7 +124,7 @@ impl Decision<'_> {
         self.settle(send.incident_id, &[send.event_number], why, by);
         let folded = match send.kind {
             NoticeKind::Resolved => "included in the notification that it is over",
-            NoticeKind::Opened | NoticeKind::Widened => "included in an earlier notification",
+            _ => "included in an earlier notification",
         };
         self.settle(send.incident_id, &send.folded, folded, Settlement::Folded);
         let is_global = self.candidates.get(&send.incident_id).is_some_and(|one| one.is_global());
@@ -157,7 +158,7 @@ impl Decision<'_> {
             NoticeKind::Widened => found.retain(|channel| {
                 !resolver.was_notified_lately(*channel, send.incident_id, self.now)
             }),
-            NoticeKind::Opened | NoticeKind::Resolved => {}
+            _ => {}
         }
         found
     }
@@ -272,45 +273,8 @@ impl Decision<'_> {
         }
     }
 
-    /// The notification about the present state of `incident`.
-    pub(super) fn notice(
-        &self,
-        incident: &crate::incident::Incident,
-        kind: NoticeKind,
-        event_number: i64,
-    ) -> Notice {
-        let monitor = self.snapshot.monitor(incident);
-        let url = self.surroundings.public_url.trim_end_matches('/');
-        Notice {
-            kind,
-            incident_id: incident.id,
-            event_number,
-            subject: NoticeSubject {
-                kind: incident.subject_kind.as_str().to_owned(),
-                id: incident.subject_id.clone(),
-                name: incident.subject_name.clone(),
-            },
-            labels: monitor.map(|monitor| monitor.spec.labels.clone()).unwrap_or_default(),
-            target: monitor.map(|monitor| monitor.spec.target.clone()),
-            verdict: incident.notice_verdict().to_owned(),
-            scope: incident.scope.as_str().to_owned(),
-            severity: incident.severity.as_str().to_owned(),
-            summary: incident.summary.clone(),
-            cause: incident.cause.clone(),
-            regions: incident.regions.clone(),
-            started_at_ms: incident.started_at,
-            opened_at_ms: incident.opened_at,
-            resolved_at_ms: incident.resolved_at,
-            recovered_at_ms: incident.recovered_at.filter(|at| Some(*at) < incident.resolved_at),
-            runbook: monitor.and_then(|monitor| monitor.spec.runbook.clone()),
-            opening_included: false,
-            incident_url: format!("{url}/#incident-{}", incident.id),
-            group: None,
-            affected: (self.snapshot.affected.get(&incident.id))
-                .filter(|_| incident.resolved_at.is_none())
-                .map(NoticeAffected::from),
-            collected: None,
-        }
+    pub(super) fn notice(&self, incident: &Incident, kind: NoticeKind, event: i64) -> Notice {
+        self.snapshot.notice(incident, kind, event, self.surroundings.public_url)
     }
 
     /// How a notification describes the present state of a group.
@@ -332,7 +296,11 @@ impl Decision<'_> {
             return;
         }
         self.surroundings.recipients.note(notice.incident_id, channels, quiet, self.now);
-        let channels = channels.clone();
+        // The follow-up sends them each member alone.
+        let takes = |id: &&Uuid| {
+            notice.group.is_none() || !self.surroundings.recipients.is_per_incident(**id)
+        };
+        let channels = channels.iter().filter(takes).copied().collect();
         self.changes.notices.push(NewNotice { notice, channels, quiet, begins, event });
     }
 

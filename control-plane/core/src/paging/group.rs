@@ -1,6 +1,8 @@
 //! A group as it is stored, and as notifications describe it.
 
+use super::cause::shared_verdict;
 use super::{Cause, CauseKind, Group};
+use crate::correlation::Verdict;
 use crate::incident::Incident;
 use crate::notification::limits::NOTICE_MEMBERS;
 use crate::notification::{NoticeGroup, NoticeMember};
@@ -62,6 +64,8 @@ impl StoredGroup {
             notified_global: self.notified_global,
             unresolved,
             notified_at: None,
+            severity: None,
+            is_lead_open: false,
         }
     }
 }
@@ -74,6 +78,7 @@ pub struct GroupMember {
     pub resolved_at: Option<i64>,
     /// Somebody was notified of it. The others are only listed.
     pub notified: bool,
+    pub is_degraded: bool,
     /// What was seen, in a few words.
     pub seen: Option<String>,
 }
@@ -84,7 +89,8 @@ impl From<&Incident> for GroupMember {
             name: incident.subject_name.clone(),
             started_at: incident.started_at,
             resolved_at: incident.ended_at(),
-            notified: incident.paged || incident.notified_quietly,
+            notified: incident.is_notified(),
+            is_degraded: incident.verdict == Verdict::Degraded,
             seen: incident.seen(),
         }
     }
@@ -139,7 +145,14 @@ impl GroupMembers {
             }
             None => {
                 let count = notified.len();
-                (group.cause.phrase(count), group.cause.sentence(count, group.quiet))
+                let are_degraded = notified.iter().all(|member| member.is_degraded);
+                let mut sentence =
+                    group.cause.sentence(count, shared_verdict(group.quiet, are_degraded));
+                let recovered = notified.iter().filter(|it| it.resolved_at.is_some()).count();
+                if (1..count).contains(&recovered) {
+                    sentence = format!("{} of {sentence}", count - recovered);
+                }
+                (group.cause.phrase(count), sentence)
             }
         };
         let mut order: Vec<(i64, &Uuid, &GroupMember)> =

@@ -3,12 +3,14 @@
 use super::cause::{self, Cause, CauseKind, clusters, together};
 use super::parents::Graph;
 use super::stage::{COLLECTED, QUORUM_ENDED, Stage, is_known_down, stage, widening};
+use super::warnings::{GATHERS, Warnings};
 use super::{
     Candidate, Fold, Form, GROUP_UPDATE_MS, Group, GroupRef, Input, Join, Plan, Send,
     SuppressedIntents, SuppressionReason,
 };
 use crate::correlation::Scope;
 use crate::notification::NoticeKind;
+use crate::severity::Severity;
 use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
@@ -35,14 +37,15 @@ impl<'a> Planner<'a> {
         let (mut loud, mut quiet, mut ends) = (Vec::new(), Vec::new(), Vec::new());
         for (position, candidate) in self.input.candidates.iter().enumerate() {
             match self.stages[position].clone() {
-                Stage::Rests | Stage::OpensSoon => {}
+                Stage::Rests | Stage::OpensSoon | Stage::WarnsSoon => {}
                 Stage::Done { why } => self.fold(candidate, why),
                 Stage::Shrank => self.fold_pages(candidate),
                 Stage::Suppressed { until, reason, why, down } => {
                     self.suppress(candidate, until, (reason, why));
                     self.list(candidate, down);
                 }
-                Stage::Widens { event } => self.widens(candidate, event),
+                Stage::Widens { event, quiet: false } => self.widens(candidate, event),
+                Stage::Widens { event, quiet: true } => self.warns_again(candidate, event),
                 Stage::Ends { event, quiet } => ends.push((candidate, event, quiet)),
                 Stage::Opens { quiet: true, .. } => quiet.push(position),
                 Stage::Opens { quiet: false, .. } => loud.push(position),
@@ -50,9 +53,10 @@ impl<'a> Planner<'a> {
         }
         let (late, loud): (Vec<usize>, Vec<usize>) =
             loud.into_iter().partition(|position| self.input.candidates[*position].found_late);
-        self.open(&loud, false);
+        self.open_by_severity(loud, false);
         self.open_late(late);
-        self.open(&quiet, true);
+        let quiet = self.gather(quiet);
+        self.open_by_severity(quiet, true);
         // Incidents that are over are part of the notification of their group's end.
         for (candidate, event, quiet) in ends {
             self.ends(candidate, event, quiet);
@@ -108,6 +112,17 @@ impl<'a> Planner<'a> {
         }
         let group = group.map(|group| GroupRef::Known(group.id));
         self.send(candidate, event, NoticeKind::Widened, false, group);
+    }
+
+    /// The members of a group share their certificate, so the lead warns for all of them.
+    fn warns_again(&mut self, candidate: &Candidate, event: i64) {
+        let group = self.group_of(candidate);
+        let is_lead = group.is_some_and(|group| group.lead == candidate.incident_id);
+        if !is_lead && group.is_some_and(|group| group.is_lead_open) {
+            return self.fold(candidate, "people are notified with its group");
+        }
+        let group = group.filter(|_| is_lead).map(|group| GroupRef::Known(group.id));
+        self.send_as(candidate, event, NoticeKind::Widened, (false, true), group);
     }
 
     /// Whether people are notified that a member of a group widens. They are if it is the lead, if
@@ -204,9 +219,39 @@ impl<'a> Planner<'a> {
         });
     }
 
+    /// Lets warnings wait that others may follow. Returns the rest.
+    fn gather(&mut self, mut ready: Vec<usize>) -> Vec<usize> {
+        if ready.is_empty() {
+            return ready;
+        }
+        let (input, warnings) = (self.input, Warnings::new(self.input));
+        ready.retain(|position| {
+            let candidate = &input.candidates[*position];
+            let group = self.open_group_for(candidate, true);
+            let joins = group.is_some_and(|group| candidate.group != Some(group.id));
+            let Some(until) = warnings.wait_of(candidate, self.now).filter(|_| !joins) else {
+                return true;
+            };
+            self.suppress(candidate, until, (SuppressionReason::Group, GATHERS.to_owned()));
+            false
+        });
+        ready
+    }
+
+    /// An alert keeps the severity with which it opened, so a group has only one.
+    fn open_by_severity(&mut self, ready: Vec<usize>, quiet: bool) {
+        let mut by_severity: BTreeMap<Option<Severity>, Vec<usize>> = BTreeMap::new();
+        for position in ready {
+            by_severity.entry(self.input.candidates[position].severity).or_default().push(position);
+        }
+        for (severity, ready) in by_severity {
+            self.open(&ready, severity, quiet);
+        }
+    }
+
     /// Notifies people of the beginning of the candidates at `ready`, in groups if they share a
     /// cause.
-    fn open(&mut self, ready: &[usize], quiet: bool) {
+    fn open(&mut self, ready: &[usize], severity: Option<Severity>, quiet: bool) {
         let mut pool = Vec::new();
         for position in ready {
             let candidate = &self.input.candidates[*position];
@@ -239,7 +284,9 @@ impl<'a> Planner<'a> {
         if ready.is_empty() {
             return;
         }
-        pool.extend(self.company(quiet));
+        pool.extend(
+            self.company(quiet).filter(|it| self.input.candidates[*it].severity == severity),
+        );
         let mut grouped = BTreeSet::new();
         for cluster in clusters(self.input, &pool) {
             let opening = cluster.members.iter().filter(|member| ready.contains(member));
@@ -291,6 +338,7 @@ impl<'a> Planner<'a> {
             // A group has either low priority or not, because the two notify different people and
             // end at different times.
             group.quiet == quiet
+                && group.severity.is_none_or(|severity| Some(severity) == candidate.severity)
                 && (group.unresolved > 0 || ends(group))
                 && causes.contains(&group.cause)
                 && !self.is_led_by_its_cause(group)
@@ -329,7 +377,10 @@ impl<'a> Planner<'a> {
             let notified = candidate.paged && !candidate.resolved && candidate.waiting.is_empty();
             let soon = self.stages[*position] == Stage::OpensSoon;
             let free = self.group_of(candidate).is_none_or(|group| group.quiet);
-            !quiet && (notified || soon) && free
+            match quiet {
+                true => self.stages[*position] == Stage::WarnsSoon,
+                false => (notified || soon) && free,
+            }
         });
         alone.map(|(position, _)| position)
     }
@@ -361,7 +412,10 @@ impl<'a> Planner<'a> {
             cause: cause.clone(),
             lead: lead.incident_id,
             members: others.iter().map(|member| member.incident_id).collect(),
-            summary: cause.sentence(members.len(), quiet),
+            summary: cause.sentence(
+                members.len(),
+                cause::shared_verdict(quiet, all().all(|(_, one)| one.is_degraded())),
+            ),
             suppressed,
             quiet,
         });
@@ -371,7 +425,8 @@ impl<'a> Planner<'a> {
     }
 
     fn opens_unresolved(&self, position: usize) -> bool {
-        matches!(self.stages[position], Stage::Opens { over: false, .. } | Stage::OpensSoon)
+        use Stage::{Opens, OpensSoon, WarnsSoon};
+        matches!(self.stages[position], Opens { over: false, .. } | OpensSoon | WarnsSoon)
     }
 
     fn join(&mut self, candidate: &Candidate, group: GroupRef) {

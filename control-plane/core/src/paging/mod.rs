@@ -15,6 +15,7 @@
 //! | `cause.rs`, `groups.rs` | which incidents have one cause, and so share a notification |
 //! | `decide.rs`, `group_members.rs` | what is written |
 //! | `recipients.rs` | which channels are notified |
+//! | `follow_up/` | what is sent later: escalation, reminders, and news for the channels of a group |
 //! | `concern.rs`, `evidence.rs` | what is stored as evidence |
 //!
 //! A notification reports the present state. So an opening includes later events. If an incident is
@@ -28,18 +29,22 @@ mod changes;
 mod concern;
 mod decide;
 mod evidence;
+mod follow_up;
 mod group;
 mod group_members;
 mod groups;
 mod network;
+mod notice;
 mod parents;
 mod recipients;
 mod snapshot;
 mod stage;
+mod warnings;
 
 use crate::correlation::{Scope, Verdict};
 use crate::notification::NoticeKind;
 use crate::notification::suppression::ActiveSuppression;
+use crate::severity::Severity;
 use crate::subject::SubjectKind;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -54,13 +59,15 @@ pub use changes::{
 pub use concern::{EvidenceSelector, GroupEvidence, Reach, SuppressionReason};
 pub use decide::{Surroundings, decide};
 pub use evidence::EVIDENCE_CANDIDATES;
+pub use follow_up::{FollowUpSnapshot, follow_up};
 pub use group::{GroupMember, GroupMembers, GroupState, StoredGroup};
 pub use network::network_of;
 pub use parents::{Parent, ParentState};
 pub use recipients::{ChannelTarget, NotifiedChannels, RecipientResolver};
 pub use snapshot::{
-    INTENT_WAIT_MS, LastDown, MonitorFacts, Neighbours, PagingSnapshot, ParentFacts, WaitingIntent,
-    causes_to_count, is_about_certificate, population,
+    INTENT_WAIT_MS, LastDown, MonitorFacts, Neighbours, PagingSnapshot, ParentFacts,
+    RECENT_WARNING_MS, WaitingIntent, causes_to_count, is_about_certificate, is_recent_warning,
+    population,
 };
 pub use stage::QUORUM_ENDED;
 
@@ -145,6 +152,15 @@ pub struct Candidate {
     /// It is over, and a silence or a maintenance window covered all of it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub was_covered: bool,
+    /// The severity of its notification. Only incidents of one severity share a group.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub severity: Option<Severity>,
+    /// When it has lasted for its monitor's `notify_after`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub notify_at: Option<i64>,
+    /// When its failure ended, if it is over.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ended_at: Option<i64>,
 }
 
 impl Candidate {
@@ -202,6 +218,11 @@ pub struct Group {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(rename = "told_at")]
     pub notified_at: Option<i64>,
+    /// The severity of its members.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub severity: Option<Severity>,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_lead_open: bool,
 }
 
 /// The decisions, to apply in one transaction.

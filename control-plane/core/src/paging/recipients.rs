@@ -11,13 +11,17 @@ use uuid::Uuid;
 const NO_CHANNEL: &str = "there is no channel to notify";
 
 /// A channel that can be notified.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ChannelTarget {
     pub name: String,
     /// Notified if neither the monitor nor a route names a channel.
     pub is_default: bool,
     /// People read it. The others are programs, which get every change.
     pub is_read: bool,
+    /// Its receiver groups and routes alerts itself, so each incident is sent alone.
+    pub is_per_incident: bool,
+    /// How often it is reminded of an outage that nobody acknowledges, ms.
+    pub remind_every_ms: Option<i64>,
 }
 
 /// How long after a notification people are not notified that more regions fail, ms.
@@ -26,7 +30,12 @@ const MORE_REGIONS_MS: i64 = 60_000;
 /// The channels that were notified of an incident.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct NotifiedChannels {
+    /// Those whose alert is open.
     pub all: BTreeSet<Uuid>,
+    /// Those whose newest notification was the end.
+    pub ended: BTreeSet<Uuid>,
+    /// Those with a notification that is not delivered yet.
+    pub pending: BTreeSet<Uuid>,
     /// Those of them that were notified of its beginning below the quorum.
     pub quietly: BTreeSet<Uuid>,
     /// When the newest notification of each was made.
@@ -38,6 +47,8 @@ pub struct NotifiedChannels {
 pub struct RecipientResolver {
     pub channels: BTreeMap<Uuid, ChannelTarget>,
     pub routes: Vec<Route>,
+    /// The time for which the hours of routes are read.
+    pub at: i64,
     /// By incident. Each new notification updates it.
     pub notified: BTreeMap<Uuid, NotifiedChannels>,
 }
@@ -73,7 +84,8 @@ impl RecipientResolver {
         found
     }
 
-    fn now(&self, snapshot: &PagingSnapshot, incident: &Incident) -> Vec<Uuid> {
+    /// Channels that a notification of the incident goes to now.
+    pub(super) fn now(&self, snapshot: &PagingSnapshot, incident: &Incident) -> Vec<Uuid> {
         let spec = snapshot.monitor(incident).map(|monitor| &*monitor.spec);
         let facts = incident.facts(spec.map(|spec| &spec.labels));
         let is_channel = incident.subject_kind == SubjectKind::Channel;
@@ -81,7 +93,7 @@ impl RecipientResolver {
             return self.of_platform(&facts, affected);
         }
         let notify = spec.map(|spec| spec.notify.as_slice()).unwrap_or_default();
-        let found = match recipients(notify, &self.routes, &facts) {
+        let found = match recipients(notify, self.present_routes(), &facts) {
             Recipients::Channels(names) => self.named(&names).collect(),
             Recipients::Defaults => self.defaults().collect(),
             Recipients::Nobody { .. } => Vec::new(),
@@ -104,7 +116,7 @@ impl RecipientResolver {
     /// routes name, and those of monitors without data. If there are none, the channels of every
     /// monitor that is checked from there.
     fn of_platform(&self, facts: &Facts, affected: &AffectedMonitors) -> Vec<Uuid> {
-        let routes = matching(&self.routes, facts).into_iter();
+        let routes = matching(self.present_routes(), facts).into_iter();
         let routed = routes.flat_map(|route| route.channels.iter());
         let names: Vec<String> = routed.chain(&affected.notify).cloned().collect();
         let found: BTreeSet<Uuid> = self.named(&names).chain(self.defaults()).collect();
@@ -115,7 +127,15 @@ impl RecipientResolver {
         self.named(&all).collect()
     }
 
-    fn defaults(&self) -> impl Iterator<Item = Uuid> + '_ {
+    fn present_routes(&self) -> impl Iterator<Item = &Route> {
+        self.routes.iter().filter(|route| route.applies_since(self.at).is_some())
+    }
+
+    pub(super) fn is_per_incident(&self, channel: Uuid) -> bool {
+        self.channels.get(&channel).is_some_and(|channel| channel.is_per_incident)
+    }
+
+    pub(super) fn defaults(&self) -> impl Iterator<Item = Uuid> + '_ {
         self.channels.iter().filter(|(_, channel)| channel.is_default).map(|(id, _)| *id)
     }
 
@@ -126,7 +146,7 @@ impl RecipientResolver {
         lately && self.channels.get(&channel).is_some_and(|channel| channel.is_read)
     }
 
-    fn named<'a>(&'a self, names: &'a [String]) -> impl Iterator<Item = Uuid> + 'a {
+    pub(super) fn named<'a>(&'a self, names: &'a [String]) -> impl Iterator<Item = Uuid> + 'a {
         let known = self.channels.iter();
         known.filter(|(_, channel)| names.contains(&channel.name)).map(|(id, _)| *id)
     }
@@ -167,7 +187,7 @@ impl RecipientResolver {
 mod tests {
     use super::*;
     use crate::correlation::{Scope, Verdict};
-    use crate::incident::IncidentState;
+    use crate::incident::{IncidentState, Track};
     use crate::severity::Severity;
 
     fn nobody(verdict: Verdict, scope: Scope) -> &'static str {
@@ -177,6 +197,7 @@ mod tests {
             subject_kind: SubjectKind::Monitor,
             subject_id: id.to_string(),
             subject_name: "shop".to_owned(),
+            track: Track::Verdict,
             state: IncidentState::Open,
             verdict,
             scope,
@@ -190,6 +211,7 @@ mod tests {
             resolved_at: None,
             acknowledged_at: None,
             acknowledged_by: None,
+            acknowledged_as: None,
             last_event: 1,
             paged: false,
             notified_quietly: false,

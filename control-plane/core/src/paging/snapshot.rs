@@ -1,22 +1,24 @@
 //! Builds the input of [`super::plan`] from what is stored.
 
 use super::stage::COLLECTED;
+use super::warnings::GATHERS;
 use super::{
     AffectedMonitors, Candidate, Cause, CauseKind, Group, Input, Parent, ParentState, StoredGroup,
     Traits, Waiting, network_of, shared,
 };
 use crate::correlation::confirmation::Last;
 use crate::correlation::{RegionState, Scope, TOO_FEW_REGIONS, Verdict};
-use crate::incident::{Finding, Incident};
+use crate::incident::{Finding, Incident, Track, recheck_ms, severity};
 use crate::notification::suppression::{Suppression, matching_suppression};
+use crate::severity::Severity;
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 use uuid::Uuid;
 
-/// How long a result takes from an agent to a verdict, without the check itself, ms.
-const ARRIVAL_MS: i64 = 2_000;
+/// How long a warning that people know makes others with its cause wait, ms.
+pub const RECENT_WARNING_MS: i64 = 900_000;
 /// How long a child waits at most for the confirmation of its parent, ms.
 const CONFIRMING_MS: i64 = 60_000;
 /// An outage that is shorter than this needs no notification if its incident is still open, ms.
@@ -30,7 +32,7 @@ pub const INTENT_WAIT_MS: i64 = 660_000;
 /// Everything of an organisation that waits for a notification or is down.
 #[derive(Debug, Clone, Default)]
 pub struct PagingSnapshot {
-    /// Incidents with waiting intents, all that are down, and the leads of open groups.
+    /// Incidents with waiting intents, all that are down or recently degraded, and the leads of open groups.
     pub incidents: BTreeMap<Uuid, Incident>,
     pub intents: Vec<WaitingIntent>,
     /// The monitors that these incidents are about.
@@ -75,6 +77,8 @@ pub struct MonitorFacts {
     pub addresses: BTreeSet<String>,
     /// SHA-256 of its certificate, if the failure is about it.
     pub certificate: Option<String>,
+    /// The end of what a failed job wrote.
+    pub output: Option<String>,
 }
 
 /// The last time that a monitor was down by its quorum.
@@ -134,8 +138,8 @@ impl PagingSnapshot {
             let of_incident = waiting.entry(intent.incident_id).or_default();
             of_incident.push(Waiting { due_at, ..intent.waiting });
         }
-        let collected =
-            self.intents.iter().filter(|it| it.suppression_reason.as_deref() == Some(COLLECTED));
+        let collected = (self.intents.iter())
+            .filter(|it| matches!(it.suppression_reason.as_deref(), Some(COLLECTED | GATHERS)));
         let collected: BTreeSet<Uuid> = collected.map(|it| it.incident_id).collect();
         let has_waiting = waiting.keys().any(|id| self.incidents.contains_key(id));
         let mut candidates = Vec::new();
@@ -143,7 +147,7 @@ impl PagingSnapshot {
             let mut waiting = waiting.remove(&incident.id).unwrap_or_default();
             waiting.sort_by_key(|waiting| waiting.event_number);
             let is_down = incident.resolved_at.is_none() && incident.verdict == Verdict::Down;
-            if is_down || !waiting.is_empty() {
+            if is_down || !waiting.is_empty() || is_recent_warning(incident, now) {
                 let is_collected = collected.contains(&incident.id);
                 candidates.push(Candidate {
                     is_collected,
@@ -151,9 +155,14 @@ impl PagingSnapshot {
                 });
             }
         }
-        let groups = self.groups.values().map(|(group, unresolved)| Group {
-            notified_at: self.notified.get(&group.lead_incident_id).copied(),
-            ..group.known(*unresolved)
+        let groups = self.groups.values().map(|(group, unresolved)| {
+            let lead = self.incidents.get(&group.lead_incident_id);
+            Group {
+                notified_at: self.notified.get(&group.lead_incident_id).copied(),
+                severity: lead.map(|lead| self.severity(lead, !group.quiet)),
+                is_lead_open: lead.is_some_and(|lead| lead.resolved_at.is_none()),
+                ..group.known(*unresolved)
+            }
         });
         Input { candidates, groups: groups.collect(), ..Input::default() }
     }
@@ -161,6 +170,14 @@ impl PagingSnapshot {
     /// The monitor of an incident.
     pub fn monitor(&self, incident: &Incident) -> Option<&MonitorFacts> {
         self.monitors.get(&incident.monitor_id()?)
+    }
+
+    /// The severity with which an incident is notified. An outage keeps it while it narrows.
+    fn severity(&self, incident: &Incident, is_outage: bool) -> Severity {
+        match self.monitor(incident).filter(|_| is_outage) {
+            Some(monitor) => severity(Verdict::Down, Scope::Global, &monitor.spec.labels),
+            None => incident.severity,
+        }
     }
 
     fn candidate(
@@ -177,7 +194,14 @@ impl PagingSnapshot {
             state: self.parents.get(name).map_or(ParentState::Unknown, ParentFacts::state),
         });
         let facts = incident.facts(spec.map(|spec| &spec.labels));
+        let is_outage = incident.paged || waiting.iter().any(|waiting| !waiting.quiet);
+        let notify_after = spec.map(|spec| spec.policy.notify_after_ms());
         Candidate {
+            severity: Some(self.severity(incident, is_outage)),
+            notify_at: notify_after
+                .filter(|ms| *ms > 0 && incident.track != Track::Certificate)
+                .map(|ms| incident.started_at.saturating_add(ms)),
+            ended_at: incident.ended_at(),
             incident_id: incident.id,
             subject: incident.subject_kind,
             name: incident.subject_name.clone(),
@@ -233,6 +257,13 @@ impl PagingSnapshot {
     }
 }
 
+/// Whether it is a warning that began a short time ago.
+pub fn is_recent_warning(incident: &Incident, now: i64) -> bool {
+    (incident.verdict, incident.track, incident.resolved_at)
+        == (Verdict::Degraded, Track::Verdict, None)
+        && incident.started_at > now - RECENT_WARNING_MS
+}
+
 /// Whether the certificate of the target is worth looking up.
 pub fn is_about_certificate(incident: &Incident) -> bool {
     let cause = incident.cause.as_deref().unwrap_or_default();
@@ -251,11 +282,14 @@ fn traits(monitor: &MonitorFacts, incident: &Incident) -> Traits {
     if monitor.spec.kind == Kind::Heartbeat {
         return Traits::default();
     }
+    if incident.track == Track::Certificate {
+        return Traits { certificate: monitor.certificate.clone(), ..Traits::default() };
+    }
     Traits {
         host: Some(monitor.spec.asked_host().to_lowercase()),
         addresses: monitor.addresses.clone(),
         networks: monitor.addresses.iter().filter_map(|address| network_of(address)).collect(),
-        certificate: monitor.certificate.clone(),
+        certificate: monitor.certificate.clone().filter(|_| is_about_certificate(incident)),
         regions: failing_regions(incident),
     }
 }
@@ -273,12 +307,6 @@ fn failing_regions(incident: &Incident) -> BTreeSet<String> {
 
 fn ms(span: Duration) -> i64 {
     i64::try_from(span.as_millis()).unwrap_or(i64::MAX)
-}
-
-/// How long every region takes for enough checks to be up again, ms.
-fn recheck_ms(spec: &MonitorSpec) -> i64 {
-    let checks = i64::from(spec.policy.recover_after.max(1));
-    ms(spec.interval.0).saturating_mul(checks) + ms(spec.timeout().0) + ARRIVAL_MS
 }
 
 /// All monitors of an organisation, to count how many share a cause.

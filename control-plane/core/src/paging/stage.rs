@@ -18,6 +18,8 @@ pub const QUORUM_ENDED: &str = "it fell below its quorum before the notification
 /// Why an opening waits for the next notification of its group.
 pub(super) const COLLECTED: &str = "people were notified of others with its cause a moment ago";
 
+const SUPPRESSED: &str = "it was over while the notification was suppressed";
+
 /// What one incident needs now.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Stage<'a> {
@@ -26,6 +28,8 @@ pub(super) enum Stage<'a> {
     /// Its opening is not due yet and nothing suppresses it, or it waits for another check of its
     /// only region.
     OpensSoon,
+    /// The same for a warning, which another one may take into its group.
+    WarnsSoon,
     /// People are notified of its beginning, and also of its end if it is `over`.
     Opens {
         event: i64,
@@ -34,6 +38,7 @@ pub(super) enum Stage<'a> {
     },
     Widens {
         event: i64,
+        quiet: bool,
     },
     Ends {
         event: i64,
@@ -79,12 +84,21 @@ pub(super) fn stage<'a>(candidate: &'a Candidate, graph: &Graph<'a>, now: i64) -
             _ if candidate.verdict == Verdict::Unknown => not_fresh(now),
             _ if candidate.verdict != Verdict::Down => Stage::Shrank,
             Some(stage) => stage,
-            None => Stage::Widens { event: widened.event_number },
+            None => Stage::Widens { event: widened.event_number, quiet: false },
         };
     }
-    match find(NoticeKind::Opened, true) {
-        Some(opening) if opening.due_at <= now => quietly(candidate, *opening, graph, now),
-        _ => Stage::Rests,
+    if let Some(opening) = find(NoticeKind::Opened, true) {
+        return match quietly(candidate, *opening, graph, now) {
+            stage if opening.due_at <= now => stage,
+            Stage::Opens { .. } if candidate.is_degraded() => Stage::WarnsSoon,
+            _ => Stage::Rests,
+        };
+    }
+    // Only the warning of a certificate widens without a quorum.
+    match find(NoticeKind::Widened, true).filter(|widened| widened.due_at <= now) {
+        Some(widened) => by_suppression(candidate, now)
+            .unwrap_or(Stage::Widens { event: widened.event_number, quiet: true }),
+        None => Stage::Rests,
     }
 }
 
@@ -101,7 +115,10 @@ fn opens<'a>(
         || by_parent(candidate, graph, now).or_else(|| by_suppression(candidate, now));
     if over {
         if candidate.was_covered {
-            return unnotified(candidate, ended, true);
+            return unnotified(candidate, ended, SUPPRESSED);
+        }
+        if candidate.notify_at.is_some_and(|at| candidate.ended_at.unwrap_or(now) < at) {
+            return unnotified(candidate, ended, "it was shorter than `notify_after`");
         }
         let loud = ended.filter(|ended| !ended.quiet);
         return match (suppressed_stage(), loud) {
@@ -109,11 +126,15 @@ fn opens<'a>(
             (None, Some(ended)) => {
                 Stage::Opens { event: ended.event_number, quiet: false, over: true }
             }
-            (suppressed, _) => unnotified(candidate, ended, suppressed.is_some()),
+            (Some(_), _) => unnotified(candidate, ended, SUPPRESSED),
+            (None, None) => {
+                unnotified(candidate, ended, "it ended before the notification was due")
+            }
         };
     }
     let stage = match candidate.verdict {
-        Verdict::Down => suppressed_stage().or_else(|| by_region(candidate, now)),
+        Verdict::Down => (suppressed_stage().or_else(|| by_length(candidate, now)))
+            .or_else(|| by_region(candidate, now)),
         Verdict::Unknown if candidate.is_collected && candidate.subject == SubjectKind::Monitor => {
             Some(waits_for_votes(COLLECTED, now))
         }
@@ -134,13 +155,10 @@ fn opens<'a>(
 
 /// The incident ended before its opening was sent. Only people with a low-priority notification are
 /// notified of the end.
-fn unnotified(candidate: &Candidate, ended: Option<&Waiting>, suppressed: bool) -> Stage<'static> {
+fn unnotified(candidate: &Candidate, ended: Option<&Waiting>, why: &'static str) -> Stage<'static> {
     match ended.filter(|_| candidate.notified_quietly) {
         Some(ended) => Stage::Ends { event: ended.event_number, quiet: true },
-        None if suppressed => {
-            Stage::Done { why: "it was over while the notification was suppressed" }
-        }
-        None => Stage::Done { why: "it ended before the notification was due" },
+        None => Stage::Done { why },
     }
 }
 
@@ -161,7 +179,7 @@ fn quietly<'a>(
     }
     let suppressed_stage =
         by_parent(candidate, graph, now).or_else(|| by_suppression(candidate, now));
-    suppressed_stage.unwrap_or(Stage::Opens {
+    suppressed_stage.or_else(|| by_length(candidate, now)).unwrap_or(Stage::Opens {
         event: opening.event_number,
         quiet: true,
         over: false,
@@ -182,6 +200,16 @@ fn by_parent<'a>(candidate: &'a Candidate, graph: &Graph<'a>, now: i64) -> Optio
 fn by_region(candidate: &Candidate, now: i64) -> Option<Stage<'static>> {
     let unseen = candidate.others_healthy_at.is_some_and(|at| at < candidate.started_at);
     (unseen && now - candidate.started_at < REGION_UNSEEN_MS).then_some(Stage::OpensSoon)
+}
+
+fn by_length(candidate: &Candidate, now: i64) -> Option<Stage<'static>> {
+    let notify_at = candidate.notify_at.filter(|at| *at > now)?;
+    Some(Stage::Suppressed {
+        until: notify_at.min(now.saturating_add(RECHECK_MS)),
+        reason: SuppressionReason::NotifyAfter,
+        why: "it has not lasted for `notify_after` yet".to_owned(),
+        down: None,
+    })
 }
 
 fn not_fresh(now: i64) -> Stage<'static> {

@@ -55,6 +55,7 @@ fn input(states: &[RegionState], open: Option<Open>) -> Input {
         settle_until: None,
         unknown_since: None,
         recovered_at: None,
+        recheck_ms: None,
     }
 }
 
@@ -94,6 +95,8 @@ fn open(verdict: Verdict, scope: Scope, paged: bool) -> Open {
         flaps: false,
         notified_quietly: false,
         widest_down: paged.then_some(scope),
+        is_above_warning: false,
+        is_noticed: false,
     }
 }
 

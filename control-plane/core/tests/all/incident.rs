@@ -45,6 +45,7 @@ fn input(open: Option<Open>, evaluation: Evaluation) -> Input {
         settle_until: None,
         unknown_since: None,
         recovered_at: None,
+        recheck_ms: None,
     }
 }
 
@@ -76,6 +77,8 @@ fn apply(open: Option<&Open>, change: &Change, now: i64) -> Option<Open> {
         flaps: change.flaps(open.is_some_and(|open| open.flaps)),
         notified_quietly: opening(true) || open.is_some_and(|open| open.notified_quietly),
         widest_down: widest.max(down),
+        is_above_warning: false,
+        is_noticed: false,
     })
 }
 
@@ -425,7 +428,7 @@ proptest! {
                     }
                     Some(NoticeKind::Widened) => prop_assert!(open.as_ref().is_some_and(|open| open.paged)),
                     Some(NoticeKind::Resolved) => prop_assert_eq!(change.kind, EventKind::Resolved),
-                    None => {}
+                    Some(NoticeKind::Reminder) | None => {}
                 }
                 if change.kind == EventKind::Resolved {
                     let notified = open.as_ref().is_some_and(|open| open.paged || open.opening_waits);

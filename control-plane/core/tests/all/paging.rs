@@ -50,6 +50,9 @@ fn down(number: u128, host: &str) -> Candidate {
         interval_ms: 60_000,
         recheck_ms: 70_000,
         suppression: None,
+        ended_at: None,
+        notify_at: None,
+        severity: None,
     }
 }
 
@@ -131,6 +134,8 @@ fn who_comes_late_joins_quietly() {
         notified_global: true,
         unresolved: 2,
         notified_at: None,
+        is_lead_open: false,
+        severity: None,
     };
     let input = Input {
         candidates: vec![down(3, "edge.example")],
@@ -223,6 +228,8 @@ fn incident_notified_alone_notifies_its_own_end() {
         notified_global: true,
         unresolved: 1,
         notified_at: None,
+        is_lead_open: false,
+        severity: None,
     };
     let ends = |notified_alone| {
         let groups = vec![group.clone()];
@@ -557,6 +564,8 @@ fn quiet_group(unresolved: u32) -> Group {
         notified_global: false,
         unresolved,
         notified_at: None,
+        is_lead_open: false,
+        severity: None,
     }
 }
 
@@ -745,8 +754,7 @@ proptest! {
             quiet,
             notified_global: false,
             unresolved,
-            notified_at: None,
-        };
+            notified_at: None, is_lead_open: false, severity: None, };
         let input = Input { candidates, groups: vec![group], ..Input::default() };
         let plan = plan(&input, NOW);
         let mut settled = BTreeSet::new();

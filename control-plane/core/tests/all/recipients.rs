@@ -312,6 +312,8 @@ fn some_route() -> impl Strategy<Value = Route> {
         name: "r".into(),
         matches: Match { labels, severity, scope, subject },
         channels,
+        escalate: Vec::new(),
+        hours: Vec::new(),
     })
 }
 

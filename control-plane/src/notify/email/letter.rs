@@ -4,8 +4,9 @@
 //! where and why, with a link. All text comes from the composed message, which has no line breaks.
 //! Addresses pass through lettre's types, so no text can forge a header.
 
+use super::html::html;
 use crate::clock;
-use hyperverge_control_core::notification::{Link, Message as Words, Outgoing};
+use hyperverge_control_core::notification::Outgoing;
 use lettre::Message;
 use lettre::message::header::{Header, HeaderName, HeaderValue};
 use lettre::message::{Mailbox, MultiPart};
@@ -67,7 +68,7 @@ pub(super) fn write(outgoing: &Outgoing, from: &Mailbox) -> Result<Message, Lett
     let why_you = why_you(outgoing);
     let body = MultiPart::alternative_plain_html(
         outgoing.message.text(&why_you),
-        html(&outgoing.message, &why_you),
+        html(outgoing, &why_you),
     );
     Ok(builder.multipart(body)?)
 }
@@ -90,68 +91,10 @@ fn why_you(outgoing: &Outgoing) -> String {
     )
 }
 
-fn html(words: &Words, why_you: &str) -> String {
-    let mut page = String::from("<!doctype html>\n<html><body style=\"font-family:sans-serif\">\n");
-    let lead = escaped(&words.lead).replace('\n', "<br>\n");
-    page.push_str(&format!("<p><strong>{lead}</strong></p>\n"));
-    for note in &words.notes {
-        let note = escaped(note).replace('\n', "<br>\n");
-        page.push_str(&format!("<p><em>{note}</em></p>\n"));
-    }
-    page.push_str("<table>\n");
-    for fact in &words.facts {
-        let (label, text) = (escaped(fact.label), escaped(&fact.text));
-        page.push_str(&format!(
-            "<tr><th align=\"left\" valign=\"top\">{label}</th><td>{text}</td></tr>\n"
-        ));
-    }
-    page.push_str("</table>\n");
-    if !words.members.is_empty() {
-        page.push_str("<p>These:</p>\n<ul>\n");
-        for member in &words.members {
-            page.push_str(&format!("<li>{}</li>\n", escaped(member)));
-        }
-        page.push_str("</ul>\n");
-    }
-    if !words.regions.is_empty() {
-        page.push_str("<p>Seen from each region:</p>\n<ul>\n");
-        for region in &words.regions {
-            page.push_str(&format!("<li>{}</li>\n", escaped(region)));
-        }
-        page.push_str("</ul>\n");
-    }
-    if !words.link.is_empty() {
-        let link = escaped(&words.link);
-        page.push_str(&format!("<p><a href=\"{link}\">{link}</a></p>\n"));
-    }
-    if !words.actions.is_empty() {
-        let action = |link: &Link| format!("<a href=\"{}\">{}</a>", escaped(&link.url), link.label);
-        let actions: Vec<String> = words.actions.iter().map(action).collect();
-        page.push_str(&format!("<p>{}</p>\n", actions.join(" &nbsp; ")));
-    }
-    page.push_str(&format!("<p><small>{}</small></p>\n</body></html>\n", escaped(why_you)));
-    page
-}
-
-fn escaped(text: &str) -> String {
-    let mut safe = String::with_capacity(text.len());
-    for c in text.chars() {
-        match c {
-            '&' => safe.push_str("&amp;"),
-            '<' => safe.push_str("&lt;"),
-            '>' => safe.push_str("&gt;"),
-            '"' => safe.push_str("&quot;"),
-            '\'' => safe.push_str("&#39;"),
-            c => safe.push(c),
-        }
-    }
-    safe
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-    use hyperverge_control_core::notification::{Content, Fact};
+    use hyperverge_control_core::notification::{Content, Fact, Message as Words};
 
     fn outgoing(headline: &str) -> Outgoing {
         Outgoing {
@@ -205,7 +148,7 @@ mod tests {
 
     #[test]
     fn html_shows_texts_as_texts() {
-        let page = html(&outgoing("x").message, "you");
+        let page = html(&outgoing("x"), "you");
         assert!(page.contains("&lt;script&gt;alert(1)&lt;/script&gt; &amp; &quot;more&quot;"));
         assert!(page.contains("href=\"https://hv.example.com/?a=1&amp;b=2\""));
         assert!(!page.contains("<script"));

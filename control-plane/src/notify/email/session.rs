@@ -11,7 +11,7 @@ use crate::settings::smtp_url::{SmtpServer, Tls};
 use hyperverge_control_core::notification::AttemptResult;
 use hyperverge_trust::Roots;
 use lettre::Message;
-use lettre::transport::smtp::authentication::DEFAULT_MECHANISMS;
+use lettre::transport::smtp::authentication::{Credentials, Mechanism};
 use lettre::transport::smtp::client::{
     AsyncSmtpConnection, AsyncTokioStream, Certificate, CertificateStore, TlsParameters,
     TlsParametersBuilder,
@@ -36,6 +36,9 @@ const DATA_WAIT: Duration = Duration::from_secs(120);
 /// For the message (3 minutes a block) and the answer to its final dot (10 minutes, because servers
 /// look for spam).
 const MESSAGE_WAIT: Duration = Duration::from_secs(780);
+
+/// The ways to sign in, and the user with a password or a token.
+pub(super) type Login = (&'static [Mechanism], Credentials);
 
 /// Why a conversation ended before the message was accepted.
 #[derive(Debug, thiserror::Error)]
@@ -63,11 +66,11 @@ async fn within<T>(
 /// Sends one message to its only recipient.
 pub(super) async fn send(
     connector: &Connector,
-    server: &SmtpServer,
+    (server, login): (&SmtpServer, Option<Login>),
     message: &Message,
     progress: &Progress,
 ) -> AttemptResult {
-    let mut connection = match hand_over(connector, server, message).await {
+    let mut connection = match hand_over(connector, server, login, message).await {
         Ok(connection) => connection,
         Err(error) => return before_the_dot(&error),
     };
@@ -93,6 +96,7 @@ pub(super) async fn send(
 async fn hand_over(
     connector: &Connector,
     server: &SmtpServer,
+    login: Option<Login>,
     message: &Message,
 ) -> Result<AsyncSmtpConnection, SessionError> {
     let at = |step: &'static str| move |source| SessionError::Smtp { step, source };
@@ -117,8 +121,8 @@ async fn hand_over(
             _ => error,
         })?;
     }
-    if let Some(credentials) = &server.credentials {
-        let login = connection.auth(DEFAULT_MECHANISMS, credentials);
+    if let Some((mechanisms, credentials)) = login {
+        let login = connection.auth(mechanisms, &credentials);
         within("login", COMMAND_WAIT, login).await?;
     }
     let envelope = message.envelope();

@@ -48,7 +48,7 @@ pub(crate) async fn ask(
 fn for_visitors(shared: &Shared) -> Result<Senders, NotifyError> {
     let mut settings = Settings::clone(&shared.settings());
     settings.egress.allow = settings.egress.subscribers.clone();
-    Senders::new(&settings, shared.roots())
+    Senders::new(&settings, shared.roots()).map(Senders::for_visitors)
 }
 
 /// Makes one attempt, and stores how it ended.

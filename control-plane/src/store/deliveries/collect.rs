@@ -4,8 +4,8 @@ use super::claim::Claim;
 use super::{Delivery, NewDelivery, read};
 use crate::params;
 use crate::store::{StoreError, Tx};
-use hyperverge_control_core::notification::Notice;
 use hyperverge_control_core::notification::pace::{self, Lately, WITHIN_MS};
+use hyperverge_control_core::notification::{Notice, NoticeKind};
 use std::collections::BTreeMap;
 
 /// How many notifications one summary combines. The rest follows in the next one.
@@ -21,11 +21,13 @@ pub async fn pace(tx: &mut Tx, new: &NewDelivery<'_>, together: usize) -> Result
             MAX(CASE WHEN state = 'pending' AND attempts = 0 AND next_at > created_at
                 THEN next_at END) AS collects_until
         FROM deliveries WHERE organisation_id = $1 AND channel_id = $2 AND recipient = $3
-            AND created_at > $4 AND id <> $5";
+            AND created_at > $4 AND id <> $5 AND (kind <> 'reminder' OR ($6 AND incident_id <> $7))";
     const POSTPONE: &str =
         "UPDATE deliveries SET next_at = $3 WHERE organisation_id = $1 AND id = $2";
     let since = new.now - WITHIN_MS;
-    let values = params![new.organisation_id, new.channel_id, new.recipient, since, new.id];
+    let mut values = params![new.organisation_id, new.channel_id, new.recipient, since, new.id];
+    // Reminders delay only the reminders of other incidents.
+    values.extend(params![new.notice.kind == NoticeKind::Reminder, new.notice.incident_id]);
     let Some(row) = tx.fetch_optional(LATELY, values).await? else { return Ok(()) };
     let lately = Lately {
         messages: usize::try_from(row.get::<i64>("messages")?).unwrap_or(usize::MAX),

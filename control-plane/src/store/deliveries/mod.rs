@@ -193,14 +193,18 @@ pub async fn opening_of(
 ) -> Result<Option<(Uuid, Notice)>, StoreError> {
     const SQL: &str = "SELECT id, notice FROM deliveries
         WHERE organisation_id = $1 AND incident_id = $2 AND channel_id = $3 AND recipient = $4
-            AND kind = 'opened' AND (state = 'delivered' OR outcome_unknown)
+            AND (kind = 'opened' OR (kind = 'widened' AND NOT EXISTS (SELECT 1 FROM deliveries o
+                WHERE o.organisation_id = $1 AND o.incident_id = $2 AND o.channel_id = $3
+                    AND o.recipient = $4 AND o.event_number < deliveries.event_number)))
+            AND (kind = 'opened' OR id <> $6) AND (state = 'delivered' OR outcome_unknown)
         ORDER BY event_number LIMIT $5";
     let values = params![
         delivery.organisation_id,
         delivery.notice.incident_id,
         delivery.channel_id,
         &delivery.recipient,
-        OF_INCIDENT
+        OF_INCIDENT,
+        delivery.id
     ];
     let rows = tx.fetch_all(SQL, values).await?;
     let (Some(first), Some(newest)) = (rows.first(), rows.last()) else { return Ok(None) };

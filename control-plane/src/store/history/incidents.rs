@@ -19,6 +19,7 @@ const INTENTS: i64 = 500;
 pub async fn outages(tx: &mut Tx, span: Span, most: i64) -> Result<Vec<Outage>, StoreError> {
     const SQL: &str = "SELECT id FROM incidents
         WHERE organisation_id = $1 AND subject_kind = 'monitor' AND subject_id = $2
+            AND track <> 'certificate'
             AND opened_at <= $4 AND (resolved_at IS NULL OR resolved_at >= $3)
         ORDER BY opened_at LIMIT $5";
     let organisation_id = span.organisation_id;
@@ -79,6 +80,7 @@ pub async fn incident_at(
 ) -> Result<Option<Uuid>, StoreError> {
     const SQL: &str = "SELECT id FROM incidents
         WHERE organisation_id = $1 AND subject_kind = 'monitor' AND subject_id = $2
+            AND track <> 'certificate'
             AND opened_at <= $3 AND (resolved_at IS NULL OR resolved_at > $3)
         ORDER BY opened_at DESC LIMIT 1";
     let values = params![organisation_id, monitor_id.to_string(), at];

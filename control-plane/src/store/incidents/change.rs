@@ -1,19 +1,18 @@
-//! Reads the open incidents of subjects, and writes what the planner decided.
+//! Writes what the planner decided about incidents.
 //!
 //! When something fails that thousands of monitors share, one transaction of ingest changes all of
-//! them. So a few statements read and write any number of incidents.
+//! them. So a few statements write any number of incidents.
 
-use super::{Incident, read};
+use super::Incident;
 use crate::clock;
 use crate::params;
 use crate::store::intents::{self, Intent};
 use crate::store::{StoreError, Tx, json_text, listed_id, rows_text};
-use hyperverge_control_core::correlation::{RegionView, Scope, Verdict};
-use hyperverge_control_core::incident::{Change, EventKind, Open};
-use hyperverge_control_core::notification::{NoticeKind, NoticeRegion};
+use hyperverge_control_core::correlation::RegionView;
+use hyperverge_control_core::incident::{Change, EventKind, Track};
+use hyperverge_control_core::notification::NoticeRegion;
 use hyperverge_control_core::subject::SubjectKind;
 use serde_json::{Value, json};
-use std::collections::BTreeMap;
 use uuid::Uuid;
 
 /// How many changes one statement writes.
@@ -27,158 +26,17 @@ pub struct Subject {
     pub name: String,
 }
 
-/// A change to the incident of a subject. `incident` is the one that [`open_of`] locked.
+/// A change to the incident of a subject. `incident` is the one that [`super::open_of`] locked.
 #[derive(Debug)]
 pub struct NewChange {
     pub subject: Subject,
+    /// The track of a new incident.
+    pub track: Track,
     pub incident: Option<Incident>,
     pub change: Change,
     pub evidence: Value,
     /// When the failure ended. A new incident that has this is stored as resolved.
     pub recovered_at: Option<i64>,
-}
-
-/// Like [`open_of_all`], for one subject.
-pub async fn open_of(
-    tx: &mut Tx,
-    organisation_id: Uuid,
-    kind: SubjectKind,
-    subject_id: &str,
-) -> Result<Option<(Incident, Open)>, StoreError> {
-    let ids = vec![subject_id.to_owned()];
-    Ok(open_of_all(tx, organisation_id, kind, ids).await?.remove(subject_id))
-}
-
-/// The open incidents of these subjects, by subject, with what a change of each depends on. Locks
-/// them until the commit.
-pub async fn open_of_all(
-    tx: &mut Tx,
-    organisation_id: Uuid,
-    kind: SubjectKind,
-    subject_ids: Vec<String>,
-) -> Result<BTreeMap<String, (Incident, Open)>, StoreError> {
-    let plain = crate::among!(tx, "SELECT * FROM incidents WHERE organisation_id = $1
-        AND subject_kind = $2 AND resolved_at IS NULL AND subject_id ", texts "$3",
-        " ORDER BY subject_id");
-    let locking = crate::among!(tx, "SELECT * FROM incidents WHERE organisation_id = $1
-        AND subject_kind = $2 AND resolved_at IS NULL AND subject_id ", texts "$3",
-        " ORDER BY subject_id FOR UPDATE");
-    let sql = tx.for_update(plain, locking);
-    let rows = tx.fetch_all(sql, params![organisation_id, kind.as_str(), subject_ids]).await?;
-    let mut found: BTreeMap<Uuid, (Incident, Open)> = BTreeMap::new();
-    for row in &rows {
-        let incident = read(row)?;
-        let open = begun(&incident)?;
-        found.insert(incident.id, (incident, open));
-    }
-    if !found.is_empty() {
-        past(tx, organisation_id, &mut found).await?;
-        waiting(tx, organisation_id, &mut found).await?;
-        add_notified_scopes(tx, organisation_id, &mut found).await?;
-    }
-    Ok(found.into_values().map(|(one, open)| (one.subject_id.clone(), (one, open))).collect())
-}
-
-/// What the row alone says.
-fn begun(incident: &Incident) -> Result<Open, StoreError> {
-    Ok(Open {
-        verdict: incident.verdict,
-        scope: incident.scope,
-        cause: incident.cause.clone(),
-        regions: incident.regions.iter().map(to_view).collect::<Result<_, _>>()?,
-        started_at: incident.started_at,
-        opened_at: incident.opened_at,
-        changed_at: incident.opened_at,
-        paged: incident.paged,
-        opening_waits: false,
-        opening_suppressed: false,
-        widening_waits: false,
-        notified: None,
-        flaps: incident.flaps,
-        notified_quietly: incident.notified_quietly,
-        widest_down: None,
-    })
-}
-
-/// Adds what their timelines say.
-async fn past(
-    tx: &mut Tx,
-    organisation_id: Uuid,
-    found: &mut BTreeMap<Uuid, (Incident, Open)>,
-) -> Result<(), StoreError> {
-    let sql = crate::among!(tx, "SELECT incident_id, scope, verdict, MAX(at) AS at
-        FROM incident_events WHERE organisation_id = $1 AND incident_id ", uuids "$2",
-        " GROUP BY incident_id, scope, verdict");
-    let ids: Vec<Uuid> = found.keys().copied().collect();
-    for row in &tx.fetch_all(sql, params![organisation_id, ids]).await? {
-        let id: Uuid = row.get("incident_id")?;
-        let Some((_, open)) = found.get_mut(&id) else { continue };
-        open.changed_at = open.changed_at.max(row.get("at")?);
-        if row.get::<String>("verdict")? == "down" {
-            open.widest_down = open.widest_down.max(Some(row.word::<Scope>("scope")?));
-        }
-    }
-    Ok(())
-}
-
-/// Adds their pending notifications.
-async fn waiting(
-    tx: &mut Tx,
-    organisation_id: Uuid,
-    found: &mut BTreeMap<Uuid, (Incident, Open)>,
-) -> Result<(), StoreError> {
-    let sql = crate::among!(tx, "SELECT incident_id, kind, quiet, hold_reason FROM page_intents
-        WHERE organisation_id = $1 AND settled_at IS NULL AND kind IN ('opened', 'widened')
-            AND incident_id ", uuids "$2", "");
-    let ids: Vec<Uuid> = found.keys().copied().collect();
-    for row in &tx.fetch_all(sql, params![organisation_id, ids]).await? {
-        let id: Uuid = row.get("incident_id")?;
-        let Some((_, open)) = found.get_mut(&id) else { continue };
-        match (row.word("kind")?, row.get("quiet")?) {
-            (NoticeKind::Opened, true) => open.notified_quietly = true,
-            (NoticeKind::Opened, false) => {
-                open.opening_waits = true;
-                open.opening_suppressed |= row.get::<Option<String>>("hold_reason")?.is_some();
-            }
-            (NoticeKind::Widened, false) => open.widening_waits = true,
-            (NoticeKind::Widened | NoticeKind::Resolved, _) => {}
-        }
-    }
-    Ok(())
-}
-
-/// Adds the widest scope that people were notified of since the incident was last below the quorum.
-/// If it had no notification of its own, that is the scope with which it joined a group.
-async fn add_notified_scopes(
-    tx: &mut Tx,
-    organisation_id: Uuid,
-    found: &mut BTreeMap<Uuid, (Incident, Open)>,
-) -> Result<(), StoreError> {
-    let sql = crate::among!(tx, "SELECT DISTINCT e.incident_id, e.kind, e.scope
-        FROM incident_events e
-        WHERE e.organisation_id = $1 AND e.kind IN ('paged', 'grouped')
-            AND e.number > (SELECT COALESCE(MAX(b.number), 0) FROM incident_events b
-                WHERE b.organisation_id = $1 AND b.incident_id = e.incident_id
-                    AND b.verdict <> 'down')
-            AND e.incident_id ", uuids "$2", "");
-    let asked = found.values().filter(|(one, _)| one.paged && one.verdict == Verdict::Down);
-    let ids: Vec<Uuid> = asked.map(|(one, _)| one.id).collect();
-    if ids.is_empty() {
-        return Ok(());
-    }
-    let mut widest: BTreeMap<Uuid, (Option<Scope>, Option<Scope>)> = BTreeMap::new();
-    for row in &tx.fetch_all(sql, params![organisation_id, ids]).await? {
-        let (paged, grouped) = widest.entry(row.get("incident_id")?).or_default();
-        let own = row.get::<String>("kind")? == "paged";
-        let widest = if own { paged } else { grouped };
-        *widest = (*widest).max(Some(row.word("scope")?));
-    }
-    for (id, (paged, grouped)) in widest {
-        if let Some((_, open)) = found.get_mut(&id) {
-            open.notified = paged.or(grouped);
-        }
-    }
-    Ok(())
 }
 
 /// Like [`record_all`], for one change. Returns the incident's id.
@@ -193,6 +51,7 @@ pub async fn record(
 ) -> Result<Uuid, StoreError> {
     let change = NewChange {
         subject: subject.clone(),
+        track: Track::Verdict,
         incident: incident.cloned(),
         change: change.clone(),
         evidence: evidence.clone(),
@@ -295,13 +154,13 @@ async fn insert(
     let sql = crate::listed!(tx, "$3",
         [id uuid, subject_kind text, subject_id text, subject_name text, verdict text, scope text,
          severity text, cause text, summary text, regions text, started_at bigint,
-            recovered_at bigint],
+            recovered_at bigint, track text],
         "INSERT INTO incidents (organisation_id, id, subject_kind, subject_id, subject_name, state,
             verdict, scope, severity, cause, summary, regions, started_at, opened_at, last_event,
-            paged, recovered_at, resolved_at)
+            paged, track, recovered_at, resolved_at)
         SELECT $1, l.id, l.subject_kind, l.subject_id, l.subject_name,
             CASE WHEN l.recovered_at IS NULL THEN 'open' ELSE 'resolved' END, l.verdict, l.scope,
-            l.severity, l.cause, l.summary, l.regions, l.started_at, $2, 1, FALSE,
+            l.severity, l.cause, l.summary, l.regions, l.started_at, $2, 1, FALSE, l.track,
             l.recovered_at, CASE WHEN l.recovered_at IS NOT NULL THEN $2 END
         FROM listed l");
     let mut rows = Vec::new();
@@ -309,6 +168,7 @@ async fn insert(
         let mut row = one.columns()?;
         let subject = &one.of.subject;
         row["subject_kind"] = subject.kind.as_str().into();
+        row["track"] = one.of.track.as_str().into();
         row["subject_id"] = subject.id.as_str().into();
         row["subject_name"] = subject.name.as_str().into();
         row["started_at"] = one.of.change.started_at.into();
@@ -384,20 +244,4 @@ async fn insert_events(
 fn regions_text(regions: &[RegionView]) -> Result<String, StoreError> {
     let regions: Vec<NoticeRegion> = regions.iter().map(NoticeRegion::from).collect();
     json_text("regions", &regions)
-}
-
-fn to_view(region: &NoticeRegion) -> Result<RegionView, StoreError> {
-    let state = region.state.parse().map_err(
-        |error: <hyperverge_control_core::correlation::RegionState as std::str::FromStr>::Err| {
-            StoreError::Column { column: "regions", source: Box::new(error) }
-        },
-    )?;
-    Ok(RegionView {
-        region: region.region.clone(),
-        region_id: None,
-        state,
-        since: region.since_ms,
-        reason: region.reason.clone(),
-        message: region.message.clone(),
-    })
 }

@@ -1,12 +1,14 @@
 //! Step 6: incidents and their timelines.
 //!
-//! A partial unique index ensures that a subject has only one open incident. A change locks the
+//! A partial unique index ensures that a subject has only one open incident on each track. A change locks the
 //! incident's row first and takes the next event number from it, so a timeline has no gaps.
 
+mod acknowledge;
 mod change;
+mod open;
 mod reach;
 
-use super::{Row, StoreError, Tx, users};
+use super::{Row, StoreError, Tx};
 use crate::{from_row, params};
 use hyperverge_control_core::correlation::{Scope, Verdict};
 use hyperverge_control_core::incident::IncidentState;
@@ -16,8 +18,10 @@ use hyperverge_control_core::subject::SubjectKind;
 use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
-pub use change::{NewChange, Subject, open_of, open_of_all, record, record_all, record_one};
+pub use acknowledge::{Acknowledger, acknowledge, acknowledge_as, open_member};
+pub use change::{NewChange, Subject, record, record_all, record_one};
 pub use hyperverge_control_core::incident::Incident;
+pub use open::{open_of, open_of_all, open_on};
 pub use reach::newly_reached;
 
 /// An event of an incident's timeline.
@@ -190,39 +194,6 @@ fn read_event(row: &Row) -> Result<Event, StoreError> {
     }))
 }
 
-/// Stores that `user_id` takes care of an incident. Returns false if it is resolved, already
-/// acknowledged, or does not exist.
-pub async fn acknowledge(
-    tx: &mut Tx,
-    organisation_id: Uuid,
-    id: Uuid,
-    user_id: Uuid,
-    now: i64,
-) -> Result<bool, StoreError> {
-    let user = users::get(tx, organisation_id, user_id).await?;
-    let who = user.map_or_else(|| "somebody".to_owned(), |user| user.email);
-    acknowledge_as(tx, organisation_id, id, (user_id, &who), now).await
-}
-
-/// Like [`acknowledge`], for anybody, with an id and a name for the timeline.
-pub async fn acknowledge_as(
-    tx: &mut Tx,
-    organisation_id: Uuid,
-    id: Uuid,
-    (user_id, who): (Uuid, &str),
-    now: i64,
-) -> Result<bool, StoreError> {
-    const INCIDENT: &str = "UPDATE incidents SET state = 'acknowledged', acknowledged_at = $3,
-            acknowledged_by = $4, last_event = last_event + 1
-        WHERE organisation_id = $1 AND id = $2 AND state = 'open'";
-    if tx.execute(INCIDENT, params![organisation_id, id, now, user_id]).await? == 0 {
-        return Ok(false);
-    }
-    let summary = format!("{who} takes care of it");
-    insert_event_of(tx, organisation_id, id, user_id, ("acknowledged", &summary), now).await?;
-    Ok(true)
-}
-
 /// Adds what somebody did or wrote as the newest event of an incident. Its `last_event` must
 /// already count the event.
 pub(super) async fn insert_event_of(
@@ -241,16 +212,18 @@ pub(super) async fn insert_event_of(
     tx.execute(SQL, params![organisation_id, id, now, kind, summary, evidence]).await.map(drop)
 }
 
-/// The open incidents of monitors whose verdict is down, the newest first.
-pub async fn open_and_down(
+/// The open incidents of monitors that are down, or degraded since after `recent`, the newest first.
+pub async fn open_and_failing(
     tx: &mut Tx,
     organisation_id: Uuid,
+    recent: i64,
     limit: i64,
 ) -> Result<Vec<Incident>, StoreError> {
     const SQL: &str = "SELECT * FROM incidents WHERE organisation_id = $1
-            AND subject_kind = 'monitor' AND resolved_at IS NULL AND verdict = 'down'
+            AND subject_kind = 'monitor' AND resolved_at IS NULL
+            AND (verdict = 'down' OR (verdict = 'degraded' AND track = 'verdict' AND started_at > $3))
         ORDER BY id DESC LIMIT $2";
-    tx.fetch_all(SQL, params![organisation_id, limit]).await?.iter().map(read).collect()
+    tx.fetch_all(SQL, params![organisation_id, limit, recent]).await?.iter().map(read).collect()
 }
 
 /// The incidents with these ids.
@@ -312,11 +285,11 @@ pub async fn open_platform_incidents(
     tx.fetch_all(SQL, params![organisation_id]).await?.iter().map(read).collect()
 }
 
-fn read(row: &Row) -> Result<Incident, StoreError> {
+pub(super) fn read(row: &Row) -> Result<Incident, StoreError> {
     Ok(from_row!(row => Incident {
         get: id, subject_id, subject_name, cause, summary, group_id, started_at, opened_at,
-            resolved_at, recovered_at, acknowledged_at, acknowledged_by, last_event, paged, flaps;
-        word: subject_kind, state, verdict, scope, severity;
+            resolved_at, recovered_at, acknowledged_at, acknowledged_by, acknowledged_as, last_event, paged, flaps;
+        word: subject_kind, track, state, verdict, scope, severity;
         json: regions;
         .. notified_quietly: row.get("told_quietly")?,
     }))

@@ -1,12 +1,15 @@
 //! Lets the notification of an incident's end wait until the record has its span.
 
+use super::Claimed;
 use crate::params;
 use crate::store::{StoreError, Tx};
-use hyperverge_control_core::record::HOLD_MS;
+use hyperverge_control_core::record::{Cause, HOLD_MS};
 use std::collections::BTreeSet;
 use uuid::Uuid;
 
 const HOLD_REASON: &str = "late results may change when it ended";
+/// How long an end still waits when the next outage has begun, ms.
+const HURRIED_MS: i64 = 3_000;
 
 /// An incident that has just resolved.
 #[derive(Debug, Clone, Copy)]
@@ -28,22 +31,69 @@ pub async fn hold_ends(
     if ends.is_empty() {
         return Ok(());
     }
-    let first = crate::among!(tx, "UPDATE outdated_records SET due_at = 0
-        WHERE organisation_id = $1 AND cause = 'late' AND monitor_id ", uuids "$2", " RETURNING monitor_id");
+    let late = crate::among!(tx, "SELECT monitor_id FROM outdated_records
+        WHERE organisation_id = $1 AND cause = 'late' AND monitor_id ", uuids "$2", "");
     // The delay is added, so that an opening keeps its group wait after the release.
     let hold = crate::among!(tx, "UPDATE page_intents SET hold_reason = $4,
             due_at = CASE WHEN due_at > $2 THEN due_at ELSE $2 END + $3
         WHERE organisation_id = $1 AND settled_at IS NULL AND incident_id ", uuids "$5", "");
     let monitors: Vec<Uuid> = ends.iter().map(|end| end.monitor_id).collect();
-    let rows = tx.fetch_all(first, params![organisation_id, monitors]).await?;
+    let rows = tx.fetch_all(late, params![organisation_id, monitors]).await?;
     let late = rows.iter().map(|row| row.get::<Uuid>("monitor_id"));
     let late = late.collect::<Result<BTreeSet<Uuid>, _>>()?;
     let held = ends.iter().filter(|end| end.is_uncertain || late.contains(&end.monitor_id));
-    let held: Vec<Uuid> = held.map(|end| end.incident_id).collect();
+    let (held, monitors): (Vec<Uuid>, _) =
+        held.map(|end| (end.incident_id, end.monitor_id)).unzip();
     if !held.is_empty() {
         tx.execute(hold, params![organisation_id, now, HOLD_MS, HOLD_REASON, held]).await?;
+        put_first(tx, organisation_id, monitors).await?;
     }
     Ok(())
+}
+
+async fn put_first(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_ids: Vec<Uuid>,
+) -> Result<(), StoreError> {
+    let sql = crate::among!(tx, "UPDATE outdated_records SET due_at = 0
+        WHERE organisation_id = $1 AND NOT is_upgrade AND monitor_id ", uuids "$2", "");
+    tx.execute(sql, params![organisation_id, monitor_ids]).await.map(drop)
+}
+
+/// Leaves the ends of these monitors only the time to read what is stored.
+pub async fn hurry_ends(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_ids: &[Uuid],
+    now: i64,
+) -> Result<(), StoreError> {
+    if monitor_ids.is_empty() {
+        return Ok(());
+    }
+    let sql = crate::among!(tx, "UPDATE page_intents SET due_at = $2
+        WHERE organisation_id = $1 AND settled_at IS NULL AND hold_reason = $3 AND due_at > $2
+            AND incident_id IN (SELECT id FROM incidents WHERE organisation_id = $1
+                AND subject_kind = 'monitor' AND subject_id ", texts "$4", ")");
+    let monitors: Vec<String> = monitor_ids.iter().map(Uuid::to_string).collect();
+    if tx.execute(sql, params![organisation_id, now + HURRIED_MS, HOLD_REASON, monitors]).await? > 0
+    {
+        put_first(tx, organisation_id, monitor_ids.to_vec()).await?;
+    }
+    Ok(())
+}
+
+/// Whether the end of an incident waits for this monitor's record, and cannot wait for every agent.
+/// Without late results it need not: the regions that ended it have reported everything before.
+pub async fn has_urgent_end(tx: &mut Tx, claimed: &Claimed, now: i64) -> Result<bool, StoreError> {
+    const SQL: &str = "SELECT 1 AS n FROM page_intents p
+        JOIN incidents i ON i.organisation_id = p.organisation_id AND i.id = p.incident_id
+        WHERE p.organisation_id = $1 AND p.settled_at IS NULL AND p.hold_reason = $2
+            AND p.due_at <= $4 AND i.subject_kind = 'monitor' AND i.subject_id = $3 LIMIT 1";
+    let due_by = if claimed.mark.cause == Cause::Change { i64::MAX } else { now + HURRIED_MS };
+    let values =
+        params![claimed.organisation_id, HOLD_REASON, claimed.monitor_id.to_string(), due_by];
+    Ok(tx.fetch_optional(SQL, values).await?.is_some())
 }
 
 /// Ends the wait of [`hold_ends`] for these monitors. Returns how many notifications waited.

@@ -24,6 +24,7 @@ pub async fn known_incidents(
                     AND e.verdict = 'down' AND e.kind IN ('opened', 'widened')) AS last_down_at
         FROM incidents i
         WHERE i.organisation_id = $1 AND i.subject_kind = 'monitor' AND i.subject_id = $2
+            AND i.track <> 'certificate'
             AND (i.resolved_at IS NULL OR i.resolved_at >= $3) AND i.started_at <= $4
         ORDER BY i.id LIMIT $5";
     let monitor = claimed.monitor_id.to_string();

@@ -16,7 +16,7 @@ mod inputs;
 mod marks;
 
 pub use corrections::{correction_at, write};
-pub use ends::{End, hold_ends, release_ends};
+pub use ends::{End, has_urgent_end, hold_ends, hurry_ends, release_ends};
 pub use incidents::{correct, known_incidents, set_recovered};
 pub use inputs::{complete_through, inputs, kept_from};
 pub use marks::{Claimed, any_due, claim, finish, mark, mark_all, still_claimed};

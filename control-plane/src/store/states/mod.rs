@@ -116,21 +116,28 @@ pub async fn set_verdicts(
 }
 
 /// Those of these monitors that successes in `region_id` may still change: the region has a row, or
-/// the verdict is not steadily up.
+/// the verdict is not steadily up. Successes end no `unknown` while the region's agent has reported
+/// only up to a time before `behind`.
 pub async fn unsteady(
     tx: &mut Tx,
     organisation_id: Uuid,
     region_id: Uuid,
     monitor_ids: Vec<Uuid>,
+    behind: i64,
 ) -> Result<Vec<Uuid>, StoreError> {
     let sql = crate::among!(tx, "SELECT m.monitor_id FROM monitor_states m
         WHERE m.organisation_id = $1
-            AND (m.verdict <> 'up' OR m.hold_until IS NOT NULL OR m.scope IS NOT NULL
+            AND ((m.verdict <> 'up' AND (m.verdict <> 'unknown' OR NOT EXISTS (SELECT 1
+                    FROM assignments a JOIN agents g
+                        ON g.organisation_id = a.organisation_id AND g.id = a.agent_id
+                    WHERE a.organisation_id = m.organisation_id AND a.monitor_id = m.monitor_id
+                        AND a.region_id = $2 AND a.ended_at IS NULL AND g.complete_through < $4)))
+                OR m.hold_until IS NOT NULL OR m.scope IS NOT NULL
                 OR EXISTS (SELECT 1 FROM region_states r
                 WHERE r.organisation_id = m.organisation_id AND r.monitor_id = m.monitor_id
                     AND r.region_id = $2))
             AND m.monitor_id ", uuids "$3", " ORDER BY m.monitor_id");
-    let rows = tx.fetch_all(sql, params![organisation_id, region_id, monitor_ids]).await?;
+    let rows = tx.fetch_all(sql, params![organisation_id, region_id, monitor_ids, behind]).await?;
     rows.iter().map(|row| row.get("monitor_id")).collect()
 }
 

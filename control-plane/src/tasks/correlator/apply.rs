@@ -5,6 +5,7 @@ use crate::store::channels::{self, Channel};
 use crate::store::deliveries::{self, NewDelivery};
 use crate::store::{StoreError, Tx, groups, incidents, intents};
 use hyperverge_control_core::notification::Notice;
+use hyperverge_control_core::notification::pace::AT_ONCE;
 use hyperverge_control_core::paging::{NewNotice, PagingChanges};
 use std::collections::BTreeMap;
 use uuid::Uuid;
@@ -86,16 +87,21 @@ async fn deliver(
     }
     let mut delivered = deliveries::insert_all(tx, &to_programs).await?;
     let is_minor = |notice: &Notice| notice.severity != "critical";
-    let together = |channel: &Uuid| {
-        let minor = notices.iter().filter(|one| is_minor(&one.notice));
-        minor.filter(|one| one.channels.contains(channel)).count()
+    let of_channel = |channel: &Uuid| {
+        let channel = *channel;
+        notices.iter().filter(move |one| one.channels.contains(&channel))
     };
+    let together = |channel: &Uuid| of_channel(channel).filter(|one| is_minor(&one.notice)).count();
     for delivery in to_people {
         if deliveries::insert(tx, &delivery).await? {
             delivered += 1;
             let together =
                 if is_minor(delivery.notice) { together(&delivery.channel_id) } else { 1 };
-            deliveries::pace(tx, &delivery, together).await?;
+            let is_step = delivery.notice.follow_up.as_ref().is_some_and(|it| it.step.is_some());
+            // A step of an escalation is due now, and needs its own link to acknowledge.
+            if !is_step || of_channel(&delivery.channel_id).count() > AT_ONCE {
+                deliveries::pace(tx, &delivery, together).await?;
+            }
         }
     }
     Ok(delivered)

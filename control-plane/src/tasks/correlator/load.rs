@@ -7,13 +7,16 @@ use crate::store::groups::{self, StoredGroup};
 use crate::store::intents::{self, Waiting as StoredIntent};
 use crate::store::suppressions;
 use crate::store::{
-    StoreError, Tx, confirmations, incidents, monitors, notices, sightings, states,
+    StoreError, Tx, confirmations, heartbeats, incidents, monitors, notices, sightings, states,
+    upgrades,
 };
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::incident::Incident;
 use hyperverge_control_core::paging::{
-    MonitorFacts, PagingSnapshot, ParentFacts, Waiting, WaitingIntent, is_about_certificate,
+    MonitorFacts, PagingSnapshot, ParentFacts, RECENT_WARNING_MS, Waiting, WaitingIntent,
+    is_about_certificate,
 };
+use hyperverge_protocol::monitor::Kind;
 use hyperverge_protocol::wire;
 use prost::Message;
 use std::collections::{BTreeMap, BTreeSet};
@@ -35,7 +38,9 @@ pub(super) async fn load(
     // Incidents with a pending notification are always included, however many others are open.
     let mut all = incidents::these(tx, organisation_id, waits.iter().copied().collect()).await?;
     let limit = limits::CORRELATED_INCIDENTS;
-    all.extend(incidents::open_and_down(tx, organisation_id, limit).await?);
+    all.extend(
+        incidents::open_and_failing(tx, organisation_id, now - RECENT_WARNING_MS, limit).await?,
+    );
     // An incident whose monitor is not locked got its notification a moment ago. The next round
     // handles it.
     let changes = |one: &Incident| {
@@ -52,9 +57,7 @@ pub(super) async fn load(
     let speaking: Vec<Uuid> = speaking.filter_map(Incident::monitor_id).collect();
     let monitors = monitors(tx, organisation_id, &incidents, (&speaking, waits.is_empty()), now);
     let monitors = monitors.await?;
-    let notified_ids = incidents.values().filter(|one| one.paged || one.notified_quietly);
-    let notified_ids = notified_ids.map(|one| one.id).collect();
-    let notified = notices::notified_channels(tx, organisation_id, notified_ids).await?;
+    let notified = incidents.values().filter(|one| one.is_notified()).map(|one| one.id).collect();
     let named = monitors.values().flat_map(|monitor| monitor.spec.depends_on.iter().cloned());
     let named = named.collect();
     let waiting_now: Vec<&Incident> =
@@ -64,24 +67,15 @@ pub(super) async fn load(
         silent_regions: offline::silent_regions(tx, organisation_id, &waiting_now).await?,
         affected: offline::affected(tx, organisation_id, &waiting_now).await?,
         covered: covered(tx, organisation_id, &waiting_now).await?,
-        upgraded_at: upgraded_at(tx).await?,
+        upgraded_at: upgrades::made_at(tx, upgrades::DEGRADED_AND_UNKNOWN).await?,
         parents: parents(tx, organisation_id, named, now).await?,
-        notified: notified
-            .into_iter()
-            .filter_map(|(id, known)| Some((id, known.at.into_values().max()?)))
-            .collect(),
+        notified: notices::last_notified(tx, organisation_id, notified).await?,
         suppressions: suppressions::active(tx, organisation_id, now).await?,
         intents: waiting.into_iter().map(waiting_intent).collect(),
         incidents,
         monitors,
         groups,
     })
-}
-
-/// When this installation began to notify about degraded monitors and monitors without data.
-async fn upgraded_at(tx: &mut Tx) -> Result<Option<i64>, StoreError> {
-    const SQL: &str = "SELECT at FROM upgrades WHERE change = 'degraded-and-unknown'";
-    tx.fetch_optional(SQL, Vec::new()).await?.map(|row| row.get("at")).transpose()
 }
 
 fn waiting_intent(StoredIntent { intent, suppression_reason }: StoredIntent) -> WaitingIntent {
@@ -125,7 +119,7 @@ async fn open_groups(
 
 /// The monitors of these incidents. Verdicts of the `speaking` ones are counted again, because the
 /// stored verdict may rest on results that are too old.
-async fn monitors(
+pub(super) async fn monitors(
     tx: &mut Tx,
     organisation_id: Uuid,
     incidents: &BTreeMap<Uuid, Incident>,
@@ -147,6 +141,9 @@ async fn monitors(
         addresses = sightings::addresses(tx, organisation_id, Some(ids), since_us).await?;
         certificates = fingerprints(tx, organisation_id, incidents, since_us).await?;
     }
+    let jobs = specs.iter().filter(|(_, spec)| spec.kind == Kind::Heartbeat);
+    let mut outputs =
+        heartbeats::outputs(tx, organisation_id, jobs.map(|(id, _)| *id).collect()).await?;
     let facts = specs.into_iter().map(|(id, spec)| {
         let facts = MonitorFacts {
             spec: Arc::new(spec),
@@ -154,6 +151,7 @@ async fn monitors(
             recovered_at: states.get(&id).and_then(|state| state.recovered_at),
             addresses: addresses.remove(&id).unwrap_or_default(),
             certificate: certificates.remove(&id),
+            output: outputs.remove(&id),
         };
         (id, facts)
     });

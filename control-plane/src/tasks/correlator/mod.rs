@@ -13,6 +13,7 @@
 
 mod apply;
 mod covered;
+pub mod follow_ups;
 mod load;
 mod offline;
 mod surroundings;
@@ -206,7 +207,7 @@ async fn notify(
     if plan.is_empty() {
         return Ok((PagingChanges::default(), 0));
     }
-    let around = surroundings::load(tx, organisation_id, &snapshot, &plan, public_url).await?;
+    let around = surroundings::load(tx, organisation_id, &snapshot, &plan, public_url, now).await?;
     let changes = decide(&snapshot, &input, plan, around, &mut clock::new_id, now);
     let delivered = apply::apply(tx, organisation_id, &changes, now).await?;
     Ok((changes, delivered))

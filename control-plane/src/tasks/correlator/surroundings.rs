@@ -50,6 +50,7 @@ pub(super) async fn load<'a>(
     snapshot: &PagingSnapshot,
     plan: &Plan,
     public_url: &'a str,
+    now: i64,
 ) -> Result<Surroundings<'a>, StoreError> {
     let notified_ids = plan.sends.iter().map(|send| send.incident_id);
     let joined = plan.joins.iter().map(|join| join.incident_id);
@@ -73,26 +74,39 @@ pub(super) async fn load<'a>(
     let touched: BTreeSet<Uuid> = known.chain(former.values().copied()).collect();
     let touched_leads = touched.iter().filter_map(|id| snapshot.groups.get(id));
     let leads = touched_leads.map(|(group, _)| group.lead_incident_id).chain(formed).collect();
-    let channels = channels::all(tx, organisation_id).await?;
-    let channels = channels.into_iter().map(|one| {
-        let is_read = one.kind().info().is_read;
-        (one.id, ChannelTarget { name: one.name, is_default: one.is_default, is_read })
-    });
     Ok(Surroundings {
-        recipients: RecipientResolver {
-            channels: channels.collect(),
-            routes: routes::all(tx, organisation_id).await?,
-            notified: notices::notified_channels(
-                tx,
-                organisation_id,
-                notified.into_iter().collect(),
-            )
-            .await?,
-        },
+        recipients: recipients(tx, organisation_id, notified.into_iter().collect(), now).await?,
         members: groups::members(tx, organisation_id, touched.into_iter().collect()).await?,
         openings: intents::openings(tx, organisation_id, leads).await?,
         former,
         with_evidence: true,
         public_url,
+    })
+}
+
+/// Reads the channels and routes, and who was notified of these incidents.
+pub(super) async fn recipients(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    incidents: Vec<Uuid>,
+    now: i64,
+) -> Result<RecipientResolver, StoreError> {
+    let channels = channels::all(tx, organisation_id).await?.into_iter().map(|one| {
+        let info = one.kind().info();
+        let target = ChannelTarget {
+            // A disabled channel would only collect dead letters.
+            remind_every_ms: one.remind_every_ms().filter(|_| one.disabled.is_none()),
+            name: one.name,
+            is_default: one.is_default,
+            is_read: info.is_read,
+            is_per_incident: info.forgets,
+        };
+        (one.id, target)
+    });
+    Ok(RecipientResolver {
+        channels: channels.collect(),
+        routes: routes::all(tx, organisation_id).await?,
+        at: now,
+        notified: notices::notified_channels(tx, organisation_id, incidents).await?,
     })
 }

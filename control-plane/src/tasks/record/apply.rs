@@ -15,17 +15,23 @@ pub(super) async fn apply(
 ) -> Result<EvaluationSummary, StoreError> {
     let mut summary = EvaluationSummary::default();
     let Some((Claimed { organisation_id, .. }, _)) = steps.first() else { return Ok(summary) };
-    let computed = steps.iter().filter(|(_, step)| matches!(step, Step::Computed(_)));
+    let computed =
+        steps.iter().filter(|(_, step)| matches!(step, Step::Computed(_) | Step::Preview(_)));
     states::lock(tx, *organisation_id, computed.map(|(one, _)| one.monitor_id).collect()).await?;
     let now = tx.now().await?;
     let mut complete = Vec::new();
     for (claimed, step) in steps {
+        if let Step::Preview(computed) = step {
+            let summary = &mut summary;
+            Repairer { claimed, computed, group_wait_ms, now, summary }.repair_ended(tx).await?;
+            complete.push(claimed.monitor_id);
+        }
         if !record::still_claimed(tx, claimed).await? {
             continue;
         }
         let mark = claimed.mark;
         let remainder = match step {
-            Step::Waits => Some((mark, mark.retry_at(now))),
+            Step::Waits | Step::Preview(_) => Some((mark, mark.retry_at(now))),
             Step::Empty => None,
             Step::Computed(computed) => {
                 let Computed { window, rewrite, .. } = &**computed;

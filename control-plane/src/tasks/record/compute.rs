@@ -16,6 +16,8 @@ pub(super) enum Step {
     /// Nothing can be computed: the monitor is deleted, a job, or has no stored results.
     Empty,
     Computed(Box<Computed>),
+    /// Computed from incomplete results, only for the span of an incident whose end must be sent.
+    Preview(Box<Computed>),
 }
 
 /// A part of a record.
@@ -33,9 +35,13 @@ pub(super) async fn step(shared: &Shared, claimed: &Claimed) -> Result<Step, Sto
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
     let through = record::complete_through(&mut tx, claimed, now).await?;
-    if !mark.is_ready(through, now) {
+    let is_preview = through < mark.until
+        && mark.cause != Cause::Upgrade
+        && record::has_urgent_end(&mut tx, claimed, now).await?;
+    if !is_preview && !mark.is_ready(through, now) {
         return Ok(Step::Waits);
     }
+    let through = if is_preview { now } else { through };
     let revisions = history::revisions(&mut tx, organisation_id, monitor_id, now).await?;
     let is_job = revisions.iter().all(|revision| revision.spec.kind == Kind::Heartbeat);
     let newest = revisions.last().filter(|newest| !newest.deleted && !is_job);
@@ -57,5 +63,6 @@ pub(super) async fn step(shared: &Shared, claimed: &Claimed) -> Result<Step, Sto
     let stored = stored.remove(&monitor_id).unwrap_or_default();
     let computed = record(inputs, &stored, &window);
     let rewrite = rewrite(&stored, &computed.changes, &window.range);
-    Ok(Step::Computed(Box::new(Computed { window, rewrite, outages: computed.outages, spec })))
+    let computed = Box::new(Computed { window, rewrite, outages: computed.outages, spec });
+    Ok(if is_preview { Step::Preview(computed) } else { Step::Computed(computed) })
 }

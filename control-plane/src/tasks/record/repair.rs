@@ -7,7 +7,7 @@ use crate::store::incidents::{self, NewChange, Subject};
 use crate::store::record::{self, Claimed};
 use crate::store::{StoreError, Tx, presence};
 use hyperverge_control_core::incident::{
-    Change, CorrectedSpan, Delay, FoundOutage, Incident, corrected, ended_late, found_late,
+    Change, CorrectedSpan, Delay, FoundOutage, Incident, Track, corrected, ended_late, found_late,
     opened_late,
 };
 use hyperverge_control_core::record::{Cause, Outage, Repair, repairs};
@@ -37,6 +37,22 @@ impl Repairer<'_> {
                 Repair::Span { incident_id, started_at, recovered_at } => {
                     self.correct(tx, incident_id, (started_at, recovered_at)).await?;
                 }
+            }
+        }
+        Ok(())
+    }
+
+    /// Corrects only the spans of incidents that are over.
+    pub(super) async fn repair_ended(self, tx: &mut Tx) -> Result<(), StoreError> {
+        let Computed { window, outages, .. } = self.computed;
+        let Some(first) = outages.first() else { return Ok(()) };
+        let known =
+            record::known_incidents(tx, self.claimed, &(first.started_at..self.now)).await?;
+        for repair in repairs(outages, &known, window, self.claimed.mark.cause) {
+            if let Repair::Span { incident_id, started_at, recovered_at } = repair
+                && known.iter().any(|one| one.id == incident_id && one.ended_at.is_some())
+            {
+                self.correct(tx, incident_id, (started_at, recovered_at)).await?;
             }
         }
         Ok(())
@@ -77,9 +93,9 @@ impl Repairer<'_> {
         else {
             return Ok(());
         };
-        let id = self.write(tx, None, (opened, json!(input)), ended_at).await?;
+        let id = self.write(tx, (Track::Verdict, None), (opened, json!(input)), ended_at).await?;
         let incident = incidents::get(tx, self.claimed.organisation_id, id).await?;
-        self.write(tx, incident, (resolved, recorded()), ended_at).await.map(drop)
+        self.write(tx, (Track::Verdict, incident), (resolved, recorded()), ended_at).await.map(drop)
     }
 
     /// Resolves the open incident, and opens one for `next`. The live verdict goes on with that.
@@ -90,22 +106,23 @@ impl Repairer<'_> {
         let opened = opened_late(spec, &next.worst, next.started_at, self.group_wait_ms, self.now);
         let Some(((incident, open), (input, opened))) = open.zip(opened) else { return Ok(()) };
         let ended = ended_late(spec, &open, &(at..next.started_at), self.now);
-        self.write(tx, Some(incident), (ended, recorded()), Some(at)).await?;
-        self.write(tx, None, (opened, json!(input)), None).await.map(drop)
+        let track = incident.track;
+        self.write(tx, (track, Some(incident)), (ended, recorded()), Some(at)).await?;
+        self.write(tx, (track, None), (opened, json!(input)), None).await.map(drop)
     }
 
     /// Writes a change with its evidence, and returns the incident's id.
     async fn write(
         &mut self,
         tx: &mut Tx,
-        incident: Option<Incident>,
+        (track, incident): (Track, Option<Incident>),
         (change, evidence): (Change, Value),
         recovered_at: Option<i64>,
     ) -> Result<Uuid, StoreError> {
         let (id, name) = (self.claimed.monitor_id.to_string(), self.computed.spec.name.clone());
         self.summary.note(&name, &change);
         let subject = Subject { kind: SubjectKind::Monitor, id, name };
-        let new = NewChange { subject, incident, change, evidence, recovered_at };
+        let new = NewChange { subject, track, incident, change, evidence, recovered_at };
         incidents::record_one(tx, self.claimed.organisation_id, &new, self.now).await
     }
 

@@ -40,6 +40,9 @@ pub(crate) async fn dead_letter(app: &App, organisation_id: Uuid, channel: &str)
         opening_included: false,
         group: None,
         incident_url: String::new(),
+        follow_up: None,
+        is_partial: false,
+        output: None,
     };
     let mut tx = app.shared.store.begin().await.unwrap();
     let now = tx.now().await.unwrap();

@@ -36,6 +36,9 @@ fn links(app: &App, organisation: Uuid, channel: Uuid, incident: &str, now: i64)
         opening_included: false,
         group: None,
         incident_url: String::new(),
+        follow_up: None,
+        is_partial: false,
+        output: None,
     };
     let place = (organisation, channel);
     let links = action_links(&app.shared.keys, "https://hv.example", place, &notice, now);

@@ -12,4 +12,5 @@ mod many;
 mod providers;
 mod slack_webhook;
 mod stage;
+mod ways_out;
 mod webhook;

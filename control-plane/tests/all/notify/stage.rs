@@ -85,6 +85,12 @@ impl Stage {
         self.shared.change_roots(Roots::default().with_pem(pem.as_bytes()).unwrap());
     }
 
+    pub(crate) fn configure(&self, change: impl FnOnce(&mut Settings)) {
+        let mut settings = Settings::clone(&self.shared.settings());
+        change(&mut settings);
+        self.shared.change_settings(settings);
+    }
+
     pub(crate) fn run(&self, pace: Pace) -> Running {
         let senders = Senders::new(&self.shared.settings(), self.shared.roots()).unwrap();
         let cancel = CancellationToken::new();
@@ -143,6 +149,8 @@ impl Stage {
             failing_since: None,
             revision: 1,
             created_at: 0,
+            remind_every: None,
+            time_zone: None,
         };
         let mut tx = self.shared.store.begin().await.unwrap();
         channels::insert(&mut tx, &channel).await.unwrap();
@@ -285,6 +293,9 @@ pub(crate) fn notice(incident: Uuid, event_number: i64, kind: NoticeKind) -> Not
         opening_included: false,
         group: None,
         incident_url: "https://hv.example.com/incidents/7".into(),
+        follow_up: None,
+        is_partial: false,
+        output: None,
     }
 }
 

@@ -40,6 +40,9 @@ fn notice(number: usize) -> Notice {
         opening_included: false,
         group: None,
         incident_url: String::new(),
+        follow_up: None,
+        is_partial: false,
+        output: None,
     }
 }
 
@@ -61,6 +64,8 @@ async fn insert_channel(store: &Store, place: &Place, url: String) -> (Uuid, Uui
         failing_since: None,
         revision: 1,
         created_at: 1,
+        remind_every: None,
+        time_zone: None,
     };
     let mut tx = store.begin().await.unwrap();
     channels::insert(&mut tx, &channel).await.unwrap();

@@ -50,6 +50,8 @@ impl Installation {
             failing_since: None,
             revision: 1,
             created_at: 1,
+            remind_every: None,
+            time_zone: None,
         };
         let store = Store::open(settings.database.url.expose()).await.unwrap();
         let mut tx = store.begin().await.unwrap();

@@ -49,6 +49,9 @@ fn notice(incident: Uuid, event_number: i64, kind: NoticeKind) -> Notice {
         opening_included: false,
         group: None,
         incident_url: "https://hv.example.com/".into(),
+        follow_up: None,
+        is_partial: false,
+        output: None,
     }
 }
 
@@ -67,6 +70,8 @@ fn channel(organisation_id: Uuid, name: &str) -> Channel {
         failing_since: None,
         revision: 1,
         created_at: 1,
+        remind_every: None,
+        time_zone: None,
     }
 }
 

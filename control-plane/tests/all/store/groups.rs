@@ -75,7 +75,7 @@ async fn the_newest_come_first_and_what_is_over_is_found() {
         let over = |found: Vec<StoredGroup>| found.iter().map(|one| one.id).collect::<Vec<_>>();
         let found = over(groups::over(&mut tx, organisation, 9).await.unwrap());
         assert_eq!(found, [new.id], "who is only listed keeps no group that people were told of");
-        let newest = incidents::open_and_down(&mut tx, organisation, 2).await.unwrap();
+        let newest = incidents::open_and_failing(&mut tx, organisation, 0, 2).await.unwrap();
         let newest: Vec<Uuid> = newest.iter().map(|one| one.id).collect();
         assert_eq!(newest, [unnotified_one, listed], "the newest are not cut off");
         let first = incidents::these(&mut tx, organisation, vec![member]).await.unwrap();

@@ -84,6 +84,8 @@ async fn plant(store: &Store, keys: &Keys) -> Planted {
         failing_since: None,
         revision: 1,
         created_at: 1,
+        remind_every: None,
+        time_zone: None,
     };
     channels::insert(&mut tx, &channel).await.unwrap();
     let parts = vec![PLANTED.as_bytes().to_vec()];

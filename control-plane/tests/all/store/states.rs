@@ -78,7 +78,7 @@ async fn only_what_is_unsteady_is_looked_at() {
         let (here, there) = (fleet.regions[0], fleet.regions[1]);
         states::put_row(&mut tx, organisation, ids[1], here, &down(2)).await.unwrap();
         states::put_row(&mut tx, organisation, ids[2], there, &down(2)).await.unwrap();
-        let unsteady = states::unsteady(&mut tx, organisation, here, ids.clone()).await.unwrap();
+        let unsteady = states::unsteady(&mut tx, organisation, here, ids.clone(), 0).await.unwrap();
         assert_eq!(unsteady, ids[..2]);
         reported(&mut tx, &fleet, 50_000).await;
         let nil = Uuid::nil();

@@ -91,6 +91,8 @@ impl Scene {
             failing_since: None,
             revision: 1,
             created_at: 0,
+            remind_every: None,
+            time_zone: None,
         };
         let mut tx = self.begin().await;
         channels::insert(&mut tx, &channel).await.unwrap();
@@ -103,7 +105,13 @@ impl Scene {
         let channels = vec![name.to_owned()];
         let route = StoredRoute {
             id: clock::new_id(),
-            route: Route { name: name.to_owned(), matches, channels },
+            route: Route {
+                name: name.to_owned(),
+                matches,
+                channels,
+                escalate: Vec::new(),
+                hours: Vec::new(),
+            },
             revision: 1,
             created_at: 0,
             updated_at: 0,
@@ -229,6 +237,28 @@ impl Scene {
         tx.execute(sql, params![]).await.unwrap();
         tx.commit().await.unwrap();
         self.everything_is_due().await;
+    }
+
+    /// Moves everything that happened into the past.
+    pub(crate) async fn time_passes(&self, ms: i64) {
+        let mut tx = self.begin().await;
+        for sql in [
+            "UPDATE deliveries SET created_at = created_at - $1, state = 'delivered'",
+            "UPDATE page_intents SET settled_at = settled_at - $1, due_at = due_at - $1",
+            "UPDATE incidents SET started_at = started_at - $1, opened_at = opened_at - $1,
+                resolved_at = resolved_at - $1, recovered_at = recovered_at - $1",
+            "UPDATE monitor_states SET recovered_at = recovered_at - $1",
+            "UPDATE suppressions SET starts_at = starts_at - $1, ends_at = ends_at - $1",
+        ] {
+            tx.execute(sql, params![ms]).await.unwrap();
+        }
+        tx.commit().await.unwrap();
+    }
+
+    /// The outbox as `channel kind monitor`, from the entry `from` on.
+    pub(crate) async fn sent(&self, from: usize) -> Vec<String> {
+        let outbox = self.outbox().await.into_iter().skip(from);
+        outbox.map(|(channel, it)| format!("{channel} {} {}", it.kind, it.subject.name)).collect()
     }
 
     /// The outbox in the order it was filled: channel and notice.

@@ -2,9 +2,10 @@
 
 With SMTP_CERTIFICATE and SMTP_KEY it speaks TLS from the first byte, or after
 STARTTLS if SMTP_TLS says so. With SMTP_PASSWORD it takes mail only from
-`ann@example.com` with that password.
+`ann@example.com` with that password or access token.
 """
 import asyncio
+import base64
 import email
 import email.policy
 import json
@@ -16,6 +17,10 @@ from aiosmtpd.smtp import SMTP, AuthResult
 
 
 class Handler:
+    async def auth_XOAUTH2(self, server, arguments):
+        right = f"user=ann@example.com\1auth=Bearer {os.environ.get('SMTP_PASSWORD')}\1\1"
+        return AuthResult(success=base64.b64decode(arguments[1]).decode() == right, handled=False)
+
     async def handle_RCPT(self, server, session, envelope, address, options):
         if address.startswith("nobody@"):
             return "550 no such user here"

@@ -4,11 +4,14 @@
 mod ability;
 mod bursts;
 mod causes;
+mod certificates;
 mod channels;
 mod compaction;
 mod correlator;
+mod follow_ups;
 mod liveness;
 mod one_change;
+mod outages;
 mod planner;
 mod quiet;
 mod replay;

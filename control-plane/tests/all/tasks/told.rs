@@ -15,7 +15,13 @@ impl ApiScene {
     async fn quiet_route(&self) {
         self.scene.channel("team", false).await;
         let matches = Match { scope: vec![Scope::Local], ..Match::default() };
-        let route = Route { name: "quiet".to_owned(), matches, channels: vec!["team".to_owned()] };
+        let route = Route {
+            name: "quiet".to_owned(),
+            matches,
+            channels: vec!["team".to_owned()],
+            escalate: Vec::new(),
+            hours: Vec::new(),
+        };
         let (id, revision) = (clock::new_id(), 1);
         let route = StoredRoute { id, route, revision, created_at: 0, updated_at: 0 };
         let mut tx = self.scene.begin().await;

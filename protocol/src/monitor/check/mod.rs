@@ -124,6 +124,11 @@ fn check_policy(spec: &MonitorSpec, found: &mut Problems) {
             "must be at least two intervals and at most 7d",
         );
     }
+    found.unless(
+        policy.notify_after.is_none_or(|after| after.0 <= limits::INTERVAL_MAX),
+        "policy.notify_after",
+        "must be at most 24h",
+    );
     let flap = &policy.flap;
     found.unless(
         flap.changes == 0 || (2..=limits::FLAP_CHANGES).contains(&flap.changes),

@@ -112,13 +112,22 @@ pub(crate) fn channel(kind: ChannelKind, secret: &str, targets: &Targets) -> Val
         (_, "chat_id" | "channel", _) => json!("ops"),
         (_, "topic_id", _) => json!(7),
         (_, "method", _) => json!("POST"),
+        (_, "account_sid" | "username", _) | (ChannelKind::Twilio, "api_key", _) => json!("AC1"),
+        (_, "from", _) | (_, _, FieldForm::Numbers) => json!("+15550100000"),
+        (_, _, FieldForm::Flag | FieldForm::Optional(FieldForm::Flag)) => json!(false),
         (ChannelKind::Alertmanager, "url", _) | (_, _, FieldForm::Optional(FieldForm::Url)) => {
             json!(base)
         }
         (_, _, FieldForm::Addresses) => json!([RECIPIENT]),
         (ChannelKind::Ntfy, "url", _) => json!(format!("{base}/{}", at_most(secret, 64))),
         (_, _, FieldForm::Url) => json!(format!("{base}/webhooks/1/a?token={in_url}")),
-        (_, _, FieldForm::Key | FieldForm::Optional(FieldForm::Key)) => {
+        (
+            _,
+            _,
+            FieldForm::Key
+            | FieldForm::Line
+            | FieldForm::Optional(FieldForm::Key | FieldForm::Line),
+        ) => {
             json!(at_most(secret, KEY_CHARS))
         }
         (_, _, FieldForm::Texts | FieldForm::Optional(FieldForm::Texts)) => {
@@ -128,7 +137,13 @@ pub(crate) fn channel(kind: ChannelKind, secret: &str, targets: &Targets) -> Val
             json!({ "token": secret, "text": "{{headline}}" })
         }
     };
-    let fields = kind.info().fields.iter();
+    // Alertmanager takes a token or a password. Secrets of different lengths try both.
+    let left_out: &[&str] = if secret.len() < 50 { &["token"] } else { &["username", "password"] };
+    let fields = kind
+        .info()
+        .fields
+        .iter()
+        .filter(|(name, _)| kind != ChannelKind::Alertmanager || !left_out.contains(name));
     Value::Object(
         fields.map(|(name, form)| ((*name).to_owned(), value(name, *form))).collect::<Map<_, _>>(),
     )

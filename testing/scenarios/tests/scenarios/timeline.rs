@@ -29,3 +29,13 @@ fn all_places_report_what_the_targets_saw() -> Result<()> {
 fn truth_matches_its_examples() -> Result<()> {
     run_module(&["unittest", "timeline.test_truth"])
 }
+
+#[test]
+fn each_team_holds_the_alerts_of_its_own_monitors() -> Result<()> {
+    run_module(&["timeline.on_call", &variable("HYPERVERGE_TEST_BIN_DIR")?, "teams"])
+}
+
+#[test]
+fn escalation_survives_a_kill_and_stops_at_the_acknowledgement() -> Result<()> {
+    run_module(&["timeline.on_call", &variable("HYPERVERGE_TEST_BIN_DIR")?, "escalation"])
+}

@@ -76,8 +76,15 @@ fn end(
         confirmations::settle(db, confirmation);
     }
     let subject = (SubjectKind::Monitor, monitor);
-    if let Some((incident, open)) = open_of(db, subject) {
+    while let Some((incident, open)) = open_of(db, subject) {
         let change = end_incident(&spec.name, &spec.labels, &open, ending, now);
-        record_with_recovery(db, subject, Some(incident), (change, recovered_at), notes, now);
+        record_with_recovery(
+            db,
+            subject,
+            Some(incident),
+            (change, recovered_at.take()),
+            notes,
+            now,
+        );
     }
 }

@@ -210,8 +210,10 @@ tables! {
     region_states: (MonitorIndex, RegionIndex) => StateRow,
     monitor_states: MonitorIndex => MonitorState,
     incidents: IncidentId => IncidentRow,
-    /// The one that is open.
+    /// The open one that follows the verdict.
     open: Subject => IncidentId,
+    /// The warning that rests while an outage is open.
+    resting: Subject => IncidentId,
     intents: (IncidentId, i64) => IntentRow,
     /// Those that wait.
     unsettled: (IncidentId, i64) => (),

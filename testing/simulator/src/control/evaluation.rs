@@ -24,6 +24,9 @@ pub(super) fn evaluate(
     let (mut snapshot, incident) = load(db, cast, monitor)?;
     let mut changes = decide(&mut snapshot, reports, cast.group_wait, now);
     apply(db, cast, (monitor, incident), &snapshot, &mut changes, notes, now);
+    if changes.has_warning_left {
+        evaluate(db, cast, monitor, &[], notes, now);
+    }
     Some((snapshot.monitor, changes))
 }
 

@@ -4,7 +4,7 @@ use super::database::{Database, IncidentId, IncidentRow, IntentRow, Subject};
 use super::note::Note;
 use crate::world::cast::Cast;
 use hyperverge_control_core::correlation::Verdict;
-use hyperverge_control_core::incident::{Change, EventKind, Incident, IncidentState, Open};
+use hyperverge_control_core::incident::{Change, EventKind, Incident, IncidentState, Open, Track};
 use hyperverge_control_core::notification::{NoticeKind, NoticeRegion};
 use hyperverge_control_core::subject::SubjectKind;
 use uuid::Uuid;
@@ -77,6 +77,8 @@ pub(super) fn open_of(db: &mut Database, subject: Subject) -> Option<(IncidentId
         flaps: row.flaps,
         notified_quietly: row.notified_quietly || quietly,
         widest_down: row.widest_down,
+        is_noticed: row.notified_quietly,
+        is_above_warning: db.resting.contains(&subject),
     };
     Some((id, open))
 }
@@ -102,6 +104,10 @@ pub(super) fn record_with_recovery(
     notes: &mut Vec<Note>,
     now: i64,
 ) -> IncidentId {
+    if let Some(warning) = incident.filter(|_| change.kind == EventKind::Opened) {
+        db.resting.put(subject, warning);
+    }
+    let incident = incident.filter(|_| change.kind != EventKind::Opened);
     let before = incident.and_then(|id| db.incidents.get(&id).cloned().map(|row| (id, row)));
     let (id, mut row) = before.unwrap_or_else(|| {
         db.next_incident += 1;
@@ -128,7 +134,11 @@ pub(super) fn record_with_recovery(
         EventKind::Opened => db.open.put(subject, id),
         EventKind::Resolved => {
             row.resolved_at = Some(now);
-            db.open.remove(&subject);
+            match db.resting.get(&subject).copied() {
+                Some(warning) => db.open.put(subject, warning),
+                None => db.open.remove(&subject),
+            }
+            db.resting.remove(&subject);
         }
         _ => {}
     }
@@ -185,6 +195,7 @@ impl IncidentRow {
             subject_kind: self.subject.0,
             subject_id: subject_id(cast, self.subject),
             subject_name: crate::report::subject_name(cast, self.subject),
+            track: Track::Verdict,
             state: match self.resolved_at {
                 None => IncidentState::Open,
                 Some(_) => IncidentState::Resolved,
@@ -201,6 +212,7 @@ impl IncidentRow {
             resolved_at: self.resolved_at,
             acknowledged_at: None,
             acknowledged_by: None,
+            acknowledged_as: None,
             last_event: self.last_event,
             paged: self.paged,
             notified_quietly: self.notified_quietly,

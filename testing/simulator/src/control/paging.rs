@@ -10,8 +10,8 @@ use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::paging::{
     AffectedMonitors, Cause, ChannelTarget, GroupMember, GroupMembers, GroupRef, Input, LastDown,
     MonitorFacts, Neighbours, NotifiedChannels, PagingSnapshot, ParentFacts, Plan,
-    RecipientResolver, StoredGroup, Surroundings, Waiting, WaitingIntent, causes_to_count,
-    is_about_certificate, population,
+    RECENT_WARNING_MS, RecipientResolver, StoredGroup, Surroundings, Waiting, WaitingIntent,
+    causes_to_count, is_about_certificate, population,
 };
 use hyperverge_control_core::subject::SubjectKind;
 use std::collections::{BTreeMap, BTreeSet};
@@ -30,7 +30,7 @@ pub(super) fn is_over(db: &Database, id: u64, group: &StoredGroup) -> bool {
 }
 
 fn unresolved(db: &Database, group: u64) -> impl Iterator<Item = &IncidentRow> {
-    let open = db.open.iter().filter_map(|(_, id)| db.incidents.get(id));
+    let open = db.open.iter().chain(db.resting.iter()).filter_map(|(_, id)| db.incidents.get(id));
     open.filter(move |row| row.group == Some(group))
 }
 
@@ -48,9 +48,11 @@ pub(super) fn snapshot(db: &Database, cast: &Cast, now: i64) -> PagingSnapshot {
         db.unsettled.iter().map(|((incident, _), ())| *incident).collect();
     let open = db.open.iter().map(|(_, id)| *id);
     let down = open.filter(|id| {
-        db.incidents
-            .get(id)
-            .is_some_and(|it| it.verdict == Verdict::Down && monitor_of(it).is_some())
+        let is_recent = |it: &IncidentRow| {
+            it.verdict == Verdict::Degraded && it.started_at > now - RECENT_WARNING_MS
+        };
+        let row = db.incidents.get(id).filter(|it| monitor_of(it).is_some());
+        row.is_some_and(|it| it.verdict == Verdict::Down || is_recent(it))
     });
     let groups: BTreeMap<Uuid, (StoredGroup, u32)> = open_groups(db)
         .filter(|(id, group)| group.paged || unresolved(db, *id).next().is_none())
@@ -138,6 +140,7 @@ fn facts(db: &Database, cast: &Cast, monitor: MonitorIndex, waits: bool, now: i6
         recovered_at: db.monitor_states.get(&monitor).and_then(|state| state.recovered_at),
         addresses: [cast.monitors[monitor].monitor.address.clone()].into(),
         certificate: None,
+        output: None,
     }
 }
 
@@ -218,12 +221,16 @@ pub(super) fn surroundings(db: &Database, cast: &Cast, plan: &Plan) -> Surroundi
     let openings = openings.map(|((incident, event), it)| ((id_of(*incident), it.quiet), *event));
     let channels = cast.channels.iter().enumerate().map(|(index, name)| {
         let (name, is_default) = (name.clone(), index == 0);
-        (id_of(index as u64), ChannelTarget { name, is_default, is_read: true })
+        (
+            id_of(index as u64),
+            ChannelTarget { name, is_default, is_read: true, ..ChannelTarget::default() },
+        )
     });
     Surroundings {
         recipients: RecipientResolver {
             channels: channels.collect(),
             routes: cast.routes.clone(),
+            at: 0,
             notified: notified(db),
         },
         members,

@@ -1,4 +1,4 @@
-//! Who was notified of what: one incident for a subject, one end for each beginning, and
+//! Who was notified of what: one incident for a subject besides a warning, one end for each beginning, and
 //! no storm about something that flaps.
 
 use super::At;
@@ -43,14 +43,15 @@ struct Known {
 /// See the module's head.
 #[derive(Debug, Default)]
 pub(super) struct Notices {
-    open: BTreeMap<Subject, IncidentId>,
+    /// The oldest first.
+    open: BTreeMap<Subject, Vec<IncidentId>>,
     incidents: BTreeMap<IncidentId, Known>,
     of_monitor: BTreeMap<MonitorIndex, Vec<IncidentId>>,
     /// By the incident through which it was notified: a group's is its lead.
     notified: BTreeMap<IncidentId, NotifiedIncident>,
     /// When people were notified of a monitor, by its own incident or a group's, by our clock.
     times: BTreeMap<MonitorIndex, Vec<i64>>,
-    /// Since when each monitor's verdict is up.
+    /// Since when each monitor is not down.
     up_since: BTreeMap<MonitorIndex, i64>,
     /// Monitors that were not down for a while since people were notified of them.
     returning: BTreeSet<MonitorIndex>,
@@ -65,10 +66,10 @@ impl Notices {
             self.returning.insert(monitor);
         }
         match to {
-            Verdict::Up => _ = self.up_since.insert(monitor, now),
+            Verdict::Up | Verdict::Degraded => _ = self.up_since.entry(monitor).or_insert(now),
             // Silence makes nothing worse.
             Verdict::Unknown => {}
-            Verdict::Down | Verdict::Degraded => _ = self.up_since.remove(&monitor),
+            Verdict::Down => _ = self.up_since.remove(&monitor),
         }
     }
 
@@ -91,11 +92,16 @@ impl Notices {
                 if subject.0 == SubjectKind::Monitor && !at.cast.monitors[subject.1].spec.enabled {
                     return Some(format!("{} has an incident and is paused", name()));
                 }
-                let other = self.open.insert(subject, id);
+                let open = self.open.entry(subject).or_default();
+                let other = open
+                    .last()
+                    .copied()
+                    .filter(|other| open.len() > 1 || !is_outage_in_warning(at, *other, id));
+                open.push(id);
                 other.map(|other| format!("{} has two open incidents, #{other} and #{id}", name()))
             }
             EventKind::Resolved => {
-                let was = self.open.remove(&subject);
+                let was = self.open.get_mut(&subject).and_then(Vec::pop);
                 if was != Some(id) {
                     return Some(format!("#{id} of {} ended and was not open", name()));
                 }
@@ -122,7 +128,7 @@ impl Notices {
             NoticeKind::Opened if sent.quiet => Some(&mut of.quietly),
             NoticeKind::Opened => Some(&mut of.opened),
             NoticeKind::Resolved => Some(&mut of.resolved),
-            NoticeKind::Widened => None,
+            NoticeKind::Widened | NoticeKind::Reminder => None,
         };
         if let Some(channels) = kind {
             sent.channels.iter().for_each(|channel| *channels.entry(*channel).or_default() += 1);
@@ -272,4 +278,11 @@ impl Notices {
         }
         broken
     }
+}
+
+/// Whether the incident `new` is an outage, and `old` a warning that people know.
+fn is_outage_in_warning(at: &At<'_>, old: IncidentId, new: IncidentId) -> bool {
+    let row = |id| at.control.db.incidents.get(&id);
+    row(old).is_some_and(|old| old.notified_quietly && !old.paged)
+        && row(new).is_some_and(|new| matches!(new.verdict, Verdict::Down | Verdict::Unknown))
 }

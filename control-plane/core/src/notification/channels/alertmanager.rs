@@ -2,11 +2,11 @@
 //!
 //! Alertmanager identifies an alert by its labels, and drops an alert that is not repeated. So
 //! everything that changes during an incident is an annotation, and [`Channel::remind`] repeats all
-//! alerts.
+//! alerts. It routes by labels too, so the members of a group are sent alone.
 
 use super::webhook::check_url;
 use super::words::{lists, page, summary};
-use super::{Channel, FieldForm, KindInfo, SecretText, check_key};
+use super::{Channel, FieldForm, KindInfo, SecretText, check_key, check_line};
 use crate::notification::limits::ALERTMANAGER_TEXT_CHARS;
 use crate::notification::{
     AttemptResult, Content, HttpAnswer, HttpRequest, Notice, NoticeKind, Outgoing, Payload,
@@ -29,12 +29,22 @@ pub struct AlertmanagerConfig {
     /// If the server needs one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub token: Option<String>,
+    /// For basic authentication, instead of a token.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub username: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub password: Option<String>,
 }
 
 impl AlertmanagerConfig {
     pub(super) const INFO: KindInfo = KindInfo {
         example: r#"{"url": "https://alertmanager.example.com"}"#,
-        fields: &[("url", FieldForm::Url), ("token", FieldForm::Optional(&FieldForm::Key))],
+        fields: &[
+            ("url", FieldForm::Url),
+            ("token", FieldForm::Optional(&FieldForm::Key)),
+            ("username", FieldForm::Optional(&FieldForm::Key)),
+            ("password", FieldForm::Optional(&FieldForm::Line)),
+        ],
         // It groups alerts itself.
         is_read: false,
         forgets: true,
@@ -44,9 +54,10 @@ impl AlertmanagerConfig {
     fn post(&self, alerts: &[Value]) -> HttpRequest {
         let url = format!("{}/api/v2/alerts", self.url.trim_end_matches('/'));
         let request = HttpRequest::new(url, &json!(alerts));
-        match &self.token {
-            Some(token) => request.authorized(format!("Bearer {}", token.trim())),
-            None => request,
+        match (&self.token, &self.username, &self.password) {
+            (Some(token), ..) => request.authorized(format!("Bearer {}", token.trim())),
+            (None, Some(username), Some(password)) => request.with_password(username, password),
+            _ => request,
         }
     }
 }
@@ -55,13 +66,25 @@ impl Channel for AlertmanagerConfig {
     fn check(&self) -> Vec<FieldProblem> {
         let mut problems = check_url(&self.url);
         problems.extend(self.token.as_ref().and_then(|token| check_key("config.token", token)));
+        problems.extend(self.username.as_ref().and_then(|name| check_key("config.username", name)));
+        problems.extend(self.password.as_ref().and_then(|it| check_line("config.password", it)));
+        let rule = match (&self.token, &self.username, &self.password) {
+            (_, Some(_), None) | (_, None, Some(_)) => {
+                Some("and config.password must be set together")
+            }
+            (Some(_), Some(_), _) => Some("must not be set together with config.token"),
+            _ => None,
+        };
+        problems.extend(rule.map(|rule| FieldProblem::new("config.username", rule)));
         problems
     }
 
     fn secrets(&mut self) -> Vec<SecretText<'_>> {
-        let token = self.token.iter_mut();
-        let secret = |text| SecretText { field: "config.token".into(), form: Form::Secret, text };
-        token.map(secret).collect()
+        let secrets = [("config.token", &mut self.token), ("config.password", &mut self.password)];
+        let secrets = secrets.into_iter().filter_map(|(field, text)| Some((field, text.as_mut()?)));
+        secrets
+            .map(|(field, text)| SecretText { field: field.into(), form: Form::Secret, text })
+            .collect()
     }
 
     fn destination(&self) -> Option<&str> {

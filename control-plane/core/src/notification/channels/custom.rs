@@ -134,6 +134,7 @@ impl Channel for CustomConfig {
         Payload::Http(HttpRequest {
             method: known.unwrap_or(&METHODS[0]),
             url: self.url.clone(),
+            content_type: HttpRequest::JSON,
             body: filled_json(body, &values(outgoing)).to_string(),
             headers: self.headers.clone().into_iter().collect(),
         })

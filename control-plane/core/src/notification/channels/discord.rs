@@ -3,7 +3,9 @@
 use super::webhook::check_url;
 use super::words::{escape_markdown, fitted, lists, page, sender, summary, urgency};
 use super::{Channel, FieldForm, KindInfo, SecretText};
-use crate::notification::limits::{DISCORD_FOOTER_CHARS, DISCORD_TEXT_CHARS, DISCORD_TITLE_CHARS};
+use crate::notification::limits::{
+    DISCORD_FOOTER_CHARS, DISCORD_POST_CHARS, DISCORD_TEXT_CHARS, DISCORD_TITLE_CHARS,
+};
 use crate::notification::{AttemptResult, HttpAnswer, HttpRequest, Link, Outgoing, Payload};
 use crate::secrets::{Form, MARKER};
 use hyperverge_protocol::egress::parse_url;
@@ -12,20 +14,31 @@ use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
+/// Discord's code for a message to a forum that names no post.
+const NEEDS_POST: &str = "220001";
+
 /// Anyone with the webhook's URL can post, so everything after the host is secret.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct DiscordConfig {
     #[serde(deserialize_with = "trimmed")]
     pub url: String,
+    /// The channel is a forum. Each incident gets a post.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub forum: bool,
 }
 
 impl DiscordConfig {
     pub(super) const INFO: KindInfo = KindInfo {
         example: r#"{"url": "https://discord.com/api/webhooks/…/…"}"#,
-        fields: &[("url", FieldForm::Url)],
+        fields: &[("url", FieldForm::Url), ("forum", FieldForm::Optional(&FieldForm::Flag))],
         ..KindInfo::PLAIN
     };
+
+    /// The post of the incident. It has the id of its first message.
+    fn post<'a>(&self, outgoing: &'a Outgoing) -> Option<&'a str> {
+        outgoing.reference.as_ref().and_then(Value::as_str).filter(|_| self.forum)
+    }
 }
 
 impl Channel for DiscordConfig {
@@ -51,10 +64,18 @@ impl Channel for DiscordConfig {
         // Without `wait`, Discord answers before it has stored the message.
         let url = parse_url(&self.url).map(|mut url| {
             url.query_pairs_mut().append_pair("wait", "true");
+            url.query_pairs_mut().extend_pairs(self.post(outgoing).map(|id| ("thread_id", id)));
             url.to_string()
         });
         let url = url.unwrap_or_else(|_| self.url.clone());
-        Payload::Http(HttpRequest::new(url, &message(outgoing)))
+        let mut message = message(outgoing);
+        if self.forum && self.post(outgoing).is_none() {
+            // The name cannot change, so it leaves out the state.
+            let headline = &outgoing.message.headline;
+            let topic = headline.split_once("] ").map_or(headline.as_str(), |(_, topic)| topic);
+            message["thread_name"] = json!(fitted(topic, DISCORD_POST_CHARS, |_| None));
+        }
+        Payload::Http(HttpRequest::new(url, &message))
     }
 
     fn reads_answers(&self) -> bool {
@@ -72,6 +93,9 @@ impl Channel for DiscordConfig {
         let id = outgoing.reference.as_ref()?.as_str()?;
         let mut url = parse_url(&self.url).ok()?;
         url.path_segments_mut().ok()?.pop_if_empty().extend(["messages", id]);
+        if self.forum {
+            url.query_pairs_mut().append_pair("thread_id", id);
+        }
         let request = HttpRequest::new(url.to_string(), &message(outgoing));
         Some(HttpRequest { method: "PATCH", ..request })
     }
@@ -83,6 +107,9 @@ impl Channel for DiscordConfig {
                 let why = format!("the webhook does not exist in Discord ({})", answer.why);
                 AttemptResult::Gone { why }
             }
+            400 if answer.body.contains(NEEDS_POST) => AttemptResult::Rejected {
+                why: format!("the channel is a forum, so set `forum` to true ({})", answer.why),
+            },
             _ => answer.refused_by_status(),
         }
     }

@@ -1,16 +1,16 @@
 //! `email`: one mail for each recipient, through the operator's mail server.
 
-use super::{Channel, FieldForm, KindInfo};
+use super::{Channel, FieldForm, KindInfo, list};
 use crate::notification::limits::{EMAIL_BYTES, EMAIL_RECIPIENTS};
 use crate::notification::{Outgoing, Payload};
 use hyperverge_protocol::problem::FieldProblem;
-use serde::{Deserialize, Deserializer, Serialize};
+use serde::{Deserialize, Serialize};
 
 /// Each address gets a mail of its own.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct EmailConfig {
-    #[serde(deserialize_with = "addresses")]
+    #[serde(deserialize_with = "list")]
     pub to: Vec<String>,
 }
 
@@ -38,21 +38,6 @@ impl Channel for EmailConfig {
     fn payload(&self, _: &Outgoing) -> Payload {
         Payload::Mail
     }
-}
-
-/// A list of addresses, or one text with commas between them.
-fn addresses<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<String>, D::Error> {
-    #[derive(Deserialize)]
-    #[serde(untagged)]
-    enum Written {
-        List(Vec<String>),
-        Text(String),
-    }
-    let list = match Written::deserialize(deserializer)? {
-        Written::List(list) => list,
-        Written::Text(text) => text.split([',', ';']).map(str::to_owned).collect(),
-    };
-    Ok(list.into_iter().map(|address| address.trim().to_owned()).collect())
 }
 
 fn check_recipients(to: &[String]) -> Vec<FieldProblem> {

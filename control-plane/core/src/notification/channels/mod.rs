@@ -20,6 +20,7 @@ mod slack;
 mod slack_webhook;
 mod teams;
 mod telegram;
+mod twilio;
 mod webhook;
 mod webhook_body;
 mod words;
@@ -40,9 +41,11 @@ pub use slack::SlackConfig;
 pub use slack_webhook::SlackWebhookConfig;
 pub use teams::TeamsConfig;
 pub use telegram::TelegramConfig;
+pub use twilio::TwilioConfig;
 pub use webhook::WebhookConfig;
 pub(crate) use webhook::check_url as check_webhook_url;
 pub(super) use webhook::webhook_data;
+pub use words::{colour, links};
 pub(super) use words::{lists, plain, summary};
 
 use super::limits::CHANNEL_KEY_CHARS;
@@ -126,7 +129,7 @@ pub struct KindInfo {
     pub is_signed: bool,
     /// Whether people read it. They get fewer messages, and programs get every change.
     pub is_read: bool,
-    /// Whether the receiver forgets alerts that are not repeated.
+    /// Whether the receiver forgets alerts that are not repeated. It gets each incident alone.
     pub forgets: bool,
 }
 
@@ -144,6 +147,12 @@ pub enum FieldForm {
     Addresses,
     /// A key, token or id: characters without a space.
     Key,
+    /// A password: any characters on one line.
+    Line,
+    /// Phone numbers.
+    Numbers,
+    /// `true` or `false`.
+    Flag,
     /// Any JSON.
     Json,
     /// Texts by name.
@@ -159,6 +168,28 @@ fn check_key(field: &str, text: &str) -> Option<FieldProblem> {
     let rule =
         format!("must be 1 to {CHANNEL_KEY_CHARS} letters, digits and signs without a space");
     (!fits || !is_plain).then(|| FieldProblem::new(field, rule))
+}
+
+/// The rule of a [`FieldForm::Line`].
+fn check_line(field: &str, text: &str) -> Option<FieldProblem> {
+    let fits = (1..=CHANNEL_KEY_CHARS).contains(&text.chars().count());
+    let rule = format!("must be 1 to {CHANNEL_KEY_CHARS} characters on one line");
+    (!fits || text.contains(char::is_control)).then(|| FieldProblem::new(field, rule))
+}
+
+/// Reads a list, or one text with commas between the items.
+fn list<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<String>, D::Error> {
+    #[derive(Deserialize)]
+    #[serde(untagged)]
+    enum Written {
+        List(Vec<String>),
+        Text(String),
+    }
+    let list = match Written::deserialize(deserializer)? {
+        Written::List(list) => list,
+        Written::Text(text) => text.split([',', ';']).map(str::to_owned).collect(),
+    };
+    Ok(list.into_iter().map(|item| item.trim().to_owned()).collect())
 }
 
 /// Reads an id that may be written as a number.
@@ -270,6 +301,8 @@ channels! {
     Mattermost(MattermostConfig),
     /// Push messages by Pushover.
     Pushover(PushoverConfig),
+    /// SMS or phone calls by Twilio.
+    Twilio(TwilioConfig),
 }
 
 /// A word that is no kind of channel.

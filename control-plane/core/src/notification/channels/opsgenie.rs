@@ -84,7 +84,12 @@ impl Channel for OpsgenieConfig {
         };
         // Without `identifierType`, a call is accepted but changes nothing.
         let (url, body) = match kind {
-            NoticeKind::Opened => {
+            // Jira cannot change an alert's text. A channel that joins late has no alert yet.
+            NoticeKind::Widened if outgoing.opening_id.is_some() => (
+                format!("{alerts}/{alias}/notes?identifierType=alias"),
+                json!({ "note": text, "source": "HyperVerge" }),
+            ),
+            NoticeKind::Opened | NoticeKind::Widened | NoticeKind::Reminder => {
                 let message = fitted(&words.headline, OPSGENIE_MESSAGE_CHARS, |_| None);
                 let body = json!({
                     "message": message, "alias": alias, "description": text,
@@ -92,11 +97,6 @@ impl Channel for OpsgenieConfig {
                 });
                 (alerts, body)
             }
-            // Jira cannot change an alert's text.
-            NoticeKind::Widened => (
-                format!("{alerts}/{alias}/notes?identifierType=alias"),
-                json!({ "note": text, "source": "HyperVerge" }),
-            ),
             NoticeKind::Resolved => (
                 format!("{alerts}/{alias}/close?identifierType=alias"),
                 json!({ "note": text, "source": "HyperVerge" }),

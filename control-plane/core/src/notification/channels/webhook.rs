@@ -53,6 +53,7 @@ impl Channel for WebhookConfig {
         Payload::Http(HttpRequest {
             method: "POST",
             url: self.url.clone(),
+            content_type: HttpRequest::JSON,
             body: body(outgoing),
             headers: Vec::new(),
         })

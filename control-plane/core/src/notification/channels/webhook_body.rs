@@ -1,8 +1,8 @@
 //! The body of a webhook. It borrows its texts, because a large outage needs thousands of them.
 
 use crate::notification::{
-    Circumstances, Notice, NoticeAffected, NoticeGroup, NoticeKind, NoticeRegion, NoticeSubject,
-    Outgoing, Standing, in_words,
+    Circumstances, Notice, NoticeAffected, NoticeFollowUp, NoticeGroup, NoticeKind, NoticeRegion,
+    NoticeSubject, Outgoing, Standing, in_words,
 };
 use hyperverge_protocol::date::rfc3339;
 use serde::Serialize;
@@ -39,6 +39,8 @@ pub(super) struct Data<'a> {
     resolved_at: Option<String>,
     recovered_at: Option<String>,
     runbook: &'a Option<String>,
+    output: &'a Option<String>,
+    follow_up: &'a Option<NoticeFollowUp>,
     affected: &'a Option<NoticeAffected>,
     opening_included: bool,
     incident_url: &'a str,
@@ -106,6 +108,8 @@ impl<'a> WebhookBody<'a> {
             resolved_at: notice.resolved_at_ms.map(rfc3339),
             recovered_at: notice.recovered_at_ms.or(notice.resolved_at_ms).map(rfc3339),
             runbook: &notice.runbook,
+            output: &notice.output,
+            follow_up: &notice.follow_up,
             affected: &notice.affected,
             opening_included: notice.opening_included,
             incident_url: &notice.incident_url,

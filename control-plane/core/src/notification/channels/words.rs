@@ -38,6 +38,11 @@ pub(super) fn urgency(outgoing: &Outgoing) -> Urgency {
     }
 }
 
+/// The colour of a message's urgency, as `0xRRGGBB`.
+pub fn colour(outgoing: &Outgoing) -> u32 {
+    urgency(outgoing).colour()
+}
+
 /// What happened, since when, where and why, a line each.
 pub(in crate::notification) fn summary(words: &Message) -> String {
     let mut lines = vec![words.lead.clone()];
@@ -72,13 +77,15 @@ pub(super) fn page(words: &Message) -> Option<String> {
 /// The label of a link to [`page`].
 pub(super) fn page_label(outgoing: &Outgoing) -> &'static str {
     match outgoing.content {
+        _ if outgoing.subscription.is_some() => "Open the page",
         Content::Notice(..) => "Open the incident",
+        Content::Test { .. } if outgoing.channel_name.is_empty() => "Open the link",
         Content::Test { .. } => "Open HyperVerge",
     }
 }
 
 /// The links of the message, with their labels.
-pub(super) fn links(outgoing: &Outgoing) -> Vec<(&'static str, String)> {
+pub fn links(outgoing: &Outgoing) -> Vec<(&'static str, String)> {
     let words = &outgoing.message;
     let mut links: Vec<(&'static str, String)> =
         page(words).map(|page| (page_label(outgoing), page)).into_iter().collect();

@@ -34,10 +34,14 @@ impl Applied for Channels {
             audit::record(tx, &caller, act).await?;
             return Ok(Put { id, name, is_new: true, changes });
         };
-        // Only `default` gets its default. A channel that was disabled because its receiver is gone
-        // stays disabled, unless the file has `enabled`.
-        if wanted.get("default").is_none() {
-            wanted["default"] = json!(true);
+        // Only these fields get their defaults. A channel that was disabled because its receiver is
+        // gone stays disabled, unless the file has `enabled`.
+        for (field, default) in
+            [("default", json!(true)), ("remind_every", Value::Null), ("time_zone", Value::Null)]
+        {
+            if wanted.get(field).is_none() {
+                wanted[field] = default;
+            }
         }
         let id = present.id;
         let (_, change) = JsonBody(wanted.to_string().into()).returned(&returned::CHANNEL, id)?;

@@ -1,6 +1,6 @@
 //! `POST /channels`.
 
-use super::{name_problem, name_taken};
+use super::{name_problem, name_taken, time_problems};
 use crate::api::caller::Editor;
 use crate::api::create::{Begun, Create, CreateRequest};
 use crate::api::{Api, Problem, input::JsonBody, returned};
@@ -58,7 +58,8 @@ pub(super) async fn insert(
     let Draft { value: new, problems } = draft;
     let (name, is_default) = (new.name.clone(), new.default);
     let disabled = (!new.enabled).then(|| DISABLED_BY_HAND.to_owned());
-    let templates = new.templates.clone();
+    let (templates, remind_every, time_zone) =
+        (new.templates.clone(), new.remind_every, new.time_zone.clone());
     let config = judge(new, problems)?;
     let config =
         restore_channel(config, None).map_err(|problem| Problem::invalid(vec![problem]))?;
@@ -76,6 +77,8 @@ pub(super) async fn insert(
         config,
         sealed_config,
         templates,
+        remind_every,
+        time_zone,
         sealed_secret: None,
         signing: Signing::default(),
         is_default,
@@ -96,6 +99,7 @@ pub(super) async fn insert(
 fn judge(new: types::NewChannel, problems: Vec<FieldProblem>) -> Result<ChannelConfig, Problem> {
     let mut broken: Vec<FieldProblem> = name_problem(&new.name).into_iter().collect();
     broken.extend(new.templates.check());
+    broken.extend(time_problems(new.remind_every, new.time_zone.as_deref()));
     let kind: Result<ChannelKind, UnknownChannelKind> = new.kind.parse();
     let config = match kind {
         Ok(kind) => ChannelConfig::read(kind, new.config),

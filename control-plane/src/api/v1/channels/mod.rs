@@ -18,6 +18,9 @@ use crate::store::channels::{self, Channel};
 use crate::store::{StoreError, Tx, routes};
 use http::HeaderValue;
 use hyperverge_api_types as types;
+use hyperverge_control_core::notification::check_time_zone;
+use hyperverge_control_core::notification::escalation::check_reminder;
+use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::names::{NAME_RULE, is_slug};
 use hyperverge_protocol::problem::FieldProblem;
 use utoipa_axum::router::OpenApiRouter;
@@ -41,6 +44,8 @@ impl From<Channel> for types::Channel {
             kind: channel.config.kind().into(),
             config: channel.config.into(),
             templates: channel.templates.into(),
+            remind_every: channel.remind_every,
+            time_zone: channel.time_zone,
             public_key: channel.signing.public_key,
             old_secret_until: channel.signing.previous_until.map(Timestamp),
             default: channel.is_default,
@@ -65,6 +70,14 @@ fn etag_of(channel: &types::Channel) -> HeaderValue {
 /// Returns an error if the name breaks a rule.
 fn name_problem(name: &str) -> Option<FieldProblem> {
     (!is_slug(name)).then(|| FieldProblem::new("name", NAME_RULE))
+}
+
+/// The rules that `remind_every` and `time_zone` break.
+fn time_problems(
+    remind_every: Option<Span>,
+    time_zone: Option<&str>,
+) -> impl Iterator<Item = FieldProblem> + use<> {
+    remind_every.and_then(check_reminder).into_iter().chain(time_zone.and_then(check_time_zone))
 }
 
 /// Converts a violated unique key to an error of the field `name`.

@@ -1,9 +1,9 @@
 //! `PATCH /channels/{id}`.
 
-use super::{locked, name_problem, name_taken, require_unnamed};
+use super::{locked, name_problem, name_taken, require_unnamed, time_problems};
 use crate::api::caller::Editor;
 use crate::api::precondition::IfMatch;
-use crate::api::{Api, Problem, input::Id, input::JsonBody, returned};
+use crate::api::{Api, Problem, input::Id, input::JsonBody, input::or_default, returned};
 use crate::keys::Keys;
 use crate::store::Tx;
 use crate::store::audit::{self, Act, Changes};
@@ -18,6 +18,7 @@ use hyperverge_api_types::inputs;
 use hyperverge_control_core::audit::changes;
 use hyperverge_control_core::notification::{ChannelConfig, Templates, restore_channel};
 use hyperverge_control_core::people::Caller;
+use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::json::{Draft, joined};
 use hyperverge_protocol::names::slugs;
 use hyperverge_protocol::problem::FieldProblem;
@@ -41,6 +42,14 @@ pub(super) struct ChannelChange {
     /// Your own title and text. `{}` restores the usual ones.
     #[schema(value_type = Option<inputs::Templates>)]
     templates: Option<Templates>,
+    /// How often to remind of an outage that nobody acknowledges, 1m to 7d. Null: never.
+    #[schema(value_type = Option<Span>)]
+    #[serde(default, deserialize_with = "or_default")]
+    remind_every: Option<Option<Span>>,
+    /// The time zone of the times in its messages. Null: UTC.
+    #[schema(value_type = Option<String>, example = "Europe/Berlin")]
+    #[serde(default, deserialize_with = "or_default")]
+    time_zone: Option<Option<String>>,
     default: Option<bool>,
     /// `true` also enables a channel that was disabled because its receiver is gone (410).
     enabled: Option<bool>,
@@ -135,6 +144,9 @@ fn apply(
         problems.extend(templates.check());
         channel.templates = templates;
     }
+    channel.remind_every = change.remind_every.unwrap_or(channel.remind_every);
+    channel.time_zone = change.time_zone.unwrap_or(channel.time_zone);
+    problems.extend(time_problems(channel.remind_every, channel.time_zone.as_deref()));
     let problems = joined(known, problems);
     if !problems.is_empty() {
         return Err(Problem::invalid(problems));

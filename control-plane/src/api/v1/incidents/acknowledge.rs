@@ -9,8 +9,10 @@ use axum::extract::State;
 use hyperverge_api_types as types;
 use hyperverge_control_core::incident::IncidentState;
 
-/// Acknowledges an incident, which shows others that you take care of it. The first acknowledgement
-/// stays. A resolved incident cannot be acknowledged.
+/// Acknowledges an incident, which shows others that you take care of it. Reminders and
+/// escalation stop. The first acknowledgement stays. Acknowledging the incident that a group's
+/// notification names acknowledges the whole group. Otherwise a resolved incident cannot be
+/// acknowledged.
 #[utoipa::path(post, path = "/incidents/{id}/acknowledge", tag = "incidents", operation_id = "acknowledge_incident",
     params(("id" = Uuid, Path, description = "The incident")),
     responses((status = 200, body = types::Incident), (status = 409, description = "The incident is resolved")))]
@@ -26,7 +28,9 @@ pub(super) async fn acknowledge(
     let incident = incidents::get(&mut tx, organisation, id)
         .await?
         .ok_or_else(|| Problem::not_found("incident"))?;
-    if incident.state == IncidentState::Resolved {
+    if incident.state == IncidentState::Resolved
+        && incidents::open_member(&mut tx, organisation, id).await?.is_none()
+    {
         return Err(Problem::conflict("the incident is resolved"));
     }
     let about = ("incident", id, incident.subject_name.as_str());

@@ -101,7 +101,9 @@ fn incident_view(
         opened_at: Timestamp(incident.opened_at),
         resolved_at: incident.resolved_at.map(Timestamp),
         acknowledged_at: incident.acknowledged_at.map(Timestamp),
-        acknowledged_by: incident.acknowledged_by.map(|id| people.person(id)),
+        acknowledged_by: incident
+            .acknowledged_by
+            .map(|id| types::Person { name: incident.acknowledged_as, ..people.person(id) }),
         cause: incident.cause,
         group,
         paged: incident.paged,

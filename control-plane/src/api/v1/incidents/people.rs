@@ -28,7 +28,7 @@ impl People {
 
     /// The person for an answer.
     pub(super) fn person(&self, id: Uuid) -> types::Person {
-        types::Person { id, email: self.0.get(&id).cloned() }
+        types::Person { id, email: self.0.get(&id).cloned(), name: None }
     }
 
     /// The name of the person in a text.

@@ -72,7 +72,8 @@ async fn record(tx: &mut Tx, organisation: Uuid, incident: Incident) -> Result<R
         opened_at: incident.opened_at,
         resolved_at: incident.recovered_at.or(incident.resolved_at),
         acknowledged: incident.acknowledged_at.map(|at| {
-            (at, incident.acknowledged_by.map_or_else(String::new, |id| people.name(id)))
+            let by = incident.acknowledged_by.map(|id| people.name(id));
+            (at, incident.acknowledged_as.clone().or(by).unwrap_or_default())
         }),
         events: events.into_iter().map(event).collect(),
         deliveries,

@@ -5,7 +5,7 @@ mod test;
 use super::apply::{Applied, Put};
 use crate::api::caller::{Editor, Viewer};
 use crate::api::create::CreateRequest;
-use crate::api::input::{Id, JsonBody, Params};
+use crate::api::input::{Id, JsonBody, Params, or_default};
 use crate::api::page::{Page, PageQuery, Paged};
 use crate::api::precondition::{IfMatch, etag};
 use crate::api::resource::{self, Context, View};
@@ -18,12 +18,15 @@ use axum::response::Response;
 use http::{HeaderValue, StatusCode};
 use hyperverge_api_types as types;
 use hyperverge_api_types::inputs;
+use hyperverge_control_core::notification::escalation::EscalationStep;
+use hyperverge_control_core::notification::hours::Hours;
+use hyperverge_control_core::notification::limits::ESCALATION_STEPS;
 use hyperverge_control_core::notification::route::{Match, Route};
 use hyperverge_control_core::people::Caller;
 use hyperverge_protocol::json::joined;
 use hyperverge_protocol::names::{slugs, to_slug};
 use hyperverge_protocol::problem::FieldProblem;
-use serde::{Deserialize, Deserializer};
+use serde::Deserialize;
 use serde_json::Value;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
@@ -51,6 +54,14 @@ pub(in crate::api) struct RouteBody {
     #[schema(value_type = Vec<inputs::Slug>, min_items = 1, max_items = 32, example = json!(["payments-oncall"]))]
     #[serde(deserialize_with = "slugs")]
     channels: Vec<String>,
+    /// More channels to notify while nobody acknowledges an incident.
+    #[schema(max_items = 10)]
+    #[serde(default)]
+    escalate: Vec<EscalationStep>,
+    /// When the route applies. The default is always.
+    #[schema(max_items = 32)]
+    #[serde(default)]
+    hours: Vec<Hours>,
 }
 
 /// The fields to change. Others keep their values.
@@ -61,19 +72,20 @@ pub(in crate::api) struct RouteChange {
     #[serde(default, deserialize_with = "slugs")]
     name: Option<String>,
     /// Replaces all of `match`.
-    #[serde(rename = "match", default, deserialize_with = "whole_match")]
+    #[serde(rename = "match", default, deserialize_with = "or_default")]
     matches: Option<types::RouteMatch>,
     /// Replaces the whole list.
     #[schema(value_type = Option<Vec<inputs::Slug>>, min_items = 1, max_items = 32)]
     #[serde(default, deserialize_with = "slugs")]
     channels: Option<Vec<String>>,
-}
-
-/// Reads `null` as the default `match`.
-fn whole_match<'de, D: Deserializer<'de>>(
-    deserializer: D,
-) -> Result<Option<types::RouteMatch>, D::Error> {
-    Option::deserialize(deserializer).map(|sent| Some(sent.unwrap_or_default()))
+    /// Replaces all steps.
+    #[schema(max_items = 10)]
+    #[serde(default, deserialize_with = "or_default")]
+    escalate: Option<Vec<EscalationStep>>,
+    /// Replaces all hours.
+    #[schema(max_items = 32)]
+    #[serde(default, deserialize_with = "or_default")]
+    hours: Option<Vec<Hours>>,
 }
 
 fn route_match(body: types::RouteMatch) -> Match {
@@ -91,8 +103,8 @@ impl View for types::Route {
     const LIMIT: (i64, &'static str) = (limits::ROUTES, "routes");
 
     async fn create(at: &mut Context<'_>, new: RouteBody) -> Result<StoredRoute, Problem> {
-        let route =
-            Route { name: new.name, matches: route_match(new.matches), channels: new.channels };
+        let RouteBody { name, matches, channels, escalate, hours } = new;
+        let route = Route { name, matches: route_match(matches), channels, escalate, hours };
         let (id, now) = (crate::clock::new_id(), at.now);
         Ok(StoredRoute { id, route, revision: 1, created_at: now, updated_at: now })
     }
@@ -107,6 +119,8 @@ impl View for types::Route {
             name: change.name.unwrap_or(route.name),
             matches: change.matches.map_or(route.matches, route_match),
             channels: change.channels.unwrap_or(route.channels),
+            escalate: change.escalate.unwrap_or(route.escalate),
+            hours: change.hours.unwrap_or(route.hours),
         };
         Ok(Vec::new())
     }
@@ -117,10 +131,12 @@ impl View for types::Route {
         row: &StoredRoute,
     ) -> Result<Vec<FieldProblem>, StoreError> {
         let mut unknown = Vec::new();
-        let names = &row.route.channels;
-        for index in channels::lock_names(at.tx, at.caller.organisation, names).await? {
-            let field = format!("channels[{index}]");
-            unknown.push(FieldProblem::new(field, "names a channel that does not exist"));
+        let lists: Vec<_> = row.route.channel_lists().take(ESCALATION_STEPS + 1).collect();
+        for (field, names) in lists {
+            for index in channels::lock_names(at.tx, at.caller.organisation, names).await? {
+                let field = format!("{field}[{index}]");
+                unknown.push(FieldProblem::new(field, "names a channel that does not exist"));
+            }
         }
         Ok(joined(row.route.check(), unknown))
     }
@@ -131,6 +147,8 @@ impl View for types::Route {
             name: stored.route.name,
             matches: stored.route.matches.into(),
             channels: stored.route.channels,
+            escalate: stored.route.escalate.into(),
+            hours: stored.route.hours.into(),
             revision: stored.revision,
             created_at: Timestamp(stored.created_at),
             updated_at: Timestamp(stored.updated_at),
@@ -197,6 +215,8 @@ async fn put(
         name: Some(route.name),
         matches: Some(route.matches),
         channels: Some(route.channels),
+        escalate: Some(route.escalate),
+        hours: Some(route.hours),
     });
     resource::change::<types::Route>(&api, caller, id, &preconditions, (seen, change)).await
 }
@@ -254,8 +274,10 @@ impl Applied for Routes {
         let all = ROUTES.list(tx, caller.organisation, None, limits::ROUTES, Vec::new()).await?;
         let present = all.into_iter().find(|row| row.route.name == name);
         // A field that the file leaves out gets its default.
-        if wanted.get("match").is_none() {
-            wanted["match"] = Value::Null;
+        for field in ["match", "escalate", "hours"] {
+            if wanted.get(field).is_none() {
+                wanted[field] = Value::Null;
+            }
         }
         let change = JsonBody(wanted.to_string().into());
         let new = || body.copied(&returned::ROUTE);

@@ -28,11 +28,16 @@ pub(super) async fn test(
     let asked: Draft<types::RouteTest> = body.draft()?;
     let organisation = caller.organisation;
     let mut tx = api.shared.store.read().await?;
+    let at = asked.value.at;
     let (facts, notify) = facts(&mut tx, organisation, asked).await?;
-    let now = tx.now().await?;
+    let now = at.map_or(tx.now().await?, |at| at.0);
     let suppressions = suppressions::active(&mut tx, organisation, now).await?;
     let routes = routes::all(&mut tx, organisation).await?;
-    let (told, channels, why) = match recipients(&notify, &routes, &facts) {
+    let (told, channels, why) = match recipients(
+        &notify,
+        routes.iter().filter(|route| route.applies_since(now).is_some()),
+        &facts,
+    ) {
         Recipients::Channels(names) => (RouteRecipients::Channels, names, None),
         Recipients::Nobody { why } => (RouteRecipients::Nobody, Vec::new(), Some(why)),
         Recipients::Defaults => {
@@ -52,7 +57,7 @@ pub(super) async fn test(
         channels,
         why,
         hold: matching_suppression(&suppressions, &facts, now).map(suppression),
-        routes: routes.into_iter().map(|route| judge(route, &facts)).collect(),
+        routes: routes.into_iter().map(|route| judge(route, &facts, now)).collect(),
     }))
 }
 
@@ -89,14 +94,18 @@ async fn facts(
     Ok((Facts { subject, name, labels, severity, verdict, scope }, notify))
 }
 
-fn judge(route: Route, facts: &Facts) -> types::RouteOutcome {
-    let reasons: Vec<String> =
+fn judge(route: Route, facts: &Facts, now: i64) -> types::RouteOutcome {
+    let mut reasons: Vec<String> =
         route.matches.mismatches(facts).iter().map(ToString::to_string).collect();
+    if route.applies_since(now).is_none() {
+        reasons.push("the time is outside its hours".to_owned());
+    }
     types::RouteOutcome {
         matches: reasons.is_empty(),
         name: route.name,
         reasons,
         channels: route.channels,
+        escalate: route.escalate.into(),
     }
 }
 

@@ -1,0 +1,67 @@
+//! Keeps an outage apart from the warnings of its monitor.
+//!
+//! Alerting services ignore news under the key of an alert that is acknowledged. So an outage never
+//! reuses the incident of a warning that people know, and it ends whatever warning remains.
+
+use super::{Finding, Input, Open};
+use crate::correlation::{RegionState, RegionView, Verdict};
+use crate::words::words;
+use hyperverge_protocol::monitor::MonitorSpec;
+use std::time::Duration;
+
+/// How long a result takes from an agent to a verdict, without the check itself, ms.
+const ARRIVAL_MS: i64 = 2_000;
+
+/// The place of an incident among those of its subject. Each has at most one open incident.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Track {
+    /// The certificate expires soon. This changes no verdict.
+    Certificate,
+    /// It follows the verdict. All other subjects than monitors have only this track.
+    Verdict,
+    /// An outage that began during a warning. The warning rests until the outage is over.
+    Outage,
+}
+words!(
+    Track,
+    "track of an incident",
+    Certificate = "certificate",
+    Verdict = "verdict",
+    Outage = "outage"
+);
+
+impl Open {
+    /// Whether the monitor was down, by its quorum or but for regions without data.
+    pub fn is_outage(&self) -> bool {
+        self.widest_down.is_some() || Finding::stored(self.verdict, self.scope).is_outage()
+    }
+}
+
+/// How long every region takes for enough checks to be up again, ms.
+pub fn recheck_ms(spec: &MonitorSpec) -> i64 {
+    let ms = |span: Duration| i64::try_from(span.as_millis()).unwrap_or(i64::MAX);
+    let checks = i64::from(spec.policy.recover_after.max(1));
+    ms(spec.interval.0).saturating_mul(checks) + ms(spec.timeout().0) + ARRIVAL_MS
+}
+
+/// Whether `finding` needs another incident than the warning that is open.
+pub(super) fn begins_beside(open: &Open, finding: Finding) -> bool {
+    finding.is_outage() && open.is_noticed && !open.is_outage()
+}
+
+/// Whether an outage is over although something still fails. Regions that may only be the last ones
+/// to recover get the time for that.
+pub(super) fn has_ended(input: &Input, open: &Open, now: i64) -> bool {
+    let evaluation = &input.evaluation;
+    let Some(recheck_ms) = input.recheck_ms else { return false };
+    if !open.is_outage() || matches!(evaluation.verdict, Verdict::Down | Verdict::Unknown) {
+        return false;
+    }
+    let failed_before =
+        |region: &RegionView| region.since.is_some_and(|at| at < open.started_at - recheck_ms);
+    let narrowed_at = (open.verdict != Verdict::Down).then_some(open.changed_at);
+    open.widest_down.is_none()
+        || input.settle_until.is_some()
+        || evaluation.of(RegionState::Down).all(failed_before)
+        || input.recovered_at.or(narrowed_at).is_some_and(|at| now - at >= recheck_ms)
+}

@@ -1,0 +1,167 @@
+//! `twilio`: an SMS to each number, or a phone call that reads the notification aloud.
+
+use super::webhook::check_url;
+use super::words::{Urgency, fitted, page, urgency};
+use super::{Channel, FieldForm, KindInfo, SecretText, check_key, list};
+use crate::notification::limits::{PHONE_RECIPIENTS, SMS_TEXT_CHARS};
+use crate::notification::{AttemptResult, HttpAnswer, HttpRequest, Outgoing, Payload};
+use crate::secrets::Form;
+use hyperverge_protocol::json::trimmed;
+use hyperverge_protocol::problem::FieldProblem;
+use serde::{Deserialize, Deserializer, Serialize};
+
+/// Twilio drops an SMS that it could not send within this time, s. Otherwise it may come hours late.
+const VALID_SECONDS: &str = "900";
+const NUMBER_RULE: &str = "must be a phone number with its country, such as +4915112345678";
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct TwilioConfig {
+    #[serde(deserialize_with = "trimmed")]
+    pub account_sid: String,
+    /// The SID of an API key. Without it, `token` is the account's own.
+    #[serde(default, deserialize_with = "trimmed", skip_serializing_if = "Option::is_none")]
+    pub api_key: Option<String>,
+    #[serde(alias = "auth_token", deserialize_with = "trimmed")]
+    pub token: String,
+    /// A number of the account. For SMS also a sender's name or the SID of a messaging service.
+    #[serde(deserialize_with = "sender")]
+    pub from: String,
+    #[serde(deserialize_with = "numbers")]
+    pub to: Vec<String>,
+    /// Calls instead of sending an SMS. The end of an incident is an SMS all the same.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub call: bool,
+    #[serde(default = "twilio", deserialize_with = "trimmed")]
+    pub url: String,
+}
+
+fn twilio() -> String {
+    "https://api.twilio.com".to_owned()
+}
+
+impl TwilioConfig {
+    pub(super) const INFO: KindInfo = KindInfo {
+        example: r#"{"account_sid": "AC…", "token": "…", "from": "+1…", "to": ["+49…"]}"#,
+        fields: &[
+            ("account_sid", FieldForm::Key),
+            ("api_key", FieldForm::Optional(&FieldForm::Key)),
+            ("token", FieldForm::Key),
+            ("from", FieldForm::Line),
+            ("to", FieldForm::Numbers),
+            ("call", FieldForm::Optional(&FieldForm::Flag)),
+            ("url", FieldForm::Optional(&FieldForm::Url)),
+        ],
+        ..KindInfo::PLAIN
+    };
+}
+
+impl Channel for TwilioConfig {
+    fn check(&self) -> Vec<FieldProblem> {
+        let mut problems = check_url(&self.url);
+        if self.account_sid.is_empty()
+            || !self.account_sid.bytes().all(|b| b.is_ascii_alphanumeric())
+        {
+            problems.push(FieldProblem::new(
+                "config.account_sid",
+                "must be letters and digits, such as AC0123…",
+            ));
+        }
+        problems.extend(self.api_key.as_ref().and_then(|key| check_key("config.api_key", key)));
+        problems.extend(check_key("config.token", &self.token));
+        problems.extend(match self.call && !is_number(&self.from) {
+            true => Some(FieldProblem::new("config.from", NUMBER_RULE)),
+            false => super::check_line("config.from", &self.from),
+        });
+        if !(1..=PHONE_RECIPIENTS).contains(&self.to.len()) {
+            problems.push(FieldProblem::new(
+                "config.to",
+                format!("must hold 1 to {PHONE_RECIPIENTS} numbers"),
+            ));
+            return problems;
+        }
+        let wrong = self.to.iter().enumerate().filter(|(_, number)| !is_number(number));
+        problems.extend(
+            wrong.map(|(index, _)| FieldProblem::new(format!("config.to[{index}]"), NUMBER_RULE)),
+        );
+        crate::notification::route::repeated(&self.to, "config.to", &mut problems);
+        problems
+    }
+
+    fn recipients(&self) -> Vec<String> {
+        self.to.clone()
+    }
+
+    fn secrets(&mut self) -> Vec<SecretText<'_>> {
+        vec![SecretText { field: "config.token".into(), form: Form::Secret, text: &mut self.token }]
+    }
+
+    fn destination(&self) -> Option<&str> {
+        Some(&self.url)
+    }
+
+    fn payload(&self, outgoing: &Outgoing) -> Payload {
+        let is_service = self.from.starts_with("MG") && self.from.len() == 34;
+        let from = (if is_service { "MessagingServiceSid" } else { "From" }, self.from.clone());
+        let mut fields = vec![("To", outgoing.recipient.clone()), from];
+        let resource = if self.call && urgency(outgoing) != Urgency::Good {
+            fields.push(("Twiml", speech(outgoing)));
+            "Calls"
+        } else {
+            fields.extend([("Body", sms(outgoing)), ("ValidityPeriod", VALID_SECONDS.to_owned())]);
+            "Messages"
+        };
+        let (base, account) = (self.url.trim_end_matches('/'), &self.account_sid);
+        let request = HttpRequest::form(
+            format!("{base}/2010-04-01/Accounts/{account}/{resource}.json"),
+            &fields,
+        );
+        Payload::Http(request.with_password(self.api_key.as_ref().unwrap_or(account), &self.token))
+    }
+
+    /// A refusal of one number does not disable the channel.
+    fn judge(&self, answer: HttpAnswer) -> AttemptResult {
+        answer.refused_by_status()
+    }
+}
+
+/// The subject and one link. A character outside ASCII would more than double the price.
+fn sms(outgoing: &Outgoing) -> String {
+    let words = &outgoing.message;
+    let text = fitted(&words.headline, SMS_TEXT_CHARS, |_| None).replace('…', "...");
+    let link = words.actions.first().map(|link| link.url.clone()).or_else(|| page(words));
+    [Some(text), link].into_iter().flatten().collect::<Vec<_>>().join(" ")
+}
+
+/// The instructions for a call, which say the notification twice.
+fn speech(outgoing: &Outgoing) -> String {
+    let text = fitted(&outgoing.message.lead, 2 * SMS_TEXT_CHARS, |c| match c {
+        '&' => Some("&amp;"),
+        '<' => Some("&lt;"),
+        '>' => Some("&gt;"),
+        _ => None,
+    });
+    format!(
+        r#"<Response><Say loop="2">This is HyperVerge, your monitoring. {text}.</Say></Response>"#
+    )
+}
+
+fn is_number(text: &str) -> bool {
+    let digits = text.strip_prefix('+').unwrap_or_default();
+    (5..=15).contains(&digits.len()) && digits.bytes().all(|b| b.is_ascii_digit())
+}
+
+/// Removes the spaces and signs with which people write a number. Other texts stay as they are.
+fn dialled(text: String) -> String {
+    let bare = text.replace("(0)", "").replace([' ', '-', '(', ')', '.', '/'], "");
+    let bare = bare.strip_prefix("00").map_or_else(|| bare.clone(), |rest| format!("+{rest}"));
+    if is_number(&bare) { bare } else { text }
+}
+
+fn numbers<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<String>, D::Error> {
+    Ok(list(deserializer)?.into_iter().map(dialled).collect())
+}
+
+fn sender<'de, D: Deserializer<'de>>(deserializer: D) -> Result<String, D::Error> {
+    super::key(deserializer).map(dialled)
+}

@@ -1,0 +1,58 @@
+//! The settings for incidents that nobody acknowledges. `paging/follow_up/` applies them.
+
+use super::limits::{ESCALATION_STEPS, FOLLOW_UP_LONGEST, REMINDER_SHORTEST};
+use super::route::check_channels;
+use hyperverge_protocol::duration::Span;
+use hyperverge_protocol::names::slugs;
+use hyperverge_protocol::problem::FieldProblem;
+use serde::{Deserialize, Serialize};
+
+/// Notifies more channels if nobody has acknowledged an incident.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct EscalationStep {
+    /// The time since the first notification, not since the step before. At most 7d.
+    pub after: Span,
+    /// Names of channels.
+    #[serde(deserialize_with = "slugs")]
+    pub channels: Vec<String>,
+}
+
+impl EscalationStep {
+    /// `after` in ms.
+    pub fn after_ms(&self) -> i64 {
+        i64::try_from(self.after.as_millis()).unwrap_or(i64::MAX)
+    }
+}
+
+/// Every rule that the steps of a route break.
+pub(super) fn check(steps: &[EscalationStep]) -> Vec<FieldProblem> {
+    if steps.len() > ESCALATION_STEPS {
+        return vec![FieldProblem::new(
+            "escalate",
+            format!("must be at most {ESCALATION_STEPS} steps"),
+        )];
+    }
+    let mut problems = Vec::new();
+    for (index, step) in steps.iter().enumerate() {
+        let rule = if step.after.0.is_zero() || step.after > FOLLOW_UP_LONGEST {
+            Some("must be more than 0s and at most 7d")
+        } else {
+            let is_early = steps[..index].iter().any(|before| before.after >= step.after);
+            is_early.then_some(
+                "must be later than the steps before: each counts from the first notification",
+            )
+        };
+        problems
+            .extend(rule.map(|rule| FieldProblem::new(format!("escalate[{index}].after"), rule)));
+        problems.extend(check_channels(&step.channels, &format!("escalate[{index}].channels")));
+    }
+    problems
+}
+
+/// The rule that a channel's `remind_every` breaks.
+pub fn check_reminder(every: Span) -> Option<FieldProblem> {
+    let fits = (REMINDER_SHORTEST..=FOLLOW_UP_LONGEST).contains(&every);
+    (!fits).then(|| FieldProblem::new("remind_every", "must be 1m to 7d, or null for no reminders"))
+}

@@ -1,0 +1,85 @@
+//! The hours of the week in which a route applies.
+
+use super::limits::ROUTE_HOURS;
+use super::repeat::{Day, ZONE_RULE, zone};
+use hyperverge_protocol::problem::FieldProblem;
+use jiff::civil::Date;
+use jiff::{SignedDuration, Timestamp};
+use serde::{Deserialize, Serialize};
+
+const DAY_MINUTES: i64 = 24 * 60;
+/// How many spans that follow each other are joined to find their beginning.
+const JOINED: usize = 32;
+
+/// A span of local time that repeats each week.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = RouteHours))]
+pub struct Hours {
+    /// The days on which it begins. Empty: every day.
+    #[serde(default)]
+    pub on: Vec<Day>,
+    #[serde(default = "midnight")]
+    #[cfg_attr(feature = "openapi", schema(example = "09:00"))]
+    pub from: String,
+    /// A time that is not after `from` lies in the next day.
+    #[serde(default = "midnight")]
+    #[cfg_attr(feature = "openapi", schema(example = "17:00"))]
+    pub until: String,
+    #[cfg_attr(feature = "openapi", schema(example = "Europe/Berlin"))]
+    pub time_zone: String,
+}
+
+fn midnight() -> String {
+    "00:00".to_owned()
+}
+
+/// Every rule that the hours of a route break.
+pub(super) fn check(all: &[Hours]) -> Vec<FieldProblem> {
+    if all.len() > ROUTE_HOURS {
+        return vec![FieldProblem::new("hours", format!("must be at most {ROUTE_HOURS} spans"))];
+    }
+    let mut problems = Vec::new();
+    for (index, hours) in all.iter().enumerate() {
+        for (field, time) in [("from", &hours.from), ("until", &hours.until)] {
+            let rule = "must be a time of day from 00:00 to 24:00";
+            let problem = || FieldProblem::new(format!("hours[{index}].{field}"), rule);
+            problems.extend(minutes(time).is_none().then(problem));
+        }
+        let problem = || FieldProblem::new(format!("hours[{index}].time_zone"), ZONE_RULE);
+        problems.extend(zone(&hours.time_zone).is_none().then(problem));
+    }
+    problems
+}
+
+/// Since when the hours have lasted without a break. `None`: `now` is outside them.
+pub(super) fn since(all: &[Hours], now: i64) -> Option<i64> {
+    let start_of = |at: i64| all.iter().filter_map(|hours| hours.start_of(at)).min();
+    std::iter::successors(start_of(now), |start| start_of(start - 1)).take(JOINED).last()
+}
+
+impl Hours {
+    /// When the span began that contains `at`.
+    fn start_of(&self, at: i64) -> Option<i64> {
+        let (zone, from, until) =
+            (zone(&self.time_zone)?, minutes(&self.from)?, minutes(&self.until)?);
+        let until = if until > from { until } else { until + DAY_MINUTES };
+        let time = |day: Date, minutes: i64| {
+            let local = day.at(0, 0, 0, 0).checked_add(SignedDuration::from_mins(minutes)).ok()?;
+            Some(zone.to_timestamp(local).ok()?.as_millisecond())
+        };
+        let today = zone.to_datetime(Timestamp::from_millisecond(at).ok()?).date();
+        [today.yesterday().ok()?, today].into_iter().find_map(|day| {
+            let span = time(day, from)?..time(day, until)?;
+            let is_its_day = self.on.is_empty() || self.on.contains(&Day::of(day));
+            (is_its_day && span.contains(&at)).then_some(span.start)
+        })
+    }
+}
+
+/// Reads `9:00`, `09:00` or `09:00:00` as minutes since midnight.
+fn minutes(time: &str) -> Option<i64> {
+    let parts: Option<Vec<u8>> = time.trim().split(':').map(|part| part.parse().ok()).collect();
+    let (&[hour, minute] | &[hour, minute, 0]) = parts?.as_slice() else { return None };
+    Some(i64::from(hour) * 60 + i64::from(minute)).filter(|all| minute < 60 && *all <= DAY_MINUTES)
+}

@@ -1,0 +1,54 @@
+//! Turns an incident into the content of a notification.
+
+use super::PagingSnapshot;
+use crate::incident::Incident;
+use crate::notification::{Notice, NoticeAffected, NoticeKind, NoticeSubject};
+
+impl PagingSnapshot {
+    /// The notification about the present state of `incident`.
+    pub(super) fn notice(
+        &self,
+        incident: &Incident,
+        kind: NoticeKind,
+        event_number: i64,
+        public_url: &str,
+    ) -> Notice {
+        let monitor = self.monitor(incident);
+        let url = public_url.trim_end_matches('/');
+        Notice {
+            kind,
+            incident_id: incident.id,
+            event_number,
+            subject: NoticeSubject {
+                kind: incident.subject_kind.as_str().to_owned(),
+                id: incident.subject_id.clone(),
+                name: incident.subject_name.clone(),
+            },
+            labels: monitor.map(|monitor| monitor.spec.labels.clone()).unwrap_or_default(),
+            target: monitor.map(|monitor| monitor.spec.target.clone()),
+            verdict: incident.notice_verdict().to_owned(),
+            scope: incident.scope.as_str().to_owned(),
+            severity: incident.severity.as_str().to_owned(),
+            summary: incident.summary.clone(),
+            cause: incident.cause.clone(),
+            regions: incident.regions.clone(),
+            started_at_ms: incident.started_at,
+            opened_at_ms: incident.opened_at,
+            resolved_at_ms: incident.resolved_at,
+            recovered_at_ms: incident.recovered_at.filter(|at| Some(*at) < incident.resolved_at),
+            runbook: monitor.and_then(|monitor| monitor.spec.runbook.clone()),
+            opening_included: false,
+            incident_url: format!("{url}/#incident-{}", incident.id),
+            group: None,
+            affected: (self.affected.get(&incident.id))
+                .filter(|_| incident.resolved_at.is_none())
+                .map(NoticeAffected::from),
+            collected: None,
+            output: monitor
+                .and_then(|it| it.output.clone())
+                .filter(|_| incident.resolved_at.is_none()),
+            follow_up: None,
+            is_partial: false,
+        }
+    }
+}

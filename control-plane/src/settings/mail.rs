@@ -1,0 +1,64 @@
+//! `[mail]` and `[mail_oauth]`: the mail server, and how to sign in there.
+
+use super::Secret;
+use super::check::Checker;
+use super::smtp_url::SmtpServer;
+use hyperverge_protocol::egress::parse_url;
+use serde::{Deserialize, Serialize};
+
+/// `[mail]`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct MailSettings {
+    pub smtp_url: Secret,
+    pub from: String,
+    /// Connections of one process to the server at once. Microsoft 365 allows three.
+    pub connections: u32,
+}
+
+/// `[mail_oauth]`: signs in to the mail server with XOAUTH2, as the user in `mail.smtp_url`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct OauthSettings {
+    /// Empty: XOAUTH2 is not used.
+    pub token_url: String,
+    pub client_id: String,
+    pub client_secret: Secret,
+    /// Empty: the application signs in as itself (client credentials).
+    pub refresh_token: Secret,
+    pub scope: String,
+}
+
+impl Default for MailSettings {
+    fn default() -> Self {
+        Self {
+            smtp_url: Secret::new("smtp://127.0.0.1:25"),
+            from: "HyperVerge <hyperverge@localhost>".into(),
+            connections: 3,
+        }
+    }
+}
+
+pub(super) fn check(mail: &MailSettings, oauth: &OauthSettings, checker: &mut Checker<'_>) {
+    let server = SmtpServer::parse(mail.smtp_url.expose());
+    checker.judge(server.as_ref(), "mail.smtp_url");
+    let from = mail.from.parse::<lettre::message::Mailbox>();
+    checker.require(from.is_ok(), "mail.from", "must be a mail address, such as Name <name@host>");
+    checker.range(mail.connections, 1, 100, "mail.connections");
+    if oauth.token_url.is_empty() {
+        let rule = "must be set if other keys of [mail_oauth] are";
+        return checker.require(*oauth == OauthSettings::default(), "mail_oauth.token_url", rule);
+    }
+    checker.judge(parse_url(&oauth.token_url), "mail_oauth.token_url");
+    checker.require(!oauth.client_id.is_empty(), "mail_oauth.client_id", "must not be empty");
+    let has_secret = !oauth.client_secret.is_empty() || !oauth.refresh_token.is_empty();
+    checker.require(
+        has_secret,
+        "mail_oauth.client_secret",
+        "or mail_oauth.refresh_token must be set",
+    );
+    let Ok(server) = server else { return };
+    let rule = "must have a user and TLS for [mail_oauth], such as \
+                smtp://alerts%40example.com@smtp.office365.com:587?tls=required";
+    checker.require(server.user.is_some() && server.is_private(), "mail.smtp_url", rule);
+}

@@ -1,0 +1,117 @@
+//! Monitors whose certificate expires soon, and what their newest checks saw of it.
+
+use super::history::outcome;
+use super::{Row, StoreError, Tx};
+use crate::params;
+use hyperverge_control_core::incident::certificate::{Certificate, WATCHED_MS, Warned};
+use hyperverge_control_core::results::NewResult;
+use hyperverge_protocol::outcome::Outcome;
+use hyperverge_protocol::wire::Details;
+use prost::Message;
+use std::collections::{BTreeMap, BTreeSet};
+use uuid::Uuid;
+
+/// An organisation and one of its monitors.
+pub type MonitorKey = (Uuid, Uuid);
+/// By region, as `certificate::Input::seen` has it.
+pub type SeenCertificates = BTreeMap<String, Option<Certificate>>;
+
+/// Begins to watch the monitors of those `results` whose certificate expires soon.
+pub async fn watch(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    results: &[NewResult],
+    now: i64,
+) -> Result<(), StoreError> {
+    let soon = (now + WATCHED_MS) / 1_000;
+    let expiring =
+        results.iter().filter(|row| row.certificate_expires_s.is_some_and(|at| at <= soon));
+    let ids: BTreeSet<Uuid> = expiring.map(|row| row.monitor_id).collect();
+    if ids.is_empty() {
+        return Ok(());
+    }
+    let sql = crate::among!(tx, "INSERT INTO expiring_certificates (organisation_id, monitor_id)
+        SELECT organisation_id, id FROM monitors WHERE organisation_id = $1 AND id ", uuids "$2",
+        " ORDER BY id ON CONFLICT DO NOTHING");
+    tx.execute(sql, params![organisation_id, Vec::from_iter(ids)]).await.map(drop)
+}
+
+/// A page of the watched monitors, after `after`.
+pub async fn watched(
+    tx: &mut Tx,
+    after: MonitorKey,
+    limit: i64,
+) -> Result<Vec<MonitorKey>, StoreError> {
+    const SQL: &str = "SELECT organisation_id, monitor_id FROM expiring_certificates
+        WHERE (organisation_id, monitor_id) > ($1, $2) ORDER BY organisation_id, monitor_id LIMIT $3";
+    let rows = tx.fetch_all(SQL, params![after.0, after.1, limit]).await?;
+    rows.iter().map(|row| Ok((row.get("organisation_id")?, row.get("monitor_id")?))).collect()
+}
+
+/// The warnings that these monitors have had.
+pub async fn warned(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_ids: Vec<Uuid>,
+) -> Result<BTreeMap<Uuid, Warned>, StoreError> {
+    let sql = crate::among!(tx, "SELECT * FROM expiring_certificates
+        WHERE organisation_id = $1 AND monitor_id ", uuids "$2", "");
+    let read = |row: &Row| {
+        let warned = Warned { expires_at: row.get("expires_at")?, count: row.get("warnings")? };
+        Ok((row.get("monitor_id")?, warned))
+    };
+    tx.fetch_all(sql, params![organisation_id, monitor_ids]).await?.iter().map(read).collect()
+}
+
+/// Stores the warnings of a monitor. Without any, it is not watched any more.
+pub async fn set_warned(
+    tx: &mut Tx,
+    (organisation_id, monitor_id): MonitorKey,
+    warned: Option<Warned>,
+) -> Result<(), StoreError> {
+    const UPDATE: &str = "UPDATE expiring_certificates SET expires_at = $3, warnings = $4
+        WHERE organisation_id = $1 AND monitor_id = $2";
+    const DELETE: &str =
+        "DELETE FROM expiring_certificates WHERE organisation_id = $1 AND monitor_id = $2";
+    let mut values = params![organisation_id, monitor_id];
+    values.extend(warned.into_iter().flat_map(|it| params![it.expires_at, it.count]));
+    tx.execute(if warned.is_some() { UPDATE } else { DELETE }, values).await.map(drop)
+}
+
+/// What the three newest checks of each region saw. Servers behind one name may differ.
+pub async fn seen(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_ids: Vec<Uuid>,
+) -> Result<BTreeMap<Uuid, SeenCertificates>, StoreError> {
+    let sql = crate::among!(tx, "SELECT s.monitor_id, g.name AS region, c.outcome,
+            c.certificate_expires_s, c.details
+        FROM assignments a
+            JOIN regions g ON g.organisation_id = a.organisation_id AND g.id = a.region_id
+            JOIN series s ON s.organisation_id = a.organisation_id
+                AND s.monitor_id = a.monitor_id AND s.region_id = a.region_id
+            JOIN checks c ON c.series = s.id AND c.revision = a.revision
+                AND c.due_us >= COALESCE((SELECT n.due_us FROM checks n WHERE n.series = s.id
+                    ORDER BY n.due_us DESC LIMIT 1 OFFSET 2), 0)
+        WHERE a.organisation_id = $1 AND a.ended_at IS NULL AND a.monitor_id ", uuids "$2", "");
+    let mut found: BTreeMap<Uuid, SeenCertificates> = BTreeMap::new();
+    for row in &tx.fetch_all(sql, params![organisation_id, monitor_ids]).await? {
+        let certificate = certificate(row)?;
+        if certificate.is_some()
+            || matches!(outcome(row.get("outcome")?), Outcome::Ok | Outcome::Degraded)
+        {
+            let regions = found.entry(row.get("monitor_id")?).or_default();
+            let first = regions.entry(row.get("region")?).or_default();
+            *first = first.iter().copied().chain(certificate).min();
+        }
+    }
+    Ok(found)
+}
+
+fn certificate(row: &Row) -> Result<Option<Certificate>, StoreError> {
+    let Some(expires_s) = row.get::<Option<i64>>("certificate_expires_s")? else { return Ok(None) };
+    let details = row.get::<Option<Vec<u8>>>("details")?;
+    let tls = details.and_then(|bytes| Details::decode(bytes.as_slice()).ok()?.tls);
+    let lifetime_ms = tls.map(|tls| tls.lifetime_s.saturating_mul(1_000)).filter(|ms| *ms > 0);
+    Ok(Some(Certificate { expires_at: expires_s.saturating_mul(1_000), lifetime_ms }))
+}

@@ -1,0 +1,111 @@
+"""Receivers with state: the real Alertmanager, and models of PagerDuty and Opsgenie for each team.
+
+The models follow the services' documentation. They treat every open alert as acknowledged: a trigger with its key
+notifies nobody and changes no severity. A note for an alert that is not open is lost.
+"""
+
+import json
+import subprocess
+import threading
+import time
+from collections.abc import Mapping
+from contextlib import suppress
+from dataclasses import dataclass
+from http.client import HTTPException
+from math import inf
+from pathlib import Path
+
+from .api import Api
+from .clock import INTERRUPTED, Broken, wait_for
+from .limits import START_DEADLINE
+from .programs import free_address
+from .servers import PATH, Servers
+
+TEAMS = ("red", "blue")
+SERVICES = ("pagerduty", "opsgenie", "alertmanager")
+ALERTMANAGER_POLL = 0.5
+
+
+@dataclass
+class Alert:
+    service: str
+    team: str
+    # The incident that its key or its label names.
+    incident: str
+    is_critical: bool
+    opened_at: float
+    closed_at: float = inf
+
+
+def channels_of(team: str) -> list[str]:
+    return [f"pagerduty-{team}", f"opsgenie-{team}", "alertmanager"]
+
+
+class Alerting:
+    def __init__(self, servers: Servers, host: str, folder: Path) -> None:
+        self.alerts: list[Alert] = []
+        self.address = servers.listen(host, self.handle)
+        self.manager = Api(free_address(host))
+        config = folder / "alertmanager.yml"
+        config.write_text("route: { receiver: nobody }\nreceivers: [{ name: nobody }]\n")
+        options = [f"--config.file={config}", f"--storage.path={folder}/alertmanager", "--cluster.listen-address="]
+        options += [f"--web.listen-address={self.manager.address}", "--log.level=error"]
+        self.process = subprocess.Popen(["prometheus-alertmanager", *options], stdin=subprocess.DEVNULL)
+
+    def connect(self, api: Api) -> None:
+        """Creates the channels. Only monitors that name them use them."""
+        wait_for("Alertmanager", lambda: self.manager.accepts("/-/ready"), START_DEADLINE)
+        threading.Thread(target=self.watch_alertmanager, daemon=True).start()
+        configs = {"alertmanager": {"url": f"http://{self.manager.address}"}}
+        for team in TEAMS:
+            url = f"http://{self.address}/{team}"
+            configs[f"pagerduty-{team}"] = {"url": url, "routing_key": "k" * 32}
+            configs[f"opsgenie-{team}"] = {"url": url, "api_key": "k" * 32}
+        for name, config in configs.items():
+            api.create("channels", {"name": name, "kind": name.split("-")[0], "config": config, "default": False})
+
+    def close(self) -> None:
+        self.process.kill()
+        self.process.wait()
+
+    def open_alerts(self) -> list[Alert]:
+        return [alert for alert in list(self.alerts) if alert.closed_at == inf]
+
+    def trigger(self, key: tuple[str, str, str], is_critical: bool) -> None:
+        if key not in {(one.service, one.team, one.incident) for one in self.open_alerts()}:
+            self.alerts.append(Alert(*key, is_critical, time.time()))
+
+    def resolve(self, key: tuple[str, str, str]) -> None:
+        for one in self.open_alerts():
+            if (one.service, one.team, one.incident) == key:
+                one.closed_at = time.time()
+
+    async def handle(self, headers: Mapping[str, str], body: bytes) -> int:
+        team, *path = headers[PATH].split("?")[0].strip("/").split("/")
+        sent = json.loads(body)
+        match path, sent.get("event_action"):
+            case ["v2", "enqueue"], "trigger":
+                self.trigger(("pagerduty", team, sent["dedup_key"]), sent["payload"]["severity"] == "critical")
+            case ["v2", "enqueue"], "resolve":
+                self.resolve(("pagerduty", team, sent["dedup_key"]))
+            case ["v2", "alerts"], None:
+                self.trigger(("opsgenie", team, sent["alias"]), sent["priority"] == "P1")
+            case ["v2", "alerts", alias, "close"], None:
+                self.resolve(("opsgenie", team, alias))
+            case ["v2", "alerts", _, "notes"], None:
+                pass
+            case _:
+                return 400
+        return 202
+
+    def watch_alertmanager(self) -> None:
+        while self.process.poll() is None and not INTERRUPTED.wait(ALERTMANAGER_POLL):
+            with suppress(OSError, HTTPException, Broken):
+                labels = [alert["labels"] for alert in self.manager.call("GET", "/api/v2/alerts")]
+                firing = {("alertmanager", one.get("owner", ""), one["incident"]): one["severity"] for one in labels}
+                for alert in self.open_alerts():
+                    key = (alert.service, alert.team, alert.incident)
+                    if alert.service == "alertmanager" and key not in firing:
+                        self.resolve(key)
+                for key, severity in firing.items():
+                    self.trigger(key, severity == "critical")
