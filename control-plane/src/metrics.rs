@@ -135,7 +135,7 @@ impl Metrics {
             incidents_open: c.gauges("hyperverge_incidents_open", "Incidents not resolved, by scope; the same from every replica.", ("scope", labels::scopes())),
             correlator_duration_seconds: c.histogram("hyperverge_correlator_duration_seconds", "Duration of one correlator run.", WORK_SECONDS),
             page_intents_settled_total: c.counters("hyperverge_page_intents_settled_total", "Planned notifications, by outcome: sent, nobody, joined or folded.", [("outcome", labels::words::<labels::Settled>())]),
-            page_intents_held_total: c.counters("hyperverge_page_intents_held_total", "Planned notifications that were suppressed or delayed, by reason: silence, maintenance, parent, votes or group.", [("reason", labels::suppression_reasons())]),
+            page_intents_held_total: c.counters("hyperverge_page_intents_held_total", "Planned notifications that were suppressed or delayed, by reason: silence, maintenance, parent, votes, notify_after or group.", [("reason", labels::suppression_reasons())]),
             incident_groups_total: c.counters("hyperverge_incident_groups_total", "Groups formed of incidents that began together, by what they share.", [("cause", labels::causes())]),
             vantage_faults_total: c.counters("hyperverge_vantage_faults_total", "Agents and regions that became distrusted, because their checks failed while those of others succeeded.", [("subject", labels::voters())]),
 

@@ -9,18 +9,22 @@ use uuid::Uuid;
 /// Organisations with an open incident and a channel or route that follows up, or with a group that
 /// is open or had a member end at `since` or later.
 pub async fn organisations(tx: &mut Tx, since: i64, limit: i64) -> Result<Vec<Uuid>, StoreError> {
-    const SQL: &str = "SELECT o.id FROM organisations o
-        WHERE (EXISTS (SELECT 1 FROM incidents WHERE organisation_id = o.id AND resolved_at IS NULL)
+    const SQL: &str = "SELECT o.organisation_id FROM organisations o
+        WHERE (EXISTS (SELECT 1 FROM incidents WHERE organisation_id = o.organisation_id AND resolved_at IS NULL)
                 AND (EXISTS (SELECT 1 FROM channels
-                        WHERE organisation_id = o.id AND remind_every IS NOT NULL)
+                        WHERE organisation_id = o.organisation_id AND remind_every IS NOT NULL)
                     OR EXISTS (SELECT 1 FROM routes
-                        WHERE organisation_id = o.id AND (escalate <> '[]' OR hours <> '[]'))))
+                        WHERE organisation_id = o.organisation_id AND (escalate <> '[]' OR hours <> '[]'))))
             OR EXISTS (SELECT 1 FROM incident_groups
-                WHERE organisation_id = o.id AND state = 'open' AND paged)
+                WHERE organisation_id = o.organisation_id AND state = 'open' AND paged)
             OR EXISTS (SELECT 1 FROM incidents
-                WHERE organisation_id = o.id AND group_id IS NOT NULL AND resolved_at >= $1)
-        ORDER BY o.id LIMIT $2";
-    tx.fetch_all(SQL, params![since, limit]).await?.iter().map(|row| row.get("id")).collect()
+                WHERE organisation_id = o.organisation_id AND group_id IS NOT NULL AND resolved_at >= $1)
+        ORDER BY 1 LIMIT $2";
+    tx.fetch_all(SQL, params![since, limit])
+        .await?
+        .iter()
+        .map(|row| row.get("organisation_id"))
+        .collect()
 }
 
 /// The open incidents, the leads and members of open groups, and members of groups that ended at
