@@ -94,6 +94,8 @@ fn decide(name: &str, evaluation: Evaluation) -> Option<incident::Change> {
         settle_until: None,
         unknown_since: None,
         recovered_at: None,
+        recheck_ms: None,
+        notify_after_ms: None,
     };
     incident::plan(&input, NOW).change
 }
@@ -148,6 +150,10 @@ fn candidate(
         found_late: false,
         recovers: false,
         is_collected: false,
+        has_idle_channel: false,
+        severity: None,
+        notify_at: None,
+        ended_at: None,
         was_covered: false,
         group: None,
         waiting: vec![paging::Waiting {

@@ -15,7 +15,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
 /// An agent that has reported only up to this long ago is sending a backlog, ms.
-const BEHIND_MS: i64 = 90_000;
+const BEHIND_MS: i64 = 180_000;
 
 /// A region of an organisation.
 type Place = (Uuid, Uuid);

@@ -22,7 +22,21 @@ use std::sync::{Arc, Mutex, PoisonError};
 use tokio::sync::Semaphore;
 
 /// The places for connections, by server and limit. All senders of the process share them.
-static PLACES: Mutex<BTreeMap<(String, u32), Arc<Semaphore>>> = Mutex::new(BTreeMap::new());
+static PLACES: Mutex<BTreeMap<(String, u32), Arc<Places>>> = Mutex::new(BTreeMap::new());
+
+#[derive(Debug)]
+struct Places {
+    all: Semaphore,
+    /// The subscribers of status pages leave one place for alerts.
+    for_subscribers: Semaphore,
+}
+
+impl Places {
+    fn new(count: usize) -> Self {
+        let for_subscribers = Semaphore::new(count.saturating_sub(1).max(1));
+        Self { all: Semaphore::new(count), for_subscribers }
+    }
+}
 
 /// Sends mail.
 #[derive(Debug)]
@@ -31,7 +45,7 @@ pub(super) struct EmailSender {
     server: SmtpServer,
     from: Mailbox,
     tokens: Option<AccessTokens>,
-    places: Arc<Semaphore>,
+    places: Arc<Places>,
 }
 
 impl EmailSender {
@@ -40,9 +54,8 @@ impl EmailSender {
         let server = SmtpServer::parse(mail.smtp_url.expose()).map_err(NotifyError::SmtpUrl)?;
         let key = (format!("{}:{}", server.host(), server.port), mail.connections);
         let mut places = PLACES.lock().unwrap_or_else(PoisonError::into_inner);
-        let places = places
-            .entry(key)
-            .or_insert_with(|| Arc::new(Semaphore::new(mail.connections as usize)));
+        let places =
+            places.entry(key).or_insert_with(|| Arc::new(Places::new(mail.connections as usize)));
         Ok(Self {
             connector: connector.for_operators_server(),
             server,
@@ -58,7 +71,11 @@ impl EmailSender {
             Ok(message) => message,
             Err(error) => return failed(format!("no message: {error}")),
         };
-        let _place = self.places.acquire().await;
+        let _turn = match outgoing.subscription {
+            Some(_) => Some(self.places.for_subscribers.acquire().await),
+            None => None,
+        };
+        let _place = self.places.all.acquire().await;
         let login = match self.login().await {
             Ok(login) => login,
             Err(why) => return failed(format!("no access token for the mail server: {why}")),

@@ -6,15 +6,16 @@ use crate::params;
 use std::collections::BTreeMap;
 use uuid::Uuid;
 
-/// Organisations with an open incident and a channel or route that follows up, or with a group that
-/// is open or had a member end at `since` or later.
+/// Organisations with a notified outage, with another open incident and a channel or route that
+/// follows up, or with a group that is open or had a member end at `since` or later.
 pub async fn organisations(tx: &mut Tx, since: i64, limit: i64) -> Result<Vec<Uuid>, StoreError> {
     const SQL: &str = "SELECT o.organisation_id FROM organisations o
-        WHERE (EXISTS (SELECT 1 FROM incidents WHERE organisation_id = o.organisation_id AND resolved_at IS NULL)
-                AND (EXISTS (SELECT 1 FROM channels
-                        WHERE organisation_id = o.organisation_id AND remind_every IS NOT NULL)
-                    OR EXISTS (SELECT 1 FROM routes
-                        WHERE organisation_id = o.organisation_id AND (escalate <> '[]' OR hours <> '[]'))))
+        WHERE EXISTS (SELECT 1 FROM incidents
+                WHERE organisation_id = o.organisation_id AND resolved_at IS NULL
+                    AND (paged OR EXISTS (SELECT 1 FROM channels
+                            WHERE organisation_id = o.organisation_id AND remind_every IS NOT NULL)
+                        OR EXISTS (SELECT 1 FROM routes WHERE organisation_id = o.organisation_id
+                            AND (escalate <> '[]' OR hours <> '[]'))))
             OR EXISTS (SELECT 1 FROM incident_groups
                 WHERE organisation_id = o.organisation_id AND state = 'open' AND paged)
             OR EXISTS (SELECT 1 FROM incidents

@@ -2,7 +2,7 @@
 
 use super::{StoreError, Tx, monitors};
 use crate::params;
-use hyperverge_control_core::notification::ChannelKind;
+use hyperverge_control_core::notification::{ChannelKind, Notice};
 use hyperverge_control_core::paging::NotifiedChannels;
 use hyperverge_control_core::subject::SubjectKind;
 use std::collections::BTreeMap;
@@ -58,8 +58,8 @@ pub async fn notified_channels(
     Ok(notified)
 }
 
-/// When each of these incidents last had a notification of its own. Reminders do not count, and
-/// neither do channels that get each member of a group alone.
+/// When each of these incidents last had a notification of its own. Reminders and ends do not
+/// count, and neither do channels that get each member of a group alone.
 pub async fn last_notified(
     tx: &mut Tx,
     organisation_id: Uuid,
@@ -68,7 +68,7 @@ pub async fn last_notified(
     let sql = crate::among!(tx, "SELECT d.incident_id, c.kind, MAX(d.created_at) AS at
         FROM deliveries d
         LEFT JOIN channels c ON c.organisation_id = d.organisation_id AND c.id = d.channel_id
-        WHERE d.organisation_id = $1 AND d.kind <> 'reminder' AND d.incident_id ", uuids "$2",
+        WHERE d.organisation_id = $1 AND d.kind IN ('opened', 'widened') AND d.incident_id ", uuids "$2",
         " GROUP BY d.incident_id, c.kind ORDER BY MAX(d.created_at)");
     let mut found = BTreeMap::new();
     for row in &tx.fetch_all(sql, params![organisation_id, incident_ids]).await? {
@@ -77,4 +77,18 @@ pub async fn last_notified(
         }
     }
     Ok(found)
+}
+
+/// The first notification that each channel had of an incident.
+pub async fn openings(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    incident_id: Uuid,
+) -> Result<BTreeMap<Uuid, Notice>, StoreError> {
+    const SQL: &str = "SELECT d.channel_id, d.notice FROM deliveries d
+        WHERE d.organisation_id = $1 AND d.incident_id = $2 AND NOT EXISTS (SELECT 1 FROM deliveries e
+            WHERE e.organisation_id = $1 AND e.incident_id = $2 AND e.channel_id = d.channel_id
+                AND e.id < d.id)";
+    let rows = tx.fetch_all(SQL, params![organisation_id, incident_id]).await?;
+    rows.iter().map(|row| Ok((row.get("channel_id")?, row.json("notice")?))).collect()
 }

@@ -48,3 +48,22 @@ fn slow_phase(phases: &Phases) -> Option<String> {
     let (took, name) = measured().find(|(took, _)| *took > phases.total() / 2)?;
     (measured().count() > 1).then(|| format!("; mostly {name} ({} ms)", took.as_millis()))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::time::Duration;
+
+    #[test]
+    fn only_a_phase_with_most_of_the_time_is_named() {
+        let named = |connect, tls, processing| {
+            let ms = |ms: u64| (ms > 0).then(|| Duration::from_millis(ms));
+            let (connect, tls, processing) = (ms(connect), ms(tls), ms(processing));
+            slow_phase(&Phases { connect, tls, processing, ..Phases::default() })
+        };
+        assert_eq!(named(880, 40, 30).as_deref(), Some("; mostly connecting (880 ms)"));
+        assert_eq!(named(9, 0, 700).as_deref(), Some("; mostly waiting for the answer (700 ms)"));
+        assert_eq!(named(300, 300, 300), None);
+        assert_eq!(named(900, 0, 0), None, "the check has no other phase");
+    }
+}

@@ -86,6 +86,7 @@ impl Line {
             unknown_since: None,
             recovered_at: None,
             recheck_ms: Some(recheck_ms(spec)),
+            notify_after_ms: Some(self.notify_after_ms).filter(|ms| *ms > 0),
         };
         let Plan { change, settle_until, turns } = plan(&input, now);
         (self.settle_until, self.turns) = (settle_until, turns);
@@ -167,6 +168,7 @@ impl Line {
             found_late: false,
             recovers: false,
             is_collected: false,
+            has_idle_channel: false,
             was_covered: false,
             severity: None,
             notify_at: (self.notify_after_ms > 0)

@@ -32,6 +32,9 @@ pub struct Evaluation {
     /// The verdict lasts only because regions need more successes to be up again.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_prolonged: bool,
+    /// When a region that is down last saw it fail. Only set below the quorum.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub failed_at: Option<i64>,
 }
 
 impl Evaluation {
@@ -122,6 +125,7 @@ pub fn evaluate(regions: Vec<RegionView>, quorum: Quorum) -> Evaluation {
         cause,
         regions,
         is_prolonged: false,
+        failed_at: None,
     }
 }
 

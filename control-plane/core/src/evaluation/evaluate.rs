@@ -46,6 +46,7 @@ pub fn evaluate(
         settle_until: next.settle_until,
         recovered_at: next.recovered_at,
         recheck_ms: Some(recheck_ms(&monitor.spec)),
+        notify_after_ms: Some(monitor.spec.policy.notify_after_ms()).filter(|ms| *ms > 0),
     };
     let Plan { change, settle_until, turns } =
         match keeps_incident(snapshot, &input.evaluation, now)

@@ -39,6 +39,16 @@ impl WatchedMonitor {
 /// Computes the verdict of `seats`. A region that was down counts as down until `recover_after` of
 /// its checks succeed. This can prolong a verdict, but never cause one.
 pub fn vote(seats: &[Seat], spec: &MonitorSpec, before: Verdict, now: i64) -> Evaluation {
+    let evaluation = count(seats, spec, before, now);
+    let is_down =
+        |seat: &&Seat| evaluation.of(RegionState::Down).any(|it| it.region == seat.region);
+    let rows = seats.iter().filter(is_down).filter_map(|seat| seat.row.as_ref());
+    let failures = rows.filter(|row| row.failures > 0).filter_map(|row| row.observed_at);
+    let failed_at = (evaluation.verdict != Verdict::Down).then(|| failures.max()).flatten();
+    Evaluation { failed_at, ..evaluation }
+}
+
+fn count(seats: &[Seat], spec: &MonitorSpec, before: Verdict, now: i64) -> Evaluation {
     let stale_after_ms = Thresholds::of(spec).stale_after_ms;
     // A job is the only region of its monitor.
     let quorum = if spec.kind == Kind::Heartbeat { Quorum::Any } else { spec.policy.quorum };

@@ -35,11 +35,22 @@ pub fn redact_log(log: &str, key: &str) -> String {
 /// The end of a job's log, short enough for a notification. The cause of a failure is usually there.
 pub fn last_words(log: &str) -> String {
     const CHARS: usize = 280;
+    let log = without_colours(log);
     let log = log.trim();
     match log.char_indices().nth_back(CHARS - 1).filter(|(at, _)| *at > 0) {
         Some((at, _)) => format!("…{}", &log[at..]),
         None => log.to_owned(),
     }
+}
+
+/// Removes the sequences that set colours in a terminal.
+fn without_colours(log: &str) -> String {
+    let mut parts = log.split("\u{1b}[");
+    let first = parts.next().unwrap_or_default();
+    let is_code = |c: char| c.is_ascii_digit() || c == ';';
+    let texts =
+        parts.map(|part| part.trim_start_matches(is_code).strip_prefix('m').unwrap_or(part));
+    std::iter::once(first).chain(texts).collect()
 }
 
 /// What a job reports.

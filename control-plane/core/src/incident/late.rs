@@ -63,6 +63,7 @@ pub fn opened_late(
         unknown_since: None,
         recovered_at: None,
         recheck_ms: None,
+        notify_after_ms: None,
     };
     let opened = Change { started_at, ..plan(&input, now).change? };
     Some((input, opened))

@@ -137,6 +137,9 @@ pub struct Input {
     /// The monitor's [`recheck_ms`]. Older evidence does not have it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub recheck_ms: Option<i64>,
+    /// The monitor's `notify_after`, if it has one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub notify_after_ms: Option<i64>,
 }
 
 /// The decision of the planner.

@@ -11,6 +11,8 @@ use std::time::Duration;
 
 /// How long a result takes from an agent to a verdict, without the check itself, ms.
 const ARRIVAL_MS: i64 = 2_000;
+/// A region that failed this long before an outage is not expected to recover with it, ms.
+const UNRELATED_MS: i64 = 600_000;
 
 /// The place of an incident among those of its subject. Each has at most one open incident.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -57,11 +59,15 @@ pub(super) fn has_ended(input: &Input, open: &Open, now: i64) -> bool {
     if !open.is_outage() || matches!(evaluation.verdict, Verdict::Down | Verdict::Unknown) {
         return false;
     }
+    // Without a warning that is open, a region that is only the last one would get a new incident.
+    let lead = if open.is_above_warning { recheck_ms } else { recheck_ms.max(UNRELATED_MS) };
     let failed_before =
-        |region: &RegionView| region.since.is_some_and(|at| at < open.started_at - recheck_ms);
+        |region: &RegionView| region.since.is_some_and(|at| at < open.started_at - lead);
     let narrowed_at = (open.verdict != Verdict::Down).then_some(open.changed_at);
+    // The results of a region may be late. It must have seen a failure since the others recovered.
+    let fails_on = |at: i64| now - at >= recheck_ms && evaluation.failed_at > Some(at);
     open.widest_down.is_none()
         || input.settle_until.is_some()
         || evaluation.of(RegionState::Down).all(failed_before)
-        || input.recovered_at.or(narrowed_at).is_some_and(|at| now - at >= recheck_ms)
+        || input.recovered_at.or(narrowed_at).is_some_and(fails_on)
 }

@@ -63,10 +63,10 @@ fn change_of(input: &Input, now: i64) -> (Option<Change>, Option<i64>) {
 fn turns(input: &Input, change: &Change, now: i64) -> Vec<flap::Turn> {
     let turned = |loud| flap::turned(&input.turns, flap::Turn { at: now, loud });
     match (&input.open, change.kind) {
-        (Some(open), EventKind::Resolved) if open.is_loud() => turned(true),
-        (Some(open), EventKind::Resolved) if over_before(open, &input.evaluation).is_some() => {
+        (Some(open), EventKind::Resolved) if is_no_turn(input, open, now) => {
             input.turns.iter().copied().filter(|turn| turn.at < open.opened_at).collect()
         }
+        (Some(open), EventKind::Resolved) if open.is_loud() => turned(true),
         (Some(open), EventKind::Resolved) if !open.is_outage() => turned(false),
         // Nobody was notified of this outage, so its turns do not count as loud.
         (Some(open), EventKind::Resolved) => flap::turned(
@@ -83,6 +83,16 @@ fn turns(input: &Input, change: &Change, now: i64) -> Vec<flap::Turn> {
     }
 }
 
+/// Whether an incident that ends does not count for flapping. Otherwise an outage that nobody knows
+/// would keep a warning open, and short failures would add up to `notify_after`.
+fn is_no_turn(input: &Input, open: &Open, now: i64) -> bool {
+    let length = || recovered_at(input, now) - open.started_at;
+    let is_ignored = input.notify_after_ms.is_some_and(|least| length() < least);
+    over_before(open, &input.evaluation).is_some()
+        || (open.is_above_warning && !open.is_loud())
+        || (is_ignored && !open.paged && !open.is_noticed)
+}
+
 /// Whether an incident below its quorum reaches it, for the first time or again.
 fn returns(open: &Open, evaluation: &Evaluation) -> bool {
     open.verdict != Verdict::Down && evaluation.verdict == Verdict::Down
@@ -95,7 +105,7 @@ fn well(input: &Input, open: &Open, now: i64) -> (Option<Change>, Option<i64>) {
     let until = match input.settle_until {
         // If the clock was set back, the stored time may be too far away.
         Some(until) => Some(until.min(latest)).filter(|until| now < *until),
-        None if over_before(open, evaluation).is_some() => None,
+        None if is_no_turn(input, open, now) => None,
         None => {
             let next = flap::Turn { at: now, loud: open.is_loud() };
             let flaps = input.flap.flaps(&input.turns, next)

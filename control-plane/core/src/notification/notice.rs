@@ -28,6 +28,20 @@ pub enum NoticeKind {
 #[error("`{0}` is not a kind of notice")]
 pub struct UnknownNoticeKind(pub String);
 
+impl Notice {
+    /// The same notification of a group, with the name, labels and runbook of another member.
+    #[must_use]
+    pub fn about(&self, member: &Self) -> Self {
+        Self {
+            subject: member.subject.clone(),
+            labels: member.labels.clone(),
+            target: member.target.clone(),
+            runbook: member.runbook.clone(),
+            ..self.clone()
+        }
+    }
+}
+
 impl NoticeGroup {
     /// How many members it does not name.
     pub fn unnamed(&self) -> usize {

@@ -45,6 +45,8 @@ pub struct NewNotice {
     /// The event that the notification reports. It is written first, because the notification needs
     /// its number.
     pub event: Option<TimelineNote>,
+    /// For each channel of a group that the lead does not notify, its own first member.
+    pub own_members: BTreeMap<Uuid, Notice>,
 }
 
 /// An event for an incident's timeline, and how it changes the incident.

@@ -301,7 +301,9 @@ impl Decision<'_> {
             notice.group.is_none() || !self.surroundings.recipients.is_per_incident(**id)
         };
         let channels = channels.iter().filter(takes).copied().collect();
-        self.changes.notices.push(NewNotice { notice, channels, quiet, begins, event });
+        let own_members = self.own_members(&notice, &channels, &begins);
+        let new = NewNotice { notice, channels, quiet, begins, event, own_members };
+        self.changes.notices.push(new);
     }
 
     pub(super) fn enter(&mut self, group: &StoredGroup, incidents: Vec<Uuid>, notified: bool) {

@@ -132,9 +132,13 @@ impl GroupMembers {
     /// Describes a group for a notification. If the members depend on the lead, the title names the
     /// lead. `None` if fewer than two members are left.
     pub(super) fn describe(&self, group: &StoredGroup, lead: Option<&str>) -> Option<NoticeGroup> {
-        let members = self.0.get(&group.id).filter(|members| members.len() > 1)?;
+        let all = self.0.get(&group.id).filter(|members| members.len() > 1)?;
+        // A monitor that failed again counts once, with its newest incident.
+        let newest: BTreeMap<&str, (&Uuid, &GroupMember)> =
+            all.iter().map(|(id, member)| (member.name.as_str(), (id, member))).collect();
+        let members: BTreeMap<&Uuid, &GroupMember> = newest.into_values().collect();
         let notified: Vec<&GroupMember> =
-            members.values().filter(|member| member.notified).collect();
+            members.values().copied().filter(|member| member.notified).collect();
         let lead =
             lead.filter(|lead| group.cause.kind == CauseKind::Parent && *lead == group.cause.value);
         let (title, summary) = match lead {
@@ -156,7 +160,7 @@ impl GroupMembers {
             }
         };
         let mut order: Vec<(i64, &Uuid, &GroupMember)> =
-            members.iter().map(|(id, member)| (member.started_at, id, member)).collect();
+            members.iter().map(|(id, member)| (member.started_at, *id, *member)).collect();
         order.sort_unstable_by_key(|(started_at, id, _)| (*started_at, **id));
         let over = notified.iter().all(|member| member.resolved_at.is_some());
         Some(NoticeGroup {
@@ -169,7 +173,7 @@ impl GroupMembers {
             details: order.iter().take(NOTICE_MEMBERS).map(|(_, _, it)| it.detail()).collect(),
             news: Vec::new(),
             news_count: 0,
-            started_at_ms: notified.iter().map(|member| member.started_at).min(),
+            started_at_ms: all.values().filter(|it| it.notified).map(|it| it.started_at).min(),
             resolved_at_ms: notified.iter().filter_map(|it| it.resolved_at).max().filter(|_| over),
         })
     }

@@ -140,6 +140,33 @@ impl Decision<'_> {
         incidents.flat_map(|one| resolver.concerned(self.snapshot, one)).collect()
     }
 
+    /// See [`NewNotice::own_members`](super::NewNotice). `new`: the members that have just joined.
+    pub(super) fn own_members(
+        &self,
+        notice: &Notice,
+        channels: &BTreeSet<Uuid>,
+        new: &[Uuid],
+    ) -> BTreeMap<Uuid, Notice> {
+        let (mut found, incidents) = (BTreeMap::new(), &self.snapshot.incidents);
+        let Some(group) = &notice.group else { return found };
+        let known = incidents.values().filter(|one| one.group_id == Some(group.id));
+        let members = new.iter().filter_map(|id| incidents.get(id)).chain(known);
+        let speaker =
+            incidents.get(&notice.incident_id).filter(|it| it.subject_id == notice.subject.id);
+        let mut left = channels.clone();
+        for member in speaker.into_iter().chain(members) {
+            for channel in self.surroundings.recipients.now(self.snapshot, member) {
+                if left.remove(&channel) && member.subject_id != notice.subject.id {
+                    found.insert(channel, self.notice(member, notice.kind, notice.event_number));
+                }
+            }
+            if left.is_empty() {
+                break;
+            }
+        }
+        found
+    }
+
     /// Names the new members of a group.
     fn with_news(&self, group: NoticeGroup, news: &[Uuid]) -> NoticeGroup {
         let members = news.iter().filter_map(|id| self.snapshot.incidents.get(id));

@@ -22,6 +22,8 @@ pub(super) struct Planner<'a> {
     now: i64,
     stages: Vec<Stage<'a>>,
     groups: BTreeMap<Uuid, &'a Group>,
+    /// Groups that the plan gives a member that still fails.
+    grown: BTreeSet<Uuid>,
     plan: Plan,
 }
 
@@ -30,10 +32,11 @@ impl<'a> Planner<'a> {
         let graph = Graph::new(&input.candidates);
         let stages = input.candidates.iter().map(|one| stage(one, &graph, now)).collect();
         let groups = input.groups.iter().map(|group| (group.id, group)).collect();
-        Self { input, now, stages, groups, plan: Plan::default() }
+        Self { input, now, stages, groups, grown: BTreeSet::new(), plan: Plan::default() }
     }
 
     pub(super) fn run(mut self) -> Plan {
+        self.hurry_collected();
         let (mut loud, mut quiet, mut ends) = (Vec::new(), Vec::new(), Vec::new());
         for (position, candidate) in self.input.candidates.iter().enumerate() {
             match self.stages[position].clone() {
@@ -63,6 +66,19 @@ impl<'a> Planner<'a> {
         }
         self.close();
         self.plan
+    }
+
+    /// A group must not end while a member waits for its next notification.
+    fn hurry_collected(&mut self) {
+        for (position, candidate) in self.input.candidates.iter().enumerate() {
+            let waits = candidate.is_collected && self.stages[position] == Stage::OpensSoon;
+            let group = waits.then(|| self.open_group_for(candidate, false)).flatten();
+            let opening = candidate.waiting.iter().find(|waiting| !waiting.quiet);
+            if let Some(opening) = opening.filter(|_| group.is_some_and(|it| it.unresolved == 0)) {
+                let event = opening.event_number;
+                self.stages[position] = Stage::Opens { event, quiet: false, over: false };
+            }
+        }
     }
 
     fn fold(&mut self, candidate: &Candidate, why: &str) {
@@ -167,7 +183,7 @@ impl<'a> Planner<'a> {
                 return self.fold(candidate, "reported when its whole group is over");
             }
         }
-        if group.unresolved > 0 {
+        if self.goes_on(group) {
             let until = self.now.saturating_add(GROUP_RECHECK_MS);
             let why = "others of its group still fail".to_owned();
             return self.suppress(candidate, until, (SuppressionReason::Group, why));
@@ -175,6 +191,10 @@ impl<'a> Planner<'a> {
         self.plan.closes.push(group.id);
         let known = Some(GroupRef::Known(group.id));
         self.send_as(candidate, event, NoticeKind::Resolved, (false, quiet), known);
+    }
+
+    fn goes_on(&self, group: &Group) -> bool {
+        group.unresolved > 0 || self.grown.contains(&group.id)
     }
 
     /// Whether `candidate`, which is over, waits to report the end of its group instead of the
@@ -265,7 +285,9 @@ impl<'a> Planner<'a> {
             let group = self.open_group_for(candidate, quiet);
             let group = group.filter(|group| candidate.group != Some(group.id));
             let is_over = matches!(self.stages[*position], Stage::Opens { over: true, .. });
-            let notified_at = group.filter(|_| !is_over).and_then(|group| group.notified_at);
+            let can_wait =
+                |it: &&Group| !is_over && it.unresolved > 0 && !candidate.has_idle_channel;
+            let notified_at = group.filter(can_wait).and_then(|group| group.notified_at);
             if let Some(until) = self.next_update(notified_at) {
                 self.suppress_until_update(candidate, until);
                 continue;
@@ -275,6 +297,7 @@ impl<'a> Planner<'a> {
             if self.group_of(candidate).is_some() {
                 self.plan.leaves.push(candidate.incident_id);
             }
+            self.grown.extend(group.filter(|_| !is_over).map(|group| group.id));
             match group {
                 Some(group) => self.join(candidate, GroupRef::Known(group.id)),
                 None => pool.push(*position),
@@ -299,8 +322,11 @@ impl<'a> Planner<'a> {
             // A low-priority notification does not say that they are down, so it does not count.
             let notified_at =
                 members.filter(|one| one.paged).filter_map(|one| one.notified_at).max();
-            let failing = opening.iter().all(|position| self.opens_unresolved(*position));
-            match self.next_update(notified_at.filter(|_| failing)) {
+            let can_wait = opening.iter().all(|position| {
+                self.opens_unresolved(*position)
+                    && !self.input.candidates[*position].has_idle_channel
+            });
+            match self.next_update(notified_at.filter(|_| can_wait)) {
                 Some(until) => opening
                     .iter()
                     .for_each(|it| self.suppress_until_update(&self.input.candidates[*it], until)),
@@ -328,7 +354,7 @@ impl<'a> Planner<'a> {
         let causes = cause::causes(candidate);
         let ends = |group: &Group| {
             let mut lead = self.input.candidates.iter().zip(&self.stages);
-            candidate.resolved
+            (candidate.resolved || candidate.is_collected)
                 && lead.any(|(one, stage)| {
                     one.incident_id == group.lead && matches!(stage, Stage::Ends { .. })
                 })
@@ -505,8 +531,9 @@ impl<'a> Planner<'a> {
                 false => group.quiet && tells_end_quietly(one),
             })
         };
-        let over = self.input.groups.iter().filter(|group| group.unresolved == 0 && !tells(group));
-        self.plan.closes.extend(over.map(|group| group.id));
+        let over = self.input.groups.iter().filter(|group| !self.goes_on(group) && !tells(group));
+        let over: Vec<Uuid> = over.map(|group| group.id).collect();
+        self.plan.closes.extend(over);
     }
 }
 

@@ -149,6 +149,9 @@ pub struct Candidate {
     /// Its opening waits to be part of a later notification about its group.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_collected: bool,
+    /// One of its channels has no open alert, so it does not wait for that notification.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_idle_channel: bool,
     /// It is over, and a silence or a maintenance window covered all of it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub was_covered: bool,
@@ -247,6 +250,11 @@ impl Plan {
     /// members.
     pub fn widens(&self, form: &Form) -> bool {
         !form.members.is_empty() && self.sends.iter().all(|send| send.incident_id != form.lead)
+    }
+
+    /// Whether an incident waits for the next notification of its group.
+    pub fn collects(&self) -> bool {
+        self.suppressions.iter().any(|waiting| waiting.why == stage::COLLECTED)
     }
 
     pub fn is_empty(&self) -> bool {

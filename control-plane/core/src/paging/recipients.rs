@@ -1,6 +1,6 @@
 //! Which channels are notified of an incident.
 
-use super::{AffectedMonitors, PagingSnapshot};
+use super::{AffectedMonitors, Input, PagingSnapshot};
 use crate::incident::Incident;
 use crate::notification::route::{Facts, NO_ROUTE, Recipients, Route, matching, recipients};
 use crate::subject::SubjectKind;
@@ -101,6 +101,19 @@ impl RecipientResolver {
         if is_channel { self.in_place_of(&incident.subject_id, found) } else { found }
     }
 
+    /// Sets [`Candidate::has_idle_channel`](super::Candidate). It must know who was notified of the
+    /// incidents that are [`PagingSnapshot::alerting`].
+    pub fn mark_idle_channels(&self, snapshot: &PagingSnapshot, input: &mut Input) {
+        let alerted = snapshot.alerting().flat_map(|id| self.notified_of(id, false));
+        let alerted: BTreeSet<Uuid> = alerted.collect();
+        for candidate in input.candidates.iter_mut().filter(|one| !one.waiting.is_empty()) {
+            let incident = snapshot.incidents.get(&candidate.incident_id);
+            let mut channels = incident.into_iter().flat_map(|it| self.now(snapshot, it));
+            candidate.has_idle_channel =
+                channels.any(|id| !alerted.contains(&id) && !self.is_per_incident(id));
+        }
+    }
+
     /// A channel that fails cannot report that itself. If no other channel is left, all others are
     /// notified.
     fn in_place_of(&self, failing: &str, mut found: Vec<Uuid>) -> Vec<Uuid> {
@@ -127,7 +140,7 @@ impl RecipientResolver {
         self.named(&all).collect()
     }
 
-    fn present_routes(&self) -> impl Iterator<Item = &Route> {
+    pub(super) fn present_routes(&self) -> impl Iterator<Item = &Route> {
         self.routes.iter().filter(|route| route.applies_since(self.at).is_some())
     }
 

@@ -25,6 +25,8 @@ const CONFIRMING_MS: i64 = 60_000;
 const BLIP_MS: i64 = 5_000;
 /// How long the last region may take to recover, besides its checks, ms.
 const LAST_REGION_MS: i64 = 30_000;
+/// Reasons of failure that prove that the network works.
+const ANSWERS: [&str; 6] = ["status", "body", "header", "response", "assertion", "tls_expired"];
 /// How long an intent waits at most, ms; the group wait is at most 10 minutes. An intent further in
 /// the future comes from before the clock was set back, and is due at once.
 pub const INTENT_WAIT_MS: i64 = 660_000;
@@ -167,6 +169,13 @@ impl PagingSnapshot {
         Input { candidates, groups: groups.collect(), ..Input::default() }
     }
 
+    /// The incidents under whose keys alerts may be open.
+    pub fn alerting(&self) -> impl Iterator<Item = Uuid> + '_ {
+        let leads = self.groups.values().map(|(group, _)| group.lead_incident_id);
+        let open = self.incidents.values().filter(|it| it.paged && it.resolved_at.is_none());
+        leads.chain(open.map(|it| it.id).filter(|id| self.notified.contains_key(id)))
+    }
+
     /// The monitor of an incident.
     pub fn monitor(&self, incident: &Incident) -> Option<&MonitorFacts> {
         self.monitors.get(&incident.monitor_id()?)
@@ -228,6 +237,7 @@ impl PagingSnapshot {
             found_late: incident.resolved_at == Some(incident.opened_at),
             recovers: monitor.is_some_and(|monitor| recovers(monitor, incident, now)),
             is_collected: false,
+            has_idle_channel: false,
             was_covered: self.covered.contains(&incident.id),
             before_upgrade: self.upgraded_at.is_some_and(|at| incident.started_at < at)
                 && incident.monitor_id().is_some()
@@ -295,9 +305,10 @@ fn traits(monitor: &MonitorFacts, incident: &Incident) -> Traits {
 }
 
 /// Regions that see it down, if others see it healthy or there are no others. With a single region,
-/// nobody knows whether the target or the region's network fails.
+/// nobody knows whether the target or the region's network fails, unless the target answered.
 fn failing_regions(incident: &Incident) -> BTreeSet<String> {
-    if incident.scope == Scope::Global && incident.regions.len() > 1 {
+    let has_answered = incident.cause.as_deref().is_some_and(|it| ANSWERS.contains(&it));
+    if incident.scope == Scope::Global && (incident.regions.len() > 1 || has_answered) {
         return BTreeSet::new();
     }
     let down = RegionState::Down.as_str();

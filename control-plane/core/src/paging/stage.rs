@@ -122,7 +122,8 @@ fn opens<'a>(
         }
         let loud = ended.filter(|ended| !ended.quiet);
         return match (suppressed_stage(), loud) {
-            (None, Some(_)) if !due => Stage::Rests,
+            // One that waits for its group's next notification must not miss the group's end.
+            (None, Some(_)) if !due && !candidate.is_collected => Stage::Rests,
             (None, Some(ended)) => {
                 Stage::Opens { event: ended.event_number, quiet: false, over: true }
             }

@@ -56,6 +56,7 @@ fn input(states: &[RegionState], open: Option<Open>) -> Input {
         unknown_since: None,
         recovered_at: None,
         recheck_ms: None,
+        notify_after_ms: None,
     }
 }
 

@@ -46,6 +46,7 @@ fn input(open: Option<Open>, evaluation: Evaluation) -> Input {
         unknown_since: None,
         recovered_at: None,
         recheck_ms: None,
+        notify_after_ms: None,
     }
 }
 
@@ -370,19 +371,11 @@ fn what_a_silence_kept_from_people_makes_nothing_flap() {
 }
 
 #[test]
-fn incident_below_quorum_before_notification_gets_low_priority() {
+fn outage_that_falls_below_its_quorum_does_not_become_the_warning() {
     let opens = ask(None, &[D, D, O], 1_000).unwrap();
     let open = apply(None, &opens, 1_000).unwrap();
     let below = ask(Some(open.clone()), &[D, O, O], 2_000).unwrap();
-    let intent = below.intent.expect("routes that hear of such are told");
-    assert_eq!(
-        (below.kind, intent.kind, intent.quiet),
-        (EventKind::Narrowed, NoticeKind::Opened, true)
-    );
-    // Once is enough, and who was paged knows.
-    let quiet = apply(Some(&open), &below, 2_000).unwrap();
-    let again = Open { verdict: Verdict::Down, ..quiet };
-    assert_eq!(ask(Some(again), &[D, O, O], 3_000).unwrap().intent, None);
+    assert_eq!((below.kind, below.intent), (EventKind::Narrowed, None));
     let paged = Open { paged: true, opening_waits: false, ..open };
     assert_eq!(ask(Some(paged), &[D, O, O], 3_000).unwrap().intent, None);
 }

@@ -42,6 +42,7 @@ fn down(number: u128, host: &str) -> Candidate {
         found_late: false,
         recovers: false,
         is_collected: false,
+        has_idle_channel: false,
         was_covered: false,
         group: None,
         waiting: vec![waits(1, Opened, NOW)],

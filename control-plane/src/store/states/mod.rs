@@ -117,7 +117,7 @@ pub async fn set_verdicts(
 
 /// Those of these monitors that successes in `region_id` may still change: the region has a row, or
 /// the verdict is not steadily up. Successes end no `unknown` while the region's agent has reported
-/// only up to a time before `behind`.
+/// only up to three intervals before `behind`.
 pub async fn unsteady(
     tx: &mut Tx,
     organisation_id: Uuid,
@@ -131,7 +131,7 @@ pub async fn unsteady(
                     FROM assignments a JOIN agents g
                         ON g.organisation_id = a.organisation_id AND g.id = a.agent_id
                     WHERE a.organisation_id = m.organisation_id AND a.monitor_id = m.monitor_id
-                        AND a.region_id = $2 AND a.ended_at IS NULL AND g.complete_through < $4)))
+                        AND a.region_id = $2 AND a.ended_at IS NULL AND g.complete_through < $4 - 3 * a.interval_ms)))
                 OR m.hold_until IS NOT NULL OR m.scope IS NOT NULL
                 OR EXISTS (SELECT 1 FROM region_states r
                 WHERE r.organisation_id = m.organisation_id AND r.monitor_id = m.monitor_id

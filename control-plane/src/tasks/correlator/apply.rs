@@ -3,9 +3,9 @@
 use crate::clock;
 use crate::store::channels::{self, Channel};
 use crate::store::deliveries::{self, NewDelivery};
-use crate::store::{StoreError, Tx, groups, incidents, intents};
-use hyperverge_control_core::notification::Notice;
+use crate::store::{StoreError, Tx, groups, incidents, intents, notices};
 use hyperverge_control_core::notification::pace::AT_ONCE;
+use hyperverge_control_core::notification::{Notice, NoticeKind};
 use hyperverge_control_core::paging::{NewNotice, PagingChanges};
 use std::collections::BTreeMap;
 use uuid::Uuid;
@@ -67,14 +67,34 @@ async fn deliver(
             let stored = incidents::get(tx, organisation_id, event.incident_id).await?;
             notice.event_number = stored.map_or(notice.event_number, |stored| stored.last_event);
         }
+        // Members that are over are not loaded, so the end follows each channel's beginning.
+        let ends_group = notice.kind == NoticeKind::Resolved && notice.group.is_some();
+        let openings = match ends_group && !notice.is_partial {
+            true => notices::openings(tx, organisation_id, notice.incident_id).await?,
+            false => BTreeMap::new(),
+        };
         for channel in new.channels.iter().filter_map(|id| channels.get(id)) {
+            let own = openings.get(&channel.id).or(new.own_members.get(&channel.id));
+            let own = own.filter(|own| own.subject.id != notice.subject.id);
+            let notice = own.map_or_else(|| notice.clone(), |own| notice.about(own));
             outgoing.extend(
                 channel.config.recipients().into_iter().map(|to| (channel, to, notice.clone())),
             );
         }
     }
+    store(tx, organisation_id, notices, &outgoing, now).await
+}
+
+/// Stores `outgoing`, which has a channel, a recipient and a notice for each delivery of `notices`.
+async fn store(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    notices: &[NewNotice],
+    outgoing: &[(&Channel, String, Notice)],
+    now: i64,
+) -> Result<u64, StoreError> {
     let (mut to_people, mut to_programs) = (Vec::new(), Vec::new());
-    for (channel, recipient, notice) in &outgoing {
+    for (channel, recipient, notice) in outgoing {
         let of = if channel.kind().info().is_read { &mut to_people } else { &mut to_programs };
         of.push(NewDelivery {
             organisation_id,

@@ -29,7 +29,7 @@ use crate::store::intents::Waiting;
 use crate::store::leases::{self, Lease};
 use crate::store::{StoreError, Tx, groups, incidents, intents, sightings, states};
 use hyperverge_control_core::correlation::DISTRUSTED;
-use hyperverge_control_core::paging::{PagingChanges, decide, plan};
+use hyperverge_control_core::paging::{self, PagingChanges, decide};
 use hyperverge_control_core::vantage::{TrustChanges, UNRELATED};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -203,7 +203,13 @@ async fn notify(
     let mut input = snapshot.input(now);
     input.population =
         surroundings::count_neighbours(tx, organisation_id, &snapshot, &input, now).await?;
-    let plan = plan(&input, now);
+    let mut plan = paging::plan(&input, now);
+    if plan.collects() {
+        let alerting = snapshot.alerting().collect();
+        let recipients = surroundings::recipients(tx, organisation_id, alerting, now).await?;
+        recipients.mark_idle_channels(&snapshot, &mut input);
+        plan = paging::plan(&input, now);
+    }
     if plan.is_empty() {
         return Ok((PagingChanges::default(), 0));
     }

@@ -22,7 +22,7 @@ async fn with_job(app: &App, owner: &str) -> (String, String) {
     (monitor, url[url.find("/ping/").unwrap()..].to_owned())
 }
 
-async fn report(app: &App, path: &str, log: impl Into<Body>) -> u16 {
+pub(super) async fn report(app: &App, path: &str, log: impl Into<Body>) -> u16 {
     let request = Request::builder().method(Method::POST).uri(path);
     app.send(request.body(log.into()).unwrap()).await.status.as_u16()
 }

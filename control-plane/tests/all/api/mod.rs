@@ -23,6 +23,7 @@ mod history;
 mod holds;
 mod incident_life;
 mod incidents;
+mod job_notices;
 mod links;
 mod maintenance;
 mod many;

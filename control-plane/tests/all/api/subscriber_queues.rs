@@ -65,6 +65,9 @@ fn urls(receiver: &Receiver, count: usize) -> Vec<String> {
 async fn hanging_subscribers_delay_no_other_page() {
     on_both(async |store| {
         let (app, mut server) = (App::over(store), SmtpServer::start().await);
+        let mut settings = Settings::clone(&app.shared.settings());
+        settings.mail.connections = 100;
+        app.shared.change_settings(settings);
         let _notifier = run_notifier(&app, Some(&server));
         let hanging = Receiver::start(vec![Answer::Hang; 1_000]).await;
         let mut addresses = urls(&hanging, 40);
@@ -87,6 +90,25 @@ async fn hanging_subscribers_delay_no_other_page() {
         }
     })
     .await;
+}
+
+#[tokio::test]
+async fn hanging_subscribers_leave_a_mail_connection_for_alerts() {
+    let (app, server) = (App::new().await, SmtpServer::start().await);
+    let _notifier = run_notifier(&app, Some(&server));
+    let (_, owner) = app.organisation().await;
+    let hanging = Receiver::start(vec![Answer::Hang; 10]).await;
+    let mut addresses: Vec<_> = (0..4).map(|number| format!("hang-{number}@example.com")).collect();
+    addresses.extend(urls(&hanging, 1));
+    make_page(&app, &owner, "a", &addresses).await;
+    post(&app, &owner, "a").await;
+    until_received(&hanging, 1).await;
+    let channel =
+        json!({ "name": "mail", "kind": "email", "config": { "to": ["ann@example.com"] } });
+    let id = app.post("/api/v1/channels", &owner, channel).await.expect(201).json()["id"].clone();
+    let path = format!("/api/v1/channels/{}/test", id.as_str().unwrap());
+    let tested = app.post(&path, &owner, json!(null)).await.expect(200).json();
+    assert!(tested.to_string().contains(r#""accepted":true"#), "{tested}");
 }
 
 #[tokio::test]

@@ -14,7 +14,7 @@ const NOTHING: [&str; 0] = [];
 
 impl ApiScene {
     /// Lets time pass, and returns what is sent then.
-    async fn after(&mut self, ms: i64) -> Vec<String> {
+    pub(super) async fn after(&mut self, ms: i64) -> Vec<String> {
         let before = self.scene.outbox().await.len();
         self.scene.time_passes(ms).await;
         for _ in 0..2 {
@@ -35,7 +35,7 @@ impl ApiScene {
         tx.commit().await.unwrap();
     }
 
-    async fn failing(&self, name: &str, more: Value) -> Uuid {
+    pub(super) async fn failing(&self, name: &str, more: Value) -> Uuid {
         let monitor = self.scene.monitor(name, "edge.example", more).await;
         self.scene.see(&[monitor], &[0, 1, 2]).await;
         monitor
@@ -156,7 +156,7 @@ async fn team_hears_the_end_of_its_own_members() {
         asked.scene.channel("search", false).await;
         let shop = asked.failing("shop", json!({})).await;
         let search = asked.failing("search", json!({ "notify": ["search"] })).await;
-        assert_eq!(asked.after(0).await, ["hook opened shop", "search opened shop"]);
+        assert_eq!(asked.after(0).await, ["hook opened shop", "search opened search"]);
         asked.scene.see(&[search], &[]).await;
         assert_eq!(asked.after(0).await, NOTHING, "the others may recover too");
         assert_eq!(asked.after(2 * MINUTE).await, ["search resolved search"]);

@@ -17,6 +17,7 @@ mod quiet;
 mod replay;
 mod restored;
 mod retention;
+mod teams;
 mod told;
 mod upgraded;
 mod vantage;

@@ -4,6 +4,7 @@ use crate::support::back_ends::on_both;
 use crate::support::scene::Scene;
 use hyperverge_control_core::correlation::{Scope, Verdict};
 use hyperverge_control_core::notification::NoticeKind;
+use hyperverge_control_plane::params;
 use serde_json::json;
 use uuid::Uuid;
 
@@ -80,6 +81,27 @@ async fn outage_ends_although_one_region_keeps_failing() {
 }
 
 #[tokio::test]
+async fn region_with_late_results_is_not_said_to_keep_failing() {
+    on_both(async |store| {
+        let mut scene = Scene::new(store, 3).await;
+        let shop = scene.monitor("shop", "shop.example", json!({})).await;
+        see(&mut scene, shop, &[0, 1, 2]).await;
+        see(&mut scene, shop, &[0]).await;
+        scene.time_passes(140_000).await;
+        let mut tx = scene.begin().await;
+        let sql = "UPDATE region_states SET observed_at = observed_at - 141000";
+        tx.execute(sql, params![]).await.unwrap();
+        tx.commit().await.unwrap();
+        scene.round().await;
+        assert_eq!(scene.sent(1).await, [""; 0]);
+        see(&mut scene, shop, &[]).await;
+        assert_eq!(scene.sent(1).await, ["hook resolved shop"]);
+        assert_eq!(scene.incidents().await.len(), 1);
+    })
+    .await;
+}
+
+#[tokio::test]
 async fn notify_after_ignores_only_shorter_outages() {
     on_both(async |store| {
         let mut scene = Scene::new(store, 3).await;
@@ -95,6 +117,25 @@ async fn notify_after_ignores_only_shorter_outages() {
         scene.round().await;
         see(&mut scene, shop, &[]).await;
         assert_eq!(scene.sent(0).await, ["hook opened shop", "hook resolved shop"]);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn outages_below_notify_after_never_flap() {
+    on_both(async |store| {
+        let mut scene = Scene::new(store, 3).await;
+        let policy = json!({ "policy": { "notify_after": "5m" } });
+        let shop = scene.monitor("shop", "shop.example", policy).await;
+        degrade(&mut scene, &[shop]).await;
+        scene.time_passes(400_000).await;
+        degrade(&mut scene, &[shop]).await;
+        for _ in 0..6 {
+            see(&mut scene, shop, &[0, 1, 2]).await;
+            see(&mut scene, shop, &[]).await;
+            assert!(scene.incidents().await.iter().all(|it| it.resolved_at.is_some()));
+        }
+        assert_eq!(scene.sent(0).await, ["hook opened shop", "hook resolved shop"], "the warning");
     })
     .await;
 }

@@ -84,7 +84,7 @@ async fn an_outage_that_one_region_sees_first_is_one_page_and_one_end() {
 }
 
 #[tokio::test]
-async fn recipients_of_low_priority_group_get_outage_and_resolution() {
+async fn low_priority_group_and_outage_each_have_their_end() {
     on_both(async |store| {
         let mut scene = near(store).await;
         let one = scene.monitor("one", "edge.example", json!({})).await;
@@ -94,14 +94,13 @@ async fn recipients_of_low_priority_group_get_outage_and_resolution() {
         assert_eq!(notified(&scene, 0).await, said(&[("near", Opened, "one+two")]));
         scene.see(&[one, two], &[0, 1]).await;
         settle(&mut scene).await;
-        let both = [("hook", Opened, "one+two"), ("near", Opened, "one+two")];
-        assert_eq!(notified(&scene, 1).await, said(&both));
+        assert_eq!(notified(&scene, 1).await, said(&[("hook", Opened, "one+two")]));
         let open = |group: &&StoredGroup| group.resolved_at.is_none();
-        assert_eq!(all_groups(&scene).await.iter().filter(open).count(), 1);
+        assert_eq!(all_groups(&scene).await.iter().filter(open).count(), 2);
         scene.see(&[one, two], &[]).await;
         settle(&mut scene).await;
         let both = [("hook", Resolved, "one+two"), ("near", Resolved, "one+two")];
-        assert_eq!(notified(&scene, 3).await, said(&both));
+        assert_eq!(notified(&scene, 2).await, said(&both));
     })
     .await;
 }
@@ -153,7 +152,7 @@ async fn a_lead_of_a_quiet_group_is_paged_with_what_depends_on_it() {
         let groups = all_groups(&scene).await;
         let loud = groups.iter().find(|group| !group.quiet).unwrap();
         assert_eq!(loud.cause.kind, CauseKind::Parent);
-        let paged = [("hook", Opened, "child+gateway"), ("near", Opened, "child+gateway")];
+        let paged = [("hook", Opened, "child+gateway")];
         assert_eq!(notified(&scene, 1).await, said(&paged));
         assert!(!scene.incident("child").await.paged);
     })
@@ -179,15 +178,14 @@ async fn low_priority_incident_beside_an_alert_notifies_own_channels_when_down()
         scene.see(&[three], &[1, 2]).await;
         scene.a_minute_passes().await;
         settle(&mut scene).await;
-        let late = [("near", Opened, "one+three+two"), ("shop", Opened, "one+three+two")];
+        let late = [("shop", Opened, "one+three+two")];
         assert_eq!(notified(&scene, 2).await, said(&late));
         assert!(scene.incident("three").await.paged);
         scene.see(&[one, two, three], &[]).await;
         settle(&mut scene).await;
-        let ends = notified(&scene, 4).await;
+        let ends = notified(&scene, 3).await;
         let of = |channel: &str| ends.iter().filter(|(to, ..)| to == channel).count();
-        assert_eq!((of("hook"), of("shop")), (1, 1), "{ends:?}");
-        assert!(of("near") >= 1, "{ends:?}");
+        assert_eq!((of("hook"), of("shop"), of("near")), (1, 1, 1), "{ends:?}");
     })
     .await;
 }
@@ -200,7 +198,7 @@ async fn lead_is_paged(store: Store, other_is_over_first: bool) {
     scene.see(&[one, two], &[0]).await;
     settle(&mut scene).await;
     let lead = all_groups(&scene).await[0].lead_incident_id;
-    let [(lead, name), (other, other_name)] = match scene.incident("one").await.id == lead {
+    let [(lead, name), (other, _)] = match scene.incident("one").await.id == lead {
         true => [(one, "one"), (two, "two")],
         false => [(two, "two"), (one, "one")],
     };
@@ -213,13 +211,8 @@ async fn lead_is_paged(store: Store, other_is_over_first: bool) {
         scene.see(&[monitor], failing).await;
         settle(&mut scene).await;
     }
-    let mut expected = said(&[
-        ("hook", Opened, name),
-        ("hook", Resolved, name),
-        ("near", Opened, name),
-        ("near", Resolved, name),
-        ("near", Resolved, other_name),
-    ]);
+    let mut expected =
+        said(&[("hook", Opened, name), ("hook", Resolved, name), ("near", Resolved, "one+two")]);
     expected.sort();
     assert_eq!(notified(&scene, 1).await, expected);
     assert!(all_groups(&scene).await.iter().all(|group| group.resolved_at.is_some()));

@@ -91,11 +91,11 @@ async fn low_priority_notification_is_no_alert() {
         asked.settle().await;
         let (reported, held) = asked.now(shop).await;
         assert!(held.contains("waited: suppressed by the silence we know"), "{held}");
-        assert_eq!(reported["intents"][1]["quiet"], false);
-        assert!(reported["intents"][1]["held"].as_str().unwrap().contains("we know"));
+        assert_eq!(reported["intents"][0]["quiet"], false);
+        assert!(reported["intents"][0]["held"].as_str().unwrap().contains("we know"));
         let incident = asked.explain(asked.scene.incident("shop").await.id).await;
         let said = incident["summary"].as_str().unwrap();
-        let words = "team is being notified; nobody was notified that it was down (suppressed by";
+        let words = "nobody was notified (suppressed by";
         assert!(said.contains(words), "{said}");
     })
     .await;

@@ -98,7 +98,7 @@ impl Follower<'_> {
                 it.monitor_id().is_some()
                     && Finding::stored(it.verdict, it.scope).is_outage()
                     && self.is_unattended(it)
-                    && (thread.group.is_none() || self.may_notify(it).contains(channel))
+                    && self.on_duty(it).contains(channel)
             };
             let outages: Vec<&Incident> = thread.open().filter(is_due).collect();
             let Some(since) = outages.iter().map(|it| self.announced_at(it)).min() else {
@@ -112,6 +112,11 @@ impl Follower<'_> {
 
     /// Whether it goes on, is not suppressed, and nobody takes care of it.
     fn is_unattended(&self, incident: &Incident) -> bool {
+        incident.state == IncidentState::Open && self.is_audible(incident)
+    }
+
+    /// Whether it goes on, and nothing delays or suppresses its notifications.
+    pub(super) fn is_audible(&self, incident: &Incident) -> bool {
         let paging = &self.snapshot.paging;
         let goes_on = paging.monitor(incident).is_none_or(|monitor| {
             incident.track == Track::Certificate
@@ -119,7 +124,6 @@ impl Follower<'_> {
                 || (incident.verdict, monitor.verdict) == (Verdict::Down, Verdict::Unknown)
         });
         goes_on
-            && incident.state == IncidentState::Open
             && self.snapshot.announced.contains_key(&incident.id)
             && matching_suppression(&paging.suppressions, &self.facts(incident), self.now).is_none()
     }

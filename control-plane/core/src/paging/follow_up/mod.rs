@@ -6,9 +6,11 @@
 //! | file | sends |
 //! |---|---|
 //! | `escalation.rs` | the steps of routes, the beginning of their hours, and reminders |
+//! | `hand_over.rs` | an outage to channels that become responsible for it |
 //! | `members.rs` | to each channel of a group, the news of its own monitors |
 
 mod escalation;
+mod hand_over;
 mod members;
 mod thread;
 
@@ -41,6 +43,7 @@ pub fn follow_up(snapshot: &FollowUpSnapshot, public_url: &str, now: i64) -> Pag
     for thread in Thread::all(&snapshot.paging) {
         follower.update_channels(&thread);
         follower.escalate(&thread);
+        follower.hand_over(&thread);
         follower.remind(&thread);
     }
     follower.end_single_alerts();
@@ -111,7 +114,7 @@ impl Follower<'_> {
         if incident.is_some_and(|it| !it.is_notified()) {
             (event.paged, event.notified_quietly) = (!quiet, quiet);
         }
-        let (begins, event) = (Vec::new(), Some(event));
-        self.notices.push(NewNotice { notice, channels, quiet, begins, event });
+        let (begins, event, own_members) = (Vec::new(), Some(event), BTreeMap::new());
+        self.notices.push(NewNotice { notice, channels, quiet, begins, event, own_members });
     }
 }
