@@ -18,8 +18,9 @@ async fn failed_jobs_get_their_own_notices_with_the_output_of_their_last_run() {
         app.post("/api/v1/channels", &owner, channel).await.expect(201);
         for (name, last_output) in [("backup", "\u{1b}[31mdisk full\u{1b}[0m"), ("invoices", "")] {
             let job = json!({ "name": name, "kind": "heartbeat", "target": "nightly run" });
-            app.post("/api/v1/monitors", &owner, job).await.expect(201);
-            let found = app.get(&format!("/api/v1/monitors/{name}/heartbeat"), &owner).await.json();
+            let made = app.post("/api/v1/monitors", &owner, job).await.expect(201).json();
+            let id = made["id"].as_str().unwrap();
+            let found = app.get(&format!("/api/v1/monitors/{id}/heartbeat"), &owner).await.json();
             let url = found["url"].as_str().unwrap();
             let ping = &url[url.find("/ping/").unwrap()..];
             assert_eq!(report(&app, ping, "all done").await, 200);

@@ -111,14 +111,11 @@ async fn one_cause_is_one_notice_to_everybody_concerned_and_one_end() {
         assert_eq!((lead.group_id, member.group_id), (Some(group.id), Some(group.id)));
         assert!(lead.paged && member.paged);
 
-        // One that comes late joins when a minute is over. Who knows the group is told what is new.
+        // One that comes late has a channel without an alert. Who knows the group is told what is new.
         scene.channel("late", false).await;
         let late = json!({ "notify": ["late", "hook"] });
         let three = scene.monitor("three", "edge.example", late).await;
         scene.see(&[three], &[0]).await;
-        scene.round().await;
-        assert_eq!(scene.outbox().await.len(), 2);
-        scene.a_minute_passes().await;
         scene.round().await;
         let notified = scene.outbox().await;
         assert_eq!(kinds(&notified[2..]), [("late", Opened), ("hook", Widened)]);

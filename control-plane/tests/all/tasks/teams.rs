@@ -11,7 +11,8 @@ const NOTHING: [&str; 0] = [];
 async fn group_does_not_end_while_a_late_member_waits() {
     on_both(async |store| {
         let mut asked = ApiScene::new(store, 3).await;
-        let first = [asked.failing("a", json!({})).await, asked.failing("b", json!({})).await];
+        let never_flaps = json!({ "policy": { "flap": { "changes": 0 } } });
+        let first = [asked.failing("a", never_flaps).await, asked.failing("b", json!({})).await];
         assert_eq!(asked.after(0).await, ["hook opened a"]);
         let late = asked.failing("c", json!({})).await;
         assert_eq!(asked.after(0).await, NOTHING);
@@ -55,7 +56,7 @@ async fn channel_that_takes_over_gets_the_outage_and_the_reminders() {
         let mut asked = ApiScene::new(store, 3).await;
         asked.scene.channel("night", false).await;
         let mut tx = asked.scene.begin().await;
-        tx.execute("UPDATE channels SET remind_every = '1m'", params![]).await.unwrap();
+        tx.execute("UPDATE channels SET remind_every = 60000", params![]).await.unwrap();
         tx.commit().await.unwrap();
         let shop = asked.failing("shop", json!({})).await;
         assert_eq!(asked.after(0).await, ["hook opened shop"]);
