@@ -6,14 +6,17 @@ use serde_json::{Value, json};
 
 fn route(more: Value) -> Route {
     let mut route = json!({ "name": "day", "channels": ["chat"] });
-    route.as_object_mut().unwrap().extend(more.as_object().unwrap().clone());
-    serde_json::from_value(route).unwrap()
+    route
+        .as_object_mut()
+        .expect("the example is valid")
+        .extend(more.as_object().expect("the example is valid").clone());
+    serde_json::from_value(route).expect("the example is valid")
 }
 
 fn since(hours: Value, now: &str) -> Option<String> {
-    let now = now.parse::<jiff::Timestamp>().unwrap().as_millisecond();
+    let now = now.parse::<jiff::Timestamp>().expect("the example is valid").as_millisecond();
     let since = route(json!({ "hours": hours })).applies_since(now)?;
-    Some(jiff::Timestamp::from_millisecond(since).unwrap().to_string())
+    Some(jiff::Timestamp::from_millisecond(since).expect("the example is valid").to_string())
 }
 
 #[test]
