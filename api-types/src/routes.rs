@@ -135,7 +135,7 @@ pub struct RouteOutcome {
     /// Why the route does not match. Empty if it matches.
     pub reasons: Vec<String>,
     pub channels: Vec<String>,
-    /// Who is notified later, while nobody acknowledges the incident.
+    /// Channels to notify later, while nobody acknowledges the incident.
     #[serde(default)]
     #[cfg_attr(feature = "openapi", schema(value_type = Vec<EscalationStep>))]
     pub escalate: Embedded<Vec<EscalationStep>>,

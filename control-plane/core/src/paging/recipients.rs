@@ -101,7 +101,7 @@ impl RecipientResolver {
         if is_channel { self.in_place_of(&incident.subject_id, found) } else { found }
     }
 
-    /// Sets [`Candidate::has_idle_channel`](super::Candidate). It must know who was notified of the
+    /// Sets [`Candidate::has_idle_channel`](super::Candidate). It needs the channels of the
     /// incidents that are [`PagingSnapshot::alerting`].
     pub fn mark_idle_channels(&self, snapshot: &PagingSnapshot, input: &mut Input) {
         let alerted = snapshot.alerting().flat_map(|id| self.notified_of(id, false));

@@ -84,7 +84,7 @@ pub(super) async fn load<'a>(
     })
 }
 
-/// Reads the channels and routes, and who was notified of these incidents.
+/// Reads the channels and routes, and the earlier recipients of these incidents.
 pub(super) async fn recipients(
     tx: &mut Tx,
     organisation_id: Uuid,

@@ -111,7 +111,7 @@ async fn one_cause_is_one_notice_to_everybody_concerned_and_one_end() {
         assert_eq!((lead.group_id, member.group_id), (Some(group.id), Some(group.id)));
         assert!(lead.paged && member.paged);
 
-        // One that comes late has a channel without an alert. Who knows the group is told what is new.
+        // A late member with a new channel does not wait. Earlier channels get an update.
         scene.channel("late", false).await;
         let late = json!({ "notify": ["late", "hook"] });
         let three = scene.monitor("three", "edge.example", late).await;

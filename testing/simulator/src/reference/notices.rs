@@ -1,4 +1,4 @@
-//! Who was notified of what: one incident for a subject besides a warning, one end for each beginning, and
+//! Incidents and notifications: one incident for a subject besides a warning, one end for each beginning, and
 //! no storm about something that flaps.
 
 use super::At;

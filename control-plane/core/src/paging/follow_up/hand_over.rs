@@ -14,7 +14,7 @@ use uuid::Uuid;
 impl Follower<'_> {
     pub(super) fn hand_over(&mut self, thread: &Thread<'_>) {
         let recipients = &self.snapshot.recipients;
-        // Without its group, nobody knows who was notified of a member.
+        // The channels of a member are known only through its group.
         if thread.group.is_none() && thread.carrier.group_id.is_some() {
             return;
         }
