@@ -63,7 +63,11 @@ pub async fn end(
         let (subject, track, recovered_at) = (subject.clone(), incident.track, recovered_at.take());
         let change =
             NewChange { subject, track, incident: Some(incident), change, evidence, recovered_at };
-        incidents::record_one(tx, organisation_id, &change, now).await?;
+        let incident_id = incidents::record_one(tx, organisation_id, &change, now).await?;
+        if ending == Ending::Disabled && open.widest_down.is_some() {
+            let end = record::End { incident_id, monitor_id, is_uncertain: false };
+            record::hold_ends(tx, organisation_id, &[end], now).await?;
+        }
     }
     Ok(summary)
 }

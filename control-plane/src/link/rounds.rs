@@ -94,6 +94,13 @@ async fn write<'r>(
             stale.push(reporter);
         }
     }
+    // Ingest also locks agents before orders. In another order, the two could deadlock.
+    for Reporter { agent_id, organisation_id, report, .. } in reporters {
+        if !report.sent_confirmations.is_empty() {
+            let ids = report.sent_confirmations.clone();
+            confirmations::sent(&mut tx, *organisation_id, agent_id, ids, now).await?;
+        }
+    }
     if let Some(absent_since) = last_heard.filter(|at| now - at > ABSENCE_MS) {
         record::mark_all(&mut tx, absent_since, now).await?;
     }
@@ -110,10 +117,6 @@ async fn write_one(tx: &mut Tx, reporter: &Reporter, now: i64) -> Result<bool, S
     }
     if let Some(version) = report.accepted_set {
         newest &= agents::accept_set(tx, *organisation_id, agent_id, *session_id, version).await?;
-    }
-    if !report.sent_confirmations.is_empty() {
-        let ids = report.sent_confirmations.clone();
-        confirmations::sent(tx, *organisation_id, agent_id, ids, now).await?;
     }
     Ok(newest)
 }

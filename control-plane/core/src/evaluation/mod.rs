@@ -61,6 +61,13 @@ pub struct MonitorState {
     pub recovered_at: Option<i64>,
 }
 
+impl MonitorState {
+    /// Whether the monitor is up, and nothing waits that time or a success could change.
+    pub fn is_steady(&self) -> bool {
+        self.verdict == Verdict::Up && self.scope.is_none() && self.settle_until.is_none()
+    }
+}
+
 /// Everything that a decision about one monitor depends on.
 #[derive(Debug, Clone)]
 pub struct MonitorSnapshot {

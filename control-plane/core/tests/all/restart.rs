@@ -5,7 +5,7 @@
 use hyperverge_control_core::assignment::Slots;
 use hyperverge_control_core::correlation::{Scope, Seat, SeatAssignment, Verdict};
 use hyperverge_control_core::evaluation::{
-    MonitorChanges, MonitorSnapshot, MonitorState, WatchedMonitor, evaluate,
+    MonitorChanges, MonitorSnapshot, MonitorState, Outdated, WatchedMonitor, evaluate,
 };
 use hyperverge_protocol::monitor::MonitorSpec;
 use serde_json::json;
@@ -86,4 +86,15 @@ fn missing_data_counts_from_the_end_of_a_delay() {
         evaluate(&mut silent, &[], 0, now).change.is_some()
     };
     assert_eq!([None, Some(now - 300_000), Some(now - 299_000)].map(opens), [true, true, false]);
+}
+
+#[test]
+fn recovery_without_a_time_waits_for_the_record() {
+    let now = EDITED_AT + 600_000;
+    let mut stalled = snapshot(now, true);
+    stalled.state.verdict = Verdict::Unknown;
+    stalled.incident.as_mut().unwrap().widest_down = Some(Scope::Global);
+    let changes = evaluate(&mut stalled, &[], 0, now);
+    assert_eq!(changes.recovered_at, Some(now));
+    assert_eq!(changes.outdated, Some(Outdated { from: 90_000, is_late: true }));
 }

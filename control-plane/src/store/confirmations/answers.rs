@@ -52,7 +52,7 @@ pub async fn answer(
     now: i64,
 ) -> Result<u64, StoreError> {
     const ANSWER: &str = "UPDATE burst_orders
-        SET failures = failures + $4,
+        SET failures = failures + $4, sent_at = COALESCE(sent_at, $7),
             successes = CASE WHEN $5 THEN 1 ELSE successes END,
             answered_at = CASE WHEN answered_at IS NULL AND ($5 OR failures + $4 >= $6) THEN $7 ELSE answered_at END
         WHERE organisation_id = $1 AND burst_id = $2 AND region_id = $3";

@@ -104,7 +104,14 @@ pub async fn sent(
     confirmation_ids: Vec<Uuid>,
     now: i64,
 ) -> Result<(), StoreError> {
-    let sql = crate::among!(tx, "UPDATE burst_orders SET sent_at = $3
+    let plain = crate::among!(tx, "UPDATE burst_orders SET sent_at = $3
         WHERE organisation_id = $1 AND agent_id = $2 AND sent_at IS NULL AND burst_id ", uuids "$4", "");
+    // Waiting for an order that is being answered could deadlock. The answer sets the time then.
+    let locking = crate::among!(tx, "UPDATE burst_orders SET sent_at = $3
+        WHERE (organisation_id, burst_id, region_id) IN (
+            SELECT organisation_id, burst_id, region_id FROM burst_orders
+            WHERE organisation_id = $1 AND agent_id = $2 AND sent_at IS NULL AND burst_id ",
+        uuids "$4", " FOR UPDATE SKIP LOCKED)");
+    let sql = tx.for_update(plain, locking);
     tx.execute(sql, params![organisation_id, agent_id, now, confirmation_ids]).await.map(drop)
 }

@@ -2,8 +2,9 @@
 
 use super::Claimed;
 use crate::params;
-use crate::store::{StoreError, Tx};
+use crate::store::{StoreError, Tx, rows_text};
 use hyperverge_control_core::record::{Cause, HOLD_MS};
+use serde_json::json;
 use std::collections::BTreeSet;
 use uuid::Uuid;
 
@@ -96,19 +97,23 @@ pub async fn has_urgent_end(tx: &mut Tx, claimed: &Claimed, now: i64) -> Result<
     Ok(tx.fetch_optional(SQL, values).await?.is_some())
 }
 
-/// Ends the wait of [`hold_ends`] for these monitors. Returns how many notifications waited.
+/// Ends the wait of [`hold_ends`] for incidents that ended within their monitor's record. `recorded`
+/// has the time up to which that is computed. Returns how many notifications waited.
 pub async fn release_ends(
     tx: &mut Tx,
     organisation_id: Uuid,
-    monitor_ids: &[Uuid],
+    recorded: &[(Uuid, i64)],
 ) -> Result<u64, StoreError> {
-    if monitor_ids.is_empty() {
+    if recorded.is_empty() {
         return Ok(0);
     }
-    let sql = crate::among!(tx, "UPDATE page_intents SET due_at = due_at - $2, hold_reason = NULL
+    let sql = crate::listed!(tx, "$4", [subject_id text, until_at bigint],
+        "UPDATE page_intents SET due_at = due_at - $2, hold_reason = NULL
         WHERE organisation_id = $1 AND settled_at IS NULL AND hold_reason = $3
-            AND incident_id IN (SELECT id FROM incidents WHERE organisation_id = $1
-                AND subject_kind = 'monitor' AND subject_id ", texts "$4", ")");
-    let monitors: Vec<String> = monitor_ids.iter().map(Uuid::to_string).collect();
-    tx.execute(sql, params![organisation_id, HOLD_MS, HOLD_REASON, monitors]).await
+            AND incident_id IN (SELECT i.id FROM listed l JOIN incidents i
+                ON i.organisation_id = $1 AND i.subject_kind = 'monitor'
+                    AND i.subject_id = l.subject_id
+                WHERE COALESCE(i.recovered_at, i.resolved_at, 0) <= l.until_at)");
+    let rows = recorded.iter().map(|(id, until)| json!({ "subject_id": id, "until_at": until }));
+    tx.execute(sql, params![organisation_id, HOLD_MS, HOLD_REASON, rows_text(rows)]).await
 }

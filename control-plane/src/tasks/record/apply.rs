@@ -24,7 +24,7 @@ pub(super) async fn apply(
         if let Step::Preview(computed) = step {
             let summary = &mut summary;
             Repairer { claimed, computed, group_wait_ms, now, summary }.repair_ended(tx).await?;
-            complete.push(claimed.monitor_id);
+            complete.push((claimed.monitor_id, i64::MAX));
         }
         if !record::still_claimed(tx, claimed).await? {
             continue;
@@ -42,9 +42,13 @@ pub(super) async fn apply(
                 mark.remainder(window, rewrite).map(|rest| (rest, due(&rest)))
             }
         };
-        let is_whole = matches!(step, Step::Computed(it) if mark.is_covered_by(&it.window));
-        if mark.cause != Cause::Upgrade && (is_whole || remainder.is_none()) {
-            complete.push(claimed.monitor_id);
+        match step {
+            _ if mark.cause == Cause::Upgrade => {}
+            _ if remainder.is_none() => complete.push((claimed.monitor_id, i64::MAX)),
+            Step::Computed(it) if mark.is_covered_by(&it.window) => {
+                complete.push((claimed.monitor_id, it.window.range.end));
+            }
+            _ => {}
         }
         record::finish(tx, claimed, remainder).await?;
     }

@@ -3,11 +3,13 @@
 use crate::ingest::fleet::{Fleet, row};
 use crate::support::back_ends::on_both;
 use hyperverge_control_core::correlation::Verdict;
+use hyperverge_control_core::incident::Ending;
 use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::uptime::{TimeSpent, time_spent};
 use hyperverge_control_plane::clock;
 use hyperverge_control_plane::store::{compaction, intents, record, uptime};
-use hyperverge_control_plane::tasks;
+use hyperverge_control_plane::{evaluation, tasks};
+use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::wire::{MissedReason, MissedSlots, Outcome};
 use rand::rngs::StdRng;
 use rand::seq::SliceRandom;
@@ -109,6 +111,50 @@ async fn end_of_an_outage_waits_for_the_backlog_and_has_the_true_time() {
         assert_eq!(incident.recovered_at, Some(incident.started_at + 35_000));
         assert!(incident.summary.starts_with("shop is up again after 35s;"), "{incident:?}");
         assert_eq!(waiting(&fleet).await, [(NoticeKind::Resolved, false)]);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn record_that_stops_before_the_recovery_does_not_release_the_end() {
+    on_both(async |store| {
+        let mut fleet = Fleet::new(store, 2).await;
+        let (monitor, outage) = (fleet.monitor("shop").await, 5..85);
+        all_report(&mut fleet, monitor, 0..10, &outage).await;
+        fleet.execute("UPDATE page_intents SET settled_at = 1").await;
+        fleet.execute("UPDATE incidents SET paged = TRUE").await;
+        all_report(&mut fleet, monitor, 90..99, &outage).await;
+        all_report(&mut fleet, monitor, 10..80, &outage).await;
+        fleet.execute("UPDATE agents SET complete_through = complete_through - 25000").await;
+        compute(&fleet).await;
+        assert_eq!(waiting(&fleet).await, [(NoticeKind::Resolved, true)]);
+
+        all_report(&mut fleet, monitor, 80..90, &outage).await;
+        compute(&fleet).await;
+        assert_eq!(waiting(&fleet).await, [(NoticeKind::Resolved, false)]);
+        let [incident] = &fleet.incidents().await[..] else { panic!("one incident") };
+        assert_eq!(incident.recovered_at, Some(incident.started_at + 80_000));
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn end_of_a_paused_outage_waits_for_late_results() {
+    on_both(async |store| {
+        let mut fleet = Fleet::new(store, 2).await;
+        let monitor = fleet.monitor("shop").await;
+        all_report(&mut fleet, monitor, 0..10, &(5..40)).await;
+        fleet.execute("UPDATE page_intents SET settled_at = 1").await;
+        fleet.execute("UPDATE incidents SET paged = TRUE").await;
+        let mut tx = fleet.shared.store.begin().await.unwrap();
+        let now = tx.now().await.unwrap();
+        let spec = MonitorSpec::from_json(br#"{"name": "shop", "target": "https://example.com/"}"#);
+        let spec = spec.unwrap();
+        evaluation::end(&mut tx, fleet.organisation, monitor, &spec, Ending::Disabled, now)
+            .await
+            .unwrap();
+        tx.commit().await.unwrap();
+        assert_eq!(waiting(&fleet).await, [(NoticeKind::Resolved, true)]);
     })
     .await;
 }

@@ -10,7 +10,7 @@ use crate::world::cast::{AgentIndex, Cast, MonitorIndex};
 use hyperverge_control_core::assignment::{
     self, Assign, Current, Ended, Health, Monitor, Plan, Region,
 };
-use hyperverge_control_core::correlation::{SILENT, Scope, Verdict};
+use hyperverge_control_core::correlation::{SILENT, Scope};
 use hyperverge_control_core::incident::{
     back_online, fall_silent, hear_again, stay_offline, stay_silent,
 };
@@ -128,11 +128,7 @@ pub(super) fn stale(
     let mut turning: BTreeSet<MonitorIndex> =
         db.region_states.iter().map(|((monitor, _), _)| *monitor).collect();
     let states = db.monitor_states.iter();
-    turning.extend(
-        states
-            .filter(|(_, it)| it.verdict != Verdict::Up || it.settle_until.is_some())
-            .map(|(id, _)| *id),
-    );
+    turning.extend(states.filter(|(_, it)| !it.is_steady()).map(|(id, _)| *id));
     let fresh = now - LAG_MS..=now + LAG_MS;
     let lags =
         |agent: &AgentIndex| db.complete.get(agent).is_none_or(|through| !fresh.contains(through));

@@ -5,7 +5,7 @@ use super::database::Database;
 use super::note::Note;
 use super::{confirmations, evaluation};
 use crate::world::cast::{AgentIndex, Cast, MonitorIndex, RegionIndex};
-use hyperverge_control_core::correlation::{Newest, SlotReport, Verdict};
+use hyperverge_control_core::correlation::{Newest, SlotReport};
 use hyperverge_control_core::evaluation::RegionReports;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -92,6 +92,6 @@ impl GroupReports {
 /// Whether steady success of `region` may still change this monitor.
 fn is_unsteady(db: &Database, monitor: MonitorIndex, region: RegionIndex) -> bool {
     let state = db.monitor_states.get(&monitor);
-    state.is_some_and(|state| state.verdict != Verdict::Up || state.settle_until.is_some())
+    state.is_some_and(|state| !state.is_steady())
         || db.region_states.get(&(monitor, region)).is_some()
 }
