@@ -32,6 +32,9 @@ pub struct Options {
     /// How long an outage lasts until people are notified, such as 2m.
     #[arg(long, value_name = "DURATION")]
     notify_after: Option<String>,
+    /// Shares of failed checks from which it is degraded and down, such as 5%,50%, or `off`.
+    #[arg(long, value_name = "SHARES")]
+    failure_rate: Option<String>,
     /// Number of openings and resolutions at which the monitor flaps. 0 means never.
     #[arg(long, value_name = "CHANGES")]
     flap_changes: Option<u32>,
@@ -66,6 +69,12 @@ fn question(options: &Options) -> Result<NewBacktest> {
     {
         policy.extend(value.as_ref().map(|value| (name.to_owned(), json!(value))));
     }
+    let rate = options.failure_rate.as_deref().map(|text| match text.split_once(',') {
+        Some((degraded, down)) => json!({ "degraded": degraded, "down": down }),
+        None if text.contains('%') => json!({ "degraded": text }),
+        None => json!(text),
+    });
+    policy.extend(rate.map(|rate| ("failure_rate".to_owned(), rate)));
     flap.extend(options.flap_changes.map(|value| ("changes".to_owned(), json!(value))));
     for (name, value) in [("within", &options.flap_within), ("settle", &options.flap_settle)] {
         flap.extend(value.as_ref().map(|value| (name.to_owned(), json!(value))));

@@ -4,12 +4,14 @@
 //! `policy` and `unsupported` describe the agent, not the target, so they count as no data.
 
 mod details;
+mod node;
 
 use crate::probes::ReasonInfo;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
-pub use details::{Details, DnsFacts, HttpFacts, IcmpFacts, TlsFacts};
+pub use details::{Details, DnsFacts, FailedAddress, HttpFacts, IcmpFacts, TlsFacts};
+pub use node::{node_of, with_node};
 
 /// How one check ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -91,6 +93,8 @@ pub enum Reason {
     Latency,
     Assertion,
     Inverted,
+    /// Some addresses fail and others work (`network.each_address`).
+    SomeAddresses,
     PolicyAddress,
     PolicyPort,
     PolicyScheme,

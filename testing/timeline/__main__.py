@@ -123,15 +123,18 @@ def main() -> int:
         print(*report.failure(*failure), sep="\n")
     for _, finding in failures[options.print :]:
         print(f"WRONG: {finding.plan.settings.name}: {': '.join(finding.problems[0])}")
+    partial_problems = [problem for one in played for problem in one.partial_problems]
+    for problem in partial_problems:
+        print(f"WRONG: {problem}")
     print(*report.summary(played), sep="\n")
     usages = [resource.getrusage(who) for who in (resource.RUSAGE_SELF, resource.RUSAGE_CHILDREN)]
     processor = sum(usage.ru_utime + usage.ru_stime for usage in usages)
     print(f"The run took {time.monotonic() - started:.0f} s, and {processor:.0f} s of processor time.")
-    if is_complete and not failures:
+    if is_complete and not failures and not partial_problems:
         shutil.rmtree(folder)
         return 0
     print(f"FAILED with seed {options.seed}. `--round N` repeats one round. The logs are in {folder}.")
-    return 1 if failures else 2
+    return 1 if failures or partial_problems else 2
 
 
 sys.exit(main())

@@ -59,6 +59,8 @@ class Fault:
     span: Span
     answer: State
     regions: tuple[str, ...] | None = None
+    # Of the requests.
+    share: float = 1
 
 
 @dataclass(frozen=True)

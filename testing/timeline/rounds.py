@@ -1,13 +1,13 @@
 """Plays a round on an installation, and asks the product about it until the answers are right."""
 
+import functools
 import time
 from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
-from functools import partial
 from math import inf
 
-from . import checks, installation_events, monitor_events
+from . import checks, installation_events, monitor_events, partial
 from .answers import Answers, History, Incident, Page, PageView
 from .checks import alerts
 from .clock import sleep, sleep_until, wait_for
@@ -43,14 +43,18 @@ class Round:
         self.span = Span(inf, inf)
         self.findings: dict[Monitor, Finding] = {}
         self.final_history: dict[Monitor, list[History]] = {}
+        self.partial: partial.PartialOutage | None = None
+        self.partial_problems: list[str] = []
 
     def play(self) -> None:
         self.create([one for one in self.plan.monitors if not one.settings.is_job])
+        partly_failing = partial.create(self.installation, f"r{self.plan.number}-partial")
         wait_for("the first checks", lambda: all(one.is_warm() for one in self.monitors), START_DEADLINE)
         # Jobs come last, so that the round covers the time before their first deadline.
         self.create([one for one in self.plan.monitors if one.settings.is_job])
         self.publish_pages()
         start = time.time() + PREPARATION * len(self.monitors)
+        self.partial = partial.begin(partly_failing, self.plan.random("partial"), start)
         actions = self.prepare(start)
         with ThreadPoolExecutor(len(actions)) as threads:
             for running in [threads.submit(run_at, at, action) for at, action in actions]:
@@ -78,7 +82,7 @@ class Round:
 
     def prepare(self, start: float) -> list[tuple[float, Callable[[], None]]]:
         """Sets the faults of targets and jobs, and returns the events with their times."""
-        play = partial(installation_events.EVENTS[self.plan.event], self.installation, self.plan.random("installation"))
+        play = functools.partial(installation_events.EVENTS[self.plan.event], self.installation, self.plan.random("installation"))
         actions: list[tuple[float, Callable[[], None]]] = [(start + self.plan.event_at, play)]
         for monitor, plan in self.monitors.items():
             monitor.log.faults = [replace(fault, span=fault.span.shifted(start)) for fault in plan.faults]
@@ -89,12 +93,15 @@ class Round:
                 event, random = monitor_events.EVENTS[cue.event], self.plan.random(f"{monitor.first_name} {cue.event}")
                 scene = monitor_events.Scene(monitor, cue.outage.shifted(start), random)
                 event.prepare(scene)
-                actions.append((start + cue.at, partial(event.play, scene)))
+                actions.append((start + cue.at, functools.partial(event.play, scene)))
         return actions
 
     def settle(self, seconds: float) -> None:
         """Asks until all answers are right or the time is over. Then it retires the monitors."""
         self.compare_until_right(list(self.monitors), seconds)
+        if self.partial:
+            sleep_until(self.partial.fault.span.end)
+            self.partial_problems = partial.settle(self.partial, self.log, seconds)
         for page in self.page_ids:
             self.api.call("DELETE", f"status-pages/{page}")
         self.page_names = {}

@@ -6,6 +6,7 @@ import threading
 import time
 from collections.abc import Awaitable, Callable, Mapping
 from contextlib import suppress
+from random import Random
 
 from .answers import Notification
 from .limits import REQUEST_DEADLINE, SLOW_ANSWER, STALL
@@ -50,13 +51,15 @@ class Servers:
 
 def target(log: MonitorLog) -> Handler:
     """Answers as the faults in the log say, and adds each check to the log."""
+    chance = Random(0)
 
     async def handle(headers: Mapping[str, str], _body: bytes) -> int:
         now = time.time()
         _monitor, region, _slot = headers["x-hyperverge-check"].split("/")
         answer: State = "up"
         for fault in log.faults:
-            if fault.span.contains(now) and (fault.regions is None or region in fault.regions):
+            is_hit = fault.span.contains(now) and (fault.regions is None or region in fault.regions)
+            if is_hit and chance.random() < fault.share:
                 answer = fault.answer
         log.requests.append(Request(now, region, answer))
         if answer == "degraded":

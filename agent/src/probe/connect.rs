@@ -12,7 +12,7 @@ use super::race::{Lost, Race};
 use super::wire::Wire;
 use crate::clock;
 use hyperverge_protocol::egress::EgressPolicy;
-use hyperverge_protocol::outcome::{Outcome, Reason};
+use hyperverge_protocol::outcome::{FailedAddress, Outcome, Reason};
 use rustix::io::Errno;
 use std::io;
 use std::net::{IpAddr, SocketAddr, UdpSocket};
@@ -29,6 +29,8 @@ pub struct Connected {
     pub address: SocketAddr,
     /// The time that earlier addresses had, and SYN to SYN-ACK of this one.
     pub took: Duration,
+    /// The addresses that failed before this one answered.
+    pub failed: Vec<FailedAddress>,
 }
 
 /// A failed connection attempt, with the last address.
@@ -71,7 +73,7 @@ pub async fn connect(
     let dial = async |address| attempt(address).await.map_err(Lost::Next);
     let mut race = Race::default();
     match deadline.within(Phase::Connect, race.run(order, dial)).await {
-        Ok(dialled) => dialled?.judge_peer(egress, began),
+        Ok(dialled) => Ok(Connected { failed: race.failed, ..dialled?.judge_peer(egress, began)? }),
         Err(struck) => Err(race.end(struck)),
     }
 }
@@ -83,7 +85,7 @@ pub(super) async fn connect_judged(
 ) -> Result<Connected, Failure> {
     let Dialled { stream, address, took, .. } =
         deadline.within(Phase::Connect, attempt(address)).await??;
-    Ok(Connected { wire: Wire::new(stream), address, took })
+    Ok(Connected { wire: Wire::new(stream), address, took, failed: Vec::new() })
 }
 
 /// A connection whose peer has not been checked yet.
@@ -146,7 +148,12 @@ impl Dialled {
         };
         if peer == address || egress.judge(peer.ip()).is_ok() {
             let took = self.began.saturating_duration_since(began) + self.took;
-            return Ok(Connected { wire: Wire::new(self.stream), address: peer, took });
+            return Ok(Connected {
+                wire: Wire::new(self.stream),
+                address: peer,
+                took,
+                failed: Vec::new(),
+            });
         }
         let message = format!("dialled {address}, but reached {peer}, which was not judged");
         Err(wrong(Failure::policy(Reason::PolicyAddress, message)))

@@ -13,7 +13,7 @@ use super::tls::{self, Secured, TlsClient};
 use super::wire::{Stamped, Wire};
 use crate::clock;
 use hyperverge_protocol::egress::Destination;
-use hyperverge_protocol::outcome::Observation;
+use hyperverge_protocol::outcome::{FailedAddress, Observation};
 use rustls_pki_types::ServerName;
 use std::time::{Duration, Instant};
 
@@ -32,6 +32,7 @@ pub async fn dial(
         Ok(connected) => {
             add(&mut seen.phases.connect, connected.took);
             seen.address = Some(connected.address);
+            note_failed(seen, connected.failed);
             Ok(connected.wire)
         }
         Err(failed) => {
@@ -68,6 +69,16 @@ pub async fn secure<S: Stamped>(
         tls::note(seen, facts);
     }
     Ok(Secured { stream: shaken?, asked: handshake.asked() })
+}
+
+/// Records the addresses that failed before one answered.
+pub(super) fn note_failed(seen: &mut Observation, failed: Vec<FailedAddress>) {
+    for one in failed {
+        let known = &mut seen.details_mut().failed_addresses;
+        if !known.contains(&one) {
+            known.push(one);
+        }
+    }
 }
 
 /// The time since `began`.

@@ -21,6 +21,7 @@ pub mod deadline;
 pub mod dial;
 pub mod dns;
 pub mod domain;
+mod each_address;
 pub mod endpoint;
 pub mod failure;
 pub mod flow;
@@ -192,6 +193,8 @@ pub struct Prepared {
     invert: bool,
     timeout: Span,
     secrets: Secrets,
+    /// The monitor, if it checks each address.
+    each_address: Option<Box<MonitorSpec>>,
 }
 
 /// A [`Probe`] of any kind.
@@ -266,11 +269,22 @@ impl Prepared {
     /// every check reports why.
     pub fn new(context: &ProbeContext, spec: &MonitorSpec) -> Self {
         let probe = (entry(spec.kind).prepare)(context, spec);
-        Self { probe, invert: spec.invert, timeout: spec.timeout(), secrets: Secrets::new(spec) }
+        let each_address =
+            (spec.network.each_address && probe.is_ok()).then(|| spec.clone().into());
+        let (timeout, secrets) = (spec.timeout(), Secrets::new(spec));
+        Self { probe, invert: spec.invert, timeout, secrets, each_address }
     }
 
     /// Makes one check. It ends within the monitor's timeout.
     pub async fn run(&self, context: &ProbeContext, check: &CheckId<'_>) -> Observation {
+        match &self.each_address {
+            // In a box, because few checks need so much memory.
+            Some(spec) => Box::pin(each_address::run(context, spec, check)).await,
+            None => self.run_once(context, check).await,
+        }
+    }
+
+    async fn run_once(&self, context: &ProbeContext, check: &CheckId<'_>) -> Observation {
         let began = Moment::now();
         let Ended { mut seen, judged, received } = match &self.probe {
             Err(failure) => Ended {

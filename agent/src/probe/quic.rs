@@ -102,6 +102,7 @@ pub async fn connect(
     match shaken.unwrap_or_else(|struck| Err(race.end(struck))) {
         Ok((address, connection)) => {
             seen.address = Some(address);
+            super::dial::note_failed(seen, race.failed);
             Ok(connection)
         }
         Err(lost) => {

@@ -9,6 +9,7 @@ use super::failure::Failure;
 use super::limits::HEAD_START;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
+use hyperverge_protocol::outcome::{FailedAddress, Outcome};
 use std::future::Future;
 use std::net::SocketAddr;
 
@@ -27,6 +28,8 @@ pub(super) struct Race {
     /// The address of the newest attempt.
     newest: Option<SocketAddr>,
     worst: Option<ConnectFailure>,
+    /// The addresses that refused, or could not be reached.
+    pub(super) failed: Vec<FailedAddress>,
 }
 
 impl Race {
@@ -73,6 +76,9 @@ impl Race {
     }
 
     fn note(&mut self, failure: Failure, address: Option<SocketAddr>) {
+        if let Some(address) = address.filter(|_| failure.outcome == Outcome::Fail) {
+            self.failed.push(FailedAddress::new(address.ip(), Some(failure.reason)));
+        }
         self.worst = Some(weigh(self.worst.take(), ConnectFailure { failure, address }));
     }
 

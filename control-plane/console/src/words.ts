@@ -20,6 +20,8 @@ export const SCOPE: Record<string, string> = { global: "everywhere", regional: "
 const REASON: Record<string, string> = {
   status: "wrong status",
   latency: "too slow",
+  failure_rate: "some checks fail",
+  some_addresses: "some addresses fail",
   silent: "no agent online",
   unassigned: "no agent",
   pending: "first check is due",

@@ -76,6 +76,7 @@ fn vote(rows: [Option<StateRow>; 3]) -> Evaluation {
             row,
             differs: None,
             no_vote: None,
+            rate: None,
         };
         view(&seat, THRESHOLDS.stale_after_ms, NOW)
     });

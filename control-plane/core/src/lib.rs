@@ -7,7 +7,7 @@
 //! |---|---|
 //! | 2 assignment | [`assignment`], [`liveness`] |
 //! | 4 result | [`results`] |
-//! | 5 correlation | [`correlation`], [`vantage`], [`agreement`], [`heartbeat`] |
+//! | 5 correlation | [`correlation`], [`failure_rate`], [`vantage`], [`agreement`], [`heartbeat`] |
 //! | 6 incident | [`incident`], [`subject`], [`severity`]; [`evaluation`] takes a monitor through steps 5 and 6 |
 //! | 7 notification | [`paging`], [`notification`] |
 //!
@@ -38,6 +38,7 @@ pub mod client_address;
 pub mod correlation;
 pub mod evaluation;
 pub mod explain;
+pub mod failure_rate;
 pub mod heartbeat;
 pub mod history;
 pub mod incident;

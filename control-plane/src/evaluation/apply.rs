@@ -43,6 +43,10 @@ async fn write(
     let (mut rows, mut steady, mut verdicts) = (Vec::new(), Vec::new(), Vec::new());
     let (mut changes, mut summary) = (Vec::new(), EvaluationSummary::default());
     let (mut outdated, mut resolved, mut opened) = (BTreeMap::new(), Vec::new(), Vec::new());
+    let recent =
+        |one: &mut LoadedMonitor| Some((one.snapshot.state.monitor_id, one.changes.recent.take()?));
+    let recent: Vec<_> = monitors.iter_mut().filter_map(recent).collect();
+    states::set_recent(tx, organisation_id, &recent).await?;
     for monitor in monitors {
         let state = &monitor.snapshot.state;
         for (region_id, row) in std::mem::take(&mut monitor.changes.rows) {

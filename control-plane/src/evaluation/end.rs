@@ -34,6 +34,7 @@ pub async fn end(
             since: now,
             settle_until: None,
             recovered_at: None,
+            recheck: None,
             ..state
         };
         states::set_verdict(tx, organisation_id, &next).await?;
@@ -47,6 +48,7 @@ pub async fn end(
         summary.verdicts += 1;
     }
     states::delete_rows(tx, organisation_id, monitor_id).await?;
+    states::set_recent(tx, organisation_id, &[(monitor_id, Default::default())]).await?;
     confirmations::end(tx, organisation_id, monitor_id, now).await?;
     let (name, labels, kind) = (&spec.name, &spec.labels, SubjectKind::Monitor);
     let subject = Subject { kind, id: monitor_id.to_string(), name: name.clone() };

@@ -13,6 +13,7 @@
 
 mod apply;
 mod channels;
+pub(crate) mod confirm;
 mod end;
 mod jobs;
 mod load;
@@ -55,4 +56,23 @@ pub async fn evaluate_locked(
         monitor.changes = core::evaluate(&mut monitor.snapshot, &[], group_wait_ms, now);
     }
     apply(tx, organisation_id, &mut monitors, group_wait_ms, now).await
+}
+
+/// Like [`evaluate`], and asks the regions of those monitors that are due to be checked again. Also
+/// returns how many rounds of checks it has asked for.
+pub async fn evaluate_and_recheck(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_ids: Vec<Uuid>,
+    group_wait_ms: i64,
+    now: i64,
+) -> Result<(EvaluationSummary, u64), StoreError> {
+    let locked = states::lock(tx, organisation_id, monitor_ids).await?;
+    let mut monitors = load(tx, organisation_id, locked).await?;
+    for monitor in &mut monitors {
+        monitor.changes = core::evaluate(&mut monitor.snapshot, &[], group_wait_ms, now);
+        core::plan_recheck(&monitor.snapshot, &mut monitor.changes, now);
+    }
+    let summary = apply(tx, organisation_id, &mut monitors, group_wait_ms, now).await?;
+    Ok((summary, confirm::ask(tx, organisation_id, &monitors, now).await?.asked))
 }

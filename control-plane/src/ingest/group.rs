@@ -2,12 +2,12 @@
 //! the load.
 
 use super::commit::{self, Settled};
-use super::confirm::Confirmed;
 use super::lanes::WaitingBatches;
 use super::reports::GroupReports;
 use super::{Answer, IngestRefusal, Waiting};
 use crate::clock;
 use crate::evaluation::EvaluationSummary;
+use crate::evaluation::confirm::Confirmed;
 use crate::limits::INGEST_ATTEMPTS;
 use crate::metrics::labels::{self, Retrying, Stored};
 use crate::shared::Shared;

@@ -23,7 +23,6 @@
 
 mod abilities;
 mod commit;
-mod confirm;
 mod group;
 mod lanes;
 mod redact;

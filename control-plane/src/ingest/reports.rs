@@ -4,7 +4,7 @@
 //! any result other than a plain success, are locked in the order of their ids and evaluated.
 
 use super::Source;
-use super::confirm::{self, Confirmed};
+use crate::evaluation::confirm::{self, Confirmed};
 use crate::evaluation::{self, EvaluationSummary};
 use crate::store::confirmations::{self, Answer};
 use crate::store::{StoreError, Tx, record, results, states};

@@ -5,6 +5,7 @@ use super::series::{self, Series};
 use super::{StoreError, Tx, gather, gathered, segments};
 use crate::params;
 use hyperverge_control_core::series::{Chart, DAY_US, QUARTERS, Step, Summary, day_of};
+use std::ops::Range;
 use uuid::Uuid;
 
 /// Charts with steps of at least this length use summaries, µs.
@@ -50,6 +51,33 @@ pub async fn chart(
         }
     }
     Ok(chart)
+}
+
+/// How many scheduled checks of a monitor succeeded or failed within `range`, and how many failed.
+/// Whole quarters of days are read from their summaries.
+pub async fn counts(
+    tx: &mut Tx,
+    (organisation_id, monitor_id): (Uuid, Uuid),
+    range: &Range<i64>,
+    now: i64,
+) -> Result<(u64, u64), StoreError> {
+    const QUARTER: i64 = SUMMARISED_FROM_US;
+    let floor = |us: i64| us.div_euclid(QUARTER) * QUARTER;
+    let from = range.start.max(0) * 1_000;
+    // Nothing is stored after now, so the present quarter counts as a whole.
+    let until = if range.end < now { range.end * 1_000 } else { floor(now * 1_000) + QUARTER };
+    let first = floor(from + QUARTER - 1).min(until);
+    let last = floor(until).max(first);
+    let (mut all, mut failed) = (0, 0);
+    for series in series::of_monitor(tx, organisation_id, monitor_id, None).await? {
+        for part in [from..first, first..last, last..until].into_iter().filter(|it| !it.is_empty())
+        {
+            for point in chart(tx, &series, part.start, part.end - part.start, 1).await?.points() {
+                (all, failed) = (all + u64::from(point.checks), failed + u64::from(point.failed));
+            }
+        }
+    }
+    Ok((all, failed))
 }
 
 /// Median durations over all regions of a monitor in the last 24 hours, for each half hour, µs.

@@ -10,6 +10,7 @@
 mod agree;
 pub(crate) mod check;
 mod expect;
+mod failure_rate;
 mod host;
 mod needs;
 mod options;
@@ -37,6 +38,7 @@ pub use agree::Aspect;
 pub(crate) use check::Problems;
 pub(crate) use check::login::LoginRules;
 pub use expect::{Expect, Warn};
+pub use failure_rate::{FailureRate, FailureShares};
 pub use needs::FEATURES;
 pub(crate) use options::is_default;
 pub use options::{
@@ -137,7 +139,7 @@ pub struct MonitorSpec {
 /// fields that they do not know.
 const NOT_FOR_AGENTS: [&str; 2] = ["runbook", "agree"];
 /// The same for the fields of `policy`.
-const POLICY_NOT_FOR_AGENTS: [&str; 1] = ["notify_after"];
+const POLICY_NOT_FOR_AGENTS: [&str; 2] = ["notify_after", "failure_rate"];
 
 /// Returns a specification's JSON as agents get it.
 pub fn for_agents(json: String) -> String {
@@ -175,12 +177,15 @@ pub struct Policy {
     /// After this time without a result, a region has no data. The default is three intervals, at
     /// least 90 s.
     pub stale_after: Option<Span>,
-    /// Whether the first failure makes every region run confirmation checks at once.
+    /// Whether regions make extra checks: after a first failure, while failures are scattered, and
+    /// while the monitor is down.
     pub confirm: bool,
     pub flap: Flap,
     /// Nobody is notified of an incident that is shorter than this. It still counts for uptime.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub notify_after: Option<Span>,
+    #[serde(skip_serializing_if = "is_default")]
+    pub failure_rate: FailureRate,
 }
 
 impl Policy {
@@ -307,6 +312,7 @@ impl Default for Policy {
             confirm: true,
             flap: Flap::default(),
             notify_after: None,
+            failure_rate: FailureRate::default(),
         }
     }
 }

@@ -12,9 +12,11 @@ const SERVICES: &str = "dns:services";
 const DIGEST: &str = "http:digest";
 const FACTS: &str = "assert:facts-2";
 const BODY_HASH: &str = "http:body-hash";
+const NODE: &str = "http:node-header";
+const EACH: &str = "network:each-address";
 
 /// All of these capabilities. An agent of this version has them all.
-pub const FEATURES: [&str; 5] = [FACTS, SHARE, SERVICES, DIGEST, BODY_HASH];
+pub const FEATURES: [&str; 7] = [FACTS, SHARE, SERVICES, DIGEST, BODY_HASH, NODE, EACH];
 
 impl MonitorSpec {
     /// Those of [`FEATURES`] that an agent needs for this monitor.
@@ -32,6 +34,7 @@ impl MonitorSpec {
         let hash = self.agree.contains(&Aspect::Body);
         [(SHARE, shares), (SERVICES, services), (DIGEST, digest), (FACTS, facts), (BODY_HASH, hash)]
             .into_iter()
+            .chain([(NODE, self.http.node_header.is_some()), (EACH, self.network.each_address)])
             .filter_map(|(word, needed)| needed.then_some(word))
             .collect()
     }

@@ -1,12 +1,11 @@
-//! How long a certificate must still be valid, as a share of its lifetime.
+//! A share in percent, such as how much of its lifetime a certificate must have left.
 
 use crate::json::Document;
 use serde::de::{Deserializer, Error};
 use serde::{Deserialize, Serialize, Serializer};
 use std::fmt;
 
-/// Percent of a certificate's lifetime, written `"25%"`. Lifetimes range from 6 days to years, and
-/// a share fits them all.
+/// Whole percent, written `"25%"`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 #[cfg_attr(feature = "openapi", schema(value_type = String, pattern = "^[0-9]{1,2}%$", example = "25%"))]

@@ -2,7 +2,8 @@
 //!
 //! The link and the database use the encoded `wire::Details`. The API shows these types as JSON.
 
-use crate::limits::DETAIL_ANSWERS;
+use super::Reason;
+use crate::limits::{ADDRESSES, DETAIL_ANSWERS};
 use crate::probes::{KindFacts, cut};
 use crate::wire;
 use serde::Serialize;
@@ -19,10 +20,30 @@ pub struct Details {
     pub dns: Option<DnsFacts>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub icmp: Option<IcmpFacts>,
+    /// Addresses that failed before one answered. With `network.each_address`, all that failed.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(feature = "openapi", schema(required = false))]
+    pub failed_addresses: Vec<FailedAddress>,
     // Facts of all later kinds. Not a doc comment: it would make a schema that nobody can flatten.
     #[serde(flatten)]
     #[cfg_attr(feature = "openapi", schema(inline))]
     pub facts: KindFacts,
+}
+
+/// An address of the target that failed.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct FailedAddress {
+    pub address: String,
+    /// The same words as the reason of a result.
+    pub reason: String,
+}
+
+impl FailedAddress {
+    pub fn new(address: std::net::IpAddr, reason: Option<Reason>) -> Self {
+        let reason = reason.map(Reason::as_str).unwrap_or_default();
+        Self { address: address.to_string(), reason }
+    }
 }
 
 /// Facts of the last answer.
@@ -136,6 +157,9 @@ impl Details {
                 jitter_us: icmp.jitter_us,
             }),
             facts: self.facts.to_wire(),
+            failed_addresses: (self.failed_addresses.iter().take(ADDRESSES).cloned())
+                .map(|FailedAddress { address, reason }| wire::FailedAddress { address, reason })
+                .collect(),
         }
     }
 
@@ -173,6 +197,9 @@ impl Details {
                 jitter_us: icmp.jitter_us,
             }),
             facts: KindFacts::from_wire(&details.facts),
+            failed_addresses: (details.failed_addresses.iter().take(ADDRESSES))
+                .map(|one| FailedAddress { address: cut(&one.address), reason: cut(&one.reason) })
+                .collect(),
         }
     }
 }

@@ -12,3 +12,4 @@ mod golden;
 mod monitor;
 mod monitor_tls;
 mod ntp;
+mod partial;

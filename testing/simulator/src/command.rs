@@ -9,6 +9,7 @@ use crate::compare;
 use crate::generate;
 use crate::limits::FILE_BYTES;
 use crate::notifications;
+use crate::partial;
 use crate::report::{self, Report};
 use crate::scenario::{self, Scenario, Unreadable};
 use crate::world::{Options, World};
@@ -68,6 +69,12 @@ enum Command {
         /// Folder for the Markdown files. It is created if it does not exist.
         #[arg(long)]
         into: PathBuf,
+    },
+    /// Measure how soon people hear that a share of the requests fails.
+    Partial {
+        /// Number of runs for each share.
+        #[arg(long, default_value_t = 200)]
+        seeds: u64,
     },
     /// Compare HyperVerge with the alert rules of other systems on generated faults.
     Compare {
@@ -169,6 +176,7 @@ impl Arguments {
                 }
                 Ok(Ended::Well)
             }
+            Command::Partial { seeds } => partial_table(seeds, out),
             Command::Compare { seed, show: Some(number), .. } => {
                 let case = compare::case::Case::made_up(seed, number).map_err(made_up)?;
                 write!(out, "{}", case.scenario.text())?;
@@ -204,6 +212,13 @@ fn seeds(
         }
     }
     Ok(if summary.broken.is_empty() { Ended::Well } else { Ended::Broken })
+}
+
+fn partial_table(seeds: u64, out: &mut impl Write) -> Result<Ended, CommandError> {
+    let rows = partial::run(seeds).map_err(made_up)?;
+    writeln!(out, "{}", partial::HEAD)?;
+    rows.iter().try_for_each(|row| writeln!(out, "{row}"))?;
+    Ok(if rows.iter().all(partial::Row::meets_goals) { Ended::Well } else { Ended::Broken })
 }
 
 fn plural(count: usize, noun: &str) -> String {

@@ -27,6 +27,7 @@ pub mod control;
 pub mod generate;
 pub mod limits;
 pub mod notifications;
+pub mod partial;
 pub mod random;
 pub mod reference;
 pub mod report;

@@ -15,6 +15,7 @@
 //! To add a rule, write a type in a file of its own. `new` reads the monitor, `must` fails the
 //! check, and `should` degrades it. Then add it to [`Judge::judge`].
 
+mod addresses;
 mod assertions;
 mod body;
 mod certificate;
@@ -25,6 +26,7 @@ mod icmp;
 mod latency;
 mod status;
 
+pub use addresses::of_addresses;
 pub use body::{BodyReader, Found};
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};

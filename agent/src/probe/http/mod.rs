@@ -33,7 +33,7 @@ use hyperverge_agent_core::judge::Judge;
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::egress::parse_url;
 use hyperverge_protocol::monitor::{Auth, Basic, HttpOptions, MonitorSpec};
-use hyperverge_protocol::outcome::{HttpFacts, Observation, Reason};
+use hyperverge_protocol::outcome::{HttpFacts, Observation, Reason, with_node};
 use redirect::Hop;
 use request::Template;
 use std::sync::Arc;
@@ -54,6 +54,7 @@ pub struct HttpProbe {
     digest: Option<Basic>,
     /// Whether this is a step of a flow.
     is_step: bool,
+    node_header: Option<String>,
 }
 
 /// The state that the requests of one check share.
@@ -106,6 +107,7 @@ impl Probe for HttpProbe {
                 _ => None,
             },
             is_step: !spec.flow.steps.is_empty(),
+            node_header: spec.http.node_header.clone(),
         })
     }
 
@@ -183,7 +185,8 @@ impl HttpProbe {
                 if self.is_step {
                     session.jar.take(&hop.target.url, &head.headers);
                 }
-                return self.finish(context, exchange, &head, session, deadline, seen).await;
+                let judged = self.finish(context, exchange, &head, session, deadline, seen).await;
+                return judged.map_err(|failure| self.with_node(failure, &head));
             };
             if seen.redirects >= self.redirects {
                 let message = format!("redirected more than {} times", self.redirects);
@@ -194,6 +197,14 @@ impl HttpProbe {
             hop = next;
             seen.redirects += 1;
         }
+    }
+
+    /// Adds the server that answered to the message, if the monitor names its header.
+    fn with_node(&self, failure: Failure, head: &Parts) -> Failure {
+        let value = self.node_header.as_deref().and_then(|name| head.headers.get(name));
+        let Some(value) = value.filter(|value| !value.is_empty()) else { return failure };
+        let message = with_node(&failure.message, &String::from_utf8_lossy(value.as_bytes()));
+        Failure { message, ..failure }
     }
 
     /// Reads and judges the final answer.

@@ -10,6 +10,7 @@ mod dns;
 mod dns_own;
 mod dns_secure;
 mod domain;
+mod each_address;
 mod flow;
 mod frames;
 mod hostile;

@@ -21,7 +21,7 @@ export async function wantHistory(monitors: BoardItem[]): Promise<void> {
   const wanted = new Map(due.map(({ id, verdict, since }) => [id, { at, verdict, since }]));
   for (const [id, asked] of wanted) newest.set(id, asked);
   try {
-    const { items } = await get<History>(`/history?latency=true&monitor=${[...wanted.keys()].join(",")}`);
+    const { items } = await get<History>(`/history?latency=true&checks=true&monitor=${[...wanted.keys()].join(",")}`);
     const next = new Map(histories.value);
     for (const history of items) {
       const asked = wanted.get(history.monitor);

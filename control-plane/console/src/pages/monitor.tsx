@@ -128,6 +128,7 @@ function Uptime({ id, state }: { id: string; state: State }): JSX.Element {
       {shares.map(([text, days]) => (
         <div key={days}><dt>{text}</dt><dd>{percent(item.uptime[days] as number | null)}</dd></div>
       ))}
+      {typeof item.checks?.good_share === "number" && <div><dt>Good checks, 90 days</dt><dd>{percent(item.checks.good_share)}</dd></div>}
     </dl>
   );
   return (

@@ -86,10 +86,11 @@ function Told({ check }: { check: CheckResult }): JSX.Element {
     ["Message", check.message],
     ["Phases", PHASES.filter((phase) => check.phases[phase]).map((phase) => `${PHASE[phase]} ${millis(check.phases[phase])}`).join(", ")],
     ["Address", check.address],
+    ["Failed addresses", check.details?.failed_addresses?.map((one) => `${one.address} (${reason(one.reason)})`).join(", ")],
     ["HTTP", http && `${http.version}, ${bytes(check.body_bytes)}, ${check.redirects} redirects`],
     ["Certificate", tls && `${tls.subject}, by ${tls.issuer}${check.certificate_expires_at ? `, until ${full(check.certificate_expires_at)}` : ""}`],
     ["DNS", dns && JSON.stringify(dns)],
-    ["Asked", check.burst_id ? "to confirm a failure, or by a person" : null],
+    ["Asked", check.burst_id ? "to confirm a failure or a recovery, or by a person" : null],
   ];
   return (
     <>

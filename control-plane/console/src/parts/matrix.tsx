@@ -54,6 +54,7 @@ export function Matrix({ lines, regions, fold }: MatrixProps): JSX.Element {
         <span role="columnheader" class="day">24 h</span>
         <span role="columnheader" class="days">90 days</span>
         <span role="columnheader" class="uptime">Uptime</span>
+        <span role="columnheader" class="good" title="The share of checks that did not fail, in 90 days">Good checks</span>
       </div>
       <div ref={list} role="rowgroup" style={{ height: `${lines.length * height}px` }}>
         <div style={{ transform: `translateY(${first * height}px)` }}>
@@ -107,6 +108,7 @@ const Row = memo(({ item, loaded, place, isNarrow, isChosen, pick }: RowProps): 
         {history && <DayStrip days={history.days} watchedSince={history.watched_since} now={now()} count={isNarrow ? 45 : 90} thin />}
       </span>
       <span role="cell" class="uptime">{loaded && fits(loaded.asked, item) ? percent(loaded.history.uptime["90"] as number | null) : ""}</span>
+      <span role="cell" class="good">{loaded && fits(loaded.asked, item) ? percent(loaded.history.checks?.good_share ?? null) : ""}</span>
     </div>
   );
 });

@@ -3,6 +3,7 @@ import type { JSX } from "preact";
 import { live } from "../api/board";
 import { href } from "../routes";
 import { plural } from "../time";
+import { FailureRate } from "./failure-rate";
 import { Field } from "./form";
 import { type FieldsProps, text } from "./monitor-fields";
 
@@ -46,6 +47,7 @@ export function Policy({ spec, problems, change }: FieldsProps): JSX.Element {
         </Field>
       </div>
       {count > 0 && <p class="hint">Down when {needed} of {plural(count, "region")} {needed === 1 ? "fails" : "fail"} {plural(Number(policy.fail_after ?? 2), "time")} in a row.</p>}
+      <FailureRate spec={spec} problems={problems} change={change} />
       <Field label="" name="regions" problems={problems}><span /></Field>
     </fieldset>
   );

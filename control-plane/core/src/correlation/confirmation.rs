@@ -30,6 +30,11 @@ pub const REST_MS: i64 = 30_000;
 /// confirmation may block it for most of this time: while it runs, and for [`REST_MS`].
 pub const ASK_AGAIN_MS: i64 = 90_000;
 
+/// The shortest time between two rounds that ask again (`crate::evaluation::plan_recheck`), ms.
+pub const RECHECK_MS: i64 = 10_000;
+/// Such a round is stored with this in place of the agent whose failure requested it.
+pub const RECHECK_ORIGIN: &str = "recheck";
+
 /// The input for a region whose streak of failures begins.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Input {
@@ -175,13 +180,15 @@ pub fn ask(input: &Input, now: i64) -> Decision {
 fn kept(input: &Input, now: i64) -> Option<SkipReason> {
     let evaluation = &input.evaluation;
     let seats = evaluation.regions.len();
-    let undecided = evaluation.of(RegionState::Down).count() < seats;
+    // A failure rate may have become a whole outage.
+    let undecided = evaluation.of(RegionState::Down).count() < seats || evaluation.is_rate();
+    let is_down = evaluation.verdict == Verdict::Down && !evaluation.is_rate();
     // A confirmation in the future was requested before the clock was set back.
     let rests = |last: &Last| (0..REST_MS).contains(&(now - last.asked_at));
     let asked = |last: Last| (input.streak_began..=now).contains(&last.asked_at);
     let rules = [
         (!input.confirm, SkipReason::NotWanted),
-        (evaluation.verdict == Verdict::Down, SkipReason::AlreadyDown),
+        (is_down, SkipReason::AlreadyDown),
         (!undecided, SkipReason::NothingToAsk),
         (input.distrusted, SkipReason::Distrusted),
         (input.last.is_some_and(asked), SkipReason::Asked),
@@ -192,6 +199,14 @@ fn kept(input: &Input, now: i64) -> Option<SkipReason> {
         (input.recent.of_organisation >= PER_ORGANISATION, SkipReason::OrganisationCap),
     ];
     rules.into_iter().find_map(|(applies, kept)| applies.then_some(kept))
+}
+
+/// Whether a round may ask again at `now`. A third of each limit is left for first failures.
+pub fn may_recheck(last: Option<Last>, recent: Recent, now: i64) -> bool {
+    let is_busy = |last: Last| last.active || (0..RECHECK_MS / 2).contains(&(now - last.asked_at));
+    !last.is_some_and(is_busy)
+        && recent.of_host < PER_HOST * 2 / 3
+        && recent.of_organisation < PER_ORGANISATION * 2 / 3
 }
 
 /// How long a confirmation may take, ms: its checks with a second between them, one check that was

@@ -28,7 +28,8 @@ pub use streak::{
 };
 pub use verdict::{Evaluation, TOO_FEW_REGIONS, evaluate, evaluate_votes};
 pub use view::{
-    DISTRUSTED, LastObservation, RegionView, SILENT, Seat, SeatAssignment, last_observation, view,
+    DISTRUSTED, FAILURE_RATE, LastObservation, RegionRate, RegionView, SILENT, Seat,
+    SeatAssignment, last_observation, view,
 };
 
 /// The state of one monitor in one region.

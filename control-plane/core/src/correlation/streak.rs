@@ -131,9 +131,17 @@ impl SlotReport {
         }
     }
 
-    /// Whether it is a plain success. Without a row, a plain success changes nothing.
+    /// Whether it is the success of a scheduled check. That changes nothing in a steady monitor.
     pub fn is_plain(&self) -> bool {
-        matches!(self, Self::Check(sight) if sight.outcome == Outcome::Ok)
+        self.check().is_some_and(|it| it.outcome == Outcome::Ok && it.confirmation.is_none())
+    }
+
+    /// The check, unless slots were missed.
+    pub fn check(&self) -> Option<&CheckReport> {
+        match self {
+            Self::Check(check) => Some(check),
+            Self::Missed { .. } => None,
+        }
     }
 }
 

@@ -1,6 +1,6 @@
 //! Computes the verdict from the states of a monitor's regions.
 
-use super::{RegionState, RegionView, Scope, Verdict};
+use super::{FAILURE_RATE, RegionState, RegionView, Scope, Verdict};
 use hyperverge_protocol::monitor::Quorum;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -35,9 +35,17 @@ pub struct Evaluation {
     /// When a region that is down last saw it fail. Only set below the quorum.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failed_at: Option<i64>,
+    /// Failures are scattered, so a recovery may be chance.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_in_doubt: bool,
 }
 
 impl Evaluation {
+    /// Whether a failure rate causes the verdict.
+    pub fn is_rate(&self) -> bool {
+        self.verdict.gravity() > 0 && self.cause.as_deref() == Some(FAILURE_RATE)
+    }
+
     /// When the first region went down, for an incident below the quorum.
     pub fn first_failing(&self) -> Option<i64> {
         self.of(RegionState::Down).filter_map(|region| region.since).min()
@@ -126,6 +134,7 @@ pub fn evaluate(regions: Vec<RegionView>, quorum: Quorum) -> Evaluation {
         regions,
         is_prolonged: false,
         failed_at: None,
+        is_in_doubt: false,
     }
 }
 

@@ -11,6 +11,8 @@ pub const DISTRUSTED: &str = "discredited";
 /// The reason for the state `unknown` of a region whose agent is offline. Also the cause of the
 /// incident about that agent or region.
 pub const SILENT: &str = "silent";
+/// The reason for the state of a region whose checks keep failing now and then.
+pub const FAILURE_RATE: &str = "failure_rate";
 
 /// One region of a monitor, with its assignment and stored state.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -27,6 +29,25 @@ pub struct Seat {
     /// Set if the region does not count for the quorum.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub no_vote: Option<NoVote>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rate: Option<RegionRate>,
+}
+
+/// What the rule for the failure rate says about a region (`crate::failure_rate`).
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum RegionRate {
+    /// Failures are scattered, and more checks must show whether they go on.
+    InDoubt,
+    /// It has this state, whatever its newest checks were.
+    Failing {
+        state: RegionState,
+        since: i64,
+        message: String,
+    },
+    Ended {
+        at: i64,
+    },
 }
 
 /// The assignment of an agent, and how far the agent has reported.
@@ -60,7 +81,7 @@ pub struct RegionView {
 
 /// The state of `seat` at `now`.
 pub fn view(seat: &Seat, stale_after_ms: i64, now: i64) -> RegionView {
-    let view = alone(seat, stale_after_ms, now);
+    let view = with_rate(alone(seat, stale_after_ms, now), seat);
     let Some(differs) = seat.differs.as_ref().filter(|_| view.state == RegionState::Up) else {
         return view;
     };
@@ -70,6 +91,21 @@ pub fn view(seat: &Seat, stale_after_ms: i64, now: i64) -> RegionView {
         reason: Some(differs.reason.clone()),
         message: Some(differs.message.clone()),
         ..view
+    }
+}
+
+fn with_rate(view: RegionView, seat: &Seat) -> RegionView {
+    match (&seat.rate, view.state) {
+        (Some(RegionRate::Ended { at }), RegionState::Up) => {
+            RegionView { since: view.since.max(Some(*at)), ..view }
+        }
+        (Some(RegionRate::Failing { state, since, message }), own)
+            if own != RegionState::Unknown =>
+        {
+            let (reason, message) = (Some(FAILURE_RATE.to_owned()), Some(message.clone()));
+            RegionView { state: *state, since: Some(*since), reason, message, ..view }
+        }
+        _ => view,
     }
 }
 
@@ -212,6 +248,7 @@ mod tests {
             }),
             differs: None,
             no_vote: None,
+            rate: None,
         }
     }
 

@@ -9,7 +9,10 @@
 
 use super::{FailureStreak, MonitorChanges, WatchedMonitor};
 use crate::correlation::Evaluation;
-use crate::correlation::confirmation::{Decision, Input, Last, Recent, SkipReason, ask};
+use crate::correlation::confirmation::{
+    Decision, Input, Last, RECHECK_ORIGIN, Recent, SkipReason, ask, lasts_ms, may_recheck,
+};
+use crate::failure_rate::RateRule;
 use hyperverge_protocol::BURST_CAPABILITY;
 use hyperverge_protocol::limits::BURST_LIFE;
 use std::collections::BTreeMap;
@@ -20,7 +23,7 @@ use uuid::Uuid;
 pub struct ConfirmationBudget {
     /// How many confirmations were requested recently, by the agent that failed and the host.
     pub recent: Vec<(String, String, u32)>,
-    /// Each monitor's newest confirmation, with the revision that it checked.
+    /// Each monitor's newest confirmation of a failure, with the revision that it checked.
     pub newest: BTreeMap<Uuid, (i64, Last)>,
     pub targets: Vec<ConfirmationTarget>,
 }
@@ -53,6 +56,9 @@ pub struct NewConfirmation {
     pub expires_at: i64,
 }
 
+/// A confirmation, with its regions and their agents.
+type Round = (NewConfirmation, Vec<(Uuid, String)>);
+
 /// A failure that requests no confirmation.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SkippedConfirmation {
@@ -65,8 +71,7 @@ pub struct SkippedConfirmation {
 /// The confirmations to request, and those that were skipped.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Confirmations {
-    /// Each with its regions and their agents.
-    pub asked: Vec<(NewConfirmation, Vec<(Uuid, String)>)>,
+    pub asked: Vec<Round>,
     pub skipped: Vec<SkippedConfirmation>,
 }
 
@@ -90,7 +95,8 @@ pub fn confirm<'a>(
                 }
             }
         });
-        if let Some((confirmation, regions)) = asked {
+        let again = || changes.is_recheck_due.then(|| budget.recheck(monitor, new_id, now))?;
+        if let Some((confirmation, regions)) = asked.or_else(again) {
             budget.recent.push((confirmation.agent_id.clone(), confirmation.host.clone(), 1));
             confirmations.asked.push((confirmation, regions));
         } else if let Some((streak, reason)) = skipped {
@@ -113,47 +119,73 @@ impl ConfirmationBudget {
         streak: &FailureStreak,
         new_id: &mut dyn FnMut() -> Uuid,
         now: i64,
-    ) -> Result<(NewConfirmation, Vec<(Uuid, String)>), SkipReason> {
+    ) -> Result<Round, SkipReason> {
         let spec = &monitor.spec;
-        let host = spec.asked_host();
         let seat = monitor.seats.iter().find(|seat| seat.region_id == Some(streak.region_id));
-        let last = self.newest.get(&monitor.monitor_id).map(|(revision, last)| {
-            // A confirmation of another revision confirms nothing about this one.
-            Last { active: last.active && *revision == monitor.revision, ..*last }
-        });
+        let rule = RateRule::of(spec, &monitor.seats);
+        let outage_after = rule.and_then(|rule| monitor.recent.outage_after(&rule));
         let input = Input {
             confirm: spec.policy.confirm,
-            fail_after: spec.policy.fail_after.max(1),
-            timeout_ms: i64::try_from(spec.timeout().0.as_millis()).unwrap_or(i64::MAX),
+            fail_after: outage_after.unwrap_or(spec.policy.fail_after.max(1)),
+            timeout_ms: timeout_ms(monitor),
             evaluation: evaluation.clone(),
             distrusted: seat
                 .and_then(|seat| seat.held.as_ref())
                 .is_some_and(|held| held.distrusted),
-            last,
+            last: self.last(monitor),
             streak_began: streak.began_at,
-            recent: self.recent(&streak.agent_id, &host),
+            recent: self.recent(&streak.agent_id, &spec.asked_host()),
         };
-        let (failures, expires_at) = match ask(&input, now) {
+        let failures = match ask(&input, now) {
             Decision::Skip(reason) => return Err(reason),
-            Decision::Ask { failures, expires_at } => (failures, expires_at),
+            Decision::Ask { failures, .. } => failures,
         };
+        let origin = Some((streak.region_id, streak.agent_id.clone()));
+        self.round(monitor, (origin, failures), new_id, now).ok_or(SkipReason::NobodyToAsk)
+    }
+
+    /// One more check from every region, if the limits allow it.
+    fn recheck(
+        &self,
+        monitor: &WatchedMonitor,
+        new_id: &mut dyn FnMut() -> Uuid,
+        now: i64,
+    ) -> Option<Round> {
+        let recent = self.recent(RECHECK_ORIGIN, &monitor.spec.asked_host());
+        let is_allowed = may_recheck(self.last(monitor), recent, now);
+        is_allowed.then(|| self.round(monitor, (None, 1), new_id, now))?
+    }
+
+    /// `origin`: the region whose failure requests it, and its agent. `None` without any agent.
+    fn round(
+        &self,
+        monitor: &WatchedMonitor,
+        (origin, failures): (Option<(Uuid, String)>, u32),
+        new_id: &mut dyn FnMut() -> Uuid,
+        now: i64,
+    ) -> Option<Round> {
         let regions = self.regions(monitor);
-        if regions.is_empty() {
-            return Err(SkipReason::NobodyToAsk);
-        }
+        let (first, _) = regions.first()?;
+        let (region_id, agent_id) = origin.unwrap_or_else(|| (*first, RECHECK_ORIGIN.to_owned()));
         let life = i64::try_from(BURST_LIFE.as_millis()).unwrap_or(i64::MAX);
         let confirmation = NewConfirmation {
             id: new_id(),
             monitor_id: monitor.monitor_id,
             revision: monitor.revision,
-            region_id: streak.region_id,
-            agent_id: streak.agent_id.clone(),
-            host,
+            region_id,
+            agent_id,
+            host: monitor.spec.asked_host(),
             failures,
             asked_at: now,
-            expires_at: expires_at.min(now.saturating_add(life)),
+            expires_at: now.saturating_add(lasts_ms(failures, timeout_ms(monitor)).min(life)),
         };
-        Ok((confirmation, regions))
+        Some((confirmation, regions))
+    }
+
+    fn last(&self, monitor: &WatchedMonitor) -> Option<Last> {
+        let (revision, last) = self.newest.get(&monitor.monitor_id)?;
+        // A confirmation of another revision confirms nothing about this one.
+        Some(Last { active: last.active && *revision == monitor.revision, ..*last })
     }
 
     fn recent(&self, agent_id: &str, host: &str) -> Recent {
@@ -177,4 +209,8 @@ impl ConfirmationBudget {
         let able = self.targets.iter().filter(able);
         able.map(|to| (to.region_id, to.agent_id.clone())).collect()
     }
+}
+
+fn timeout_ms(monitor: &WatchedMonitor) -> i64 {
+    i64::try_from(monitor.spec.timeout().0.as_millis()).unwrap_or(i64::MAX)
 }

@@ -2,9 +2,12 @@
 
 use super::Outdated;
 use crate::correlation::{
-    CheckReport, Newest, RegionState, SlotReport, StateRow, StreakCounter, Thresholds,
-    confirmation, is_inconclusive,
+    CheckReport, HISTORY_AFTER_MS, Newest, RegionState, Seat, SlotReport, StateRow, StreakCounter,
+    Thresholds, confirmation, is_inconclusive,
 };
+use crate::failure_rate::{RateRule, RecentChecks};
+use hyperverge_protocol::monitor::MonitorSpec;
+use uuid::Uuid;
 
 /// A region's state after its reports.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -68,6 +71,29 @@ pub fn count_reports(
     let recovered = recovered.filter(|_| row.is_none());
     let recovered = recovered.map(|row| StateRow { observed_at: newest_at, ..row });
     Counted { row, streak_began_at, recovered, outdated }
+}
+
+/// Counts the `reports` of a monitor's regions for its failure rate, and applies that to `seats`.
+pub fn count_for_rate<'a>(
+    recent: &mut RecentChecks,
+    (spec, seats): (&MonitorSpec, &mut [Seat]),
+    reports: impl Iterator<Item = (Uuid, &'a SlotReport)>,
+    now: i64,
+) {
+    let counts = |region_id: Uuid| {
+        let seat = seats.iter().find(|seat| seat.region_id == Some(region_id));
+        seat.and_then(|seat| seat.held.as_ref()).is_some_and(|held| !held.distrusted)
+    };
+    let mut checks: Vec<(Uuid, &CheckReport)> =
+        reports.filter_map(|(region_id, report)| Some((region_id, report.check()?))).collect();
+    checks.retain(|(id, check)| now - check.started_at <= HISTORY_AFTER_MS && counts(*id));
+    checks.sort_by_key(|(_, check)| check.started_at);
+    let rule = RateRule::of(spec, seats);
+    recent.expire(rule.as_ref(), now);
+    if let Some(rule) = &rule {
+        checks.into_iter().for_each(|(region_id, check)| recent.count(region_id, check, rule));
+    }
+    recent.apply(seats);
 }
 
 /// The row of a region whose first check after an edit succeeded. `None` if it did not fail before.

@@ -3,9 +3,11 @@
 use super::restart::{keeps_incident, was_edited};
 use super::state::next_state;
 use super::{
-    FailureStreak, MonitorChanges, MonitorSnapshot, Outdated, RegionReports, count_reports,
+    FailureStreak, MonitorChanges, MonitorSnapshot, Outdated, RegionReports, WatchedMonitor,
+    count_for_rate, count_reports,
 };
 use crate::correlation::{Evaluation, RegionState, Scope, Thresholds, Verdict, is_inconclusive};
+use crate::failure_rate::RecentChecks;
 use crate::incident::{EventKind, Input, Open, Plan, flap, plan, recheck_ms, recovered_at};
 
 /// How much of a resolved incident is compared with the record again, ms.
@@ -25,10 +27,11 @@ pub fn evaluate(
     for region in reports {
         count(snapshot, region, now, &mut changes);
     }
-    let MonitorSnapshot { monitor, state, incident, delayed_until } = &*snapshot;
-    if !monitor.spec.enabled {
+    if !snapshot.monitor.spec.enabled {
         return changes;
     }
+    changes.recent = count_rate(&mut snapshot.monitor, reports, now);
+    let MonitorSnapshot { monitor, state, incident, delayed_until } = &*snapshot;
     let evaluation = monitor.vote(now, state.verdict);
     let mut next = next_state(snapshot, &evaluation, now);
     // Only if the verdict was unknown before: the start of a new verdict may lie in the past.
@@ -105,6 +108,18 @@ fn is_spreading(snapshot: &MonitorSnapshot, evaluation: &Evaluation, now: i64) -
                 && row.failures > 0
                 && !row.reason.as_deref().is_some_and(is_inconclusive)
         })
+}
+
+/// Returns the monitor's recent checks if they have changed.
+fn count_rate(
+    monitor: &mut WatchedMonitor,
+    reports: &[RegionReports],
+    now: i64,
+) -> Option<RecentChecks> {
+    let before = monitor.recent.clone();
+    let all = reports.iter().flat_map(|it| it.reports.iter().map(|report| (it.region_id, report)));
+    count_for_rate(&mut monitor.recent, (&monitor.spec, &mut monitor.seats), all, now);
+    (monitor.recent != before).then(|| monitor.recent.clone())
 }
 
 fn count(

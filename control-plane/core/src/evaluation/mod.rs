@@ -4,7 +4,7 @@
 //! 2. [`evaluate()`] does this for every region, computes the verdict, and asks the incident planner
 //!    for the change.
 //! 3. [`confirm()`] requests confirmation checks from all regions of a monitor when one begins to
-//!    fail.
+//!    fail, and when [`plan_recheck`] says that they should check again.
 //!
 //! The control plane and the simulator load a [`MonitorSnapshot`], call these functions and write
 //! the [`MonitorChanges`] in one transaction that holds the monitor's lock.
@@ -12,11 +12,13 @@
 mod confirm;
 mod count;
 mod evaluate;
+mod recheck;
 mod restart;
 mod state;
 mod vote;
 
 use crate::correlation::{Newest, Scope, Seat, SlotReport, StateRow, Verdict};
+use crate::failure_rate::RecentChecks;
 use crate::incident::flap::Turn;
 use crate::incident::{Change, Input, Open};
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -27,8 +29,9 @@ pub use confirm::{
     ConfirmationBudget, ConfirmationTarget, Confirmations, NewConfirmation, SkippedConfirmation,
     confirm,
 };
-pub use count::{Counted, count_reports};
+pub use count::{Counted, count_for_rate, count_reports};
 pub use evaluate::evaluate;
+pub use recheck::{Recheck, plan_recheck};
 pub use vote::vote;
 
 /// A monitor with the regions that check it.
@@ -39,8 +42,9 @@ pub struct WatchedMonitor {
     /// When the monitor was last changed. `None`: never.
     pub revised_at: Option<i64>,
     pub spec: Arc<MonitorSpec>,
-    /// Sorted by region name.
+    /// Sorted by region name. `recent` is applied to them.
     pub seats: Vec<Seat>,
+    pub recent: RecentChecks,
 }
 
 /// A monitor's verdict, as it is stored.
@@ -59,6 +63,7 @@ pub struct MonitorState {
     pub settle_until: Option<i64>,
     /// When the outage of its open incident ended.
     pub recovered_at: Option<i64>,
+    pub recheck: Option<Recheck>,
 }
 
 impl MonitorState {
@@ -109,6 +114,16 @@ pub struct MonitorChanges {
     /// An outage has ended, and a warning is open or due. Evaluate the monitor again for that.
     pub has_warning_left: bool,
     pub outdated: Option<Outdated>,
+    pub recent: Option<RecentChecks>,
+    /// Its regions should check again now.
+    pub is_recheck_due: bool,
+}
+
+impl MonitorChanges {
+    /// Whether [`confirm()`] may request checks because of them.
+    pub fn may_ask(&self) -> bool {
+        self.is_recheck_due || !self.streaks.is_empty()
+    }
 }
 
 /// A monitor's record must be computed again.

@@ -20,6 +20,12 @@ pub(super) fn next_state(
     let since = since(state, evaluation, now);
     let outage = incident.as_ref().filter(|open| open.widest_down.is_some());
     let recovered_at = outage.filter(|_| verdict != Verdict::Down).and_then(|open| {
+        if evaluation.is_rate() && open.may_become_rate() {
+            return None;
+        }
+        if open.is_rate() {
+            return (verdict == Verdict::Up).then_some(since);
+        }
         let first_good = || recovery(open, evaluation, now);
         match state.verdict {
             Verdict::Down => first_good().map(|_| since),

@@ -2,7 +2,7 @@
 
 use super::WatchedMonitor;
 use crate::correlation::{
-    Evaluation, RegionState, RegionView, Seat, Thresholds, Verdict, evaluate_votes,
+    Evaluation, RegionRate, RegionState, RegionView, Seat, Thresholds, Verdict, evaluate_votes,
     last_observation, view,
 };
 use hyperverge_protocol::monitor::{Kind, MonitorSpec, Quorum};
@@ -45,7 +45,8 @@ pub fn vote(seats: &[Seat], spec: &MonitorSpec, before: Verdict, now: i64) -> Ev
     let rows = seats.iter().filter(is_down).filter_map(|seat| seat.row.as_ref());
     let failures = rows.filter(|row| row.failures > 0).filter_map(|row| row.observed_at);
     let failed_at = (evaluation.verdict != Verdict::Down).then(|| failures.max()).flatten();
-    Evaluation { failed_at, ..evaluation }
+    let is_in_doubt = seats.iter().any(|seat| seat.rate == Some(RegionRate::InDoubt));
+    Evaluation { failed_at, is_in_doubt, ..evaluation }
 }
 
 fn count(seats: &[Seat], spec: &MonitorSpec, before: Verdict, now: i64) -> Evaluation {
@@ -78,6 +79,7 @@ fn count(seats: &[Seat], spec: &MonitorSpec, before: Verdict, now: i64) -> Evalu
 }
 
 /// Whether its newest checks succeeded, but too few for the region to be up again.
-fn recovers(seat: &Seat) -> bool {
-    seat.row.as_ref().is_some_and(|row| row.successes > 0 && row.state != RegionState::Up)
+pub(super) fn recovers(seat: &Seat) -> bool {
+    !matches!(seat.rate, Some(RegionRate::Failing { .. }))
+        && seat.row.as_ref().is_some_and(|row| row.successes > 0 && row.state != RegionState::Up)
 }

@@ -1,7 +1,7 @@
 //! Says in one sentence why people were notified at a given time, or why not.
 
 use super::votes;
-use crate::correlation::{Evaluation, RegionState, Seat, Thresholds, Verdict};
+use crate::correlation::{Evaluation, FAILURE_RATE, RegionState, Seat, Thresholds, Verdict};
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 
 /// The state of a monitor at a given time.
@@ -101,11 +101,19 @@ fn seen(name: &str, spec: &MonitorSpec, evaluation: &Evaluation, seats: &[Seat])
         Verdict::Unknown if all == 0 => format!("no region checked {name}"),
         Verdict::Unknown => format!("{name} had no data{}", place(silent)),
     };
-    for clause in without_data(evaluation).chain(streaks(spec, seats)) {
+    let clauses = rate(evaluation).into_iter().chain(without_data(evaluation));
+    for clause in clauses.chain(streaks(spec, seats)) {
         said.push_str("; ");
         said.push_str(&clause);
     }
     said
+}
+
+/// What the rule for the failure rate saw.
+fn rate(evaluation: &Evaluation) -> Option<String> {
+    let of_rate = evaluation.regions.iter().find(|it| it.reason.as_deref() == Some(FAILURE_RATE));
+    let doubt = "its failures were scattered, and too few checks had followed to rule out a rate";
+    of_rate.and_then(|it| it.message.clone()).or(evaluation.is_in_doubt.then(|| doubt.to_owned()))
 }
 
 /// Explains the regions without data.
@@ -119,7 +127,7 @@ fn streaks(spec: &MonitorSpec, seats: &[Seat]) -> impl Iterator<Item = String> {
     let needed = Thresholds::of(spec).fail_after;
     seats.iter().filter_map(move |seat| {
         let row = seat.row.as_ref()?;
-        let begins = row.failures > 0 && row.state == RegionState::Up;
+        let begins = row.failures > 0 && row.state == RegionState::Up && seat.rate.is_none();
         let (region, failures) = (&seat.region, row.failures);
         begins.then(|| {
             format!("region {region} had {failures} of the {needed} failures that make it down")

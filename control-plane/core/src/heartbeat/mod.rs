@@ -248,6 +248,7 @@ pub fn seat(revision: i64, standing: Standing, now: i64) -> Seat {
         row,
         differs: None,
         no_vote: None,
+        rate: None,
     }
 }
 

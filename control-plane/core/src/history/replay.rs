@@ -5,7 +5,8 @@ use crate::correlation::{
     Evaluation, Newest, RegionState, Seat, SeatAssignment, SlotReport, StateRow, Thresholds,
     Verdict,
 };
-use crate::evaluation::{count_reports, vote};
+use crate::evaluation::{count_for_rate, count_reports, vote};
+use crate::failure_rate::RecentChecks;
 use crate::incident::Ending;
 use hyperverge_protocol::monitor::MonitorSpec;
 use std::collections::BTreeMap;
@@ -34,6 +35,7 @@ pub struct Replay<'a> {
     through: BTreeMap<&'a str, i64>,
     newest: BTreeMap<(Uuid, i64), Newest>,
     rows: BTreeMap<Uuid, StateRow>,
+    recent: RecentChecks,
     seats: Vec<Seat>,
     /// The agent of each seat.
     holders: Vec<Option<&'a str>>,
@@ -62,6 +64,7 @@ impl<'a> Replay<'a> {
             through: BTreeMap::new(),
             newest: BTreeMap::new(),
             rows: BTreeMap::new(),
+            recent: RecentChecks::default(),
             seats: Vec::new(),
             holders: Vec::new(),
             wakes_at: None,
@@ -95,9 +98,11 @@ impl<'a> Replay<'a> {
             self.ending = self.ended(before);
             if self.ending.is_some() {
                 self.rows.clear();
+                self.recent = RecentChecks::default();
             }
             self.doubt(since);
             self.take_seats();
+            self.count_for_rate(&[]);
         }
         self.eventful |= turned || self.wakes_at.is_some_and(|at| at <= now);
         self.listen();
@@ -198,7 +203,15 @@ impl<'a> Replay<'a> {
                 distrusted: self.history.is_distrusted(&tenure.agent_id, self.now),
             });
             let row = region_id.and_then(|id| self.rows.get(&id)).cloned();
-            self.seats.push(Seat { region: name, region_id, held, row, differs: None, no_vote });
+            self.seats.push(Seat {
+                region: name,
+                region_id,
+                held,
+                row,
+                differs: None,
+                no_vote,
+                rate: None,
+            });
             self.holders.push(tenure.map(|tenure| tenure.agent_id.as_str()));
         }
     }
@@ -221,6 +234,7 @@ impl<'a> Replay<'a> {
         }
         if !heard.is_empty() || !arrived.is_empty() {
             self.count(arrived);
+            self.count_for_rate(arrived);
         }
         for arrival in arrived {
             self.remember(arrival);
@@ -268,6 +282,14 @@ impl<'a> Replay<'a> {
             }
             seat.row = counted.row.or(counted.recovered);
         }
+    }
+
+    fn count_for_rate(&mut self, arrived: &[Arrival]) {
+        let Some((spec, revision)) = self.spec().zip(self.in_force()) else { return };
+        self.eventful |= self.recent.is_watched();
+        let current = arrived.iter().filter(|arrival| arrival.revision == revision.number);
+        let reports = current.map(|arrival| (arrival.region_id, &arrival.step));
+        count_for_rate(&mut self.recent, (spec, &mut self.seats), reports, self.now);
     }
 
     fn remember(&mut self, arrival: &Arrival) {

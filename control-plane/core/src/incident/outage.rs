@@ -4,7 +4,7 @@
 //! reuses the incident of a warning that people know, and it ends whatever warning remains.
 
 use super::{Finding, Input, Open};
-use crate::correlation::{RegionState, RegionView, Verdict};
+use crate::correlation::{FAILURE_RATE, RegionState, RegionView, Verdict};
 use crate::words::words;
 use hyperverge_protocol::monitor::MonitorSpec;
 use std::time::Duration;
@@ -37,6 +37,17 @@ impl Open {
     pub fn is_outage(&self) -> bool {
         self.widest_down.is_some() || Finding::stored(self.verdict, self.scope).is_outage()
     }
+
+    /// Whether it is about a failure rate.
+    pub fn is_rate(&self) -> bool {
+        self.cause.as_deref() == Some(FAILURE_RATE)
+    }
+
+    /// Whether it goes on if a failure rate explains or follows its outage, because people must get
+    /// no all-clear. An outage above a warning ends, and the warning goes on.
+    pub fn may_become_rate(&self) -> bool {
+        self.is_loud() && !self.is_above_warning
+    }
 }
 
 /// How long every region takes for enough checks to be up again, ms.
@@ -58,6 +69,9 @@ pub(super) fn has_ended(input: &Input, open: &Open, now: i64) -> bool {
     let Some(recheck_ms) = input.recheck_ms else { return false };
     if !open.is_outage() || matches!(evaluation.verdict, Verdict::Down | Verdict::Unknown) {
         return false;
+    }
+    if evaluation.is_rate() {
+        return !open.may_become_rate();
     }
     // Without a warning that is open, a region that is only the last one would get a new incident.
     let lead = if open.is_above_warning { recheck_ms } else { recheck_ms.max(UNRELATED_MS) };

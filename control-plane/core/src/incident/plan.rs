@@ -45,8 +45,10 @@ fn change_of(input: &Input, now: i64) -> (Option<Change>, Option<i64>) {
         };
         return (change, None);
     }
-    let Some(finding) = finding.filter(|_| !outage::has_ended(input, open, now)) else {
-        return well(input, open, now);
+    let is_in_doubt = evaluation.is_in_doubt && open.is_loud();
+    let goes_on = |_: &Finding| is_in_doubt || !outage::has_ended(input, open, now);
+    let Some(finding) = finding.filter(goes_on) else {
+        return if is_in_doubt { (None, input.settle_until) } else { well(input, open, now) };
     };
     if evaluation.is_prolonged && finding == before {
         return (None, None);
@@ -89,6 +91,8 @@ fn is_no_turn(input: &Input, open: &Open, now: i64) -> bool {
     let length = || recovered_at(input, now) - open.started_at;
     let is_ignored = input.notify_after_ms.is_some_and(|least| length() < least);
     over_before(open, &input.evaluation).is_some()
+        || open.is_rate()
+        || input.evaluation.is_rate()
         || (open.is_above_warning && !open.is_loud())
         || (is_ignored && !open.paged && !open.is_noticed)
 }
@@ -103,6 +107,7 @@ fn well(input: &Input, open: &Open, now: i64) -> (Option<Change>, Option<i64>) {
     let evaluation = &input.evaluation;
     let latest = now.saturating_add(input.flap.settle_ms);
     let until = match input.settle_until {
+        _ if evaluation.is_rate() => None,
         // If the clock was set back, the stored time may be too far away.
         Some(until) => Some(until.min(latest)).filter(|until| now < *until),
         None if is_no_turn(input, open, now) => None,
@@ -294,7 +299,8 @@ fn altered(input: &Input, open: &Open, (kind, finding): (EventKind, Finding), no
     let grew =
         failing_regions(&evaluation.regions).count() > failing_regions(&open.regions).count();
     let everywhere = evaluation.scope == Some(Scope::Global) && grew;
-    let news = returns || (everywhere && open.notified != Some(Scope::Global));
+    let is_total = open.is_rate() && !evaluation.is_rate();
+    let news = returns || is_total || (everywhere && open.notified != Some(Scope::Global));
     let flaps = || input.flap.flaps(&input.turns, flap::Turn { at: now, loud: true });
     let later = now + input.group_wait_ms;
     let is_worse = finding > Finding::stored(open.verdict, open.scope);
@@ -402,14 +408,17 @@ fn paging(intent: Option<Intent>, finding: Finding, why_silent: &str) -> String 
 fn changed(open: &Open, evaluation: &Evaluation, now: i64) -> bool {
     let reworded =
         open.cause != cause(Some(open), evaluation) && now - open.changed_at >= REWORD_AFTER_MS;
-    reworded || !failing_regions(&open.regions).eq(failing_regions(&evaluation.regions))
+    reworded
+        || open.is_rate() != evaluation.is_rate()
+        || !failing_regions(&open.regions).eq(failing_regions(&evaluation.regions))
 }
 
 /// The most frequent cause. If the regions that are down give none at the moment, the cause stays.
 /// An outage never takes the cause of a warning.
 fn cause(open: Option<&Open>, evaluation: &Evaluation) -> Option<String> {
     let before = open.filter(|_| evaluation.down > 0).and_then(|open| open.cause.clone());
-    match evaluation.verdict == Verdict::Degraded && open.is_some_and(Open::is_outage) {
+    let is_warning = evaluation.verdict == Verdict::Degraded && !evaluation.is_rate();
+    match is_warning && open.is_some_and(Open::is_outage) {
         true => before,
         false => evaluation.cause.clone().or(before),
     }

@@ -1,7 +1,7 @@
 //! The sentences about incidents that people read.
 
 use super::{Finding, Open};
-use crate::correlation::{DISTRUSTED, Evaluation, RegionState, RegionView, Verdict};
+use crate::correlation::{DISTRUSTED, Evaluation, FAILURE_RATE, RegionState, RegionView, Verdict};
 use crate::heartbeat::JOB;
 use crate::notification::{in_words, seen};
 use crate::time_text::elapsed;
@@ -20,6 +20,14 @@ pub(super) fn failure(name: &str, finding: Finding, evaluation: &Evaluation) -> 
     };
     let is_job = evaluation.regions.iter().any(|region| region.region == JOB);
     let what = match finding {
+        Finding::Down | Finding::Degraded if evaluation.is_rate() => {
+            let of_rate = |it: &&RegionView| it.reason.as_deref() == Some(FAILURE_RATE);
+            let regions = evaluation.regions.iter().filter(of_rate).count();
+            let down = evaluation.of(RegionState::Down).filter(|it| !of_rate(it));
+            let (rate, down) = (because(FAILURE_RATE, &evaluation.regions), down.map(fails));
+            let down: String = down.collect();
+            return format!("{name}: {rate}, in {regions} of {seats} regions{down}");
+        }
         Finding::Down if is_job => "is down".to_owned(),
         Finding::Degraded if is_job => "is degraded".to_owned(),
         Finding::Down => format!("is down in {} of {seats} regions", evaluation.down),

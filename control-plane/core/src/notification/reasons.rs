@@ -2,7 +2,7 @@
 
 use super::NoticeRegion;
 use crate::agreement;
-use crate::correlation::{DISTRUSTED, TOO_FEW_REGIONS};
+use crate::correlation::{DISTRUSTED, FAILURE_RATE, TOO_FEW_REGIONS};
 use crate::heartbeat::REPORT_LOST;
 use hyperverge_protocol::outcome::Reason;
 
@@ -16,6 +16,7 @@ pub fn in_words(reason: &str) -> &str {
         Some(known) => words(known),
         None if reason == "silent" => "no agent online",
         None if reason == "unassigned" => "no agent can make this check",
+        None if reason == FAILURE_RATE => "its checks keep failing now and then",
         None if reason == TOO_FEW_REGIONS => "too few regions can check it for its quorum",
         None if reason == REPORT_LOST => {
             "its report may be lost, because HyperVerge was not running"
@@ -82,6 +83,7 @@ fn words(reason: Reason) -> &'static str {
         Reason::Latency => "it answered too slowly",
         Reason::Assertion => "its answer does not satisfy an assertion",
         Reason::Inverted => "it works although it should not",
+        Reason::SomeAddresses => "some of its addresses fail",
         Reason::PolicyAddress => "the agent's host does not allow its address",
         Reason::PolicyPort => "the agent's host does not allow its port",
         Reason::PolicyScheme => "the agent's host does not allow its scheme",
@@ -99,6 +101,14 @@ fn words(reason: Reason) -> &'static str {
 /// What a check saw, short enough for a subject: `answers 500`, `connection refused`. `message` is
 /// the agent's text, which has the value before what was expected.
 pub fn seen(reason: &str, message: Option<&str>) -> String {
+    if let Some(message) = message.filter(|_| reason == FAILURE_RATE) {
+        return message.to_owned();
+    }
+    // `1 of 3 addresses fails (192.0.2.7): answered 502, expected 200`.
+    let addresses = message.filter(|_| reason == Reason::SomeAddresses.as_str());
+    if let Some((which, _)) = addresses.and_then(|message| message.split_once("): ")) {
+        return format!("{which})");
+    }
     let value = message.and_then(|message| message.split_once(", expected"));
     let Some((value, rest)) = value.filter(|(value, _)| value.chars().count() <= SEEN_CHARS) else {
         return phrase(reason);
@@ -153,6 +163,7 @@ pub fn phrase(reason: &str) -> String {
         "silent" => Some("no agent online"),
         "unassigned" => Some("no agent can make this check"),
         "pending" => Some("no result yet"),
+        FAILURE_RATE => Some("checks fail now and then"),
         DISTRUSTED => Some("its agent fails what others see healthy"),
         _ => None,
     };
@@ -184,6 +195,7 @@ pub fn phrase(reason: &str) -> String {
         Some(Reason::Status) => "unexpected status",
         Some(Reason::Body) => "unexpected body",
         Some(Reason::Latency) => "too slow",
+        Some(Reason::SomeAddresses) => "some addresses fail",
         _ => return reason.replace('_', " "),
     };
     words.to_owned()

@@ -75,6 +75,8 @@ pub struct MonitorFacts {
     pub verdict: Verdict,
     /// When the outage of its open incident ended.
     pub recovered_at: Option<i64>,
+    /// Its failures are scattered, so a recovery may be chance.
+    pub is_in_doubt: bool,
     /// Addresses that it was last reached at.
     pub addresses: BTreeSet<String>,
     /// SHA-256 of its certificate, if the failure is about it.
@@ -281,10 +283,11 @@ pub fn is_about_certificate(incident: &Incident) -> bool {
 }
 
 fn recovers(monitor: &MonitorFacts, incident: &Incident, now: i64) -> bool {
-    monitor.recovered_at.is_some_and(|at| {
-        at - incident.started_at >= BLIP_MS
-            && (0..recheck_ms(&monitor.spec) + LAST_REGION_MS).contains(&(now - at))
-    })
+    monitor.is_in_doubt
+        || monitor.recovered_at.is_some_and(|at| {
+            at - incident.started_at >= BLIP_MS
+                && (0..recheck_ms(&monitor.spec) + LAST_REGION_MS).contains(&(now - at))
+        })
 }
 
 fn traits(monitor: &MonitorFacts, incident: &Incident) -> Traits {

@@ -16,11 +16,16 @@ pub(super) struct Family {
 type Value = (&'static str, Option<f64>);
 
 /// In the order of the text.
-pub(super) static FAMILIES: [Family; 10] = [
+pub(super) static FAMILIES: [Family; 11] = [
     Family {
         name: "probe_success",
         help: "Whether the check succeeded.",
         values: |one| only(Some(flag(one.is_success))),
+    },
+    Family {
+        name: "probe_good_checks_ratio",
+        help: "Share of the recent checks that succeeded; 0 during an outage.",
+        values: |one| only(one.good_share),
     },
     Family {
         name: "probe_duration_seconds",

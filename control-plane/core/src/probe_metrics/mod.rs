@@ -29,6 +29,8 @@ pub struct Newest {
     pub status: Option<i64>,
     pub certificate_expires_s: Option<i64>,
     pub details: Option<Details>,
+    /// Of the region's recent checks. `None` if the rule for the failure rate is off.
+    pub good_share: Option<f64>,
 }
 
 /// A result with its labels, ready to be written.
@@ -38,6 +40,7 @@ pub struct Reading {
     labels: String,
     kind: Kind,
     is_success: bool,
+    good_share: Option<f64>,
     took: Duration,
     phases: Phases,
     address: Option<SocketAddr>,
@@ -61,6 +64,7 @@ impl Reading {
             labels: format!("monitor=\"{}\",region=\"{}\"", escaped(monitor), escaped(region)),
             kind: newest.kind,
             is_success,
+            good_share: newest.good_share,
             took: newest.took,
             phases: newest.phases,
             address: newest.address,
@@ -115,6 +119,7 @@ mod tests {
             phases: Phases { connect: Some(Duration::from_millis(20)), ..Phases::default() },
             address: "[2001:db8::1]:443".parse().ok(),
             status: Some(200),
+            good_share: Some(0.75),
             certificate_expires_s: None,
             details: Some(Details {
                 http: Some(HttpFacts { version: "1.1".into(), ..HttpFacts::default() }),
@@ -133,6 +138,7 @@ mod tests {
         let text = text("shop", newest(Outcome::Degraded));
         for line in [
             "probe_success{monitor=\"shop\",region=\"eu-west\"} 1",
+            "probe_good_checks_ratio{monitor=\"shop\",region=\"eu-west\"} 0.75",
             "probe_duration_seconds{monitor=\"shop\",region=\"eu-west\"} 0.12",
             "probe_ip_protocol{monitor=\"shop\",region=\"eu-west\"} 6",
             "probe_http_version{monitor=\"shop\",region=\"eu-west\"} 1.1",

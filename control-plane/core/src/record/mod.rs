@@ -9,6 +9,7 @@
 //! |---|---|
 //! | `window.rs` | when an outdated record is computed, which part of it, and what remains |
 //! | `region.rs` | the states of one region |
+//! | `rates.rs` | when a failure rate replaces them |
 //! | `sweep.rs` | verdicts |
 //! | `outages.rs` | where outages begin and end |
 //! | `rewrite.rs` | which stored verdicts change |
@@ -18,6 +19,7 @@
 //! [`evaluate_votes`]: crate::correlation::evaluate_votes
 
 mod outages;
+mod rates;
 mod region;
 mod repair;
 mod rewrite;
@@ -29,6 +31,7 @@ use crate::history::{History, RegionAbility};
 use crate::uptime::VerdictChange;
 use std::ops::Range;
 
+pub use rates::may_have_rate;
 pub use repair::{KnownIncident, Repair, repairs};
 pub use rewrite::{Correction, Rewrite, rewrite};
 pub use window::{Cause, HOLD_MS, LATE_AFTER_MS, Mark, Window};
@@ -70,10 +73,11 @@ pub fn record(mut history: History, stored: &[VerdictChange], window: &Window) -
         checks.iter().flat_map(|(id, checks)| region::abilities(*id, checks)).collect();
     history.abilities.extend(shown);
     let before = verdict_at(stored, window.read.start);
+    let rates = rates::Rates::find(&history, &checks);
     let states = checks.into_iter().map(|(region_id, checks)| {
         (region_id, region::states(&history, region_id, checks, before, window))
     });
-    sweep::sweep(&history, &states.collect(), stored, window)
+    sweep::sweep(&history, (&states.collect(), &rates), stored, window)
 }
 
 /// The verdict of `changes` at a time.

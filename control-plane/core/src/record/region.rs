@@ -115,7 +115,11 @@ pub(super) fn states(
 /// The revision that judges a check of the revision `number`. An agent goes on until it learns of an
 /// edit. Such a check does not count during a pause, for another target, or in a region that the
 /// monitor has lost.
-fn judged_by(history: &History, (region_id, number): (Uuid, i64), at: i64) -> Option<&Revision> {
+pub(super) fn judged_by(
+    history: &History,
+    (region_id, number): (Uuid, i64),
+    at: i64,
+) -> Option<&Revision> {
     let checked = history.revision(number)?;
     let newest = history.revisions.iter().rfind(|one| one.created_at <= at);
     let Some(later) = newest.filter(|one| one.number > number) else { return Some(checked) };

@@ -13,6 +13,8 @@ pub struct KnownIncident {
     /// When it last reached its quorum or widened. `None`: it was never down.
     pub last_down_at: Option<i64>,
     pub flaps: bool,
+    /// It is about a failure rate, and has the span of that.
+    pub is_rate: bool,
 }
 
 /// A change that makes the incidents agree with the record.
@@ -37,15 +39,17 @@ pub fn repairs<'a>(
     let owners: Vec<Option<Uuid>> =
         outages.iter().map(|outage| owner(outage, incidents, window, is_late)).collect();
     let mut repairs = Vec::new();
-    for incident in incidents {
+    for incident in incidents.iter().filter(|incident| !incident.is_rate) {
         let own = outages.iter().zip(&owners).filter(|(_, owner)| **owner == Some(incident.id));
         let own: Vec<&Outage> = own.map(|(outage, _)| outage).collect();
         repairs.extend(of_incident(incident, &own, window, cause));
     }
     let is_missing = |(outage, owner): &(&Outage, &Option<Uuid>)| {
         // The incident below the quorum already reports a brief overlap of its regions.
-        let was_seen = !is_late && outage.is_brief;
-        let is_known = was_seen && incidents.iter().any(|incident| overlap(incident, outage));
+        let was_seen = (!is_late && outage.is_brief) || outage.worst.is_rate();
+        // The live verdict may have taken it for a part of the rate.
+        let reports = |incident: &KnownIncident| was_seen || (incident.is_rate && !is_late);
+        let is_known = incidents.iter().any(|it| reports(it) && overlap(it, outage));
         owner.is_none() && outage.ended_at.is_some() && !is_known && cause != Cause::Upgrade
     };
     let missing = outages.iter().zip(&owners).filter(is_missing);

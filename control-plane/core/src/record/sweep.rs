@@ -1,6 +1,7 @@
 //! Goes through the states of all regions, and computes the verdicts.
 
 use super::outages::OutageFinder;
+use super::rates::Rates;
 use super::region::{States, past};
 use super::{Record, Window, change_at, verdict_at, within};
 use crate::correlation::{
@@ -13,19 +14,20 @@ use std::collections::BTreeSet;
 
 pub(super) fn sweep(
     history: &History,
-    states: &States,
+    (states, rates): (&States, &Rates),
     stored: &[VerdictChange],
     window: &Window,
 ) -> Record {
     let mut moments: BTreeSet<i64> = history.turns().into_iter().collect();
     moments.extend(states.values().flatten().map(|transition| transition.at));
+    moments.extend(rates.moments());
     moments.extend(stored.iter().map(|(since, _)| *since).chain([window.read.start]));
     let (mut changes, mut finder) = (Vec::new(), OutageFinder::new(states));
     for at in moments.range(window.read.clone()).copied() {
         let revision = history.in_force(at).filter(|revision| revision.spec.enabled);
         let spec = revision.map(|revision| &revision.spec);
         let checked = spec.filter(|spec| spec.kind != Kind::Heartbeat);
-        let evaluation = checked.map(|spec| evaluation(history, states, spec, at));
+        let evaluation = checked.map(|spec| evaluation(history, (states, rates), spec, at));
         let written = verdict_at(stored, at);
         let verdict = match (&evaluation, spec) {
             (Some(seen), Some(spec)) if differ(spec, seen, written) => written,
@@ -54,7 +56,12 @@ fn differ(spec: &MonitorSpec, seen: &Evaluation, written: Option<Verdict>) -> bo
     !spec.agree.is_empty() && seen.verdict == Verdict::Up && written == Some(Verdict::Degraded)
 }
 
-fn evaluation(history: &History, states: &States, spec: &MonitorSpec, at: i64) -> Evaluation {
+fn evaluation(
+    history: &History,
+    (states, rates): (&States, &Rates),
+    spec: &MonitorSpec,
+    at: i64,
+) -> Evaluation {
     let view = |region: PastRegion<'_>| {
         let transition = past(states, region.id, at).last();
         let mut view = RegionView {
@@ -69,7 +76,7 @@ fn evaluation(history: &History, states: &States, spec: &MonitorSpec, at: i64) -
             let reason = Some(DISTRUSTED.to_owned());
             view = RegionView { state: RegionState::Unknown, reason, message: None, ..view };
         }
-        (view, region.no_vote.is_none())
+        (rates.apply(view, at), region.no_vote.is_none())
     };
     evaluate_votes(history.regions_at(spec, at).into_iter().map(view), spec.policy.quorum)
 }

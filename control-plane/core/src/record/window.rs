@@ -24,6 +24,9 @@ const RETRY_MS: (i64, i64) = (1_000, 300_000);
 const STEP_CHECKS: i64 = 8_000;
 /// Over how many intervals a check can influence the verdict at most.
 const INFLUENCE_CHECKS: i64 = 2_000;
+/// Over how many intervals a check can influence a failure rate: those that a region remembers, and
+/// those in which the rate is found.
+const RATE_CHECKS: i64 = 2 * crate::failure_rate::CHECKS as i64;
 
 /// Why a record is outdated.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -126,6 +129,14 @@ impl Mark {
 }
 
 impl Window {
+    /// Widens it to the checks that a failure rate depends on.
+    pub fn widen(&mut self, spec: &MonitorSpec, kept_from: i64, now: i64) {
+        let reach = interval_ms(spec).saturating_mul(RATE_CHECKS);
+        let start = self.range.start.saturating_sub(reach).max(kept_from);
+        let end = self.range.end.saturating_add(reach).min(now + 1);
+        self.read = start.min(self.read.start)..end.max(self.read.end);
+    }
+
     /// Whether no later results are complete.
     pub fn is_last(&self) -> bool {
         self.range.end >= self.complete_through

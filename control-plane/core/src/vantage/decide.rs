@@ -53,6 +53,7 @@ impl AgentSeat {
             row: self.row.clone(),
             differs: None,
             no_vote: None,
+            rate: None,
         };
         last_observation(&seat, stale_after_ms, now)
     }

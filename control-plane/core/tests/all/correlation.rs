@@ -200,6 +200,7 @@ fn seat(complete_through: Option<i64>, row: Option<StateRow>) -> Seat {
         row,
         differs: None,
         no_vote: None,
+        rate: None,
     }
 }
 

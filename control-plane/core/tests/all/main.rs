@@ -7,6 +7,7 @@ mod backtest;
 mod correlation;
 mod coverage;
 mod explain;
+mod failure_rate;
 mod hours;
 mod incident;
 mod overlap;

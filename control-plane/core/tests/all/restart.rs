@@ -24,7 +24,7 @@ fn seat(region: &str, complete_through: Option<i64>) -> Seat {
         distrusted: false,
     };
     let (region, held) = (region.to_owned(), Some(held));
-    Seat { region, region_id: None, held, row: None, differs: None, no_vote: None }
+    Seat { region, region_id: None, held, row: None, differs: None, no_vote: None, rate: None }
 }
 
 fn evaluate_at(now: i64, east_reported: bool) -> MonitorChanges {
@@ -42,6 +42,7 @@ fn snapshot(now: i64, east_reported: bool) -> MonitorSnapshot {
         revised_at: Some(EDITED_AT),
         spec: Arc::new(MonitorSpec::from_json(spec).unwrap()),
         seats: vec![east, seat("north", Some(now)), seat("west", Some(now))],
+        recent: Default::default(),
     };
     let state = MonitorState {
         monitor_id: Uuid::nil(),
@@ -52,6 +53,7 @@ fn snapshot(now: i64, east_reported: bool) -> MonitorSnapshot {
         turns: Vec::new(),
         settle_until: None,
         recovered_at: None,
+        recheck: None,
     };
     let incident = json!({ "verdict": "up", "scope": "local", "started_at": 90_000,
         "changed_at": 90_000, "paged": false, "opening_waits": false,

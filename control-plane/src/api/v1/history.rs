@@ -38,6 +38,8 @@ struct HistoryQuery {
     to: Option<Timestamp>,
     /// `true` adds `latency` to the answer, which takes longer.
     latency: Option<bool>,
+    /// Whether the answer has `checks`, which takes longer. The default is `true` for one monitor.
+    checks: Option<bool>,
 }
 
 /// The uptime of monitors.
@@ -60,6 +62,8 @@ struct MonitorHistoryView {
     uptime: BTreeMap<i64, Option<f64>>,
     /// The time between `from` and `to`.
     time: TimeView,
+    /// The checks of that time. Null without the parameter `checks`.
+    checks: Option<ChecksView>,
     /// The days (UTC) on which the monitor was not `up` all the time, in order.
     days: Vec<DayView>,
     /// The median duration of successful checks in all regions, in milliseconds, for each half hour
@@ -78,6 +82,23 @@ struct TimeView {
     down: f64,
     unknown: f64,
     maintenance: f64,
+}
+
+/// The scheduled checks of all regions, also those during maintenance.
+#[derive(Serialize, utoipa::ToSchema)]
+#[schema(as = CheckCounts)]
+struct ChecksView {
+    /// The share of them that did not fail, from 0 to 1, rounded down. Null without checks.
+    good_share: Option<f64>,
+    total: u64,
+    failed: u64,
+}
+
+impl ChecksView {
+    fn new((total, failed): (u64, u64)) -> Self {
+        let millionths = ((total - failed) * 1_000_000).checked_div(total);
+        Self { good_share: millionths.map(|good| good as f64 / 1e6), total, failed }
+    }
 }
 
 /// A day (UTC).
@@ -108,7 +129,7 @@ async fn history(
     let mut planned =
         suppressions::maintenance(&mut tx, organisation, ids.clone(), &(first..now)).await?;
     let specs = monitors::newest_specs(&mut tx, organisation, ids.clone()).await?;
-    let mut items = Vec::new();
+    let (mut items, has_checks) = (Vec::new(), query.checks.unwrap_or(ids.len() == 1));
     for id in ids.into_iter().filter(|id| specs.contains_key(id)) {
         let monitor = Watched {
             changes: changes.remove(&id).unwrap_or_default(),
@@ -118,6 +139,10 @@ async fn history(
             Some(true) => latency(&mut tx, organisation, id, now).await?,
             _ => Vec::new(),
         };
+        let checks = match has_checks {
+            true => Some(charts::counts(&mut tx, (organisation, id), &asked.time, now).await?),
+            false => None,
+        };
         items.push(MonitorHistoryView {
             monitor: id,
             watched_since: since.get(&id).copied().map(Timestamp),
@@ -125,6 +150,7 @@ async fn history(
                 .map(|days| (days, monitor.time(now - days * DAY_MS..now).uptime()))
                 .into(),
             time: monitor.time(asked.time.clone()).into(),
+            checks: checks.map(ChecksView::new),
             days: monitor.days(asked.first_day, now),
             latency,
         });

@@ -19,7 +19,7 @@ mod person;
 
 use super::{StoreError, Tx, listed_id, rows_text};
 use crate::{from_row, params};
-use hyperverge_control_core::correlation::confirmation::Last;
+use hyperverge_control_core::correlation::confirmation::{Last, RECHECK_ORIGIN};
 use serde_json::json;
 use std::collections::BTreeMap;
 use uuid::Uuid;
@@ -70,8 +70,8 @@ pub async fn recent(
         .collect()
 }
 
-/// The newest round of each of these monitors at `now`, with its revision. Rounds that a person
-/// asked for do not count.
+/// The newest round of each of these monitors at `now`, with its revision. Only rounds that a
+/// failure asked for count.
 pub async fn newest(
     tx: &mut Tx,
     organisation_id: Uuid,
@@ -80,11 +80,11 @@ pub async fn newest(
 ) -> Result<BTreeMap<Uuid, (i64, Last)>, StoreError> {
     let sql = crate::among!(tx, "SELECT b.monitor_id, b.revision, b.asked_at, b.expires_at, b.settled_at
         FROM bursts b WHERE b.organisation_id = $1
-            AND b.agent_id <> '' AND b.asked_at = (SELECT MAX(n.asked_at) FROM bursts n
+            AND b.agent_id NOT IN ('', $3) AND b.asked_at = (SELECT MAX(n.asked_at) FROM bursts n
                 WHERE n.organisation_id = b.organisation_id AND n.monitor_id = b.monitor_id
-                    AND n.agent_id <> '')
+                    AND n.agent_id NOT IN ('', $3))
             AND b.monitor_id ", uuids "$2", "");
-    let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids]).await?;
+    let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids, RECHECK_ORIGIN]).await?;
     rows.iter()
         .map(|row| {
             let waits = row.get::<Option<i64>>("settled_at")?.is_none();

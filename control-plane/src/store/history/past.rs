@@ -4,6 +4,7 @@ use super::{Span, arrivals, distrust_periods, marks, missed, places, revisions, 
 use crate::store::{StoreError, Tx, votes};
 use hyperverge_control_core::backtest::Read;
 use hyperverge_control_core::correlation::{CheckReport, SlotReport, Thresholds};
+use hyperverge_control_core::failure_rate::CHECKS;
 use hyperverge_control_core::history::{History, Revision, Tenure};
 use hyperverge_protocol::monitor::MonitorSpec;
 use std::collections::BTreeSet;
@@ -23,6 +24,8 @@ pub fn run_up(spec: &MonitorSpec) -> i64 {
     let thresholds = Thresholds::of(spec);
     let interval = i64::try_from(spec.interval.as_millis()).unwrap_or(i64::MAX);
     let streaks = i64::from(thresholds.fail_after) + i64::from(thresholds.recover_after);
+    // A failure rate depends on the checks that a region remembers.
+    let streaks = streaks + spec.policy.failure_rate.0.map_or(0, |_| i64::from(CHECKS));
     thresholds
         .stale_after_ms
         .saturating_add(interval.saturating_mul(streaks))

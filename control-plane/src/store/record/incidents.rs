@@ -3,6 +3,7 @@
 use super::Claimed;
 use crate::store::{Row, StoreError, Tx};
 use crate::{from_row, params};
+use hyperverge_control_core::correlation::FAILURE_RATE;
 use hyperverge_control_core::incident::CorrectedSpan;
 use hyperverge_control_core::record::KnownIncident;
 use std::ops::Range;
@@ -17,7 +18,7 @@ pub async fn known_incidents(
     claimed: &Claimed,
     range: &Range<i64>,
 ) -> Result<Vec<KnownIncident>, StoreError> {
-    const SQL: &str = "SELECT i.id, i.started_at, i.flaps,
+    const SQL: &str = "SELECT i.id, i.started_at, i.flaps, i.cause,
             COALESCE(i.recovered_at, i.resolved_at) AS ended_at,
             (SELECT MAX(e.at) FROM incident_events e
                 WHERE e.organisation_id = i.organisation_id AND e.incident_id = i.id
@@ -30,7 +31,9 @@ pub async fn known_incidents(
     let monitor = claimed.monitor_id.to_string();
     let values = params![claimed.organisation_id, monitor, range.start, range.end, INCIDENTS];
     let read = |row: &Row| {
-        Ok(from_row!(row => KnownIncident { get: id, started_at, ended_at, last_down_at, flaps; }))
+        Ok(from_row!(row => KnownIncident { get: id, started_at, ended_at, last_down_at, flaps;
+            .. is_rate: row.get::<Option<String>>("cause")?.as_deref() == Some(FAILURE_RATE),
+        }))
     };
     tx.fetch_all(SQL, values).await?.iter().map(read).collect()
 }

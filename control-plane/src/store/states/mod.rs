@@ -5,6 +5,7 @@
 
 mod delays;
 mod overview;
+mod recent;
 mod seats;
 
 use super::{Row, StoreError, Tx, json_text, listed_id, rows_text};
@@ -19,6 +20,7 @@ pub use delays::delayed_until;
 pub use hyperverge_control_core::evaluation::{MonitorState, WatchedMonitor};
 pub(in crate::store) use overview::phases;
 pub use overview::{MonitorRegions, RegionItem, monitor_regions, overview};
+pub use recent::{is_in_doubt, recent, set_recent};
 pub(crate) use seats::specs;
 pub use seats::watched;
 
@@ -87,10 +89,10 @@ pub async fn set_verdicts(
         ON CONFLICT (organisation_id, monitor_id, since) DO UPDATE SET verdict = excluded.verdict");
     let sql = crate::listed!(tx, "$2",
         [monitor_id uuid, generation bigint, verdict text, scope text, since bigint, turns text,
-         hold_until bigint, recovered_at bigint],
+         hold_until bigint, recovered_at bigint, recheck text],
         "UPDATE monitor_states SET generation = l.generation, verdict = l.verdict,
             scope = l.scope, since = l.since, turns = l.turns, hold_until = l.hold_until,
-            recovered_at = l.recovered_at
+            recovered_at = l.recovered_at, recheck = l.recheck
         FROM listed l WHERE monitor_states.organisation_id = $1
             AND monitor_states.monitor_id = l.monitor_id");
     for some in states.chunks(ROWS) {
@@ -105,6 +107,7 @@ pub async fn set_verdicts(
                 "turns": json_text("turns", &state.turns)?,
                 "hold_until": state.settle_until,
                 "recovered_at": state.recovered_at,
+                "recheck": json_text("recheck", &state.recheck)?,
             }));
         }
         let rows = rows_text(rows.into_iter());
@@ -132,7 +135,7 @@ pub async fn unsteady(
                         ON g.organisation_id = a.organisation_id AND g.id = a.agent_id
                     WHERE a.organisation_id = m.organisation_id AND a.monitor_id = m.monitor_id
                         AND a.region_id = $2 AND a.ended_at IS NULL AND g.complete_through < $4 - 3 * a.interval_ms)))
-                OR m.hold_until IS NOT NULL OR m.scope IS NOT NULL
+                OR m.hold_until IS NOT NULL OR m.scope IS NOT NULL OR m.is_watched
                 OR EXISTS (SELECT 1 FROM region_states r
                 WHERE r.organisation_id = m.organisation_id AND r.monitor_id = m.monitor_id
                     AND r.region_id = $2))
@@ -158,6 +161,7 @@ pub async fn up_of(
 ///
 /// - a region is not steadily up
 /// - the monitor is degraded or down, or its resolution waits because it flaps or was edited
+/// - its failures are scattered
 /// - its agent's newest report is not in `fresh`, because it is late or the clock was set back
 /// - the verdict is unknown, but an agent that reports checks the monitor
 ///
@@ -173,7 +177,7 @@ pub async fn due_for_evaluation(
             SELECT monitor_id FROM region_states WHERE organisation_id = $1
             UNION SELECT monitor_id FROM monitor_states
                 WHERE organisation_id = $1
-                    AND (verdict NOT IN ('up', 'unknown') OR hold_until IS NOT NULL
+                    AND (verdict NOT IN ('up', 'unknown') OR hold_until IS NOT NULL OR is_watched
                         OR (verdict = 'up' AND scope IS NOT NULL))
             UNION SELECT a.monitor_id FROM agents g
                 JOIN assignments a ON a.organisation_id = g.organisation_id AND a.agent_id = g.id
@@ -322,7 +326,7 @@ fn read_monitor(row: &Row) -> Result<MonitorState, StoreError> {
         get: monitor_id, generation, since, recovered_at;
         word: verdict;
         optional_word: scope;
-        json: turns;
+        json: turns, recheck;
         .. settle_until: row.get("hold_until")?,
     }))
 }

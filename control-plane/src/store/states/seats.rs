@@ -38,6 +38,7 @@ pub async fn watched(
     let compared = specs.iter().filter(|(_, _, spec)| !spec.agree.is_empty());
     let compared = compared.map(|(id, ..)| *id).collect();
     let differences = comparisons::differences(tx, organisation_id, compared).await?;
+    let mut recent = super::recent::recent(tx, organisation_id, monitor_ids).await?;
     let mut found = Vec::new();
     for (monitor_id, revision, spec) in specs {
         let revised_at = revised.remove(&monitor_id);
@@ -49,6 +50,7 @@ pub async fn watched(
                 revised_at,
                 spec: Arc::new(spec),
                 seats,
+                recent: Default::default(),
             });
             continue;
         }
@@ -70,6 +72,7 @@ pub async fn watched(
                     row: place.and_then(|place| states.remove(&place)),
                     differs: difference.and_then(|it| it.of(revision, &name)),
                     no_vote: None,
+                    rate: None,
                     region: name,
                 }
             })
@@ -80,8 +83,10 @@ pub async fn watched(
             revised_at,
             spec: Arc::new(spec),
             seats,
+            recent: recent.remove(&monitor_id).unwrap_or_default(),
         });
     }
+    found.iter_mut().for_each(|monitor| monitor.recent.apply(&mut monitor.seats));
     decide_votes(tx, organisation_id, &mut found, &proven).await?;
     Ok(found)
 }

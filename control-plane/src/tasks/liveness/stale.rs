@@ -1,4 +1,5 @@
 //! Evaluates monitors whose verdict may change because results become too old, or arrive again.
+//! Asks for the extra checks that are due.
 //!
 //! Only monitors that may change are read: those with a region that is not steadily up, with a
 //! verdict other than up, or with an agent that lags. A healthy fleet has none. If a whole fleet is
@@ -45,10 +46,15 @@ pub(super) async fn round(
         }
         let Some(mut tx) = guarded(shared, lease).await? else { return Ok(()) };
         let now = tx.now().await?;
-        let turned =
-            evaluation::evaluate(&mut tx, organisation_id, ids, group_wait_ms, now).await?;
+        let (turned, asked) =
+            evaluation::evaluate_and_recheck(&mut tx, organisation_id, ids, group_wait_ms, now)
+                .await?;
         tx.commit().await?;
         turned.count(&shared.metrics);
+        if asked > 0 {
+            shared.metrics.bursts_asked_total.inc_by(asked);
+            shared.wake.confirmations.notify_one();
+        }
         if turned.intents > 0 {
             shared.wake.correlator.notify_one();
         }

@@ -2,11 +2,18 @@
 
 use crate::shared::Shared;
 use crate::store::record::{self, Claimed};
-use crate::store::{StoreError, history, uptime};
-use hyperverge_control_core::record::{Cause, Outage, Rewrite, Window, record, rewrite};
+use crate::store::{StoreError, Tx, history, states, uptime};
+use hyperverge_control_core::history::{History, Revision};
+use hyperverge_control_core::record::{
+    Cause, Outage, Rewrite, Window, may_have_rate, record, rewrite,
+};
+use hyperverge_control_core::uptime::VerdictChange;
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 
 const DAY_MS: i64 = 86_400_000;
+/// How long a mark waits at most while failures are scattered, ms. The next checks may show that
+/// the outages among them belong to a rate, and need no incidents of their own.
+const DOUBT_WAIT_MS: i64 = 600_000;
 
 /// What became of a mark.
 #[derive(Debug)]
@@ -56,13 +63,35 @@ pub(super) async fn step(shared: &Shared, claimed: &Claimed) -> Result<Step, Sto
         let is_early = mark.cause != Cause::Upgrade && through < mark.until.min(now);
         return Ok(if is_early { Step::Waits } else { Step::Empty });
     };
-    let inputs = record::inputs(&mut tx, claimed, revisions, &mut window).await?;
-    let read = window.read.start..window.read.end.max(window.range.end) + 1;
-    let mut stored = uptime::changes(&mut tx, organisation_id, vec![monitor_id], &read).await?;
+    let (mut inputs, mut stored) = read(&mut tx, claimed, revisions, &mut window).await?;
+    if may_have_rate(&inputs, &stored) {
+        let is_new = mark.cause != Cause::Upgrade && now - mark.marked_at < DOUBT_WAIT_MS;
+        if is_new
+            && !is_preview
+            && states::is_in_doubt(&mut tx, organisation_id, monitor_id).await?
+        {
+            return Ok(Step::Waits);
+        }
+        window.widen(&spec, kept_from, now);
+        (inputs, stored) = read(&mut tx, claimed, inputs.revisions, &mut window).await?;
+    }
     drop(tx);
-    let stored = stored.remove(&monitor_id).unwrap_or_default();
     let computed = record(inputs, &stored, &window);
     let rewrite = rewrite(&stored, &computed.changes, &window.range);
     let computed = Box::new(Computed { window, rewrite, outages: computed.outages, spec });
     Ok(if is_preview { Step::Preview(computed) } else { Step::Computed(computed) })
+}
+
+/// The checks and the stored verdicts that the record of `window` depends on.
+async fn read(
+    tx: &mut Tx,
+    claimed: &Claimed,
+    revisions: Vec<Revision>,
+    window: &mut Window,
+) -> Result<(History, Vec<VerdictChange>), StoreError> {
+    let Claimed { organisation_id, monitor_id, .. } = *claimed;
+    let inputs = record::inputs(tx, claimed, revisions, window).await?;
+    let read = window.read.start..window.read.end.max(window.range.end) + 1;
+    let mut stored = uptime::changes(tx, organisation_id, vec![monitor_id], &read).await?;
+    Ok((inputs, stored.remove(&monitor_id).unwrap_or_default()))
 }

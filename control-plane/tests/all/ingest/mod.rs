@@ -5,6 +5,7 @@ mod backtest;
 mod bursts;
 mod correlation;
 mod explain;
+mod failure_rate;
 mod fleet;
 mod numbers;
 mod record;

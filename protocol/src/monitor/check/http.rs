@@ -10,6 +10,7 @@ use std::collections::BTreeSet;
 pub(crate) fn check(spec: &MonitorSpec, found: &mut Problems) {
     let http = &spec.http;
     found.unless(http.redirects <= limits::REDIRECTS, "http.redirects", "must be at most 10");
+    check_node_header(http, found);
     check_headers(http, found);
     check_version(spec, found);
     check_auth(http, found);
@@ -160,8 +161,20 @@ fn check_header(name: &str, value: &str, found: &mut Problems) {
         &field,
         "must have a value without control characters",
     );
-    let reserved = FRAMING_HEADERS.contains(&name.to_ascii_lowercase().as_str());
-    found.unless(!reserved, &field, "must not be a header that frames or routes the message");
+    let name = name.to_ascii_lowercase();
+    let rule = match name.as_str() {
+        "host" => "must not be set: put the name in target, and the server in network.addresses",
+        _ => "must not be a header that frames or routes the message",
+    };
+    found.unless(!FRAMING_HEADERS.contains(&name.as_str()), &field, rule);
+}
+
+fn check_node_header(http: &HttpOptions, found: &mut Problems) {
+    let Some(name) = &http.node_header else { return };
+    let fits = is_header_name(name) && name.len() <= limits::NAME_BYTES;
+    found.unless(fits, "http.node_header", "must be the name of a header, such as X-Served-By");
+    let rule = "must not be Set-Cookie, because notifications would show the cookie";
+    found.unless(!name.eq_ignore_ascii_case("set-cookie"), "http.node_header", rule);
 }
 
 /// RFC 9110, section 5.6.2: a token.

@@ -129,6 +129,7 @@ fn check_policy(spec: &MonitorSpec, found: &mut Problems) {
         "policy.notify_after",
         "must be at most 24h",
     );
+    policy.failure_rate.check(found);
     let flap = &policy.flap;
     found.unless(
         flap.changes == 0 || (2..=limits::FLAP_CHANGES).contains(&flap.changes),

@@ -9,6 +9,7 @@ use url::{Host, Url};
 
 pub(super) fn check(spec: &MonitorSpec, found: &mut Problems) {
     check_family(spec, found);
+    check_each_address(spec, found);
     let network = &spec.network;
     if network.addresses.len() > limits::ADDRESSES {
         return found.unless(false, "network.addresses", "must be at most 16 addresses");
@@ -29,6 +30,17 @@ pub(super) fn check(spec: &MonitorSpec, found: &mut Problems) {
             "must not be a cloud metadata service",
         );
     }
+}
+
+fn check_each_address(spec: &MonitorSpec, found: &mut Problems) {
+    let obstacle = match spec.kind {
+        Kind::Domain | Kind::Heartbeat => "for this kind, which does not connect to its target",
+        Kind::Dns if spec.dns.server.is_none() => "without dns.server",
+        _ if spec.http.proxy.is_some() => "with http.proxy, which chooses the address itself",
+        _ => return,
+    };
+    let rule = format!("must be absent {obstacle}");
+    found.unless(!spec.network.each_address, "network.each_address", rule);
 }
 
 /// Refuses literal addresses of a family that the monitor excludes. Such a check could never

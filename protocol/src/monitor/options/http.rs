@@ -36,6 +36,10 @@ pub struct HttpOptions {
     /// Whether to name the check in the header `X-Hyperverge-Check`.
     #[serde(skip_serializing_if = "is_true")]
     pub identify: bool,
+    /// A header that names the server behind a load balancer, such as `X-Served-By`. Failed checks
+    /// show its value.
+    #[serde(deserialize_with = "trimmed", skip_serializing_if = "Option::is_none")]
+    pub node_header: Option<String>,
 }
 
 /// Methods a check may use.
@@ -122,6 +126,7 @@ impl Default for HttpOptions {
             compression: false,
             body_limit: RESPONSE_BODY_BYTES as u32,
             identify: true,
+            node_header: None,
         }
     }
 }

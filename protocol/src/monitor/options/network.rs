@@ -16,6 +16,10 @@ pub struct NetworkOptions {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(feature = "openapi", schema(value_type = Vec<String>))]
     pub addresses: Vec<IpAddr>,
+    /// Check every address, at most 16, instead of the first that answers. If some fail, the check
+    /// is `degraded`. If all fail, it fails.
+    #[serde(skip_serializing_if = "is_default")]
+    pub each_address: bool,
 }
 
 /// Which addresses may be used.

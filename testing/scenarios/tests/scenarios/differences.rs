@@ -54,6 +54,8 @@ async fn a_region_that_sees_something_else_is_found() -> Result<()> {
     ] {
         let is_found = |incident: &hyperverge_cli::client::Incident| incident.verdict == "degraded";
         bed.until_incident(monitor, reason, WITHIN, is_found).await?;
+        // Two regions are enough for the incident, so the third may follow.
+        until("each region says what it sees", WITHIN, async || {
         let shown: Value = bed.client.get(&format!("monitors/{monitor}/regions")).await?;
         let said = |region: &str| {
             let items = shown["items"].as_array().into_iter().flatten();
@@ -66,7 +68,9 @@ async fn a_region_that_sees_something_else_is_found() -> Result<()> {
             && eu.as_deref().is_some_and(|text| text.starts_with(ours))
             && eu == ap
             && us != eu;
-        ensure!(is_named, "{shown}");
+        Ok(if is_named { Seen::Yes(()) } else { Seen::NotYet(shown.to_string()) })
+        })
+        .await?;
     }
     until("the mail says who sees what", WITHIN, async || {
         let mails = format!("{:?}", bed.receiver()?.emails()?);

@@ -63,6 +63,7 @@ fn end(
             since: now,
             settle_until: None,
             recovered_at: None,
+            recheck: None,
             ..state
         };
         db.monitor_states.put(monitor, next);
@@ -72,9 +73,8 @@ fn end(
         }
     }
     (0..cast.regions.len()).for_each(|region| db.region_states.remove(&(monitor, region)));
-    if let Some(confirmation) = db.newest_confirmation.get(&monitor).copied() {
-        confirmations::settle(db, confirmation);
-    }
+    db.recent.remove(&monitor);
+    confirmations::end(db, monitor, now);
     let subject = (SubjectKind::Monitor, monitor);
     while let Some((incident, open)) = open_of(db, subject) {
         let change = end_incident(&spec.name, &spec.labels, &open, ending, now);

@@ -6,7 +6,7 @@ use super::incidents::{id_of, number_of};
 use super::note::{Note, StoredResult};
 use crate::world::cast::{AgentIndex, Cast, MonitorIndex, RegionIndex};
 use hyperverge_agent_core::schedule::Burst;
-use hyperverge_control_core::correlation::confirmation::{Last, WINDOW_MS};
+use hyperverge_control_core::correlation::confirmation::{Last, RECHECK_ORIGIN, WINDOW_MS};
 use hyperverge_control_core::evaluation::{
     ConfirmationBudget, ConfirmationTarget, MonitorChanges, WatchedMonitor, confirm as decide,
 };
@@ -17,7 +17,7 @@ use hyperverge_protocol::wire::ResultBatch;
 use std::collections::BTreeMap;
 use uuid::Uuid;
 
-/// Asks all regions of the monitors that began to fail, as `control-plane/src/ingest/confirm.rs`.
+/// Asks all regions of the monitors that began to fail, as `control-plane/src/evaluation/confirm.rs`.
 pub(super) fn confirm(
     db: &mut Database,
     cast: &Cast,
@@ -25,7 +25,7 @@ pub(super) fn confirm(
     notes: &mut Vec<Note>,
     now: i64,
 ) {
-    let began = || evaluated.iter().filter(|(_, changes)| !changes.streaks.is_empty());
+    let began = || evaluated.iter().filter(|(_, changes)| changes.may_ask());
     let monitor_of = |id: &Uuid| cast.monitor_by_id.get(id).copied();
     let monitors: Vec<MonitorIndex> =
         began().filter_map(|(monitor, _)| monitor_of(&monitor.monitor_id)).collect();
@@ -43,14 +43,9 @@ pub(super) fn confirm(
     db.next_confirmation = next;
     let agent_of = |name: &String| cast.agents.iter().position(|agent| agent.name == *name);
     for (confirmation, regions) in decided.asked {
-        let (Some(monitor), Some(origin)) =
-            (monitor_of(&confirmation.monitor_id), agent_of(&confirmation.agent_id))
-        else {
-            continue;
-        };
-        if let Some(before) = db.newest_confirmation.get(&monitor).copied() {
-            settle(db, before);
-        }
+        let Some(monitor) = monitor_of(&confirmation.monitor_id) else { continue };
+        let origin = agent_of(&confirmation.agent_id);
+        end(db, monitor, now);
         let id = number_of(confirmation.id);
         let row = ConfirmationRow {
             monitor,
@@ -62,7 +57,9 @@ pub(super) fn confirm(
             settled: false,
         };
         db.confirmations.put(id, row);
-        db.newest_confirmation.put(monitor, id);
+        if origin.is_some() {
+            db.newest_confirmation.put(monitor, id);
+        }
         for (region, agent) in &regions {
             let place = cast.region_by_id.get(region).copied().zip(agent_of(agent));
             let Some((region, agent)) = place else { continue };
@@ -89,7 +86,7 @@ fn budget(db: &Database, cast: &Cast, monitors: &[MonitorIndex], now: i64) -> Co
         db.confirmations.iter().rev().take_while(|(_, row)| row.asked_at > now - WINDOW_MS);
     let recent = recent.map(|(_, row)| {
         let host = cast.monitors[row.monitor].spec.asked_host();
-        (cast.agents[row.origin].name.clone(), host, 1)
+        (row.origin.map_or(RECHECK_ORIGIN, |agent| &cast.agents[agent].name).to_owned(), host, 1)
     });
     let newest = monitors.iter().filter_map(|monitor| {
         let row = db.confirmations.get(db.newest_confirmation.get(monitor)?)?;
@@ -123,7 +120,16 @@ fn targets(db: &Database, cast: &Cast, monitor: MonitorIndex) -> Vec<Confirmatio
     targets.collect()
 }
 
-pub(super) fn settle(db: &mut Database, confirmation: u64) {
+/// Closes the open round of a monitor.
+pub(super) fn end(db: &mut Database, monitor: MonitorIndex, now: i64) {
+    let mut recent =
+        db.confirmations.iter().rev().take_while(|(_, it)| it.asked_at > now - OLDEST_MS);
+    let newest = recent.find(|(_, row)| row.monitor == monitor).map(|(id, _)| *id);
+    drop(recent);
+    newest.into_iter().for_each(|id| settle(db, id));
+}
+
+fn settle(db: &mut Database, confirmation: u64) {
     if let Some(row) = db.confirmations.get(&confirmation).filter(|row| !row.settled).cloned() {
         db.confirmations.put(confirmation, ConfirmationRow { settled: true, ..row });
     }

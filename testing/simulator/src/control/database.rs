@@ -10,6 +10,7 @@ use hyperverge_control_core::correlation::{
     Newest, RegionView, Scope, SlotReport, StateRow, Verdict,
 };
 use hyperverge_control_core::evaluation::MonitorState;
+use hyperverge_control_core::failure_rate::RecentChecks;
 use hyperverge_control_core::history::Revision;
 use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::paging::StoredGroup;
@@ -110,7 +111,8 @@ pub struct ConfirmationRow {
     pub monitor: MonitorIndex,
     pub revision: i64,
     /// The agent whose failure asked.
-    pub origin: AgentIndex,
+    /// `None`: it asks again, without a new failure.
+    pub origin: Option<AgentIndex>,
     pub failures: u32,
     pub asked_at: i64,
     pub expires_at: i64,
@@ -209,6 +211,7 @@ tables! {
     newest: (MonitorIndex, RegionIndex) => (i64, Newest),
     region_states: (MonitorIndex, RegionIndex) => StateRow,
     monitor_states: MonitorIndex => MonitorState,
+    recent: MonitorIndex => RecentChecks,
     incidents: IncidentId => IncidentRow,
     /// The open one that follows the verdict.
     open: Subject => IncidentId,

@@ -8,6 +8,7 @@ use crate::world::cast::{Cast, MonitorIndex, RegionIndex};
 use hyperverge_control_core::correlation::{Ability, NoVote, Seat, SeatAssignment, without_vote};
 use hyperverge_control_core::evaluation::{
     MonitorChanges, MonitorSnapshot, RegionReports, WatchedMonitor, evaluate as decide,
+    plan_recheck,
 };
 use hyperverge_control_core::subject::SubjectKind;
 use std::sync::Arc;
@@ -21,8 +22,36 @@ pub(super) fn evaluate(
     notes: &mut Vec<Note>,
     now: i64,
 ) -> Option<(WatchedMonitor, MonitorChanges)> {
+    let decide = |snapshot: &mut _| decide(snapshot, reports, cast.group_wait, now);
+    evaluate_by(db, cast, monitor, decide, notes, now)
+}
+
+/// Evaluates a monitor without reports, and plans when its regions check again.
+pub(super) fn evaluate_and_recheck(
+    db: &mut Database,
+    cast: &Cast,
+    monitor: MonitorIndex,
+    notes: &mut Vec<Note>,
+    now: i64,
+) -> Option<(WatchedMonitor, MonitorChanges)> {
+    let decide = |snapshot: &mut MonitorSnapshot| {
+        let mut changes = decide(snapshot, &[], cast.group_wait, now);
+        plan_recheck(snapshot, &mut changes, now);
+        changes
+    };
+    evaluate_by(db, cast, monitor, decide, notes, now)
+}
+
+fn evaluate_by(
+    db: &mut Database,
+    cast: &Cast,
+    monitor: MonitorIndex,
+    decide: impl FnOnce(&mut MonitorSnapshot) -> MonitorChanges,
+    notes: &mut Vec<Note>,
+    now: i64,
+) -> Option<(WatchedMonitor, MonitorChanges)> {
     let (mut snapshot, incident) = load(db, cast, monitor)?;
-    let mut changes = decide(&mut snapshot, reports, cast.group_wait, now);
+    let mut changes = decide(&mut snapshot);
     apply(db, cast, (monitor, incident), &snapshot, &mut changes, notes, now);
     if changes.has_warning_left {
         evaluate(db, cast, monitor, &[], notes, now);
@@ -53,11 +82,16 @@ pub(super) fn watched(db: &Database, cast: &Cast, monitor: MonitorIndex) -> Watc
     let no_votes = without_vote(&watched.seats.iter().map(ability).collect::<Vec<_>>());
     let seats = watched.seats.iter().zip(no_votes);
     let revised = db.revisions.get(&(monitor, watched.revision)).filter(|it| it.number > 1);
+    let mut seats: Vec<Seat> =
+        seats.map(|(region, no_vote)| seat(db, cast, (monitor, *region), no_vote)).collect();
+    let recent = db.recent.get(&monitor).cloned().unwrap_or_default();
+    recent.apply(&mut seats);
     WatchedMonitor {
         monitor_id: watched.id,
         revision: watched.revision,
         spec: Arc::clone(&watched.spec),
-        seats: seats.map(|(region, no_vote)| seat(db, cast, (monitor, *region), no_vote)).collect(),
+        seats,
+        recent,
         revised_at: revised.map(|revision| revision.created_at),
     }
 }
@@ -84,6 +118,7 @@ fn seat(
         row: db.region_states.get(&(monitor, region)).cloned(),
         differs: None,
         no_vote,
+        rate: None,
     }
 }
 
@@ -103,6 +138,7 @@ fn apply(
             None => db.region_states.remove(&(monitor, *region)),
         }
     }
+    changes.recent.take().into_iter().for_each(|recent| db.recent.put(monitor, recent));
     let before = &snapshot.state;
     if let (Some(next), Some(input)) = (changes.state.take(), &changes.input) {
         if (next.verdict, next.scope) != (before.verdict, before.scope) {

@@ -129,6 +129,7 @@ pub(super) fn stale(
         db.region_states.iter().map(|((monitor, _), _)| *monitor).collect();
     let states = db.monitor_states.iter();
     turning.extend(states.filter(|(_, it)| !it.is_steady()).map(|(id, _)| *id));
+    turning.extend(db.recent.iter().filter(|(_, it)| it.is_watched()).map(|(id, _)| *id));
     let fresh = now - LAG_MS..=now + LAG_MS;
     let lags =
         |agent: &AgentIndex| db.complete.get(agent).is_none_or(|through| !fresh.contains(through));
@@ -138,10 +139,9 @@ pub(super) fn stale(
     }
     let after = cursor.map_or(0, |monitor| monitor + 1);
     let page: Vec<MonitorIndex> = turning.range(after..).take(PAGE).copied().collect();
-    for monitor in &page {
-        db.monitor_states.lock(monitor);
-        evaluation::evaluate(db, cast, *monitor, &[], notes, now);
-    }
+    let evaluate = |it: &MonitorIndex| evaluation::evaluate_and_recheck(db, cast, *it, notes, now);
+    let evaluated: Vec<_> = page.iter().filter_map(evaluate).collect();
+    super::confirmations::confirm(db, cast, &evaluated, notes, now);
     page.last().copied().filter(|_| page.len() == PAGE)
 }
 

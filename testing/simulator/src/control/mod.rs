@@ -71,6 +71,7 @@ impl Control {
                 turns: Vec::new(),
                 settle_until: None,
                 recovered_at: None,
+                recheck: None,
             };
             db.monitor_states.put(monitor, state);
             let spec = cast.monitors[monitor].monitor.spec.clone();

@@ -138,7 +138,7 @@ pub enum Note {
     ConfirmationAsked {
         monitor: MonitorIndex,
         confirmation: u64,
-        origin: AgentIndex,
+        origin: Option<AgentIndex>,
         asked: usize,
     },
     ConfirmationSkipped {

@@ -138,6 +138,7 @@ fn facts(db: &Database, cast: &Cast, monitor: MonitorIndex, waits: bool, now: i6
             false => stored().unwrap_or(Verdict::Unknown),
         },
         recovered_at: db.monitor_states.get(&monitor).and_then(|state| state.recovered_at),
+        is_in_doubt: db.recent.get(&monitor).is_some_and(|recent| recent.is_in_doubt()),
         addresses: [cast.monitors[monitor].monitor.address.clone()].into(),
         certificate: None,
         output: None,

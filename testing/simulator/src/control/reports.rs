@@ -93,5 +93,6 @@ impl GroupReports {
 fn is_unsteady(db: &Database, monitor: MonitorIndex, region: RegionIndex) -> bool {
     let state = db.monitor_states.get(&monitor);
     state.is_some_and(|state| !state.is_steady())
+        || db.recent.get(&monitor).is_some_and(|recent| recent.is_watched())
         || db.region_states.get(&(monitor, region)).is_some()
 }

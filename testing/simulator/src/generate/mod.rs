@@ -23,6 +23,7 @@ const CALM: i64 = 180;
 const STORM: i64 = 360;
 /// The longest fault, s.
 const LONGEST: i64 = 240;
+const LONGEST_PARTIAL: i64 = 1_500;
 
 /// The scenario of `seed`.
 pub fn scenario(seed: u64) -> Result<Scenario, Unreadable> {
@@ -44,6 +45,7 @@ pub fn scenario(seed: u64) -> Result<Scenario, Unreadable> {
             faults.push(fault);
         }
     }
+    faults.extend(partial(seed, &whom));
     let faults: Vec<Value> =
         faults.iter().filter_map(|fault| serde_json::to_value(fault).ok()).collect();
     let file = json!({
@@ -65,6 +67,17 @@ pub fn scenario(seed: u64) -> Result<Scenario, Unreadable> {
     });
     let text = toml::to_string(&file).map_err(|error| Unreadable::Syntax(error.to_string()))?;
     read(&text, "generated")
+}
+
+/// For one seed in ten, a share of one monitor's requests fails for long enough to be a rate.
+fn partial(seed: u64, monitors: &[String]) -> Option<Fault> {
+    let mut random = Random::new(!seed, Stream::Scenarios);
+    let name = random.one(monitors).filter(|_| random.chance(0.1))?.clone();
+    let mut seconds = |least, most| Span::from_secs(random.between(least, most).unsigned_abs());
+    let mut fault = Fault::new(FaultKind::Status, seconds(CALM, CALM + STORM));
+    (fault.lasts, fault.monitors) = (Some(seconds(LONGEST, LONGEST_PARTIAL)), vec![name]);
+    fault.share = *random.one(&[0.1, 0.2, 0.33, 0.5, 0.8])?;
+    Some(fault)
 }
 
 /// Quiet incidents notify somebody now and then.

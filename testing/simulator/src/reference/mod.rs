@@ -12,6 +12,7 @@
 //! | `course` | clean faults are found, notified and seen to be over in time |
 //! | `notices` | who was notified of what, and of its end |
 //! | `promises` | what people are to hear of, and how often |
+//! | `rates` | a share of failing checks is not up, and nothing else has a rate |
 //! | `believed` | an agent at fault is known, and nobody else is blamed |
 //! | `silence` | silence is neither up nor down, and ours is nobody's outage |
 //! | `results` | acknowledged is stored, once |
@@ -27,6 +28,7 @@ mod course;
 mod notices;
 mod observed;
 mod promises;
+mod rates;
 mod related;
 mod results;
 mod settled;
@@ -202,7 +204,8 @@ impl Reference {
         let mut broken: Vec<String> =
             now.iter().filter_map(|monitor| self.no_quorum(at, *monitor, "is paged")).collect();
         for (monitor, since) in once {
-            if self.observed.had_quorum_at(monitor).is_none_or(|had| had < since) {
+            let had_quorum = self.observed.had_quorum_at(monitor).is_some_and(|had| had >= since);
+            if !had_quorum && !self.is_set_back(at) && !rates::has_rate(at, monitor) {
                 let name = at.cast.monitors[monitor].name();
                 broken.push(format!("{name} is paged, and never had a quorum"));
             }
@@ -226,11 +229,14 @@ impl Reference {
         self.violated(at.now, broken);
     }
 
+    /// Whether the clock was set back lately. This model cannot know then which checks are newest.
+    fn is_set_back(&self, at: &At<'_>) -> bool {
+        self.set_back.iter().any(|(from, until)| (*from..*until).contains(&at.now))
+    }
+
     /// What is wrong where a monitor is down or paged without a quorum.
     fn no_quorum(&self, at: &At<'_>, monitor: usize, what: &str) -> Option<String> {
-        // Which looks are the newest is what the product decides then, and this model cannot.
-        let set_back = self.set_back.iter().any(|(from, until)| (*from..*until).contains(&at.now));
-        if set_back || was_changed_lately(at, monitor) {
+        if self.is_set_back(at) || was_changed_lately(at, monitor) || rates::has_rate(at, monitor) {
             return None;
         }
         self.observed
@@ -242,7 +248,8 @@ impl Reference {
     fn no_present_quorum(&self, at: &At<'_>, monitor: MonitorIndex) -> Option<String> {
         let watched = &at.cast.monitors[monitor];
         let found = self.observed.present_votes(at, monitor, Age::Any).len();
-        let judged = !self.clock_is_set && !was_changed_lately(at, monitor);
+        let judged =
+            !self.clock_is_set && !was_changed_lately(at, monitor) && !rates::has_rate(at, monitor);
         let (name, (_, needed)) = (watched.name(), fewest_votes(at, monitor));
         (judged && found < needed).then(|| {
             format!("{name} turns down while {found} regions of the {needed} it needs see it fail")
@@ -264,7 +271,7 @@ impl Reference {
     /// The run is over.
     pub(crate) fn finish(&mut self, at: &At<'_>, waiting: &[(AgentIndex, usize)]) {
         let mut broken = Vec::new();
-        if self.course.had_time_to_settle() {
+        if self.course.had_time_to_settle() && !rates::any_may_last(at) {
             broken.extend(settled::is_settled(at, waiting));
             broken.extend(self.notices.all_resolved(at));
         }

@@ -6,6 +6,7 @@
 
 use super::At;
 use super::believed::{is_mute, is_of_sight};
+use super::rates::may_have_rate;
 use crate::control::{EPOCH_MS, history};
 use crate::scenario::{FaultKind, Side};
 use crate::world::cast::{CastMonitor, MonitorIndex, RegionIndex};
@@ -19,6 +20,8 @@ const STEP_MS: i64 = 1_000;
 /// How long results may be missing before and after HyperVerge itself fails, ms. An agent loses
 /// what it has not written yet, and checks nothing until it has its monitors again.
 const GAP_MS: i64 = 60_000;
+/// How many failures in a row a failure rate explains at most.
+const EXPLAINED_CHECKS: i64 = 20;
 
 /// Compares the history of every monitor. Returns the number of sure outages, and what is wrong.
 pub(super) fn compare_all(at: &At<'_>) -> (u64, Vec<String>) {
@@ -47,9 +50,15 @@ pub(super) fn compare(
     let failures: Vec<_> = regions.map(|region| past.sure_failures(region)).collect();
     let surely_fails = |region: usize, now| failures[region].iter().any(|it| it.contains(&now));
     let outages = spans(at, |now| past.has_quorum(now, |region| surely_fails(region, now)));
-    let missed = spans(at, |now| outages.iter().any(|it| it.contains(&now)) && !is_down(now));
-    let invented =
-        spans(at, |now| is_down(now) && !past.has_quorum(now, |region| past.may_fail(region, now)));
+    // A rate is down between its failures, and explains some of them in a row.
+    let had_rate = |now| may_have_rate(at, monitor, now);
+    let is_sure = |now: i64| {
+        let is_long = |it: &Range<i64>| it.end - it.start > EXPLAINED_CHECKS * past.interval;
+        outages.iter().any(|it| it.contains(&now) && (!had_rate(now) || is_long(it)))
+    };
+    let may_be_down = |now| had_rate(now) || past.has_quorum(now, |it| past.may_fail(it, now));
+    let missed = spans(at, |now| is_sure(now) && !is_down(now));
+    let invented = spans(at, |now| is_down(now) && !may_be_down(now));
     let name = at.cast.monitors[monitor].name();
     let wrong = [("lacks an outage", missed), ("has a false outage", invented)];
     let wrong = wrong.into_iter().filter_map(|(what, spans)| {
@@ -163,7 +172,14 @@ fn gaps(at: &At<'_>, monitor: MonitorIndex, region: RegionIndex) -> Vec<Range<i6
         Side::Link => is_changed || at.cast.agents_of(region).count() > 1,
         Side::Agent => is_mute(it.kind) || it.kind == FaultKind::AgentResolver,
     };
-    let faults = at.truth.extents.iter().filter(loses_results).map(|it| (it.from, it.until));
+    // An agent that starts again needs the control plane for its monitors and for the time.
+    let back_at = |until: i64| {
+        let ours = at.truth.extents.iter().filter(|it| it.kind.side() == Side::Control);
+        ours.filter(|it| it.from <= until + GAP_MS).map(|it| it.until).fold(until, i64::max)
+    };
+    let end =
+        |it: &Extent| if it.kind == FaultKind::AgentCrash { back_at(it.until) } else { it.until };
+    let faults = at.truth.extents.iter().filter(loses_results).map(|it| (it.from, end(it)));
     let periods = at.control.db.distrust_periods.iter().filter(|((agent, _), _)| is_here(agent));
     let distrust = periods
         .map(|((_, from), until)| (from - EPOCH_MS, until.map_or(at.now, |it| it - EPOCH_MS)));

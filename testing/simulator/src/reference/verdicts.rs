@@ -3,7 +3,7 @@
 use super::course::{Course, TRANSACTIONS, slowest};
 use super::observed::{Age, Observed};
 use super::silence::Silence;
-use super::{At, fewest_votes, was_changed_lately};
+use super::{At, fewest_votes, rates, was_changed_lately};
 use crate::scenario::FaultKind;
 use crate::world::cast::{Cast, MonitorIndex};
 use crate::world::truth::Failure;
@@ -56,6 +56,10 @@ impl Verdicts {
                 continue;
             }
             self.compared += 1;
+            broken.extend(rates::tick(at, course, monitor));
+            if rates::has_rate(at, monitor) {
+                self.since[monitor] = Since::default();
+            }
             broken.extend(self.differs(at, observed, monitor, state.verdict, ours));
             broken.extend(self.overlooked(at, course, monitor, state.verdict));
             if state.verdict == Verdict::Up && !ours {

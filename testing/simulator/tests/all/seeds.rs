@@ -48,3 +48,10 @@ fn the_third_seeds_hold() {
 fn the_fourth_seeds_hold() {
     hold(186..241);
 }
+
+#[test]
+fn partial_outages_are_notified_once() {
+    for row in hyperverge_sim::partial::run(2).unwrap() {
+        assert!(row.delays_ms.len() == 2 && row.noisy.is_empty() && row.broken.is_empty(), "{row}");
+    }
+}

@@ -32,7 +32,7 @@ const CORE: Layers = &[
     &["correlation"],
     &["heartbeat", "results", "trial", "uptime"],
     &["notification"],
-    &["incident", "status_page"],
+    &["failure_rate", "incident", "status_page"],
     &["evaluation", "paging", "post_mortem", "vantage"],
     &["explain", "history"],
     &["backtest", "record", "series"],

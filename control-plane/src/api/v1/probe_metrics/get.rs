@@ -5,6 +5,7 @@ use crate::api::{Api, Problem};
 use crate::limits::{PROBE_SCRAPES, SCRAPED_MONITORS};
 use crate::store::monitors::{self, Monitor};
 use crate::store::results::{self, CurrentResult};
+use crate::store::states;
 use axum::body::Body;
 use axum::extract::State;
 use axum::response::{IntoResponse, Response};
@@ -56,17 +57,28 @@ async fn readings(api: &Api, organisation: Uuid) -> Result<Vec<Reading>, Problem
         let page = monitors::page(&mut tx, organisation, &after, SCRAPED_MONITORS).await?;
         let Some(last) = page.last() else { return Ok(readings) };
         after.clone_from(&last.spec.name);
-        let ids = page.iter().map(|monitor| monitor.id).collect();
+        let ids: Vec<Uuid> = page.iter().map(|monitor| monitor.id).collect();
+        let mut recent = states::recent(&mut tx, organisation, &ids).await?;
         let results = results::current(&mut tx, organisation, ids).await?;
         for monitor in page.iter().filter(|monitor| monitor.spec.enabled) {
             let regions = results.range((monitor.id, Uuid::nil())..=(monitor.id, Uuid::max()));
-            readings.extend(regions.filter_map(|(_, result)| reading(monitor, result, now)));
+            let recent = recent.remove(&monitor.id).unwrap_or_default();
+            readings.extend(regions.filter_map(|((_, region_id), result)| {
+                let good_share =
+                    monitor.spec.policy.failure_rate.0.map(|_| recent.good_share(*region_id));
+                reading(monitor, result, good_share, now)
+            }));
         }
     }
 }
 
 /// Converts a result to metrics. `None` if it is too old.
-fn reading(monitor: &Monitor, result: &CurrentResult, now: i64) -> Option<Reading> {
+fn reading(
+    monitor: &Monitor,
+    result: &CurrentResult,
+    good_share: Option<f64>,
+    now: i64,
+) -> Option<Reading> {
     let age = now.saturating_sub(result.started_us / 1_000);
     if u128::try_from(age).unwrap_or(0) > monitor.spec.stale_after().as_millis().into() {
         return None;
@@ -80,6 +92,7 @@ fn reading(monitor: &Monitor, result: &CurrentResult, now: i64) -> Option<Readin
         phases: result.phases,
         address: result.address.as_deref().and_then(|address| address.parse().ok()),
         status: result.status,
+        good_share,
         certificate_expires_s: result.certificate_expires_s,
         details: details.as_ref().map(Details::from_wire),
     };

@@ -3,8 +3,8 @@
 //! The caller has locked the monitors. This module also locks the organisation until the commit. So
 //! replicas decide one after the other, and the limits hold for all of them together.
 
+use super::LoadedMonitor;
 use crate::clock;
-use crate::evaluation::LoadedMonitor;
 use crate::store::{StoreError, Tx, confirmations, organisations};
 use hyperverge_control_core::correlation::confirmation::WINDOW_MS;
 use hyperverge_control_core::evaluation::{ConfirmationBudget, confirm};
@@ -13,16 +13,16 @@ use uuid::Uuid;
 
 /// What was asked, for metrics and for tasks to wake after the commit.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(super) struct Confirmed {
-    pub(super) asked: u64,
+pub(crate) struct Confirmed {
+    pub(crate) asked: u64,
     /// How often nothing was asked, by reason.
-    pub(super) skipped: BTreeMap<&'static str, u64>,
+    pub(crate) skipped: BTreeMap<&'static str, u64>,
     /// Rounds that have all their answers.
-    pub(super) settled: u64,
+    pub(crate) settled: u64,
 }
 
 impl Confirmed {
-    pub(super) fn add(&mut self, other: Self) {
+    pub(crate) fn add(&mut self, other: Self) {
         self.asked += other.asked;
         self.settled += other.settled;
         for (reason, times) in other.skipped {
@@ -31,14 +31,14 @@ impl Confirmed {
     }
 }
 
-/// Asks all regions of each monitor that began to fail.
-pub(super) async fn ask(
+/// Asks all regions of each monitor that began to fail, or is due to be checked again.
+pub(crate) async fn ask(
     tx: &mut Tx,
     organisation_id: Uuid,
     monitors: &[LoadedMonitor],
     now: i64,
 ) -> Result<Confirmed, StoreError> {
-    let began = monitors.iter().filter(|monitor| !monitor.changes.streaks.is_empty());
+    let began = monitors.iter().filter(|monitor| monitor.changes.may_ask());
     let ids: Vec<Uuid> = began.clone().map(|monitor| monitor.snapshot.monitor.monitor_id).collect();
     let mut confirmed = Confirmed::default();
     if ids.is_empty() {

@@ -1,0 +1,78 @@
+//! Joins the checks of several addresses into one result.
+
+use hyperverge_protocol::limits::MESSAGE_BYTES;
+use hyperverge_protocol::outcome::{FailedAddress, Observation, Outcome, Reason};
+use std::net::IpAddr;
+
+/// How many addresses a message names. The details have all.
+const NAMED: usize = 6;
+
+/// Some failing addresses make the check degraded, and all of them make it fail. Addresses that
+/// this host cannot check do not count. The measurements are those of the worst address, and the
+/// certificate's expiry is the earliest.
+pub fn of_addresses(mut checks: Vec<(IpAddr, Observation)>) -> Observation {
+    let counts = |seen: &Observation| seen.outcome <= Outcome::Fail;
+    if checks.iter().any(|(_, seen)| counts(seen)) {
+        checks.retain(|(_, seen)| counts(seen));
+    }
+    checks.sort_by_key(|(address, _)| *address);
+    let failed = checks.iter().filter(|(_, seen)| seen.outcome == Outcome::Fail);
+    let failed: Vec<FailedAddress> =
+        failed.map(|(address, seen)| FailedAddress::new(*address, seen.reason)).collect();
+    let all = checks.len();
+    let expires_s = checks.iter().filter_map(|(_, seen)| seen.certificate_expires_s).min();
+    let worst = checks.into_iter().map(|(_, seen)| seen).min_by_key(|seen| {
+        let slowest = (seen.outcome != Outcome::Fail).then(|| seen.phases.total());
+        let expires_s = seen.certificate_expires_s.unwrap_or(i64::MAX);
+        (std::cmp::Reverse(seen.outcome), expires_s, std::cmp::Reverse(slowest))
+    });
+    let none = || Observation::bare(Outcome::Fail, Some(Reason::DnsNoAddress), "it has no address");
+    let mut whole = Observation { certificate_expires_s: expires_s, ..worst.unwrap_or_else(none) };
+    if failed.is_empty() || all == 1 {
+        return whole;
+    }
+    let (count, names, first) = (failed.len(), named(&failed), &whole.message);
+    if count < all {
+        let verb = if count == 1 { "fails" } else { "fail" };
+        whole.message = format!("{count} of {all} addresses {verb} ({names}): {first}");
+        (whole.outcome, whole.reason) = (Outcome::Degraded, Some(Reason::SomeAddresses));
+    } else {
+        whole.message = format!("{first}; all {all} addresses fail ({names})");
+    }
+    whole.message.truncate(whole.message.floor_char_boundary(MESSAGE_BYTES));
+    whole.details_mut().failed_addresses = failed;
+    whole
+}
+
+fn named(failed: &[FailedAddress]) -> String {
+    let names: Vec<&str> = failed.iter().take(NAMED).map(|one| one.address.as_str()).collect();
+    match failed.len().saturating_sub(NAMED) {
+        0 => names.join(", "),
+        more => format!("{} and {more} more", names.join(", ")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn joined(outcomes: &[Outcome]) -> (Outcome, String) {
+        let check = |(last, outcome): (u8, &Outcome)| {
+            let message = if *outcome == Outcome::Ok { "" } else { "no" };
+            (IpAddr::from([192, 0, 2, last]), Observation::bare(*outcome, None, message))
+        };
+        let whole = of_addresses((1..).zip(outcomes).map(check).collect());
+        (whole.outcome, whole.message)
+    }
+
+    #[test]
+    fn addresses_that_this_host_cannot_check_do_not_count() {
+        use Outcome::{Degraded, Fail, Ok, Unsupported};
+        assert_eq!(joined(&[Ok, Unsupported]), (Ok, String::new()));
+        assert_eq!(joined(&[Fail, Unsupported]), (Fail, "no".to_owned()));
+        assert_eq!(joined(&[Unsupported, Unsupported]), (Unsupported, "no".to_owned()));
+        let some = "1 of 2 addresses fails (192.0.2.3): no".to_owned();
+        assert_eq!(joined(&[Ok, Unsupported, Fail]), (Degraded, some));
+        assert!(joined(&[Fail; 8]).1.ends_with("192.0.2.6 and 2 more)"));
+    }
+}

@@ -1,0 +1,80 @@
+//! Asks instead of waiting for the next interval: while a monitor is down, and while its failures
+//! are scattered.
+//!
+//! | when | regions check again |
+//! |---|---|
+//! | it is down | after 10 s, 20 s, 40 s and so on |
+//! | a region has begun to recover, or an all-clear is in doubt | every 10 s |
+//! | more checks would show sooner that a failure rate begins or ends | every 20 s |
+//!
+//! Pauses as long as the interval are left to the scheduled checks.
+
+use super::vote::recovers;
+use super::{MonitorChanges, MonitorSnapshot, MonitorState};
+use crate::correlation::Evaluation;
+use crate::correlation::confirmation::RECHECK_MS;
+use crate::failure_rate::RateRule;
+use hyperverge_protocol::monitor::Kind;
+use serde::{Deserialize, Serialize};
+
+const SCATTERED_MS: i64 = 2 * RECHECK_MS;
+
+/// When the regions of a monitor check again, and the pause before that.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Recheck {
+    pub at: i64,
+    pub pause_ms: i64,
+}
+
+#[derive(Debug, Clone, Copy)]
+enum Pace {
+    Doubling,
+    Every(i64),
+}
+
+/// Adds to the `changes` of an evaluation whether to check again now, and when next. Pass the
+/// result to [`confirm`](super::confirm()).
+pub fn plan_recheck(snapshot: &MonitorSnapshot, changes: &mut MonitorChanges, now: i64) {
+    let Some(input) = &changes.input else { return };
+    let spec = &snapshot.monitor.spec;
+    let interval = i64::try_from(spec.interval.as_millis()).unwrap_or(i64::MAX);
+    let is_on = spec.policy.confirm && spec.kind != Kind::Heartbeat && interval > RECHECK_MS;
+    let after = |pause_ms: i64| Recheck { at: now.saturating_add(pause_ms), pause_ms };
+    let before = snapshot.state.recheck;
+    let next = pace(snapshot, &input.evaluation).filter(|_| is_on).map(|pace| {
+        let (first, longest) = match pace {
+            Pace::Doubling => (RECHECK_MS, interval),
+            Pace::Every(pause_ms) => (pause_ms, pause_ms),
+        };
+        match before {
+            None => after(first),
+            // The pace has become quicker, or the clock was set back.
+            Some(known) if known.pause_ms > longest || known.at - now > longest => after(longest),
+            Some(known) if known.at > now || known.pause_ms >= interval => known,
+            Some(known) => {
+                changes.is_recheck_due = true;
+                after(known.pause_ms.saturating_mul(2).min(longest))
+            }
+        }
+    });
+    if next != before {
+        let generation = snapshot.state.generation + 1;
+        let state = || MonitorState { generation, ..snapshot.state.clone() };
+        changes.state.get_or_insert_with(state).recheck = next;
+    }
+}
+
+fn pace(snapshot: &MonitorSnapshot, evaluation: &Evaluation) -> Option<Pace> {
+    let monitor = &snapshot.monitor;
+    let is_outage = snapshot.incident.as_ref().is_some_and(|open| open.widest_down.is_some());
+    if is_outage && evaluation.down > 0 && !evaluation.is_rate() {
+        let is_recovering = monitor.seats.iter().any(recovers);
+        return Some(if is_recovering { Pace::Every(RECHECK_MS) } else { Pace::Doubling });
+    }
+    if is_outage && evaluation.is_in_doubt {
+        return Some(Pace::Every(RECHECK_MS));
+    }
+    let rule =
+        RateRule::of(&monitor.spec, &monitor.seats).filter(|_| monitor.recent.is_watched())?;
+    monitor.recent.wants_checks(&rule).then_some(Pace::Every(SCATTERED_MS))
+}

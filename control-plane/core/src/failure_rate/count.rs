@@ -1,0 +1,146 @@
+//! Counts one check.
+
+use super::rule::LONGEST_RUN;
+use super::window::{CHECKS, Run};
+use super::{RateRule, RecentChecks, UNDECIDED_EPISODES};
+use crate::correlation::{CheckReport, is_inconclusive};
+use hyperverge_protocol::outcome::Outcome;
+use uuid::Uuid;
+
+/// Without a rate, this many failures in a row are an outage if the region was healthy before.
+const OUTAGE_FAILURES: u32 = 4;
+const HEALTHY_CHECKS: u32 = 3;
+/// Good checks in a row, of all regions together, after which failures are forgotten.
+const FORGOTTEN_AFTER: u32 = 60;
+/// A check that is further ahead comes from before the clock was set back, ms.
+const AHEAD_MS: i64 = 10_000;
+
+impl RecentChecks {
+    /// Counts a check of a region. Pass them in the order of their start, as far as it is known.
+    pub fn count(&mut self, region_id: Uuid, check: &CheckReport, rule: &RateRule) {
+        let fails = match check.outcome {
+            Outcome::Ok | Outcome::Degraded => false,
+            Outcome::Fail if !check.reason.as_deref().is_some_and(is_inconclusive) => true,
+            _ => return,
+        };
+        let known = self.regions.get(&region_id).copied().unwrap_or_default();
+        let is_extra = check.confirmation.is_some() && !self.episodes.is_empty();
+        let matters = fails || known.run.is_some() || is_extra || self.is_watched();
+        if !matters || !rule.voters.contains(&region_id) {
+            return;
+        }
+        let at = check.started_at;
+        if at <= known.checked_at {
+            // A check that hangs ends after the confirmation checks that started beside it.
+            if fails && at < known.checked_at && known.checked_at - at <= rule.timeout_ms {
+                self.cause.add(check);
+                self.add_run(region_id, (at, 1), rule);
+                self.cause.ended_at = self.cause.ended_at.max(known.checked_at);
+                self.regions.entry(region_id).or_default().add_successes(1);
+            }
+            return;
+        }
+        if fails && known.run.is_some_and(|run| run.is_outage) {
+            return;
+        }
+        self.derive_successes(at, rule);
+        match fails {
+            true => self.count_failure(region_id, check, rule),
+            false => self.count_success(region_id, at, rule),
+        }
+    }
+
+    /// Forgets regions without a vote, and what is too old or lies in the future. Without a rule,
+    /// it forgets everything.
+    pub fn expire(&mut self, rule: Option<&RateRule>, now: i64) {
+        let Some(rule) = rule else { return *self = Self::default() };
+        self.regions.retain(|region_id, _| rule.voters.contains(region_id));
+        for window in self.regions.values_mut() {
+            window.checked_at = window.checked_at.min(now + AHEAD_MS);
+        }
+        self.derived_until = self.derived_until.min(now + AHEAD_MS);
+        self.episodes.retain(|at| *at <= now + AHEAD_MS);
+        let longest = rule.interval_ms.saturating_mul(i64::from(CHECKS));
+        if self.rate.is_none() && self.episodes.last().is_some_and(|at| now - at > longest) {
+            self.forget();
+        }
+    }
+
+    /// Adds the successes that nobody has counted, because the monitor was not watched.
+    fn derive_successes(&mut self, at: i64, rule: &RateRule) {
+        if self.is_watched() || self.episodes.is_empty() {
+            self.derived_until = self.derived_until.max(at);
+            return;
+        }
+        let rounds = (at - self.derived_until).max(0) / rule.interval_ms;
+        self.derived_until += rounds * rule.interval_ms;
+        let rounds = u32::try_from(rounds).unwrap_or(CHECKS).min(CHECKS);
+        for region_id in &rule.voters {
+            let window = self.regions.entry(*region_id).or_default();
+            if window.run.is_none() {
+                window.add_successes(rounds);
+                self.good_in_a_row += rounds;
+            }
+        }
+        if self.good_in_a_row >= FORGOTTEN_AFTER {
+            self.forget();
+        }
+    }
+
+    fn count_failure(&mut self, region_id: Uuid, check: &CheckReport, rule: &RateRule) {
+        let (at, unexplained) = (check.started_at, self.outage_after(rule));
+        let window = self.regions.entry(region_id).or_default();
+        let is_fresh = at - window.checked_at <= rule.thresholds.stale_after_ms;
+        let (began_at, before) =
+            window.run.filter(|_| is_fresh).map_or((at, 0), |run| (run.began_at, run.failures));
+        let usual = match window.good_in_a_row() >= HEALTHY_CHECKS {
+            true => OUTAGE_FAILURES,
+            false => LONGEST_RUN,
+        };
+        let failures = before + 1;
+        let is_outage = failures >= unexplained.unwrap_or(usual.max(rule.thresholds.fail_after));
+        (window.run, window.checked_at) = (Some(Run { began_at, failures, is_outage }), at);
+        self.cause.add(check);
+        self.ended_at = None;
+    }
+
+    fn count_success(&mut self, region_id: Uuid, at: i64, rule: &RateRule) {
+        let run = self.regions.entry(region_id).or_default().run.take();
+        if let Some(run) = run.filter(|run| !run.is_outage) {
+            self.add_run(region_id, (run.began_at, run.failures), rule);
+            self.cause.ended_at = self.cause.ended_at.max(at);
+        }
+        let window = self.regions.entry(region_id).or_default();
+        window.add_successes(1);
+        window.checked_at = at;
+        self.good_in_a_row = self.good_in_a_row.saturating_add(1);
+        match self.rate {
+            Some(_) => self.follow_rate(at, rule),
+            None if self.episodes.is_empty() || self.good_in_a_row >= FORGOTTEN_AFTER => {
+                self.forget();
+            }
+            None if run.is_some() => self.rate = self.find_rate(at, rule),
+            None => {}
+        }
+    }
+
+    fn add_run(&mut self, region_id: Uuid, (began_at, failures): (i64, u32), rule: &RateRule) {
+        self.regions.entry(region_id).or_default().add_failures(failures);
+        self.good_in_a_row = 0;
+        // An agent's checks are not exactly one interval apart.
+        let apart = rule.episode_ms() - 500;
+        if self.episodes.last().is_none_or(|last| began_at - last >= apart) {
+            let too_many = (self.episodes.len() + 1).saturating_sub(UNDECIDED_EPISODES.end);
+            self.episodes.drain(..too_many);
+            self.episodes.push(began_at);
+        }
+    }
+
+    /// Keeps only the failures that go on.
+    pub(super) fn forget(&mut self) {
+        let mut regions = std::mem::take(&mut self.regions);
+        regions.retain(|_, window| window.run.is_some());
+        regions.values_mut().for_each(|window| window.add_successes(CHECKS));
+        *self = Self { regions, ..Self::default() };
+    }
+}

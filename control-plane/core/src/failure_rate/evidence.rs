@@ -1,0 +1,92 @@
+//! Decides when a rate begins, how bad it is, and when it ends.
+//!
+//! A rate begins when all of this holds:
+//!
+//! | evidence | rules out |
+//! |---|---|
+//! | six episodes | a rolling deployment |
+//! | a quorum of regions has failed twice | one outage |
+//! | the newest checks are a million times likelier at twice the policy's share than at a tenth of it | chance |
+//!
+//! A region that fails far more often than the quorum does not count for the last one, or for the
+//! share. Its agent may have a bad network.
+
+use super::window::{CHECKS, Window};
+use super::{Rate, RateRule, RecentChecks};
+use std::collections::BTreeSet;
+use uuid::Uuid;
+
+const EPISODES: usize = 6;
+/// A failure outweighs this many successes, times the policy's share in percent. It is the ratio
+/// of their log-likelihoods.
+const FAILURE_WEIGHT: i64 = 150;
+/// The weight that begins a rate, in the same unit.
+const CERTAIN: i64 = 700;
+/// A rate ends after as many good checks in a row as would have had ten failures, within these.
+const ENDS_AFTER: (u32, u32) = (40, 90);
+/// Each region of the rate must have this many of them.
+const ENDS_IN_REGION: u32 = 8;
+
+impl RecentChecks {
+    /// The rate that the checks up to `at` show, if any. Makes the windows count from its start.
+    pub(super) fn find_rate(&mut self, at: i64, rule: &RateRule) -> Option<Rate> {
+        let repeating = self.regions.values().filter(|window| window.runs() >= 2);
+        if self.episodes.len() < EPISODES || repeating.count() < rule.needed {
+            return None;
+        }
+        let (regions, typical) = self.failing_regions(rule);
+        let count = i64::try_from(typical.len()).unwrap_or(i64::MAX);
+        let failures =
+            |checks| i64::from(typical.iter().map(|it| it.failures_in(checks)).sum::<u32>());
+        let weight = |checks: u32| {
+            let successes = i64::from(checks) * count - failures(checks);
+            failures(checks) * FAILURE_WEIGHT - successes * i64::from(rule.degraded)
+        };
+        let checks = (1..=CHECKS).max_by_key(|checks| weight(*checks))?;
+        let earliest = at - rule.interval_ms.saturating_mul(i64::from(checks) + 1);
+        let episodes = &self.episodes[self.episodes.partition_point(|it| *it < earliest)..];
+        let percent = u32::try_from(100 * failures(checks) / (i64::from(checks) * count).max(1));
+        let percent = percent.ok().filter(|percent| *percent >= rule.degraded)?;
+        if weight(checks) < CERTAIN || episodes.len() < EPISODES {
+            return None;
+        }
+        let since = *episodes.first()?;
+        self.regions.values_mut().for_each(|window| window.of_rate = checks);
+        Some(Rate { since, percent, regions, is_down: percent >= rule.down, state_since: since })
+    }
+
+    /// Measures the rate again, or ends it.
+    pub(super) fn follow_rate(&mut self, at: i64, rule: &RateRule) {
+        let Some(before) = self.rate.take() else { return };
+        let (regions, typical) = self.failing_regions(rule);
+        let failures: u32 = typical.iter().map(|it| it.failures_in(it.of_rate)).sum();
+        let checks = typical.iter().map(|window| window.of_rate).sum::<u32>().max(1);
+        let percent = (100 * failures + checks / 2) / checks;
+        let enough = (1_000 / percent.max(1)).clamp(ENDS_AFTER.0, ENDS_AFTER.1);
+        let is_healthy = |it: &Window| it.run.is_none() && it.good_in_a_row() >= ENDS_IN_REGION;
+        let is_over = self.good_in_a_row >= enough
+            && typical.iter().all(|it| is_healthy(it) || it.run.is_some_and(|run| run.is_outage));
+        if is_over || regions.len() < rule.needed || 200 * failures < checks * rule.degraded {
+            let ended_at = self.cause.ended_at.max(before.since);
+            self.forget();
+            self.ended_at = Some(ended_at);
+            return;
+        }
+        // A share near the limit must not cross it again and again.
+        let limit = if before.is_down { rule.down * 7 / 10 } else { rule.down };
+        let is_down = percent >= limit || (before.is_down && self.good_in_a_row >= ENDS_IN_REGION);
+        let state_since = if is_down == before.is_down { before.state_since } else { at };
+        self.rate = Some(Rate { percent, regions, is_down, state_since, ..before });
+    }
+
+    /// The regions that fail at least about as often as the quorum does, and the checks of those
+    /// among them that do not fail far more often.
+    fn failing_regions(&self, rule: &RateRule) -> (BTreeSet<Uuid>, Vec<Window>) {
+        let mut counts: Vec<u32> = self.regions.values().map(|it| it.failures()).collect();
+        counts.sort_unstable_by(|a, b| b.cmp(a));
+        let usual = counts.get(rule.needed.saturating_sub(1)).copied().unwrap_or(0);
+        let failing = || self.regions.iter().filter(|(_, it)| 4 * it.failures() >= usual.max(1));
+        let typical = failing().map(|(_, it)| *it).filter(|it| it.failures() <= 2 * usual + 2);
+        (failing().map(|(region_id, _)| *region_id).collect(), typical.collect())
+    }
+}

@@ -1,0 +1,65 @@
+//! A monitor's `policy.failure_rate`, with what else the rule depends on.
+
+use crate::correlation::{Seat, Thresholds};
+use hyperverge_protocol::monitor::{Kind, MonitorSpec};
+use std::time::Duration;
+use uuid::Uuid;
+
+/// The shortest and the longest time between two episodes, ms. Otherwise it is one interval.
+const EPISODE_MS: (i64, i64) = (4_000, 30_000);
+/// More failures in a row are an outage at any rate.
+pub(super) const LONGEST_RUN: u32 = 20;
+/// Failures in a row are unexplained if the rate makes them less likely than this.
+const UNLIKELY: f64 = 1e-6;
+
+/// The rule of one monitor.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct RateRule {
+    /// The shares of failed checks, in percent.
+    pub(super) degraded: u32,
+    pub(super) down: u32,
+    pub(super) interval_ms: i64,
+    pub(super) timeout_ms: i64,
+    pub(super) thresholds: Thresholds,
+    /// The regions with a vote, and their quorum.
+    pub(super) voters: Vec<Uuid>,
+    pub(super) needed: usize,
+}
+
+impl RateRule {
+    /// `None` if the rule is off. `voters` has each region with a vote, with its id if it has one.
+    pub fn new(spec: &MonitorSpec, voters: &[Option<Uuid>]) -> Option<Self> {
+        let shares = spec.policy.failure_rate.0.filter(|_| spec.kind != Kind::Heartbeat)?;
+        let ms = |span: Duration| i64::try_from(span.as_millis()).unwrap_or(i64::MAX).max(1);
+        let needed = spec.policy.quorum.votes(u32::try_from(voters.len()).unwrap_or(u32::MAX));
+        Some(Self {
+            degraded: u32::from(shares.degraded.0).max(1),
+            down: u32::from(shares.down.0),
+            interval_ms: ms(spec.interval.0),
+            timeout_ms: ms(spec.timeout().0),
+            thresholds: Thresholds::of(spec),
+            voters: voters.iter().flatten().copied().collect(),
+            needed: needed as usize,
+        })
+    }
+
+    /// The same for the present regions of a monitor.
+    pub fn of(spec: &MonitorSpec, seats: &[Seat]) -> Option<Self> {
+        let voters = seats.iter().filter(|seat| seat.no_vote.is_none());
+        Self::new(spec, &voters.map(|seat| seat.region_id).collect::<Vec<_>>())
+    }
+
+    pub(super) fn episode_ms(&self) -> i64 {
+        self.interval_ms.clamp(EPISODE_MS.0, EPISODE_MS.1)
+    }
+
+    /// How many failures in a row a rate of `percent` does not explain, if a quorum sees them. The
+    /// true share may be ten points above the measured one.
+    pub(super) fn unexplained_failures(&self, percent: u32) -> u32 {
+        let share = f64::from(percent + 10) / 100.0;
+        let in_a_quorum = if self.needed > 1 { share * share } else { share };
+        let chances = std::iter::successors(Some(1.0), |chance| Some(chance * in_a_quorum));
+        let explained = (0..LONGEST_RUN).zip(chances).take_while(|(_, it)| *it > UNLIKELY);
+        explained.last().map_or(0, |(failures, _)| failures + 1).max(self.thresholds.fail_after)
+    }
+}

@@ -1,0 +1,62 @@
+//! The recent checks of one region.
+
+use serde::{Deserialize, Serialize};
+
+/// How many checks of a region are remembered.
+pub const CHECKS: u32 = u64::BITS;
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Window {
+    /// A bit for each check, the newest lowest. It is set if the check failed.
+    failed: u64,
+    /// How many of them belong to the present rate.
+    pub(super) of_rate: u32,
+    /// The failures that no success has followed yet.
+    pub(super) run: Option<Run>,
+    /// When the newest counted check started.
+    pub(super) checked_at: i64,
+}
+
+/// Failures in a row.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Run {
+    pub(super) began_at: i64,
+    pub(super) failures: u32,
+    /// They are too many for a rate. Further ones are not counted.
+    pub(super) is_outage: bool,
+}
+
+impl Window {
+    pub(super) fn add_successes(&mut self, checks: u32) {
+        self.failed = self.failed.checked_shl(checks).unwrap_or(0);
+        self.of_rate = self.of_rate.saturating_add(checks).min(CHECKS);
+    }
+
+    pub(super) fn add_failures(&mut self, checks: u32) {
+        self.add_successes(checks);
+        self.failed |= newest(checks);
+    }
+
+    pub(super) fn failures(self) -> u32 {
+        self.failed.count_ones()
+    }
+
+    /// The failures among the newest `checks`.
+    pub(super) fn failures_in(self, checks: u32) -> u32 {
+        (self.failed & newest(checks)).count_ones()
+    }
+
+    /// How often failures began.
+    pub(super) fn runs(self) -> u32 {
+        (self.failed & !(self.failed << 1)).count_ones()
+    }
+
+    pub(super) fn good_in_a_row(self) -> u32 {
+        self.failed.trailing_zeros()
+    }
+}
+
+/// The bits of the newest `checks`.
+fn newest(checks: u32) -> u64 {
+    !u64::MAX.checked_shl(checks).unwrap_or(0)
+}

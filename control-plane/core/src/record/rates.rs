@@ -1,0 +1,137 @@
+//! Finds the failure rates of a record, with the same rule as the live verdict.
+//!
+//! A rate lasts from its first episode until its last failure is over, although more checks were
+//! needed to know both.
+
+use super::region::{Check, judged_by};
+use crate::correlation::{CheckReport, FAILURE_RATE, RegionState, RegionView, Verdict};
+use crate::failure_rate::{RateRule, RecentChecks};
+use crate::history::History;
+use crate::uptime::VerdictChange;
+use hyperverge_protocol::outcome::Outcome;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+use uuid::Uuid;
+
+/// The failure rates of a monitor over time.
+#[derive(Debug, Default)]
+pub(super) struct Rates {
+    /// In order. `None`: the rate has ended.
+    changes: Vec<(i64, Option<Rate>)>,
+    /// By region: failures in a row that no rate explains.
+    outages: BTreeMap<Uuid, Vec<Range<i64>>>,
+}
+
+#[derive(Debug, Clone)]
+struct Rate {
+    regions: BTreeSet<Uuid>,
+    state: RegionState,
+    since: i64,
+    message: Option<String>,
+}
+
+impl Rates {
+    pub(super) fn find(history: &History, checks: &BTreeMap<Uuid, Vec<Check>>) -> Self {
+        let mut rates = Self::default();
+        if !checks.values().flatten().any(|(_, check)| check.outcome == Outcome::Fail) {
+            return rates;
+        }
+        let all = checks.iter().flat_map(|(id, checks)| checks.iter().map(move |one| (*id, one)));
+        let mut all: Vec<(Uuid, &Check)> = all.collect();
+        all.sort_by_key(|(_, (_, check))| check.started_at);
+        let mut turns = history.turns().into_iter().peekable();
+        let (mut recent, mut rule) = (RecentChecks::default(), None);
+        for (region_id, (number, check)) in all {
+            let at = check.started_at;
+            while let Some(turn) = turns.next_if(|turn| *turn <= at) {
+                rule = rule_at(history, turn);
+                recent.expire(rule.as_ref(), turn);
+                rates.follow(&recent, turn);
+            }
+            let counts = judged_by(history, (region_id, *number), at).is_some()
+                && !history.is_region_distrusted(region_id, at);
+            let Some(rule) = rule.as_ref().filter(|_| counts) else { continue };
+            recent.expire(Some(rule), at);
+            recent.count(region_id, check, rule);
+            rates.follow(&recent, at);
+            rates.follow_outage(region_id, recent.outage_since(region_id), at);
+        }
+        rates
+    }
+
+    fn follow(&mut self, recent: &RecentChecks, at: i64) {
+        let known = self.changes.last().and_then(|(_, rate)| rate.as_ref());
+        let present = recent.present();
+        if present == known.map(|rate| (&rate.regions, rate.state, rate.since)) {
+            return;
+        }
+        let from = match present {
+            Some((_, _, since)) if known.is_none() => since,
+            Some(_) => at,
+            None => recent.ended_at().unwrap_or(at),
+        };
+        while self.changes.pop_if(|(then, _)| *then >= from).is_some() {}
+        let rate = |(regions, state, since): (&BTreeSet<Uuid>, _, _)| Rate {
+            regions: regions.clone(),
+            state,
+            since,
+            message: recent.message(),
+        };
+        self.changes.push((from, present.map(rate)));
+    }
+
+    fn follow_outage(&mut self, region_id: Uuid, since: Option<i64>, at: i64) {
+        let outages = self.outages.entry(region_id).or_default();
+        match (outages.last_mut().filter(|last| last.end == i64::MAX), since) {
+            (None, Some(since)) => outages.push(since..i64::MAX),
+            (Some(open), None) => open.end = at,
+            _ => {}
+        }
+    }
+
+    /// The times at which a rate may change the state of a region.
+    pub(super) fn moments(&self) -> impl Iterator<Item = i64> {
+        let outages = self.outages.values().flatten().filter(|_| !self.changes.is_empty());
+        self.changes.iter().map(|(at, _)| *at).chain(outages.flat_map(|it| [it.start, it.end]))
+    }
+
+    /// Gives a region with data the state of the rate that it has at this time.
+    pub(super) fn apply(&self, view: RegionView, at: i64) -> RegionView {
+        let past = &self.changes[..self.changes.partition_point(|(since, _)| *since <= at)];
+        let Some((region_id, (_, Some(rate)))) = view.region_id.zip(past.last()) else {
+            return view;
+        };
+        let mut outages = self.outages.get(&region_id).into_iter().flatten();
+        let is_outage = view.state == RegionState::Down && outages.any(|it| it.contains(&at));
+        if is_outage || view.state == RegionState::Unknown || !rate.regions.contains(&region_id) {
+            return view;
+        }
+        let (reason, message) = (Some(FAILURE_RATE.to_owned()), rate.message.clone());
+        RegionView { state: rate.state, since: Some(rate.since), reason, message, ..view }
+    }
+}
+
+fn rule_at(history: &History, at: i64) -> Option<RateRule> {
+    let spec = &history.in_force(at).filter(|revision| revision.spec.enabled)?.spec;
+    let voters = history.regions_at(spec, at).into_iter().filter(|it| it.no_vote.is_none());
+    RateRule::new(spec, &voters.map(|region| region.id).collect::<Vec<_>>())
+}
+
+/// Whether a failure rate may touch these checks, so that their record needs a wider window: a
+/// region has failed briefly or twice, or the `stored` verdicts are degraded.
+pub fn may_have_rate(history: &History, stored: &[VerdictChange]) -> bool {
+    let mut regions: BTreeMap<Uuid, Vec<&CheckReport>> = BTreeMap::new();
+    for arrival in &history.arrivals {
+        regions.entry(arrival.region_id).or_default().extend(arrival.step.check());
+    }
+    let is_scattered = |checks: &mut Vec<&CheckReport>| {
+        checks.sort_by_key(|check| check.started_at);
+        let fails = |check: &CheckReport| check.outcome == Outcome::Fail;
+        let runs = checks.chunk_by(|a, b| fails(a) == fails(b)).filter(|run| fails(run[0]));
+        let lengths: Vec<usize> = runs.map(<[_]>::len).collect();
+        lengths.len() > 1 || lengths.first().is_some_and(|length| *length < 4)
+    };
+    let is_on = history.revisions.iter().any(|it| it.spec.policy.failure_rate.0.is_some());
+    let is_degraded = stored.iter().any(|(_, verdict)| *verdict == Some(Verdict::Degraded));
+    is_on && (is_degraded || regions.values_mut().any(is_scattered))
+}

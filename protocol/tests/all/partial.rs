@@ -1,0 +1,43 @@
+//! The fields for partial outages.
+
+use hyperverge_protocol::monitor::{MonitorSpec, for_agents};
+use serde_json::{Value, json};
+
+/// The monitor as it is stored, or each field at fault with its rule.
+fn read(mut fields: Value) -> Result<Value, String> {
+    (fields["name"], fields["target"]) = (json!("shop"), json!("https://example.com/"));
+    let spec = MonitorSpec::from_json(fields.to_string().as_bytes());
+    spec.map(|spec| json!(spec)).map_err(|problems| problems.iter().map(ToString::to_string).collect())
+}
+
+#[test]
+fn failure_rate_takes_shares_or_a_switch() {
+    let rate = |rate| read(json!({ "policy": { "failure_rate": rate } }));
+    let stored = |value| rate(value).unwrap()["policy"]["failure_rate"].clone();
+    assert_eq!([json!(false), json!(" Off ")].map(stored), [false, false]);
+    assert_eq!([json!(true), json!({})].map(stored), [Value::Null, Value::Null]);
+    assert_eq!(stored(json!({ "degraded": "10 %" })), json!({ "degraded": "10%", "down": "50%" }));
+    for (value, rule) in [
+        (json!({ "degraded": 0.1 }), "whole percent"),
+        (json!({ "degraded": "1%" }), "5% to 90%"),
+        (json!({ "degraded": "60%" }), "at most policy.failure_rate.down"),
+        (json!("10%"), "`false`, or shares"),
+    ] {
+        let refusal = rate(value).unwrap_err();
+        assert!(refusal.contains(rule), "{refusal}");
+    }
+    assert!(!for_agents(rate(json!(false)).unwrap().to_string()).contains("failure_rate"));
+}
+
+#[test]
+fn refusals_name_the_remedy() {
+    let proxied = json!({ "http": { "proxy": "http://proxy.test:3128" }, "network": { "each_address": true } });
+    for (fields, rule) in [
+        (json!({ "http": { "headers": { "Host": "shop.test" } } }), "network.addresses"),
+        (json!({ "http": { "node_header": "Set-Cookie" } }), "would show the cookie"),
+        (proxied, "with http.proxy"),
+    ] {
+        let refusal = read(fields).unwrap_err();
+        assert!(refusal.contains(rule), "{refusal}");
+    }
+}
