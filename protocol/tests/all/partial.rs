@@ -7,7 +7,8 @@ use serde_json::{Value, json};
 fn read(mut fields: Value) -> Result<Value, String> {
     (fields["name"], fields["target"]) = (json!("shop"), json!("https://example.com/"));
     let spec = MonitorSpec::from_json(fields.to_string().as_bytes());
-    spec.map(|spec| json!(spec)).map_err(|problems| problems.iter().map(ToString::to_string).collect())
+    spec.map(|spec| json!(spec))
+        .map_err(|problems| problems.iter().map(ToString::to_string).collect())
 }
 
 #[test]

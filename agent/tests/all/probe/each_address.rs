@@ -57,7 +57,8 @@ async fn check_fails_only_if_all_addresses_do() {
 #[tokio::test]
 async fn result_has_the_address_that_failed_before_one_answered() {
     let (_healthy, target) = servers().await;
-    let seen = check(&target, json!({ "network": { "addresses": ["127.0.0.2", "127.0.0.1"] } })).await;
+    let seen =
+        check(&target, json!({ "network": { "addresses": ["127.0.0.2", "127.0.0.1"] } })).await;
     ended(&seen, Outcome::Ok, None);
     assert_eq!(failures(&seen), [("127.0.0.2", "connect_refused")]);
 }

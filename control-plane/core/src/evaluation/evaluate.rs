@@ -77,8 +77,9 @@ pub fn evaluate(
         changes.outdated = Outdated { from, is_late: false }.and(changes.outdated);
     }
     // Results that were stale on arrival leave no time of the recovery. Only the record has it.
-    let is_guessed =
-        [next.recovered_at, changes.recovered_at].contains(&Some(now)) && !was_edited(monitor, now);
+    let is_guessed = state.verdict == Verdict::Unknown
+        && [next.recovered_at, changes.recovered_at].contains(&Some(now))
+        && !was_edited(monitor, now);
     if let Some(open) = incident.as_ref().filter(|open| is_guessed && open.widest_down.is_some()) {
         let from = open.started_at.max(now - RECHECKED_MS);
         changes.outdated = Outdated { from, is_late: true }.and(changes.outdated);

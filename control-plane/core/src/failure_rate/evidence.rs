@@ -52,7 +52,8 @@ impl RecentChecks {
         }
         let since = *episodes.first()?;
         self.regions.values_mut().for_each(|window| window.of_rate = checks);
-        Some(Rate { since, percent, regions, is_down: percent >= rule.down, state_since: since })
+        let is_down = percent >= down_from(rule, checks * u32::try_from(count).ok()?);
+        Some(Rate { since, percent, regions, is_down, state_since: since })
     }
 
     /// Measures the rate again, or ends it.
@@ -73,7 +74,7 @@ impl RecentChecks {
             return;
         }
         // A share near the limit must not cross it again and again.
-        let limit = if before.is_down { rule.down * 7 / 10 } else { rule.down };
+        let limit = if before.is_down { rule.down * 7 / 10 } else { down_from(rule, checks) };
         let is_down = percent >= limit || (before.is_down && self.good_in_a_row >= ENDS_IN_REGION);
         let state_since = if is_down == before.is_down { before.state_since } else { at };
         self.rate = Some(Rate { percent, regions, is_down, state_since, ..before });
@@ -89,4 +90,15 @@ impl RecentChecks {
         let typical = failing().map(|(_, it)| *it).filter(|it| it.failures() <= 2 * usual + 2);
         (failing().map(|(region_id, _)| *region_id).collect(), typical.collect())
     }
+}
+
+/// The measured share from which a rate is down. Few checks measure it badly, so they must exceed
+/// the policy's share clearly. Many must not miss a share that is exactly at it.
+fn down_from(rule: &RateRule, checks: u32) -> u32 {
+    let hundredths = match checks {
+        ..CHECKS => 130,
+        CHECKS..128 => 108,
+        _ => 93,
+    };
+    (rule.down * hundredths / 100).min(rule.down + (100 - rule.down.min(100)) / 2)
 }

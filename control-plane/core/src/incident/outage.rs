@@ -46,7 +46,7 @@ impl Open {
     /// Whether it goes on if a failure rate explains or follows its outage, because people must get
     /// no all-clear. An outage above a warning ends, and the warning goes on.
     pub fn may_become_rate(&self) -> bool {
-        self.is_loud() && !self.is_above_warning
+        (self.paged || self.opening_waits) && !self.is_above_warning
     }
 }
 

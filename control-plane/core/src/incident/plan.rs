@@ -45,7 +45,7 @@ fn change_of(input: &Input, now: i64) -> (Option<Change>, Option<i64>) {
         };
         return (change, None);
     }
-    let is_in_doubt = evaluation.is_in_doubt && open.is_loud();
+    let is_in_doubt = evaluation.is_in_doubt && (open.paged || open.opening_waits);
     let goes_on = |_: &Finding| is_in_doubt || !outage::has_ended(input, open, now);
     let Some(finding) = finding.filter(goes_on) else {
         return if is_in_doubt { (None, input.settle_until) } else { well(input, open, now) };
@@ -300,7 +300,9 @@ fn altered(input: &Input, open: &Open, (kind, finding): (EventKind, Finding), no
         failing_regions(&evaluation.regions).count() > failing_regions(&open.regions).count();
     let everywhere = evaluation.scope == Some(Scope::Global) && grew;
     let is_total = open.is_rate() && !evaluation.is_rate();
-    let news = returns || is_total || (everywhere && open.notified != Some(Scope::Global));
+    let is_scattered = evaluation.is_rate() || evaluation.is_in_doubt;
+    let is_wider = returns || (everywhere && open.notified != Some(Scope::Global));
+    let news = is_total || (is_wider && !is_scattered);
     let flaps = || input.flap.flaps(&input.turns, flap::Turn { at: now, loud: true });
     let later = now + input.group_wait_ms;
     let is_worse = finding > Finding::stored(open.verdict, open.scope);

@@ -101,7 +101,8 @@ fn share_decides_between_degraded_and_down() {
 fn message_has_share_start_and_server() {
     let mut count = 0..;
     let fleet = Fleet::after(0..60 * MINUTE, &mut |_, _| count.next().unwrap() % 5 == 0);
-    let message = "20 % of checks fail since 1970-01-01 00:00:00 UTC (answers 502, always from web-3)";
+    let message =
+        "20 % of checks fail since 1970-01-01 00:00:00 UTC (answers 502, always from web-3)";
     assert_eq!(fleet.recent.message().as_deref(), Some(message));
 }
 
@@ -138,7 +139,8 @@ fn whole_outage_during_a_rate_is_not_explained() {
 fn policy_sets_the_shares_or_turns_the_rule_off() {
     assert!(Fleet::new(r#"{"failure_rate": false}"#).is_none());
     let state = |thousandths| {
-        let mut fleet = Fleet::new(r#"{"failure_rate": {"degraded": "25%", "down": "30%"}}"#).unwrap();
+        let mut fleet =
+            Fleet::new(r#"{"failure_rate": {"degraded": "25%", "down": "30%"}}"#).unwrap();
         let mut fails = by_chance(thousandths, 3);
         fleet.run(0..60 * MINUTE, &mut |_, _| fails());
         fleet.state()

@@ -78,8 +78,8 @@ async fn an_agent_that_does_not_read_is_still_cut_off_when_it_is_revoked() {
     store_set(&site, &agent.id(), 5, &[part.as_slice(); 16]).await;
     let sent = &site.shared.metrics;
     site.shared.wake.gateway.notify_one();
-    // More than its window is on the way, and nobody takes it.
-    eventually("bytes are on the way", async || link.connection.stats().udp_rx.bytes > 1024 * 1024)
+    // The set is larger than the window, so a gateway that has begun to send it cannot finish.
+    eventually("bytes are on the way", async || link.connection.stats().udp_rx.bytes > 128 * 1024)
         .await;
     assert_eq!(sent.link_sets_sent_total.get(), 0);
     let began = hyperverge_control_plane::clock::monotonic();

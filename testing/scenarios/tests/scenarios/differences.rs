@@ -56,19 +56,19 @@ async fn a_region_that_sees_something_else_is_found() -> Result<()> {
         bed.until_incident(monitor, reason, WITHIN, is_found).await?;
         // Two regions are enough for the incident, so the third may follow.
         until("each region says what it sees", WITHIN, async || {
-        let shown: Value = bed.client.get(&format!("monitors/{monitor}/regions")).await?;
-        let said = |region: &str| {
-            let items = shown["items"].as_array().into_iter().flatten();
-            let item = items.clone().find(|item| item["region"] == region)?;
-            let message = item["message"].as_str()?.to_owned();
-            (item["state"] == "degraded" && item["reason"] == reason).then_some(message)
-        };
-        let [us, eu, ap] = ["us-east", "eu-west", "ap-south"].map(said);
-        let is_named = us.as_deref().is_some_and(|text| text.starts_with(theirs))
-            && eu.as_deref().is_some_and(|text| text.starts_with(ours))
-            && eu == ap
-            && us != eu;
-        Ok(if is_named { Seen::Yes(()) } else { Seen::NotYet(shown.to_string()) })
+            let shown: Value = bed.client.get(&format!("monitors/{monitor}/regions")).await?;
+            let said = |region: &str| {
+                let items = shown["items"].as_array().into_iter().flatten();
+                let item = items.clone().find(|item| item["region"] == region)?;
+                let message = item["message"].as_str()?.to_owned();
+                (item["state"] == "degraded" && item["reason"] == reason).then_some(message)
+            };
+            let [us, eu, ap] = ["us-east", "eu-west", "ap-south"].map(said);
+            let is_named = us.as_deref().is_some_and(|text| text.starts_with(theirs))
+                && eu.as_deref().is_some_and(|text| text.starts_with(ours))
+                && eu == ap
+                && us != eu;
+            Ok(if is_named { Seen::Yes(()) } else { Seen::NotYet(shown.to_string()) })
         })
         .await?;
     }

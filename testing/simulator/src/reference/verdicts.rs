@@ -90,7 +90,11 @@ impl Verdicts {
             && !ours
             && observed.votes(at, monitor, Age::Within(0)).len() < fewest_votes(at, monitor).1;
         lasts(&mut since.missed, missed, at.now, lag)
-            .map(|()| format!("{name} is {stored} though {needed} regions say that it is down"))
+            .map(|()| {
+                let rows = at.control.db.region_states.range((monitor, 0)..(monitor + 1, 0));
+                let rows: Vec<_> = rows.collect();
+                format!("{name} is {stored} though {needed} regions say that it is down: {rows:?}")
+            })
             .or_else(|| {
                 lasts(&mut since.invented, invented, at.now, lag)
                     .map(|()| format!("{name} stays down without the {needed} votes it needs"))

@@ -1,6 +1,6 @@
 //! A few hundred seeds; `make campaign NAME=seeds` runs ten thousand.
 
-use hyperverge_sim::campaign;
+use hyperverge_sim::{campaign, command};
 use std::ops::Range;
 
 /// Each range must be long enough to meet every kind of event.
@@ -54,4 +54,13 @@ fn partial_outages_are_notified_once() {
     for row in hyperverge_sim::partial::run(2).unwrap() {
         assert!(row.delays_ms.len() == 2 && row.noisy.is_empty() && row.broken.is_empty(), "{row}");
     }
+}
+
+#[test]
+fn hourly_monitor_is_up_again_within_minutes() {
+    let file = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios/recheck.toml");
+    let report = command::simulate(&command::load(&file).unwrap(), 1);
+    let [opened, resolved] = &report.pages[..] else { panic!("{:?}", report.pages) };
+    assert!(opened.at_ms < 60_000 && resolved.at_ms < 420_000, "{:?}", report.pages);
+    assert!(report.confirmations_asked <= 8, "{}", report.confirmations_asked);
 }
