@@ -38,6 +38,7 @@ pub(crate) async fn opened(app: &App, organisation: Uuid, name: &str) -> (String
         turns: Vec::new(),
         settle_until: None,
         recovered_at: None,
+        recheck: None,
     };
     states::set_verdict(&mut tx, organisation, &state).await.unwrap();
     let region = RegionView {

@@ -199,7 +199,7 @@ impl Observed {
             let held = at.control.db.current.get(&(monitor, region));
             if held.is_some_and(|it| it.agent == agent) && (place.down || place.failures > 0) {
                 let (slot, newest_at) = (place.slot, place.newest_at);
-                *place = Sightings { slot, newest_at, ..Sightings::default() };
+                *place = Sightings { slot, newest_at, other_at: newest_at, ..Sightings::default() };
             }
         }
     }
