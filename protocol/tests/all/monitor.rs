@@ -75,7 +75,7 @@ fn a_wrong_shape_names_its_dotted_field() {
     refused(
         "http/tags",
         json!(1),
-        "http.tags is not a known field; the known ones are `method`, `headers`, `body`, `redirects`, `verify`, `version`, `auth`, `proxy`, `compression`, `body_limit`, `identify`",
+        "http.tags is not a known field; the known ones are `method`, `headers`, `body`, `redirects`, `verify`, `version`, `auth`, `proxy`, `compression`, `body_limit`, `identify`, `node_header`",
     );
     refused("http/metod", json!("GET"), "http.metod is not a known field; did you mean `method`?");
     refused(
@@ -280,9 +280,11 @@ fn names_and_lists() {
 
 #[test]
 fn headers_cannot_split_frame_or_route_the_request() {
+    for name in ["Host", "host"] {
+        let rule = "must not be set: put the name in target, and the server in network.addresses";
+        refused("http/headers", json!({ name: "x" }), &format!("http.headers.{name} {rule}"));
+    }
     for name in [
-        "Host",
-        "host",
         "Transfer-Encoding",
         "Content-Length",
         "Proxy-Authorization",

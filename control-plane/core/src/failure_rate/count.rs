@@ -1,7 +1,7 @@
 //! Counts one check.
 
 use super::rule::LONGEST_RUN;
-use super::window::{CHECKS, Run};
+use super::window::{CHECKS, Run, Window};
 use super::{RateRule, RecentChecks, UNDECIDED_EPISODES};
 use crate::correlation::{CheckReport, is_inconclusive};
 use hyperverge_protocol::outcome::Outcome;
@@ -10,6 +10,8 @@ use uuid::Uuid;
 /// Without a rate, this many failures in a row are an outage if the region was healthy before.
 const OUTAGE_FAILURES: u32 = 4;
 const HEALTHY_CHECKS: u32 = 3;
+/// Fewer of both are enough if every region has them.
+const TOGETHER_CHECKS: u32 = 2;
 /// Good checks in a row, of all regions together, after which failures are forgotten.
 const FORGOTTEN_AFTER: u32 = 60;
 /// A check that is further ahead comes from before the clock was set back, ms.
@@ -102,6 +104,20 @@ impl RecentChecks {
         (window.run, window.checked_at) = (Some(Run { began_at, failures, is_outage }), at);
         self.cause.add(check);
         self.ended_at = None;
+        if self.rate.is_none() && self.fails_everywhere(rule) {
+            let runs = self.regions.values_mut().filter_map(|window| window.run.as_mut());
+            runs.for_each(|run| run.is_outage = true);
+        }
+    }
+
+    /// Whether all regions were healthy, and now fail together. If that comes again and again, the
+    /// monitor flaps.
+    fn fails_everywhere(&self, rule: &RateRule) -> bool {
+        let fails = |it: &&Window| {
+            it.good_in_a_row() >= TOGETHER_CHECKS
+                && it.run.is_some_and(|run| run.failures >= TOGETHER_CHECKS)
+        };
+        self.regions.values().filter(fails).count() >= rule.voters.len().max(2)
     }
 
     fn count_success(&mut self, region_id: Uuid, at: i64, rule: &RateRule) {

@@ -12,7 +12,7 @@
 //! |---|---|
 //! | `stage.rs` | what one incident needs now, and what delays its notification |
 //! | `parents.rs` | how long a monitor waits for those in its `depends_on` |
-//! | `cause.rs`, `groups.rs` | which incidents have one cause, and so share a notification |
+//! | `cause.rs`, `groups/` | which incidents have one cause, and so share a notification |
 //! | `decide.rs`, `group_members.rs` | what is written |
 //! | `recipients.rs` | which channels are notified |
 //! | `follow_up/` | what is sent later: escalation, reminders, and news for the channels of a group |

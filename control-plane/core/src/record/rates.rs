@@ -54,7 +54,7 @@ impl Rates {
             recent.expire(Some(rule), at);
             recent.count(region_id, check, rule);
             rates.follow(&recent, at);
-            rates.follow_outage(region_id, recent.outage_since(region_id), at);
+            checks.keys().for_each(|id| rates.follow_outage(*id, recent.outage_since(*id), at));
         }
         rates
     }

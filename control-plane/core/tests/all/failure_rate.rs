@@ -91,7 +91,7 @@ fn share_decides_between_degraded_and_down() {
         let mut fails = by_chance(thousandths, 1);
         let mut fleet = Fleet::after(0..120 * MINUTE, &mut |_, _| fails());
         assert_eq!((fleet.state(), fleet.changes.len()), (Some(state), 1), "{thousandths}");
-        fleet.run(120 * MINUTE..130 * MINUTE, &mut |_, _| false);
+        fleet.run(120 * MINUTE..135 * MINUTE, &mut |_, _| false);
         let ended_at = fleet.recent.ended_at().unwrap();
         assert!((110 * MINUTE..121 * MINUTE).contains(&ended_at), "{thousandths}: {ended_at}");
     }
@@ -111,9 +111,10 @@ fn outages_deployments_and_single_regions_are_no_rate() {
     for seed in 0..50 {
         let (mut third, mut rarely) = (by_chance(333, seed), by_chance(5, seed + 100));
         let mut half = by_chance(500, seed);
-        let patterns: [(&str, Fails<'_>); 5] = [
+        let patterns: [(&str, Fails<'_>); 6] = [
             ("an outage", &mut |_, at| (MINUTE..20 * MINUTE).contains(&at)),
             ("an outage every five minutes", &mut |_, at| at % (5 * MINUTE) > 3 * MINUTE),
+            ("flapping", &mut |_, at| at % (2 * MINUTE) > MINUTE),
             ("a rolling deployment", &mut |_, at| at < 2 * MINUTE && half()),
             ("a region that fails", &mut |region, at| region == 1 && at < 30 * MINUTE),
             ("a bad network", &mut |region, _| if region == 1 { third() } else { rarely() }),

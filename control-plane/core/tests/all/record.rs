@@ -190,7 +190,14 @@ fn second_outage_of_an_absence_gets_its_own_incident() {
     let record = whole(history(&["..xxxx....xxx......."], &[]), 20);
     let id = Uuid::from_u128(7);
     let (ended_at, last_down_at) = (Some(18 * SECOND), Some(3 * SECOND));
-    let live = [KnownIncident { id, started_at: 2 * SECOND, ended_at, last_down_at, flaps: false }];
+    let live = [KnownIncident {
+        id,
+        started_at: 2 * SECOND,
+        ended_at,
+        last_down_at,
+        flaps: false,
+        is_rate: false,
+    }];
     let span = |end: i64| Repair::Span {
         incident_id: id,
         started_at: Some(2 * SECOND),
@@ -205,7 +212,14 @@ fn second_outage_of_an_absence_gets_its_own_incident() {
 #[test]
 fn open_incident_splits_at_a_recovery_that_the_live_verdict_missed() {
     let (id, started_at, last_down_at) = (Uuid::from_u128(7), 2 * SECOND, Some(17 * SECOND));
-    let open = KnownIncident { id, started_at, ended_at: None, last_down_at, flaps: false };
+    let open = KnownIncident {
+        id,
+        started_at,
+        ended_at: None,
+        last_down_at,
+        flaps: false,
+        is_rate: false,
+    };
     let span = Repair::Span { incident_id: id, started_at: Some(started_at), recovered_at: None };
     let outages = whole(history(&["..xxx....xxx....xxxx"], &[]), 20).outages;
     let split = Repair::Split { recovered_at: 5 * SECOND, next: &outages[2] };
@@ -228,7 +242,14 @@ fn open_incident_splits_at_a_recovery_that_the_live_verdict_missed() {
 #[test]
 fn outage_that_stayed_below_its_quorum_gets_an_incident_unless_it_is_brief() {
     let (id, started_at, ended_at) = (Uuid::from_u128(7), 2 * SECOND, Some(8 * SECOND));
-    let local = [KnownIncident { id, started_at, ended_at, last_down_at: None, flaps: false }];
+    let local = [KnownIncident {
+        id,
+        started_at,
+        ended_at,
+        last_down_at: None,
+        flaps: false,
+        is_rate: false,
+    }];
     let mut history = history(&["..xxxx....", "....xxxx..", ".........."], &[]);
     let outages = whole(history.clone(), 10).outages;
     let repaired = repairs(&outages, &local, &window(10), Cause::Change);
@@ -272,7 +293,14 @@ fn region_that_went_offline_in_an_earlier_outage_prolongs_no_later_one() {
 fn outage_at_the_end_of_a_window_takes_no_later_incident() {
     let outages = whole(history(&["..xxxx"], &[]), 6).outages;
     let (id, started_at, last_down_at) = (Uuid::from_u128(7), 30 * SECOND, Some(31 * SECOND));
-    let later = KnownIncident { id, started_at, ended_at: None, last_down_at, flaps: false };
+    let later = KnownIncident {
+        id,
+        started_at,
+        ended_at: None,
+        last_down_at,
+        flaps: false,
+        is_rate: false,
+    };
     assert_eq!(repairs(&outages, &[later], &window(6), Cause::Change), []);
 }
 

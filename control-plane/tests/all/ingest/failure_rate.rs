@@ -52,14 +52,14 @@ async fn whole_outage_during_a_rate_has_its_own_incident() {
     on_both(async |store| {
         let mut fleet = Fleet::new(store, 3).await;
         let monitor = fleet.monitor("shop").await;
-        report(&mut fleet, monitor, 0..50, |turn| turn % 3 == 0).await;
+        report(&mut fleet, monitor, 35..75, |turn| turn % 3 == 0).await;
         fleet.execute("UPDATE page_intents SET settled_at = 1").await;
         fleet.execute("UPDATE incidents SET told_quietly = TRUE").await;
-        report(&mut fleet, monitor, 50..65, |_| true).await;
+        report(&mut fleet, monitor, 75..90, |_| true).await;
         let [outage, _] = &fleet.incidents().await[..] else { panic!("two incidents") };
         assert_eq!(outage.summary, "shop is down in 3 of 3 regions: connection refused");
 
-        report(&mut fleet, monitor, 65..80, |turn| turn % 3 == 0).await;
+        report(&mut fleet, monitor, 90..100, |turn| turn % 3 == 0).await;
         let [outage, rate] = &fleet.incidents().await[..] else { panic!("two incidents") };
         assert!(outage.summary.contains(". It is still degraded: "), "{outage:?}");
         assert_eq!(rate.resolved_at, None);

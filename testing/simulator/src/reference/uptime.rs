@@ -22,6 +22,8 @@ const STEP_MS: i64 = 1_000;
 const GAP_MS: i64 = 60_000;
 /// How many failures in a row a failure rate explains at most.
 const EXPLAINED_CHECKS: i64 = 20;
+/// A rate counts from a failure this many intervals earlier, although that may have another cause.
+const EARLIER_CHECKS: i64 = 15;
 
 /// Compares the history of every monitor. Returns the number of sure outages, and what is wrong.
 pub(super) fn compare_all(at: &At<'_>) -> (u64, Vec<String>) {
@@ -51,7 +53,7 @@ pub(super) fn compare(
     let surely_fails = |region: usize, now| failures[region].iter().any(|it| it.contains(&now));
     let outages = spans(at, |now| past.has_quorum(now, |region| surely_fails(region, now)));
     // A rate is down between its failures, and explains some of them in a row.
-    let had_rate = |now| may_have_rate(at, monitor, now);
+    let had_rate = |now: i64| may_have_rate(at, monitor, now + EARLIER_CHECKS * past.interval);
     let is_sure = |now: i64| {
         let is_long = |it: &Range<i64>| it.end - it.start > EXPLAINED_CHECKS * past.interval;
         outages.iter().any(|it| it.contains(&now) && (!had_rate(now) || is_long(it)))

@@ -1,0 +1,121 @@
+//! Writes into the plan which groups form, who joins them, and who is notified alone.
+
+use super::{Planner, events, monitors};
+use crate::notification::NoticeKind;
+use crate::paging::cause::{self, Cause, CauseKind};
+use crate::paging::stage::Stage;
+use crate::paging::{Candidate, Form, GroupRef, Join};
+use std::collections::BTreeSet;
+use uuid::Uuid;
+
+impl Planner<'_> {
+    pub(super) fn form(&mut self, cause: &Cause, members: &[usize], quiet: bool) {
+        let all = || members.iter().map(|position| (*position, &self.input.candidates[*position]));
+        // A member that people were notified of leads. Otherwise the first member that still fails
+        // leads.
+        let notified = all().find(|(_, one)| one.paged);
+        let failing = all().find(|(position, _)| self.opens_unresolved(*position));
+        let Some((lead_position, lead)) = notified.or(failing).or_else(|| all().next()) else {
+            return;
+        };
+        let over = notified.is_none() && failing.is_none();
+        let group = GroupRef::LedBy(lead.incident_id);
+        if notified.is_none() {
+            let event = match self.stages[lead_position] {
+                Stage::Opens { event, .. } => event,
+                _ => lead.waiting.first().map_or(0, |waiting| waiting.event_number),
+            };
+            let kind = if over { NoticeKind::Resolved } else { NoticeKind::Opened };
+            self.send_as(lead, event, kind, (over, quiet), Some(group));
+        }
+        // People who were notified of a member alone are notified of its end alone.
+        let others = all().filter(|(position, one)| *position != lead_position && !one.paged);
+        let others: Vec<&Candidate> = others.map(|(_, one)| one).collect();
+        let suppressed = self.suppressed_by(members);
+        self.plan.forms.push(Form {
+            cause: cause.clone(),
+            lead: lead.incident_id,
+            members: others.iter().map(|member| member.incident_id).collect(),
+            summary: cause.sentence(
+                members.len(),
+                cause::shared_verdict(quiet, all().all(|(_, one)| one.is_degraded())),
+            ),
+            suppressed,
+            quiet,
+        });
+        for member in others {
+            self.join(member, group);
+        }
+    }
+
+    pub(super) fn opens_unresolved(&self, position: usize) -> bool {
+        use Stage::{Opens, OpensSoon, WarnsSoon};
+        matches!(self.stages[position], Opens { over: false, .. } | OpensSoon | WarnsSoon)
+    }
+
+    pub(super) fn join(&mut self, candidate: &Candidate, group: GroupRef) {
+        self.plan.joins.push(Join {
+            incident_id: candidate.incident_id,
+            group,
+            events: events(candidate),
+            suppressed: false,
+        });
+    }
+
+    /// Lists a candidate that waits because of `parent` in the parent's group. A low-priority group
+    /// does not count, because the parent leaves it when it reaches its quorum.
+    pub(super) fn list(&mut self, candidate: &Candidate, parent: Option<&str>) {
+        let mut all = self.input.candidates.iter();
+        let parent = parent.and_then(|name| all.find(|other| other.name == name));
+        let group = parent.and_then(|parent| self.group_of(parent));
+        if let Some(group) = group.filter(|group| !group.quiet && candidate.group.is_none()) {
+            self.plan.joins.push(Join {
+                incident_id: candidate.incident_id,
+                group: GroupRef::Known(group.id),
+                events: Vec::new(),
+                suppressed: true,
+            });
+        }
+    }
+
+    /// Notifies people of a candidate without a common cause. What depends on it is listed with it.
+    pub(super) fn alone(&mut self, position: usize, quiet: bool) {
+        let candidate = &self.input.candidates[position];
+        let Stage::Opens { event, over, .. } = self.stages[position] else { return };
+        let kind = if over { NoticeKind::Resolved } else { NoticeKind::Opened };
+        let suppressed = if over { Vec::new() } else { self.suppressed_by(&[position]) };
+        let group = (!suppressed.is_empty()).then_some(GroupRef::LedBy(candidate.incident_id));
+        if !suppressed.is_empty() {
+            let cause = Cause::new(CauseKind::Parent, &candidate.name);
+            self.plan.forms.push(Form {
+                summary: format!(
+                    "{} is down, and with it {} that depend{} on it",
+                    candidate.name,
+                    monitors(suppressed.len()),
+                    if suppressed.len() == 1 { "s" } else { "" }
+                ),
+                cause,
+                lead: candidate.incident_id,
+                members: Vec::new(),
+                suppressed,
+                quiet,
+            });
+        }
+        self.send_as(candidate, event, kind, (over, quiet), group);
+    }
+
+    /// Incidents without a group that wait because one of `members` is down.
+    fn suppressed_by(&self, members: &[usize]) -> Vec<Uuid> {
+        let names: BTreeSet<&str> =
+            members.iter().map(|member| self.input.candidates[*member].name.as_str()).collect();
+        let candidates = self.input.candidates.iter().zip(&self.stages);
+        let suppressed = candidates.filter(|(candidate, stage)| {
+            let by = match stage {
+                Stage::Suppressed { down: Some(parent), .. } => names.contains(parent),
+                _ => false,
+            };
+            by && candidate.group.is_none()
+        });
+        suppressed.map(|(candidate, _)| candidate.incident_id).collect()
+    }
+}
