@@ -15,9 +15,13 @@ pub(crate) fn vote(count: &VoteCount, indent: &str) {
 
 /// Prints the confirmation checks, and why others were not made.
 pub(crate) fn confirmation(rounds: &[ConfirmationRound], skipped: &[SkippedConfirmation]) {
-    for ConfirmationRound { asked_at, region, orders, .. } in rounds {
+    for ConfirmationRound { asked_at, region, is_recheck, orders, .. } in rounds {
+        let why = match is_recheck {
+            true => "to see whether it still fails".to_owned(),
+            false => format!("after a failure in {region}"),
+        };
         print::line("");
-        print::line(&format!("Confirmation checks at {asked_at} after a failure in {region}"));
+        print::line(&format!("Confirmation checks at {asked_at} {why}"));
         for order in orders {
             print::line(&format!("  {}: {}", order.region, answered(order)));
         }

@@ -75,8 +75,11 @@ pub struct ExplainedCheck {
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = ExplainedBurst))]
 pub struct ConfirmationRound {
     pub id: Uuid,
-    /// The region whose failure started it.
+    /// The region whose failure started it. For a recheck, one of the regions.
     pub region: String,
+    /// No new failure started it: the monitor was down, or its failures were scattered.
+    #[serde(default)]
+    pub is_recheck: bool,
     pub asked_at: Timestamp,
     pub expires_at: Timestamp,
     pub settled_at: Option<Timestamp>,

@@ -97,6 +97,7 @@ fn decide(name: &str, evaluation: Evaluation) -> Option<incident::Change> {
         recovered_at: None,
         recheck_ms: None,
         notify_after_ms: None,
+        is_rate_off: false,
     };
     incident::plan(&input, NOW).change
 }

@@ -37,6 +37,10 @@ pub(super) async fn now(
     let including_now = range.start..now + 1;
     let mut planned =
         suppressions::maintenance(tx, organisation, all.clone(), &including_now).await?;
+    let failing = verdicts.values().filter(|state| state.verdict.gravity() > 0);
+    let failing: Vec<Uuid> = failing.map(|state| state.monitor_id).collect();
+    let mut in_part = states::watched(tx, organisation, &failing).await?;
+    in_part.retain(|monitor| monitor.vote(now, Verdict::Degraded).is_partial());
     let specs = monitors::newest_specs(tx, organisation, all).await?;
     let facts = ids.into_iter().map(|(name, id)| {
         let state = verdicts.get(&id);
@@ -44,6 +48,7 @@ pub(super) async fn now(
             verdict: state.map_or(Verdict::Unknown, |state| state.verdict),
             since: state.map_or(now, |state| state.since),
             is_paused: specs.get(&id).is_some_and(|spec| !spec.enabled),
+            fails_in_part: in_part.iter().any(|monitor| monitor.monitor_id == id),
             changes: changes.remove(&id).unwrap_or_default(),
             maintenance: planned.remove(&id).unwrap_or_default(),
         };

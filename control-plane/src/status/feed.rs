@@ -78,6 +78,7 @@ pub(super) fn atom(url: &str, standing: &Standing) -> String {
 fn word(state: PartState) -> (&'static str, &'static str) {
     match state {
         PartState::Up => ("up", "#1a7f5a"),
+        PartState::Degraded => ("degraded", "#b26a00"),
         PartState::Disrupted => ("disrupted", "#c2331b"),
         PartState::Maintenance => ("planned work", "#2456c8"),
         PartState::Unknown => ("no data", "#68727e"),

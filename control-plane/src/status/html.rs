@@ -66,6 +66,7 @@ fn grid() -> Markup {
 fn mark(state: PartState) -> Markup {
     let shape = match state {
         PartState::Up => "M8 13l3 3 6-7",
+        PartState::Degraded => "M7 12q2.5-4 5 0t5 0",
         PartState::Disrupted => "M8 8l8 8M16 8l-8 8",
         PartState::Maintenance => "M7 12h10",
         PartState::Unknown => "M12 7v6M12 16v1",

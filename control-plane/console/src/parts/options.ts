@@ -88,7 +88,7 @@ export const SECTIONS: Section[] = [
       { at: "tls.starttls", label: "Begin without TLS, as", kinds: ["tls"], as: ["", "smtp", "imap", "pop3", "ftp", "ldap", "postgres", "mysql"] },
       { at: "network.family", label: "Addresses", kinds: [], as: ["any", "ipv4", "ipv6"] },
       { at: "network.each_address", label: "Check each address", kinds: [...TLS, "tcp", "udp", "icmp", "dns", "ntp", "ssh", "flow"], as: "yes" },
-      { at: "http.node_header", label: "Header that names the server", kinds: ["http"], placeholder: "X-Served-By" },
+      { at: "http.node_header", label: "Header that tells servers apart", kinds: ["http"], placeholder: "X-Served-By" },
       { at: "assert", label: "Assertions, one a line", kinds: [], as: "lines", placeholder: 'json.status == "ok"' },
       { at: "runbook", label: "Runbook, linked in notifications", kinds: [], placeholder: "https://…" },
     ],

@@ -87,6 +87,7 @@ impl Line {
             recovered_at: None,
             recheck_ms: Some(recheck_ms(spec)),
             notify_after_ms: Some(self.notify_after_ms).filter(|ms| *ms > 0),
+            is_rate_off: spec.policy.failure_rate.0.is_none(),
         };
         let Plan { change, settle_until, turns } = plan(&input, now);
         (self.settle_until, self.turns) = (settle_until, turns);
@@ -268,14 +269,18 @@ impl Incident {
     }
 
     fn tell(&mut self, send: &Send, now: i64) {
-        // A backtest compares only notifications with a quorum.
+        // A backtest compares only notifications of outages and of failure rates.
         if send.quiet {
             // Without routes, nobody hears of a failure below the quorum.
             self.open.is_noticed |= self.open.verdict == Verdict::Degraded;
-            return self.open.notified_quietly = true;
+            self.open.notified_quietly = true;
+            if !self.open.is_rate() {
+                return;
+            }
+        } else {
+            self.open.paged |= send.kind == NoticeKind::Opened;
+            self.open.notified = self.open.notified.max(Some(self.open.scope));
         }
-        self.open.paged |= send.kind == NoticeKind::Opened;
-        self.open.notified = self.open.notified.max(Some(self.open.scope));
         self.outage.pages.push(Page {
             at: now,
             kind: send.kind,

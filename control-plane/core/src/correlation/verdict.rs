@@ -2,6 +2,7 @@
 
 use super::{FAILURE_RATE, RegionState, RegionView, Scope, Verdict};
 use hyperverge_protocol::monitor::Quorum;
+use hyperverge_protocol::outcome::Reason;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -44,6 +45,12 @@ impl Evaluation {
     /// Whether a failure rate causes the verdict.
     pub fn is_rate(&self) -> bool {
         self.verdict.gravity() > 0 && self.cause.as_deref() == Some(FAILURE_RATE)
+    }
+
+    /// Whether the target fails in part: a share of its checks, or some of its addresses.
+    pub fn is_partial(&self) -> bool {
+        let has_cause = self.cause == Some(Reason::SomeAddresses.as_str());
+        self.is_rate() || (self.verdict == Verdict::Degraded && has_cause)
     }
 
     /// When the first region went down, for an incident below the quorum.

@@ -50,6 +50,7 @@ pub fn evaluate(
         recovered_at: next.recovered_at,
         recheck_ms: Some(recheck_ms(&monitor.spec)),
         notify_after_ms: Some(monitor.spec.policy.notify_after_ms()).filter(|ms| *ms > 0),
+        is_rate_off: monitor.spec.policy.failure_rate.0.is_none(),
     };
     let Plan { change, settle_until, turns } =
         match keeps_incident(snapshot, &input.evaluation, now)

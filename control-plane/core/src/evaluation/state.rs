@@ -20,7 +20,7 @@ pub(super) fn next_state(
     let since = since(state, evaluation, now);
     let outage = incident.as_ref().filter(|open| open.widest_down.is_some());
     let recovered_at = outage.filter(|_| verdict != Verdict::Down).and_then(|open| {
-        if evaluation.is_rate() && open.may_become_rate() {
+        if evaluation.is_rate() && !open.is_above_warning {
             return None;
         }
         if open.is_rate() {

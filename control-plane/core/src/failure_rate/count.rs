@@ -2,8 +2,8 @@
 
 use super::rule::LONGEST_RUN;
 use super::window::{CHECKS, Run, Window};
-use super::{RateRule, RecentChecks, UNDECIDED_EPISODES};
-use crate::correlation::{CheckReport, is_inconclusive};
+use super::{Episode, RateRule, RecentChecks, UNDECIDED_EPISODES};
+use crate::correlation::{CheckReport, HISTORY_AFTER_MS, is_inconclusive};
 use hyperverge_protocol::outcome::Outcome;
 use uuid::Uuid;
 
@@ -42,7 +42,7 @@ impl RecentChecks {
             }
             return;
         }
-        if fails && known.run.is_some_and(|run| run.is_outage) {
+        if fails && known.run.is_some_and(|run| !run.is_counting()) {
             return;
         }
         self.derive_successes(at, rule);
@@ -61,9 +61,15 @@ impl RecentChecks {
             window.checked_at = window.checked_at.min(now + AHEAD_MS);
         }
         self.derived_until = self.derived_until.min(now + AHEAD_MS);
-        self.episodes.retain(|at| *at <= now + AHEAD_MS);
+        self.episodes.retain(|episode| episode.began_at <= now + AHEAD_MS);
         let longest = rule.interval_ms.saturating_mul(i64::from(CHECKS));
-        if self.rate.is_none() && self.episodes.last().is_some_and(|at| now - at > longest) {
+        // A region that has lost its data never ends its failures.
+        let is_lost = |window: &Window| now - window.checked_at > longest.max(HISTORY_AFTER_MS);
+        for window in self.regions.values_mut().filter(|window| is_lost(window)) {
+            window.run.take_if(|run| run.is_counting());
+        }
+        let is_old = !self.episodes.is_empty() && now - self.cause.ended_at > longest;
+        if self.rate.is_none() && is_old {
             self.forget();
         }
     }
@@ -84,7 +90,7 @@ impl RecentChecks {
                 self.good_in_a_row += rounds;
             }
         }
-        if self.good_in_a_row >= FORGOTTEN_AFTER {
+        if self.has_been_good_for(FORGOTTEN_AFTER) {
             self.forget();
         }
     }
@@ -101,12 +107,16 @@ impl RecentChecks {
         };
         let failures = before + 1;
         let is_outage = failures >= unexplained.unwrap_or(usual.max(rule.thresholds.fail_after));
-        (window.run, window.checked_at) = (Some(Run { began_at, failures, is_outage }), at);
+        let is_outage = is_outage || window.run.is_some_and(|run| run.is_outage);
+        let run = Run { began_at, failures, is_outage, is_shared: false };
+        (window.run, window.checked_at) = (Some(run), at);
         self.cause.add(check);
         self.ended_at = None;
-        if self.rate.is_none() && self.fails_everywhere(rule) {
-            let runs = self.regions.values_mut().filter_map(|window| window.run.as_mut());
-            runs.for_each(|run| run.is_outage = true);
+        let is_everywhere = self.rate.is_none() && self.fails_everywhere(rule);
+        let runs = self.regions.values_mut().filter_map(|window| window.run.as_mut());
+        let outages: Vec<&mut Run> = runs.filter(|run| run.is_outage || is_everywhere).collect();
+        if outages.len() >= rule.needed {
+            outages.into_iter().for_each(|run| (run.is_outage, run.is_shared) = (true, true));
         }
     }
 
@@ -122,7 +132,7 @@ impl RecentChecks {
 
     fn count_success(&mut self, region_id: Uuid, at: i64, rule: &RateRule) {
         let run = self.regions.entry(region_id).or_default().run.take();
-        if let Some(run) = run.filter(|run| !run.is_outage) {
+        if let Some(run) = run.filter(|run| !run.is_shared) {
             self.add_run(region_id, (run.began_at, run.failures), rule);
             self.cause.ended_at = self.cause.ended_at.max(at);
         }
@@ -132,7 +142,7 @@ impl RecentChecks {
         self.good_in_a_row = self.good_in_a_row.saturating_add(1);
         match self.rate {
             Some(_) => self.follow_rate(at, rule),
-            None if self.episodes.is_empty() || self.good_in_a_row >= FORGOTTEN_AFTER => {
+            None if self.episodes.is_empty() || self.has_been_good_for(FORGOTTEN_AFTER) => {
                 self.forget();
             }
             None if run.is_some() => self.rate = self.find_rate(at, rule),
@@ -145,18 +155,24 @@ impl RecentChecks {
         self.good_in_a_row = 0;
         // An agent's checks are not exactly one interval apart.
         let apart = rule.episode_ms() - 500;
-        if self.episodes.last().is_none_or(|last| began_at - last >= apart) {
+        if self.episodes.last().is_none_or(|last| began_at - last.began_at >= apart) {
             let too_many = (self.episodes.len() + 1).saturating_sub(UNDECIDED_EPISODES.end);
             self.episodes.drain(..too_many);
-            self.episodes.push(began_at);
+            self.episodes.push(Episode { began_at, region_id });
         }
+    }
+
+    /// Whether so many checks in a row have succeeded, and no failures go on that may still count.
+    pub(super) fn has_been_good_for(&self, checks: u32) -> bool {
+        let is_failing = |window: &Window| window.run.is_some_and(Run::is_counting);
+        self.good_in_a_row >= checks && !self.regions.values().any(is_failing)
     }
 
     /// Keeps only the failures that go on.
     pub(super) fn forget(&mut self) {
         let mut regions = std::mem::take(&mut self.regions);
         regions.retain(|_, window| window.run.is_some());
-        regions.values_mut().for_each(|window| window.add_successes(CHECKS));
+        regions.values_mut().for_each(|window| window.clear());
         *self = Self { regions, ..Self::default() };
     }
 }

@@ -12,11 +12,13 @@
 //! share. Its agent may have a bad network.
 
 use super::window::{CHECKS, Window};
-use super::{Rate, RateRule, RecentChecks};
+use super::{Episode, Rate, RateRule, RecentChecks};
 use std::collections::BTreeSet;
 use uuid::Uuid;
 
 const EPISODES: usize = 6;
+/// A region that began this many of the remembered episodes fails.
+const EPISODES_IN_TURN: u32 = 2;
 /// A failure outweighs this many successes, times the policy's share in percent. It is the ratio
 /// of their log-likelihoods.
 const FAILURE_WEIGHT: i64 = 150;
@@ -30,7 +32,9 @@ const ENDS_IN_REGION: u32 = 8;
 impl RecentChecks {
     /// The rate that the checks up to `at` show, if any. Makes the windows count from its start.
     pub(super) fn find_rate(&mut self, at: i64, rule: &RateRule) -> Option<Rate> {
-        let repeating = self.regions.values().filter(|window| window.runs() >= 2);
+        let repeats =
+            |(id, window): &(&Uuid, &Window)| window.runs().max(self.episodes_of(**id)) >= 2;
+        let repeating = self.regions.iter().filter(repeats);
         if self.episodes.len() < EPISODES || repeating.count() < rule.needed {
             return None;
         }
@@ -44,13 +48,15 @@ impl RecentChecks {
         };
         let checks = (1..=CHECKS).max_by_key(|checks| weight(*checks))?;
         let earliest = at - rule.interval_ms.saturating_mul(i64::from(checks) + 1);
-        let episodes = &self.episodes[self.episodes.partition_point(|it| *it < earliest)..];
+        // If the failures reach back as far as regions remember, the older episodes belong to them.
+        let is_older = |it: &Episode| it.began_at < earliest && checks < CHECKS * 3 / 4;
+        let episodes = &self.episodes[self.episodes.partition_point(is_older)..];
         let percent = u32::try_from(100 * failures(checks) / (i64::from(checks) * count).max(1));
         let percent = percent.ok().filter(|percent| *percent >= rule.degraded)?;
         if weight(checks) < CERTAIN || episodes.len() < EPISODES {
             return None;
         }
-        let since = *episodes.first()?;
+        let since = episodes.first()?.began_at;
         self.regions.values_mut().for_each(|window| window.of_rate = checks);
         let is_down = percent >= down_from(rule, checks * u32::try_from(count).ok()?);
         Some(Rate { since, percent, regions, is_down, state_since: since })
@@ -64,9 +70,8 @@ impl RecentChecks {
         let checks = typical.iter().map(|window| window.of_rate).sum::<u32>().max(1);
         let percent = (100 * failures + checks / 2) / checks;
         let enough = (1_000 / percent.max(1)).clamp(ENDS_AFTER.0, ENDS_AFTER.1);
-        let is_healthy = |it: &Window| it.run.is_none() && it.good_in_a_row() >= ENDS_IN_REGION;
-        let is_over = self.good_in_a_row >= enough
-            && typical.iter().all(|it| is_healthy(it) || it.run.is_some_and(|run| run.is_outage));
+        let is_healthy = |window: &Window| window.good_in_a_row() >= ENDS_IN_REGION;
+        let is_over = self.has_been_good_for(enough) && typical.iter().all(is_healthy);
         if is_over || regions.len() < rule.needed || 200 * failures < checks * rule.degraded {
             let ended_at = self.cause.ended_at.max(before.since);
             self.forget();
@@ -80,13 +85,21 @@ impl RecentChecks {
         self.rate = Some(Rate { percent, regions, is_down, state_since, ..before });
     }
 
+    fn episodes_of(&self, region_id: Uuid) -> u32 {
+        self.episodes.iter().map(|episode| u32::from(episode.region_id == region_id)).sum()
+    }
+
     /// The regions that fail at least about as often as the quorum does, and the checks of those
     /// among them that do not fail far more often.
     fn failing_regions(&self, rule: &RateRule) -> (BTreeSet<Uuid>, Vec<Window>) {
         let mut counts: Vec<u32> = self.regions.values().map(|it| it.failures()).collect();
         counts.sort_unstable_by(|a, b| b.cmp(a));
         let usual = counts.get(rule.needed.saturating_sub(1)).copied().unwrap_or(0);
-        let failing = || self.regions.iter().filter(|(_, it)| 4 * it.failures() >= usual.max(1));
+        // Long failures that move from region to region leave some windows empty for a while.
+        let fails = |(id, it): &(&Uuid, &Window)| {
+            4 * it.failures() >= usual.max(1) || self.episodes_of(**id) >= EPISODES_IN_TURN
+        };
+        let failing = || self.regions.iter().filter(fails);
         let typical = failing().map(|(_, it)| *it).filter(|it| it.failures() <= 2 * usual + 2);
         (failing().map(|(region_id, _)| *region_id).collect(), typical.collect())
     }

@@ -9,8 +9,8 @@
 //! | watched | a second episode of failures | Every check is counted. An all-clear waits while it is in doubt. |
 //! | rate | enough evidence (`evidence.rs`) | The regions that fail are degraded or down, until enough checks in a row succeed. |
 //!
-//! Failures count when a success follows them. Too many in a row are an outage instead, and the
-//! streaks of [`crate::correlation`] decide about it.
+//! Failures count when a success follows them. Too many in a row in a quorum of regions are an
+//! outage instead, and the streaks of [`crate::correlation`] decide about it.
 
 mod cause;
 mod count;
@@ -39,8 +39,8 @@ const UNDECIDED_EPISODES: std::ops::Range<usize> = 3..12;
 #[serde(default)]
 pub struct RecentChecks {
     regions: BTreeMap<Uuid, Window>,
-    /// When the newest episodes began. Failures within one round of checks are one episode.
-    episodes: Vec<i64>,
+    /// The newest ones, in order.
+    episodes: Vec<Episode>,
     /// Of all regions together, since the newest failure that counts.
     good_in_a_row: u32,
     /// Successes are derived from the time up to here.
@@ -49,6 +49,13 @@ pub struct RecentChecks {
     rate: Option<Rate>,
     /// When the last rate ended, until another check fails.
     ended_at: Option<i64>,
+}
+
+/// The failures that began within one round of checks, by the first of them.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+struct Episode {
+    began_at: i64,
+    region_id: Uuid,
 }
 
 /// A failure rate that lasts.
@@ -104,18 +111,17 @@ impl RecentChecks {
         self.regions.get(&region_id)?.run.filter(|run| run.is_outage).map(|run| run.began_at)
     }
 
-    /// The share of a region's remembered checks that succeeded. It is 0 during an outage.
-    pub fn good_share(&self, region_id: Uuid) -> f64 {
+    /// The share of a region's remembered checks that succeeded. It is 0 while the region is down.
+    /// The monitor has had `rounds` intervals for checks.
+    pub fn good_share(&self, region_id: Uuid, fail_after: u32, rounds: u32) -> f64 {
         let window = self.regions.get(&region_id).copied().unwrap_or_default();
-        let checks = if self.rate.is_some() { window.of_rate.max(1) } else { CHECKS };
-        match window.run {
-            Some(run) if run.is_outage => 0.0,
-            run => {
-                let newest = run.map_or(0, |run| run.failures);
-                let failures = window.failures_in(checks) + newest;
-                1.0 - f64::from(failures) / f64::from(checks + newest)
-            }
+        let newest = window.run.map_or(0, |run| run.failures);
+        if self.outage_since(region_id).is_some() || (self.rate.is_none() && newest >= fail_after) {
+            return 0.0;
         }
+        let earlier = if self.rate.is_some() { 0 } else { rounds.min(CHECKS) };
+        let checks = window.of_rate.max(earlier).max(1);
+        1.0 - f64::from(window.failures_in(checks) + newest) / f64::from(checks + newest)
     }
 
     /// The regions of the present rate, their state, and when that began.

@@ -9,7 +9,7 @@ pub const CHECKS: u32 = u64::BITS;
 pub(super) struct Window {
     /// A bit for each check, the newest lowest. It is set if the check failed.
     failed: u64,
-    /// How many of them belong to the present rate.
+    /// How many of them belong to the present rate, or were counted since the first failure.
     pub(super) of_rate: u32,
     /// The failures that no success has followed yet.
     pub(super) run: Option<Run>,
@@ -22,14 +22,29 @@ pub(super) struct Window {
 pub(super) struct Run {
     pub(super) began_at: i64,
     pub(super) failures: u32,
-    /// They are too many for a rate. Further ones are not counted.
+    /// They are too many in a row for the region to have the state of a rate.
     pub(super) is_outage: bool,
+    /// A quorum of regions has such an outage, so it is no evidence of a rate. One that fewer have may
+    /// be: a balancer that takes its servers in turn can give all failures to one region at a time.
+    pub(super) is_shared: bool,
+}
+
+impl Run {
+    /// Whether further failures change what it means.
+    pub(super) fn is_counting(self) -> bool {
+        !self.is_shared && self.failures < CHECKS
+    }
 }
 
 impl Window {
     pub(super) fn add_successes(&mut self, checks: u32) {
         self.failed = self.failed.checked_shl(checks).unwrap_or(0);
         self.of_rate = self.of_rate.saturating_add(checks).min(CHECKS);
+    }
+
+    /// Forgets the checks, but not the failures that go on.
+    pub(super) fn clear(&mut self) {
+        (self.failed, self.of_rate) = (0, 0);
     }
 
     pub(super) fn add_failures(&mut self, checks: u32) {

@@ -64,6 +64,7 @@ pub fn opened_late(
         recovered_at: None,
         recheck_ms: None,
         notify_after_ms: None,
+        is_rate_off: false,
     };
     let opened = Change { started_at, ..plan(&input, now).change? };
     Some((input, opened))

@@ -140,6 +140,9 @@ pub struct Input {
     /// The monitor's `notify_after`, if it has one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub notify_after_ms: Option<i64>,
+    /// The monitor's `failure_rate` is `false`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_rate_off: bool,
 }
 
 /// The decision of the planner.

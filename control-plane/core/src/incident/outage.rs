@@ -33,20 +33,16 @@ words!(
 );
 
 impl Open {
-    /// Whether the monitor was down, by its quorum or but for regions without data.
+    /// Whether the monitor was down, by its quorum or but for regions without data. An outage that
+    /// a failure rate has explained counts only if people were notified of it.
     pub fn is_outage(&self) -> bool {
-        self.widest_down.is_some() || Finding::stored(self.verdict, self.scope).is_outage()
+        (self.widest_down.is_some() && (self.paged || !self.is_rate()))
+            || Finding::stored(self.verdict, self.scope).is_outage()
     }
 
     /// Whether it is about a failure rate.
     pub fn is_rate(&self) -> bool {
         self.cause.as_deref() == Some(FAILURE_RATE)
-    }
-
-    /// Whether it goes on if a failure rate explains or follows its outage, because people must get
-    /// no all-clear. An outage above a warning ends, and the warning goes on.
-    pub fn may_become_rate(&self) -> bool {
-        (self.paged || self.opening_waits) && !self.is_above_warning
     }
 }
 
@@ -71,7 +67,8 @@ pub(super) fn has_ended(input: &Input, open: &Open, now: i64) -> bool {
         return false;
     }
     if evaluation.is_rate() {
-        return !open.may_become_rate();
+        // People must get no all-clear. Only a warning below the outage can go on in its place.
+        return open.is_above_warning;
     }
     // Without a warning that is open, a region that is only the last one would get a new incident.
     let lead = if open.is_above_warning { recheck_ms } else { recheck_ms.max(UNRELATED_MS) };

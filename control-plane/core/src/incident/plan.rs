@@ -2,7 +2,9 @@
 
 use super::severity::severity;
 use super::{Change, EventKind, Finding, Input, Intent, Open, Plan, flap, outage, sentence};
-use crate::correlation::{DISTRUSTED, Evaluation, RegionState, RegionView, Scope, Verdict};
+use crate::correlation::{
+    DISTRUSTED, Evaluation, FAILURE_RATE, RegionState, RegionView, Scope, Verdict,
+};
 use crate::notification::NoticeKind;
 use crate::time_text::elapsed;
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -14,6 +16,8 @@ use std::collections::{BTreeMap, BTreeSet};
 const REWORD_AFTER_MS: i64 = 60_000;
 /// A result that is older on arrival has waited on its agent, ms.
 const LATE_MS: i64 = 5_000;
+/// An incident shows the share of a failure rate again when it has grown by this many points.
+const GROWN_PERCENT: u32 = 10;
 
 /// Plans the change of the incident at `now`.
 pub fn plan(input: &Input, now: i64) -> Plan {
@@ -107,7 +111,7 @@ fn well(input: &Input, open: &Open, now: i64) -> (Option<Change>, Option<i64>) {
     let evaluation = &input.evaluation;
     let latest = now.saturating_add(input.flap.settle_ms);
     let until = match input.settle_until {
-        _ if evaluation.is_rate() => None,
+        _ if evaluation.is_rate() || open.is_rate() => None,
         // If the clock was set back, the stored time may be too far away.
         Some(until) => Some(until.min(latest)).filter(|until| now < *until),
         None if is_no_turn(input, open, now) => None,
@@ -132,6 +136,7 @@ fn well(input: &Input, open: &Open, now: i64) -> (Option<Change>, Option<i64>) {
     let unseen = unseen(open, evaluation);
     let ended_at = recovered_at(input, now);
     let summary = match unseen.is_empty() {
+        _ if input.is_rate_off && open.is_rate() => sentence::rate_turned_off(&input.name, open),
         true => sentence::recovered(&input.name, open, ended_at),
         false => sentence::unseen(&input.name, open, &unseen, ended_at),
     };
@@ -309,7 +314,9 @@ fn altered(input: &Input, open: &Open, (kind, finding): (EventKind, Finding), no
     let (intent, why_silent) = if finding != Finding::Down {
         // What remains of an outage gets its own incident.
         let intent = Intent { kind: NoticeKind::Opened, due_at: later, quiet: true };
-        let is_news = !open.paged && is_worse && (finding.is_outage() || !open.is_outage());
+        let is_new_rate = evaluation.is_rate() && !open.is_rate();
+        let is_new = is_new_rate || (is_worse && (finding.is_outage() || !open.is_outage()));
+        let is_news = !open.paged && is_new;
         (is_news.then_some(intent), "it did not get worse")
     } else if open.opening_waits {
         (None, "the notification that waits will include it")
@@ -378,9 +385,10 @@ pub(super) fn resolved(
         due_at: now,
         quiet: !loud,
     });
-    let verdict = if open.widest_down.is_some() { Verdict::Down } else { open.verdict };
+    let widest_down = open.widest_down.filter(|_| open.is_outage());
+    let verdict = if widest_down.is_some() { Verdict::Down } else { open.verdict };
     // A resolved incident shows its worst verdict and scope.
-    let scope = open.widest_down.unwrap_or(open.scope);
+    let scope = widest_down.unwrap_or(open.scope);
     Change {
         kind: EventKind::Resolved,
         verdict,
@@ -408,8 +416,10 @@ fn paging(intent: Option<Intent>, finding: Finding, why_silent: &str) -> String 
 /// Whether the cause or the failing regions changed. A region that only loses its data, or has data
 /// again, is no change.
 fn changed(open: &Open, evaluation: &Evaluation, now: i64) -> bool {
-    let reworded =
-        open.cause != cause(Some(open), evaluation) && now - open.changed_at >= REWORD_AFTER_MS;
+    let shares = percent_failing(&open.regions).zip(percent_failing(&evaluation.regions));
+    let has_grown = shares.is_some_and(|(before, now)| now >= before + GROWN_PERCENT);
+    let reworded = (has_grown || open.cause != cause(Some(open), evaluation))
+        && now - open.changed_at >= REWORD_AFTER_MS;
     reworded
         || open.is_rate() != evaluation.is_rate()
         || !failing_regions(&open.regions).eq(failing_regions(&evaluation.regions))
@@ -424,6 +434,12 @@ fn cause(open: Option<&Open>, evaluation: &Evaluation) -> Option<String> {
         true => before,
         false => evaluation.cause.clone().or(before),
     }
+}
+
+/// The share with which the message of a failure rate begins.
+fn percent_failing(regions: &[RegionView]) -> Option<u32> {
+    let region = regions.iter().find(|region| region.reason.as_deref() == Some(FAILURE_RATE))?;
+    region.message.as_deref()?.split(' ').next()?.parse().ok()
 }
 
 fn failing_regions(regions: &[RegionView]) -> impl Iterator<Item = (&str, RegionState)> {

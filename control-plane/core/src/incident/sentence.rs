@@ -26,7 +26,8 @@ pub(super) fn failure(name: &str, finding: Finding, evaluation: &Evaluation) -> 
             let down = evaluation.of(RegionState::Down).filter(|it| !of_rate(it));
             let (rate, down) = (because(FAILURE_RATE, &evaluation.regions), down.map(fails));
             let down: String = down.collect();
-            return format!("{name}: {rate}, in {regions} of {seats} regions{down}");
+            let noun = if seats == 1 { "region" } else { "regions" };
+            return format!("{name}: {rate}, in {regions} of {seats} {noun}{down}");
         }
         Finding::Down if is_job => "is down".to_owned(),
         Finding::Degraded if is_job => "is degraded".to_owned(),
@@ -108,6 +109,12 @@ pub(super) fn recovered(name: &str, open: &Open, recovered_at: i64) -> String {
         }
         None => format!("{name}{UP_AGAIN}{after}"),
     }
+}
+
+/// Nobody knows whether the failures go on.
+pub(super) fn rate_turned_off(name: &str, open: &Open) -> String {
+    let was = because(FAILURE_RATE, &open.regions);
+    format!("{name}: its rule for the failure rate was turned off; it was: {was}")
 }
 
 /// `checkout-api is no longer seen failing after 5m: eu-west has no data (no agent online); it was:

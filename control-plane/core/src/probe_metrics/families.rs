@@ -24,7 +24,7 @@ pub(super) static FAMILIES: [Family; 11] = [
     },
     Family {
         name: "probe_good_checks_ratio",
-        help: "Share of the recent checks that succeeded; 0 during an outage.",
+        help: "Share of the recent checks that succeeded; 0 while the region is down.",
         values: |one| only(one.good_share),
     },
     Family {

@@ -21,6 +21,8 @@ pub struct MonitorFacts {
     /// Since when, ms.
     pub since: i64,
     pub is_paused: bool,
+    /// A share of its checks fails, or some of its addresses. Other warnings are not for visitors.
+    pub fails_in_part: bool,
     /// Its verdicts over the days, in order.
     pub changes: Vec<VerdictChange>,
     /// In order and without overlap.
@@ -31,6 +33,7 @@ pub struct MonitorFacts {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum PartState {
     Up,
+    Degraded,
     Disrupted,
     Maintenance,
     Unknown,
@@ -39,6 +42,7 @@ words!(
     PartState,
     "state of a part",
     Up = "up",
+    Degraded = "degraded",
     Disrupted = "disrupted",
     Maintenance = "maintenance",
     Unknown = "unknown"
@@ -49,6 +53,7 @@ impl PartState {
     pub fn label(self) -> &'static str {
         match self {
             Self::Up => "Up",
+            Self::Degraded => "Degraded",
             Self::Disrupted => "Disrupted",
             Self::Maintenance => "Planned work",
             Self::Unknown => "No data",
@@ -158,6 +163,8 @@ fn seen_state(seen: &[&MonitorFacts], has_lost: bool, now: i64) -> PartState {
         |one: &MonitorFacts| one.maintenance.iter().any(|window| window.contains(&now));
     if checked().any(|one| is_down(one) && !is_planned(one)) {
         PartState::Disrupted
+    } else if checked().any(|one| one.fails_in_part && !is_planned(one)) {
+        PartState::Degraded
     } else if checked().any(is_planned) {
         PartState::Maintenance
     } else if has_lost {
@@ -184,27 +191,25 @@ fn day(begins_at: i64, time: TimeSpent) -> Day {
 fn headline(groups: &[(String, Vec<PartStanding>)], under_way: &[Post]) -> (PartState, String) {
     let parts = || groups.iter().flat_map(|(_, parts)| parts);
     let of = |state| parts().filter(move |part| part.state == state).map(|part| part.name.as_str());
-    let disrupted: Vec<&str> = of(PartState::Disrupted).collect();
     let worked_on: Vec<&str> = of(PartState::Maintenance).collect();
+    let sentence = |state: PartState| match of(state).collect::<Vec<_>>().as_slice() {
+        [] => None,
+        [one] => Some((state, format!("{one} is {state}"))),
+        [one, other] => Some((state, format!("{one} and {other} are {state}"))),
+        some => Some((state, format!("{} of {} parts are {state}", some.len(), parts().count()))),
+    };
+    // An incident may be about something that has no part.
     let incident = under_way.iter().find(|post| post.kind == PostKind::Incident);
-    match (disrupted.as_slice(), worked_on.as_slice()) {
-        ([one], _) => (PartState::Disrupted, format!("{one} is disrupted")),
-        ([one, other], _) => (PartState::Disrupted, format!("{one} and {other} are disrupted")),
-        ([_, ..], _) => {
-            let (some, all) = (disrupted.len(), parts().count());
-            (PartState::Disrupted, format!("{some} of {all} parts are disrupted"))
-        }
-        // The incident is about something that has no part.
-        _ if incident.is_some() => {
-            (PartState::Disrupted, incident.map(|post| post.title.clone()).unwrap_or_default())
-        }
-        (_, [one]) => (PartState::Maintenance, format!("{one}: planned work is under way")),
-        (_, [_, ..]) => (PartState::Maintenance, "Planned work is under way".to_owned()),
+    let incident = incident.map(|post| (PartState::Disrupted, post.title.clone()));
+    let trouble = sentence(PartState::Disrupted).or(incident).or(sentence(PartState::Degraded));
+    trouble.unwrap_or_else(|| match worked_on.as_slice() {
+        [one] => (PartState::Maintenance, format!("{one}: planned work is under way")),
+        [_, ..] => (PartState::Maintenance, "Planned work is under way".to_owned()),
         _ if parts().next().is_some() && parts().all(|part| part.state == PartState::Unknown) => {
             (PartState::Unknown, "There is no data at the moment".to_owned())
         }
         _ => without_trouble(&parts().collect::<Vec<_>>()),
-    }
+    })
 }
 
 /// The headline if nothing is disrupted and no work is under way.
@@ -229,7 +234,14 @@ mod tests {
 
     fn facts(verdict: Verdict, since: i64) -> MonitorFacts {
         let changes = vec![(NOW - 10 * DAY_MS, Some(Verdict::Up)), (since, Some(verdict))];
-        MonitorFacts { verdict, since, is_paused: false, changes, maintenance: Vec::new() }
+        MonitorFacts {
+            verdict,
+            since,
+            is_paused: false,
+            fails_in_part: false,
+            changes,
+            maintenance: Vec::new(),
+        }
     }
 
     fn page(state: PartWord) -> StatusPage {
@@ -248,6 +260,14 @@ mod tests {
             networks: Vec::new(),
             groups,
         }
+    }
+
+    #[test]
+    fn only_a_partial_outage_degrades_a_part() {
+        let slow = facts(Verdict::Degraded, NOW);
+        let partial = MonitorFacts { fails_in_part: true, ..slow.clone() };
+        let states = [&slow, &partial].map(|one| seen_state(&[one], false, NOW));
+        assert_eq!(states, [PartState::Up, PartState::Degraded]);
     }
 
     fn now(page: &StatusPage, a: MonitorFacts, posts: Vec<Post>) -> Standing {

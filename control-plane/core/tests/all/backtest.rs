@@ -294,7 +294,8 @@ proptest! {
         prop_assert!(compared.iter().all(|line| line.difference == Difference::Same));
         for outage in &found {
             prop_assert!(outage.first_failed_at <= outage.opened_at);
-            prop_assert!(outage.paged_at().is_none() || outage.verdict == Verdict::Down);
+            let is_rate = outage.cause.as_deref() == Some("failure_rate");
+            prop_assert!(outage.paged_at().is_none() || outage.verdict == Verdict::Down || is_rate);
             prop_assert!(outage.resolved_at.is_none_or(|at| at >= outage.opened_at));
         }
         for pair in found.windows(2) {

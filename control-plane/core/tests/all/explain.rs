@@ -57,6 +57,7 @@ fn input(states: &[RegionState], open: Option<Open>) -> Input {
         recovered_at: None,
         recheck_ms: None,
         notify_after_ms: None,
+        is_rate_off: false,
     }
 }
 

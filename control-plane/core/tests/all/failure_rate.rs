@@ -155,3 +155,11 @@ fn one_failure_in_two_hundred_warns_at_most_once_in_fifty_months() {
     let fleet = Fleet::after(0..50 * MONTH, &mut |_, _| fails());
     assert!(fleet.changes.len() <= 2, "{:?}", fleet.changes);
 }
+
+#[test]
+fn failures_that_move_from_region_to_region_are_a_rate() {
+    let mut in_turn = |region, at: i64| region == u128::try_from(at / (5 * MINUTE) % 3).unwrap();
+    let fleet = Fleet::after(0..180 * MINUTE, &mut in_turn);
+    assert_eq!((fleet.state(), fleet.changes.len()), (Some(RegionState::Degraded), 1));
+    assert_eq!(Fleet::after(0..15 * MINUTE, &mut in_turn).state(), None, "once is a deployment");
+}

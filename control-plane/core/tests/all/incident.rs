@@ -47,6 +47,7 @@ fn input(open: Option<Open>, evaluation: Evaluation) -> Input {
         recovered_at: None,
         recheck_ms: None,
         notify_after_ms: None,
+        is_rate_off: false,
     }
 }
 

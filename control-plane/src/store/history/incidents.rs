@@ -5,7 +5,7 @@ use crate::store::incidents::{self, Event};
 use crate::store::{StoreError, Tx};
 use crate::{from_row, params};
 use hyperverge_control_core::backtest::{Outage, Page};
-use hyperverge_control_core::correlation::{RegionState, Verdict};
+use hyperverge_control_core::correlation::{FAILURE_RATE, RegionState, Verdict};
 use hyperverge_control_core::incident::Input;
 use std::collections::BTreeSet;
 use uuid::Uuid;
@@ -124,11 +124,14 @@ async fn outage(
 }
 
 /// The notifications, each once, however many people got it. Includes those of the group's lead,
-/// and leaves out those of low priority.
+/// and leaves out those of low priority, unless they are about a failure rate.
 fn pages(events: &[Event], deliveries: &[IncidentDelivery], span: Span) -> Vec<Page> {
     let mut pages: Vec<(Key, Page)> = Vec::new();
     let within = |sent: &&IncidentDelivery| (span.from..=span.until).contains(&sent.at);
-    for sent in deliveries.iter().filter(within).filter(|sent| !sent.quiet) {
+    let counts = |sent: &&IncidentDelivery| {
+        !sent.quiet || sent.delivery.notice.cause.as_deref() == Some(FAILURE_RATE)
+    };
+    for sent in deliveries.iter().filter(within).filter(counts) {
         let notice = &sent.delivery.notice;
         let key = match sent.through {
             None => Key::Event(notice.event_number),

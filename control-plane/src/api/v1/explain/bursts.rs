@@ -3,13 +3,14 @@
 use crate::api::Timestamp;
 use crate::store::confirmations::{ConfirmationRound, KeptBack, Order};
 use hyperverge_api_types as types;
-use hyperverge_control_core::correlation::confirmation::why_not_asked;
+use hyperverge_control_core::correlation::confirmation::{RECHECK_ORIGIN, why_not_asked};
 
 impl From<ConfirmationRound> for types::ConfirmationRound {
     fn from(burst: ConfirmationRound) -> Self {
         Self {
             id: burst.id,
             region: burst.region,
+            is_recheck: burst.agent_id == RECHECK_ORIGIN,
             asked_at: Timestamp(burst.asked_at),
             expires_at: Timestamp(burst.expires_at),
             settled_at: burst.settled_at.map(Timestamp),

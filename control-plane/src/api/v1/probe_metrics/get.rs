@@ -63,9 +63,13 @@ async fn readings(api: &Api, organisation: Uuid) -> Result<Vec<Reading>, Problem
         for monitor in page.iter().filter(|monitor| monitor.spec.enabled) {
             let regions = results.range((monitor.id, Uuid::nil())..=(monitor.id, Uuid::max()));
             let recent = recent.remove(&monitor.id).unwrap_or_default();
+            let age_ms = u64::try_from(now - monitor.created_at).unwrap_or(0);
+            let rounds = u128::from(age_ms) / monitor.spec.interval.0.as_millis().max(1);
+            let (rounds, policy) =
+                (u32::try_from(rounds).unwrap_or(u32::MAX), &monitor.spec.policy);
             readings.extend(regions.filter_map(|((_, region_id), result)| {
-                let good_share =
-                    monitor.spec.policy.failure_rate.0.map(|_| recent.good_share(*region_id));
+                let share = |_| recent.good_share(*region_id, policy.fail_after, rounds);
+                let good_share = policy.failure_rate.0.map(share);
                 reading(monitor, result, good_share, now)
             }));
         }
