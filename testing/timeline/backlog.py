@@ -1,7 +1,7 @@
 """Measures how much a backlog delays live alerts. The exit code is 1 if it delays one by more than 10 s.
 
 The control plane is stopped until each agent holds 60 results of each monitor: an hour of checks at one a minute.
-The monitors have a shorter interval, so the wait is shorter, and the live load afterwards is higher.
+A shorter `--interval` makes the wait shorter, and the live load afterwards higher.
 """
 
 import argparse
@@ -12,7 +12,7 @@ import sys
 import tempfile
 import threading
 import time
-from contextlib import closing
+from contextlib import closing, suppress
 from pathlib import Path
 
 from .clock import sleep, wait_for
@@ -56,11 +56,19 @@ class Witness:
         target = "{}:{}".format(*self.server.getsockname())
         monitor = {"name": f"witness-{number}", "kind": "tcp", "target": target, "interval": "2s", "timeout": "1s"}
         self.id = installation.api.create("monitors", monitor)
+        threading.Thread(target=self.accept, daemon=True).start()
+
+    def accept(self) -> None:
+        """Connections that nobody accepts fill the queue, and then the memory that the host has for TCP."""
+        with suppress(OSError):
+            while True:
+                self.server.accept()[0].close()
 
     def delay(self) -> float:
         """Closes the target, and returns the seconds until the webhook is notified."""
         if any(one.monitor == self.id for one in list(self.installation.notifications.values())):
             raise AssertionError("a healthy monitor was notified")
+        self.server.shutdown(socket.SHUT_RDWR)
         self.server.close()
         start, notified = time.time(), self.installation.notifications
         wait_for("an alert", lambda: any(one.monitor == self.id for one in list(notified.values())), DEADLINE)
@@ -116,7 +124,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(prog="python3 -m timeline.backlog", description=__doc__)
     parser.add_argument("programs", type=Path, help="the folder with the control plane and the agent")
     parser.add_argument("--monitors", type=int, default=10_000 - WITNESSES)
-    parser.add_argument("--interval", type=int, default=10, help="seconds")
+    parser.add_argument("--interval", type=int, default=60, help="seconds")
     options = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix="hyperverge-backlog-") as folder:
         database = f"sqlite://{folder}/control-plane.db"

@@ -17,7 +17,7 @@ export function FailureRate({ spec, problems, change }: FieldsProps): JSX.Elemen
       <Field label="If checks fail now and then" name="policy.failure_rate" problems={problems}>
         <select value={rate === false ? "off" : "on"} onChange={(event) => change({ policy: { ...others, failure_rate: event.currentTarget.value === "on" } })}>
           <option value="on">judge by their share</option>
-          <option value="off">count only failures in a row</option>
+          <option value="off">ignore their share</option>
         </select>
       </Field>
       {rate !== false && SHARES.map(([name, label, usual]) => (

@@ -6,7 +6,7 @@ use std::time::Duration;
 use uuid::Uuid;
 
 /// The shortest and the longest time between two episodes, ms. Otherwise it is one interval.
-const EPISODE_MS: (i64, i64) = (4_000, 30_000);
+const EPISODE_MS: (i64, i64) = (4_000, 25_000);
 /// More failures in a row are an outage at any rate.
 pub(super) const LONGEST_RUN: u32 = 20;
 /// Failures in a row are unexplained if the rate makes them less likely than this.

@@ -3,6 +3,7 @@
 //! A rate lasts from its first episode until its last failure is over, although more checks were
 //! needed to know both.
 
+use super::Cause;
 use super::region::{Check, judged_by};
 use crate::correlation::{CheckReport, FAILURE_RATE, RegionState, RegionView, Verdict};
 use crate::failure_rate::{RateRule, RecentChecks};
@@ -118,8 +119,9 @@ fn rule_at(history: &History, at: i64) -> Option<RateRule> {
 }
 
 /// Whether a failure rate may touch these checks, so that their record needs a wider window: a
-/// region has failed briefly or twice, or the `stored` verdicts are degraded.
-pub fn may_have_rate(history: &History, stored: &[VerdictChange]) -> bool {
+/// region has failed briefly or twice, or the `stored` verdicts are degraded. Any failure counts
+/// if the live verdict has not seen it in time.
+pub fn may_have_rate(history: &History, stored: &[VerdictChange], cause: Cause) -> bool {
     let mut regions: BTreeMap<Uuid, Vec<&CheckReport>> = BTreeMap::new();
     for arrival in &history.arrivals {
         regions.entry(arrival.region_id).or_default().extend(arrival.step.check());
@@ -129,7 +131,8 @@ pub fn may_have_rate(history: &History, stored: &[VerdictChange]) -> bool {
         let fails = |check: &CheckReport| check.outcome == Outcome::Fail;
         let runs = checks.chunk_by(|a, b| fails(a) == fails(b)).filter(|run| fails(run[0]));
         let lengths: Vec<usize> = runs.map(<[_]>::len).collect();
-        lengths.len() > 1 || lengths.first().is_some_and(|length| *length < 4)
+        lengths.len() > 1
+            || lengths.first().is_some_and(|length| *length < 4 || cause != Cause::Change)
     };
     let is_on = history.revisions.iter().any(|it| it.spec.policy.failure_rate.0.is_some());
     let is_degraded = stored.iter().any(|(_, verdict)| *verdict == Some(Verdict::Degraded));

@@ -90,12 +90,7 @@ impl Mark {
         // The revision before the one in force may have made the last checks.
         let specs = || revisions[begun.saturating_sub(2)..].iter().map(|one| &one.spec);
         let influence = specs().map(influence_ms).max()?;
-        let is_whole = first.number == 1 && kept_from <= first.created_at;
-        let earliest = match is_whole {
-            true => first.created_at,
-            false => kept_from.max(first.created_at).saturating_add(influence),
-        };
-        let start = self.from.saturating_sub(influence).max(earliest);
+        let start = self.from.saturating_sub(influence).max(earliest(first, kept_from, influence));
         let step = specs().map(interval_ms).min()?.saturating_mul(STEP_CHECKS);
         // An agent that stays behind must not stop the record for ever.
         let complete_through = complete_through.clamp(now - BACKLOG_WAIT_MS, now);
@@ -129,17 +124,32 @@ impl Mark {
 }
 
 impl Window {
-    /// Widens it to the checks that a failure rate depends on.
-    pub fn widen(&mut self, spec: &MonitorSpec, kept_from: i64, now: i64) {
-        let reach = interval_ms(spec).saturating_mul(RATE_CHECKS);
-        let start = self.range.start.saturating_sub(reach).max(kept_from);
-        let end = self.range.end.saturating_add(reach).min(now + 1);
-        self.read = start.min(self.read.start)..end.max(self.read.end);
+    /// The same with the reach of a failure rate, which counts from long before the check that shows
+    /// it. All inputs from `kept_from` on are stored.
+    #[must_use]
+    pub fn widened(&self, revisions: &[Revision], kept_from: i64, now: i64) -> Self {
+        let Some((first, last)) = revisions.first().zip(revisions.last()) else {
+            return self.clone();
+        };
+        let reach = interval_ms(&last.spec).saturating_mul(RATE_CHECKS);
+        let earliest = earliest(first, kept_from, reach).min(self.range.start);
+        let start = self.range.start.saturating_sub(reach).max(earliest);
+        let read_from = start.saturating_sub(reach).max(kept_from).min(self.read.start);
+        let read_until = self.range.end.saturating_add(reach).min(now + 1).max(self.read.end);
+        Self { range: start..self.range.end, read: read_from..read_until, ..*self }
     }
 
     /// Whether no later results are complete.
     pub fn is_last(&self) -> bool {
         self.range.end >= self.complete_through
+    }
+}
+
+/// From when on everything is stored that influences the verdict. `first` is the oldest revision.
+fn earliest(first: &Revision, kept_from: i64, influence: i64) -> i64 {
+    match first.number == 1 && kept_from <= first.created_at {
+        true => first.created_at,
+        false => kept_from.max(first.created_at).saturating_add(influence),
     }
 }
 

@@ -352,10 +352,16 @@ proptest! {
             let of_batch = |one: &&Arrival| one.region_id == region_id && (from..from + 10).contains(&one.step.slot());
             arrived.arrivals.extend(all.arrivals.iter().filter(of_batch).cloned());
             let mark = Mark { cause: Cause::Late, from: from * SECOND, until: now, marked_at: now };
-            let window = mark.window(&all.revisions, 0, now, now).unwrap();
-            let mut read = arrived.clone();
-            read.arrivals.retain(|one| window.read.contains(&(one.step.slot() * SECOND)));
-            let computed = record(read, &stored, &window);
+            let mut window = mark.window(&all.revisions, 0, now, now).unwrap();
+            let read = |window: &Window| {
+                let mut read = arrived.clone();
+                read.arrivals.retain(|one| window.read.contains(&(one.step.slot() * SECOND)));
+                read
+            };
+            if hyperverge_control_core::record::may_have_rate(&read(&window), &stored, mark.cause) {
+                window = window.widened(&all.revisions, 0, now);
+            }
+            let computed = record(read(&window), &stored, &window);
             if let Some(changes) = rewrite(&stored, &computed.changes, &window.range).changes {
                 stored.retain(|(at, _)| *at < window.range.start);
                 stored.extend(changes);

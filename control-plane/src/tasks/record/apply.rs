@@ -34,8 +34,8 @@ pub(super) async fn apply(
             Step::Waits | Step::Preview(_) => Some((mark, mark.retry_at(now))),
             Step::Empty => None,
             Step::Computed(computed) => {
-                let Computed { window, rewrite, .. } = &**computed;
-                record::write(tx, claimed, &window.range, rewrite, now).await?;
+                let Computed { window, written, rewrite, .. } = &**computed;
+                record::write(tx, claimed, written, rewrite, now).await?;
                 let summary = &mut summary;
                 Repairer { claimed, computed, group_wait_ms, now, summary }.repair(tx).await?;
                 let due = |rest: &Mark| if window.is_last() { rest.retry_at(now) } else { now };

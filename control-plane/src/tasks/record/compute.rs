@@ -5,10 +5,11 @@ use crate::store::record::{self, Claimed};
 use crate::store::{StoreError, Tx, history, states, uptime};
 use hyperverge_control_core::history::{History, Revision};
 use hyperverge_control_core::record::{
-    Cause, Outage, Rewrite, Window, may_have_rate, record, rewrite,
+    Cause, Outage, Record, Rewrite, Window, may_have_rate, record, rewrite,
 };
 use hyperverge_control_core::uptime::VerdictChange;
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
+use std::ops::Range;
 
 const DAY_MS: i64 = 86_400_000;
 /// How long a mark waits at most while failures are scattered, ms. The next checks may show that
@@ -31,6 +32,8 @@ pub(super) enum Step {
 #[derive(Debug)]
 pub(super) struct Computed {
     pub(super) window: Window,
+    /// The time that `rewrite` is about. For a failure rate, it begins before the window.
+    pub(super) written: Range<i64>,
     pub(super) rewrite: Rewrite,
     pub(super) outages: Vec<Outage>,
     /// The newest specification.
@@ -64,7 +67,8 @@ pub(super) async fn step(shared: &Shared, claimed: &Claimed) -> Result<Step, Sto
         return Ok(if is_early { Step::Waits } else { Step::Empty });
     };
     let (mut inputs, mut stored) = read(&mut tx, claimed, revisions, &mut window).await?;
-    if may_have_rate(&inputs, &stored) {
+    let mut written = window.clone();
+    if may_have_rate(&inputs, &stored, mark.cause) {
         let is_new = mark.cause != Cause::Upgrade && now - mark.marked_at < DOUBT_WAIT_MS;
         if is_new
             && !is_preview
@@ -72,13 +76,15 @@ pub(super) async fn step(shared: &Shared, claimed: &Claimed) -> Result<Step, Sto
         {
             return Ok(Step::Waits);
         }
-        window.widen(&spec, kept_from, now);
-        (inputs, stored) = read(&mut tx, claimed, inputs.revisions, &mut window).await?;
+        written = window.widened(&inputs.revisions, kept_from, now);
+        (inputs, stored) = read(&mut tx, claimed, inputs.revisions, &mut written).await?;
+        window.range.end = written.range.end.max(window.range.start + 1);
     }
     drop(tx);
-    let computed = record(inputs, &stored, &window);
-    let rewrite = rewrite(&stored, &computed.changes, &window.range);
-    let computed = Box::new(Computed { window, rewrite, outages: computed.outages, spec });
+    let Record { changes, mut outages } = record(inputs, &stored, &written);
+    outages.retain(|outage| outage.ended_at.is_none_or(|at| at > window.range.start));
+    let rewrite = rewrite(&stored, &changes, &written.range);
+    let computed = Box::new(Computed { window, written: written.range, rewrite, outages, spec });
     Ok(if is_preview { Step::Preview(computed) } else { Step::Computed(computed) })
 }
 

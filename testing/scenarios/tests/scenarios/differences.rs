@@ -10,8 +10,6 @@ use std::net::Ipv4Addr;
 use std::time::Duration;
 
 const WITHIN: Duration = Duration::from_secs(60);
-/// Also the timeout. On a busy machine, a handshake through the relay can take over a second.
-const INTERVAL: &str = "3s";
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_region_that_sees_something_else_is_found() -> Result<()> {
@@ -42,9 +40,9 @@ async fn a_region_that_sees_something_else_is_found() -> Result<()> {
     let page =
         |agree: &str| json!({ "target": format!("https://{address}"), "tls": tls, "agree": agree });
     let name = |server: &str| json!({ "kind": "dns", "target": "shop.example", "dns": { "server": server }, "agree": "answers" });
-    let certificate = bed.make_monitor("certificate", INTERVAL, page("certificate")).await?;
-    let version = bed.make_monitor("version", INTERVAL, page("http_version")).await?;
-    let body = bed.make_monitor("body", INTERVAL, page("body")).await?;
+    let certificate = bed.make_monitor("certificate", "1s", page("certificate")).await?;
+    let version = bed.make_monitor("version", "1s", page("http_version")).await?;
+    let body = bed.make_monitor("body", "1s", page("body")).await?;
     let answers = bed.make_monitor("answers", "1s", name(&zone.to_string())).await?;
     let in_turn = bed.make_monitor("in-turn", "1s", name(&pool.to_string())).await?;
 

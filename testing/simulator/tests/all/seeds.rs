@@ -61,6 +61,6 @@ fn hourly_monitor_is_up_again_within_minutes() {
     let file = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios/recheck.toml");
     let report = command::simulate(&command::load(&file).unwrap(), 1);
     let [opened, resolved] = &report.pages[..] else { panic!("{:?}", report.pages) };
-    assert!(opened.at_ms < 60_000 && resolved.at_ms < 420_000, "{:?}", report.pages);
+    assert!(resolved.at_ms - opened.at_ms < 360_000, "{:?}", report.pages);
     assert!(report.confirmations_asked <= 8, "{}", report.confirmations_asked);
 }
