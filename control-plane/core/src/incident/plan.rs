@@ -95,8 +95,7 @@ fn is_no_turn(input: &Input, open: &Open, now: i64) -> bool {
     let length = || recovered_at(input, now) - open.started_at;
     let is_ignored = input.notify_after_ms.is_some_and(|least| length() < least);
     over_before(open, &input.evaluation).is_some()
-        || open.is_rate()
-        || input.evaluation.is_rate()
+        || (open.is_rate() && !open.is_above_warning)
         || (open.is_above_warning && !open.is_loud())
         || (is_ignored && !open.paged && !open.is_noticed)
 }
@@ -111,7 +110,7 @@ fn well(input: &Input, open: &Open, now: i64) -> (Option<Change>, Option<i64>) {
     let evaluation = &input.evaluation;
     let latest = now.saturating_add(input.flap.settle_ms);
     let until = match input.settle_until {
-        _ if evaluation.is_rate() || open.is_rate() => None,
+        _ if open.is_rate() && !open.is_above_warning => None,
         // If the clock was set back, the stored time may be too far away.
         Some(until) => Some(until.min(latest)).filter(|until| now < *until),
         None if is_no_turn(input, open, now) => None,

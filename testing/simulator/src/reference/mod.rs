@@ -158,6 +158,8 @@ impl Reference {
                 self.notices.turned(*monitor, *to, at.now);
                 self.promises.turned(*monitor, *to, at.now);
                 match to {
+                    // A paused control plane commits what it decided before its pause.
+                    Verdict::Down if from == to && self.course.control_is_away(at.now, 0) => {}
                     Verdict::Down => {
                         broken.extend(self.no_quorum(at, *monitor, "is down"));
                         if *from != Verdict::Down {
