@@ -1,5 +1,7 @@
 //! Which server of several fails.
 
+#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
+
 use crate::probe::serving::{
     Names, Server, answer, check, check_id, context_with, ended, failed, loopback, monitor, ok,
     read_request,
