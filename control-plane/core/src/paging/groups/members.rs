@@ -1,4 +1,4 @@
-//! Writes into the plan which groups form, who joins them, and who is notified alone.
+//! Plans new groups, their new members, and the notifications of incidents without a group.
 
 use super::{Planner, events, monitors};
 use crate::notification::NoticeKind;
