@@ -19,12 +19,11 @@ spec:
       app.kubernetes.io/component: control-plane
   policyTypes: [Ingress]
   ingress:
-    - ports:
-        - { port: http }
-        - { port: link, protocol: UDP }
+    - ports: [{ port: http }]
+    - ports: [{ port: link, protocol: UDP }]
 ---
 # Source: hyperverge/templates/network-policy.yaml
-# Nobody has to reach an agent.
+# Only Prometheus has to reach an agent.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -129,6 +128,17 @@ spec:
         # Otherwise each start opens the keys to the group, and they are refused.
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: { type: RuntimeDefault }
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+          - podAffinityTerm:
+              labelSelector:
+                matchLabels:
+                  app.kubernetes.io/component: control-plane
+                  app.kubernetes.io/instance: hyperverge
+                  app.kubernetes.io/name: hyperverge
+              topologyKey: kubernetes.io/hostname
+            weight: 100
       containers:
         - name: control-plane
           image: hyperverge-control-plane:0.2.0

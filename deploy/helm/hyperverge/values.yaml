@@ -8,7 +8,16 @@ image:
   pullPolicy: IfNotPresent
   pullSecrets: []
 
+# Your own certificate authorities, for the control plane and all agents. Name a config map or a secret.
+authorities:
+  configMap: ""
+  secret: ""
+  # The key that holds the PEM certificates.
+  key: ca.crt
+
 controlPlane:
+  # false installs only agents, for a control plane that runs elsewhere.
+  enabled: true
   # How people reach it. Links in notifications begin with this.
   publicUrl: http://127.0.0.1:4000
   # host:port where agents outside this cluster connect by UDP. Agents of this chart use the service.
@@ -32,7 +41,17 @@ controlPlane:
   # Networks of the ingress controller, whose X-Forwarded-For is believed.
   trustedProxies: []
   # Any other setting of control-plane.toml, such as HYPERVERGE_RETENTION__RESULTS_DAYS: "30"
+  # A value can come from a secret: NAME: { secretKeyRef: { name: my-secret, key: my-key } }
   env: {}
+  # Secrets whose keys all become environment variables.
+  envSecrets: []
+  # Keeps the replicas on different nodes: preferred, required or none. affinity.podAntiAffinity replaces it.
+  antiAffinity: preferred
+  # As in a pod of Kubernetes.
+  nodeSelector: {}
+  tolerations: []
+  affinity: {}
+  podAnnotations: {}
   resources:
     requests: { cpu: 100m, memory: 256Mi }
     limits: { memory: 1Gi }
@@ -52,16 +71,37 @@ controlPlane:
     # For ingress-nginx, the chart adds the body size of `apply`. Other controllers must accept 32 MiB too.
     annotations: {}
 
-# One agent each, named with lower-case letters, digits and hyphens. A region may have several.
+# Names have lower-case letters, digits and hyphens. A region may have several entries.
 agents: {}
 #  eu-west-1:
 #    # A secret with the key `token`: an enrolment token of the region.
 #    tokenSecret: hyperverge-eu-west-1
-#    # Private networks that it may check.
 #    allow: [10.0.0.0/8]
 #    nodeSelector: { topology.kubernetes.io/region: eu-west-1 }
+#  us-east:
+#    # Agents without a persistent volume. They need a token from `regions enrol --ephemeral`.
+#    ephemeral: true
+#    replicas: 3
+#    tokenSecret: hyperverge-us-east
 
+# Defaults for all agents. An entry of `agents` can replace each one, except storage. Its env adds to this env.
 agent:
+  # image.tag when empty.
+  imageTag: ""
+  # Private networks that checks may reach.
+  allow: []
+  # Any other setting of agent.toml, and HTTPS_PROXY or NO_PROXY. The forms are those of controlPlane.env.
+  env: {}
+  envSecrets: []
+  # Serves /metrics on port 4001 of the pod. networkPolicy.prometheusFrom also turns this on.
+  metrics: false
+  # Keeps agents on different nodes: preferred, required or none. affinity.podAntiAffinity replaces it.
+  antiAffinity: preferred
+  nodeSelector: {}
+  tolerations: []
+  affinity: {}
+  podAnnotations: {}
+  # For an ephemeral agent, size limits its temporary folder.
   storage:
     size: 1Gi
     className: ""
@@ -69,6 +109,25 @@ agent:
     requests: { cpu: 50m, memory: 64Mi }
     limits: { memory: 512Mi }
 
+# Values that end in From or To list peers of a NetworkPolicy: ipBlock, namespaceSelector or podSelector.
 networkPolicy:
-  # Opens only ports 4000 and 4433 of the control plane. Outgoing traffic is not restricted, because checks and notifications go anywhere.
+  # Opens only ports 4000 and 4433 of the control plane, and no port of the agents.
   enabled: true
+  # Who may scrape the agents and the control plane.
+  prometheusFrom: []
+  # Where pods with limited egress may look up names. Port 53 of any address when empty.
+  dnsTo: []
+  controlPlane:
+    # Who may reach TCP port 4000, besides this chart's agents. Everyone when empty.
+    httpFrom: []
+    # Who may reach UDP port 4433, besides this chart's agents. Everyone when empty.
+    linkFrom: []
+    # Egress rules for the database, mail, channels and single sign-on. No limit when empty.
+    egress: []
+  agents:
+    # Egress rules for the targets of checks. No limit when empty.
+    egress: []
+    # With egress: the control plane in another cluster, the ingress controller, or the proxy.
+    linkTo: []
+    # The ports of linkTo. UDP 4433 for QUIC and TCP 443 for WebSocket when empty.
+    linkPorts: []

@@ -1,6 +1,11 @@
+{{- /* `helm upgrade --reuse-values` omits the defaults of a newer chart. So every template accepts that they are missing. */}}
+{{- define "hyperverge.hasControlPlane" -}}
+{{ if ne (toString .Values.controlPlane.enabled) "false" }}true{{ end }}
+{{- end }}
+
 {{- define "hyperverge.image" -}}
 {{ with .root.Values.image.registry }}{{ trimSuffix "/" . }}/{{ end -}}
-hyperverge-{{ .program }}:{{ .root.Values.image.tag | default .root.Chart.AppVersion }}
+hyperverge-{{ .program }}:{{ .tag | default .root.Values.image.tag | default .root.Chart.AppVersion }}
 {{- end }}
 
 {{- define "hyperverge.selector" -}}
@@ -11,7 +16,7 @@ app.kubernetes.io/component: {{ .component }}
 
 {{- define "hyperverge.labels" -}}
 {{ include "hyperverge.selector" . }}
-app.kubernetes.io/version: {{ .root.Chart.AppVersion | quote }}
+app.kubernetes.io/version: {{ .tag | default .root.Chart.AppVersion | splitList "@" | first | trunc 63 | trimAll "-_." | quote }}
 app.kubernetes.io/managed-by: {{ .root.Release.Service }}
 {{- end }}
 

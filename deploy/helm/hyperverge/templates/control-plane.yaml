@@ -1,3 +1,4 @@
+{{- if include "hyperverge.hasControlPlane" . }}
 {{- $plane := .Values.controlPlane }}
 {{- $names := dict "root" . "component" "control-plane" }}
 {{- if and (gt (int $plane.replicas) 1) (not (and $plane.database.secret $plane.keys.secret)) }}
@@ -6,9 +7,7 @@
 {{- if and $plane.database.secret (not $plane.keys.secret) }}
 {{- fail "controlPlane.database.secret needs controlPlane.keys.secret, or each new pod loses the keys. See docs/kubernetes.md" }}
 {{- end }}
-{{- if not (kindIs "slice" $plane.advertise) }}
-{{- fail "controlPlane.advertise must be a list, such as [agents.example.com:4433]" }}
-{{- end }}
+{{- $authorities := include "hyperverge.authoritiesVolume" . }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -24,16 +23,18 @@ spec:
   template:
     metadata:
       labels: {{- include "hyperverge.labels" $names | nindent 8 }}
+      {{- with $plane.podAnnotations }}
+      annotations: {{- toYaml . | nindent 8 }}
+      {{- end }}
     spec:
       automountServiceAccountToken: false
       # Their variables would begin with HYPERVERGE_ too, and be read as settings.
       enableServiceLinks: false
       terminationGracePeriodSeconds: 60
       securityContext: {{- include "hyperverge.podSecurity" . | nindent 8 }}
-      {{- with .Values.image.pullSecrets }}
-      imagePullSecrets: {{- range . }}
-        - name: {{ . }}
-      {{- end }}
+      {{- $apartFrom := include "hyperverge.selector" $names | fromYaml }}
+      {{- with include "hyperverge.placement" (dict "root" . "pod" $plane "apartFrom" $apartFrom) | trim }}
+      {{- . | nindent 6 }}
       {{- end }}
       containers:
         - name: control-plane
@@ -44,7 +45,7 @@ spec:
             - { name: HYPERVERGE_SERVER__LISTEN, value: "0.0.0.0:4000" }
             - { name: HYPERVERGE_SERVER__PUBLIC_URL, value: {{ $plane.publicUrl | quote }} }
             - name: HYPERVERGE_LINK__ADVERTISE
-              value: {{ prepend $plane.advertise (include "hyperverge.linkAddress" .) | join "," | quote }}
+              value: {{ prepend ($plane.advertise | default list) (include "hyperverge.linkAddress" .) | join "," | quote }}
             {{- with $plane.trustedProxies }}
             - { name: HYPERVERGE_SERVER__TRUSTED_PROXIES, value: {{ join "," . | quote }} }
             {{- end }}
@@ -64,10 +65,12 @@ spec:
             - { name: HYPERVERGE_KEYS__{{ upper . }}_FILE, value: /etc/hyperverge-keys/{{ . }} }
             {{- end }}
             {{- end }}
-            {{- range $name, $value := $plane.env }}
-            {{- /* Without toJson, Helm writes 2097152 as 2.097152e+06. */}}
-            - { name: {{ $name }}, value: {{ kindIs "float64" $value | ternary (toJson $value) $value | quote }} }
+            {{- with include "hyperverge.env" (dict "root" . "env" $plane.env) | trim }}
+            {{- . | nindent 12 }}
             {{- end }}
+          {{- with $plane.envSecrets }}
+          envFrom: {{- include "hyperverge.envFrom" . | trim | nindent 12 }}
+          {{- end }}
           ports:
             - { name: http, containerPort: 4000 }
             - { name: link, containerPort: 4433, protocol: UDP }
@@ -92,7 +95,13 @@ spec:
             {{- if $plane.keys.secret }}
             - { name: keys, mountPath: /etc/hyperverge-keys, readOnly: true }
             {{- end }}
+            {{- if $authorities }}
+            - {{ include "hyperverge.authoritiesMount" . }}
+            {{- end }}
       volumes:
+        {{- with $authorities }}
+        - {{ . }}
+        {{- end }}
         {{- if $plane.database.secret }}
         - { name: data, emptyDir: {} }
         {{- end }}
@@ -117,4 +126,5 @@ spec:
   maxUnavailable: 1
   selector:
     matchLabels: {{- include "hyperverge.selector" $names | nindent 6 }}
+{{- end }}
 {{- end }}

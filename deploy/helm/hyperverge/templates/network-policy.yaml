@@ -1,28 +1,67 @@
 {{- if .Values.networkPolicy.enabled }}
+{{- $policy := .Values.networkPolicy }}
+{{- $plane := $policy.controlPlane | default dict }}
+{{- $agents := $policy.agents | default dict }}
+{{- $hasPlane := include "hyperverge.hasControlPlane" . }}
+{{- $planeNames := dict "root" . "component" "control-plane" }}
+{{- $agentNames := dict "root" . "component" "agent" }}
+{{- $planePods := dict "podSelector" (dict "matchLabels" (include "hyperverge.selector" $planeNames | fromYaml)) }}
+{{- $agentPods := dict "podSelector" (dict "matchLabels" (include "hyperverge.selector" $agentNames | fromYaml)) }}
+{{- $dns := dict "ports" (list (dict "port" 53 "protocol" "UDP") (dict "port" 53 "protocol" "TCP")) }}
+{{- with $policy.dnsTo }}{{ $_ := set $dns "to" . }}{{ end }}
+{{- if and $agents.egress (not $hasPlane) (not $agents.linkTo) }}
+{{- fail "networkPolicy.agents.egress needs networkPolicy.agents.linkTo, or the agents cannot reach their control plane" }}
+{{- end }}
+{{- if $hasPlane }}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: {{ .Release.Name }}-control-plane
   namespace: {{ .Release.Namespace | quote }}
-  labels: {{- include "hyperverge.labels" (dict "root" . "component" "control-plane") | nindent 4 }}
+  labels: {{- include "hyperverge.labels" $planeNames | nindent 4 }}
 spec:
   podSelector:
-    matchLabels: {{- include "hyperverge.selector" (dict "root" . "component" "control-plane") | nindent 6 }}
-  policyTypes: [Ingress]
+    matchLabels: {{- include "hyperverge.selector" $planeNames | nindent 6 }}
+  policyTypes: [Ingress{{ if $plane.egress }}, Egress{{ end }}]
   ingress:
-    - ports:
-        - { port: http }
-        - { port: link, protocol: UDP }
+    - ports: [{ port: http }]
+      {{- with $plane.httpFrom }}
+      from: {{- concat . (list $agentPods) ($policy.prometheusFrom | default list) | toYaml | nindent 8 }}
+      {{- end }}
+    - ports: [{ port: link, protocol: UDP }]
+      {{- with $plane.linkFrom }}
+      from: {{- append . $agentPods | toYaml | nindent 8 }}
+      {{- end }}
+  {{- with $plane.egress }}
+  egress: {{- append . $dns | toYaml | nindent 4 }}
+  {{- end }}
 ---
-# Nobody has to reach an agent.
+{{- end }}
+# Only Prometheus has to reach an agent.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: {{ .Release.Name }}-agents
   namespace: {{ .Release.Namespace | quote }}
-  labels: {{- include "hyperverge.labels" (dict "root" . "component" "agent") | nindent 4 }}
+  labels: {{- include "hyperverge.labels" $agentNames | nindent 4 }}
 spec:
   podSelector:
-    matchLabels: {{- include "hyperverge.selector" (dict "root" . "component" "agent") | nindent 6 }}
-  policyTypes: [Ingress]
+    matchLabels: {{- include "hyperverge.selector" $agentNames | nindent 6 }}
+  policyTypes: [Ingress{{ if $agents.egress }}, Egress{{ end }}]
+  {{- with $policy.prometheusFrom }}
+  ingress:
+    - ports: [{ port: 4001 }]
+      from: {{- toYaml . | nindent 8 }}
+  {{- end }}
+  {{- with $agents.egress }}
+  egress: {{- append . $dns | toYaml | nindent 4 }}
+    {{- if $hasPlane }}
+    - ports: [{ port: 4433, protocol: UDP }, { port: 4000 }]
+      to: [{{ toJson $planePods }}]
+    {{- end }}
+    {{- with $agents.linkTo }}
+    - ports: {{ $agents.linkPorts | default (list (dict "port" 4433 "protocol" "UDP") (dict "port" 443)) | toJson }}
+      to: {{- toYaml . | nindent 8 }}
+    {{- end }}
+  {{- end }}
 {{- end }}

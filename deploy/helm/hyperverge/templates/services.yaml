@@ -1,3 +1,4 @@
+{{- if include "hyperverge.hasControlPlane" . }}
 {{- $plane := .Values.controlPlane }}
 {{- $names := dict "root" . "component" "control-plane" }}
 apiVersion: v1
@@ -76,5 +77,6 @@ spec:
   selector: {{- include "hyperverge.selector" (dict "root" . "component" "nowhere") | nindent 4 }}
   ports:
     - { name: http, port: 4000 }
+{{- end }}
 {{- end }}
 {{- end }}
