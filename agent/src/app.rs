@@ -1,20 +1,22 @@
 //! `run`: starts the parts of the agent, and stops them in order.
 //!
-//! To stop, the agent starts no more checks. Running ones finish, or their slots are reported as
+//! To stop, the agent hands its monitors over, and then starts no more checks. Running ones finish, or their slots are reported as
 //! missed. All results are sealed, and sent as far as time allows. The rest stays in the spool for
 //! the next start, as after a crash.
 
 use crate::assignments::store;
 use crate::config::Config;
 use crate::engine::{self, Engine, Input};
+use crate::hand_over::hand_over;
 use crate::identity::{self, Enrolled};
+use crate::link::connect::Connector;
 use crate::link::task::{self, LinkTask};
 use crate::metrics::Metrics;
 use crate::runner::Prober;
 use crate::spool::Spool;
 use crate::status::Status;
 use crate::{clock, host_name, limits, server};
-use anyhow::{Context, bail};
+use anyhow::{Context, bail, ensure};
 use ed25519_dalek::SigningKey;
 use hyperverge_agent_core::schedule::Caps;
 use hyperverge_agent_core::spool::SpoolLimits;
@@ -35,12 +37,13 @@ pub async fn run<P: Prober>(
     let status = Arc::new(Status::default());
     let boot_id = clock::kernel_boot_id();
     let listener = listen(config, &enrolled).await?;
-    let spool_limits = SpoolLimits {
-        bytes: config.limits.spool_bytes,
-        age_ms: i64::try_from(config.limits.spool_age.as_millis()).unwrap_or(i64::MAX),
-    };
-    let (spool, found) =
-        Spool::open(&config.state_dir, spool_limits, key.clone(), boot_id, metrics.clone())?;
+    let (spool, found) = Spool::open(
+        &config.state_dir,
+        spool_limits(config),
+        key.clone(),
+        boot_id,
+        metrics.clone(),
+    )?;
     let (inputs_tx, inputs) = mpsc::channel(limits::ENGINE_QUEUE);
     let set_version = cached_set(config, &enrolled, boot_id, &inputs_tx).await;
     let engine = Engine::new(
@@ -51,16 +54,16 @@ pub async fn run<P: Prober>(
             resume: found.resume.clone(),
             metrics: metrics.clone(),
             status: status.clone(),
-            caps: Caps {
-                in_flight: config.limits.max_probes_in_flight as usize,
-                per_target: config.limits.max_probes_per_target as usize,
-            },
+            caps: caps(config),
         },
         prober,
     );
+    let connector = Connector { key, pins: enrolled.pins.clone(), settings: config.link.clone() };
+    let (leave, leave_requests) = mpsc::channel(1);
     let link = LinkTask::new(
         task::Surroundings {
-            key,
+            connector,
+            leave_requests,
             enrolled,
             state_dir: config.state_dir.clone(),
             boot_id,
@@ -76,15 +79,14 @@ pub async fn run<P: Prober>(
     let (link_stop, server_stop) = (CancellationToken::new(), CancellationToken::new());
     let mut engine = tokio::spawn(engine.run(inputs));
     let link = link.spawn(link_stop.clone()).context("cannot start the link")?;
-    let server = tokio::spawn(server::serve(listener, status, metrics, server_stop.clone()));
-    let crashed = tokio::select! {
-        () = stop.cancelled() => false,
-        _ = &mut engine => true,
-    };
+    let server =
+        tokio::spawn(server::serve(listener, status.clone(), metrics, server_stop.clone()));
+    let crashed = stop.run_until_cancelled(&mut engine).await.is_some();
     if crashed {
         error!("the engine stopped unexpectedly");
     } else {
         info!("stopping");
+        hand_over(&leave, &status).await;
         stop_engine(&inputs_tx, engine).await;
     }
     link_stop.cancel();
@@ -92,18 +94,28 @@ pub async fn run<P: Prober>(
     spool.shut_down().await;
     server_stop.cancel();
     server.abort();
-    if crashed {
-        bail!("the engine stopped unexpectedly");
-    }
+    ensure!(!crashed, "the engine stopped unexpectedly");
     info!("stopped");
     Ok(())
 }
 
+fn spool_limits(config: &Config) -> SpoolLimits {
+    SpoolLimits {
+        bytes: config.limits.spool_bytes,
+        age_ms: i64::try_from(config.limits.spool_age.as_millis()).unwrap_or(i64::MAX),
+    }
+}
+
+fn caps(config: &Config) -> Caps {
+    Caps {
+        in_flight: config.limits.max_probes_in_flight as usize,
+        per_target: config.limits.max_probes_per_target as usize,
+    }
+}
+
 /// Opens the port for health and metrics, and logs the start with its address.
 async fn listen(config: &Config, enrolled: &Enrolled) -> anyhow::Result<TcpListener> {
-    let listener = TcpListener::bind(config.listen()?)
-        .await
-        .with_context(|| format!("cannot listen on {}", config.server.listen))?;
+    let listener = server::bind(config).await?;
     info!(
         agent = %enrolled.agent_id,
         region = enrolled.region,

@@ -3,8 +3,13 @@
 //! To add a key, add a field with its default here, its rule to [`Config::check`], and a line to
 //! the packaged `agent.toml`.
 
+mod egress;
+mod link;
+
+pub use egress::{Egress, Ports};
+pub use link::{Link, ProxyVariables, Transport};
+
 use hyperverge_protocol::duration::Span;
-use hyperverge_protocol::egress::EgressPolicy;
 use hyperverge_protocol::settings::{Override, SettingsError, lay};
 use serde::{Deserialize, Serialize};
 use std::net::SocketAddr;
@@ -46,30 +51,6 @@ pub struct Config {
 #[serde(deny_unknown_fields)]
 pub struct Server {
     pub listen: String,
-}
-
-/// Networks that checks may reach, besides the public internet.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Egress {
-    /// Networks, such as `10.0.0.0/8`.
-    pub allow: Vec<String>,
-}
-
-/// The connection to the control plane.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Link {
-    pub transport: Transport,
-}
-
-/// The transport of the link. Only QUIC is supported.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Transport {
-    #[default]
-    Auto,
-    Quic,
 }
 
 /// What checks may use of this host.
@@ -126,7 +107,7 @@ impl Default for Config {
             state_dir: PathBuf::from("/var/lib/hyperverge-agent"),
             server: Server { listen: "127.0.0.1:4001".to_owned() },
             egress: Egress::default(),
-            link: Link { transport: Transport::Auto },
+            link: Link::default(),
             limits: Limits {
                 max_probes_in_flight: 2_000,
                 max_probes_per_target: 500,
@@ -160,7 +141,9 @@ impl Config {
     ) -> Result<Self, ConfigError> {
         let mut overrides = Vec::new();
         let mut port = None;
+        let mut proxies = ProxyVariables::default();
         for (name, text) in environment {
+            proxies.read(&name, &text);
             match name.as_str() {
                 "LOG_LEVEL" => overrides.insert(0, Override::new("log.level", text, name)),
                 // The agent's own variable has priority, so that other programs can use `PORT` in
@@ -172,6 +155,7 @@ impl Config {
         }
         let found = lay::<Self>(file_name, file, &overrides);
         let mut config = found.settings;
+        config.link.environment = proxies;
         let mut problems: Vec<_> = found.problems.into_iter().map(ConfigError::from).collect();
         config.server.listen = config.server.listen.trim().to_owned();
         if let Some(port) = port {
@@ -199,18 +183,12 @@ impl Config {
             .map_err(|_| rule("server.listen", "must be an address and a port: 127.0.0.1:4001"))
     }
 
-    /// The policy of this host.
-    pub fn egress_policy(&self) -> Result<EgressPolicy, ConfigError> {
-        let networks = self.egress.allow.iter().map(|text| {
-            text.parse().map_err(|error| rule("egress.allow", format!("entry {text:?} {error}")))
-        });
-        Ok(EgressPolicy { allow: networks.collect::<Result<_, _>>()? })
-    }
-
     /// Adds every broken rule to `problems`.
     fn check(&self, problems: &mut Vec<ConfigError>) {
         problems.extend(self.listen().err());
-        problems.extend(self.egress_policy().err());
+        problems.extend(self.egress.policy().err());
+        problems.extend(self.egress.rules().err());
+        problems.extend(self.link.own_proxy().err().map(|text| rule("link.proxy", text)));
         problems.extend(
             hyperverge_logging::filter(&self.log.level)
                 .err()
@@ -281,9 +259,18 @@ mod tests {
     #[test]
     fn networks_may_have_host_bits_or_be_one_address() {
         let file = "[egress]\nallow = [\"127.0.0.1/8\", \" 192.0.2.7 \"]";
-        let policy = load(file, &[]).expect("good").egress_policy().expect("good");
+        let policy = load(file, &[]).expect("good").egress.policy().expect("good");
         let allowed = |address: &str| policy.judge(address.parse().expect("an address")).is_ok();
         assert!(allowed("127.9.9.9") && allowed("192.0.2.7") && !allowed("192.0.2.8"));
+    }
+
+    #[test]
+    fn ports_are_numbers_or_ranges_in_file_and_environment() {
+        let file = load("[egress]\nports = [443, \"8000-8999\"]", &[]);
+        let environment = load("", &[("HYPERVERGE_EGRESS__PORTS", "443, 8000-8999")]);
+        for config in [file, environment] {
+            assert_eq!(config.unwrap().egress.rules().unwrap().ports, [443..=443, 8000..=8999]);
+        }
     }
 
     #[test]
@@ -293,6 +280,9 @@ mod tests {
             ("state_dir = \"x\"", "state_dir must be an absolute path"),
             ("[limits]\nspool_bytes = 5", "limits.spool_bytes"),
             ("[egress]\nallow = [\"10.0.0.0/33\"]", "egress.allow"),
+            ("[egress]\nports = [443, \"9-8\"]", "egress.ports entry \"9-8\""),
+            ("[egress]\nproxy = \"ftp://proxy.test:21\"", "egress.proxy must be"),
+            ("[link]\nproxy = \"ftp://proxy.test:21\"", "link.proxy must be"),
             ("[link]\ntransprot = \"auto\"", "did you mean `link.transport`"),
             ("[log]\nlevel = \"a=b=c\"", "log.level"),
         ] {

@@ -1,28 +1,47 @@
-//! `doctor`: checks everything that the agent needs, from the disk to the handshake, and names what
-//! fails. It changes nothing.
+//! `doctor`: checks everything that the agent needs, from the disk to its standing at the control
+//! plane, and names what fails. It changes nothing.
+
+mod network;
 
 use crate::config::Config;
-use crate::identity::{self, Enrolled};
-use crate::link::connect::{self, ConnectError};
+use crate::identity;
 use crate::probe::icmp::{self, Right};
 use crate::{clock, durable};
-use ed25519_dalek::SigningKey;
 use std::path::Path;
 
 /// The result for one layer.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Finding {
     pub layer: &'static str,
-    pub good: bool,
+    pub mark: Mark,
     pub says: String,
 }
 
+/// Whether a layer works.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Mark {
+    Ok,
+    /// It does not, but the agent works without it.
+    Warn,
+    Fail,
+}
+
+impl Mark {
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Ok => "ok",
+            Self::Warn => "warn",
+            Self::Fail => "FAIL",
+        }
+    }
+}
+
 fn good(layer: &'static str, says: impl Into<String>) -> Finding {
-    Finding { layer, good: true, says: says.into() }
+    Finding { layer, mark: Mark::Ok, says: says.into() }
 }
 
 fn bad(layer: &'static str, says: impl Into<String>) -> Finding {
-    Finding { layer, good: false, says: says.into() }
+    Finding { layer, mark: Mark::Fail, says: says.into() }
 }
 
 /// Checks all layers. Stops if the next one needs something that is missing.
@@ -53,9 +72,7 @@ pub async fn examine(config: &Config) -> Vec<Finding> {
         }
     };
     findings.push(good("token", format!("enrolled in region {}", enrolled.region)));
-    for address in &enrolled.addresses {
-        network(address, &key, &enrolled, &mut findings).await;
-    }
+    findings.extend(network::examine(config, key, &enrolled).await);
     findings.push(clock_skew(&config.state_dir));
     findings
 }
@@ -76,43 +93,6 @@ fn ping() -> Finding {
         Ok(Right::PingSockets) => good("ping", "may ping through ping sockets"),
         Ok(Right::RawSockets) => good("ping", "may ping through raw sockets"),
         Err(failure) => bad("ping", failure.message),
-    }
-}
-
-async fn network(
-    address: &str,
-    key: &SigningKey,
-    enrolled: &Enrolled,
-    findings: &mut Vec<Finding>,
-) {
-    let peers = match connect::resolve(address).await {
-        Ok(peers) => peers,
-        Err(error) => return findings.push(bad("dns", chain(&error))),
-    };
-    findings.push(good("dns", format!("{address} is {peers:?}")));
-    for peer in peers {
-        match connect::handshake(peer, key, &enrolled.pins).await {
-            Ok(link) => {
-                let rtt = link.connection.rtt();
-                findings.push(good("udp", format!("{peer} answers in {} ms", rtt.as_millis())));
-                findings.push(good("pin", format!("{peer} shows a pinned key")));
-                link.connection.close(quinn::VarInt::from_u32(0), b"");
-                link.endpoint.wait_idle().await;
-                return;
-            }
-            Err(error) => findings.push(bad(layer(&error), chain(&error))),
-        }
-    }
-}
-
-fn layer(error: &ConnectError) -> &'static str {
-    match error {
-        ConnectError::Lookup { .. } | ConnectError::NoAddress { .. } | ConnectError::Nothing => {
-            "dns"
-        }
-        ConnectError::Socket(_) | ConnectError::NoAnswer { .. } => "udp",
-        ConnectError::WrongPin { .. } => "pin",
-        ConnectError::Handshake { .. } | ConnectError::Tls(_) => "handshake",
     }
 }
 

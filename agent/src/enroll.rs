@@ -5,17 +5,19 @@
 //! whose numbers belong to the key, exists before the enrolment is stored. A control plane that
 //! knows the key gives the same answer again.
 
+use crate::addresses::KnownAddresses;
 use crate::config::Config;
 use crate::identity::{self, Enrollment, IdentityError};
-use crate::link::connect::{self, ConnectError, Link};
-use crate::link::frames::{self, LinkIoError};
+use crate::link::ask::{ask, with_remedy};
+use crate::link::connect::{ConnectError, Connector};
+use crate::link::frames::LinkIoError;
 use crate::spool::{self, SpoolError};
-use crate::{host_name, limits};
+use crate::{clock, host_name};
 use bytes::Bytes;
 use ed25519_dalek::VerifyingKey;
 use hyperverge_protocol::identity::{AgentId, fingerprint};
 use hyperverge_protocol::token::{EnrollmentToken, TokenError};
-use hyperverge_protocol::wire::{EnrollRequest, Enrolled, agent_frame, control_frame};
+use hyperverge_protocol::wire::{EnrollRequest, agent_frame};
 
 /// Why an enrolment failed.
 #[derive(Debug, thiserror::Error)]
@@ -30,8 +32,6 @@ pub enum EnrollError {
     Connect(#[from] ConnectError),
     #[error("the control plane did not answer")]
     Link(#[from] LinkIoError),
-    #[error("the control plane did not answer in time")]
-    Timeout,
     #[error("the control plane refused: {0}")]
     Refused(String),
     #[error("the control plane answered for another key")]
@@ -65,40 +65,25 @@ pub async fn enroll(config: &Config, token: &str) -> Result<Outcome, EnrollError
         return Err(EnrollError::Elsewhere(config.state_dir.clone()));
     }
     spool::create(&config.state_dir)?;
-    let link = connect::connect(&token.addresses, &key, &pins(&token)).await?;
-    let answer = tokio::time::timeout(limits::ENROLL_TIMEOUT, ask(&link, &token)).await;
-    let enrolled = answer.map_err(|_| EnrollError::Timeout)??;
-    link.connection.close(quinn::VarInt::from_u32(0), b"");
-    link.endpoint.wait_idle().await;
     let agent_id = fingerprint(&key);
+    let routes = KnownAddresses::of(&token).routes(agent_id, config.link.transport);
+    let connector = Connector { key, pins: pins(&token), settings: config.link.clone() };
+    let link = connector.connect(routes.attempts(clock::boot_ms()), None).await?;
+    let request = EnrollRequest {
+        token_secret: Bytes::copy_from_slice(&token.secret()?),
+        host_name: host_name(),
+        version: env!("CARGO_PKG_VERSION").to_owned(),
+    };
+    let enrolled = ask(link, agent_frame::Body::Enroll(request)).await?.map_err(|refusal| {
+        let code = refusal.code().as_str_name().trim_start_matches("REFUSAL_CODE_");
+        EnrollError::Refused(format!("{} ({code})", with_remedy(refusal.code(), &refusal.message)))
+    })?;
     if enrolled.agent_id != agent_id.as_bytes().as_slice() {
         return Err(EnrollError::OtherKey);
     }
     let region = enrolled.region;
     Enrollment::new(&token, region.clone(), agent_id).save(&config.state_dir)?;
     Ok(Outcome { agent_id, region })
-}
-
-async fn ask(link: &Link, token: &EnrollmentToken) -> Result<Enrolled, EnrollError> {
-    let lost = |error: quinn::ConnectionError| LinkIoError::Lost(error.to_string());
-    let (mut send, mut recv) = link.connection.open_bi().await.map_err(lost)?;
-    let request = EnrollRequest {
-        token_secret: Bytes::copy_from_slice(&token.secret()?),
-        host_name: host_name(),
-        version: env!("CARGO_PKG_VERSION").to_owned(),
-    };
-    let frame = frames::encode(agent_frame::Body::Enroll(request)).map_err(LinkIoError::from)?;
-    frames::write(&mut send, &frame).await?;
-    loop {
-        match frames::read(&mut recv).await?.body {
-            Some(control_frame::Body::Enrolled(enrolled)) => return Ok(enrolled),
-            Some(control_frame::Body::Refusal(refusal)) => {
-                let code = refusal.code().as_str_name().trim_start_matches("REFUSAL_CODE_");
-                return Err(EnrollError::Refused(format!("{} ({code})", refusal.message)));
-            }
-            _ => {}
-        }
-    }
 }
 
 /// The keys of the link in a token. Its parser has checked them.

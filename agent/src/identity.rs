@@ -4,6 +4,7 @@
 //! is the key's fingerprint. `enrollment.json` has what the token said (addresses, the link's keys,
 //! the assignment key), but not its secret.
 
+use crate::addresses::KnownAddresses;
 use crate::{clock, durable, limits};
 use ed25519_dalek::pkcs8::{DecodePrivateKey, EncodePrivateKey, spki::der::pem::LineEnding};
 use ed25519_dalek::{SigningKey, VerifyingKey};
@@ -68,8 +69,8 @@ pub fn load_or_create_key(state_dir: &Path) -> Result<SigningKey, IdentityError>
 /// What is stored about an enrolment.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Enrollment {
-    /// `host:port` of the link. The agent tries them in order.
-    pub addresses: Vec<String>,
+    #[serde(flatten)]
+    pub addresses: KnownAddresses,
     /// Raw public keys that the link may present, in hexadecimal.
     pub link_keys: Vec<String>,
     /// The key that signs assignment sets, in hexadecimal.
@@ -84,7 +85,7 @@ pub struct Enrollment {
 pub struct Enrolled {
     pub agent_id: AgentId,
     pub region: String,
-    pub addresses: Vec<String>,
+    pub addresses: KnownAddresses,
     pub pins: Vec<VerifyingKey>,
     pub assignment_key: VerifyingKey,
 }
@@ -93,7 +94,7 @@ impl Enrollment {
     /// Takes the data of `token` for this agent.
     pub fn new(token: &EnrollmentToken, region: String, agent_id: AgentId) -> Self {
         Self {
-            addresses: token.addresses.clone(),
+            addresses: KnownAddresses::of(token),
             link_keys: token.link_keys.clone(),
             assignment_key: token.assignment_key.clone(),
             region,
@@ -108,7 +109,7 @@ impl Enrollment {
             identity::public_key(&raw).map_err(|error| error.to_string())
         };
         let agent_id = self.agent_id.parse().map_err(|e: identity::IdentityError| e.to_string())?;
-        if self.addresses.is_empty() || self.link_keys.is_empty() {
+        if self.addresses.quic.is_empty() || self.link_keys.is_empty() {
             return Err("addresses and link_keys must not be empty".to_owned());
         }
         Ok(Enrolled {
@@ -137,19 +138,32 @@ pub fn load_enrollment(
     state_dir: &Path,
     key: &SigningKey,
 ) -> Result<Option<Enrolled>, IdentityError> {
-    let path = state_dir.join(ENROLLMENT_FILE);
-    let Some(json) = durable::read(&path, limits::SMALL_FILE_BYTES).map_err(file_error(&path))?
-    else {
-        return Ok(None);
-    };
-    let damaged = |rule: String| IdentityError::Record { path: path.clone(), rule };
-    let record: Enrollment =
-        serde_json::from_slice(&json).map_err(|error| damaged(error.to_string()))?;
+    let Some(record) = read_enrollment(state_dir)? else { return Ok(None) };
+    let damaged = |rule| IdentityError::Record { path: state_dir.join(ENROLLMENT_FILE), rule };
     let enrolled = record.keys().map_err(damaged)?;
     if enrolled.agent_id != identity::fingerprint(key) {
         return Err(damaged("it does not match agent.key".to_owned()));
     }
     Ok(Some(enrolled))
+}
+
+fn read_enrollment(state_dir: &Path) -> Result<Option<Enrollment>, IdentityError> {
+    let path = state_dir.join(ENROLLMENT_FILE);
+    let json = durable::read(&path, limits::SMALL_FILE_BYTES).map_err(file_error(&path))?;
+    let record = json.map(|json| serde_json::from_slice(&json)).transpose();
+    record.map_err(|error| IdentityError::Record { path, rule: error.to_string() })
+}
+
+/// Stores new addresses of the control plane that has this `assignment_key`. Does nothing if the
+/// host has been enrolled elsewhere since the agent started.
+pub fn save_addresses(
+    state_dir: &Path,
+    assignment_key: &VerifyingKey,
+    addresses: KnownAddresses,
+) -> Result<(), IdentityError> {
+    let record = read_enrollment(state_dir)?;
+    let record = record.filter(|record| record.assignment_key == hex::encode(assignment_key));
+    record.map_or(Ok(()), |record| Enrollment { addresses, ..record }.save(state_dir))
 }
 
 #[cfg(test)]

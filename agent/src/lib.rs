@@ -11,6 +11,7 @@
 //!
 //! [`app`] puts them together. [`enroll`] and [`doctor`] are other commands.
 
+pub mod addresses;
 pub mod app;
 pub mod assignments;
 pub mod clock;
@@ -20,6 +21,7 @@ pub mod doctor;
 pub mod durable;
 pub mod engine;
 pub mod enroll;
+mod hand_over;
 pub mod identity;
 pub mod limits;
 pub mod link;

@@ -36,8 +36,14 @@ pub const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 pub const LOOKUP_TIMEOUT: Duration = Duration::from_secs(5);
 /// Addresses of one name that are used.
 pub const ADDRESSES_PER_NAME: usize = 8;
-/// The timeout of an enrolment.
-pub const ENROLL_TIMEOUT: Duration = Duration::from_secs(15);
+/// The time between attempts at two addresses of one name.
+pub const ADDRESSES_APART: Duration = Duration::from_millis(250);
+/// The timeout for a WebSocket, with proxy and handshakes.
+pub const WEBSOCKET_TIMEOUT: Duration = Duration::from_secs(10);
+/// How long the agent waits until the last frames of a connection are sent.
+pub const FLUSH: Duration = Duration::from_secs(1);
+/// The timeout of a request without a session, such as an enrolment.
+pub const ANSWER_TIMEOUT: Duration = Duration::from_secs(15);
 /// The first and the longest wait before a new connection.
 pub const RECONNECT_FIRST: Duration = Duration::from_millis(200);
 /// See [`RECONNECT_FIRST`].
@@ -58,6 +64,10 @@ pub const CONNECTION_WINDOW: u32 = 2 * 1024 * 1024;
 /// QUIC: bytes that the agent may send ahead.
 pub const SEND_WINDOW: u64 = 4 * 1024 * 1024;
 
+/// How long a stopping agent waits to hear whether another one takes over.
+pub const STOP_ASK: Duration = Duration::from_secs(2);
+/// How long it then waits until its monitors have moved.
+pub const STOP_HAND_OVER: Duration = Duration::from_secs(8);
 /// How long running checks may continue after a stop.
 pub const STOP_PROBES: Duration = Duration::from_secs(5);
 /// How long the agent waits for acknowledgements after a stop.

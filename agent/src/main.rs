@@ -4,6 +4,7 @@ use anyhow::Context;
 use clap::{CommandFactory, Parser, Subcommand};
 use hyperverge_agent::config::Config;
 use hyperverge_agent::prober::RealProber;
+use hyperverge_agent::status::Report;
 use hyperverge_agent::{app, doctor, enroll, limits, logging, server};
 use std::io::Write;
 use std::path::PathBuf;
@@ -37,6 +38,13 @@ enum Command {
     },
     /// Check each step from the configuration to the control plane, and name the one that fails.
     Doctor,
+    /// Show the link, the monitors and the waiting results of the running agent. The exit code is
+    /// 1 if it has a problem.
+    Status {
+        /// Print JSON.
+        #[arg(long)]
+        json: bool,
+    },
     /// Say whether the configuration is good, without starting.
     CheckConfig,
     /// Say whether the agent on this host is alive, by exit code.
@@ -79,10 +87,9 @@ fn execute(arguments: Arguments) -> anyhow::Result<ExitCode> {
             let config = config()?;
             let findings = runtime(&config)?.block_on(doctor::examine(&config));
             for finding in &findings {
-                let mark = if finding.good { "ok  " } else { "FAIL" };
-                say(&format!("{mark} {:<9} {}", finding.layer, finding.says));
+                say(&format!("{:<4} {:<9} {}", finding.mark.as_str(), finding.layer, finding.says));
             }
-            let all_good = findings.iter().all(|finding| finding.good);
+            let all_good = findings.iter().all(|finding| finding.mark != doctor::Mark::Fail);
             Ok(if all_good { ExitCode::SUCCESS } else { ExitCode::FAILURE })
         }
         Command::CheckConfig => {
@@ -90,7 +97,8 @@ fn execute(arguments: Arguments) -> anyhow::Result<ExitCode> {
             say("the configuration is good");
             Ok(ExitCode::SUCCESS)
         }
-        Command::Healthcheck => healthcheck(&config()?),
+        Command::Status { json } => status(&config()?, json),
+        Command::Healthcheck => request(&config()?, "/live").map(|_| ExitCode::SUCCESS),
         Command::Man { folder } => {
             clap_mangen::generate_to(Arguments::command(), folder)?;
             Ok(ExitCode::SUCCESS)
@@ -134,20 +142,21 @@ fn runtime(config: &Config) -> anyhow::Result<Runtime> {
     builder.enable_all().build().context("cannot start the runtime")
 }
 
-fn healthcheck(config: &Config) -> anyhow::Result<ExitCode> {
-    let mut address = config.listen()?;
-    if address.ip().is_unspecified() {
-        address.set_ip(std::net::Ipv4Addr::LOCALHOST.into());
-    }
-    let live = runtime(config)?.block_on(async {
-        tokio::time::timeout(limits::HEALTHCHECK_TIMEOUT, server::is_live(address)).await
+fn status(config: &Config, json: bool) -> anyhow::Result<ExitCode> {
+    let answer = request(config, "/status")?;
+    let report: Report = serde_json::from_str(&answer).context("the answer is no status")?;
+    say(&if json { answer } else { report.to_string() });
+    Ok(if report.problems.is_empty() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+}
+
+/// Asks the agent that runs on this host.
+fn request(config: &Config, path: &str) -> anyhow::Result<String> {
+    let address = server::address(config)?;
+    let answer = runtime(config)?.block_on(async {
+        tokio::time::timeout(limits::HEALTHCHECK_TIMEOUT, server::request(address, path)).await
     });
-    match live {
-        Ok(Ok(true)) => Ok(ExitCode::SUCCESS),
-        Ok(Ok(false)) => anyhow::bail!("{address} answers, but is not alive"),
-        Ok(Err(error)) => Err(error).with_context(|| format!("no agent answers on {address}")),
-        Err(_) => anyhow::bail!("{address} does not answer in time"),
-    }
+    let answer = answer.map_err(|_| anyhow::anyhow!("{address} does not answer in time"))?;
+    answer.with_context(|| format!("no agent answers on {address}"))
 }
 
 fn read_token() -> anyhow::Result<String> {

@@ -28,7 +28,8 @@ impl RealProber {
     /// Sets up what all checks share.
     pub fn new(config: &Config) -> Result<Self, ProberError> {
         let settings = ProbeSettings {
-            egress: config.egress_policy()?,
+            egress: config.egress.policy()?,
+            rules: config.egress.rules()?,
             roots: Roots::default().with_file(&config.tls.ca_file)?.with_host_store(),
             ..ProbeSettings::default()
         };

@@ -4,13 +4,16 @@
 //! |---|---|
 //! | `/health`, `/live` | that the process runs |
 //! | `/ready` | whether the agent can do its work |
+//! | `/status` | the link, the monitors and the waiting results |
 //! | `/metrics` | metrics |
 //!
 //! It has no authentication, so it listens only on the loopback address by default.
 
-use crate::clock;
+use crate::config::Config;
 use crate::metrics::Metrics;
-use crate::status::Status;
+use crate::status::{Report, Status};
+use crate::{clock, durable, limits};
+use anyhow::Context;
 use axum::Router;
 use axum::extract::State;
 use axum::http::{StatusCode, header};
@@ -23,6 +26,8 @@ use std::sync::Arc;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio_util::sync::CancellationToken;
+
+const PORT_FILE: &str = "port";
 
 #[derive(Clone)]
 struct Shared {
@@ -41,6 +46,7 @@ pub async fn serve(
         .route("/health", get(live))
         .route("/live", get(live))
         .route("/ready", get(ready))
+        .route("/status", get(report))
         .route("/metrics", get(exposition))
         .with_state(Shared { status, metrics });
     axum::serve(listener, router).with_graceful_shutdown(stop.cancelled_owned()).await
@@ -59,19 +65,52 @@ async fn ready(State(shared): State<Shared>) -> Response {
     (StatusCode::SERVICE_UNAVAILABLE, body).into_response()
 }
 
+async fn report(State(shared): State<Shared>) -> Json<Report> {
+    Json(shared.status.report(clock::boot_ms()))
+}
+
 async fn exposition(State(shared): State<Shared>) -> Response {
     let kind = [(header::CONTENT_TYPE, "text/plain; version=0.0.4")];
     (kind, shared.metrics.render()).into_response()
 }
 
-/// Whether the agent at `address` answers a request for `/live`.
-pub async fn is_live(address: SocketAddr) -> io::Result<bool> {
+/// Opens the port. If the system chooses it, it is stored for `status` and `healthcheck`.
+pub async fn bind(config: &Config) -> anyhow::Result<TcpListener> {
+    let wanted = config.listen()?;
+    let listener = TcpListener::bind(wanted).await;
+    let listener = listener.with_context(|| format!("cannot listen on {wanted}"))?;
+    if wanted.port() == 0 {
+        let port = listener.local_addr()?.port().to_string();
+        // A full disk must not keep the agent from starting.
+        let _unknown = durable::replace(&config.state_dir.join(PORT_FILE), port.as_bytes());
+    }
+    Ok(listener)
+}
+
+/// Where the agent with this configuration can be reached from its host.
+pub fn address(config: &Config) -> anyhow::Result<SocketAddr> {
+    let mut address = config.listen()?;
+    if address.ip().is_unspecified() {
+        address.set_ip(std::net::Ipv4Addr::LOCALHOST.into());
+    }
+    if address.port() == 0 {
+        let stored = std::fs::read_to_string(config.state_dir.join(PORT_FILE));
+        address.set_port(stored.context("the agent has not been started")?.parse()?);
+    }
+    Ok(address)
+}
+
+/// Requests `path` from the agent at `address`, and returns the body of a good answer.
+pub async fn request(address: SocketAddr, path: &str) -> io::Result<String> {
     let mut stream = TcpStream::connect(address).await?;
-    let request = format!("GET /live HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\n\r\n");
+    let request = format!("GET {path} HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\n\r\n");
     stream.write_all(request.as_bytes()).await?;
-    let mut answer = [0; 12];
-    stream.read_exact(&mut answer).await?;
-    Ok(&answer == b"HTTP/1.1 200")
+    let mut answer = String::new();
+    stream.take(limits::SMALL_FILE_BYTES).read_to_string(&mut answer).await?;
+    match answer.split_once("\r\n\r\n") {
+        Some((head, body)) if head.starts_with("HTTP/1.1 200") => Ok(body.to_owned()),
+        _ => Err(io::Error::other("another program or an older agent answers")),
+    }
 }
 
 #[cfg(test)]
@@ -97,7 +136,7 @@ mod tests {
         metrics.spool.bytes.set(17);
         let stop = CancellationToken::new();
         let server = tokio::spawn(serve(listener, status.clone(), metrics, stop.clone()));
-        assert!(is_live(address).await.expect("answers"));
+        assert!(request(address, "/live").await.expect("answers").contains("ok"));
         let waiting = get(address, "/ready").await;
         assert!(waiting.starts_with("HTTP/1.1 503") && waiting.contains("no assignment set"));
         status.set_version.store(3, Relaxed);

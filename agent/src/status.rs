@@ -1,6 +1,12 @@
-//! The state that `/ready` reports. Each part of the agent updates its own fields.
+//! The state that `/ready` and `/status` report. Each part of the agent updates its own fields.
 
+use hyperverge_agent_core::routes::Route;
+use serde::{Deserialize, Serialize};
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU32, AtomicU64, Ordering::Relaxed};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+/// An agent whose results have waited for this long does not do its work, ms.
+const OVERDUE_MS: i64 = 60_000;
 
 /// See the documentation of this module.
 #[derive(Debug, Default)]
@@ -9,20 +15,63 @@ pub struct Status {
     pub set_version: AtomicU64,
     /// When that set expires, on the boot clock.
     pub set_expires_boot_ms: AtomicI64,
-    /// Whether a session is established.
-    pub link_up: AtomicBool,
-    /// Whether the control plane refuses this agent.
-    pub rejected: AtomicBool,
+    /// The monitors of that set.
+    pub monitors: AtomicU64,
     /// Whether results were dropped at the last attempt to seal them.
     pub spool_failing: AtomicBool,
     pub probes_in_flight: AtomicU32,
+    link: Mutex<LinkState>,
+}
+
+/// What the link knows. Times are those of the boot clock.
+#[derive(Debug, Clone, Default)]
+pub struct LinkState {
+    pub agent: String,
+    pub region: String,
+    /// The route of the established session, and when that began.
+    pub session: Option<(Route, i64)>,
+    /// Why the last attempt failed, or the last session ended.
+    pub error: Option<String>,
+    /// Whether that was a refusal of this agent.
+    pub is_rejected: bool,
+    pub acknowledged_ms: Option<i64>,
+    pub waiting_batches: usize,
+}
+
+impl LinkState {
+    /// A session is established.
+    pub fn establish(&mut self, route: Route, region: String, boot_ms: i64) {
+        (self.session, self.region) = (Some((route, boot_ms)), region);
+        (self.error, self.is_rejected) = (None, false);
+    }
+}
+
+/// The answer of `/status`.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Report {
+    pub agent: String,
+    pub region: String,
+    pub version: String,
+    /// `quic` or `websocket`. Null without a session.
+    pub transport: Option<String>,
+    pub address: Option<String>,
+    pub monitors: u64,
+    /// Batches of results that the control plane has not acknowledged.
+    pub waiting_batches: usize,
+    pub acknowledged_seconds_ago: Option<i64>,
+    /// Empty if the agent does its work.
+    pub problems: Vec<String>,
 }
 
 impl Status {
-    /// Everything that prevents this agent from doing its work, as sentences.
+    pub fn link(&self) -> MutexGuard<'_, LinkState> {
+        self.link.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Everything that prevents this agent from checking, as sentences.
     pub fn not_ready(&self, boot_ms: i64) -> Vec<&'static str> {
-        let mut reasons = Vec::new();
-        if self.rejected.load(Relaxed) {
+        let (link, mut reasons) = (self.link(), Vec::new());
+        if link.is_rejected {
             reasons.push("the control plane refuses this agent");
         }
         if self.set_version.load(Relaxed) == 0 {
@@ -30,9 +79,60 @@ impl Status {
         } else if boot_ms >= self.set_expires_boot_ms.load(Relaxed) {
             reasons.push("the assignment set has expired");
         }
-        if self.spool_failing.load(Relaxed) && !self.link_up.load(Relaxed) {
+        if self.spool_failing.load(Relaxed) && link.session.is_none() {
             reasons.push("no session, and the spool takes no results");
         }
         reasons
+    }
+
+    /// The state for people. It also names what keeps results from arriving.
+    pub fn report(&self, boot_ms: i64) -> Report {
+        let link = self.link().clone();
+        let mut problems = Vec::new();
+        match &link.session {
+            None => problems.push(link.error.clone().unwrap_or_else(|| "connecting".to_owned())),
+            Some((_, since_ms)) => {
+                let last_ms = link.acknowledged_ms.unwrap_or_default().max(*since_ms);
+                if link.waiting_batches > 0 && boot_ms - last_ms > OVERDUE_MS {
+                    problems.push("the control plane stores no results; see its log".to_owned());
+                }
+            }
+        }
+        if self.spool_failing.load(Relaxed) {
+            problems.push("results are dropped; check the space of state_dir".to_owned());
+        }
+        if problems.is_empty() {
+            problems.extend(self.not_ready(boot_ms).into_iter().map(str::to_owned));
+        }
+        let route = link.session.as_ref().map(|(route, _)| route);
+        let transport = |route: &Route| if route.is_websocket() { "websocket" } else { "quic" };
+        Report {
+            version: env!("CARGO_PKG_VERSION").to_owned(),
+            transport: route.map(|route| transport(route).to_owned()),
+            address: route.map(|route| route.address().to_owned()),
+            monitors: self.monitors.load(Relaxed),
+            waiting_batches: link.waiting_batches,
+            acknowledged_seconds_ago: link.acknowledged_ms.map(|at| (boot_ms - at) / 1_000),
+            problems,
+            agent: link.agent,
+            region: link.region,
+        }
+    }
+}
+
+impl std::fmt::Display for Report {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        writeln!(f, "agent     {}\nregion    {}", self.agent, self.region)?;
+        writeln!(f, "version   {}", self.version)?;
+        match self.transport.as_ref().zip(self.address.as_ref()) {
+            Some((transport, address)) => writeln!(f, "link      {transport} to {address}")?,
+            None => writeln!(f, "link      not connected")?,
+        }
+        writeln!(f, "monitors  {}", self.monitors)?;
+        write!(f, "results   {} batches wait", self.waiting_batches)?;
+        if let Some(seconds) = self.acknowledged_seconds_ago {
+            write!(f, "; the last one was stored {seconds} s ago")?;
+        }
+        self.problems.iter().try_for_each(|problem| write!(f, "\nPROBLEM   {problem}"))
     }
 }

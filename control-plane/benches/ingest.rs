@@ -318,6 +318,7 @@ async fn assign(
         able_at: None,
         first_due_ms: None,
         has_refused: false,
+        refusal: None,
     };
     assignments::assign(tx, agent.source.organisation_id, &assignment).await.unwrap();
 }

@@ -2,7 +2,8 @@ import { defineConfig } from "vite";
 
 // `npx vite` shows changes at once, beside a control plane that runs on its usual port.
 export default defineConfig({
-  base: "/",
+  // The control plane adds the path of its public_url.
+  base: "./",
   build: { target: "es2023", assetsInlineLimit: 0, reportCompressedSize: false },
   server: { proxy: { "/api": "http://127.0.0.1:4000" } },
 });

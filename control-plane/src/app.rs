@@ -7,6 +7,8 @@
 //! Stop: new connections are refused, commits under way are finished and acknowledged, and sessions
 //! get the reason. Leases are released. All of this takes at most [`limits::SHUTDOWN`].
 
+mod database;
+mod link;
 mod routes;
 
 pub use routes::api_router;
@@ -15,7 +17,7 @@ use crate::console;
 use crate::ingest::{self, IngestHandle};
 use crate::keys::{self, Absent};
 use crate::limits;
-use crate::link::{self, Gateway};
+use crate::link::{Gateway, Submit, bind};
 use crate::notify;
 use crate::reload::Reload;
 use crate::roles::{Role, Roles};
@@ -49,7 +51,9 @@ pub async fn serve(
     // With this handler, a write beyond the limit for file sizes fails. Without it, the process
     // would be killed.
     let _size_limit = signal(SignalKind::from_raw(libc::SIGXFSZ))?;
-    let mut app = App::start(configured, &roles, hangups).await?;
+    let opened = database::open(configured.settings.database.url.expose(), &stop).await;
+    let Some(store) = opened.context("database.url")? else { return Ok(()) };
+    let mut app = App::start(configured, store, &roles, hangups).await?;
     let mut tasks = Tasks { set: JoinSet::new(), stop: stop.clone() };
     app.spawn(&roles, &mut tasks).await?;
     let early = tasks.first_to_end().await;
@@ -94,9 +98,13 @@ struct App {
 }
 
 impl App {
-    async fn start(configured: Configured, roles: &Roles, hangups: Signal) -> anyhow::Result<Self> {
+    async fn start(
+        configured: Configured,
+        store: Store,
+        roles: &Roles,
+        hangups: Signal,
+    ) -> anyhow::Result<Self> {
         let Configured { source, settings, sources, certificate, roots } = configured;
-        let store = Store::open(settings.database.url.expose()).await.context("database.url")?;
         let absent = match known_keys::are_known(&store).await? {
             true => Absent::Refuse,
             false => Absent::Make,
@@ -124,7 +132,7 @@ impl App {
             TcpListener::bind(&listen).await.with_context(|| format!("server.listen: {listen}"))?;
         let server = listener.local_addr().context("server.listen")?;
         let link = match roles.has(Role::Gateway) {
-            true => Some(link::bind(&settings.link.listen, keys.link())?),
+            true => Some(bind(&settings.link.listen, keys.link())?),
             false => None,
         };
         let (link, link_address) = link.unzip();
@@ -154,9 +162,17 @@ impl App {
             presence::round(shared, shared.run).await.ok();
             tasks.spawn("presence", presence::run(shared.clone(), shared.run, tasks.stop.clone()));
         }
+        let mut entrance = None;
+        if let Some(endpoint) = self.link.take() {
+            let (ingest, ingesting) = ingest::ingest(shared.clone(), tasks.stop.clone());
+            tasks.spawn("ingest", ingesting);
+            let gateway = Gateway::new(shared.clone(), endpoint, submit(ingest)).await?;
+            entrance = Some(gateway.entrance());
+            tasks.spawn("gateway", gateway.run(tasks.stop.clone()));
+        }
         if let (Some(listener), Some(reload)) = (self.listener.take(), self.reload.take()) {
             let tls = watch::Sender::new(reload.certificate.as_ref().map(Certificate::acceptor));
-            let router = routes::router(shared, roles, self.readiness.clone());
+            let router = routes::router(shared, roles, self.readiness.clone(), entrance);
             let serving = server::serve(listener, tls.subscribe(), router, tasks.stop.clone());
             tasks.spawn("server", serving);
             tasks.spawn("reload", reload.run(shared.clone(), tls, tasks.stop.clone()));
@@ -195,18 +211,12 @@ impl App {
                 tasks.spawn("upkeep", upkeep::run(shared.clone(), stop));
             }
         }
-        if let Some(endpoint) = self.link.take() {
-            let (ingest, ingesting) = ingest::ingest(shared.clone(), tasks.stop.clone());
-            tasks.spawn("ingest", ingesting);
-            let gateway = Gateway::new(shared.clone(), endpoint, submit(ingest)).await?;
-            tasks.spawn("gateway", gateway.run(tasks.stop.clone()));
-        }
         Ok(())
     }
 }
 
 /// Passes batches from the gateway to ingest.
-fn submit(ingest: IngestHandle) -> link::Submit {
+fn submit(ingest: IngestHandle) -> Submit {
     Arc::new(move |source, envelope| {
         let ingest = ingest.clone();
         Box::pin(async move { ingest.answer(&source, &envelope).await })

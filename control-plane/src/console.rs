@@ -4,7 +4,7 @@
 //! year. Every other path under `/ui/` is a page, and the console's script shows the one in the
 //! address.
 
-use crate::api::{Api, Problem};
+use crate::api::{Api, Problem, base_path};
 use axum::Router;
 use axum::extract::Path;
 use axum::response::{IntoResponse, Redirect, Response};
@@ -32,7 +32,8 @@ pub(crate) fn router() -> Router<Api> {
 }
 
 async fn page() -> Response {
-    let page = content("index.html").unwrap_or(ABSENT.as_bytes());
+    let page = content("index.html").map_or(ABSENT.into(), String::from_utf8_lossy);
+    let page = page.replace("\"./assets/", &format!("\"{}/assets/", base_path()));
     ([(CONTENT_TYPE, HTML), (CACHE_CONTROL, "no-cache")], page).into_response()
 }
 

@@ -27,6 +27,17 @@ pub const STUCK_CHECK: Duration = Duration::from_secs(10);
 pub const STUCK_AFTER: Duration = Duration::from_secs(300);
 /// How often a gateway looks for newer sets and revocations of its sessions.
 pub const GATEWAY_POLL: Duration = Duration::from_secs(1);
+/// A gateway whose writes have not succeeded for this long has lost its database.
+pub const GATEWAY_CUT_OFF: Duration = Duration::from_secs(8);
+/// The first and the longest pause before a set is sent again that an agent has not accepted.
+pub const SET_RESEND: (Duration, Duration) = (Duration::from_secs(10), Duration::from_secs(300));
+/// How long an agent is online before monitors are spread to it, ms.
+pub const SETTLE_MS: i64 = 10_000;
+/// The same after it was offline, so that an unsteady agent gets none.
+pub const SETTLE_AFTER_LOSS_MS: i64 = 30_000;
+/// The first and the longest pause while a starting process waits for PostgreSQL.
+pub const DATABASE_WAIT: (Duration, Duration) =
+    (Duration::from_millis(250), Duration::from_secs(5));
 /// The timeout for the first frame of a session.
 pub const FIRST_FRAME: Duration = Duration::from_secs(10);
 /// How often an agent sends a heartbeat. It is offline after it misses three.
@@ -81,6 +92,8 @@ pub const HELLO_BATCH_NUMBER: u64 = 1 << 53;
 pub const BACKLOG_CREDIT: u32 = 2;
 /// Connections whose handshake or first frame is under way.
 pub const PENDING_SESSIONS: usize = 4_096;
+/// The same for WebSockets, each of which takes a file descriptor.
+pub const PENDING_WEBSOCKETS: usize = 256;
 /// Handshakes under way above which a client must prove its address first.
 pub const RETRY_ABOVE: usize = 256;
 /// Enrolment attempts with an unknown token that one address may make per minute.
@@ -148,7 +161,13 @@ pub const ENROLLMENT_TOKEN_DEFAULT: Duration = Duration::from_secs(3_600);
 /// See [`ENROLLMENT_TOKEN_DEFAULT`].
 pub const ENROLLMENT_TOKEN_MIN: Duration = Duration::from_secs(60);
 /// See [`ENROLLMENT_TOKEN_DEFAULT`].
-pub const ENROLLMENT_TOKEN_MAX: Duration = Duration::from_secs(7 * 24 * 3_600);
+pub const ENROLLMENT_TOKEN_MAX: Duration = Duration::from_secs(366 * 24 * 3_600);
+/// Agents that one token may enrol.
+pub const ENROLLMENT_TOKEN_USES: i64 = 1_000_000;
+/// Failing regions of monitors that a comparison of versions reads.
+pub const VERSION_FAILURES: i64 = 20_000;
+/// Monitors that it names in one list.
+pub const VERSION_MONITORS: usize = 20;
 /// Connections on the tcp listener.
 pub const HTTP_CONNECTIONS: usize = 4_096;
 /// The buffer of one HTTP/1 connection, bytes. The head of a request must fit into it.

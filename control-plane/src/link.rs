@@ -1,8 +1,10 @@
-//! The gateway: agents connect over QUIC with raw public keys, enrol, and hold a session.
+//! The gateway: agents connect over QUIC or WebSocket with raw public keys, enrol, and hold a session.
 //!
 //! | file | does |
 //! |---|---|
 //! | `endpoint` | listens on UDP, and limits what one client may use |
+//! | `entrance` | takes WebSockets from the HTTP listener |
+//! | `connection` | gives both transports the same form |
 //! | `tls` | takes any valid RFC 7250 key; the database decides whether it is enrolled |
 //! | `frames` | reads and writes the frames of a stream |
 //! | `arrival` | handles the first frame: an enrolment or a Hello |
@@ -10,6 +12,8 @@
 //! | `admission` | turns a Hello into a session, or refuses it |
 //! | `ahead` | handles agents that know more than the database, after a restore |
 //! | `session` | runs one agent's session: reads frames and answers them in order |
+//! | `set_delivery`, `addresses` | repeat a set until it is accepted, and say where the gateways are |
+//! | `contact` | sends agents away while the database is lost |
 //! | `registry` | lists the sessions of this gateway |
 //! | `rounds` | writes heartbeats and reads revocations and newer sets, once a second |
 //! | `clock` | keeps control-plane time between two queries |
@@ -20,12 +24,16 @@
 //! A gateway keeps no state that another replica needs. Enrolled agents, newest sets and newest
 //! sessions are in the database, which every replica reads once a second.
 
+mod addresses;
 mod admission;
 mod ahead;
 mod arrival;
 mod clock;
+mod connection;
+mod contact;
 mod endpoint;
 mod enrolment;
+mod entrance;
 mod frames;
 mod input;
 mod refusal;
@@ -33,11 +41,13 @@ mod registry;
 mod reset;
 mod rounds;
 mod session;
+mod set_delivery;
 mod throttle;
 mod tls;
 
 pub use crate::ingest::Source as BatchSource;
 pub use endpoint::{BindError, Gateway, bind};
+pub use entrance::Entrance;
 pub use tls::TlsSetupError;
 
 use futures_util::future::BoxFuture;

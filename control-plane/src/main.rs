@@ -121,6 +121,10 @@ async fn run(command: Command) -> anyhow::Result<()> {
         Command::Openapi => openapi(),
         Command::Metrics => metrics(),
         Command::Man { folder } => Ok(clap_mangen::generate_to(Cli::command(), folder)?),
+        Command::Backup(args) if args.is_to_stdout() => {
+            let text = commands::backup(args).await?;
+            std::io::stderr().write_all(text.as_bytes()).context("standard error")
+        }
         Command::Backup(args) => print(&commands::backup(args).await?),
         Command::Restore(args) => print(&commands::restore(args).await?),
         Command::RotateWrappingKey { source } => {

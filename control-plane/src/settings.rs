@@ -65,6 +65,9 @@ pub struct ServerSettings {
     pub listen: String,
     /// The URL for people. Links in notifications begin with it.
     pub public_url: String,
+    /// Nobody has set `public_url`, so it comes from `listen`.
+    #[serde(skip)]
+    pub is_url_guessed: bool,
     /// PEM files. Empty: plain HTTP, for use behind a proxy with TLS.
     pub tls_cert: String,
     pub tls_key: String,
@@ -217,6 +220,7 @@ impl Default for ServerSettings {
         Self {
             listen: "127.0.0.1:4000".into(),
             public_url: "http://127.0.0.1:4000".into(),
+            is_url_guessed: false,
             tls_cert: String::new(),
             tls_key: String::new(),
             trusted_proxies: Vec::new(),
@@ -314,7 +318,7 @@ impl Settings {
         Some(PathBuf::from(path.split('?').next().unwrap_or(path)))
     }
 
-    /// The link's `host:port`s for enrolment tokens.
+    /// The link's `host:port`s for enrolment tokens and connected agents.
     pub fn advertised(&self) -> Vec<String> {
         if !self.link.advertise.is_empty() {
             return self.link.advertise.clone();

@@ -41,7 +41,13 @@ pub mod wire {
 
 /// The application protocol that both ends of the link name in their handshake.
 pub const ALPN: &[u8] = b"hyperverge/1";
+/// The path of the link's WebSocket, below `public_url`.
+pub const LINK_PATH: &str = "/link";
 
+/// The capability of an agent that learns [`wire::Addresses`].
+pub const ADDRESSES_CAPABILITY: &str = "addresses:1";
+/// The capability of a control plane that answers [`wire::Leaving`].
+pub const LEAVING_CAPABILITY: &str = "leaving:1";
 /// The capability of an agent that runs confirmation checks ([`wire::BurstOrder`]).
 pub const BURST_CAPABILITY: &str = "burst:1";
 /// The capability of an agent that follows `first_due_ms` of a [`wire::Assignment`].

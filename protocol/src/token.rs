@@ -22,8 +22,11 @@ const PINS: usize = 4;
 /// What an enrolment token says.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EnrollmentToken {
-    /// `host:port` of the link. The agent tries them in order.
+    /// `host:port` of each gateway.
     pub addresses: Vec<String>,
+    /// The control plane's `public_url`, for networks without UDP.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub url: Option<String>,
     /// Raw public keys that the link may present, in hexadecimal.
     pub link_keys: Vec<String>,
     /// The raw public key that signs assignment sets, in hexadecimal.
@@ -53,7 +56,19 @@ impl EnrollmentToken {
         region: String,
         secret: &[u8; SECRET_BYTES],
     ) -> Self {
-        Self { addresses, link_keys, assignment_key, region, secret: hex::encode(secret) }
+        Self {
+            addresses,
+            url: None,
+            link_keys,
+            assignment_key,
+            region,
+            secret: hex::encode(secret),
+        }
+    }
+
+    /// Adds the control plane's `public_url`.
+    pub fn with_url(self, url: &str) -> Self {
+        Self { url: Some(url.to_owned()), ..self }
     }
 
     /// The text an operator copies.
@@ -83,12 +98,10 @@ impl EnrollmentToken {
 
     fn check(&self) -> Result<(), TokenError> {
         let field = |field, rule| Err(TokenError::Field { field, rule });
-        if self.addresses.is_empty() || self.addresses.len() > ADDRESSES {
+        if self.addresses.is_empty() {
             return field("addresses", "must hold 1 to 16 addresses");
         }
-        if self.addresses.iter().any(|a| a.len() > limits::SHORT_TEXT_BYTES || !a.contains(':')) {
-            return field("addresses", "must each be host:port");
-        }
+        check_addresses(&self.addresses, self.url.as_deref())?;
         if self.link_keys.is_empty() || self.link_keys.len() > PINS {
             return field("link_keys", "must hold 1 to 4 keys");
         }
@@ -110,6 +123,23 @@ impl std::fmt::Debug for EnrollmentToken {
             .field("secret", &"redacted")
             .finish_non_exhaustive()
     }
+}
+
+/// Checks the addresses of a token or of a statement.
+pub fn check_addresses(addresses: &[String], url: Option<&str>) -> Result<(), TokenError> {
+    let field = |field, rule| Err(TokenError::Field { field, rule });
+    if addresses.len() > ADDRESSES {
+        return field("addresses", "must hold 1 to 16 addresses");
+    }
+    if addresses.iter().any(|a| a.len() > limits::SHORT_TEXT_BYTES || !a.contains(':')) {
+        return field("addresses", "must each be host:port");
+    }
+    let is_http =
+        |url: &str| url::Url::parse(url).is_ok_and(|url| url.scheme().starts_with("http"));
+    if url.is_some_and(|url| url.len() > TEXT_BYTES || !url.contains("://") || !is_http(url)) {
+        return field("url", "must be an http or https URL");
+    }
+    Ok(())
 }
 
 /// What the control plane stores instead of the secret.

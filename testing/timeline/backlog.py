@@ -13,6 +13,7 @@ import tempfile
 import threading
 import time
 from contextlib import closing, suppress
+from datetime import datetime
 from pathlib import Path
 
 from .clock import sleep, wait_for
@@ -80,6 +81,10 @@ def stored(installation: Installation) -> float:
     return next((float(line.split()[-1]) for line in lines if line.startswith(STORED)), 0.0)
 
 
+def oldest_heartbeat(installation: Installation) -> float:
+    return min(datetime.fromisoformat(one["last_heartbeat_at"]).timestamp() for one in installation.api.items("agents"))
+
+
 def processor_time(installation: Installation) -> float:
     assert installation.control_plane.process is not None
     fields = Path(f"/proc/{installation.control_plane.process.pid}/stat").read_text().rpartition(")")[2].split()
@@ -102,13 +107,12 @@ def measure(installation: Installation, monitors: int, interval: int) -> bool:
     print(f"at rest: {cost * 1e6:.0f} µs of processor time for a result, an alert after {usual:.1f} s", flush=True)
 
     with installation.control_plane_absent(kill=False):
+        left = time.time()
         sleep(RESULTS * interval)
     returned, delays = time.time(), []
     installation.api.log_in()
     # Agents try to connect less often after a long absence. That is no delay by the backlog.
-    sessions = installation.api.items
-    wait_for("results", lambda: sum(not one.get("lost_at") for one in sessions("agents")) == len(REGIONS), DEADLINE)
-    wait_for("results", lambda: stored(installation) > 0, DEADLINE)
+    wait_for("the agents to connect", lambda: oldest_heartbeat(installation) > left, DEADLINE)
     connected = time.time()
     while witnesses and stored(installation) < 0.98 * rate * (RESULTS * interval + time.time() - returned):
         delays.append(witnesses.pop().delay())

@@ -22,6 +22,8 @@ pub mod family;
 pub mod judge;
 pub mod limits;
 pub mod missed;
+pub mod rate;
+pub mod routes;
 pub mod schedule;
 pub mod secrets;
 pub mod session;

@@ -97,5 +97,24 @@ pub const BUSY_PAUSE_MS: (i64, i64) = (50, 60_000);
 /// How long a lane pauses after it sent an unexpected number.
 pub const WRONG_NUMBER_PAUSE_MS: i64 = 200;
 
+/// A connection has stalled if no packet arrives for this long after a frame was sent.
+pub const SILENT_MS: i64 = 5_000;
+/// It has also stalled if batches wait for this long, and none is acknowledged.
+pub const UNACKNOWLEDGED_MS: i64 = 15_000;
+/// The time between attempts at two addresses.
+pub const ATTEMPTS_APART_MS: i64 = 500;
+/// How long QUIC is tried alone. Then WebSocket is tried too.
+pub const FALL_BACK_AFTER_MS: i64 = 3_000;
+/// How often a stalled session looks for another route.
+pub const SEARCH_EVERY_MS: i64 = 5_000;
+/// How often a working session tries better routes.
+pub const RETURN_EVERY_MS: i64 = 15_000;
+/// How long a route is avoided after it fell silent: at first, and at most.
+pub const AVOID_MS: (i64, i64) = (15_000, 3_600_000);
+/// How long a route is avoided at first after its batches were not acknowledged.
+pub const AVOID_UNACKNOWLEDGED_MS: i64 = 300_000;
+/// After a session of this length, the earlier stalls of its route are forgotten.
+pub const ROUTE_STABLE_MS: i64 = 120_000;
+
 /// Steps for matching all headers of one answer with their patterns. One step is about 30 ns.
 pub const HEADER_STEPS: usize = 1024 * 1024;

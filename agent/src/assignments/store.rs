@@ -91,6 +91,15 @@ pub fn save(state_dir: &Path, complete: &Complete, life: &Life) -> Result<(), St
     save_life(state_dir, life)
 }
 
+/// Deletes the set, with the secrets of its monitors.
+pub fn wipe(state_dir: &Path) -> Result<(), StoreError> {
+    let dir = directory(state_dir);
+    match std::fs::remove_dir_all(&dir).and_then(|()| durable::sync_parent(&dir)) {
+        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(file_error(&dir)(error)),
+        _ => Ok(()),
+    }
+}
+
 /// Stores the used life.
 pub fn save_life(state_dir: &Path, life: &Life) -> Result<(), StoreError> {
     let path = life_path(state_dir);

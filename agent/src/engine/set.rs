@@ -182,7 +182,10 @@ impl<P: Prober> Engine<P> {
         self.next_set = None;
         self.bursts_waiting.clear();
         self.schedule.replace(Vec::new(), i64::MIN, i64::MIN, self.now());
+        self.checks = Arc::default();
         self.around.status.set_version.store(0, Relaxed);
+        self.around.status.monitors.store(0, Relaxed);
+        self.around.metrics.assignments.set(0);
     }
 
     /// Passes the current set to the schedule, in control-plane time if that is known.
@@ -209,7 +212,9 @@ impl<P: Prober> Engine<P> {
         self.around.status.set_version.store(version, Relaxed);
         self.around.status.set_expires_boot_ms.store(expires_boot_ms, Relaxed);
         self.around.metrics.assignment_set_version.set(version as i64);
-        self.around.metrics.assignments.set(self.schedule.assignments() as i64);
+        let monitors = self.schedule.assignments();
+        self.around.metrics.assignments.set(monitors as i64);
+        self.around.status.monitors.store(monitors as u64, Relaxed);
     }
 }
 

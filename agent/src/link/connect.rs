@@ -1,121 +1,155 @@
-//! Connects to the control plane. Tries the addresses in order, and those of a name in the order of
-//! the resolver. The first handshake with a pinned key wins.
+//! Connects to the control plane. Tries several routes side by side, and the first handshake with a
+//! pinned key wins.
 
-use super::tls::{self, PinWatch, TlsSetupError};
-use crate::limits;
+use super::tls::TlsSetupError;
+use super::{quic, websocket};
+use crate::clock;
+use crate::config;
 use ed25519_dalek::{SigningKey, VerifyingKey};
-use quinn::{ClientConfig, ConnectionError, Endpoint, IdleTimeout, TransportConfig, VarInt};
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
-use std::sync::Arc;
-
-/// The name in the handshake. It has no meaning with raw keys, but TLS needs one.
-const SERVER_NAME: &str = "hyperverge.invalid";
+use futures_util::StreamExt;
+use futures_util::stream::FuturesUnordered;
+use hyperverge_agent_core::routes::{Attempt, Route};
+use hyperverge_tunnel::Stream;
+use hyperverge_tunnel::websocket::Pump;
+use std::net::SocketAddr;
+use std::time::Duration;
 
 /// The layer in which a connection failed. `doctor` names it.
 #[derive(Debug, thiserror::Error)]
 pub enum ConnectError {
-    #[error("cannot look up {address}")]
-    Lookup { address: String, source: std::io::Error },
-    #[error("{address} is not known to the resolver")]
-    NoAddress { address: String },
-    #[error("cannot open a UDP socket")]
-    Socket(#[source] std::io::Error),
+    #[error("cannot look up {address}: {cause}")]
+    Lookup { address: String, cause: std::io::Error },
+    #[error("cannot open a UDP socket: {0}")]
+    Socket(std::io::Error),
     #[error("no answer from {peer} over UDP")]
     NoAnswer { peer: SocketAddr },
     #[error("{peer} shows a key that the enrolment does not pin")]
-    WrongPin { peer: SocketAddr },
+    WrongPin { peer: String },
     #[error("the handshake with {peer} failed: {rule}")]
-    Handshake { peer: SocketAddr, rule: String },
+    Handshake { peer: String, rule: String },
+    #[error("no WebSocket at {url}: {cause}")]
+    WebSocket { url: String, cause: String },
+    #[error("the proxy {0}")]
+    Proxy(String),
     #[error(transparent)]
     Tls(#[from] TlsSetupError),
     #[error("no addresses to try")]
     Nothing,
+    #[error("{}", .0.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "))]
+    Several(Vec<Self>),
 }
 
-/// An authenticated connection, and its endpoint.
-#[derive(Debug)]
-pub struct Link {
-    pub connection: quinn::Connection,
-    pub endpoint: Endpoint,
-    pub peer: SocketAddr,
-}
-
-/// Tries each of `addresses` (`host:port`) until one answers with a pinned key.
-pub async fn connect(
-    addresses: &[String],
-    key: &SigningKey,
-    pins: &[VerifyingKey],
-) -> Result<Link, ConnectError> {
-    let mut last = ConnectError::Nothing;
-    for address in addresses {
-        match resolve(address).await {
-            Ok(peers) => {
-                for peer in peers {
-                    match handshake(peer, key, pins).await {
-                        Ok(link) => return Ok(link),
-                        Err(error) => last = error,
-                    }
-                }
-            }
-            Err(error) => last = error,
+impl ConnectError {
+    /// Whether something answered with another key.
+    pub fn has_wrong_pin(&self) -> bool {
+        match self {
+            Self::Several(all) => all.iter().any(Self::has_wrong_pin),
+            other => matches!(other, Self::WrongPin { .. }),
         }
     }
-    Err(last)
 }
 
-/// Looks up the socket addresses of `host:port`.
-pub async fn resolve(address: &str) -> Result<Vec<SocketAddr>, ConnectError> {
-    let lookup_error = |source| ConnectError::Lookup { address: address.to_owned(), source };
-    let found = tokio::time::timeout(limits::LOOKUP_TIMEOUT, tokio::net::lookup_host(address))
-        .await
-        .map_err(|_| lookup_error(std::io::ErrorKind::TimedOut.into()))?
-        .map_err(lookup_error)?;
-    let peers: Vec<_> = found.take(limits::ADDRESSES_PER_NAME).collect();
-    if peers.is_empty() {
-        return Err(ConnectError::NoAddress { address: address.to_owned() });
-    }
-    Ok(peers)
+/// An authenticated stream to the control plane.
+pub struct Link {
+    pub route: Route,
+    pub stream: Box<dyn Stream>,
+    pub carrier: Carrier,
 }
 
-/// Makes one handshake with one address.
-pub async fn handshake(
-    peer: SocketAddr,
-    key: &SigningKey,
-    pins: &[VerifyingKey],
-) -> Result<Link, ConnectError> {
-    let watch = PinWatch::default();
-    let mut config = ClientConfig::new(Arc::new(tls::client_config(key, pins, watch.clone())?));
-    config.transport_config(Arc::new(transport()));
-    let local: IpAddr = match peer {
-        SocketAddr::V4(_) => Ipv4Addr::UNSPECIFIED.into(),
-        SocketAddr::V6(_) => Ipv6Addr::UNSPECIFIED.into(),
-    };
-    let endpoint = Endpoint::client(SocketAddr::new(local, 0)).map_err(ConnectError::Socket)?;
-    let failed = |rule: String| ConnectError::Handshake { peer, rule };
-    let connecting = endpoint
-        .connect_with(config, peer, SERVER_NAME)
-        .map_err(|error| failed(error.to_string()))?;
-    match tokio::time::timeout(limits::CONNECT_TIMEOUT, connecting).await {
-        Ok(Ok(connection)) => Ok(Link { connection, endpoint, peer }),
-        Ok(Err(_)) if watch.saw_wrong_key() => Err(ConnectError::WrongPin { peer }),
-        Err(_) | Ok(Err(ConnectionError::TimedOut)) => Err(ConnectError::NoAnswer { peer }),
-        Ok(Err(error)) => Err(failed(error.to_string())),
+impl std::fmt::Debug for Link {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Link").field("route", &self.route).finish_non_exhaustive()
     }
 }
 
-/// The transport settings of the agent. The gateway has its own.
-fn transport() -> TransportConfig {
-    let mut transport = TransportConfig::default();
-    transport
-        .keep_alive_interval(Some(limits::KEEP_ALIVE))
-        .max_idle_timeout(IdleTimeout::try_from(limits::IDLE_TIMEOUT).ok())
-        .max_concurrent_bidi_streams(VarInt::from_u32(0))
-        .max_concurrent_uni_streams(VarInt::from_u32(0))
-        .stream_receive_window(VarInt::from_u32(limits::STREAM_WINDOW))
-        .receive_window(VarInt::from_u32(limits::CONNECTION_WINDOW))
-        .send_window(limits::SEND_WINDOW)
-        .datagram_receive_buffer_size(None)
-        // Segmentation offload fails on too many hosts.
-        .enable_segmentation_offload(false);
-    transport
+/// What carries the stream of a [`Link`].
+#[derive(Debug)]
+pub enum Carrier {
+    Quic { connection: quinn::Connection, endpoint: quinn::Endpoint },
+    WebSocket(Pump),
+}
+
+impl Carrier {
+    /// How many packets have arrived.
+    pub(super) fn packets(&self) -> u64 {
+        match self {
+            Self::Quic { connection, .. } => connection.stats().udp_rx.datagrams,
+            Self::WebSocket(pump) => pump.received(),
+        }
+    }
+
+    /// The gateway's address, if the connection leads straight to it.
+    pub(super) fn peer(&self) -> Option<SocketAddr> {
+        match self {
+            Self::Quic { connection, .. } => Some(connection.remote_address()),
+            Self::WebSocket(_) => None,
+        }
+    }
+
+    /// Closes the connection, and discards what is not sent yet.
+    pub async fn close(self) {
+        if let Self::Quic { connection, endpoint } = self {
+            connection.close(quinn::VarInt::from_u32(0), b"");
+            let _late = tokio::time::timeout(crate::limits::FLUSH, endpoint.wait_idle()).await;
+        }
+    }
+}
+
+/// What an agent needs to connect.
+#[derive(Debug, Clone)]
+pub struct Connector {
+    pub key: SigningKey,
+    pub pins: Vec<VerifyingKey>,
+    pub settings: config::Link,
+}
+
+impl Connector {
+    /// Makes the attempts until one succeeds. QUIC leaves out the address `skip`.
+    pub async fn connect(
+        &self,
+        attempts: Vec<Attempt>,
+        skip: Option<SocketAddr>,
+    ) -> Result<Link, ConnectError> {
+        let open = |Attempt { route, after_ms }| {
+            (Duration::from_millis(after_ms.unsigned_abs()), self.open(route, skip))
+        };
+        race(attempts.into_iter().map(open).collect()).await
+    }
+
+    /// Connects by one route.
+    pub async fn open(&self, route: Route, skip: Option<SocketAddr>) -> Result<Link, ConnectError> {
+        let (stream, carrier) = match &route {
+            Route::Quic(address) => quic::connect(self, address, skip).await?,
+            Route::WebSocket(url) => websocket::connect(self, url).await?,
+        };
+        Ok(Link { route, stream, carrier })
+    }
+}
+
+/// Starts each attempt after its delay, or when all earlier ones have failed. The first success
+/// ends the others.
+pub(super) async fn race<T>(
+    attempts: Vec<(Duration, impl Future<Output = Result<T, ConnectError>>)>,
+) -> Result<T, ConnectError> {
+    let began = clock::monotonic();
+    let mut waiting = attempts.into_iter().peekable();
+    let (mut running, mut errors) = (FuturesUnordered::new(), Vec::new());
+    while waiting.peek().is_some() || !running.is_empty() {
+        let delay = waiting.peek().map(|(delay, _)| *delay);
+        let left = delay.filter(|_| !running.is_empty()).unwrap_or_default();
+        tokio::select! {
+            biased;
+            Some(ended) = running.next() => match ended {
+                Ok(connected) => return Ok(connected),
+                Err(error) => errors.push(error),
+            },
+            () = tokio::time::sleep_until((began + left).into()), if delay.is_some() => {
+                running.extend(waiting.next().map(|(_, attempt)| attempt));
+            }
+        }
+    }
+    match errors.len() {
+        0 | 1 => Err(errors.pop().unwrap_or(ConnectError::Nothing)),
+        _ => Err(ConnectError::Several(errors)),
+    }
 }

@@ -1,36 +1,36 @@
 //! Runs one connection, as `hyperverge_agent_core::session` decides.
 //!
-//! One task reads frames and notes their arrival. Another writes them from a short queue. The loop
-//! between them never waits for the network, so heartbeats and acknowledgements continue while a
-//! batch is sent.
+//! The loop never waits for the network, so heartbeats and acknowledgements continue while a batch
+//! is sent.
 
 use super::connect::Link;
-use super::frames::{self, LinkIoError};
+use super::frames::LinkIoError;
+use super::search::{self, Search};
 use super::task::LinkTask;
-use crate::assignments::store::{self, Life};
-use crate::assignments::{Complete, SetError};
+use super::wires::{Received, Wires};
 use crate::engine::Input;
-use crate::metrics::BURST_FORGED;
 use crate::probe::capabilities;
 use crate::spool::Acknowledged;
 use crate::{clock, limits};
 use bytes::Bytes;
 use hyperverge_agent_core::Lane;
+use hyperverge_agent_core::routes::Stall;
 use hyperverge_agent_core::session::{Disconnect, Effect};
-use hyperverge_protocol::frame::FrameError;
 use hyperverge_protocol::wire::{
-    ControlFrame, Envelope, Goodbye, Heartbeat, Hello, LaneState, Refusal, RefusalCode,
-    SetAccepted, TrialAnswer, agent_frame, control_frame,
+    Goodbye, Heartbeat, Hello, LaneState, Leaving, TrialAnswer, agent_frame,
 };
 use hyperverge_protocol::{
-    BURST_CAPABILITY, FIRST_CHECK_CAPABILITY, REDACTION_CAPABILITY, TRIAL_CAPABILITY,
+    ADDRESSES_CAPABILITY, BURST_CAPABILITY, FIRST_CHECK_CAPABILITY, REDACTION_CAPABILITY,
+    TRIAL_CAPABILITY,
 };
-use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
-use tokio::sync::mpsc;
+use tokio::sync::oneshot;
 use tokio_util::sync::CancellationToken;
-use tracing::{debug, error, info, warn};
+use tracing::{debug, error, info};
+
+/// The longest wait of the loop.
+const TICK_MS: i64 = 1_000;
 
 /// Why a connection ended.
 #[derive(Debug, thiserror::Error)]
@@ -39,25 +39,20 @@ pub(super) enum Ended {
     BySession(Disconnect),
     #[error(transparent)]
     Io(#[from] LinkIoError),
+    #[error("another route has answered")]
+    Moved(Box<Link>, Option<Stall>),
     #[error("the engine is gone")]
     EngineGone,
     #[error("stopped")]
     Stopped,
 }
 
-type Received = (Result<ControlFrame, LinkIoError>, i64);
-
-/// The queues of a connection.
-struct Wires {
-    received: mpsc::Receiver<Received>,
-    outgoing: mpsc::Sender<Bytes>,
-}
-
 enum Woken {
     Frame(Option<Received>),
     Sealed,
     Tried(TrialAnswer),
-    Room,
+    Found(Box<Link>, Option<Stall>),
+    Leaving(oneshot::Sender<bool>),
     Stop,
     Time,
 }
@@ -65,83 +60,59 @@ enum Woken {
 impl LinkTask {
     /// Runs a session over `link` until it ends.
     pub(super) async fn drive(&mut self, link: Link, stop: &CancellationToken) -> Ended {
-        let (mut send, mut recv) = match link.connection.open_bi().await {
-            Ok(streams) => streams,
-            Err(error) => return LinkIoError::Lost(error.to_string()).into(),
-        };
-        let (frames_tx, received) = mpsc::channel(limits::FRAMES_RECEIVED);
-        let (outgoing, mut to_write) = mpsc::channel::<Bytes>(limits::FRAMES_SENDING);
-        let reader = tokio::spawn(async move {
-            loop {
-                let frame = frames::read(&mut recv).await;
-                let last = frame.is_err();
-                if frames_tx.send((frame, clock::boot_us())).await.is_err() || last {
-                    return;
-                }
-            }
-        });
-        let writer = tokio::spawn(async move {
-            while let Some(bytes) = to_write.recv().await {
-                if frames::write(&mut send, &bytes).await.is_err() {
-                    return;
-                }
-            }
-            // Closing the connection discards unsent data, so wait until the peer has everything.
-            if send.finish().is_ok() {
-                let _lost = send.stopped().await;
-            }
-        });
+        let mut wires = Wires::start(link);
         self.session.handle_connected(clock::boot_ms());
-        let mut wires = Wires { received, outgoing };
-        let ended = self.converse(&mut wires, stop).await;
+        let Err(ended) = self.converse(&mut wires, stop).await;
         self.session.handle_disconnected();
         self.spool.set_session(false);
-        self.status.link_up.store(false, Relaxed);
+        self.status.link().session = None;
         self.metrics.link_up.set(0);
-        drop(wires);
-        let _late = tokio::time::timeout(FLUSH, writer).await;
-        reader.abort();
-        link.connection.close(quinn::VarInt::from_u32(0), b"");
-        let _late = tokio::time::timeout(FLUSH, link.endpoint.wait_idle()).await;
+        let closing = tokio::spawn(wires.close());
+        if matches!(ended, Ended::Stopped) {
+            let _closed = closing.await;
+        }
         ended
     }
 
-    async fn converse(&mut self, wires: &mut Wires, stop: &CancellationToken) -> Ended {
-        let mut stopping_ms: Option<i64> = None;
+    async fn converse(
+        &mut self,
+        wires: &mut Wires,
+        stop: &CancellationToken,
+    ) -> Result<std::convert::Infallible, Ended> {
+        let (mut stopping_ms, mut search) = (None, None);
         loop {
-            let blocked = match self.do_effects(wires).await {
-                Ok(blocked) => blocked,
-                Err(ended) => return ended,
-            };
+            let blocked = self.do_effects(wires).await?;
+            let waiting = self.note_waiting();
             if let Some(until_ms) = stopping_ms {
-                let empty = Lane::ALL.into_iter().all(|lane| self.session.waiting(lane) == 0);
-                if empty || clock::boot_ms() >= until_ms || !self.session.is_established() {
+                if waiting == 0 || clock::boot_ms() >= until_ms || !self.session.is_established() {
                     let goodbye = Goodbye { reason: "stopped".to_owned() };
-                    let _full = post(wires, agent_frame::Body::Goodbye(goodbye));
-                    return Ended::Stopped;
+                    let _full = wires.post(agent_frame::Body::Goodbye(goodbye));
+                    return Err(Ended::Stopped);
                 }
+            } else {
+                let stall = wires.stall();
+                self.search(&mut search, (&wires.route, wires.carrier.peer()), stall);
             }
-            match self.woken(wires, stop, stopping_ms, blocked).await {
-                Woken::Frame(Some((Ok(frame), at_us))) => {
+            match self.woken(wires, &mut search, stop, stopping_ms, blocked).await {
+                Woken::Frame(frame) => {
+                    let (frame, at_us) = frame.ok_or(LinkIoError::Closed)?;
                     self.received_us = at_us;
-                    if let Err(ended) = self.handle_frame(frame, wires).await {
-                        return ended;
-                    }
+                    self.handle_frame(frame?, wires).await?;
                 }
-                Woken::Frame(Some((Err(error), _))) => return error.into(),
-                Woken::Frame(None) => return LinkIoError::Closed.into(),
                 Woken::Sealed => self.note_sealed(),
-                Woken::Tried(answer) => {
-                    if let Err(ended) = post(wires, agent_frame::Body::Trial(answer)) {
-                        return ended;
-                    }
+                Woken::Tried(answer) => wires.post(agent_frame::Body::Trial(answer))?,
+                Woken::Found(link, stall) => return Err(Ended::Moved(link, stall)),
+                Woken::Leaving(asker) if self.may_leave && self.session.is_established() => {
+                    self.leaving = Some(asker);
+                    wires.post(agent_frame::Body::Leaving(Leaving {}))?;
                 }
                 Woken::Stop => {
                     self.note_sealed();
                     let bound = i64::try_from(limits::STOP_LINK.as_millis()).unwrap_or(i64::MAX);
                     stopping_ms = Some(clock::boot_ms().saturating_add(bound));
+                    search = None;
                 }
-                Woken::Room | Woken::Time => {}
+                Woken::Leaving(_) | Woken::Time => {}
             }
             self.session.handle_timeout(clock::boot_ms());
         }
@@ -150,6 +121,7 @@ impl LinkTask {
     async fn woken(
         &mut self,
         wires: &mut Wires,
+        search: &mut Option<Search>,
         stop: &CancellationToken,
         stopping_ms: Option<i64>,
         blocked: bool,
@@ -166,14 +138,18 @@ impl LinkTask {
             Some(answer) = self.trials.1.recv(), if self.session.is_established() => {
                 Woken::Tried(answer)
             }
-            _ = wires.outgoing.reserve_many(limits::FRAMES_RESERVED + 1), if blocked => Woken::Room,
+            _ = wires.outgoing.reserve_many(limits::FRAMES_RESERVED + 1), if blocked => Woken::Time,
+            found = search::found(search) => {
+                found.map_or(Woken::Time, |(link, stall)| Woken::Found(Box::new(link), stall))
+            }
+            Some(asker) = self.leave_requests.recv() => Woken::Leaving(asker),
             () = stop.cancelled(), if stopping_ms.is_none() => Woken::Stop,
             () = tokio::time::sleep(wait) => Woken::Time,
         }
     }
 
     /// Tells the session about newly sealed batches.
-    fn note_sealed(&mut self) {
+    pub(super) fn note_sealed(&mut self) {
         let numbers = *self.numbers.borrow_and_update();
         for lane in Lane::ALL {
             for number in self.seen.of(lane)..numbers.of(lane) {
@@ -184,8 +160,15 @@ impl LinkTask {
         self.seen.backlog = self.seen.backlog.max(numbers.backlog);
     }
 
+    /// Publishes how many batches are not acknowledged, and returns that.
+    pub(super) fn note_waiting(&self) -> usize {
+        let waiting = Lane::ALL.into_iter().map(|lane| self.session.waiting(lane)).sum();
+        self.status.link().waiting_batches = waiting;
+        waiting
+    }
+
     /// Carries out the session's effects. Returns `true` if a batch waits for room in the queue.
-    async fn do_effects(&mut self, wires: &Wires) -> Result<bool, Ended> {
+    async fn do_effects(&mut self, wires: &mut Wires) -> Result<bool, Ended> {
         loop {
             let room = wires.outgoing.capacity() > limits::FRAMES_RESERVED;
             let Some(effect) = self.session.poll_effect(clock::boot_ms(), room) else {
@@ -195,10 +178,10 @@ impl LinkTask {
         }
     }
 
-    async fn do_effect(&mut self, effect: Effect, wires: &Wires) -> Result<(), Ended> {
+    async fn do_effect(&mut self, effect: Effect, wires: &mut Wires) -> Result<(), Ended> {
         match effect {
-            Effect::SendHello { boot_ms } => post(wires, self.hello(boot_ms)),
-            Effect::SendHeartbeat { boot_ms } => post(wires, self.heartbeat(boot_ms)),
+            Effect::SendHello { boot_ms } => Ok(wires.post(self.hello(boot_ms))?),
+            Effect::SendHeartbeat { boot_ms } => Ok(wires.post(self.heartbeat(boot_ms))?),
             Effect::SendBatch { lane, number } => self.send_batch(lane, number, wires).await,
             Effect::Sample { sent_boot_ms, control_ms } => {
                 let sent_us = sent_boot_ms.saturating_mul(1_000);
@@ -213,13 +196,15 @@ impl LinkTask {
                 info!(region, "session established");
                 self.established_ms = Some(clock::boot_ms());
                 self.spool.set_session(true);
-                self.status.link_up.store(true, Relaxed);
-                self.status.rejected.store(false, Relaxed);
+                self.status.link().establish(wires.route.clone(), region, clock::boot_ms());
                 self.metrics.link_up.set(1);
+                self.handle_working(&wires.route).await;
                 Ok(())
             }
             Effect::Acknowledged { lane, number, stored, duplicates, refused } => {
                 let stored = Acknowledged { lane, number, stored, duplicates, refused };
+                wires.progress.handle_acknowledged(self.note_waiting() > 0, clock::boot_ms());
+                self.status.link().acknowledged_ms = Some(clock::boot_ms());
                 self.spool.acknowledged(stored).await;
                 Ok(())
             }
@@ -237,7 +222,7 @@ impl LinkTask {
         }
     }
 
-    async fn tell(&self, input: Input) -> Result<(), Ended> {
+    pub(super) async fn tell(&self, input: Input) -> Result<(), Ended> {
         self.engine.send(input).await.map_err(|_| Ended::EngineGone)
     }
 
@@ -257,13 +242,18 @@ impl LinkTask {
         self.session.handle_reconciled(clock::boot_ms());
     }
 
-    async fn send_batch(&mut self, lane: Lane, number: u64, wires: &Wires) -> Result<(), Ended> {
+    async fn send_batch(
+        &mut self,
+        lane: Lane,
+        number: u64,
+        wires: &mut Wires,
+    ) -> Result<(), Ended> {
         let Some(envelope) = self.spool.read(lane, number).await else {
             self.session.handle_lost(lane, number);
             return Ok(());
         };
         debug!(lane = lane.as_str(), number, "batch sent");
-        queue(wires, frames::encode_batch(envelope))
+        Ok(wires.post_batch(envelope)?)
     }
 
     fn hello(&self, boot_ms: i64) -> agent_frame::Body {
@@ -293,118 +283,19 @@ impl LinkTask {
             spool_bytes: self.metrics.spool.bytes.get().unsigned_abs(),
         })
     }
-
-    async fn handle_frame(&mut self, frame: ControlFrame, wires: &Wires) -> Result<(), Ended> {
-        let boot_ms = clock::boot_ms();
-        match frame.body {
-            Some(control_frame::Body::Welcome(welcome)) => self.session.handle_welcome(&welcome),
-            Some(control_frame::Body::Heartbeat(reply)) => {
-                self.session.handle_heartbeat_reply(&reply);
-            }
-            Some(control_frame::Body::Acknowledged(ack)) => self.session.handle_acknowledged(&ack),
-            Some(control_frame::Body::Refusal(refusal)) => {
-                log_refusal(&refusal);
-                self.session.handle_refusal(&refusal, boot_ms);
-            }
-            Some(control_frame::Body::SetManifest(manifest)) => {
-                let taken = self.assembler.handle_manifest(manifest);
-                self.handle_set(taken, wires).await?;
-            }
-            Some(control_frame::Body::SetPart(part)) => {
-                let taken = self.assembler.handle_part(part);
-                self.handle_set(taken, wires).await?;
-            }
-            Some(control_frame::Body::Burst(envelope)) => self.handle_burst(&envelope).await?,
-            Some(control_frame::Body::Trial(envelope)) => {
-                match self.assembler.open_trial(&envelope) {
-                    Ok(trial) => self.tell(Input::Trial(trial, self.trials.0.clone())).await?,
-                    Err(error) => warn!(%error, "refused an order for a trial check"),
-                }
-            }
-            // A newer control plane may send messages that this version does not know.
-            Some(control_frame::Body::Enrolled(_)) | None => {}
-        }
-        Ok(())
-    }
-
-    async fn handle_burst(&self, envelope: &Envelope) -> Result<(), Ended> {
-        match self.assembler.open_burst(envelope) {
-            Ok(burst) => self.tell(Input::Burst(burst)).await,
-            Err(error) => {
-                self.metrics.burst_orders_total.with_label_values(&[BURST_FORGED]).inc();
-                warn!(%error, "refused an order for confirmation checks");
-                Ok(())
-            }
-        }
-    }
-
-    async fn handle_set(
-        &mut self,
-        taken: Result<Option<Complete>, SetError>,
-        wires: &Wires,
-    ) -> Result<(), Ended> {
-        let complete = match taken {
-            Ok(Some(complete)) => complete,
-            Ok(None) => return Ok(()),
-            Err(error) => {
-                self.metrics.assignment_sets_refused_total.inc();
-                warn!(%error, "assignment set refused");
-                return Ok(());
-            }
-        };
-        let version = complete.set.version;
-        let life = Life::begin(version, self.boot_id, clock::boot_ms());
-        let (state_dir, saved_life) = (self.state_dir.clone(), life.clone());
-        let saved = tokio::task::spawn_blocking(move || {
-            store::save(&state_dir, &complete, &saved_life).map(|()| complete.set)
-        });
-        match saved.await {
-            Ok(Ok(set)) => {
-                self.assembler.handle_held(version);
-                self.tell(Input::Set(Arc::new(set), life)).await?;
-                post(wires, agent_frame::Body::SetAccepted(SetAccepted { version }))
-            }
-            Ok(Err(error)) => {
-                error!(%error, "cannot store the assignment set, so it is not applied");
-                Ok(())
-            }
-            Err(_) => Ok(()),
-        }
-    }
 }
 
 /// The capabilities of this agent, sorted.
 fn offered() -> Vec<String> {
     let mut words = capabilities();
-    let link = [BURST_CAPABILITY, FIRST_CHECK_CAPABILITY, REDACTION_CAPABILITY, TRIAL_CAPABILITY];
+    let link = [
+        ADDRESSES_CAPABILITY,
+        BURST_CAPABILITY,
+        FIRST_CHECK_CAPABILITY,
+        REDACTION_CAPABILITY,
+        TRIAL_CAPABILITY,
+    ];
     words.extend(link.map(ToOwned::to_owned));
     words.sort_unstable();
     words
-}
-
-/// A busy control plane refuses every batch, and logs it itself, so this is only a debug message.
-fn log_refusal(refusal: &Refusal) {
-    let (code, message) = (refusal.code().as_str_name(), &refusal.message);
-    match refusal.code() {
-        RefusalCode::Busy | RefusalCode::WrongNumber => debug!(code, message, "refused"),
-        _ => warn!(code, message, "refused"),
-    }
-}
-
-/// The longest wait of the loop.
-const TICK_MS: i64 = 1_000;
-/// How long the agent waits until the last frames are sent.
-const FLUSH: Duration = Duration::from_secs(1);
-
-fn post(wires: &Wires, body: agent_frame::Body) -> Result<(), Ended> {
-    queue(wires, frames::encode(body))
-}
-
-/// Queues a message. If the queue is full, the connection has been stuck for several heartbeats.
-fn queue(wires: &Wires, frame: Result<Bytes, FrameError>) -> Result<(), Ended> {
-    let frame = frame.map_err(LinkIoError::from)?;
-    wires
-        .outgoing
-        .try_send(frame)
-        .map_err(|_| LinkIoError::Lost("the connection accepts no more data".to_owned()).into())
 }

@@ -1,10 +1,11 @@
-//! Reads and writes frames on a QUIC stream. The length of a frame is checked before memory is
-//! allocated. `drive.rs` has the tasks and queues.
+//! Reads and writes frames on a stream. The length of a frame is checked before memory is
+//! allocated. `wires.rs` has the tasks and queues.
 
 use bytes::{Bytes, BytesMut};
 use hyperverge_protocol::frame::{self, FrameError};
 use hyperverge_protocol::wire::{AgentFrame, ControlFrame, agent_frame};
-use quinn::{ReadExactError, RecvStream, SendStream};
+use std::io;
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
 /// Why reading or writing failed.
 #[derive(Debug, thiserror::Error)]
@@ -17,21 +18,24 @@ pub enum LinkIoError {
     Frame(#[from] FrameError),
 }
 
-/// Reads the next message. Cancelling it loses data.
-pub async fn read(recv: &mut RecvStream) -> Result<ControlFrame, LinkIoError> {
-    let mut prefix = [0; frame::PREFIX_BYTES];
-    read_exact(recv, &mut prefix).await?;
-    let length = frame::length(prefix)?;
-    let mut body = BytesMut::zeroed(length);
-    read_exact(recv, &mut body).await?;
-    Ok(frame::decode(body.freeze())?)
+impl From<io::Error> for LinkIoError {
+    fn from(error: io::Error) -> Self {
+        let cause = error.get_ref().and_then(|inner| inner.source());
+        match error.kind() {
+            io::ErrorKind::UnexpectedEof => Self::Closed,
+            _ => Self::Lost(cause.map_or_else(|| error.to_string(), ToString::to_string)),
+        }
+    }
 }
 
-async fn read_exact(recv: &mut RecvStream, into: &mut [u8]) -> Result<(), LinkIoError> {
-    recv.read_exact(into).await.map_err(|error| match error {
-        ReadExactError::FinishedEarly(_) => LinkIoError::Closed,
-        ReadExactError::ReadError(error) => LinkIoError::Lost(error.to_string()),
-    })
+/// Reads the next message. Cancelling it loses data.
+pub async fn read(recv: &mut (impl AsyncRead + Unpin)) -> Result<ControlFrame, LinkIoError> {
+    let mut prefix = [0; frame::PREFIX_BYTES];
+    recv.read_exact(&mut prefix).await?;
+    let length = frame::length(prefix)?;
+    let mut body = BytesMut::zeroed(length);
+    recv.read_exact(&mut body).await?;
+    Ok(frame::decode(body.freeze())?)
 }
 
 /// Encodes a message.
@@ -52,8 +56,9 @@ pub fn encode_batch(envelope: Bytes) -> Result<Bytes, FrameError> {
 }
 
 /// Writes one message.
-pub async fn write(send: &mut SendStream, bytes: &[u8]) -> Result<(), LinkIoError> {
-    send.write_all(bytes).await.map_err(|error| LinkIoError::Lost(error.to_string()))
+pub async fn write(send: &mut (impl AsyncWrite + Unpin), bytes: &[u8]) -> Result<(), LinkIoError> {
+    send.write_all(bytes).await?;
+    Ok(send.flush().await?)
 }
 
 #[cfg(test)]

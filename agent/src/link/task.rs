@@ -1,23 +1,23 @@
 //! Keeps a session with the control plane. Connects, runs the session until it ends, waits, and
 //! connects again.
 
-use super::connect::{self, ConnectError};
+use super::ask::with_remedy;
+use super::connect::{ConnectError, Connector, Link};
 use super::drive::Ended;
-use crate::assignments::Assembler;
+use crate::assignments::{Assembler, store};
 use crate::engine::Input;
 use crate::identity::Enrolled;
 use crate::metrics::Metrics;
 use crate::spool::{Found, Numbers, Spool};
 use crate::status::Status;
 use crate::{clock, limits};
-use ed25519_dalek::SigningKey;
+use hyperverge_agent_core::routes::{Routes, Stall};
 use hyperverge_agent_core::session::{Disconnect, Session};
 use hyperverge_protocol::backoff::Backoff;
 use hyperverge_protocol::wire::{RefusalCode, TrialAnswer};
 use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 use tokio::runtime::Builder;
 use tokio::sync::{mpsc, oneshot, watch};
@@ -29,7 +29,7 @@ const BACKOFF: Backoff = Backoff { first: limits::RECONNECT_FIRST, cap: limits::
 /// What the link needs.
 #[derive(Debug)]
 pub struct Surroundings {
-    pub key: SigningKey,
+    pub connector: Connector,
     pub enrolled: Enrolled,
     pub state_dir: PathBuf,
     pub boot_id: [u8; 16],
@@ -40,13 +40,16 @@ pub struct Surroundings {
     pub engine: mpsc::Sender<Input>,
     pub metrics: Arc<Metrics>,
     pub status: Arc<Status>,
+    /// Asks to announce a stop. The answer says whether another agent takes over.
+    pub leave_requests: mpsc::Receiver<oneshot::Sender<bool>>,
 }
 
 /// See the documentation of this module.
 #[derive(Debug)]
 pub struct LinkTask {
-    key: SigningKey,
-    enrolled: Enrolled,
+    pub(super) connector: Connector,
+    pub(super) enrolled: Enrolled,
+    pub(super) routes: Routes,
     pub(super) state_dir: PathBuf,
     pub(super) boot_id: [u8; 16],
     pub(super) process_id: [u8; 16],
@@ -65,6 +68,11 @@ pub struct LinkTask {
     /// When the current frame arrived, on the boot clock.
     pub(super) received_us: i64,
     pub(super) established_ms: Option<i64>,
+    pub(super) leave_requests: mpsc::Receiver<oneshot::Sender<bool>>,
+    /// Whether the control plane answers the announcement of a stop.
+    pub(super) may_leave: bool,
+    /// Waits for that answer.
+    pub(super) leaving: Option<oneshot::Sender<bool>>,
 }
 
 impl LinkTask {
@@ -73,8 +81,12 @@ impl LinkTask {
         let mut assembler =
             Assembler::new(around.enrolled.assignment_key, around.enrolled.agent_id, 0);
         assembler.handle_held(around.set_version);
+        let Enrolled { agent_id, region, addresses, .. } = &around.enrolled;
+        around.status.link().agent = agent_id.to_string();
+        around.status.link().region.clone_from(region);
         Self {
-            key: around.key,
+            routes: addresses.routes(*agent_id, around.connector.settings.transport),
+            connector: around.connector,
             enrolled: around.enrolled,
             state_dir: around.state_dir,
             boot_id: around.boot_id,
@@ -91,6 +103,9 @@ impl LinkTask {
             status: around.status,
             received_us: 0,
             established_ms: None,
+            leave_requests: around.leave_requests,
+            may_leave: false,
+            leaving: None,
         }
     }
 
@@ -109,35 +124,36 @@ impl LinkTask {
 
     /// Works until `stop`. Then sends what it can within a few seconds.
     async fn run(mut self, stop: CancellationToken) {
-        let mut attempt = 0;
+        let (mut attempt, mut next) = (0, None);
         loop {
-            let connecting =
-                connect::connect(&self.enrolled.addresses, &self.key, &self.enrolled.pins);
-            let connected = tokio::select! {
-                connected = connecting => connected,
-                () = stop.cancelled() => return,
+            self.note_sealed();
+            self.note_waiting();
+            let attempts = self.routes.attempts(clock::boot_ms());
+            let connected = match next.take() {
+                Some(link) => Ok(link),
+                None => tokio::select! {
+                    connected = self.connector.connect(attempts, None) => connected,
+                    () = stop.cancelled() => return,
+                },
             };
-            let mut wait = BACKOFF.delay(attempt, &mut clock::rng());
-            attempt = attempt.saturating_add(1);
+            let mut least = Duration::ZERO;
             match connected {
-                Ok(link) => {
-                    info!(peer = %link.peer, "connected");
-                    self.metrics.link_connects_total.inc();
-                    self.established_ms = None;
-                    let ended = self.drive(link, &stop).await;
-                    if matches!(ended, Ended::Stopped | Ended::EngineGone) {
-                        return;
+                Ok(link) => match self.hold(link, &stop).await {
+                    Ended::Stopped | Ended::EngineGone => return,
+                    Ended::Moved(link, _) => {
+                        next = Some(*link);
+                        continue;
                     }
-                    let stable = self
-                        .established_ms
-                        .is_some_and(|since| clock::boot_ms() - since >= limits::SESSION_STABLE_MS);
-                    if stable {
-                        attempt = 0;
-                    }
-                    wait = self.after(&ended).await.unwrap_or(wait);
-                }
-                Err(error) => report(&error),
+                    ended => least = self.after(&ended).await,
+                },
+                Err(error) => self.report(&error),
             }
+            let lasted = self.established_ms.take().map(|since| clock::boot_ms() - since);
+            if lasted.is_some_and(|lasted| lasted >= limits::SESSION_STABLE_MS) {
+                attempt = 0;
+            }
+            let wait = BACKOFF.delay(attempt, &mut clock::rng()).max(least);
+            attempt = attempt.saturating_add(1);
             tokio::select! {
                 () = tokio::time::sleep(wait) => {}
                 () = stop.cancelled() => return,
@@ -145,28 +161,57 @@ impl LinkTask {
         }
     }
 
-    /// Logs why a session ended. Returns a longer wait if somebody has to act first.
-    async fn after(&mut self, ended: &Ended) -> Option<Duration> {
+    /// Runs a session, and notes whether its route has stalled.
+    async fn hold(&mut self, link: Link, stop: &CancellationToken) -> Ended {
+        let route = link.route.clone();
+        let peer = link.carrier.peer().map_or(route.address().to_owned(), |it| it.to_string());
+        info!(peer, "connected");
+        self.metrics.link_connects_total.inc();
+        self.routes.handle_connected(clock::boot_ms());
+        self.established_ms = None;
+        let ended = self.drive(link, stop).await;
+        let stall = match &ended {
+            Ended::Moved(_, stall) => *stall,
+            // A gateway that sends the agent away is avoided like one that does not answer.
+            Ended::BySession(
+                Disconnect::NoWelcome | Disconnect::NoHeartbeatReply | Disconnect::Ended { .. },
+            ) => Some(Stall::Silent),
+            _ => None,
+        };
+        if let Some(stall) = stall {
+            self.routes.handle_stalled(&route, stall, clock::boot_ms());
+        }
+        if let Ended::Moved(link, _) = &ended {
+            info!(from = route.address(), to = link.route.address(), ?stall, "the link moves");
+        }
+        ended
+    }
+
+    /// Logs why a session ended. Returns a wait if somebody has to act first.
+    async fn after(&mut self, ended: &Ended) -> Duration {
         let Ended::BySession(Disconnect::Rejected { code, message }) = ended else {
             warn!(reason = %ended, "session ended");
-            return None;
+            self.status.link().error = Some(ended.to_string());
+            return Duration::ZERO;
         };
-        error!(code = code.as_str_name(), message, "the control plane refuses this agent");
-        self.status.rejected.store(true, Relaxed);
+        let why = with_remedy(*code, message);
+        error!(code = code.as_str_name(), why, "the control plane refuses this agent");
         if *code == RefusalCode::Revoked {
             let _gone = self.engine.send(Input::Revoked).await;
+            if let Err(error) = store::wipe(&self.state_dir) {
+                error!(%error, "cannot delete the assignments of this revoked agent");
+            }
         }
-        Some(limits::REJECTED_WAIT)
+        let mut link = self.status.link();
+        (link.error, link.is_rejected) = (Some(why), true);
+        limits::REJECTED_WAIT
     }
-}
 
-fn report(error: &ConnectError) {
-    use std::error::Error;
-    let cause = error.source().map(ToString::to_string).unwrap_or_default();
-    match error {
-        ConnectError::WrongPin { .. } => {
-            error!(%error, "the control plane's key does not match this agent's enrolment")
+    fn report(&self, error: &ConnectError) {
+        match error.has_wrong_pin() {
+            true => error!(%error, "the control plane's key does not match this agent's enrolment"),
+            false => warn!(%error, "cannot connect"),
         }
-        _ => warn!(%error, cause, "cannot connect"),
+        self.status.link().error = Some(error.to_string());
     }
 }

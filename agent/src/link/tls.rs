@@ -4,7 +4,6 @@
 use ed25519_dalek::pkcs8::EncodePrivateKey;
 use ed25519_dalek::{SigningKey, VerifyingKey};
 use hyperverge_protocol::identity;
-use quinn::crypto::rustls::QuicClientConfig;
 use rustls::client::AlwaysResolvesClientRawPublicKeys;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::crypto::{CryptoProvider, verify_tls13_signature_with_raw_key};
@@ -15,6 +14,9 @@ use rustls_pki_types::{
 };
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+
+/// The name in the handshake. It has no meaning with raw keys, but TLS needs one.
+pub(super) const SERVER_NAME: &str = "hyperverge.invalid";
 
 /// Why TLS cannot be set up. This is a bug, not bad input.
 #[derive(Debug, thiserror::Error)]
@@ -38,12 +40,12 @@ impl PinWatch {
     }
 }
 
-/// A QUIC client configuration that presents `key` and accepts `pins`.
+/// A configuration that presents `key` and accepts `pins`.
 pub fn client_config(
     key: &SigningKey,
     pins: &[VerifyingKey],
     watch: PinWatch,
-) -> Result<QuicClientConfig, TlsSetupError> {
+) -> Result<rustls::ClientConfig, TlsSetupError> {
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let verifier = Pinned {
         spkis: pins.iter().map(identity::to_spki).collect(),
@@ -61,7 +63,7 @@ pub fn client_config(
     config.alpn_protocols = vec![hyperverge_protocol::ALPN.to_vec()];
     config.enable_early_data = false;
     config.resumption = rustls::client::Resumption::disabled();
-    QuicClientConfig::try_from(config).map_err(|_| TlsSetupError::Quic)
+    Ok(config)
 }
 
 /// Converts `key` to the form for TLS.

@@ -26,9 +26,9 @@ pub async fn dial(
     deadline: &mut Deadline<'_>,
     seen: &mut Observation,
 ) -> Result<Wire, Failure> {
-    let addresses = route.addresses(context, destination, deadline, seen).await?;
+    let addresses = route.addresses_for(context, (destination, port), deadline, seen).await?;
     let began = clock::monotonic();
-    match connect(&context.0.egress, &addresses, port, deadline).await {
+    match connect(route.policy(context), &addresses, port, deadline).await {
         Ok(connected) => {
             add(&mut seen.phases.connect, connected.took);
             seen.address = Some(connected.address);

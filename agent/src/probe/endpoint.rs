@@ -40,7 +40,7 @@ impl Target {
 }
 
 /// The name that the certificate of `host` must have. TLS names have no dot at the end.
-pub(super) fn server_name(host: &Host<&str>) -> Option<ServerName<'static>> {
+pub(crate) fn server_name(host: &Host<&str>) -> Option<ServerName<'static>> {
     match host {
         Host::Ipv4(address) => Some(ServerName::IpAddress((*address).into())),
         Host::Ipv6(address) => Some(ServerName::IpAddress((*address).into())),

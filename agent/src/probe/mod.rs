@@ -27,6 +27,7 @@ pub mod failure;
 pub mod flow;
 pub mod grpc;
 mod handshake;
+pub mod host_rules;
 pub mod http;
 pub mod icmp;
 mod lanes;
@@ -52,6 +53,8 @@ use client::ClientProbe;
 use deadline::overrun;
 use failure::{Failure, inverted};
 use futures_util::future::BoxFuture;
+use host_rules::HostRules;
+use hyperverge_agent_core::rate::TargetRate;
 use hyperverge_agent_core::secrets::Secrets;
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::egress::EgressPolicy;
@@ -59,13 +62,15 @@ use hyperverge_protocol::monitor::{FEATURES, Kind, MonitorSpec};
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
 use hyperverge_trust::Roots;
 use resolve::{Resolve, SystemResolver};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 
 /// The agent's settings for checks.
 #[derive(Debug)]
 pub struct ProbeSettings {
     /// The networks that checks may reach.
     pub egress: EgressPolicy,
+    /// Ports, rate and proxy.
+    pub rules: HostRules,
     /// The certificate authorities that checks trust.
     pub roots: Roots,
     /// The agent's version, for `User-Agent`.
@@ -82,6 +87,7 @@ impl Default for ProbeSettings {
     fn default() -> Self {
         Self {
             egress: EgressPolicy::default(),
+            rules: HostRules::default(),
             roots: Roots::default(),
             version: env!("CARGO_PKG_VERSION").to_owned(),
             resolver: None,
@@ -105,6 +111,10 @@ pub struct ProbeContext(Arc<Shared>);
 #[derive(Debug)]
 struct Shared {
     egress: EgressPolicy,
+    /// The policy for the host's own proxy.
+    everywhere: EgressPolicy,
+    rules: HostRules,
+    rate: Mutex<TargetRate>,
     resolver: Arc<dyn Resolve>,
     name_servers: dns::NameServers,
     tls: tls::TlsClients,
@@ -126,6 +136,9 @@ impl ProbeContext {
         let time = ControlTime::default();
         Ok(Self(Arc::new(Shared {
             egress: settings.egress,
+            everywhere: EgressPolicy::everywhere(),
+            rate: Mutex::new(TargetRate::new(settings.rules.checks_per_minute)),
+            rules: settings.rules,
             resolver: settings
                 .resolver
                 .unwrap_or_else(|| Arc::new(SystemResolver::new(last.clone()))),
@@ -195,6 +208,8 @@ pub struct Prepared {
     secrets: Secrets,
     /// The monitor, if it checks each address.
     each_address: Option<Box<MonitorSpec>>,
+    /// The host that it checks, if this host limits the rate.
+    limited_host: Option<Box<str>>,
 }
 
 /// A [`Probe`] of any kind.
@@ -272,11 +287,16 @@ impl Prepared {
         let each_address =
             (spec.network.each_address && probe.is_ok()).then(|| spec.clone().into());
         let (timeout, secrets) = (spec.timeout(), Secrets::new(spec));
-        Self { probe, invert: spec.invert, timeout, secrets, each_address }
+        let is_limited = context.0.rules.checks_per_minute > 0 && probe.is_ok();
+        let limited_host = is_limited.then(|| spec.asked_host().into());
+        Self { probe, invert: spec.invert, timeout, secrets, each_address, limited_host }
     }
 
     /// Makes one check. It ends within the monitor's timeout.
     pub async fn run(&self, context: &ProbeContext, check: &CheckId<'_>) -> Observation {
+        if let Some(Err(failure)) = self.limited_host.as_ref().map(|it| context.judge_rate(it)) {
+            return Observation::bare(failure.outcome, Some(failure.reason), failure.message);
+        }
         match &self.each_address {
             // In a box, because few checks need so much memory.
             Some(spec) => Box::pin(each_address::run(context, spec, check)).await,

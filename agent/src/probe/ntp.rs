@@ -76,8 +76,8 @@ impl NtpProbe {
         deadline: &mut Deadline<'_>,
         seen: &mut Observation,
     ) -> Result<Reading, Failure> {
-        let addresses =
-            self.route.addresses(context, &self.target.destination, deadline, seen).await?;
+        let to = (&self.target.destination, self.target.port);
+        let addresses = self.route.addresses_for(context, to, deadline, seen).await?;
         let order = in_order(&addresses).take(limits::CONNECT_ADDRESSES);
         let order = order.map(|address| SocketAddr::new(address, self.target.port));
         let strays = AtomicU32::new(0);

@@ -87,7 +87,8 @@ pub async fn connect(
     deadline: &mut Deadline<'_>,
     seen: &mut Observation,
 ) -> Result<quinn::Connection, Failure> {
-    let addresses = route.addresses(context, target.destination, deadline, seen).await?;
+    let to = (target.destination, target.port);
+    let addresses = route.addresses_for(context, to, deadline, seen).await?;
     let began = clock::monotonic();
     let order = in_order(&addresses).take(limits::CONNECT_ADDRESSES);
     let order = order.map(|address| SocketAddr::new(address, target.port));

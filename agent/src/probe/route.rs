@@ -10,7 +10,7 @@ use super::dial::{add, since};
 use super::failure::Failure;
 use super::{lookup, own_servers};
 use crate::clock;
-use hyperverge_protocol::egress::{AddressRule, Destination};
+use hyperverge_protocol::egress::{AddressRule, Destination, EgressPolicy};
 use hyperverge_protocol::monitor::{Family, NetworkOptions};
 use hyperverge_protocol::outcome::{Observation, Reason};
 use std::borrow::Cow;
@@ -21,18 +21,49 @@ use std::net::IpAddr;
 pub struct Route {
     family: Family,
     addresses: Vec<IpAddr>,
+    /// Whether it leads to the host's own proxy, for which the host's limits do not apply.
+    is_own: bool,
 }
 
 impl Route {
     /// The route to the target of a monitor.
     pub fn new(options: &NetworkOptions) -> Self {
-        Self { family: options.family, addresses: options.addresses.clone() }
+        Self { family: options.family, addresses: options.addresses.clone(), is_own: false }
     }
 
     /// The route to another host, such as a proxy or the target of a redirect. It is always looked
     /// up.
     pub fn elsewhere(&self) -> Self {
-        Self { family: self.family, addresses: Vec::new() }
+        Self { family: self.family, ..Self::default() }
+    }
+
+    /// The route to the proxy of `[egress]`.
+    pub fn to_own_proxy() -> Self {
+        Self { is_own: true, ..Self::default() }
+    }
+
+    /// The addresses that replace a lookup.
+    pub(super) fn fixed_addresses(&self) -> &[IpAddr] {
+        &self.addresses
+    }
+
+    /// The addresses that this route may reach.
+    pub(super) fn policy<'c>(&self, context: &'c ProbeContext) -> &'c EgressPolicy {
+        if self.is_own { &context.0.everywhere } else { &context.0.egress }
+    }
+
+    /// Like [`Self::addresses`], for a connection to `port`.
+    pub async fn addresses_for<'a>(
+        &'a self,
+        context: &ProbeContext,
+        (destination, port): (&'a Destination, u16),
+        deadline: &mut Deadline<'_>,
+        seen: &mut Observation,
+    ) -> Result<Cow<'a, [IpAddr]>, Failure> {
+        if !self.is_own {
+            context.judge_port(port)?;
+        }
+        self.addresses(context, destination, deadline, seen).await
     }
 
     /// The addresses to try, in order of preference and never empty. All are checked against the
@@ -85,7 +116,7 @@ impl Route {
             Destination::Name(name) if self.addresses.is_empty() => Some(name.as_str()),
             _ => None,
         };
-        context.0.egress.judge_all(&all).map_err(|rule| refused(looked_up, &rule))?;
+        self.policy(context).judge_all(&all).map_err(|rule| refused(looked_up, &rule))?;
         let kept = self.of_family(all);
         if kept.is_empty() {
             let family = match self.family {
@@ -133,7 +164,6 @@ mod tests {
     use super::*;
     use futures_util::future::BoxFuture;
     use hyperverge_protocol::duration::Span;
-    use hyperverge_protocol::egress::EgressPolicy;
     use hyperverge_protocol::outcome::Outcome;
     use std::pin::pin;
     use std::sync::Arc;

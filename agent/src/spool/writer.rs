@@ -164,17 +164,13 @@ impl Writer {
         if sealed.is_empty() {
             return report;
         }
-        match self.sync() {
-            Ok(()) => self.commit(sealed),
-            Err(error) => {
-                error!(%error, "the spool cannot be synced to disk");
-                self.cut_back(before);
-                for (place, _, draft) in sealed.into_iter().rev() {
-                    self.spool.handle_unwritten(&place);
-                    self.give_up(draft, &mut report);
-                }
+        if let Err(error) = self.sync() {
+            error!(%error, "the spool cannot be synced to disk");
+            for draft in self.take_back(before, &mut sealed) {
+                self.give_up(draft, &mut report);
             }
         }
+        self.commit(sealed);
         self.publish();
         report
     }
@@ -293,18 +289,29 @@ impl Writer {
         }
     }
 
-    /// Removes everything that was appended since `before`. If that fails, the spool stops sealing.
+    /// Removes the batches that a failed sync leaves in doubt, and returns their drafts. Those of
+    /// earlier segments stay in `sealed`, because a segment is synced before the next one begins.
+    fn take_back(
+        &mut self,
+        before: Option<(u64, u64)>,
+        sealed: &mut Vec<(Sealed, Bytes, Draft)>,
+    ) -> Vec<Draft> {
+        self.cut_back(before);
+        let current = self.current.as_ref().map(|current| current.id);
+        let synced = sealed.partition_point(|(place, ..)| Some(place.segment) != current);
+        let unwritten = sealed.drain(synced..).rev().map(|(place, _, draft)| {
+            self.spool.handle_unwritten(&place);
+            draft
+        });
+        unwritten.collect()
+    }
+
+    /// Removes from the current segment what was appended since `before`. If that fails, the spool stops sealing.
     fn cut_back(&mut self, before: Option<(u64, u64)>) {
         let Some(current) = self.current.as_mut() else { return };
         let keep = match before {
             Some((id, bytes)) if id == current.id => bytes,
-            // A new segment has begun since. The previous one is synced, but its batches are
-            // reported as missed, so sealing must stop.
-            Some(_) => {
-                self.poisoned = true;
-                return;
-            }
-            None => record::FILE_HEAD.len() as u64,
+            _ => record::FILE_HEAD.len() as u64,
         };
         let cut = current.file.set_len(keep).and_then(|()| current.file.sync_data());
         match cut {
@@ -453,9 +460,7 @@ impl Writer {
             }
         }
         if self.sync().is_err() {
-            self.cut_back(before);
-            sealed.iter().rev().for_each(|(place, _, _)| self.spool.handle_unwritten(place));
-            return;
+            self.take_back(before, &mut sealed);
         }
         outcome.filled.extend(sealed.iter().map(|(place, _, _)| (lane, place.number)));
         self.commit(sealed);
@@ -538,4 +543,46 @@ fn slots_of(envelope: Option<&Bytes>) -> String {
         .map(|row| (Uuid::from_slice(&row.monitor_id).unwrap_or_default(), row.revision, row.slot))
         .collect();
     serde_json::to_string(&slots).unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use hyperverge_agent_core::spool::SpoolLimits;
+    use hyperverge_protocol::wire::ResultRow;
+
+    const ROOMY: SpoolLimits = SpoolLimits { bytes: 1 << 30, age_ms: i64::MAX };
+
+    #[test]
+    fn failed_sync_across_two_segments_keeps_the_first_and_seals_on() {
+        let state = tempfile::tempdir().unwrap();
+        crate::spool::create(state.path()).unwrap();
+        let dir = crate::spool::directory(state.path());
+        let around = Surroundings {
+            dir: dir.clone(),
+            key: SigningKey::from_bytes(&[5; 32]),
+            boot_id: [1; 16],
+            session: Arc::default(),
+            numbers: watch::Sender::new(Numbers { live: 1, backlog: 1 }),
+            metrics: Arc::new(Metrics::new()),
+        };
+        let mut writer = Writer::new(recover::recover(&dir, ROOMY).unwrap(), around);
+        let draft = || {
+            let row = ResultRow { message: "x".repeat(900_000), ..ResultRow::default() };
+            Draft { rows: vec![row], ..Draft::default() }
+        };
+        let request = || SealRequest { drafts: [draft()].into(), set_version: 1, now_ms: None };
+        writer.seal(request());
+        let before = writer.current.as_ref().map(|current| (current.id, current.bytes));
+        let append = |_| {
+            let (place, envelope) = writer.append(&mut draft(), 1, None).unwrap();
+            (place, envelope, draft())
+        };
+        let mut sealed: Vec<_> = (0..5).map(append).collect();
+        assert_eq!((writer.take_back(before, &mut sealed).len(), sealed.len()), (2, 3));
+        assert!(writer.seal(request()).missed.is_empty());
+        let recovered = recover::recover(&dir, ROOMY).unwrap();
+        assert_eq!(recovered.spool.waiting(Lane::Backlog).collect::<Vec<_>>(), [1, 2, 3, 4, 5]);
+        assert_eq!(recovered.corrupt, 0);
+    }
 }

@@ -182,7 +182,13 @@ impl Client {
 
     /// Creates a token for one agent in `region`, and the region if it is new.
     pub async fn enrollment_token(&self, region: &str) -> Result<String, ClientError> {
-        let new = NewEnrollmentToken { region: region.to_owned(), expires_in: None };
+        let new = NewEnrollmentToken {
+            region: region.to_owned(),
+            expires_in: None,
+            ephemeral: None,
+            private: None,
+            uses: None,
+        };
         Ok(self.post::<CreatedEnrollmentToken>("enrollment-tokens", &new).await?.token)
     }
 

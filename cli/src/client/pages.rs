@@ -31,7 +31,8 @@ impl<'a> Pages<'a> {
             return Ok(None);
         }
         let cursor = self.cursor.as_deref().map(|cursor| format!("&cursor={}", in_query(cursor)));
-        let path = format!("{}?limit=200{}", self.path, cursor.unwrap_or_default());
+        let joint = if self.path.contains('?') { '&' } else { '?' };
+        let path = format!("{}{joint}limit=200{}", self.path, cursor.unwrap_or_default());
         let Page { items, next_cursor } = self.client.get::<L>(&path).await?.into();
         self.left = if next_cursor.is_some() { self.left - 1 } else { 0 };
         self.cursor = next_cursor;

@@ -2,16 +2,18 @@
 //! of its id, and print lists as tables.
 
 mod access;
+mod agents;
 mod notifications;
 mod people;
-mod place;
+mod regions;
 mod resource;
 mod status_pages;
 mod suppressions;
 
+pub use agents::AgentsCommand;
 pub use notifications::{ChannelsCommand, DeadLettersCommand, RoutesCommand};
 pub use people::{PeopleCommand, TokensCommand};
-pub use place::{AgentsCommand, RegionsCommand};
+pub use regions::RegionsCommand;
 pub(crate) use resource::{Resource, table};
 pub use status_pages::StatusPagesCommand;
 pub use suppressions::SuppressionsCommand;

@@ -47,11 +47,19 @@ pub(crate) async fn table<R: Resource>(client: &Client) -> Result<()> {
 
 /// Prints all resources of a kind in the form that the user chose.
 pub(super) async fn list<R: Resource>(output: Output) -> Result<()> {
+    list_at::<R>(R::PATH, output).await
+}
+
+/// The same for a path with a filter.
+pub(super) async fn list_at<R: Resource>(path: &str, output: Output) -> Result<()> {
     let client = client()?;
+    let pages = Pages::of(&client, path.trim_end_matches('?'));
     if output.is_table() {
-        return table::<R>(&client).await;
+        let rows: Vec<_> = pages.all::<R::List, R>().await?.iter().map(R::row).collect();
+        print::table(R::HEAD, &rows);
+    } else {
+        output.printed(&json!({ "items": pages.raw().await? }));
     }
-    output.printed(&json!({ "items": Pages::of(&client, R::PATH).raw().await? }));
     Ok(())
 }
 

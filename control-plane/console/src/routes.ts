@@ -1,15 +1,18 @@
 // Addresses of pages. Each page, filter and time has one, so that a link shows a colleague the same.
 import { signal } from "@preact/signals";
+import { BASE_PATH } from "./base";
 
-const ROOT = "/ui";
+const ROOT = `${BASE_PATH}/ui`;
 
-export const path = signal(location.pathname.slice(ROOT.length) || "/");
+const present = (): string => location.pathname.slice(location.pathname.startsWith(ROOT) ? ROOT.length : "/ui".length) || "/";
+
+export const path = signal(present());
 export const query = signal(new URLSearchParams(location.search));
 
 export const href = (to: string): string => `${ROOT}${to}`;
 
 function read(): void {
-  path.value = location.pathname.slice(ROOT.length) || "/";
+  path.value = present();
   query.value = new URLSearchParams(location.search);
 }
 

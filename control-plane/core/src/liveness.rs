@@ -6,8 +6,8 @@
 //!
 //! A region is offline when every agent it counts on is lost or quarantined, and none was online
 //! for [`Settings::silence_ms`]. It then has one incident about itself, not about any target. In
-//! that time, an agent finds another replica of the control plane: it gives up its session with the
-//! fourth heartbeat, and connects again. So a region stays online when one replica stops.
+//! that time, an agent finds another replica of the control plane. So a region stays online when one
+//! replica stops.
 
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -16,6 +16,9 @@ use uuid::Uuid;
 
 /// A gateway that has not reported for longer than this is not live, ms.
 pub const PAUSE_MS: i64 = 15_000;
+
+/// An ephemeral agent is revoked after this time offline, when its assignments have expired, ms.
+pub const EPHEMERAL_MS: i64 = 86_400_000;
 
 /// One run of a gateway. It received heartbeats from `since` to `heard_at` without a pause.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -82,6 +85,12 @@ pub struct Agent {
     /// counts as lost.
     #[serde(default)]
     pub barred: bool,
+    /// Nobody is notified of its absence while its region has another agent.
+    #[serde(default)]
+    pub is_draining: bool,
+    /// The same, and it is revoked after [`EPHEMERAL_MS`].
+    #[serde(default)]
+    pub is_ephemeral: bool,
 }
 
 impl Input {
@@ -172,6 +181,12 @@ pub struct Plan {
     /// time of their last heartbeat.
     #[serde(default)]
     pub stay_offline: Vec<(String, i64)>,
+    /// Quarantined agents without an incident.
+    #[serde(default)]
+    pub quarantined: Vec<String>,
+    /// Ephemeral agents to revoke.
+    #[serde(default)]
+    pub expired: Vec<String>,
     /// Agents that are online again, or not enrolled any more.
     #[serde(default)]
     pub back_online: Vec<String>,
@@ -252,14 +267,22 @@ fn offline(
 ) {
     let judging = settings.may_judge(input.listening_since, now);
     let mut gone: BTreeSet<&String> = input.offline.iter().collect();
-    for agent in input.agents.iter().filter(|agent| !agent.barred) {
+    for agent in &input.agents {
+        if agent.barred {
+            plan.quarantined.extend((!gone.remove(&agent.id)).then(|| agent.id.clone()));
+            continue;
+        }
         let Some(heard) = agent.last_heartbeat_at else { continue };
         let is_long = now - heard >= settings.offline_ms;
         let goes_on = regions.get(&agent.region_id).is_some_and(|it| it.iter().any(|it| !it.1));
         if now - heard > settings.patience_ms() {
             gone.remove(&agent.id);
         }
-        if judging && is_long && goes_on && !input.offline.contains(&agent.id) {
+        if judging && agent.is_ephemeral && goes_on && now - heard >= EPHEMERAL_MS {
+            plan.expired.push(agent.id.clone());
+        }
+        let is_missed = !agent.is_draining && !agent.is_ephemeral;
+        if judging && is_long && is_missed && goes_on && !input.offline.contains(&agent.id) {
             plan.stay_offline.push((agent.id.clone(), heard));
         }
     }
@@ -287,6 +310,8 @@ mod tests {
             last_heartbeat_at: Some(heard),
             lost_at,
             barred: false,
+            is_draining: false,
+            is_ephemeral: false,
         }
     }
 
@@ -371,13 +396,36 @@ mod tests {
     #[test]
     fn a_region_whose_agents_are_quarantined_is_offline() {
         let barred = |id| Agent { barred: true, ..agent(id, 100_000, None) };
-        assert!(at(vec![barred("a")], false, 0, 160_000).is_empty());
+        let only_quarantine = Plan { quarantined: vec!["a".to_owned()], ..Plan::default() };
+        assert_eq!(
+            at(vec![barred("a")], false, 0, 100_001),
+            only_quarantine,
+            "it is notified at once"
+        );
+        assert_eq!(at(vec![barred("a")], false, 0, 160_000), only_quarantine);
         let plan = at(vec![barred("a")], false, 0, 160_001);
         assert_eq!((plan.silent.len(), plan.lost.len()), (1, 0), "it is not lost");
-        assert!(at(vec![barred("a")], true, 0, 160_001).is_empty(), "the region stays offline");
+        assert_eq!(at(vec![barred("a")], true, 0, 160_001), only_quarantine, "it stays offline");
         let beside = vec![barred("a"), agent("b", 160_000, None)];
-        assert!(at(beside.clone(), false, 0, 160_001).is_empty(), "another agent is online");
+        assert_eq!(at(beside.clone(), false, 0, 160_001), only_quarantine, "another is online");
         assert_eq!(at(beside, true, 0, 160_001).heard, [REGION]);
+    }
+
+    #[test]
+    fn ephemeral_and_draining_agents_leave_without_an_incident() {
+        let gone = || agent("a", 0, Some(40_000));
+        let beside = |left: Agent, now| at(vec![left, agent("b", now, None)], false, 0, now);
+        assert_eq!(beside(gone(), 400_000).stay_offline.len(), 1);
+        assert!(beside(Agent { is_draining: true, ..gone() }, EPHEMERAL_MS).is_empty());
+        let ephemeral = Agent { is_ephemeral: true, ..gone() };
+        assert!(beside(ephemeral.clone(), 400_000).is_empty());
+        assert_eq!(beside(ephemeral.clone(), EPHEMERAL_MS).expired, ["a"]);
+        let alone = at(vec![ephemeral], false, 0, EPHEMERAL_MS);
+        assert_eq!(
+            (alone.stay_silent.len(), alone.expired.len()),
+            (1, 0),
+            "the last one is missed"
+        );
     }
 
     proptest! {
@@ -395,6 +443,7 @@ mod tests {
                     last_heartbeat_at: *heard,
                     lost_at: heard.and(*lost),
                     barred: *barred,
+                    ..agent("", 0, None)
                 }).collect(),
                 silent: (0..3).filter(|i| silent[*i]).map(|i| Uuid::from_u128(i as u128)).collect(),
                 listening_since: since,
@@ -403,6 +452,7 @@ mod tests {
             let first = plan(&input, settings, now);
             input.long_silent.extend(&first.stay_silent);
             input.offline.extend(first.stay_offline.iter().map(|(agent, _)| agent.clone()));
+            input.offline.extend(first.quarantined.iter().cloned());
             input.offline.retain(|agent| !first.back_online.contains(agent));
             for agent in &mut input.agents {
                 if first.lost.iter().any(|(id, _)| *id == agent.id) { agent.lost_at = Some(now); }

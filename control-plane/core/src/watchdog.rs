@@ -10,9 +10,7 @@ pub struct Pulse {
     pub is_scheduled: bool,
     /// Notifications that are late and still wait for a decision.
     pub overdue: i64,
-    /// Agents that are online.
-    pub online: i64,
-    /// The age of the newest result of these agents. `None`: they have nothing to check yet.
+    /// How far the freshest agent with monitors is behind, online or not. `None`: there is none.
     pub results_age_ms: Option<i64>,
     /// How long ago the outbox was last checked.
     pub outbox_age_ms: i64,
@@ -24,8 +22,8 @@ pub fn obstacle(pulse: &Pulse) -> Option<&'static str> {
     if !pulse.is_scheduled {
         return Some("no scheduler evaluates monitors");
     }
-    if pulse.online > 0 && pulse.results_age_ms.is_some_and(late) {
-        return Some("agents are online, and none of their results is stored");
+    if pulse.results_age_ms.is_some_and(late) {
+        return Some("no results of any agent have been stored for two minutes");
     }
     if pulse.overdue > 0 {
         return Some("notifications wait and nobody decides on them");
@@ -39,7 +37,7 @@ mod tests {
 
     #[test]
     fn each_part_of_the_way_counts() {
-        let well = Pulse { is_scheduled: true, online: 1, ..Pulse::default() };
+        let well = Pulse { is_scheduled: true, ..Pulse::default() };
         assert_eq!(obstacle(&well), None);
         for broken in [
             Pulse { is_scheduled: false, ..well.clone() },
@@ -49,7 +47,5 @@ mod tests {
         ] {
             assert!(obstacle(&broken).is_some(), "{broken:?}");
         }
-        let nobody = Pulse { online: 0, results_age_ms: Some(LATE_MS + 1), ..well };
-        assert_eq!(obstacle(&nobody), None, "their silence is an incident of its own");
     }
 }

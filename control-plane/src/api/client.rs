@@ -34,9 +34,7 @@ impl FromRequestParts<Api> for ClientAddress {
 
     async fn from_request_parts(parts: &mut Parts, api: &Api) -> Result<Self, Self::Rejection> {
         let (peer, client) = addresses(parts, api).await;
-        let headers = &parts.headers;
-        let is_hidden = client == peer.to_canonical()
-            && (headers.contains_key(FORWARDED) || headers.contains_key(X_FORWARDED_FOR));
+        let is_hidden = client == peer.to_canonical() && names_client(&parts.headers);
         Ok(Self((!is_hidden).then_some(client)))
     }
 }
@@ -45,21 +43,33 @@ impl FromRequestParts<Api> for ClientAddress {
 async fn addresses(parts: &mut Parts, api: &Api) -> (IpAddr, IpAddr) {
     let peer = ConnectInfo::<SocketAddr>::from_request_parts(parts, api).await.ok();
     let peer = peer.map_or(IpAddr::V4(Ipv4Addr::UNSPECIFIED), |info| info.0.ip());
+    (peer, client_behind(peer, &parts.headers, &api.shared.settings().server))
+}
+
+/// The address of the client whose request came from `peer`.
+pub(crate) fn client_behind(
+    peer: IpAddr,
+    headers: &HeaderMap,
+    settings: &ServerSettings,
+) -> IpAddr {
     let headers = ProxyHeaders {
-        forwarded: lines(&parts.headers, FORWARDED),
-        x_forwarded_for: lines(&parts.headers, X_FORWARDED_FOR),
+        forwarded: lines(headers, FORWARDED),
+        x_forwarded_for: lines(headers, X_FORWARDED_FOR),
     };
     // The check of the settings has refused entries that cannot be parsed.
-    let proxies = &api.shared.settings().server.trusted_proxies;
-    let proxies: Vec<_> = proxies.iter().filter_map(|entry| entry.parse().ok()).collect();
-    (peer, client_address(peer, &headers, &proxies))
+    let proxies = settings.trusted_proxies.iter().filter_map(|entry| entry.parse().ok());
+    client_address(peer, &headers, &proxies.collect::<Vec<_>>())
+}
+
+/// Whether a proxy has passed the request on.
+pub(super) fn names_client(headers: &HeaderMap) -> bool {
+    headers.contains_key(FORWARDED) || headers.contains_key(X_FORWARDED_FOR)
 }
 
 /// Logs once that the headers of a proxy are ignored, because the settings name no proxy.
 pub(super) fn warn_of_ignored_headers(settings: &ServerSettings, headers: &HeaderMap) {
     static WARNED: Once = Once::new();
-    let names_client = headers.contains_key(FORWARDED) || headers.contains_key(X_FORWARDED_FOR);
-    if settings.trusted_proxies.is_empty() && names_client {
+    if settings.trusted_proxies.is_empty() && names_client(headers) {
         WARNED.call_once(|| {
             tracing::warn!(
                 "Forwarded and X-Forwarded-For are ignored: to use them, name your reverse proxy \

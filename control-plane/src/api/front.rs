@@ -4,13 +4,14 @@
 //! It compresses only answers to GET. Other answers may contain a secret beside text that an
 //! attacker chose. Their compressed size would then reveal something about the secret.
 
+use super::base_path::below_base_path;
 use crate::limits::COMPRESSED_FROM;
 use crate::shared::Shared;
 use crate::status::at_own_host;
 use axum::Router;
 use axum::body::Body;
 use axum::extract::{OriginalUri, Request};
-use axum::middleware::{Next, from_fn};
+use axum::middleware::{Next, from_fn, from_fn_with_state};
 use axum::response::Response;
 use http::header::{CONTENT_ENCODING, CONTENT_LENGTH, ETAG};
 use http::{HeaderValue, Method, StatusCode};
@@ -20,15 +21,16 @@ use tower_http::compression::CompressionLayer;
 use tower_http::compression::predicate::{NotForContentType, Predicate, SizeAbove};
 use tower_http::normalize_path::NormalizePath;
 
-/// Adds both to `router`, and serves status pages at their own hosts.
+/// Adds both to `router`, and serves the path of `public_url` and the hosts of status pages.
 pub(crate) fn around(router: Router, shared: &Arc<Shared>) -> Router {
-    let shared = shared.clone();
+    let (state, shared) = (shared.clone(), shared.clone());
     let router = router.map_request(move |request| {
         at_own_host(&shared.status_pages, &shared.settings().server, forget_original_uri(request))
     });
     Router::new()
         .fallback_service(NormalizePath::trim_trailing_slash(router))
         .layer(from_fn(compress))
+        .layer(from_fn_with_state(state, below_base_path))
 }
 
 /// Removes the original path, which may have a slash at its end. `Location` and idempotency keys

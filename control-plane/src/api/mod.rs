@@ -29,6 +29,7 @@
 //! then reaches its handler.
 
 mod admission;
+mod base_path;
 mod body;
 mod caching;
 pub mod caller;
@@ -48,6 +49,7 @@ pub mod returned;
 mod v1;
 mod weight;
 
+pub(crate) use base_path::base_path;
 pub use documentation::{openapi, openapi_text};
 pub(crate) use front::around;
 pub use hyperverge_api_types::Timestamp;

@@ -1,5 +1,6 @@
 //! Joins the HTTP routes: health and metrics, the REST API, the console and the public pages.
 
+use crate::link::Entrance;
 use crate::roles::{Role, Roles};
 use crate::server::{self, Readiness};
 use crate::shared::Shared;
@@ -9,9 +10,15 @@ use axum::Router;
 use std::sync::Arc;
 
 /// Everything that this process serves over TCP.
-pub(super) fn router(shared: &Arc<Shared>, roles: &Roles, readiness: Arc<Readiness>) -> Router {
+pub(super) fn router(
+    shared: &Arc<Shared>,
+    roles: &Roles,
+    readiness: Arc<Readiness>,
+    entrance: Option<Entrance>,
+) -> Router {
     let bulk_writes = readiness.bulk_writes.clone();
-    let operations = server::operations(shared, readiness);
+    let operations =
+        server::operations(shared, readiness).merge(super::link::router(shared.clone(), entrance));
     let router = match roles.has(Role::Api) {
         true => operations.merge(api_routes(shared, bulk_writes)),
         false => operations,

@@ -3,6 +3,7 @@
 use super::{Passphrase, Unsent};
 use crate::settings::SettingsArgs;
 use clap::Args;
+use std::io::IsTerminal;
 use std::path::PathBuf;
 
 /// Options of `backup`.
@@ -10,13 +11,20 @@ use std::path::PathBuf;
 pub struct BackupArgs {
     #[command(flatten)]
     source: SettingsArgs,
-    /// The file for the backup, in SQLite format.
+    /// The file for the backup, in SQLite format. `-` writes it to standard output.
     file: PathBuf,
     /// Replace FILE if it exists, once the new backup is complete.
     #[arg(long)]
     overwrite: bool,
     #[command(flatten)]
     passphrase: PassphraseArgs,
+}
+
+impl BackupArgs {
+    /// Whether the backup takes standard output, so that messages need standard error.
+    pub fn is_to_stdout(&self) -> bool {
+        self.file.as_os_str() == "-"
+    }
 }
 
 /// Options of `restore`.
@@ -43,9 +51,15 @@ struct PassphraseArgs {
 
 /// Writes a backup. Returns the text to print.
 pub async fn backup(args: BackupArgs) -> anyhow::Result<String> {
+    if args.is_to_stdout() && std::io::stdout().is_terminal() {
+        anyhow::bail!("standard output is a terminal; redirect it to a file or a program");
+    }
     let settings = args.source.load()?;
     let passphrase = Passphrase::read(args.passphrase.passphrase_file.as_deref(), true)?;
-    let made = super::create(&settings, &args.file, args.overwrite, &passphrase).await?;
+    let made = match args.is_to_stdout() {
+        true => super::stream(&settings, &passphrase, &mut std::io::stdout()).await?,
+        false => super::create(&settings, &args.file, args.overwrite, &passphrase).await?,
+    };
     let holds = match made.dump {
         None => format!("database and keys, {}", size(made.bytes)),
         Some(dump) => {
@@ -54,7 +68,7 @@ pub async fn backup(args: BackupArgs) -> anyhow::Result<String> {
     };
     Ok(format!(
         "{}: {holds}\nOnly the passphrase opens the keys. Keep it in another place than the backup.\n",
-        args.file.display()
+        if args.is_to_stdout() { "standard output".into() } else { args.file.to_string_lossy() }
     ))
 }
 

@@ -13,6 +13,7 @@ use crate::limits::BACKUP_SPARE_BYTES;
 use crate::settings::Settings;
 use sqlx::{Connection, Row};
 use std::fs::{self, File, Metadata, OpenOptions, TryLockError};
+use std::io::Write;
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
@@ -62,6 +63,27 @@ pub async fn create(
     facts.write(&draft.path).await?;
     let bytes = draft.finish(overwrite)?;
     Ok(Created { bytes, dump })
+}
+
+/// Writes a backup to `out`. It is first made beside the SQLite file, or else in the temporary folder.
+pub async fn stream(
+    settings: &Settings,
+    passphrase: &Passphrase,
+    out: &mut impl Write,
+) -> Result<Created, BackupError> {
+    let file = match place::sqlite_file(settings.database.url.expose()) {
+        Some(database) => place::beside(&database, ".backup-stream"),
+        None => std::env::temp_dir().join(format!("hyperverge-backup-{}", clock::new_id())),
+    };
+    let mut created = create(settings, &file, true, passphrase).await?;
+    let mut backup = File::open(&file).map_err(io_error(&file))?;
+    // The open file stays readable, and nothing is left if the reader goes away.
+    fs::remove_file(&file).map_err(io_error(&file))?;
+    let copied = std::io::copy(&mut backup, out).and_then(|_| out.flush());
+    copied.map_err(io_error(Path::new("standard output")))?;
+    let dump = |_| postgres::dump_command(settings.database.url.expose(), Path::new("hyperverge"));
+    created.dump = created.dump.map(dump);
+    Ok(created)
 }
 
 /// Copies the database as it is at this moment.

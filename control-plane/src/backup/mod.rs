@@ -32,7 +32,7 @@ mod rotate;
 mod sealed;
 mod settle;
 
-pub use create::{Created, create};
+pub use create::{Created, create, stream};
 pub use other_sessions::InUse;
 pub use passphrase::{Passphrase, PassphraseError};
 pub use restore::{Restored, restore};

@@ -18,7 +18,7 @@ use crate::limits::UNSENT_PRINTED;
 use crate::store::incidents::{self, Subject};
 use crate::store::restored::{self, UnnotifiedIncident};
 use crate::store::{Store, StoreError, Tx, monitors};
-use hyperverge_control_core::correlation::SILENT;
+use hyperverge_control_core::incident::is_absence;
 use hyperverge_control_core::incident::{Change, Ending, EventKind};
 use hyperverge_control_core::subject::SubjectKind;
 
@@ -69,7 +69,7 @@ async fn end(tx: &mut Tx, unnotified: &UnnotifiedIncident, now: i64) -> Result<(
         return Ok(());
     };
     // Agents are compared all the time, so an incident about a distrusted agent resolves by itself.
-    if incident.cause.as_deref() != Some(SILENT) {
+    if !is_absence(incident.cause.as_deref()) {
         return Ok(());
     }
     let name = &unnotified.subject_name;

@@ -1,7 +1,9 @@
-//! Finds the first results of assignments, which decide whether their region has a vote.
+//! Finds the first results of assignments, which decide whether their region has a vote. Also
+//! finds agents that begin or cease to refuse a monitor.
 
 use crate::store::assignments::Assignment;
 use hyperverge_control_core::correlation::{CheckReport, shows_ability};
+use hyperverge_protocol::outcome::Outcome;
 use std::collections::BTreeMap;
 use uuid::Uuid;
 
@@ -12,18 +14,36 @@ pub(super) struct NewAbilities {
     unproven: BTreeMap<(Uuid, i64), bool>,
     /// By monitor and revision: when the first such check started, or `None` for a refusal.
     pub(super) shown: BTreeMap<(Uuid, i64), Option<i64>>,
+    /// Assignments with a stored refusal, and whether it is current.
+    refused: BTreeMap<(Uuid, i64), bool>,
+    /// By monitor and revision: whether the agent refuses it, where that is new.
+    pub(super) refusals: BTreeMap<(Uuid, i64), bool>,
 }
 
 impl NewAbilities {
     pub(super) fn of(assigned: &[Assignment]) -> Self {
         let unproven = assigned.iter().filter(|one| one.able_at.is_none());
         let unproven = unproven.map(|one| ((one.monitor_id, one.revision), one.has_refused));
-        Self { unproven: unproven.collect(), shown: BTreeMap::new() }
+        let refused = assigned.iter().filter_map(|one| {
+            Some(((one.monitor_id, one.revision), one.refusal.as_deref()? == "current"))
+        });
+        Self { unproven: unproven.collect(), refused: refused.collect(), ..Self::default() }
     }
 
     pub(super) fn add(&mut self, key: (Uuid, i64), check: &CheckReport) {
+        let is_able = shows_ability(check.outcome, check.reason.as_deref());
+        let is_refusal = matches!(check.outcome, Outcome::Policy | Outcome::Unsupported);
+        match (is_able, self.refused.get(&key)) {
+            (Some(false), None | Some(false)) if is_refusal => {
+                self.refusals.insert(key, true);
+            }
+            (Some(true), Some(_)) => {
+                self.refusals.insert(key, false);
+            }
+            _ => {}
+        }
         let Some(has_refused) = self.unproven.get(&key) else { return };
-        match shows_ability(check.outcome, check.reason.as_deref()) {
+        match is_able {
             Some(true) => {
                 let first = self.shown.entry(key).or_default();
                 *first = Some(first.map_or(check.started_at, |at| at.min(check.started_at)));

@@ -234,6 +234,7 @@ async fn accept(
     }
     let agent = (source.region_id, source.agent_id.as_str());
     votes::note_abilities(tx, source.organisation_id, agent, &abilities.shown).await?;
+    assignments::note_refusals(tx, source.organisation_id, agent, &abilities.refusals).await?;
     Ok(accepted)
 }
 

@@ -4,7 +4,7 @@ use super::{ahead, refusal};
 use crate::clock;
 use crate::limits::TRANSACTION_ATTEMPTS;
 use crate::store::agents::{self, Agent, AgentState, LaneMark};
-use crate::store::{Store, StoreError};
+use crate::store::{Store, StoreError, assignments};
 use ed25519_dalek::VerifyingKey;
 use hyperverge_protocol::identity::Fingerprint;
 use hyperverge_protocol::wire::{Hello, Lane, LaneState, Refusal, RefusalCode};
@@ -34,6 +34,18 @@ pub(super) async fn admit(
     }
 }
 
+/// The agent with this id, if it may take part.
+pub(super) async fn find(store: &Store, id: &str) -> Result<Result<Agent, Refusal>, StoreError> {
+    Ok(match agents::find(&mut store.read().await?, id).await? {
+        None => Err(refusal::fatal(
+            RefusalCode::NotEnrolled,
+            "this key is not enrolled; enrol it with a token",
+        )),
+        Some(agent) if agent.state == AgentState::Enrolled => Ok(agent),
+        Some(agent) => Err(refusal::barred(agent.state, agent.state_reason.as_deref())),
+    })
+}
+
 async fn try_admit(
     store: &Store,
     key: &VerifyingKey,
@@ -41,22 +53,17 @@ async fn try_admit(
 ) -> Result<Result<Admitted, Refusal>, StoreError> {
     let id = Fingerprint::of(key).to_string();
     // Unknown agents are refused without a write transaction.
-    let mut tx = store.read().await?;
-    let agent = agents::find(&mut tx, &id).await?;
-    drop(tx);
-    let Some(agent) = agent else {
-        let message = "this key is not enrolled; enrol it with a token";
-        return Ok(Err(refusal::fatal(RefusalCode::NotEnrolled, message)));
+    let agent = match find(store, &id).await? {
+        Ok(agent) => agent,
+        Err(refusal) => return Ok(Err(refusal)),
     };
-    if agent.state != AgentState::Enrolled {
-        return Ok(Err(refusal::barred(agent.state, agent.state_reason.as_deref())));
-    }
     let mut tx = store.begin().await?;
     let now = tx.now().await?;
     let ahead = ahead::follow(&mut tx, agent.organisation_id, &id, hello).await?;
     let session_id = clock::new_id();
     let said = agents::Hello {
         session_id,
+        process_id: Uuid::from_slice(&hello.process_id).unwrap_or_default(),
         version: &hello.version,
         host_name: &hello.host_name,
         capabilities: &hello.capabilities,
@@ -66,6 +73,9 @@ async fn try_admit(
         // The agent was revoked or quarantined after the first query.
         let code = RefusalCode::NotEnrolled;
         return Ok(Err(refusal::fatal(code, "this agent may not take part any more")));
+    }
+    if agent.process_id != Some(said.process_id) {
+        assignments::doubt_refusals(&mut tx, agent.organisation_id, &id).await?;
     }
     let marks = agents::lanes(&mut tx, agent.organisation_id, &id).await?;
     tx.commit().await?;

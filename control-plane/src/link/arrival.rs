@@ -1,23 +1,25 @@
-//! Handles the first frames of a connection: an enrolment, a Hello, or anything else.
+//! Handles the first frames of a connection: an enrolment, a Hello, or a question of `doctor`.
 
 use super::admission::{self, Admitted};
+use super::connection::Connection;
 use super::endpoint::Gateway;
 use super::enrolment::{self, Outcome};
-use super::frames::{self, ReadError, Writer};
+use super::frames::{self, ReadError, Reader, Writer};
+use super::input;
 use super::refusal;
-use super::registry::Line;
+use super::registry::{Ending, Line};
 use super::session::{self, End, Session};
-use super::{input, tls};
 use crate::clock;
 use crate::limits::{FAREWELL, FIRST_FRAME, HEARTBEAT_INTERVAL};
 use crate::metrics::labels::Enrolment;
 use ed25519_dalek::VerifyingKey;
+use hyperverge_protocol::LEAVING_CAPABILITY;
 use hyperverge_protocol::identity::Fingerprint;
 use hyperverge_protocol::problem::FieldProblem;
 use hyperverge_protocol::wire::{
     EnrollRequest, Enrolled, Hello, Refusal, RefusalCode, Welcome, agent_frame, control_frame::Body,
 };
-use quinn::{Connection, RecvStream, VarInt};
+use quinn::VarInt;
 use std::net::IpAddr;
 use std::time::Duration;
 use tokio::sync::OwnedSemaphorePermit;
@@ -31,21 +33,9 @@ pub(super) async fn receive(
     pending: OwnedSemaphorePermit,
     stop: &CancellationToken,
 ) {
-    let Some(key) = tls::peer_key(&connection) else {
-        connection.close(VarInt::from_u32(0), b"no raw public key was shown");
-        return;
-    };
+    let Connection { key, address, mut recv, mut send, quic } = connection;
     let agent = Fingerprint::of(&key);
-    let accepted = tokio::select! {
-        () = stop.cancelled() => return,
-        accepted = tokio::time::timeout(FIRST_FRAME, connection.accept_bi()) => accepted,
-    };
-    let Ok(Ok((send, mut recv))) = accepted else {
-        connection.close(VarInt::from_u32(0), b"no stream was opened in time");
-        return;
-    };
-    let mut send = Writer::new(send);
-    let end = match first_frame(gateway, &connection, &key, &mut send, &mut recv, stop).await {
+    let end = match first_frame(gateway, address, &key, &mut send, &mut recv, stop).await {
         Err(end) => end,
         Ok(hello) => match admit(gateway, &key, &hello).await {
             Err(end) => end,
@@ -58,16 +48,16 @@ pub(super) async fn receive(
         },
     };
     tracing::debug!(agent = agent.short(), %end, "connection ends");
-    part(gateway, &connection, send, &end).await;
+    part(gateway, quic, send, &end).await;
 }
 
 /// Answers enrolments until a Hello arrives. An agent normally enrols once.
 async fn first_frame(
     gateway: &Gateway,
-    connection: &Connection,
+    address: IpAddr,
     key: &VerifyingKey,
     send: &mut Writer,
-    recv: &mut RecvStream,
+    recv: &mut Reader,
     stop: &CancellationToken,
 ) -> Result<Hello, End> {
     loop {
@@ -83,9 +73,12 @@ async fn first_frame(
         match body {
             agent_frame::Body::Hello(hello) => return Ok(hello),
             agent_frame::Body::Enroll(request) => {
-                let address = connection.remote_address().ip();
                 let enrolled = enroll(gateway, key, &request, address).await?;
                 send.write(Body::Enrolled(enrolled)).await?;
+            }
+            agent_frame::Body::Standing(_) => {
+                send.write(Body::Enrolled(standing(gateway, key).await?)).await?;
+                return Err(End::Left("it only asked for its standing".into()));
             }
             _ => {
                 let problem = FieldProblem::new("frame", "must be enroll or hello at first");
@@ -100,6 +93,17 @@ fn not_begun(error: &ReadError) -> End {
         Some(refusal) => End::Refused(refusal),
         None => End::Left(error.to_string()),
     }
+}
+
+/// Whether a session of this key would work.
+async fn standing(gateway: &Gateway, key: &VerifyingKey) -> Result<Enrolled, End> {
+    if gateway.contact.is_lost() {
+        return Err(End::Ordered(Ending::CutOff));
+    }
+    let id = Fingerprint::of(key);
+    let agent = admission::find(&gateway.shared.store, &id.to_string()).await?;
+    let region = agent.map_err(End::Refused)?.region;
+    Ok(Enrolled { agent_id: id.as_bytes().to_vec().into(), region })
 }
 
 async fn enroll(
@@ -160,7 +164,7 @@ async fn welcomed(
     hello: &Hello,
     admitted: &Admitted,
     mut send: Writer,
-    recv: RecvStream,
+    recv: Reader,
     stop: &CancellationToken,
 ) -> (End, Writer) {
     let agent = &admitted.agent;
@@ -183,13 +187,16 @@ async fn welcomed(
         region: agent.region.clone(),
         control_version: env!("CARGO_PKG_VERSION").into(),
         heartbeat_interval_ms: u32::try_from(HEARTBEAT_INTERVAL.as_millis()).unwrap_or(u32::MAX),
+        capabilities: vec![LEAVING_CAPABILITY.to_owned()],
     };
     let outcome = match send.write(Body::Welcome(welcome)).await {
         Err(error) => (End::from(error), send),
         Ok(()) => {
             // The rounds announce sets. Wake them, so that the new session gets its set at once.
             gateway.shared.wake.gateway.notify_one();
-            let session = Session::new(gateway, admitted, key, line, send, set_version);
+            // The agent may have returned, or may be able to check more than before.
+            gateway.shared.wake.planner.notify_one();
+            let session = Session::new(gateway, admitted, key, line, send, hello);
             session.run(recv, stop).await
         }
     };
@@ -221,13 +228,15 @@ impl Drop for Presence<'_> {
 }
 
 /// Sends the reason, waits until it has arrived, and closes the connection.
-async fn part(gateway: &Gateway, connection: &Connection, mut send: Writer, end: &End) {
+async fn part(gateway: &Gateway, quic: Option<quinn::Connection>, mut send: Writer, end: &End) {
     let (refusal, code, reason) = session::farewell(end);
     if let Some(refusal) = refusal {
         tell(gateway, &mut send, refusal).await;
     }
     send.finish().await;
-    connection.close(VarInt::from_u32(code), reason.as_bytes());
+    if let Some(connection) = quic {
+        connection.close(VarInt::from_u32(code), reason.as_bytes());
+    }
 }
 
 async fn tell(gateway: &Gateway, send: &mut Writer, refusal: Refusal) {

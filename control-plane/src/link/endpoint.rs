@@ -5,20 +5,28 @@
 //! costs nothing.
 
 use super::clock::ControlClock;
-use super::registry::Registry;
+use super::connection::Connection;
+use super::contact::Contact;
+use super::entrance::{Entrance, Upgrade};
+use super::registry::{Ending, Registry};
 use super::throttle::UnknownTokens;
 use super::tls::{self, TlsSetupError};
 use super::{Submit, arrival, reset, rounds};
-use crate::limits::{FIRST_FRAME, LINK_IDLE, PENDING_SESSIONS, RETRY_ABOVE, SHUTDOWN};
+use crate::limits::{
+    FIRST_FRAME, GATEWAY_POLL, LINK_IDLE, PENDING_SESSIONS, RETRY_ABOVE, SHUTDOWN,
+};
 use crate::metrics::labels::{self, Handshake};
 use crate::shared::Shared;
 use crate::store::StoreError;
 use ed25519_dalek::SigningKey;
+use hyper_util::rt::TokioIo;
 use hyperverge_protocol::wire::Refusal;
+use quinn::crypto::rustls::QuicServerConfig;
 use quinn::{Endpoint, IdleTimeout, Incoming, ServerConfig, TokioRuntime, TransportConfig, VarInt};
 use std::net::{SocketAddr, UdpSocket};
 use std::sync::Arc;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
+use tokio_rustls::TlsAcceptor;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
@@ -55,7 +63,12 @@ pub struct Gateway {
     pub(super) clock: ControlClock,
     pub(super) unknown_tokens: UnknownTokens,
     pub(super) submit: Submit,
+    pub(super) contact: Arc<Contact>,
     endpoint: Endpoint,
+    /// The link's TLS inside WebSockets.
+    tls: TlsAcceptor,
+    entrance: Entrance,
+    upgrades: Option<mpsc::Receiver<Upgrade>>,
 }
 
 impl std::fmt::Debug for Gateway {
@@ -78,7 +91,8 @@ pub fn bind(listen: &str, key: &SigningKey) -> Result<(Endpoint, SocketAddr), Bi
 }
 
 fn server_config(key: &SigningKey) -> Result<ServerConfig, TlsSetupError> {
-    let mut config = ServerConfig::with_crypto(Arc::new(tls::server_config(key)?));
+    let tls = QuicServerConfig::try_from(tls::server_config(key)?);
+    let mut config = ServerConfig::with_crypto(Arc::new(tls.map_err(|_| TlsSetupError::Quic)?));
     config
         .max_incoming(PENDING_SESSIONS)
         .incoming_buffer_size(INCOMING_BYTES)
@@ -102,14 +116,35 @@ impl Gateway {
         shared: Arc<Shared>,
         endpoint: Endpoint,
         submit: Submit,
-    ) -> Result<Self, StoreError> {
+    ) -> Result<Self, BindError> {
         let clock = ControlClock::new(&shared.store).await?;
         let (registry, unknown_tokens) = (Registry::default(), UnknownTokens::default());
-        Ok(Self { shared, registry, clock, unknown_tokens, submit, endpoint })
+        let tls = TlsAcceptor::from(Arc::new(tls::server_config(shared.keys.link())?));
+        let contact = Arc::new(Contact::new(shared.store.dialect()));
+        let (entrance, upgrades) = Entrance::new(contact.clone());
+        let upgrades = Some(upgrades);
+        Ok(Self {
+            shared,
+            registry,
+            clock,
+            unknown_tokens,
+            submit,
+            contact,
+            endpoint,
+            tls,
+            entrance,
+            upgrades,
+        })
+    }
+
+    /// The way in for WebSockets.
+    pub fn entrance(&self) -> Entrance {
+        self.entrance.clone()
     }
 
     /// Accepts agents until `stop`. Then lets each session finish its work and waits for it.
-    pub async fn run(self, stop: CancellationToken) {
+    pub async fn run(mut self, stop: CancellationToken) {
+        let upgrades = self.upgrades.take();
         let gateway = Arc::new(self);
         let sessions = TaskTracker::new();
         let after_sessions = CancellationToken::new();
@@ -117,7 +152,12 @@ impl Gateway {
             let (gateway, stop) = (gateway.clone(), after_sessions.clone());
             async move { rounds::run(&gateway, stop).await }
         });
-        gateway.accept(&sessions, &stop).await;
+        tokio::select! {
+            () = stop.cancelled() => {}
+            () = gateway.accept(&sessions, &stop) => {}
+            () = gateway.accept_websockets(upgrades, &sessions, &stop) => {}
+            () = gateway.send_away() => {}
+        }
         // Refuse new connections and keep the existing ones.
         gateway.endpoint.set_server_config(None);
         sessions.close();
@@ -134,12 +174,11 @@ impl Gateway {
 
     async fn accept(self: &Arc<Self>, sessions: &TaskTracker, stop: &CancellationToken) {
         let room = Arc::new(Semaphore::new(PENDING_SESSIONS));
-        loop {
-            let incoming = tokio::select! {
-                () = stop.cancelled() => return,
-                incoming = self.endpoint.accept() => incoming,
-            };
-            let Some(incoming) = incoming else { return };
+        while let Some(incoming) = self.endpoint.accept().await {
+            if self.contact.sends_away() {
+                incoming.refuse();
+                continue;
+            }
             let under_way = PENDING_SESSIONS - room.available_permits();
             if under_way > RETRY_ABOVE && !incoming.remote_address_validated() {
                 self.count_handshake(Handshake::Retry);
@@ -158,24 +197,68 @@ impl Gateway {
         }
     }
 
+    async fn accept_websockets(
+        self: &Arc<Self>,
+        upgrades: Option<mpsc::Receiver<Upgrade>>,
+        sessions: &TaskTracker,
+        stop: &CancellationToken,
+    ) {
+        let Some(mut upgrades) = upgrades else { return };
+        while let Some(Upgrade { upgraded, address, pending }) = upgrades.recv().await {
+            let (gateway, stop) = (self.clone(), stop.clone());
+            sessions.spawn(async move {
+                let handshake = async {
+                    let upgraded = TokioIo::new(upgraded.await.map_err(std::io::Error::other)?);
+                    Connection::of_websocket(upgraded, address, &gateway.tls).await
+                };
+                if let Some(connection) = gateway.handshake(handshake, &stop).await {
+                    arrival::receive(&gateway, connection, pending, &stop).await;
+                }
+            });
+        }
+    }
+
+    /// Ends all sessions whenever the database is lost.
+    async fn send_away(&self) {
+        loop {
+            tokio::time::sleep(GATEWAY_POLL / 2).await;
+            let agents = self.contact.sends_away().then(|| self.registry.agent_ids());
+            let Some(agents) = agents.filter(|agents| !agents.is_empty()) else { continue };
+            tracing::warn!(agents = agents.len(), "the database is lost, so agents are sent away");
+            agents.iter().for_each(|agent| self.registry.end(agent, None, Ending::CutOff));
+        }
+    }
+
     async fn connection(
         &self,
         incoming: Incoming,
         permit: OwnedSemaphorePermit,
         stop: &CancellationToken,
     ) {
-        let handshake = tokio::time::timeout(FIRST_FRAME, incoming);
-        match handshake.await {
-            Ok(Ok(connection)) => {
-                self.count_handshake(Handshake::Ok);
-                arrival::receive(self, connection, permit, stop).await;
-            }
-            Ok(Err(error)) => {
-                self.count_handshake(Handshake::Failed);
-                tracing::debug!(%error, "a handshake on the link failed");
-            }
-            Err(_) => self.count_handshake(Handshake::Slow),
+        let Some(connection) = self.handshake(incoming.into_future(), stop).await else { return };
+        if let Some(Some(connection)) =
+            stop.run_until_cancelled(Connection::of_quic(connection)).await
+        {
+            arrival::receive(self, connection, permit, stop).await;
         }
+    }
+
+    /// Limits the time of a handshake, and counts its result.
+    async fn handshake<T, E: std::fmt::Display>(
+        &self,
+        handshake: impl Future<Output = Result<T, E>>,
+        stop: &CancellationToken,
+    ) -> Option<T> {
+        let ended = stop.run_until_cancelled(tokio::time::timeout(FIRST_FRAME, handshake)).await?;
+        self.count_handshake(match &ended {
+            Ok(Ok(_)) => Handshake::Ok,
+            Ok(Err(error)) => {
+                tracing::debug!(%error, "a handshake on the link failed");
+                Handshake::Failed
+            }
+            Err(_) => Handshake::Slow,
+        });
+        ended.ok()?.ok()
     }
 
     fn count_handshake(&self, result: Handshake) {

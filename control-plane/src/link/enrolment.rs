@@ -1,6 +1,6 @@
-//! Turns a token into an agent, exactly once.
+//! Turns a token into an agent, as often as the token allows.
 //!
-//! One transaction locks the token, adds the agent and its lanes, and marks the token as used. If
+//! One transaction locks the token, adds the agent and its lanes, and counts the use. If
 //! the same key asks again, it gets the same answer however late, because the agent cannot know
 //! whether its first attempt arrived.
 
@@ -56,34 +56,43 @@ async fn try_enroll(
     };
     let known = agents::find(&mut tx, &agent_id).await?;
     let now = tx.now().await?;
-    if let Some(refusal) = judge(&token, known.as_ref(), &agent_id, now) {
+    if let Some(refusal) = judge(&token, known.as_ref(), now) {
         return Ok(Outcome::Refused(refusal));
     }
     let new = known.is_none();
     if new {
         insert(&mut tx, &token, &agent_id, key, request, now).await?;
     }
-    tokens::spend(&mut tx, token.organisation, token.id, &agent_id, now).await?;
+    if !has_used(&token, known.as_ref()) {
+        tokens::spend(&mut tx, &token, &agent_id, now).await?;
+    }
     let region = regions::get(&mut tx, token.organisation, token.region_id).await?;
     tx.commit().await?;
     let region = region.map(|region| region.name).unwrap_or_default();
     Ok(Outcome::Enrolled { region, new })
 }
 
+fn has_used(token: &Claimable, known: Option<&Agent>) -> bool {
+    known.is_some_and(|it| it.token_id == Some(token.id) || token.used_by.as_ref() == Some(&it.id))
+}
+
 /// Returns the reason why this token may not enrol this agent.
-fn judge(token: &Claimable, known: Option<&Agent>, agent_id: &str, now: i64) -> Option<Refusal> {
+fn judge(token: &Claimable, known: Option<&Agent>, now: i64) -> Option<Refusal> {
     if let Some(agent) = known.filter(|agent| agent.state != AgentState::Enrolled) {
         return Some(refusal::barred(agent.state, agent.state_reason.as_deref()));
     }
-    match token.used_by.as_deref() {
-        Some(user) if user == agent_id => return None,
-        Some(_) => {
-            return Some(refusal::fatal(RefusalCode::TokenUsed, "token was used by another agent"));
-        }
-        None if token.expires_at <= now => {
-            return Some(refusal::fatal(RefusalCode::TokenExpired, "token is expired"));
-        }
-        None => {}
+    if has_used(token, known) {
+        return None;
+    }
+    if token.used >= token.uses {
+        let message = match token.uses {
+            1 => "token was used by another agent".to_owned(),
+            uses => format!("token was used by {uses} agents, which is its limit"),
+        };
+        return Some(refusal::fatal(RefusalCode::TokenUsed, message));
+    }
+    if token.expires_at <= now {
+        return Some(refusal::fatal(RefusalCode::TokenExpired, "token is expired"));
     }
     let elsewhere = known.filter(|agent| {
         agent.organisation_id != token.organisation || agent.region_id != token.region_id

@@ -2,9 +2,14 @@
 
 use crate::limits::{FAREWELL, FRAME_WRITE};
 use bytes::BytesMut;
+use futures_util::future::BoxFuture;
 use hyperverge_protocol::frame::{self, FrameError};
 use hyperverge_protocol::wire::{AgentFrame, ControlFrame, agent_frame, control_frame};
-use quinn::{ReadExactError, RecvStream, SendStream};
+use std::io;
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
+
+/// The receiving half of a session's stream.
+pub(super) type Reader = Box<dyn AsyncRead + Send + Unpin>;
 
 /// Why there is no next frame.
 #[derive(Debug, thiserror::Error)]
@@ -31,7 +36,7 @@ pub(super) enum WriteError {
 }
 
 /// Reads the next message. Not cancel safe: bytes may be lost.
-pub(super) async fn read(stream: &mut RecvStream) -> Result<agent_frame::Body, ReadError> {
+pub(super) async fn read(stream: &mut Reader) -> Result<agent_frame::Body, ReadError> {
     let mut prefix = [0; frame::PREFIX_BYTES];
     read_exact(stream, &mut prefix).await?;
     let mut body = BytesMut::zeroed(frame::length(prefix)?);
@@ -40,24 +45,28 @@ pub(super) async fn read(stream: &mut RecvStream) -> Result<agent_frame::Body, R
     frame.body.ok_or(ReadError::Unknown)
 }
 
-async fn read_exact(stream: &mut RecvStream, into: &mut [u8]) -> Result<(), ReadError> {
-    stream.read_exact(into).await.map_err(|error| match error {
-        ReadExactError::FinishedEarly(_) => ReadError::Left("stream finished".into()),
-        ReadExactError::ReadError(error) => ReadError::Left(error.to_string()),
+async fn read_exact(stream: &mut Reader, into: &mut [u8]) -> Result<(), ReadError> {
+    stream.read_exact(into).await.map(drop).map_err(|error| match error.kind() {
+        io::ErrorKind::UnexpectedEof => ReadError::Left("stream finished".into()),
+        _ => ReadError::Left(crate::telemetry::chain(&error)),
     })
 }
 
 /// The sending half of a session's stream.
-#[derive(Debug)]
 pub(super) struct Writer {
-    stream: SendStream,
+    stream: Box<dyn AsyncWrite + Send + Unpin>,
+    /// Ends when the peer has received the end of the stream.
+    delivered: BoxFuture<'static, ()>,
     /// True while a frame is incomplete. The peer would read any other bytes as the rest of it.
     torn: bool,
 }
 
 impl Writer {
-    pub(super) fn new(stream: SendStream) -> Self {
-        Self { stream, torn: false }
+    pub(super) fn new(
+        stream: Box<dyn AsyncWrite + Send + Unpin>,
+        delivered: BoxFuture<'static, ()>,
+    ) -> Self {
+        Self { stream, delivered, torn: false }
     }
 
     /// Sends one message. Fails if the peer does not read for [`FRAME_WRITE`]. After a cancelled
@@ -68,7 +77,11 @@ impl Writer {
         }
         let bytes = frame::encode(&ControlFrame { body: Some(body) })?;
         self.torn = true;
-        match tokio::time::timeout(FRAME_WRITE, self.stream.write_all(&bytes)).await {
+        let writing = async {
+            self.stream.write_all(&bytes).await?;
+            self.stream.flush().await
+        };
+        match tokio::time::timeout(FRAME_WRITE, writing).await {
             Ok(Ok(())) => {
                 self.torn = false;
                 Ok(())
@@ -80,10 +93,12 @@ impl Writer {
 
     /// Ends the stream, and waits up to [`FAREWELL`] until the peer has received everything.
     pub(super) async fn finish(mut self) {
-        if self.torn || self.stream.finish().is_err() {
-            return;
-        }
-        let received = tokio::time::timeout(FAREWELL, self.stream.stopped()).await;
+        let finishing = async {
+            if !self.torn && self.stream.shutdown().await.is_ok() {
+                self.delivered.await;
+            }
+        };
+        let received = tokio::time::timeout(FAREWELL, finishing).await;
         tracing::trace!(received = received.is_ok(), "farewell");
     }
 }

@@ -19,6 +19,8 @@ pub(super) enum Ending {
     Superseded,
     #[error("this agent is {}", .0.as_str())]
     Barred(AgentState),
+    #[error("this control plane cannot write to its database")]
+    CutOff,
 }
 
 /// What a session receives from the gateway.

@@ -23,11 +23,11 @@ pub(super) async fn run(gateway: &Gateway, stop: CancellationToken) {
     loop {
         let last = stop.is_cancelled();
         let outcome = round(gateway, &mut sign).await;
-        // Logged once for each outage. The sessions stay, and their reports are kept.
+        // Logged once for each outage. The reports of the sessions are kept.
         match (&outcome, failing) {
             (Err(error), false) => {
                 let error = telemetry::chain(error);
-                tracing::error!(error, "the gateway cannot poll the database; sessions stay open");
+                tracing::error!(error, "the gateway cannot poll the database");
             }
             (Ok(()), true) => tracing::info!("the gateway can poll the database again"),
             _ => {}
@@ -106,6 +106,7 @@ async fn write<'r>(
     }
     tx.commit().await?;
     sign.given = Some(clock::monotonic());
+    gateway.contact.note();
     Ok(stale)
 }
 

@@ -2,36 +2,39 @@
 //!
 //! One task reads frames. This one does everything else, so the agent receives answers in the order
 //! in which they were decided. Batches are submitted as they arrive and answered in the same order.
-//! When too many are under way, the session stops reading, and QUIC's flow control slows the agent
+//! When too many are under way, the session stops reading, and flow control slows the agent
 //! down.
 
 use super::admission::Admitted;
 use super::endpoint::Gateway;
-use super::frames::{self, ReadError, WriteError, Writer};
+use super::frames::{self, ReadError, Reader, WriteError, Writer};
 use super::refusal;
 use super::registry::{Ending, Line};
-use super::{BatchSource, Submit};
+use super::set_delivery::SetDelivery;
+use super::{BatchSource, Submit, addresses};
 use crate::clock;
 use crate::limits::{BACKLOG_CREDIT, FAREWELL, SESSION_BATCHES, SESSION_SILENCE};
+use crate::settings::Settings;
 use crate::store::assignments::{self, StoredSet};
 use crate::store::confirmations::OrderKind;
-use crate::store::{StoreError, trials};
+use crate::store::{StoreError, agents, trials};
 use crate::telemetry;
 use ed25519_dalek::VerifyingKey;
 use futures_util::StreamExt;
 use futures_util::future::BoxFuture;
 use futures_util::stream::FuturesOrdered;
+use hyperverge_protocol::ADDRESSES_CAPABILITY;
 use hyperverge_protocol::frame::FrameError;
 use hyperverge_protocol::problem::FieldProblem;
 use hyperverge_protocol::wire::{
-    Envelope, Heartbeat, HeartbeatReply, Refusal, RefusalCode, SetManifest, SetPart, TrialAnswer,
-    agent_frame, control_frame::Body,
+    Envelope, Heartbeat, HeartbeatReply, Hello, LeavingReply, Refusal, RefusalCode, SetManifest,
+    SetPart, TrialAnswer, agent_frame, control_frame::Body,
 };
 use prost::Message;
-use quinn::RecvStream;
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::time::Instant;
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, watch};
 use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
 
@@ -71,8 +74,9 @@ pub(super) struct Session<'g> {
     line: Line,
     send: Writer,
     answers: FuturesOrdered<BoxFuture<'static, Body>>,
-    /// The newest set that the agent holds or was sent.
-    set_version: i64,
+    sets: SetDelivery,
+    settings: watch::Receiver<Arc<Settings>>,
+    learns_addresses: bool,
     /// Open orders that this session has sent. The next session sends them again, because nobody
     /// knows what arrived. The agent runs each round only once.
     sent_orders: BTreeSet<Uuid>,
@@ -88,17 +92,33 @@ impl<'g> Session<'g> {
         key: VerifyingKey,
         line: Line,
         send: Writer,
-        set_version: i64,
+        hello: &Hello,
     ) -> Self {
+        let sets = SetDelivery::new(i64::try_from(hello.set_version).unwrap_or(i64::MAX));
+        let learns_addresses = hello.capabilities.iter().any(|it| it == ADDRESSES_CAPABILITY);
+        let mut settings = gateway.shared.follow_settings();
+        settings.mark_changed();
         let answers = FuturesOrdered::new();
         let heard = clock::monotonic();
         let sent_orders = BTreeSet::new();
-        Self { gateway, admitted, key, line, send, answers, set_version, sent_orders, heard }
+        Self {
+            gateway,
+            admitted,
+            key,
+            line,
+            send,
+            answers,
+            sets,
+            settings,
+            learns_addresses,
+            sent_orders,
+            heard,
+        }
     }
 
     /// Runs until the agent leaves, breaks the protocol or must disconnect. After a goodbye or a
     /// shutdown, batches under way are answered first. Returns the stream for the farewell.
-    pub(super) async fn run(mut self, recv: RecvStream, stop: &CancellationToken) -> (End, Writer) {
+    pub(super) async fn run(mut self, recv: Reader, stop: &CancellationToken) -> (End, Writer) {
         let (sender, mut frames) = mpsc::channel(1);
         let reader = tokio::spawn(read(recv, sender));
         let mut ending = self.line.ending.clone();
@@ -135,7 +155,16 @@ impl<'g> Session<'g> {
             Some(answer) = self.answers.next(), if !self.answers.is_empty() => {
                 self.answer(answer).await
             }
-            Ok(()) = self.line.newest_set.changed() => self.send_newest_set().await,
+            Ok(()) = self.line.newest_set.changed() => {
+                let is_newer = *self.line.newest_set.borrow_and_update() > self.sets.sent;
+                if is_newer { self.send_newest_set().await } else { Ok(()) }
+            }
+            () = self.sets.due() => self.send_newest_set().await,
+            Ok(()) = self.settings.changed(), if self.learns_addresses => {
+                let (shared, settings) = (&self.gateway.shared, self.settings.borrow().clone());
+                let statement = addresses::statement(&settings, shared.keys.link(), &self.key);
+                Ok(self.send.write(statement).await?)
+            }
             // Comes after the set, which may hold the monitor of the order.
             Ok(()) = self.line.orders.changed() => self.send_orders().await,
             frame = frames.recv(), if self.answers.len() < SESSION_BATCHES => match frame {
@@ -162,10 +191,17 @@ impl<'g> Session<'g> {
                 self.tried(answer).await;
                 Ok(())
             }
+            agent_frame::Body::Leaving(_) => {
+                let has_successor = self.leave().await;
+                Ok(self.send.write(Body::Leaving(LeavingReply { has_successor })).await?)
+            }
             agent_frame::Body::Goodbye(goodbye) => {
+                self.leave().await;
                 Err(End::Left(goodbye.reason.chars().take(200).collect()))
             }
-            agent_frame::Body::Hello(_) | agent_frame::Body::Enroll(_) => {
+            agent_frame::Body::Hello(_)
+            | agent_frame::Body::Enroll(_)
+            | agent_frame::Body::Standing(_) => {
                 let problem = FieldProblem::new("frame", "must not begin a session twice");
                 Err(End::Refused(refusal::malformed(&problem)))
             }
@@ -204,11 +240,27 @@ impl<'g> Session<'g> {
             }
             return Ok(self.send.write(Body::Refusal(refusal)).await?);
         }
+        self.gateway.contact.note();
         Ok(self.send.write(body).await?)
     }
 
+    /// Lets other agents take over. Returns whether there is one. If this fails, the monitors move
+    /// when the agent's heartbeats are missed.
+    async fn leave(&mut self) -> bool {
+        let (shared, Admitted { agent, session_id, .. }) = (&self.gateway.shared, self.admitted);
+        let leaving = async {
+            let mut tx = shared.store.begin().await?;
+            let other =
+                agents::leave(&mut tx, agent.organisation_id, &agent.id, *session_id).await?;
+            tx.commit().await.map(|()| other)
+        };
+        let has_successor = matches!(tokio::time::timeout(FAREWELL, leaving).await, Ok(Ok(true)));
+        shared.wake.planner.notify_one();
+        has_successor
+    }
+
     fn accepted(&mut self, version: Option<i64>) -> Result<(), End> {
-        let sent = version.filter(|version| *version <= self.set_version);
+        let sent = version.filter(|version| self.sets.handle_accepted(*version));
         let Some(version) = sent else {
             let problem = FieldProblem::new("set_accepted.version", "must be a set that was sent");
             return Err(End::Refused(refusal::malformed(&problem)));
@@ -218,20 +270,20 @@ impl<'g> Session<'g> {
     }
 
     async fn send_newest_set(&mut self) -> Result<(), End> {
-        if *self.line.newest_set.borrow_and_update() <= self.set_version {
-            return Ok(());
-        }
-        let (agent, held) = (&self.admitted.agent, self.set_version);
+        let (agent, held) = (&self.admitted.agent, self.sets.held);
         let keys = &self.gateway.shared.keys;
         let mut tx = self.gateway.shared.store.read().await?;
         let set =
             assignments::newest_set(&mut tx, keys, agent.organisation_id, &agent.id, held).await?;
         drop(tx);
-        let Some(set) = set else { return Ok(()) };
+        let Some(set) = set else {
+            self.sets.handle_gone();
+            return Ok(());
+        };
         for body in set_frames(&set)? {
             self.send.write(body).await?;
         }
-        self.set_version = set.version;
+        self.sets.handle_sent(set.version, clock::monotonic());
         self.gateway.shared.metrics.link_sets_sent_total.inc();
         tracing::debug!(version = set.version, parts = set.parts.len(), "set sent");
         Ok(())
@@ -318,7 +370,7 @@ fn unreadable(error: &ReadError) -> End {
 
 /// Reads frames until the stream ends or the session does. The channel holds one frame, so an agent
 /// can make the gateway buffer at most two.
-async fn read(mut recv: RecvStream, frames: mpsc::Sender<Frame>) {
+async fn read(mut recv: Reader, frames: mpsc::Sender<Frame>) {
     loop {
         let frame = frames::read(&mut recv).await;
         let last = frame.is_err();
@@ -336,6 +388,9 @@ pub(super) fn farewell(end: &End) -> (Option<Refusal>, u32, String) {
         End::Silent => return (None, 0, end.to_string()),
         End::Ordered(ending @ Ending::Superseded) => {
             refusal::fatal(RefusalCode::Unspecified, ending.to_string())
+        }
+        End::Ordered(ending @ Ending::CutOff) => {
+            refusal::fatal(RefusalCode::Internal, ending.to_string())
         }
         End::Ordered(Ending::Barred(state)) => refusal::barred(*state, None),
         End::Refused(refusal) => refusal.clone(),

@@ -8,7 +8,6 @@
 use ed25519_dalek::pkcs8::EncodePrivateKey;
 use ed25519_dalek::{SigningKey, VerifyingKey};
 use hyperverge_protocol::identity;
-use quinn::crypto::rustls::QuicServerConfig;
 use rustls::crypto::{CryptoProvider, verify_tls13_signature_with_raw_key};
 use rustls::server::AlwaysResolvesServerRawPublicKeys;
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
@@ -31,8 +30,8 @@ pub enum TlsSetupError {
     Quic,
 }
 
-/// A QUIC server configuration that shows `key` and accepts any proven ed25519 key.
-pub(super) fn server_config(key: &SigningKey) -> Result<QuicServerConfig, TlsSetupError> {
+/// A configuration that shows `key` and accepts any proven ed25519 key.
+pub(super) fn server_config(key: &SigningKey) -> Result<rustls::ServerConfig, TlsSetupError> {
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let resolver = AlwaysResolvesServerRawPublicKeys::new(certified(key)?);
     let mut config = rustls::ServerConfig::builder_with_provider(provider.clone())
@@ -44,14 +43,17 @@ pub(super) fn server_config(key: &SigningKey) -> Result<QuicServerConfig, TlsSet
     // 0-RTT can be replayed, and resumption would skip the proof of the key.
     config.max_early_data_size = 0;
     config.send_tls13_tickets = 0;
-    QuicServerConfig::try_from(config).map_err(|_| TlsSetupError::Quic)
+    Ok(config)
 }
 
 /// The key that the peer of `connection` proved to hold.
-pub(super) fn peer_key(connection: &quinn::Connection) -> Option<VerifyingKey> {
-    let identity = connection.peer_identity()?;
-    let keys = identity.downcast_ref::<Vec<CertificateDer<'static>>>()?;
-    identity::from_spki(keys.first()?).ok()
+pub(super) fn quic_peer_key(connection: &quinn::Connection) -> Option<VerifyingKey> {
+    peer_key(connection.peer_identity()?.downcast_ref::<Vec<CertificateDer<'static>>>()?)
+}
+
+/// The key among what a peer has shown.
+pub(super) fn peer_key(shown: &[CertificateDer<'_>]) -> Option<VerifyingKey> {
+    identity::from_spki(shown.first()?).ok()
 }
 
 fn certified(key: &SigningKey) -> Result<Arc<CertifiedKey>, TlsSetupError> {

@@ -11,6 +11,7 @@ use crate::limits::{DELIVERY_ADDRESSES, DELIVERY_CONNECT};
 use crate::settings::EgressSettings;
 use hyperverge_protocol::egress::{AddressRule, Cidr, Destination, EgressPolicy};
 use hyperverge_trust::Roots;
+use hyperverge_tunnel::proxy::authorization;
 use rustls::CertificateError;
 use rustls_pki_types::{InvalidDnsNameError, ServerName};
 use std::error::Error;
@@ -124,9 +125,7 @@ impl Connector {
     /// A connector for a server that the operator configured. It may go to every address except
     /// those of metadata services, because the operator chose the server.
     pub(super) fn for_operators_server(&self) -> Self {
-        let everywhere = ["0.0.0.0/0", "::/0"].iter().filter_map(|network| network.parse().ok());
-        let policy = EgressPolicy { allow: everywhere.collect() };
-        Self { policy, owner: Owner::Operator, ..self.clone() }
+        Self { policy: EgressPolicy::everywhere(), owner: Owner::Operator, ..self.clone() }
     }
 
     /// A connector for URLs that anybody can enter. A proxy gets only names that resolve here.
@@ -160,7 +159,9 @@ impl Connector {
             match proxy.filter(|_| !self.egress.is_direct(host, &ips)) {
                 None => (Box::new(first_that_takes(&addresses).await?), None),
                 Some(proxy) if is_tls => (self.tunnel(&proxy, url).await?, None),
-                Some(proxy) => (self.to_proxy(&proxy).await?, Some(proxy::login(&proxy))),
+                Some(proxy) => {
+                    (self.to_proxy(&proxy).await?, Some(authorization(&proxy).unwrap_or_default()))
+                }
             };
         let stream = if is_tls { Box::new(self.encrypt(host, stream).await?) } else { stream };
         Ok(Connection { stream, may_quote, proxy_login })

@@ -175,6 +175,7 @@ impl Notifier {
         drop(tx);
         self.is_waited_for = !due.is_empty();
         self.quiet.retain(|_, until| *until > monotonic);
+        let mut is_stalled = false;
         for channel in due {
             if self.running.len() >= limits::DELIVERIES {
                 break;
@@ -186,7 +187,12 @@ impl Notifier {
             if let Err(error) = self.start(channel).await {
                 let error = error_chain(&error);
                 tracing::warn!(channel = %channel.1, error, "deliveries of a channel cannot be claimed");
+                is_stalled = true;
             }
+        }
+        // The watchdog reads the time below.
+        if is_stalled {
+            return Ok(());
         }
         let done = Duration::from_millis(u64::try_from(clock::wall_ms()).unwrap_or(0));
         let last = &self.shared.metrics.task_last_success_timestamp_seconds;

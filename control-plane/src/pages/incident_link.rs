@@ -184,7 +184,7 @@ fn expired() -> Response {
     let title = "This link no longer works";
     let body = html! {
         h1 { (title) }
-        p { "It worked for three days after its notification. " a href="/" { "Sign in" } " to see how things stand." }
+        p { "It worked for three days after its notification. " a href={ (crate::api::base_path()) "/" } { "Sign in" } " to see how things stand." }
     };
     page(StatusCode::GONE, title, &body)
 }

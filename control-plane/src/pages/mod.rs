@@ -40,7 +40,7 @@ fn page(status: StatusCode, title: &str, body: &Markup) -> Response {
                 meta name="robots" content="noindex";
                 title { (title) }
                 link rel="icon" href="data:,";
-                link rel="stylesheet" href="/pages.css";
+                link rel="stylesheet" href={ (crate::api::base_path()) "/pages.css" };
             }
             body { main { (body) } }
         }

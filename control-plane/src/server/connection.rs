@@ -20,7 +20,7 @@ use hyper_util::service::TowerToHyperService;
 use std::io::{self, IoSlice};
 use std::net::SocketAddr;
 use std::pin::{Pin, pin};
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::task::{Context, Poll};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio_util::sync::CancellationToken;
@@ -55,7 +55,7 @@ pub(super) async fn serve<S>(
     });
     let mut builder = auto::Builder::new(TokioExecutor::new());
     builder.http1().max_buf_size(HTTP_BUFFER_BYTES);
-    let stream = TokioIo::new(Watched { stream, place: place.clone(), blocked: false });
+    let stream = TokioIo::new(Watched { stream, place: Arc::downgrade(&place), blocked: false });
     let connection =
         builder.serve_connection_with_upgrades(stream, TowerToHyperService::new(service));
     let mut connection = pin!(connection);
@@ -115,7 +115,8 @@ impl Drop for Answer {
 /// A stream that notes when the client sends something, and when it reads some of an answer.
 struct Watched<S> {
     stream: S,
-    place: Arc<Place>,
+    /// Weak, so that a WebSocket gives up its place. The gateway has its own limits.
+    place: Weak<Place>,
     /// The last write had to wait for the client.
     blocked: bool,
 }
@@ -123,7 +124,7 @@ struct Watched<S> {
 impl<S> Watched<S> {
     fn note<T>(&mut self, written: Poll<T>) -> Poll<T> {
         if self.blocked && written.is_ready() {
-            self.place.client_acted();
+            self.place.upgrade().inspect(|place| place.client_acted());
         }
         self.blocked = written.is_pending();
         written
@@ -139,7 +140,7 @@ impl<S: AsyncRead + Unpin> AsyncRead for Watched<S> {
         let before = buffer.filled().len();
         let read = Pin::new(&mut self.stream).poll_read(cx, buffer);
         if buffer.filled().len() > before {
-            self.place.received();
+            self.place.upgrade().inspect(|place| place.received());
         }
         read
     }
@@ -171,7 +172,7 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Watched<S> {
     fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         let flushed = Pin::new(&mut self.stream).poll_flush(cx);
         if flushed.is_ready() {
-            self.place.flushed();
+            self.place.upgrade().inspect(|place| place.flushed());
         }
         self.note(flushed)
     }

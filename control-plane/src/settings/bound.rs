@@ -22,6 +22,7 @@ impl Bound {
         if !sources.is_set("server.public_url") {
             let tls = !settings.server.tls_cert.is_empty();
             settings.server.public_url = public_url(self.server, tls);
+            settings.server.is_url_guessed = true;
         }
         settings
     }

@@ -2,7 +2,7 @@
 
 use super::Secret;
 use super::check::Checker;
-use hyperverge_protocol::egress::{Cidr, Proxy, ProxyScheme, parse_proxy};
+use hyperverge_protocol::egress::{Proxy, ProxyScheme, no_proxy, parse_proxy};
 use serde::{Deserialize, Serialize};
 use std::net::IpAddr;
 
@@ -35,11 +35,7 @@ impl EgressSettings {
 
     /// Whether `no_proxy` lists the host, a domain above it, or one of its addresses.
     pub(crate) fn is_direct(&self, host: &str, addresses: &[IpAddr]) -> bool {
-        let host = format!(".{}", host.trim_end_matches('.').to_ascii_lowercase());
-        self.no_proxy.iter().any(|entry| match entry.parse::<Cidr>() {
-            Ok(network) => addresses.iter().any(|address| network.contains(*address)),
-            Err(_) => host.ends_with(&format!(".{}", domain(entry))),
-        })
+        no_proxy::lists(&self.no_proxy, host, addresses)
     }
 
     pub(super) fn check(&self, checker: &mut Checker<'_>) {
@@ -47,16 +43,8 @@ impl EgressSettings {
         checker.networks(&self.subscribers, "egress.subscribers");
         checker.judge(self.parsed_proxy(), "egress.proxy");
         for entry in &self.no_proxy {
-            let name = domain(entry);
-            let is_name = !name.is_empty()
-                && name.chars().all(|c| c.is_ascii_alphanumeric() || "-._".contains(c));
             let rule = format!("entry {entry:?} must be a domain, an address or a network");
-            checker.require(is_name || entry.parse::<Cidr>().is_ok(), "egress.no_proxy", rule);
+            checker.require(no_proxy::is_entry(entry), "egress.no_proxy", rule);
         }
     }
-}
-
-/// `example.com` for `*.Example.com`.
-fn domain(entry: &str) -> String {
-    entry.trim().trim_start_matches('*').trim_matches('.').to_ascii_lowercase()
 }

@@ -140,7 +140,7 @@ pub async fn hand_over(
     const ISSUED: [&str; 2] = [
         "UPDATE links SET created_by = $3 WHERE organisation_id = $1 AND created_by = $2",
         "UPDATE enrollment_tokens SET created_by = $3
-            WHERE organisation_id = $1 AND created_by = $2 AND used_at IS NULL",
+            WHERE organisation_id = $1 AND created_by = $2 AND used < uses",
     ];
     const SQL: &str =
         "UPDATE api_tokens SET person_id = $3, role = $4 WHERE organisation_id = $1 AND id = $2";

@@ -26,6 +26,9 @@ pub enum StoreError {
     /// No PostgreSQL server accepts writes. The text names each with its cause.
     #[error("the database is not available: {0}")]
     NoServer(String),
+    /// Every PostgreSQL server has refused the first login, so waiting does not help.
+    #[error("the database is not available: {0}")]
+    Refused(String),
     /// PostgreSQL stores every character but this one.
     #[error("a text contains the character U+0000")]
     Nul,

@@ -142,23 +142,22 @@ pub(super) async fn these(
     rows.iter().map(read).collect()
 }
 
-/// The names of up to `limit` monitors that name `region` themselves.
+/// The ids and names of the monitors that name a region, by name.
 pub async fn naming_region(
     tx: &mut Tx,
     organisation: Uuid,
     region: &str,
-    limit: usize,
-) -> Result<Vec<String>, StoreError> {
+) -> Result<Vec<(Uuid, String)>, StoreError> {
     // LIKE finds candidates, and the specification decides, because a label may have the same text.
     // A name has no character that LIKE treats as a pattern.
-    const SQL: &str = "SELECT name, open_spec FROM monitors
+    const SQL: &str = "SELECT id, name, open_spec FROM monitors
         WHERE organisation_id = $1 AND open_spec LIKE $2 ORDER BY name";
     let rows = tx.fetch_all(SQL, params![organisation, format!("%\"{region}\"%")]).await?;
     let mut names = Vec::new();
     for row in &rows {
         let spec = specs::read(row)?;
-        if names.len() < limit && spec.regions.iter().any(|name| name == region) {
-            names.push(row.get("name")?);
+        if spec.regions.iter().any(|name| name == region) {
+            names.push((row.get("id")?, row.get("name")?));
         }
     }
     Ok(names)

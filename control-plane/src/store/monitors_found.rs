@@ -131,9 +131,11 @@ impl Filter {
 }
 
 impl Searched {
-    /// `*` stands for the regions that have had an agent and are not retired.
+    /// `*` stands for the regions that have had an agent and are neither retired nor private.
     fn is_checked_from(&self, region: &Region) -> bool {
         let in_use = region.first_agent_at.is_some() && region.retired_at.is_none();
-        self.regions.iter().any(|name| *name == region.name || (name == "*" && in_use))
+        self.regions
+            .iter()
+            .any(|name| *name == region.name || (name == "*" && in_use && !region.is_private))
     }
 }

@@ -1,7 +1,7 @@
 //! Regions: the places from which agents check.
 //!
-//! Past results and incidents refer to a region by its name. So a region is never deleted or
-//! renamed, only retired. To bring it back, create it again with the same name.
+//! Past results and incidents refer to a region. So it is never deleted, only retired. To bring it
+//! back, create it again with the same name.
 
 use super::{Row, StoreError, Tx};
 use crate::{from_row, params};
@@ -18,6 +18,8 @@ pub struct Region {
     /// had an agent.
     pub first_agent_at: Option<i64>,
     pub retired_at: Option<i64>,
+    /// `["*"]` leaves it out.
+    pub is_private: bool,
     /// Agents that are not revoked.
     pub agents: i64,
 }
@@ -25,7 +27,7 @@ pub struct Region {
 macro_rules! select {
     ($which:literal) => {
         concat!(
-            "SELECT r.id, r.name, r.created_at, r.first_agent_at, r.retired_at,
+            "SELECT r.*,
                 (SELECT COUNT(*) FROM agents a WHERE a.organisation_id = r.organisation_id
                     AND a.region_id = r.id AND a.state <> 'revoked') AS agents
             FROM regions r WHERE r.organisation_id = $1 AND ",
@@ -123,8 +125,76 @@ pub async fn set_retired(
     tx.execute(SQL, params![organisation, id, retired_at]).await.map(drop)
 }
 
+/// One region, locked until the commit.
+pub async fn lock(tx: &mut Tx, organisation: Uuid, id: Uuid) -> Result<Option<Region>, StoreError> {
+    const SQL: &str = "UPDATE regions SET id = id WHERE organisation_id = $1 AND id = $2";
+    tx.execute(SQL, params![organisation, id]).await?;
+    get(tx, organisation, id).await
+}
+
+/// Renames a region, also in open incidents, which compare regions by name.
+pub async fn rename(
+    tx: &mut Tx,
+    organisation: Uuid,
+    region: &Region,
+    to: &str,
+    now: i64,
+) -> Result<(), StoreError> {
+    const REGION: &str = "UPDATE regions SET name = $3 WHERE organisation_id = $1 AND id = $2";
+    const FORMER: &str =
+        "INSERT INTO former_region_names (organisation_id, region_id, name, until_at)
+        VALUES ($1, $2, $3, $4) ON CONFLICT DO NOTHING";
+    const SUBJECT: &str = "UPDATE incidents SET subject_name = $3 WHERE organisation_id = $1
+        AND subject_kind = 'region' AND subject_id = $2 AND resolved_at IS NULL";
+    const INCIDENTS: &str = "UPDATE incidents SET regions = REPLACE(regions, $2, $3)
+        WHERE organisation_id = $1 AND resolved_at IS NULL AND regions LIKE '%' || $2 || '%'";
+    tx.execute(REGION, params![organisation, region.id, to]).await?;
+    tx.execute(FORMER, params![organisation, region.id, &region.name, now]).await?;
+    tx.execute(SUBJECT, params![organisation, region.id.to_string(), to]).await?;
+    let [from, to] = [&region.name, to].map(|name| format!("\"region\":\"{name}\""));
+    tx.execute(INCIDENTS, params![organisation, from, to]).await.map(drop)
+}
+
+/// A name that a region had.
+#[derive(Debug)]
+pub struct FormerName {
+    pub name: String,
+    pub until_at: i64,
+    pub present: String,
+}
+
+/// The former names of all regions, the oldest first.
+pub async fn former_names(tx: &mut Tx, organisation: Uuid) -> Result<Vec<FormerName>, StoreError> {
+    const SQL: &str = "SELECT f.name, f.until_at, r.name AS present FROM former_region_names f
+        JOIN regions r ON r.organisation_id = f.organisation_id AND r.id = f.region_id
+        WHERE f.organisation_id = $1 ORDER BY f.until_at";
+    let rows = tx.fetch_all(SQL, params![organisation]).await?;
+    rows.iter()
+        .map(|row| Ok(from_row!(row => FormerName { get: name, until_at, present; })))
+        .collect()
+}
+
+/// Makes a region private from `now` on, or public.
+pub async fn set_private(
+    tx: &mut Tx,
+    organisation: Uuid,
+    id: Uuid,
+    is_private: bool,
+    now: i64,
+) -> Result<(), StoreError> {
+    const PRIVATE: &str = "UPDATE regions SET private_from = $3, private_until = NULL
+        WHERE organisation_id = $1 AND id = $2 AND (private_from IS NULL OR private_until IS NOT NULL)";
+    const PUBLIC: &str = "UPDATE regions SET private_until = $3
+        WHERE organisation_id = $1 AND id = $2 AND private_from IS NOT NULL AND private_until IS NULL";
+    let sql = if is_private { PRIVATE } else { PUBLIC };
+    tx.execute(sql, params![organisation, id, now]).await.map(drop)
+}
+
 fn read(row: &Row) -> Result<Region, StoreError> {
+    let from: Option<i64> = row.get("private_from")?;
+    let until: Option<i64> = row.get("private_until")?;
     Ok(from_row!(row => Region {
         get: id, name, created_at, first_agent_at, retired_at, agents;
+        .. is_private: from.is_some() && until.is_none(),
     }))
 }

@@ -126,7 +126,7 @@ pub async fn hold_back(tx: &mut Tx, why: &str, now: i64) -> Result<(), StoreErro
 pub async fn forget_the_past(tx: &mut Tx, now: i64) -> Result<(), StoreError> {
     const ENDED: [&str; 2] = [
         "UPDATE sessions SET revoked_at = $1 WHERE revoked_at IS NULL",
-        "UPDATE enrollment_tokens SET expires_at = $1 WHERE used_at IS NULL AND expires_at > $1",
+        "UPDATE enrollment_tokens SET expires_at = $1 WHERE used < uses AND expires_at > $1",
     ];
     const FORGOTTEN: [&str; 5] = [
         "UPDATE users SET generation = generation + 1",

@@ -1,4 +1,4 @@
-//! Enrolment tokens. Each works once and for a short time. The database has only their hashes.
+//! Enrolment tokens. Each works for a number of agents, until it expires. The database has only their hashes.
 
 use super::{Row, StoreError, Tx};
 use crate::{from_row, params};
@@ -13,8 +13,11 @@ pub struct EnrollmentToken {
     pub created_by: Uuid,
     pub expires_at: i64,
     pub used_at: Option<i64>,
-    /// The agent that enrolled with it.
+    /// The last agent that enrolled with it.
     pub used_by: Option<String>,
+    pub uses: i64,
+    pub used: i64,
+    pub is_ephemeral: bool,
 }
 
 /// A token to store.
@@ -27,13 +30,15 @@ pub struct NewToken {
     pub created_by: Uuid,
     pub created_at: i64,
     pub expires_at: i64,
+    pub uses: i64,
+    pub is_ephemeral: bool,
 }
 
 /// Stores a token.
 pub async fn insert(tx: &mut Tx, organisation: Uuid, token: NewToken) -> Result<(), StoreError> {
     const SQL: &str = "INSERT INTO enrollment_tokens (organisation_id, id, secret_hash, region_id,
-            created_at, created_by, expires_at, used_at, used_by)
-        VALUES ($1, $2, $3, $4, $5, $6, $7, NULL, NULL)";
+            created_at, created_by, expires_at, uses, is_ephemeral)
+        VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9)";
     let values = params![
         organisation,
         token.id,
@@ -42,6 +47,8 @@ pub async fn insert(tx: &mut Tx, organisation: Uuid, token: NewToken) -> Result<
         token.created_at,
         token.created_by,
         token.expires_at,
+        token.uses,
+        token.is_ephemeral,
     ];
     tx.execute(SQL, values).await.map(drop)
 }
@@ -53,8 +60,11 @@ pub struct Claimable {
     pub id: Uuid,
     pub region_id: Uuid,
     pub expires_at: i64,
-    /// The agent that enrolled with it. The same key may use it again.
+    /// The last agent that enrolled with it.
     pub used_by: Option<String>,
+    pub uses: i64,
+    pub used: i64,
+    pub is_ephemeral: bool,
 }
 
 /// The token with this secret, locked until the commit. So if two agents use it at once, the second
@@ -63,35 +73,36 @@ pub async fn lock_by_secret(
     tx: &mut Tx,
     secret_hash: Vec<u8>,
 ) -> Result<Option<Claimable>, StoreError> {
-    const PLAIN: &str = "SELECT organisation_id, id, region_id, expires_at, used_by
-        FROM enrollment_tokens WHERE secret_hash = $1";
-    const LOCKING: &str = "SELECT organisation_id, id, region_id, expires_at, used_by
-        FROM enrollment_tokens WHERE secret_hash = $1 FOR UPDATE";
+    const PLAIN: &str = "SELECT * FROM enrollment_tokens WHERE secret_hash = $1";
+    const LOCKING: &str = "SELECT * FROM enrollment_tokens WHERE secret_hash = $1 FOR UPDATE";
     let sql = tx.for_update(PLAIN, LOCKING);
     let Some(row) = tx.fetch_optional(sql, params![secret_hash]).await? else { return Ok(None) };
     Ok(Some(from_row!(row => Claimable {
-        get: id, region_id, expires_at, used_by;
+        get: id, region_id, expires_at, used_by, uses, used, is_ephemeral;
         .. organisation: row.get("organisation_id")?,
     })))
 }
 
-/// Marks a locked token as used by an agent.
+/// Counts a use of a locked token by an enrolled agent.
 pub async fn spend(
     tx: &mut Tx,
-    organisation: Uuid,
-    id: Uuid,
+    token: &Claimable,
     agent_id: &str,
     now: i64,
 ) -> Result<(), StoreError> {
-    const SQL: &str = "UPDATE enrollment_tokens SET used_at = $4, used_by = $3
-        WHERE organisation_id = $1 AND id = $2 AND used_at IS NULL";
-    tx.execute(SQL, params![organisation, id, agent_id, now]).await.map(drop)
+    const TOKEN: &str = "UPDATE enrollment_tokens SET used = used + 1, used_at = $4, used_by = $3
+        WHERE organisation_id = $1 AND id = $2";
+    const AGENT: &str = "UPDATE agents SET token_id = $2, is_ephemeral = $4
+        WHERE organisation_id = $1 AND id = $3";
+    tx.execute(TOKEN, params![token.organisation, token.id, agent_id, now]).await?;
+    let values = params![token.organisation, token.id, agent_id, token.is_ephemeral];
+    tx.execute(AGENT, values).await.map(drop)
 }
 
 macro_rules! select {
     ($which:literal) => {
         concat!(
-            "SELECT t.id, r.name AS region, t.created_at, t.created_by, t.expires_at, t.used_at, t.used_by
+            "SELECT t.*, r.name AS region
             FROM enrollment_tokens t JOIN regions r
                 ON r.organisation_id = t.organisation_id AND r.id = t.region_id
             WHERE t.organisation_id = $1 AND ",
@@ -118,7 +129,7 @@ pub async fn open(
     organisation: Uuid,
     now: i64,
 ) -> Result<Vec<EnrollmentToken>, StoreError> {
-    const SQL: &str = select!("t.used_at IS NULL AND t.expires_at > $2 ORDER BY t.id DESC");
+    const SQL: &str = select!("t.used < t.uses AND t.expires_at > $2 ORDER BY t.id DESC");
     tx.fetch_all(SQL, params![organisation, now]).await?.iter().map(read).collect()
 }
 
@@ -132,7 +143,7 @@ pub async fn expire(tx: &mut Tx, organisation: Uuid, id: Uuid, now: i64) -> Resu
 /// How many tokens can still be used.
 pub async fn count_open(tx: &mut Tx, organisation: Uuid, now: i64) -> Result<i64, StoreError> {
     const SQL: &str = "SELECT COUNT(*) AS tokens FROM enrollment_tokens
-        WHERE organisation_id = $1 AND used_at IS NULL AND expires_at > $2";
+        WHERE organisation_id = $1 AND used < uses AND expires_at > $2";
     let row = tx.fetch_optional(SQL, params![organisation, now]).await?;
     row.map_or(Ok(0), |row| row.get("tokens"))
 }
@@ -145,6 +156,7 @@ pub async fn delete(tx: &mut Tx, organisation: Uuid, id: Uuid) -> Result<bool, S
 
 fn read(row: &Row) -> Result<EnrollmentToken, StoreError> {
     Ok(from_row!(row => EnrollmentToken {
-        get: id, region, created_at, created_by, expires_at, used_at, used_by;
+        get: id, region, created_at, created_by, expires_at, used_at, used_by, uses, used,
+            is_ephemeral;
     }))
 }

@@ -19,6 +19,7 @@
 mod address;
 mod cidr;
 mod endpoint;
+pub mod no_proxy;
 mod policy;
 mod proxy;
 mod url_rule;

@@ -35,6 +35,11 @@ pub enum Destination {
 }
 
 impl EgressPolicy {
+    /// The policy for servers that the operator has named. Metadata addresses stay refused.
+    pub fn everywhere() -> Self {
+        Self { allow: ["0.0.0.0/0", "::/0"].iter().filter_map(|all| all.parse().ok()).collect() }
+    }
+
     /// Checks one address. Public addresses are allowed, others only if `allow` lists them, and
     /// metadata addresses never.
     pub fn judge(&self, address: IpAddr) -> Result<(), AddressRule> {

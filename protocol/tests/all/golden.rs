@@ -202,6 +202,7 @@ fn what_the_control_plane_says() {
             region: "eu-west".into(),
             control_version: "0.1.0".into(),
             heartbeat_interval_ms: 10_000,
+            capabilities: Vec::new(),
         }),
     );
     control(

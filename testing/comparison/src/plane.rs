@@ -158,7 +158,7 @@ impl Plane {
 
     fn answer(&self, frame: AgentFrame, peer: &VerifyingKey) -> anyhow::Result<Vec<Bytes>> {
         match frame.body.context("a frame without a body")? {
-            agent_frame::Body::Enroll(_) => {
+            agent_frame::Body::Enroll(_) | agent_frame::Body::Standing(_) => {
                 let agent_id = Bytes::copy_from_slice(Fingerprint::of(peer).as_bytes());
                 let enrolled = Enrolled { agent_id, region: REGION.to_owned() };
                 Ok(vec![encode(control_frame::Body::Enrolled(enrolled))?])
@@ -178,7 +178,9 @@ impl Plane {
                 state.accepted_ms = Some(state.offered_ms);
                 Ok(vec![])
             }
-            agent_frame::Body::Goodbye(_) | agent_frame::Body::Trial(_) => Ok(vec![]),
+            agent_frame::Body::Goodbye(_)
+            | agent_frame::Body::Trial(_)
+            | agent_frame::Body::Leaving(_) => Ok(vec![]),
         }
     }
 
@@ -196,6 +198,7 @@ impl Plane {
             region: REGION.to_owned(),
             control_version: "stand-in".to_owned(),
             heartbeat_interval_ms: 10_000,
+            capabilities: Vec::new(),
         };
         let mut frames = vec![encode(control_frame::Body::Welcome(welcome))?];
         let settle = i64::try_from(SETTLE.as_millis()).unwrap_or(0);

@@ -163,11 +163,24 @@ async function look(page, path, name) {
   if (SHOTS) await page.screenshot({ path: join(SHOTS, `${name}.png`) });
 }
 
+async function changeFleet(page) {
+  await page.goto(`${BASE}/ui/regions`);
+  await page.getByRole("button", { name: "Drain" }).first().click();
+  await page.getByText("draining, last seen").waitFor(WITHIN);
+  await page.getByRole("button", { name: "Resume" }).click();
+  const form = page.locator("details", { hasText: "Change us-east" });
+  await form.locator("summary").click();
+  await form.getByRole("textbox").fill("us-east-1");
+  await form.getByRole("button", { name: "Save" }).click();
+  await page.getByRole("heading", { name: "us-east-1" }).waitFor(WITHIN);
+}
+
 const first = await open({ viewport: { width: 1440, height: 900 } });
 const { monitor, incident } = await firstRun(first);
 await change(first, monitor);
 await invite(first);
 await publish(first);
+await changeFleet(first);
 const pages = {
   monitors: "/ui/", monitor, edit: `${monitor}/edit`, "what-if": `${monitor}/what-if`,
   moment: `${monitor}/at/${new Date().toISOString()}`, new: "/ui/monitors/new", incidents: "/ui/incidents", incident,

@@ -141,8 +141,8 @@ impl DnsProbe {
         match (&self.server, self.transport) {
             (Server::System, _) => self.ask_own(question, context, deadline, seen).await,
             (Server::Named(named), DnsTransport::Udp) => {
-                let addresses =
-                    self.route.addresses(context, &named.destination, deadline, seen).await?;
+                let to = (&named.destination, named.port);
+                let addresses = self.route.addresses_for(context, to, deadline, seen).await?;
                 let order = in_order(&addresses);
                 let servers: Vec<SocketAddr> =
                     order.map(|address| (address, named.port).into()).collect();

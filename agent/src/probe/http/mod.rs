@@ -156,7 +156,7 @@ impl HttpProbe {
         loop {
             let own_host = hop.target.url.host() == first.target.url.host();
             let mut exchange = self.way.open(context, &hop, own_host, deadline, seen).await?;
-            let proxy = self.way.proxy();
+            let proxy = self.way.proxy(context, &hop.target, own_host)?;
             let request = template.request(&hop, check, &session.jar, proxy);
             let sent = exchange.send(request, deadline).await;
             add(&mut seen.phases.processing, exchange.processing());

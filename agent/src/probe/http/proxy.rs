@@ -10,7 +10,8 @@
 //! looks up the target itself, so the policy can only judge the target's URL (see `Target::new`).
 //! So a monitor reaches whatever its proxy allows.
 //!
-//! Every failure on the way to the proxy has the reason `proxy`, except timeouts. Making the tunnel
+//! The proxy of `[egress]` belongs to the agent's host, so trouble with it is no failure of a target.
+//! For a monitor's own proxy, every failure on the way has the reason `proxy`, except timeouts. Making the tunnel
 //! counts as `connect`, and a TLS handshake with the proxy as `tls`.
 
 use super::stream::Stream;
@@ -45,6 +46,8 @@ pub(super) struct Proxy {
     route: Route,
     /// Host and port for messages.
     shown: String,
+    /// Whether it is the proxy of `[egress]`.
+    is_of_host: bool,
 }
 
 #[derive(Debug)]
@@ -65,13 +68,17 @@ impl std::fmt::Debug for Secret {
 impl Proxy {
     /// `text` is `http.proxy`. `route` finds hosts other than the target.
     pub(super) fn new(context: &ProbeContext, text: &str, route: Route) -> Result<Self, Failure> {
-        let refuse = |rule: &str| {
-            Failure::unsupported(Reason::UnsupportedSpec, format!("http.proxy {rule}"))
-        };
-        let proxy = parse_proxy(text).map_err(|rule| refuse(&rule.to_string()))?;
-        let destination = context
-            .0
-            .egress
+        Self::of(context, parse_proxy(text).map_err(|rule| refuse(&rule.to_string()))?, route)
+    }
+
+    /// The proxy of `[egress]`.
+    pub(super) fn of_host(context: &ProbeContext, proxy: &egress::Proxy) -> Result<Self, Failure> {
+        Ok(Self { is_of_host: true, ..Self::of(context, proxy.clone(), Route::to_own_proxy())? })
+    }
+
+    fn of(context: &ProbeContext, proxy: egress::Proxy, route: Route) -> Result<Self, Failure> {
+        let destination = route
+            .policy(context)
             .judge_url_host(&proxy.url)
             .map_err(|rule| Failure::policy(Reason::PolicyAddress, rule.to_string()))?;
         let host = proxy.url.host().ok_or_else(|| refuse("must name a host"))?;
@@ -92,7 +99,7 @@ impl Proxy {
                 Speaks::Http { secure, authorization: proxy_authorization(&proxy) }
             }
         };
-        Ok(Self { destination, port: proxy.port, speaks, route, shown })
+        Ok(Self { destination, port: proxy.port, speaks, route, shown, is_of_host: false })
     }
 
     /// Whether the proxy reads requests to `target`. Then they contain the whole URL and
@@ -111,7 +118,7 @@ impl Proxy {
 
     /// The failure if the proxy answers 407 (RFC 9110, section 15.5.8).
     pub(super) fn refusal(&self) -> Failure {
-        self.failure("wants other credentials (407)").before_target()
+        self.blame_host(self.failure("wants other credentials (407)")).before_target()
     }
 
     /// Connects to the proxy. Unless the proxy reads the request, makes a tunnel to `target`. No
@@ -134,8 +141,9 @@ impl Proxy {
         deadline: &mut Deadline<'_>,
         seen: &mut Observation,
     ) -> Result<Stream, Failure> {
+        context.judge_port(target.port)?;
         let reached = self.reach(context, deadline, seen).await;
-        let mut stream = reached.map_err(|failure| self.blamed(failure))?;
+        let mut stream = reached.map_err(|failure| self.blame_host(self.blamed(failure)))?;
         if self.reads(target) {
             return Ok(stream);
         }
@@ -195,6 +203,10 @@ impl Proxy {
         match status(&head) {
             Some(200..=299) => Ok(()),
             Some(407) => Err(self.refusal()),
+            Some(403) if self.is_of_host => {
+                let refused = self.failure("of this agent's host does not allow the target (403)");
+                Err(Failure::policy(Reason::PolicyAddress, refused.message))
+            }
             Some(status) => Err(self.failure(&format!("answered {status} when asked to connect"))),
             None => Err(self.malformed()),
         }
@@ -293,6 +305,14 @@ impl Proxy {
         Failure::of_this_host(error).unwrap_or_else(|| self.failure("closed the connection"))
     }
 
+    fn blame_host(&self, failure: Failure) -> Failure {
+        if !self.is_of_host {
+            return failure;
+        }
+        let message = format!("{} ([egress] proxy of this agent's host)", failure.message);
+        Failure::unsupported(Reason::AgentFault, message)
+    }
+
     /// Marks a failure on the way to the proxy, which says nothing about the target.
     fn blamed(&self, failure: Failure) -> Failure {
         let timed_out = matches!(
@@ -304,6 +324,10 @@ impl Proxy {
         }
         Failure::target(Reason::Proxy, format!("the proxy was not reached: {}", failure.message))
     }
+}
+
+fn refuse(rule: &str) -> Failure {
+    Failure::unsupported(Reason::UnsupportedSpec, format!("http.proxy {rule}"))
 }
 
 fn proxy_authorization(proxy: &egress::Proxy) -> Option<HeaderValue> {

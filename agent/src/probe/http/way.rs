@@ -13,6 +13,7 @@ use crate::probe::failure::Failure;
 use crate::probe::quic::{self, QuicTarget};
 use crate::probe::route::Route;
 use crate::probe::tls::{self, TlsClient, alpn};
+use hyperverge_protocol::egress::no_proxy;
 use hyperverge_protocol::monitor::{HttpVersion, MonitorSpec, TlsOptions};
 use hyperverge_protocol::outcome::{Observation, Reason};
 
@@ -21,6 +22,8 @@ use hyperverge_protocol::outcome::{Observation, Reason};
 pub(super) struct Way {
     version: HttpVersion,
     proxy: Option<Box<Proxy>>,
+    /// The proxy of `[egress]`, unless the monitor has its own.
+    host_proxy: Option<Box<Proxy>>,
     routes: Ways<Route>,
     clients: Ways<TlsClient>,
 }
@@ -62,16 +65,39 @@ impl Way {
             .proxy
             .as_deref()
             .map(|text| Proxy::new(context, text, route.elsewhere()).map(Box::new));
+        let of_host = context.0.rules.proxy.as_ref().filter(|_| proxy.is_none());
         Ok(Self {
             version,
+            host_proxy: of_host.map(|it| Proxy::of_host(context, it).map(Box::new)).transpose()?,
             proxy: proxy.transpose()?,
             routes: Ways { elsewhere: route.elsewhere(), own: route },
             clients: Ways { own: tls(&spec.tls)?, elsewhere: tls(&foreign)? },
         })
     }
 
-    pub(super) fn proxy(&self) -> Option<&Proxy> {
-        self.proxy.as_deref()
+    /// The proxy for `target`. `own_host` is as for [`Self::open`].
+    pub(super) fn proxy(
+        &self,
+        context: &ProbeContext,
+        target: &Target,
+        own_host: bool,
+    ) -> Result<Option<&Proxy>, Failure> {
+        let Some(proxy) = &self.host_proxy else { return Ok(self.proxy.as_deref()) };
+        let fixed = self.routes.choose(own_host).fixed_addresses();
+        let host = target.url.host_str().unwrap_or_default();
+        if no_proxy::lists(&context.0.rules.no_proxy, host, fixed) {
+            return Ok(None);
+        }
+        let what = match self.version {
+            HttpVersion::Http3 => "HTTP/3",
+            HttpVersion::Http2 if target.server_name.is_none() => "HTTP/2 without TLS",
+            _ if !fixed.is_empty() => "a check of given addresses",
+            _ => return Ok(Some(proxy)),
+        };
+        let message = format!(
+            "{what} cannot pass the proxy of this agent's host; add {host} to [egress] no_proxy"
+        );
+        Err(Failure::unsupported(Reason::UnsupportedSpec, message))
     }
 
     /// Connects to the target of `hop`. `own_host` says whether that is the monitor's own host,
@@ -89,6 +115,7 @@ impl Way {
         let (route, tls) = (self.routes.choose(own_host), self.clients.choose(!hop.foreign));
         let leg = Leg { route, tls };
         let name = target.server_name.as_ref();
+        let proxy = self.proxy(context, target, own_host)?;
         if self.version == HttpVersion::Http3 {
             let Some(name) = name else { return Err(plain(target)) };
             let (destination, port) = (&target.destination, target.port);
@@ -98,7 +125,7 @@ impl Way {
                 Box::pin(quic::connect(context, leg.route, whom, leg.tls, deadline, seen));
             return Ok(Exchange::http3(connecting.await?, target));
         }
-        let stream = match (&self.proxy, name) {
+        let stream = match (proxy, name) {
             (None, None) => Stream::Plain(leg.dial(context, target, deadline, seen).await?),
             (None, Some(name)) => {
                 let wire = leg.dial(context, target, deadline, seen).await?;

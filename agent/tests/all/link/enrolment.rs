@@ -58,7 +58,11 @@ async fn a_refusal_says_why() {
 /// the machine's matter, and not every one that runs these tests has it.
 async fn failing(host: &Host) -> Vec<&'static str> {
     let findings = doctor::examine(&host.config).await;
-    findings.into_iter().filter(|f| !f.good && f.layer != "ping").map(|f| f.layer).collect()
+    findings
+        .into_iter()
+        .filter(|f| f.mark == doctor::Mark::Fail && f.layer != "ping")
+        .map(|f| f.layer)
+        .collect()
 }
 
 #[tokio::test]
@@ -67,6 +71,8 @@ async fn doctor_names_the_layer() {
     let host = Host::new();
     assert_eq!(failing(&host).await, ["key"]);
     enroll::enroll(&host.config, &plane.token(&plane.link_key)).await.expect("enrolled");
+    plane.state().hello_refusal = Some(RefusalCode::Revoked);
+    assert_eq!(failing(&host).await, ["standing"]);
     let path = host.config.state_dir.join("enrollment.json");
     let record = std::fs::read_to_string(&path).expect("there");
     let pin = hex::encode(plane.link_key.verifying_key());

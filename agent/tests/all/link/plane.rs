@@ -214,6 +214,11 @@ impl Plane {
                 let enrolled = Enrolled { agent_id: id.into(), region: "eu-test".into() };
                 vec![encode(control_frame::Body::Enrolled(enrolled))]
             }
+            agent_frame::Body::Standing(_) => match state.hello_refusal {
+                Some(code) => vec![refusal(code, 0, 0, true)],
+                None => vec![encode(control_frame::Body::Enrolled(Enrolled::default()))],
+            },
+            agent_frame::Body::Leaving(_) => panic!("the Welcome did not offer that"),
             agent_frame::Body::Hello(hello) => {
                 state.hellos.push(hello.clone());
                 if let Some(code) = state.hello_refusal {
@@ -260,6 +265,7 @@ impl Plane {
             region: "eu-test".into(),
             control_version: "test".into(),
             heartbeat_interval_ms: if state.heartbeat_ms == 0 { 1_000 } else { state.heartbeat_ms },
+            capabilities: Vec::new(),
         }
     }
 

@@ -4,11 +4,12 @@
 // tab is signed in too.
 import { signal } from "@preact/signals";
 import type { FieldProblem, Problem, TokenPair } from "./types";
+import { BASE_PATH } from "../base";
 
 const TIMEOUT_MS = 15_000;
 /** A check may take a minute. */
 const LONG_TIMEOUT_MS = 75_000;
-const BASE = "/api/v1";
+const BASE = `${BASE_PATH}/api/v1`;
 
 /** Null until it is known. */
 export const signedIn = signal<boolean | null>(null);

@@ -7,6 +7,7 @@ import type { SignInMethods } from "../api/types";
 import { Action, Field, type Problems, Rest, problemsOf } from "../parts/form";
 import { Undo, did } from "../parts/undo";
 import { go, query } from "../routes";
+import { BASE_PATH } from "../base";
 
 /** Over the page that was open when the session ended. */
 export function SignInAgain(): JSX.Element {
@@ -23,7 +24,7 @@ export function SignInAgain(): JSX.Element {
 export const SignIn = (): JSX.Element => <main class="entrance"><Entrance /></main>;
 
 const ProviderButton = ({ methods }: { methods: SignInMethods | undefined }): JSX.Element | null =>
-  methods?.provider ? <p><a class="button" href="/api/v1/auth/oidc/begin">{methods.provider}</a></p> : null;
+  methods?.provider ? <p><a class="button" href={`${BASE_PATH}/api/v1/auth/oidc/begin`}>{methods.provider}</a></p> : null;
 
 function Entrance(): JSX.Element {
   const [problems, setProblems] = useState<Problems>({});

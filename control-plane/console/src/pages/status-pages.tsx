@@ -9,6 +9,7 @@ import { Glyph } from "../parts/glyph";
 import { Card, Nothing, Page } from "../parts/page";
 import { PageEditor } from "../parts/page-editor";
 import { StatusPosts } from "../parts/status-posts";
+import { BASE_PATH } from "../base";
 
 export function StatusPages(): JSX.Element {
   const { data, error, reload } = useLoad<Page_StatusPage>("/status-pages?limit=100", 10);
@@ -43,7 +44,7 @@ function PageLine({ page, edit, reload }: { page: StatusPage; edit: () => void; 
         <b>{page.title}</b> <small>/status/{page.name}{page.published ? "" : ", not published"}</small>
         {page.unknown_monitors.length > 0 && <span class="rule">no monitor is called {page.unknown_monitors.join(", ")}</span>}
       </span>
-      {page.published && <a class="button small" href={`/status/${page.name}`} target="_blank" rel="noreferrer">Open</a>}
+      {page.published && <a class="button small" href={`${BASE_PATH}/status/${page.name}`} target="_blank" rel="noreferrer">Open</a>}
       <button type="button" class="button small" onClick={edit}>Edit</button>
       <Action class="button small" sure={`Delete ${page.title} with its posts?`} act={async () => { await call("DELETE", `/status-pages/${page.id}`); reload(); }}>Delete</Action>
     </li>

@@ -5,6 +5,7 @@ import { call } from "../api/client";
 import type { StatusPage, StatusPagePreview } from "../api/types";
 import { Action, Field, type Problems, Rest, problemsOf } from "./form";
 import { Card } from "./page";
+import { BASE_PATH } from "../base";
 
 type Draft = Pick<StatusPage, "name" | "title" | "published" | "host" | "networks" | "groups">;
 
@@ -30,7 +31,7 @@ export function PageEditor({ page, done }: EditorProps): JSX.Element {
   useEffect(() => {
     const look = async (): Promise<void> => {
       const { html } = (await call<StatusPagePreview>("POST", "/status-pages/preview", JSON.parse(text))).body;
-      setShown(html.replace(/<script.*?<\/script>/, "").replaceAll('"status.', '"/status/status.'));
+      setShown(html.replace(/<script.*?<\/script>/, "").replaceAll('"status.', `"${BASE_PATH}/status/status.`));
     };
     // What is not complete yet has no preview, and that is no fault.
     const timer = setTimeout(() => void look().catch(() => undefined), RESTS_MS);
@@ -53,7 +54,7 @@ export function PageEditor({ page, done }: EditorProps): JSX.Element {
           <Field label="Title" name="title" problems={problems}>
             <input placeholder="Example Store" value={draft.title} onInput={(event) => setDraft({ ...draft, title: event.currentTarget.value })} />
           </Field>
-          <Field label="Address" name="name" problems={problems} hint={`${location.origin}/status/${draft.name || "…"}`}>
+          <Field label="Address" name="name" problems={problems} hint={`${location.origin}${BASE_PATH}/status/${draft.name || "…"}`}>
             <input placeholder="store" value={draft.name} onInput={(event) => setDraft({ ...draft, name: event.currentTarget.value })} />
           </Field>
         </div>

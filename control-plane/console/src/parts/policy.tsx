@@ -2,6 +2,8 @@
 import type { JSX } from "preact";
 import { live } from "../api/board";
 import { href } from "../routes";
+import { useLoad } from "../api/load";
+import type { Page_Region } from "../api/types";
 import { plural } from "../time";
 import { FailureRate } from "./failure-rate";
 import { Field } from "./form";
@@ -14,10 +16,12 @@ export function Policy({ spec, problems, change }: FieldsProps): JSX.Element {
   const { policy = {} } = spec;
   const chosen = spec.regions ?? ["*"];
   const isAll = chosen.includes("*");
-  const isChosen = (region: string): boolean => isAll || chosen.includes(region);
+  const known = useLoad<Page_Region>("/regions?limit=200").data?.items ?? [];
+  const isPublic = (region: string): boolean => !known.some((one) => one.name === region && one.private);
+  const isChosen = (region: string): boolean => (isAll ? isPublic(region) : chosen.includes(region));
   const toggle = (region: string): void => {
     const next = regions.filter((one) => (one === region ? !isChosen(one) : isChosen(one)));
-    change({ regions: next.length === regions.length ? ["*"] : next });
+    change({ regions: next.join() === regions.filter(isPublic).join() ? ["*"] : next });
   };
   const count = regions.filter(isChosen).length;
   const quorum = typeof policy.quorum === "object" && policy.quorum !== null ? "count" : String(policy.quorum ?? "majority");

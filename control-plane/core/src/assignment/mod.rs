@@ -1,9 +1,8 @@
 //! Step 2: which agent checks which monitor in which region, and from which slot.
 //!
-//! A monitor stays with its agent until the agent is offline, barred (revoked or quarantined), or
-//! cannot make the check. Then rendezvous hashing picks one of the region's healthy and capable
-//! agents, so that only the monitors of one agent move. If there is none, an offline agent keeps
-//! its monitors, because it may continue to check them without a connection.
+//! A monitor moves to another agent of its region if its own is offline, barred (revoked or
+//! quarantined), draining, or cannot make the check. An agent that joins gets its share.
+//! `placement.rs` chooses.
 //!
 //! A hand-over names one slot: the old assignment ends before it, and the new one begins with it.
 //! Within a revision the anchor never moves, so a slot number always means the same moment. A
@@ -11,9 +10,11 @@
 
 mod monitors_without_votes;
 pub mod parts;
+mod placement;
 mod plan;
 mod regions;
 mod slots;
+mod versions;
 
 use hyperverge_protocol::monitor::{Kind, MonitorSpec, Quorum};
 use serde::{Deserialize, Serialize};
@@ -21,9 +22,11 @@ use std::collections::BTreeSet;
 use uuid::Uuid;
 
 pub use monitors_without_votes::monitors_without_votes;
+pub use placement::Refusal;
 pub use plan::plan;
 pub use regions::seat_names;
 pub use slots::Slots;
+pub use versions::{VersionGroup, VersionInput, compare_versions};
 
 /// Everything an organisation's assignments depend on.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -36,6 +39,8 @@ pub struct Input {
     pub current: Vec<Current>,
     /// For a (monitor, region) without a current assignment, the newest ended one.
     pub ended: Vec<Ended>,
+    #[serde(default)]
+    pub refusals: Vec<Refusal>,
     /// How many monitors get new assignments at about this time, if that is more than these.
     #[serde(default)]
     pub together: usize,
@@ -88,9 +93,9 @@ impl Monitor {
         wanted.filter(|word| !capabilities.contains(*word)).map(String::as_str)
     }
 
-    /// Whether the monitor runs in the region of this name.
-    pub fn names(&self, region: &str) -> bool {
-        self.regions.contains("*") || self.regions.contains(region)
+    /// Whether the monitor runs in this region.
+    pub fn runs_in(&self, region: &Region) -> bool {
+        self.regions.contains(&region.name) || (self.regions.contains("*") && !region.is_private)
     }
 }
 
@@ -98,6 +103,9 @@ impl Monitor {
 pub struct Region {
     pub id: Uuid,
     pub name: String,
+    /// `*` leaves it out.
+    #[serde(default)]
+    pub is_private: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -112,6 +120,12 @@ pub struct Agent {
     #[serde(default)]
     #[serde(rename = "discredited")]
     pub distrusted: bool,
+    /// It gets only monitors that no other agent can check.
+    #[serde(default)]
+    pub is_draining: bool,
+    /// It has been online for long enough to get monitors of other agents.
+    #[serde(default)]
+    pub is_settled: bool,
 }
 
 /// Whether an agent can have monitors.
@@ -120,7 +134,7 @@ pub struct Agent {
 pub enum Health {
     /// Enrolled and online.
     Healthy,
-    /// Enrolled, but offline or never connected.
+    /// Enrolled, but offline, stopping or never connected.
     Silent,
     /// Revoked or quarantined. It must not have any monitors.
     Barred,
@@ -211,6 +225,12 @@ pub enum Reason {
     AgentBarred,
     /// Its agent cannot make this kind of check.
     AgentIncapable,
+    /// Its agent has refused the check, and another one may make it.
+    AgentRefuses,
+    /// Its agent is draining.
+    AgentDraining,
+    /// Another agent gets its share of the region's monitors.
+    Spread,
     /// It begins too far in the future, because the clock was set back.
     ClockSetBack,
 }

@@ -5,7 +5,7 @@
 //! no data. A monitor that stays up through its other regions is listed only once, when a region
 //! loses its agent.
 
-use super::{Agent, Input, Monitor, Plan, seat_names};
+use super::{Agent, Input, Monitor, Plan, Region, seat_names};
 use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
@@ -28,7 +28,7 @@ pub fn monitors_without_votes(input: &Input, plan: &Plan) -> BTreeSet<Uuid> {
 
 /// The assignments once the plan is applied.
 struct After<'a> {
-    regions: BTreeMap<&'a str, Uuid>,
+    regions: BTreeMap<&'a str, &'a Region>,
     agents: BTreeMap<&'a str, &'a Agent>,
     holders: BTreeMap<Place, &'a str>,
 }
@@ -45,7 +45,7 @@ impl<'a> After<'a> {
         let assigns = plan.assigns.iter();
         holders.extend(assigns.map(|next| ((next.monitor_id, next.region_id), &*next.agent_id)));
         Self {
-            regions: input.regions.iter().map(|r| (r.name.as_str(), r.id)).collect(),
+            regions: input.regions.iter().map(|r| (r.name.as_str(), r)).collect(),
             agents: input.agents.iter().map(|a| (a.id.as_str(), a)).collect(),
             holders,
         }
@@ -53,7 +53,8 @@ impl<'a> After<'a> {
 
     fn has_no_vote(&self, monitor: &Monitor) -> bool {
         let named = monitor.regions.iter().map(String::as_str);
-        let seats = seat_names(named, self.regions.keys().copied());
+        let public = self.regions.values().filter(|region| !region.is_private);
+        let seats = seat_names(named, public.map(|region| region.name.as_str()));
         let silent = seats.iter().filter(|region| !self.may_vote(monitor.id, region)).count();
         let count = |number: usize| u32::try_from(number).unwrap_or(u32::MAX);
         let needed = monitor.quorum.votes(count(seats.len()));
@@ -63,7 +64,7 @@ impl<'a> After<'a> {
 
     fn may_vote(&self, monitor_id: Uuid, region: &str) -> bool {
         let region = self.regions.get(region);
-        let holder = region.and_then(|id| self.holders.get(&(monitor_id, *id)));
+        let holder = region.and_then(|region| self.holders.get(&(monitor_id, region.id)));
         let agent = holder.and_then(|id| self.agents.get(id));
         agent.is_some_and(|agent| !agent.distrusted)
     }

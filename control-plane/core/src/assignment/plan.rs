@@ -1,10 +1,10 @@
 //! Plans which assignments begin and end.
 
+use super::placement::Placement;
 use super::slots::first_due;
-use super::{Agent, Assign, Current, End, Ended, Health, Input, Monitor, Plan, Reason, Slots};
+use super::{Agent, Assign, Current, End, Ended, Input, Monitor, Plan, Reason, Region, Slots};
 use hyperverge_protocol::FIRST_CHECK_CAPABILITY;
 use hyperverge_protocol::limits::SET_LEAD;
-use sha2::{Digest, Sha256};
 use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
@@ -51,7 +51,8 @@ pub fn plan(input: &Input, now: i64) -> Plan {
 /// The input, by key.
 struct Facts<'a> {
     /// By name, which is the order of ranks.
-    regions: BTreeMap<&'a str, Uuid>,
+    regions: BTreeMap<&'a str, &'a Region>,
+    placement: Placement<'a>,
     agents: BTreeMap<&'a str, &'a Agent>,
     current: BTreeMap<Place, &'a Current>,
     ended: BTreeMap<Place, &'a Ended>,
@@ -60,7 +61,8 @@ struct Facts<'a> {
 impl<'a> Facts<'a> {
     fn of(input: &'a Input) -> Self {
         Self {
-            regions: input.regions.iter().map(|r| (r.name.as_str(), r.id)).collect(),
+            regions: input.regions.iter().map(|r| (r.name.as_str(), r)).collect(),
+            placement: Placement::of(input),
             agents: input.agents.iter().map(|a| (a.id.as_str(), a)).collect(),
             current: input.current.iter().map(|c| ((c.monitor_id, c.region_id), c)).collect(),
             ended: input.ended.iter().map(|e| ((e.monitor_id, e.region_id), e)).collect(),
@@ -69,7 +71,7 @@ impl<'a> Facts<'a> {
 
     /// The regions a monitor runs in, by name.
     fn scope(&self, monitor: &Monitor) -> Vec<Uuid> {
-        self.regions.iter().filter(|(name, _)| monitor.names(name)).map(|(_, id)| *id).collect()
+        self.regions.values().filter(|it| monitor.runs_in(it)).map(|it| it.id).collect()
     }
 
     /// The rank in `scope` and the slots of a region that already has the monitor's present
@@ -91,7 +93,7 @@ impl<'a> Facts<'a> {
     ) {
         let place = (monitor.id, region_id);
         let Some(current) = self.current.get(&place) else {
-            if let Some(agent) = self.pick(monitor, region_id) {
+            if let Some(agent) = self.placement.pick(monitor, region_id) {
                 let (first_slot, slots) = self.resume(place, monitor, spread, now);
                 let next = Next { first_slot, slots, through: None, reason: Reason::New };
                 plan.assigns.push(assign(monitor, region_id, agent, &next));
@@ -99,22 +101,13 @@ impl<'a> Facts<'a> {
             return;
         };
         let holder = self.agents.get(current.agent_id.as_str()).copied();
-        let trouble = trouble(holder, monitor);
-        let successor = match trouble {
-            None => holder,
-            Some(_) => self.pick(monitor, region_id),
-        };
         let revised = current.revision != monitor.revision;
-        // An offline agent may continue to check, so it keeps its monitors until another can take
-        // over.
-        let keeps = trouble == Some(Reason::AgentSilent) && successor.is_none();
-        let successor = if keeps { holder } else { successor };
         let set_back = is_ahead(current.slots.regular(), current.first_slot, now);
-        let reason = match (trouble, revised) {
-            (Some(reason), _) if !keeps => reason,
-            (_, true) => Reason::Revised,
-            _ if set_back => Reason::ClockSetBack,
-            _ => return,
+        let (successor, reason) = match self.placement.change(monitor, region_id, holder) {
+            Some(change) => change,
+            None if revised => (holder, Reason::Revised),
+            None if set_back => (holder, Reason::ClockSetBack),
+            None => return,
         };
         let slots = if revised { spread } else { current.slots.regular() };
         let first_slot =
@@ -154,16 +147,6 @@ impl<'a> Facts<'a> {
         }
     }
 
-    /// Rendezvous hashing: an agent's score depends only on the agent and the monitor.
-    fn pick(&self, monitor: &Monitor, region_id: Uuid) -> Option<&'a Agent> {
-        let able = |agent: &&&Agent| {
-            agent.region_id == region_id
-                && agent.health == Health::Healthy
-                && monitor.lacking(&agent.capabilities).next().is_none()
-        };
-        self.agents.values().filter(able).max_by_key(|agent| score(monitor.id, &agent.id)).copied()
-    }
-
     fn end(&self, current: &Current, last_slot: i64, reason: Reason) -> End {
         let holder = self.agents.get(current.agent_id.as_str());
         End {
@@ -175,10 +158,6 @@ impl<'a> Facts<'a> {
             reason,
         }
     }
-}
-
-fn score(monitor_id: Uuid, agent_id: &str) -> [u8; 32] {
-    Sha256::new().chain_update(monitor_id.as_bytes()).chain_update(agent_id).finalize().into()
 }
 
 /// The first slot for which a set made now still arrives in time.
@@ -197,19 +176,6 @@ fn cut_after(slots: Slots, known: i64, now: i64) -> i64 {
 fn is_ahead(slots: Slots, slot: i64, now: i64) -> bool {
     let latest = now + LEAD_MS.min(slots.interval_ms) + slots.interval_ms + SET_BACK_MS;
     slots.due(slot) > latest
-}
-
-/// Why the holder cannot go on, if it cannot.
-fn trouble(holder: Option<&Agent>, monitor: &Monitor) -> Option<Reason> {
-    let Some(agent) = holder else { return Some(Reason::AgentBarred) };
-    match agent.health {
-        Health::Barred => Some(Reason::AgentBarred),
-        Health::Silent => Some(Reason::AgentSilent),
-        Health::Healthy if monitor.lacking(&agent.capabilities).next().is_some() => {
-            Some(Reason::AgentIncapable)
-        }
-        Health::Healthy => None,
-    }
 }
 
 /// How far results have arrived when the agent changes. `None` if the old agent is distrusted.

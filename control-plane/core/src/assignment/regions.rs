@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 
 /// The names of a monitor's regions. All of them count for the quorum, with or without data.
-/// `known` are the regions that have had an agent and were not retired; `*` stands for them.
+/// `known` are the regions that have had an agent, and are neither retired nor private. `*` stands
+/// for them.
 pub fn seat_names<'a>(
     named: impl Iterator<Item = &'a str>,
     known: impl Iterator<Item = &'a str>,

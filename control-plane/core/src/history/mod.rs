@@ -76,10 +76,20 @@ pub struct Place {
     /// `["*"]` includes only regions that have this.
     pub first_agent_at: Option<i64>,
     pub retired_at: Option<i64>,
+    /// The newest time in which it was private.
+    #[serde(default)]
+    pub private_from: Option<i64>,
+    #[serde(default)]
+    pub private_until: Option<i64>,
 }
 
 impl Place {
-    /// Whether `["*"]` included it at `now`.
+    fn is_private(&self, now: i64) -> bool {
+        self.private_from.is_some_and(|at| at <= now)
+            && self.private_until.is_none_or(|at| at > now)
+    }
+
+    /// Whether it could have assignments at `now`.
     fn is_known(&self, now: i64) -> bool {
         self.first_agent_at.is_some_and(|at| at <= now) && self.retired_at.is_none_or(|at| at > now)
     }
@@ -180,7 +190,7 @@ impl History {
 
     /// The regions that `["*"]` included at `now`.
     fn known(&self, now: i64) -> impl Iterator<Item = &str> {
-        let known = self.regions.iter().filter(move |place| place.is_known(now));
+        let known = self.regions.iter().filter(move |it| it.is_known(now) && !it.is_private(now));
         known.map(|place| place.name.as_str())
     }
 
@@ -205,6 +215,7 @@ impl History {
         }
         for place in &self.regions {
             turns.extend([place.first_agent_at, place.retired_at].into_iter().flatten());
+            turns.extend([place.private_from, place.private_until].into_iter().flatten());
         }
         for period in &self.distrust_periods {
             turns.extend([Some(period.from), period.until].into_iter().flatten());

@@ -51,7 +51,9 @@ pub use finding::{Finding, NO_DATA_AFTER_MS, UNCONFIRMED_AFTER_MS};
 pub use late::{Delay, FoundOutage, ended_late, found_late, opened_late};
 pub use outage::{Track, recheck_ms};
 pub use plan::{Ending, end, plan, recovered_at};
-pub use region::{back_online, fall_silent, hear_again, stay_offline, stay_silent};
+pub use region::{
+    back_online, fall_silent, hear_again, is_absence, quarantine, stay_offline, stay_silent,
+};
 pub use severity::{SEVERITY_LABEL, severity};
 pub use stored::Incident;
 

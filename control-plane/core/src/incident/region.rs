@@ -5,7 +5,7 @@
 //! | every agent of a region | routes that name regions are notified | the scope becomes `global` |
 //! | one agent of several in a region | | an incident opens with the scope `global` |
 //!
-//! With the scope `global`, the default channels are notified too.
+//! A quarantined agent has an incident with the scope `global` at once. With that scope, the default channels are notified too.
 
 use super::{Change, EventKind, Intent, Open};
 use crate::correlation::{RegionState, RegionView, SILENT, Scope, Verdict};
@@ -13,6 +13,14 @@ use crate::liveness::SilentRegion;
 use crate::notification::NoticeKind;
 use crate::severity::Severity;
 use crate::time_text::elapsed;
+
+/// The cause of the incident of a quarantined agent.
+const QUARANTINED: &str = "quarantined";
+
+/// Whether an incident with this cause is about an agent or a region that delivers no results.
+pub fn is_absence(cause: Option<&str>) -> bool {
+    matches!(cause, Some(SILENT | QUARANTINED))
+}
 
 /// Opens the incident of a region whose agents are all offline.
 pub fn fall_silent(name: &str, region: &SilentRegion, group_wait_ms: i64, now: i64) -> Change {
@@ -63,20 +71,36 @@ pub fn stay_silent(name: &str, open: &Open, now: i64) -> Change {
 /// online.
 pub fn stay_offline(name: &str, region: &str, last_heard_at: i64, now: i64) -> Change {
     let quiet_for = elapsed(now - last_heard_at);
-    let place = RegionView {
-        region: region.to_owned(),
-        region_id: None,
-        state: RegionState::Unknown,
-        since: Some(last_heard_at),
-        reason: Some(SILENT.to_owned()),
-        message: None,
-    };
     Change {
         summary: format!(
             "agent {name} of region {region} has been offline for {quiet_for}; others of the region \
              do its checks"
         ),
-        ..offline(last_heard_at, &[place], now)
+        ..offline(last_heard_at, &[without_data(region, last_heard_at)], now)
+    }
+}
+
+/// Opens the incident of an agent that the control plane has quarantined.
+pub fn quarantine(name: &str, region: &str, now: i64) -> Change {
+    Change {
+        cause: Some(QUARANTINED.to_owned()),
+        summary: format!(
+            "agent {name} of region {region} is quarantined, and its results are refused. Usually \
+             two hosts have its key. Revoke it, and enrol each host with an empty data folder"
+        ),
+        reasons: vec!["it sent two different batches with the same number".to_owned()],
+        ..offline(now, &[without_data(region, now)], now)
+    }
+}
+
+fn without_data(region: &str, since: i64) -> RegionView {
+    RegionView {
+        region: region.to_owned(),
+        region_id: None,
+        state: RegionState::Unknown,
+        since: Some(since),
+        reason: Some(SILENT.to_owned()),
+        message: None,
     }
 }
 

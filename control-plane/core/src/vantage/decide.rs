@@ -80,6 +80,8 @@ pub struct FleetSnapshot {
     pub agents: Vec<AgentTrust>,
     /// Regions that have had an agent and were not retired.
     pub regions: Vec<(Uuid, String)>,
+    /// Those of them that `*` leaves out.
+    pub private_regions: BTreeSet<Uuid>,
     /// Sorted by monitor.
     pub seats: Vec<AgentSeat>,
     /// Enabled monitors.
@@ -152,7 +154,8 @@ impl FleetSnapshot {
     /// The quorum: how many regions make the monitor down.
     fn needed(&self, spec: &MonitorSpec) -> u32 {
         let named = spec.regions.iter().map(String::as_str);
-        let seats = seat_names(named, self.regions.iter().map(|(_, name)| name.as_str())).len();
+        let public = self.regions.iter().filter(|(id, _)| !self.private_regions.contains(id));
+        let seats = seat_names(named, public.map(|(_, name)| name.as_str())).len();
         spec.policy.quorum.votes(u32::try_from(seats).unwrap_or(u32::MAX))
     }
 }

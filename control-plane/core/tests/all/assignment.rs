@@ -12,7 +12,7 @@ use uuid::Uuid;
 const CAPABILITY: &str = "probe:http";
 
 fn region(n: u128) -> Region {
-    Region { id: Uuid::from_u128(100 + n), name: format!("region-{n}") }
+    Region { id: Uuid::from_u128(100 + n), name: format!("region-{n}"), is_private: false }
 }
 
 fn agent(n: u128, region: u128, health: Health, able: bool) -> Agent {
@@ -24,6 +24,8 @@ fn agent(n: u128, region: u128, health: Health, able: bool) -> Agent {
         capabilities,
         complete_through: None,
         distrusted: false,
+        is_draining: false,
+        is_settled: false,
     }
 }
 

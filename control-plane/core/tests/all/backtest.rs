@@ -42,6 +42,8 @@ fn history(arrivals: Vec<Arrival>) -> History {
         name: (*name).to_owned(),
         first_agent_at: Some(0),
         retired_at: None,
+        private_from: None,
+        private_until: None,
     };
     let tenure = |index| Tenure {
         region_id: region(index),

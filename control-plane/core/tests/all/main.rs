@@ -12,6 +12,7 @@ mod hours;
 mod incident;
 mod overlap;
 mod paging;
+mod placement;
 mod post_mortem;
 mod recipients;
 mod record;

@@ -43,6 +43,8 @@ fn history(regions: &[&str], edits: &[(i64, Value)]) -> History {
             name,
             first_agent_at: Some(0),
             retired_at: None,
+            private_from: None,
+            private_until: None,
         });
         history.tenures.push(Tenure {
             region_id,

@@ -4,6 +4,7 @@
 //! shows only the key, and the agent's row names its organisation.
 
 mod lanes;
+mod leaving;
 mod presence;
 
 use super::{Row, StoreError, Tx};
@@ -14,6 +15,7 @@ pub use lanes::{
     Batch, LaneMark, LockedLane, advance_lane, find_batch, insert_batch, lanes, lock_lane,
     raise_lane,
 };
+pub use leaving::{leave, set_draining};
 pub use presence::{
     Heartbeat, Hello, accept_set, begin_session, heartbeat, heartbeats, lose_trust, mark_found,
     mark_lost, raise_complete_through, regain_trust, standings,
@@ -78,6 +80,20 @@ pub struct Agent {
     /// The set that the agent says it works from.
     pub accepted_version: Option<i64>,
     pub lost_at: Option<i64>,
+    /// The process of its newest session.
+    pub process_id: Option<Uuid>,
+    /// The enrolment token that it used last.
+    pub token_id: Option<Uuid>,
+    pub is_draining: bool,
+    pub is_ephemeral: bool,
+}
+
+/// Which agents a list shows.
+#[derive(Debug, Clone)]
+pub struct AgentFilter {
+    pub states: Vec<AgentState>,
+    /// The name of a region.
+    pub region: Option<String>,
 }
 
 /// An agent that enrols.
@@ -128,14 +144,18 @@ pub async fn find(tx: &mut Tx, id: &str) -> Result<Option<Agent>, StoreError> {
 pub async fn list(
     tx: &mut Tx,
     organisation_id: Uuid,
+    filter: &AgentFilter,
     after: Option<&str>,
     limit: i64,
 ) -> Result<Vec<Agent>, StoreError> {
-    const SQL: &str = "SELECT a.*, r.name AS region FROM agents a
+    let sql = crate::among!(tx, "SELECT a.*, r.name AS region FROM agents a
         JOIN regions r ON r.organisation_id = a.organisation_id AND r.id = a.region_id
-        WHERE a.organisation_id = $1 AND a.id > $2 ORDER BY a.id LIMIT $3";
-    let rows = tx.fetch_all(SQL, params![organisation_id, after.unwrap_or(""), limit]).await?;
-    rows.iter().map(read).collect()
+        WHERE a.organisation_id = $1 AND a.id > $2 AND ($4 OR r.name = $5) AND a.state ",
+        texts "$6", " ORDER BY a.id LIMIT $3");
+    let states: Vec<String> = filter.states.iter().map(|it| it.as_str().to_owned()).collect();
+    let (any_region, region) = (filter.region.is_none(), filter.region.as_deref().unwrap_or(""));
+    let values = params![organisation_id, after.unwrap_or(""), limit, any_region, region, states];
+    tx.fetch_all(sql, values).await?.iter().map(read).collect()
 }
 
 /// Changes whether the agent may take part. Returns whether that was a change. A revoked agent
@@ -175,7 +195,7 @@ fn read(row: &Row) -> Result<Agent, StoreError> {
     Ok(from_row!(row => Agent {
         get: organisation_id, id, public_key, region_id, region, state_reason, host_name, version,
             enrolled_at, last_heartbeat_at, session_id, wall_skew_ms, complete_through,
-            accepted_version, lost_at;
+            accepted_version, lost_at, process_id, token_id, is_draining, is_ephemeral;
         word: state;
         json: capabilities;
     }))

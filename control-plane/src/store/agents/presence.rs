@@ -2,6 +2,7 @@
 //! that still runs somewhere cannot overwrite the newer one.
 
 use super::AgentState;
+use crate::limits::{SETTLE_AFTER_LOSS_MS, SETTLE_MS};
 use crate::store::{StoreError, Tx, json_text};
 use crate::{from_row, params};
 use hyperverge_control_core::vantage::AgentTrust;
@@ -11,6 +12,7 @@ use uuid::Uuid;
 #[derive(Debug, Clone)]
 pub struct Hello<'a> {
     pub session_id: Uuid,
+    pub process_id: Uuid,
     pub version: &'a str,
     pub host_name: &'a str,
     pub capabilities: &'a [String],
@@ -28,7 +30,9 @@ pub async fn begin_session(
     now: i64,
 ) -> Result<bool, StoreError> {
     const SQL: &str = "UPDATE agents SET session_id = $3, version = $4, host_name = $5,
-            capabilities = $6, wall_skew_ms = $7, last_heartbeat_at = $8
+            capabilities = $6, wall_skew_ms = $7, last_heartbeat_at = $8, process_id = $9,
+            has_left = FALSE, settled_at = CASE WHEN has_left OR last_heartbeat_at IS NULL THEN $10
+                WHEN lost_at IS NOT NULL THEN $11 ELSE settled_at END
         WHERE organisation_id = $1 AND id = $2 AND state = 'enrolled'";
     let capabilities = json_text("capabilities", &hello.capabilities)?;
     let values = params![
@@ -39,7 +43,10 @@ pub async fn begin_session(
         hello.host_name,
         capabilities,
         hello.wall_skew_ms,
-        now
+        now,
+        hello.process_id,
+        now + SETTLE_MS,
+        now + SETTLE_AFTER_LOSS_MS
     ];
     Ok(tx.execute(SQL, values).await? == 1)
 }
@@ -118,6 +125,8 @@ pub struct Heartbeat {
     pub region_id: Uuid,
     pub last_heartbeat_at: Option<i64>,
     pub lost_at: Option<i64>,
+    pub is_draining: bool,
+    pub is_ephemeral: bool,
 }
 
 /// The last heartbeat of each agent in `state`, by id.
@@ -126,13 +135,13 @@ pub async fn heartbeats(
     organisation_id: Uuid,
     state: AgentState,
 ) -> Result<Vec<Heartbeat>, StoreError> {
-    const SQL: &str = "SELECT id, region_id, last_heartbeat_at, lost_at FROM agents
-        WHERE organisation_id = $1 AND state = $2 ORDER BY id";
+    const SQL: &str = "SELECT id, region_id, last_heartbeat_at, lost_at, is_draining, is_ephemeral
+        FROM agents WHERE organisation_id = $1 AND state = $2 ORDER BY id";
     let rows = tx.fetch_all(SQL, params![organisation_id, state.as_str()]).await?;
     rows.iter()
         .map(|row| {
             Ok(from_row!(row => Heartbeat {
-                get: id, region_id, last_heartbeat_at, lost_at;
+                get: id, region_id, last_heartbeat_at, lost_at, is_draining, is_ephemeral;
             }))
         })
         .collect()

@@ -2,17 +2,19 @@
 
 mod fleet;
 mod monitors;
+mod refusals;
 mod sets;
 mod unplanned;
 
 use super::{Row, StoreError, Tx};
 use crate::{from_row, params};
-use hyperverge_control_core::assignment::Slots;
+use hyperverge_control_core::assignment::{Current, Slots};
 use hyperverge_control_core::results::AssignedSlots;
 use uuid::Uuid;
 
-pub use fleet::{Fleet, FleetAgent, FleetRegion, fleet, regions};
+pub use fleet::{Fleet, FleetAgent, count_of, fleet, of_failing, regions};
 pub use monitors::{AssignedMonitor, PlannedMonitor, asked_of, ids_after, planned};
+pub use refusals::{doubt_refusals, note_refusals, refusals};
 pub(crate) use sets::sealed_part_place;
 pub use sets::{
     SetHead, StoredSet, change_set, content_version, doubt_set, due_for_renewal, newest_set,
@@ -43,6 +45,8 @@ pub struct Assignment {
     pub able_at: Option<i64>,
     /// Its agent may not or cannot make the check.
     pub has_refused: bool,
+    /// Its agent refused the newest check: `current`, or `earlier` if it has restarted since.
+    pub refusal: Option<String>,
 }
 
 impl Assignment {
@@ -56,6 +60,20 @@ impl Assignment {
 /// Reads the three columns of an assignment's slots.
 pub(super) fn slots(row: &Row) -> Result<Slots, StoreError> {
     Ok(from_row!(row => Slots { get: anchor_ms, interval_ms, first_due_ms; }))
+}
+
+impl From<Assignment> for Current {
+    fn from(row: Assignment) -> Self {
+        Self {
+            monitor_id: row.monitor_id,
+            region_id: row.region_id,
+            slots: row.slots(),
+            agent_id: row.agent_id,
+            revision: row.revision,
+            first_slot: row.first_slot,
+            predecessor_through: row.predecessor_through,
+        }
+    }
 }
 
 impl From<&Assignment> for AssignedSlots {
@@ -169,6 +187,7 @@ pub async fn newest_ended(
 fn read(row: &Row) -> Result<Assignment, StoreError> {
     Ok(from_row!(row => Assignment {
         get: monitor_id, region_id, agent_id, revision, first_slot, anchor_ms, interval_ms,
-            assigned_at, ended_at, last_slot, predecessor_through, first_due_ms, able_at, has_refused;
+            assigned_at, ended_at, last_slot, predecessor_through, first_due_ms, able_at, has_refused,
+            refusal;
     }))
 }

@@ -33,7 +33,7 @@ const TENURES: i64 = 10_000;
 const DISTRUST_PERIODS: i64 = 1_000;
 
 /// The specifications that were in force until `until`, in order. One that only a newer version can
-/// read is left out.
+/// read is left out. They name regions by their present names.
 pub async fn revisions(
     tx: &mut Tx,
     organisation_id: Uuid,
@@ -57,6 +57,13 @@ pub async fn revisions(
             Err(error) => {
                 tracing::warn!(monitor = %monitor_id, revision = number, %error, "left out");
             }
+        }
+    }
+    let former = super::regions::former_names(tx, organisation_id).await?;
+    for Revision { spec, created_at, .. } in &mut found {
+        for name in &mut spec.regions {
+            let renamed = former.iter().find(|it| it.name == *name && *created_at < it.until_at);
+            renamed.inspect(|renamed| name.clone_from(&renamed.present));
         }
     }
     Ok(found)
@@ -116,13 +123,12 @@ pub async fn marks(
 
 /// Every region that the organisation has or had, by name.
 pub async fn places(tx: &mut Tx, organisation_id: Uuid) -> Result<Vec<Place>, StoreError> {
-    const SQL: &str = "SELECT id, name, first_agent_at, retired_at FROM regions
-        WHERE organisation_id = $1 ORDER BY name";
+    const SQL: &str = "SELECT * FROM regions WHERE organisation_id = $1 ORDER BY name";
     let rows = tx.fetch_all(SQL, params![organisation_id]).await?;
     rows.iter()
         .map(|row| {
             Ok(from_row!(row => Place {
-                get: id, name, first_agent_at, retired_at;
+                get: id, name, first_agent_at, retired_at, private_from, private_until;
             }))
         })
         .collect()

@@ -18,6 +18,10 @@ use std::sync::{PoisonError, RwLock};
 use std::time::Instant;
 use tokio::sync::Mutex;
 
+const TOO_MANY_CONNECTIONS: &str = "53300";
+/// Unknown user, wrong password, unknown database.
+const REFUSED_LOGIN: [&str; 3] = ["28000", "28P01", "3D000"];
+
 #[derive(Debug)]
 pub(super) struct Servers {
     options: Vec<PgConnectOptions>,
@@ -44,7 +48,11 @@ impl Servers {
     pub(super) async fn find(
         options: Vec<PgConnectOptions>,
     ) -> Result<(Self, PgConnectOptions), StoreError> {
-        let server = writable(&options).await.map_err(StoreError::NoServer)?.clone();
+        let failed = |(why, is_refused)| match is_refused {
+            true => StoreError::Refused(why),
+            false => StoreError::NoServer(why),
+        };
+        let server = search(&options).await.map_err(failed)?.clone();
         let current = Current { pool: pool(&server), number: 1, server: server.clone() };
         let servers = Self {
             options,
@@ -162,15 +170,22 @@ fn pool(server: &PgConnectOptions) -> PgPool {
 
 /// The first server that accepts writes, or the cause for each one.
 pub(crate) async fn writable(servers: &[PgConnectOptions]) -> Result<&PgConnectOptions, String> {
-    let (mut causes, mut full) = (Vec::new(), None);
+    search(servers).await.map_err(|(why, _)| why)
+}
+
+/// The error also says whether every server has refused the login.
+async fn search(servers: &[PgConnectOptions]) -> Result<&PgConnectOptions, (String, bool)> {
+    let (mut causes, mut full, mut refusals) = (Vec::new(), None, 0);
     for server in servers {
         let answer = tokio::time::timeout(POSTGRES_CONNECT, accepts_writes(server)).await;
         let cause = match answer {
             Ok(Ok(true)) => return Ok(server),
             Ok(Ok(false)) => "accepts no writes".to_owned(),
             Ok(Err(error)) => {
-                if lacks_connections(&error) {
-                    full.get_or_insert(server);
+                match error.as_database_error().and_then(|error| error.code()).as_deref() {
+                    Some(TOO_MANY_CONNECTIONS) => full = full.or(Some(server)),
+                    Some(code) if REFUSED_LOGIN.contains(&code) => refusals += 1,
+                    _ => {}
                 }
                 plain(&error)
             }
@@ -179,12 +194,7 @@ pub(crate) async fn writable(servers: &[PgConnectOptions]) -> Result<&PgConnectO
         causes.push(format!("{}: {cause}", name(server)));
     }
     // This server works, but has no free connection at the moment.
-    full.ok_or_else(|| causes.join("; "))
-}
-
-fn lacks_connections(error: &sqlx::Error) -> bool {
-    let code = error.as_database_error().and_then(|error| error.code());
-    code.is_some_and(|code| code == "53300")
+    full.ok_or_else(|| (causes.join("; "), refusals == servers.len()))
 }
 
 async fn accepts_writes(server: &PgConnectOptions) -> Result<bool, sqlx::Error> {

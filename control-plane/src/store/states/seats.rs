@@ -56,7 +56,7 @@ pub async fn watched(
         }
         let difference = differences.get(&monitor_id);
         let named = spec.regions.iter().map(String::as_str);
-        let known = regions.iter().map(|region| region.name.as_str());
+        let known = regions.iter().filter(|it| !it.is_private).map(|it| it.name.as_str());
         let seats = seat_names(named, known)
             .into_iter()
             .map(|name| {

@@ -3,6 +3,7 @@
 
 use crate::store::{StoreError, Tx, assignments, incidents, monitors, sightings, states};
 use hyperverge_control_core::correlation::{SILENT, Scope, Verdict};
+use hyperverge_control_core::incident::is_absence;
 use hyperverge_control_core::incident::{Finding, Incident};
 use hyperverge_control_core::paging::AffectedMonitors;
 use hyperverge_control_core::subject::SubjectKind;
@@ -58,7 +59,7 @@ pub(super) async fn affected(
     waiting: &[&Incident],
 ) -> Result<BTreeMap<Uuid, AffectedMonitors>, StoreError> {
     let offline = waiting.iter().filter(|one| {
-        let offline = one.scope == Scope::Global && one.cause.as_deref() == Some(SILENT);
+        let offline = one.scope == Scope::Global && is_absence(one.cause.as_deref());
         one.monitor_id().is_none()
             && (offline || matches!(one.subject_kind, SubjectKind::Database | SubjectKind::Channel))
     });
@@ -75,9 +76,12 @@ pub(super) async fn affected(
         })
         .collect();
     all.sort_by(|(a, _), (b, _)| a.name.cmp(&b.name));
+    let regions = assignments::regions(tx, organisation_id).await?;
     let of = |incident: &&&Incident| {
         let region = incident.regions.first().map(|region| region.region.as_str());
-        (incident.id, AffectedMonitors::of(region.unwrap_or_default(), all.iter().copied()))
+        let is_private = regions.iter().any(|it| it.is_private && Some(&*it.name) == region);
+        let monitors = all.iter().copied().filter(|(spec, _)| !(is_private && spec.every_region()));
+        (incident.id, AffectedMonitors::of(region.unwrap_or_default(), monitors))
     };
     Ok(offline.iter().map(of).collect())
 }

@@ -25,6 +25,7 @@ pub(super) async fn compare(
     let open = incidents::open_platform_incidents(tx, organisation_id).await?;
     let mut fleet = FleetSnapshot {
         agents: agents::standings(tx, organisation_id).await?,
+        private_regions: regions.iter().filter(|it| it.is_private).map(|it| it.id).collect(),
         regions: regions.into_iter().map(|region| (region.id, region.name)).collect(),
         seats: sightings::seats(tx, organisation_id).await?,
         monitors: monitors::enabled(tx, organisation_id).await?,

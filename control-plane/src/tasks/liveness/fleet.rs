@@ -9,13 +9,12 @@ use crate::store::assignments::{self, Fleet};
 use crate::store::incidents::{self, Subject};
 use crate::store::leases::Lease;
 use crate::store::{StoreError, Tx};
-use hyperverge_control_core::correlation::{SILENT, Scope};
+use hyperverge_control_core::correlation::Scope;
 use hyperverge_control_core::incident::{
-    back_online, fall_silent, hear_again, stay_offline, stay_silent,
+    back_online, fall_silent, hear_again, is_absence, quarantine, stay_offline, stay_silent,
 };
 use hyperverge_control_core::liveness::{Agent, Input, Plan, Settings, SilentRegion, plan};
 use hyperverge_control_core::subject::SubjectKind;
-use hyperverge_control_core::vantage::AgentTrust;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use uuid::Uuid;
@@ -81,12 +80,14 @@ impl Known {
                 last_heartbeat_at: agent.last_heartbeat_at,
                 lost_at: agent.lost_at,
                 barred,
+                is_draining: agent.is_draining,
+                is_ephemeral: agent.is_ephemeral,
             }));
         }
         let mut input = Input { agents, listening_since, ..Input::default() };
         let mut otherwise = BTreeSet::new();
         for open in incidents::open_platform_incidents(tx, organisation_id).await? {
-            let (id, is_silent) = (open.subject_id, open.cause.as_deref() == Some(SILENT));
+            let (id, is_silent) = (open.subject_id, is_absence(open.cause.as_deref()));
             if !is_silent {
                 otherwise.insert(id);
             } else if open.subject_kind == SubjectKind::Agent {
@@ -103,6 +104,7 @@ impl Known {
         let mut plan = plan(&self.input, settings, now);
         plan.silent.retain(|region| !self.otherwise.contains(&region.region_id.to_string()));
         plan.stay_offline.retain(|(agent, _)| !self.otherwise.contains(agent));
+        plan.quarantined.retain(|agent| !self.otherwise.contains(agent));
         plan
     }
 }
@@ -142,15 +144,18 @@ async fn write<'p>(
     for region_id in &plan.stay_silent {
         decided.stay_silent(tx, *region_id).await?;
     }
-    let hosts = match plan.stay_offline.is_empty() && plan.back_online.is_empty() {
-        true => Vec::new(),
-        false => agents::standings(tx, organisation_id).await?,
-    };
     for (agent, heard) in &plan.stay_offline {
-        decided.stay_offline(tx, &hosts, agent, *heard).await?;
+        decided.miss(tx, agent, Some(*heard)).await?;
+    }
+    for agent in &plan.quarantined {
+        decided.miss(tx, agent, None).await?;
     }
     for agent in &plan.back_online {
-        decided.back_online(tx, &hosts, agent).await?;
+        decided.back_online(tx, agent).await?;
+    }
+    for agent in &plan.expired {
+        let reason = "it was ephemeral, and offline for a day";
+        agents::set_state(tx, organisation_id, agent, AgentState::Revoked, reason).await?;
     }
     Ok(opened)
 }
@@ -199,39 +204,36 @@ impl Decided {
         Ok(())
     }
 
-    /// Opens the incident of an agent that stays offline while its region has others.
-    async fn stay_offline(
+    /// Opens the incident of an agent that is quarantined, or offline since `last_heard_at`.
+    async fn miss(
         &self,
         tx: &mut Tx,
-        hosts: &[AgentTrust],
         agent: &str,
-        last_heard_at: i64,
+        last_heard_at: Option<i64>,
     ) -> Result<(), StoreError> {
-        let Some(known) = hosts.iter().find(|known| known.id == agent) else { return Ok(()) };
+        let Some(known) = agents::find(tx, agent).await? else { return Ok(()) };
         let (organisation_id, now) = (self.organisation_id, self.now);
         let (kind, name) = (SubjectKind::Agent, known.host_name.clone());
         if incidents::open_of(tx, organisation_id, kind, agent).await?.is_some() {
             return Ok(());
         }
-        let region = self.subject(known.region_id).name;
-        let change = stay_offline(&name, &region, last_heard_at, now);
+        let change = match last_heard_at {
+            Some(last_heard_at) => stay_offline(&name, &known.region, last_heard_at, now),
+            None => quarantine(&name, &known.region, now),
+        };
         let subject = Subject { kind, id: agent.to_owned(), name };
         let evidence = self.evidence(known.region_id, "offline", &json!(agent));
         incidents::record(tx, organisation_id, &subject, None, &change, &evidence, now).await?;
         Ok(())
     }
 
-    async fn back_online(
-        &self,
-        tx: &mut Tx,
-        hosts: &[AgentTrust],
-        agent: &str,
-    ) -> Result<(), StoreError> {
+    async fn back_online(&self, tx: &mut Tx, agent: &str) -> Result<(), StoreError> {
         let (organisation_id, now) = (self.organisation_id, self.now);
         let found = incidents::open_of(tx, organisation_id, SubjectKind::Agent, agent).await?;
         let Some((incident, open)) = found else { return Ok(()) };
         let name = incident.subject_name.clone();
-        let known = hosts.iter().any(|known| known.id == agent);
+        let known =
+            agents::find(tx, agent).await?.is_some_and(|it| it.state == AgentState::Enrolled);
         let change = back_online(&name, known, &open, now);
         let subject = Subject { kind: SubjectKind::Agent, id: agent.to_owned(), name };
         let evidence = json!({ "online": agent });

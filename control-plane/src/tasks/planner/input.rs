@@ -1,11 +1,10 @@
 //! Reads the planner's input for some monitors.
 
 use crate::keys::Keys;
-use crate::store::agents::AgentState;
-use crate::store::assignments::{self, Assignment, Fleet, FleetAgent, PlannedMonitor};
+use crate::store::assignments::{self, Assignment, Fleet, PlannedMonitor};
 use crate::store::{StoreError, Tx};
 use crate::telemetry;
-use hyperverge_control_core::assignment::{Agent, Current, Ended, Health, Input, Monitor, Region};
+use hyperverge_control_core::assignment::{Agent, Current, Ended, Input, Monitor};
 use hyperverge_protocol::monitor::MonitorSpec;
 use uuid::Uuid;
 
@@ -16,6 +15,7 @@ pub(super) async fn read(
     organisation_id: Uuid,
     fleet: &Fleet,
     ids: &[Uuid],
+    now: i64,
 ) -> Result<Input, StoreError> {
     let monitors = assignments::planned(tx, organisation_id, ids.to_vec()).await?;
     let current = assignments::current_of(tx, organisation_id, ids.to_vec()).await?;
@@ -23,21 +23,17 @@ pub(super) async fn read(
     let monitors = monitors.iter().filter_map(|row| monitor(keys, organisation_id, row));
     Ok(Input {
         monitors: monitors.collect(),
-        regions: regions(fleet),
-        agents: agents(fleet),
-        current: current.into_iter().map(held).collect(),
+        regions: fleet.regions.clone(),
+        agents: agents(fleet, now),
+        refusals: assignments::refusals(tx, organisation_id, ids.to_vec()).await?,
+        current: current.into_iter().map(Current::from).collect(),
         ended: ended.into_iter().map(given_up).collect(),
         together: 0,
     })
 }
 
-pub(super) fn regions(fleet: &Fleet) -> Vec<Region> {
-    let regions = fleet.regions.iter();
-    regions.map(|region| Region { id: region.id, name: region.name.clone() }).collect()
-}
-
-pub(super) fn agents(fleet: &Fleet) -> Vec<Agent> {
-    fleet.agents.iter().map(agent).collect()
+pub(super) fn agents(fleet: &Fleet, now: i64) -> Vec<Agent> {
+    fleet.agents.iter().map(|agent| agent.at(now)).collect()
 }
 
 /// Returns `None` if the specification cannot be read: its secrets need another key, or a newer
@@ -58,36 +54,6 @@ fn monitor(keys: &Keys, organisation_id: Uuid, row: &PlannedMonitor) -> Option<M
             tracing::error!(monitor = %row.id, ?problems, "stored specification cannot be read");
             None
         }
-    }
-}
-
-fn agent(row: &FleetAgent) -> Agent {
-    let health = match row.state {
-        AgentState::Enrolled if row.last_heartbeat_at.is_some() && row.lost_at.is_none() => {
-            Health::Healthy
-        }
-        AgentState::Enrolled => Health::Silent,
-        AgentState::Quarantined | AgentState::Revoked => Health::Barred,
-    };
-    Agent {
-        id: row.id.clone(),
-        region_id: row.region_id,
-        health,
-        capabilities: row.capabilities.iter().cloned().collect(),
-        complete_through: row.complete_through,
-        distrusted: row.distrusted,
-    }
-}
-
-fn held(row: Assignment) -> Current {
-    Current {
-        monitor_id: row.monitor_id,
-        region_id: row.region_id,
-        slots: row.slots(),
-        agent_id: row.agent_id,
-        revision: row.revision,
-        first_slot: row.first_slot,
-        predecessor_through: row.predecessor_through,
     }
 }
 

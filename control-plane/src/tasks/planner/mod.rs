@@ -180,9 +180,9 @@ async fn everything(site: &Site<'_>) -> Result<Option<usize>, PlannerError> {
 
 impl Planned {
     fn of(lease: &Lease, fleet: &Fleet, at: i64) -> Self {
-        let mut agents = input::agents(fleet);
+        let mut agents = input::agents(fleet, at);
         agents.iter_mut().for_each(|agent| agent.complete_through = None);
-        Self { fence: lease.fence, regions: input::regions(fleet), agents, at }
+        Self { fence: lease.fence, regions: fleet.regions.clone(), agents, at }
     }
 
     /// Whether the last complete plan is still valid. It is not if the clock was set back.

@@ -2,9 +2,10 @@
 //! it.
 
 use crate::keys::Keys;
-use crate::store::assignments::{self, AssignedMonitor, FleetAgent, FleetRegion, SetHead};
+use crate::store::assignments::{self, AssignedMonitor, FleetAgent, SetHead};
 use crate::store::{StoreError, Tx};
 use bytes::Bytes;
+use hyperverge_control_core::assignment::Region;
 use hyperverge_control_core::assignment::parts::{Layout, cut, new_part_bytes};
 use hyperverge_protocol::envelope::{self, Purpose};
 use hyperverge_protocol::identity::{Fingerprint, IdentityError};
@@ -41,7 +42,7 @@ pub enum SetError {
 pub(super) struct Signer<'a> {
     pub(super) keys: &'a Keys,
     pub(super) organisation_id: Uuid,
-    pub(super) regions: &'a [FleetRegion],
+    pub(super) regions: &'a [Region],
     pub(super) now: i64,
 }
 

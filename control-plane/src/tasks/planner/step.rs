@@ -35,7 +35,7 @@ impl Site<'_> {
         let Self { shared, organisation_id, fleet, .. } = *self;
         let mut tx = shared.store.read().await?;
         let now = tx.now().await?;
-        let input = input::read(&mut tx, &shared.keys, organisation_id, fleet, ids).await?;
+        let input = input::read(&mut tx, &shared.keys, organisation_id, fleet, ids, now).await?;
         let input = Input { together, ..input };
         let first = plan(&input, now);
         let without_votes = monitors_without_votes(&input, &first).into_iter().collect();
@@ -160,6 +160,7 @@ async fn write(
             first_due_ms: assign.slots.first_due_ms,
             able_at: None,
             has_refused: false,
+            refusal: None,
             assigned_at: now,
             ended_at: None,
             last_slot: None,

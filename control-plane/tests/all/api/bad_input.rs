@@ -91,7 +91,8 @@ async fn other_creates_name_their_fields_too() {
         ("regions", "name", json!({})),
         ("regions", "nmae", json!({ "nmae": "eu" })),
         ("enrollment-tokens", "region", json!({ "region": "" })),
-        ("enrollment-tokens", "expires_in", json!({ "region": "eu", "expires_in": "8d" })),
+        ("enrollment-tokens", "expires_in", json!({ "region": "eu", "expires_in": "367d" })),
+        ("enrollment-tokens", "uses", json!({ "region": "eu", "uses": 0 })),
         ("enrollment-tokens", "expires_in", json!({ "region": "eu", "expires_in": "5s" })),
         ("enrollment-tokens", "expires_in", json!({ "region": "eu", "expires_in": 60 })),
     ] {

@@ -130,6 +130,7 @@ impl Fleet {
                 able_at: None,
                 first_due_ms: None,
                 has_refused: false,
+                refusal: None,
             };
             assignments::assign(&mut tx, self.organisation, &assignment).await.unwrap();
         }

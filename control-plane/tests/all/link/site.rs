@@ -98,6 +98,8 @@ impl Site {
             created_by: id,
             created_at: now,
             expires_at: now + lifetime_ms,
+            is_ephemeral: false,
+            uses: 1,
         };
         tokens::insert(&mut tx, self.organisation, token).await.unwrap();
         tx.commit().await.unwrap();

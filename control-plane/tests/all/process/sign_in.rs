@@ -25,7 +25,7 @@ fn post(program: &Program, path: &str, client: &str, email: &str, password: &str
 
 /// Whether somebody at each of many addresses may still guess at one account.
 fn is_refused_to_guess(program: &Program, email: impl Fn(u32) -> String) -> bool {
-    (0..40).any(|n| {
+    (0..200).any(|n| {
         let client = format!("203.0.113.{n}");
         post(program, "/auth/login", &client, &email(n), "a wrong one") == 429
     })

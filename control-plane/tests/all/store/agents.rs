@@ -32,6 +32,7 @@ async fn a_key_enrols_once_and_only_its_newest_session_speaks_for_it() {
                 host_name: "renamed",
                 capabilities: &["probe:http".to_owned()],
                 wall_skew_ms: -3,
+                process_id: uuid::Uuid::nil(),
             };
             assert!(agents::begin_session(&mut tx, organisation, id, &hello, 100).await.unwrap());
         }
@@ -45,7 +46,8 @@ async fn a_key_enrols_once_and_only_its_newest_session_speaks_for_it() {
         assert_eq!((agent.accepted_version, agent.session_id), (Some(9), Some(new)));
         assert_eq!(agent.capabilities, ["probe:http"]);
         assert_eq!(agent.state, AgentState::Enrolled);
-        let listed = agents::list(&mut tx, organisation, Some(id), 10).await.unwrap();
+        let filter = agents::AgentFilter { states: vec![AgentState::Enrolled], region: None };
+        let listed = agents::list(&mut tx, organisation, &filter, Some(id), 10).await.unwrap();
         assert_eq!(listed.iter().map(|a| &a.id).collect::<Vec<_>>(), [&fleet.agents[1]]);
     })
     .await;

@@ -24,6 +24,7 @@ fn assignment(monitor_id: Uuid, region_id: Uuid, agent_id: &str, first_slot: i64
         able_at: None,
         first_due_ms: None,
         has_refused: false,
+        refusal: None,
     }
 }
 

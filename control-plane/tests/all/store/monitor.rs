@@ -36,6 +36,7 @@ pub(crate) async fn assigned_monitor(tx: &mut Tx, fleet: &SmallFleet, first_slot
             able_at: None,
             first_due_ms: None,
             has_refused: false,
+            refusal: None,
         };
         assignments::assign(tx, fleet.organisation_id, &assignment).await.unwrap();
     }

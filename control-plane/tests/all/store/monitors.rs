@@ -101,11 +101,9 @@ async fn only_monitors_whose_list_names_a_region_name_it() {
                 .await
                 .unwrap();
         }
-        let naming = monitors::naming_region(&mut tx, organisation, "eu-west", 5).await.unwrap();
-        assert_eq!(naming, ["a", "b"]);
-        let naming = monitors::naming_region(&mut tx, organisation, "eu-west", 1).await.unwrap();
-        assert_eq!(naming, ["a"]);
-        let naming = monitors::naming_region(&mut tx, organisation, "eu", 5).await.unwrap();
+        let naming = monitors::naming_region(&mut tx, organisation, "eu-west").await.unwrap();
+        assert_eq!(naming.iter().map(|(_, name)| name).collect::<Vec<_>>(), ["a", "b"]);
+        let naming = monitors::naming_region(&mut tx, organisation, "eu").await.unwrap();
         assert!(naming.is_empty());
     })
     .await;

@@ -67,17 +67,26 @@ async fn a_token_is_found_by_its_hash_spent_once_and_listed_without_it() {
             let created_by = organisation;
             let (created_at, expires_at) = (5, 100);
             let secret_hash = vec![n; 32];
-            let token = NewToken { id, secret_hash, region_id, created_by, created_at, expires_at };
+            let token = NewToken {
+                id,
+                secret_hash,
+                region_id,
+                created_by,
+                created_at,
+                expires_at,
+                is_ephemeral: false,
+                uses: 1,
+            };
             tokens::insert(&mut tx, organisation, token).await.unwrap();
             ids.push(id);
         }
         assert_eq!(tokens::count_open(&mut tx, organisation, 99).await.unwrap(), 3);
         assert_eq!(tokens::count_open(&mut tx, organisation, 100).await.unwrap(), 0);
         let found = tokens::lock_by_secret(&mut tx, vec![1; 32]).await.unwrap().unwrap();
-        assert_eq!((found.id, found.region_id, found.used_by), (ids[1], region_id, None));
+        assert_eq!((found.id, found.region_id, found.used), (ids[1], region_id, 0));
         assert_eq!(tokens::lock_by_secret(&mut tx, vec![8; 32]).await.unwrap(), None);
-        tokens::spend(&mut tx, organisation, ids[1], "agent-1", 6).await.unwrap();
-        tokens::spend(&mut tx, organisation, ids[1], "agent-2", 7).await.unwrap();
+        tokens::spend(&mut tx, &found, "agent-1", 6).await.unwrap();
+        assert_eq!(tokens::lock_by_secret(&mut tx, vec![1; 32]).await.unwrap().unwrap().used, 1);
 
         let page = tokens::page(&mut tx, organisation, Uuid::max(), 2).await.unwrap();
         assert_eq!(page.iter().map(|token| token.id).collect::<Vec<_>>(), [ids[2], ids[1]]);

@@ -154,6 +154,7 @@ impl Scene {
                 able_at: None,
                 first_due_ms: None,
                 has_refused: false,
+                refusal: None,
             };
             assignments::assign(tx, self.organisation(), &assignment).await.unwrap();
         }

@@ -13,6 +13,7 @@ mod documentation;
 mod drill;
 mod edits;
 mod faults;
+mod fleet;
 mod four_services;
 mod import;
 mod kills;

@@ -11,7 +11,7 @@ const TESTING: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
 /// It draws each kind of outage, and outages that begin, end and lie wholly in the absence.
 const SEED: &str = "86";
 
-fn run_module(arguments: &[&str]) -> Result<()> {
+pub(crate) fn run_module(arguments: &[&str]) -> Result<()> {
     let mut python = Command::new(variable("HYPERVERGE_TEST_PYTHON")?);
     let status = python.current_dir(TESTING).arg("-m").args(arguments).status()?;
     ensure!(status.success(), "in testing/, `python3 -m {}` failed", arguments.join(" "));

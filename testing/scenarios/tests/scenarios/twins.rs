@@ -70,7 +70,8 @@ async fn outage_seen_by_two_control_planes_notifies_once() -> Result<()> {
     let setup = Setup {
         regions: REGIONS.to_vec(),
         layout: Layout::Twins,
-        control_plane_env: vec![("HYPERVERGE_CORRELATOR__GROUP_WAIT", "2s")],
+        // A region whose results come after this wait would widen the outage.
+        control_plane_env: vec![("HYPERVERGE_CORRELATOR__GROUP_WAIT", "4s")],
         ..Setup::default()
     };
     let bed = Bed::raise(setup).await?;
@@ -80,7 +81,7 @@ async fn outage_seen_by_two_control_planes_notifies_once() -> Result<()> {
         // Without this, the third outage would be held as a flapping target.
         let policy = json!({ "flap": { "changes": 0, "within": "30m", "settle": "10m" } });
         let more = json!({ "regions": REGIONS, "policy": policy });
-        monitors.push(bed.make_monitor(&format!("shop-{number:02}"), "1s", more).await?);
+        monitors.push(bed.make_monitor(&format!("shop-{number:02}"), "2s", more).await?);
     }
     for monitor in &monitors {
         bed.until_up(monitor, REGIONS.len(), WITHIN).await?;

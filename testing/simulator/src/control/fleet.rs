@@ -42,6 +42,8 @@ pub(super) fn liveness(
         last_heartbeat_at: db.heartbeats.get(&index).map(|beat| beat.at),
         lost_at: db.lost.get(&index).copied(),
         barred: false,
+        is_draining: false,
+        is_ephemeral: false,
     });
     let mut input =
         liveness::Input { agents: agents.collect(), listening_since, ..Default::default() };
@@ -172,12 +174,17 @@ fn input(db: &Database, cast: &Cast) -> assignment::Input {
         capabilities: capabilities.clone().map(str::to_owned).collect(),
         complete_through: db.complete.get(&index).copied(),
         distrusted: db.distrusted.get(&index).is_some(),
+        is_draining: false,
+        is_settled: false,
     });
     let monitors = cast.monitors.iter();
     let regions = cast.regions.iter();
     assignment::Input {
         monitors: monitors.map(|it| Monitor::of(it.id, it.revision, &it.monitor.spec)).collect(),
-        regions: regions.map(|it| Region { id: it.id, name: it.name.clone() }).collect(),
+        regions: regions
+            .map(|it| Region { id: it.id, name: it.name.clone(), is_private: false })
+            .collect(),
+        refusals: Vec::new(),
         agents: agents.collect(),
         current: db
             .current

@@ -15,6 +15,8 @@ pub fn verdicts(db: &Database, cast: &Cast, monitor: MonitorIndex, now: i64) -> 
         name: region.name.clone(),
         first_agent_at: Some(EPOCH_MS),
         retired_at: None,
+        private_from: None,
+        private_until: None,
     });
     let distrust_periods = db.distrust_periods.iter().map(|((agent, from), until)| {
         DistrustPeriod { agent_id: cast.agents[*agent].name.clone(), from: *from, until: *until }

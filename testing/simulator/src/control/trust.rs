@@ -111,6 +111,7 @@ pub(super) fn fleet(db: &Database, cast: &Cast) -> FleetSnapshot {
         monitors: monitors.collect(),
         networks: BTreeMap::new(),
         incidents: platform_incidents(db).map(incident).collect(),
+        private_regions: Default::default(),
     }
 }
 

@@ -27,9 +27,10 @@ pub(super) async fn revoke(
     agents::set_state(&mut tx, organisation, &id, AgentState::Revoked, reason).await?;
     let agent = agents::find(&mut tx, &id).await?.ok_or_else(missing)?;
     audit::note(&mut tx, &caller, "revoked", ("agent", &id, &agent.host_name)).await?;
+    let agent = super::view(&mut tx, agent).await?;
     tx.commit().await?;
     api.shared.wake.gateway.notify_one();
     api.shared.wake.planner.notify_one();
     tracing::info!(agent = id, by = %caller.user, "an agent was revoked");
-    Ok(Json(agent.into()))
+    Ok(Json(agent))
 }

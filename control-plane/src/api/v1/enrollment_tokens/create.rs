@@ -19,7 +19,7 @@ use rand::RngExt;
 use std::time::Duration;
 use uuid::Uuid;
 
-/// Creates a token that enrols one agent.
+/// Creates a token that enrols one agent, or as many as `uses` says.
 #[utoipa::path(post, path = "/enrollment-tokens", tag = "fleet", operation_id = "create_enrollment_token",
     params(("Idempotency-Key" = Option<String>, Header, description = "The same key and body get the same answer for a day")),
     request_body = types::NewEnrollmentToken, responses((status = 201, body = types::CreatedEnrollmentToken)))]
@@ -31,7 +31,7 @@ pub(super) async fn create(
 ) -> Result<Response, Problem> {
     let wanted: Draft<types::NewEnrollmentToken> = body.draft()?;
     let life = wanted.value.expires_in.map_or(limits::ENROLLMENT_TOKEN_DEFAULT, |span| span.0);
-    let broken = judge(&wanted.value.region, life);
+    let broken = judge(&wanted.value, life);
     let wanted = wanted.judge(broken).map_err(Problem::invalid)?;
     let life_ms = i64::try_from(life.as_millis()).unwrap_or(i64::MAX);
     let mut create = match Create::begin(&api, caller, request, &body.0).await? {
@@ -43,7 +43,7 @@ pub(super) async fn create(
     if tokens::count_open(tx, caller.organisation, now).await? >= limits::OPEN_ENROLLMENT_TOKENS {
         return Err(Problem::conflict("there are 1000 unused tokens; delete some first"));
     }
-    let region = region(tx, caller.organisation, &wanted.region, now).await?;
+    let region = region(tx, caller.organisation, &wanted, now).await?;
     let secret: [u8; SECRET_BYTES] = crate::clock::rng().random();
     let made = types::CreatedEnrollmentToken {
         id: crate::clock::new_id(),
@@ -51,6 +51,8 @@ pub(super) async fn create(
         region: region.name,
         created_at: Timestamp(now),
         expires_at: Timestamp(now + life_ms),
+        uses: wanted.uses.unwrap_or(1),
+        ephemeral: wanted.ephemeral.unwrap_or_default(),
     };
     let token = NewToken {
         id: made.id,
@@ -59,43 +61,63 @@ pub(super) async fn create(
         created_by: caller.user,
         created_at: now,
         expires_at: made.expires_at.0,
+        uses: made.uses,
+        is_ephemeral: made.ephemeral,
     };
     tokens::insert(tx, caller.organisation, token).await?;
     create.finish(&api, &made).await
 }
 
-fn judge(region: &str, life: Duration) -> Vec<FieldProblem> {
+fn judge(wanted: &types::NewEnrollmentToken, life: Duration) -> Vec<FieldProblem> {
     let mut broken = Vec::new();
-    if !is_slug(region) {
+    if !is_slug(&wanted.region) {
         broken.push(FieldProblem::new("region", NAME_RULE));
     }
     if !(limits::ENROLLMENT_TOKEN_MIN..=limits::ENROLLMENT_TOKEN_MAX).contains(&life) {
-        broken.push(FieldProblem::new("expires_in", "must be 1m to 7d"));
+        broken.push(FieldProblem::new("expires_in", "must be 1m to 366d"));
+    }
+    if wanted.uses.is_some_and(|uses| !(1..=limits::ENROLLMENT_TOKEN_USES).contains(&uses)) {
+        broken.push(FieldProblem::new("uses", "must be 1 to 1000000"));
     }
     broken
 }
 
-async fn region(tx: &mut Tx, organisation: Uuid, name: &str, now: i64) -> Result<Region, Problem> {
+async fn region(
+    tx: &mut Tx,
+    organisation: Uuid,
+    wanted: &types::NewEnrollmentToken,
+    now: i64,
+) -> Result<Region, Problem> {
+    let name = &wanted.region;
     if let Some(region) = regions::by_name(tx, organisation, name).await? {
         if region.retired_at.is_some() {
             let rule = "was retired; restore it with POST /api/v1/regions";
             return Err(Problem::field("region", rule));
+        }
+        if wanted.private.is_some_and(|private| private != region.is_private) {
+            let rule = "differs from the region; change that with PATCH /api/v1/regions/{id}";
+            return Err(Problem::field("private", rule));
         }
         return Ok(region);
     }
     if regions::count(tx, organisation).await? >= limits::REGIONS_PER_ORGANISATION {
         return Err(Problem::conflict("an organisation may have at most 256 regions"));
     }
-    regions::ensure(tx, organisation, crate::clock::new_id(), name, now)
-        .await?
-        .ok_or_else(|| Problem::not_found("region"))
+    let region = regions::ensure(tx, organisation, crate::clock::new_id(), name, now).await?;
+    let region = region.ok_or_else(|| Problem::not_found("region"))?;
+    if wanted.private == Some(true) {
+        regions::set_private(tx, organisation, region.id, true, now).await?;
+    }
+    Ok(region)
 }
 
 fn text(api: &Api, region: &str, secret: &[u8; SECRET_BYTES]) -> String {
     let keys = &api.shared.keys;
     let link_key = hex::encode(keys.link().verifying_key().as_bytes());
     let assignment_key = hex::encode(keys.assignment_public().as_bytes());
-    let addresses = api.shared.settings().advertised();
+    let settings = api.shared.settings();
+    let addresses = settings.advertised();
     EnrollmentToken::new(addresses, vec![link_key], assignment_key, region.to_owned(), secret)
+        .with_url(&settings.server.public_url)
         .to_text()
 }

@@ -32,6 +32,9 @@ impl From<EnrollmentToken> for types::EnrollmentToken {
             expires_at: Timestamp(token.expires_at),
             used_at: token.used_at.map(Timestamp),
             used_by: token.used_by,
+            uses: token.uses,
+            used: token.used,
+            ephemeral: token.is_ephemeral,
         }
     }
 }

@@ -16,7 +16,7 @@ pub(super) async fn warnings(
     let fleet = assignments::fleet(tx, organisation).await?;
     let monitor = Monitor::of(Uuid::nil(), 0, spec);
     let mut warnings = Vec::new();
-    for region in fleet.regions.iter().filter(|region| monitor.names(&region.name)) {
+    for region in fleet.regions.iter().filter(|region| monitor.runs_in(region)) {
         // An agent reports its capabilities with its first heartbeat.
         let agents = fleet.agents.iter().filter(|agent| {
             agent.region_id == region.id && agent.takes_part() && agent.last_heartbeat_at.is_some()

@@ -79,7 +79,7 @@ pub(super) async fn check(
         seen.entry(result.region.clone()).or_insert(result);
     }
     let watched = assignment::Monitor::of(id, monitor.revision, &monitor.spec);
-    let named = regions.into_iter().map(|region| region.name).filter(|name| watched.names(name));
+    let named = regions.into_iter().filter(|it| watched.runs_in(it)).map(|it| it.name);
     let missing: Vec<_> = named
         .filter(|name| !seen.contains_key(name))
         .map(|name| {

@@ -88,17 +88,13 @@ pub(super) async fn check(
 fn choose(fleet: &Fleet, spec: &MonitorSpec) -> (Vec<(String, String)>, Vec<types::MissingRegion>) {
     let monitor = Monitor::of(Uuid::nil(), 0, spec);
     let (mut agents, mut missing) = (Vec::new(), Vec::new());
-    let known = fleet.regions.iter().map(|region| &region.name);
+    let known = fleet.regions.iter().filter(|region| monitor.runs_in(region));
     let named = spec.regions.iter().filter(|_| !spec.every_region());
-    let regions: BTreeSet<&String> =
-        known.filter(|name| monitor.names(name)).chain(named).collect();
+    let regions: BTreeSet<&String> = known.map(|region| &region.name).chain(named).collect();
     for name in regions {
         let region = fleet.regions.iter().find(|region| region.name == *name);
         let online = fleet.agents.iter().filter(|agent| {
-            region.is_some_and(|region| region.id == agent.region_id)
-                && agent.takes_part()
-                && agent.last_heartbeat_at.is_some()
-                && agent.lost_at.is_none()
+            region.is_some_and(|region| region.id == agent.region_id) && agent.is_online()
         });
         // Prefer agents that lack nothing and are not distrusted.
         let judged = online.map(|agent| {

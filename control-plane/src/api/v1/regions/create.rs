@@ -20,6 +20,8 @@ pub(super) struct NewRegion {
     #[schema(value_type = inputs::Slug, example = "eu-west")]
     #[serde(deserialize_with = "slugs")]
     name: String,
+    /// A private region checks only monitors that name it.
+    private: Option<bool>,
 }
 
 /// Creates a region, or restores a retired one.
@@ -32,7 +34,7 @@ pub(super) async fn create(
     request: CreateRequest,
     body: JsonBody,
 ) -> Result<Response, Problem> {
-    let NewRegion { name } = body.read()?;
+    let NewRegion { name, private } = body.read()?;
     if !is_slug(&name) {
         return Err(Problem::field("name", NAME_RULE));
     }
@@ -55,6 +57,10 @@ pub(super) async fn create(
         }
         regions::set_retired(tx, organisation, region.id, None).await?;
         region.retired_at = None;
+    }
+    if let Some(private) = private {
+        regions::set_private(tx, organisation, region.id, private, now).await?;
+        region.is_private = private;
     }
     let response = create.finish(&api, &types::Region::from(region)).await?;
     api.shared.wake.planner.notify_one();

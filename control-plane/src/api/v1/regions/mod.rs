@@ -2,6 +2,7 @@
 
 mod create;
 mod list;
+mod patch;
 mod retire;
 
 use crate::api::{Api, Timestamp};
@@ -13,7 +14,7 @@ use utoipa_axum::routes;
 pub(super) fn router() -> OpenApiRouter<Api> {
     OpenApiRouter::default()
         .routes(routes!(list::list, create::create))
-        .routes(routes!(retire::retire))
+        .routes(routes!(patch::patch, retire::retire))
 }
 
 impl From<Region> for types::Region {
@@ -24,6 +25,7 @@ impl From<Region> for types::Region {
             created_at: Timestamp(region.created_at),
             first_agent_at: region.first_agent_at.map(Timestamp),
             agents: region.agents,
+            private: region.is_private,
         }
     }
 }

@@ -28,7 +28,8 @@ pub(super) async fn retire(
         let agents = region.agents;
         return Err(Problem::conflict(format!("it has {agents} agents; revoke them first")));
     }
-    let naming = monitors::naming_region(&mut tx, organisation, &region.name, NAMED).await?;
+    let naming = monitors::naming_region(&mut tx, organisation, &region.name).await?;
+    let naming: Vec<String> = naming.into_iter().take(NAMED).map(|(_, name)| name).collect();
     if !naming.is_empty() {
         return Err(Problem::conflict(format!("monitors name it: {}", naming.join(", "))));
     }

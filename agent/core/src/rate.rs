@@ -1,0 +1,51 @@
+//! Limits how often this host checks one target.
+
+use std::collections::BTreeMap;
+
+const MINUTE_US: i64 = 60_000_000;
+
+/// Allows each target a number of checks in a minute, also all at once.
+#[derive(Debug)]
+pub struct TargetRate {
+    /// What one check uses of the minute.
+    cost_us: i64,
+    /// When each target has its whole allowance again.
+    full_at_us: BTreeMap<String, i64>,
+    pruned_us: i64,
+}
+
+impl TargetRate {
+    pub fn new(per_minute: u32) -> Self {
+        let cost_us = MINUTE_US / i64::from(per_minute.max(1));
+        Self { cost_us, full_at_us: BTreeMap::new(), pruned_us: 0 }
+    }
+
+    /// Counts a check of `host`. Returns false if it exceeds the limit.
+    pub fn admit(&mut self, host: &str, now_us: i64) -> bool {
+        if now_us - self.pruned_us >= MINUTE_US {
+            self.full_at_us.retain(|_, full_at| *full_at > now_us);
+            self.pruned_us = now_us;
+        }
+        let full_at = self.full_at_us.entry(host.to_owned()).or_insert(now_us);
+        let next = (*full_at).max(now_us) + self.cost_us;
+        let fits = next - now_us <= MINUTE_US;
+        if fits {
+            *full_at = next;
+        }
+        fits
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_target_has_its_own_allowance() {
+        let mut rate = TargetRate::new(6);
+        assert_eq!((0..10).filter(|_| rate.admit("a", 0)).count(), 6);
+        assert!(rate.admit("b", 0));
+        let each_second = (1..=600).filter(|second| rate.admit("a", second * 1_000_000));
+        assert_eq!(each_second.count(), 60);
+    }
+}

@@ -1,0 +1,160 @@
+//! Chooses the route to the control plane, and decides when to look for another one.
+//!
+//! Each agent prefers the QUIC addresses in its own order, so a fleet spreads over the gateways.
+//! WebSocket comes last. A session stays open while the agent looks, and ends only when another
+//! route has answered.
+
+mod progress;
+#[cfg(test)]
+mod tests;
+
+pub use progress::{Progress, Stall};
+
+use crate::limits::{
+    ATTEMPTS_APART_MS, AVOID_MS, AVOID_UNACKNOWLEDGED_MS, FALL_BACK_AFTER_MS, RETURN_EVERY_MS,
+    ROUTE_STABLE_MS, SEARCH_EVERY_MS,
+};
+use sha2::{Digest, Sha256};
+use std::collections::BTreeMap;
+
+/// A way to the control plane.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Route {
+    /// `host:port`.
+    Quic(String),
+    /// The control plane's `public_url`.
+    WebSocket(String),
+}
+
+impl Route {
+    /// The route to `host:port` or to a URL.
+    pub fn of(address: &str) -> Self {
+        match address.contains("://") {
+            true => Self::WebSocket(address.to_owned()),
+            false => Self::Quic(address.to_owned()),
+        }
+    }
+
+    pub fn address(&self) -> &str {
+        let (Self::Quic(address) | Self::WebSocket(address)) = self;
+        address
+    }
+
+    pub fn is_websocket(&self) -> bool {
+        matches!(self, Self::WebSocket(_))
+    }
+}
+
+/// A route to try. It starts after `after_ms`, or when all earlier ones have failed.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Attempt {
+    pub route: Route,
+    pub after_ms: i64,
+}
+
+/// A route whose sessions have stalled.
+#[derive(Debug, Clone, Copy, Default)]
+struct Trouble {
+    /// Short sessions in a row.
+    strikes: u32,
+    avoided_until_ms: i64,
+}
+
+/// The routes of an agent. Times are those of the boot clock.
+#[derive(Debug, Default)]
+pub struct Routes {
+    /// The best one first.
+    preferred: Vec<Route>,
+    troubles: BTreeMap<Route, Trouble>,
+    connected_ms: i64,
+    /// When the last search of this session began, and why.
+    searched: (i64, Option<Stall>),
+}
+
+/// Where `address` stands in the order of the agent with this id.
+pub fn rank(agent_id: &[u8], address: &str) -> [u8; 32] {
+    Sha256::new().chain_update(agent_id).chain_update(address).finalize().into()
+}
+
+impl Routes {
+    /// Sets the known routes. `last` has worked before, and stays as the worst of its transport.
+    pub fn replace(&mut self, agent_id: &[u8], advertised: Vec<Route>, last: Option<Route>) {
+        let mut all = advertised;
+        all.sort_by_key(|route| rank(agent_id, route.address()));
+        all.dedup();
+        let last = last.filter(|last| !all.contains(last));
+        all.extend(last);
+        all.sort_by_key(Route::is_websocket);
+        self.troubles.retain(|route, _| all.contains(route));
+        self.preferred = all;
+    }
+
+    /// All routes, the best one first.
+    pub fn all(&self) -> &[Route] {
+        &self.preferred
+    }
+
+    /// What to try without a session.
+    pub fn attempts(&self, now_ms: i64) -> Vec<Attempt> {
+        self.staggered(self.preferred.iter(), now_ms)
+    }
+
+    /// A session begins.
+    pub fn handle_connected(&mut self, now_ms: i64) {
+        self.connected_ms = now_ms;
+        self.searched = (now_ms, None);
+    }
+
+    /// The session on `route` has ended because it stalled. Each short session in a row doubles the
+    /// time in which other routes come first.
+    pub fn handle_stalled(&mut self, route: &Route, stall: Stall, now_ms: i64) {
+        let trouble = self.troubles.entry(route.clone()).or_default();
+        if now_ms - self.connected_ms >= ROUTE_STABLE_MS {
+            trouble.strikes = 0;
+        }
+        let first = if stall == Stall::Silent { AVOID_MS.0 } else { AVOID_UNACKNOWLEDGED_MS };
+        trouble.avoided_until_ms = now_ms + (first << trouble.strikes.min(16)).min(AVOID_MS.1);
+        trouble.strikes = trouble.strikes.saturating_add(1);
+    }
+
+    /// What to try beside the session on `current`. Empty if nothing is due.
+    pub fn search(&mut self, current: &Route, stall: Option<Stall>, now_ms: i64) -> Vec<Attempt> {
+        let (last_ms, last_stall) = self.searched;
+        let every = if stall.is_some() { SEARCH_EVERY_MS } else { RETURN_EVERY_MS };
+        if now_ms - last_ms < every && (stall.is_none() || stall == last_stall) {
+            return Vec::new();
+        }
+        self.searched = (now_ms, stall);
+        let all = self.preferred.iter();
+        let is_usable = |route: &&Route| !self.is_avoided(route, now_ms);
+        let routes: Vec<&Route> = match stall {
+            None => all.take_while(|route| *route != current).filter(is_usable).collect(),
+            // The WebSocket usually leads to the same control plane.
+            Some(Stall::Unacknowledged) => {
+                all.filter(|route| !route.is_websocket()).filter(is_usable).collect()
+            }
+            // The same address may lead to another replica.
+            Some(Stall::Silent) => all.filter(|route| *route != current).chain([current]).collect(),
+        };
+        self.staggered(routes.into_iter(), now_ms)
+    }
+
+    fn is_avoided(&self, route: &Route, now_ms: i64) -> bool {
+        self.troubles.get(route).is_some_and(|trouble| now_ms < trouble.avoided_until_ms)
+    }
+
+    /// QUIC before WebSocket, and avoided routes last. Each group has a head start on the next.
+    fn staggered<'a>(&self, routes: impl Iterator<Item = &'a Route>, now_ms: i64) -> Vec<Attempt> {
+        let group = |route: &Route| (self.is_avoided(route, now_ms), route.is_websocket());
+        let mut routes: Vec<&Route> = routes.collect();
+        routes.sort_by_key(|route| group(route));
+        let mut attempts = Vec::new();
+        for (number, routes) in (0..).zip(routes.chunk_by(|a, b| group(a) == group(b))) {
+            attempts.extend((0..).zip(routes).map(|(place, route): (i64, _)| {
+                let within = (place * ATTEMPTS_APART_MS).min(FALL_BACK_AFTER_MS);
+                Attempt { route: (*route).clone(), after_ms: number * FALL_BACK_AFTER_MS + within }
+            }));
+        }
+        attempts
+    }
+}

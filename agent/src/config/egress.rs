@@ -1,0 +1,71 @@
+//! `[egress]`: what checks may reach from this host, how often, and by which way.
+
+use super::{ConfigError, rule};
+use crate::probe::host_rules::HostRules;
+use hyperverge_protocol::egress::{EgressPolicy, no_proxy, parse_proxy};
+use serde::{Deserialize, Serialize};
+use std::ops::RangeInclusive;
+
+/// The rules of this host for checks. No assignment can widen them.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Egress {
+    /// Networks besides the public internet, such as `10.0.0.0/8`.
+    pub allow: Vec<String>,
+    /// The only ports that checks may reach. Empty: all.
+    pub ports: Vec<Ports>,
+    /// Checks of one host in a minute. 0: any number.
+    pub max_checks_per_minute: u32,
+    /// The proxy for HTTP checks that name none. Empty: none.
+    pub proxy: String,
+    /// Domains, addresses and networks that are checked without that proxy.
+    pub no_proxy: Vec<String>,
+}
+
+/// A port, or a range such as `"8000-8999"`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(untagged, expecting = "a port such as 443, or a range such as \"8000-8999\"")]
+pub enum Ports {
+    Number(i64),
+    Text(String),
+}
+
+impl Ports {
+    fn range(&self) -> Result<RangeInclusive<u16>, ConfigError> {
+        let text = match self {
+            Self::Number(number) => number.to_string(),
+            Self::Text(text) => text.clone(),
+        };
+        let (first, last) = text.split_once('-').unwrap_or((&text, &text));
+        let port = |text: &str| text.trim().parse::<u16>().ok().filter(|port| *port > 0);
+        let range = port(first).zip(port(last)).map(|(first, last)| first..=last);
+        range.filter(|range| !range.is_empty()).ok_or_else(|| {
+            rule("egress.ports", format!("entry {text:?} must be a port, or a range: 8000-8999"))
+        })
+    }
+}
+
+impl Egress {
+    /// The addresses that checks may reach.
+    pub fn policy(&self) -> Result<EgressPolicy, ConfigError> {
+        let networks = self.allow.iter().map(|text| {
+            text.parse().map_err(|error| rule("egress.allow", format!("entry {text:?} {error}")))
+        });
+        Ok(EgressPolicy { allow: networks.collect::<Result<_, _>>()? })
+    }
+
+    /// The other rules.
+    pub fn rules(&self) -> Result<HostRules, ConfigError> {
+        if let Some(entry) = self.no_proxy.iter().find(|entry| !no_proxy::is_entry(entry)) {
+            let text = format!("entry {entry:?} must be a domain, an address or a network");
+            return Err(rule("egress.no_proxy", text));
+        }
+        let proxy = Some(self.proxy.trim()).filter(|proxy| !proxy.is_empty()).map(parse_proxy);
+        Ok(HostRules {
+            ports: self.ports.iter().map(Ports::range).collect::<Result<_, _>>()?,
+            checks_per_minute: self.max_checks_per_minute,
+            proxy: proxy.transpose().map_err(|error| rule("egress.proxy", error.to_string()))?,
+            no_proxy: self.no_proxy.clone(),
+        })
+    }
+}

@@ -1,0 +1,103 @@
+//! `[link]`: how the agent reaches the control plane.
+
+use hyperverge_protocol::egress::{Proxy, ProxyScheme, no_proxy, parse_proxy};
+use serde::{Deserialize, Serialize};
+
+const PROXY_RULE: &str =
+    "must be http:// or https:// with a host and a port, such as http://proxy.example.com:3128";
+
+/// The connection to the control plane.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Link {
+    pub transport: Transport,
+    /// The proxy for the WebSocket. Empty: that of the environment.
+    pub proxy: String,
+    #[serde(skip)]
+    pub environment: ProxyVariables,
+}
+
+/// The transports that the link may use.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Transport {
+    /// QUIC, and WebSocket while that does not work.
+    #[default]
+    Auto,
+    Quic,
+    Websocket,
+}
+
+/// `HTTPS_PROXY` and `NO_PROXY`. Other programs read them too, so they never keep the agent from
+/// starting.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct ProxyVariables {
+    proxy: String,
+    no_proxy: Vec<String>,
+}
+
+impl ProxyVariables {
+    /// Takes a variable of the environment, if it is one of these.
+    pub(super) fn read(&mut self, name: &str, text: &str) {
+        let text = text.trim();
+        match name {
+            // The name in lower case has priority, as with curl.
+            "https_proxy" if !text.is_empty() => text.clone_into(&mut self.proxy),
+            "HTTPS_PROXY" if self.proxy.is_empty() => text.clone_into(&mut self.proxy),
+            "no_proxy" | "NO_PROXY" => {
+                let entries = text.split([',', ' ']).filter(|entry| !entry.is_empty());
+                self.no_proxy.extend(entries.map(str::to_owned));
+            }
+            _ => {}
+        }
+    }
+}
+
+impl Link {
+    /// The proxy for the control plane at `host`, or why it cannot be used.
+    pub fn proxy_for(&self, host: &str) -> Result<Option<Proxy>, String> {
+        let ProxyVariables { proxy, no_proxy } = &self.environment;
+        if !self.proxy.trim().is_empty() {
+            return self.own_proxy().map_err(|rule| format!("in link.proxy {rule}"));
+        }
+        if no_proxy::lists(no_proxy, host, &[]) {
+            return Ok(None);
+        }
+        read(proxy).map_err(|rule| format!("in HTTPS_PROXY {rule}"))
+    }
+
+    pub(super) fn own_proxy(&self) -> Result<Option<Proxy>, &'static str> {
+        read(self.proxy.trim())
+    }
+}
+
+/// Reads a proxy as other programs do: scheme and port may be missing.
+fn read(text: &str) -> Result<Option<Proxy>, &'static str> {
+    if text.is_empty() {
+        return Ok(None);
+    }
+    let url = if text.contains("://") { text.to_owned() } else { format!("http://{text}") };
+    let port = if url.to_ascii_lowercase().starts_with("https:") { 443 } else { 80 };
+    let with_port = format!("{}:{port}", url.trim_end_matches('/'));
+    let proxy = parse_proxy(&url).or_else(|_| parse_proxy(&with_port)).ok();
+    proxy.filter(|proxy| proxy.scheme != ProxyScheme::Socks5).map(Some).ok_or(PROXY_RULE)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn variables_are_read_as_other_programs_read_them() {
+        for (text, port) in [("proxy.test:3128", 3128), ("http://u:p@proxy.test/", 80)] {
+            let mut link = Link::default();
+            link.environment.read("HTTPS_PROXY", text);
+            link.environment.read("no_proxy", "localhost, .internal.test");
+            assert_eq!(link.proxy_for("example.com").unwrap().unwrap().port, port);
+            assert_eq!(link.proxy_for("cp.internal.test"), Ok(None));
+        }
+        let link = Link { proxy: "socks5://u:secret@h:1".to_owned(), ..Link::default() };
+        let error = link.proxy_for("example.com").unwrap_err();
+        assert!(error.starts_with("in link.proxy must") && !error.contains("secret"), "{error}");
+    }
+}

@@ -1,0 +1,33 @@
+//! Lets another agent of the region take over before this one stops, so that no check is missed.
+
+use crate::limits;
+use crate::status::Status;
+use hyperverge_protocol::limits::SET_LEAD;
+use std::sync::atomic::Ordering::Relaxed;
+use std::time::Duration;
+use tokio::sync::{mpsc, oneshot};
+use tokio::time::{sleep, timeout};
+use tracing::info;
+
+const POLL: Duration = Duration::from_millis(100);
+
+/// Announces the stop through `link`, and waits until this agent owns no more slots. Returns at
+/// once if nobody can take over.
+pub(crate) async fn hand_over(link: &mpsc::Sender<oneshot::Sender<bool>>, status: &Status) {
+    let (asker, answer) = oneshot::channel();
+    if status.link().session.is_none() || link.try_send(asker).is_err() {
+        return;
+    }
+    if timeout(limits::STOP_ASK, answer).await != Ok(Ok(true)) {
+        return;
+    }
+    let moved = async {
+        while status.monitors.load(Relaxed) > 0 {
+            sleep(POLL).await;
+        }
+    };
+    let _some_stay = timeout(limits::STOP_HAND_OVER, moved).await;
+    // Slots that are due right after a new set still belong to this agent.
+    sleep(SET_LEAD + POLL).await;
+    info!(left = status.monitors.load(Relaxed), "monitors are handed over");
+}

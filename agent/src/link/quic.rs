@@ -1,0 +1,91 @@
+//! The link over QUIC.
+
+use super::connect::{Carrier, ConnectError, Connector, race};
+use super::tls::{self, PinWatch, SERVER_NAME, TlsSetupError};
+use crate::limits;
+use hyperverge_agent_core::routes::rank;
+use hyperverge_tunnel::Stream;
+use quinn::crypto::rustls::QuicClientConfig;
+use quinn::{ClientConfig, ConnectionError, Endpoint, IdleTimeout, TransportConfig, VarInt};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::sync::Arc;
+
+/// Connects to one of the addresses of `host:port`. Each agent tries them in its own order.
+pub(super) async fn connect(
+    connector: &Connector,
+    address: &str,
+    skip: Option<SocketAddr>,
+) -> Result<(Box<dyn Stream>, Carrier), ConnectError> {
+    let mut peers = resolve(address).await?;
+    peers.retain(|peer| Some(*peer) != skip);
+    let key = connector.key.verifying_key();
+    peers.sort_by_cached_key(|peer| rank(key.as_bytes(), &peer.to_string()));
+    let attempt = |(place, peer)| (limits::ADDRESSES_APART * place, handshake(connector, peer));
+    race((0u32..).zip(peers).map(attempt).collect()).await
+}
+
+/// Looks up the socket addresses of `host:port`.
+pub(super) async fn resolve(address: &str) -> Result<Vec<SocketAddr>, ConnectError> {
+    let failed = |cause| ConnectError::Lookup { address: address.to_owned(), cause };
+    let found = tokio::time::timeout(limits::LOOKUP_TIMEOUT, tokio::net::lookup_host(address))
+        .await
+        .map_err(|_| failed(std::io::ErrorKind::TimedOut.into()))?
+        .map_err(failed)?;
+    let peers: Vec<_> = found.take(limits::ADDRESSES_PER_NAME).collect();
+    if peers.is_empty() {
+        return Err(failed(std::io::Error::other("it has no address")));
+    }
+    Ok(peers)
+}
+
+async fn handshake(
+    connector: &Connector,
+    peer: SocketAddr,
+) -> Result<(Box<dyn Stream>, Carrier), ConnectError> {
+    let watch = PinWatch::default();
+    let tls = tls::client_config(&connector.key, &connector.pins, watch.clone())?;
+    let tls = QuicClientConfig::try_from(tls).map_err(|_| TlsSetupError::Quic)?;
+    let mut config = ClientConfig::new(Arc::new(tls));
+    config.transport_config(Arc::new(transport()));
+    let local: IpAddr = match peer {
+        SocketAddr::V4(_) => Ipv4Addr::UNSPECIFIED.into(),
+        SocketAddr::V6(_) => Ipv6Addr::UNSPECIFIED.into(),
+    };
+    let endpoint = Endpoint::client(SocketAddr::new(local, 0)).map_err(ConnectError::Socket)?;
+    let failed = |rule: String| ConnectError::Handshake { peer: peer.to_string(), rule };
+    let connecting = endpoint
+        .connect_with(config, peer, SERVER_NAME)
+        .map_err(|error| failed(error.to_string()))?;
+    let opening = async {
+        let connection = connecting.await?;
+        let (send, recv) = connection.open_bi().await?;
+        Ok((connection, tokio::io::join(recv, send)))
+    };
+    match tokio::time::timeout(limits::CONNECT_TIMEOUT, opening).await {
+        Ok(Ok((connection, stream))) => {
+            Ok((Box::new(stream), Carrier::Quic { connection, endpoint }))
+        }
+        Ok(Err(_)) if watch.saw_wrong_key() => {
+            Err(ConnectError::WrongPin { peer: peer.to_string() })
+        }
+        Err(_) | Ok(Err(ConnectionError::TimedOut)) => Err(ConnectError::NoAnswer { peer }),
+        Ok(Err(error)) => Err(failed(error.to_string())),
+    }
+}
+
+/// The transport settings of the agent. The gateway has its own.
+fn transport() -> TransportConfig {
+    let mut transport = TransportConfig::default();
+    transport
+        .keep_alive_interval(Some(limits::KEEP_ALIVE))
+        .max_idle_timeout(IdleTimeout::try_from(limits::IDLE_TIMEOUT).ok())
+        .max_concurrent_bidi_streams(VarInt::from_u32(0))
+        .max_concurrent_uni_streams(VarInt::from_u32(0))
+        .stream_receive_window(VarInt::from_u32(limits::STREAM_WINDOW))
+        .receive_window(VarInt::from_u32(limits::CONNECTION_WINDOW))
+        .send_window(limits::SEND_WINDOW)
+        .datagram_receive_buffer_size(None)
+        // Segmentation offload fails on too many hosts.
+        .enable_segmentation_offload(false);
+    transport
+}

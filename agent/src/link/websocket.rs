@@ -1,0 +1,111 @@
+//! The link over a WebSocket at the control plane's `public_url`, for networks without UDP.
+//!
+//! The link's own TLS runs inside the WebSocket, and proves both sides. So the outer certificate is
+//! not verified, and a proxy that ends TLS can neither read nor change anything.
+
+use super::connect::{Carrier, ConnectError, Connector, race};
+use super::quic::resolve;
+use super::tls::{self, PinWatch, SERVER_NAME};
+use crate::control_time::ControlTime;
+use crate::limits;
+use crate::probe::endpoint::server_name;
+use crate::probe::tls::{TlsClients, alpn};
+use hyperverge_protocol::LINK_PATH;
+use hyperverge_protocol::egress::{Proxy, ProxyScheme};
+use hyperverge_protocol::monitor::TlsOptions;
+use hyperverge_trust::Roots;
+use hyperverge_tunnel::websocket::{self, UpgradeError};
+use hyperverge_tunnel::{Stream, proxy};
+use rustls_pki_types::ServerName;
+use std::io;
+use std::sync::Arc;
+use tokio::net::TcpStream;
+use tokio_rustls::TlsConnector;
+use url::Url;
+
+/// Connects to the control plane whose `public_url` is `base`.
+pub(super) async fn connect(
+    connector: &Connector,
+    base: &str,
+) -> Result<(Box<dyn Stream>, Carrier), ConnectError> {
+    let url = format!("{}{LINK_PATH}", base.trim_end_matches('/'));
+    let opening = tokio::time::timeout(limits::WEBSOCKET_TIMEOUT, open(connector, &url));
+    opening.await.unwrap_or_else(|_| Err(failed(&url, "no answer in time")))
+}
+
+async fn open(
+    connector: &Connector,
+    text: &str,
+) -> Result<(Box<dyn Stream>, Carrier), ConnectError> {
+    let url = Url::parse(text).map_err(|error| failed(text, error))?;
+    let host = url.host_str().unwrap_or_default();
+    let target = format!("{host}:{}", url.port_or_known_default().unwrap_or(443));
+    let mut stream = match connector.settings.proxy_for(host).map_err(ConnectError::Proxy)? {
+        Some(proxy) => through(&proxy, &target).await?,
+        None => dial(&target, |error| failed(text, error)).await?,
+    };
+    if url.scheme() == "https" {
+        stream = encrypt(&url, stream, false).await.map_err(|error| failed(text, error))?;
+    }
+    let upgraded = websocket::connect(&url.as_str().replacen("http", "ws", 1), stream).await;
+    let (stream, pump) = upgraded.map_err(|error| match &error {
+        UpgradeError::Status(status) if status.as_u16() == 426 => {
+            failed(text, format!("{error}; its reverse proxy must pass the header Upgrade"))
+        }
+        _ => failed(text, error),
+    })?;
+    let watch = PinWatch::default();
+    let config = tls::client_config(&connector.key, &connector.pins, watch.clone())?;
+    let name = ServerName::try_from(SERVER_NAME).map_err(|error| failed(text, error))?;
+    let peer = text.to_owned();
+    match TlsConnector::from(Arc::new(config)).connect(name, stream).await {
+        Ok(stream) => Ok((Box::new(stream), Carrier::WebSocket(pump))),
+        Err(_) if watch.saw_wrong_key() => Err(ConnectError::WrongPin { peer }),
+        Err(error) => Err(ConnectError::Handshake { peer, rule: error.to_string() }),
+    }
+}
+
+async fn dial(
+    target: &str,
+    failed: impl Fn(io::Error) -> ConnectError,
+) -> Result<Box<dyn Stream>, ConnectError> {
+    let failed = &failed;
+    let attempt = |(place, peer)| {
+        let connecting = async move { TcpStream::connect(peer).await.map_err(failed) };
+        (limits::ADDRESSES_APART * place, connecting)
+    };
+    let stream = race((0u32..).zip(resolve(target).await?).map(attempt).collect()).await?;
+    stream.set_nodelay(true).map_err(failed)?;
+    Ok(Box::new(stream))
+}
+
+/// A tunnel to `target`. The proxy looks up the name.
+async fn through(proxy: &Proxy, target: &str) -> Result<Box<dyn Stream>, ConnectError> {
+    let address = format!("{}:{}", proxy.url.host_str().unwrap_or_default(), proxy.port);
+    let refused = |what: String| ConnectError::Proxy(format!("{address} {what}"));
+    let unreachable = |error| refused(format!("cannot be reached: {error}"));
+    let mut stream = dial(&address, unreachable).await?;
+    if proxy.scheme == ProxyScheme::Https {
+        // This certificate is verified, because it protects the proxy's password.
+        stream = encrypt(&proxy.url, stream, true).await.map_err(unreachable)?;
+    }
+    match proxy::connect(&mut stream, proxy, target).await {
+        Ok(200..=299) => Ok(stream),
+        Ok(407) => Err(refused("wants another user or password (407)".to_owned())),
+        Ok(status) => Err(refused(format!("answered {status} for {target}"))),
+        Err(error) => Err(refused(format!("gave no tunnel to {target}: {error}"))),
+    }
+}
+
+async fn encrypt(url: &Url, stream: Box<dyn Stream>, verify: bool) -> io::Result<Box<dyn Stream>> {
+    let roots = if verify { Roots::default().with_host_store() } else { Roots::default() };
+    let clients = TlsClients::new(&roots, &ControlTime::default());
+    let client = clients.client(&TlsOptions::default(), verify, alpn::HTTP_1);
+    let name = url.host().and_then(|host| server_name(&host));
+    let name = name.ok_or_else(|| io::Error::other("its host is no name for TLS"))?;
+    Ok(Box::new(client.map_err(io::Error::other)?.begin(&name).over(stream).await?))
+}
+
+fn failed(url: &str, cause: impl ToString) -> ConnectError {
+    ConnectError::WebSocket { url: url.to_owned(), cause: cause.to_string() }
+}

@@ -1,0 +1,113 @@
+//! `hyperverge agents`.
+
+use super::resource::list_at;
+use super::{Named, Resource, act};
+use crate::print::{self, optional, row};
+use crate::session::{Output, client, in_query, typed};
+use anyhow::Result;
+use clap::Subcommand;
+use hyperverge_api_types::{Agent, AgentState, AgentVersion, AgentVersions, Page, SomeMonitors};
+use serde_json::Value;
+
+impl Resource for Agent {
+    type List = Page<Self>;
+    const PATH: &str = "agents";
+    const NOUN: &str = "agent";
+    const HEAD: &[&str] =
+        &["HOST", "REGION", "STATE", "VERSION", "LAST HEARTBEAT", "OFFLINE SINCE", "MONITORS"];
+
+    fn id(&self) -> String {
+        self.id.clone()
+    }
+
+    fn name(&self) -> String {
+        self.host_name.clone()
+    }
+
+    fn row(&self) -> Vec<String> {
+        let is_draining = self.draining && self.state.is(AgentState::Enrolled);
+        row![
+            self.host_name,
+            self.region,
+            if is_draining { "draining".to_owned() } else { self.state.to_string() },
+            self.version,
+            optional(&self.last_heartbeat_at),
+            optional(&self.lost_at),
+            self.monitors
+        ]
+    }
+
+    fn is_revoked(&self) -> bool {
+        self.state.is(AgentState::Revoked)
+    }
+}
+
+/// Commands for agents.
+#[derive(Debug, Subcommand)]
+pub enum AgentsCommand {
+    /// List agents, with their regions and last heartbeats.
+    List {
+        /// Only agents in these states: enrolled, quarantined, revoked. Separate them by commas.
+        #[arg(long)]
+        state: Option<String>,
+        /// Only agents of this region.
+        #[arg(long)]
+        region: Option<String>,
+        #[command(flatten)]
+        output: Output,
+    },
+    /// Compare the versions of the agents: what each cannot run, and what only it fails.
+    Versions(Output),
+    /// Move the monitors of an agent to the others of its region.
+    Drain(Named),
+    /// End the draining of an agent.
+    Resume(Named),
+    /// Block the key of an agent for ever. Other agents of its region take over.
+    Revoke(Named),
+}
+
+impl AgentsCommand {
+    pub(crate) async fn run(self) -> Result<()> {
+        match self {
+            Self::List { state, region, output } => {
+                let filters = [("state", state), ("region", region)].into_iter();
+                let query: Vec<String> = filters
+                    .filter_map(|(name, value)| Some(format!("{name}={}", in_query(&value?))))
+                    .collect();
+                list_at::<Agent>(&format!("agents?{}", query.join("&")), output).await
+            }
+            Self::Versions(output) => versions(output).await,
+            Self::Drain(named) => act::<Agent>(&named, Some("drain"), "draining").await,
+            Self::Resume(named) => act::<Agent>(&named, Some("resume"), "resumed").await,
+            Self::Revoke(named) => act::<Agent>(&named, Some("revoke"), "revoked").await,
+        }
+    }
+}
+
+async fn versions(output: Output) -> Result<()> {
+    let answer: Value = client()?.get("agents/versions").await?;
+    if !output.is_table() {
+        output.printed(&answer);
+        return Ok(());
+    }
+    let AgentVersions { items, .. } = typed(&answer)?;
+    let row = |it: &AgentVersion| {
+        row![
+            it.version,
+            it.agents.len(),
+            some(&it.cannot_run),
+            some(&it.fails_alone),
+            it.lacks.join(" ")
+        ]
+    };
+    let rows: Vec<_> = items.iter().map(row).collect();
+    print::table(&["VERSION", "AGENTS", "CANNOT RUN", "FAILS ALONE", "LACKS"], &rows);
+    Ok(())
+}
+
+fn some(SomeMonitors { count, monitors }: &SomeMonitors) -> String {
+    match count - monitors.len() {
+        0 => monitors.join(", "),
+        more => format!("{} and {more} more", monitors.join(", ")),
+    }
+}

@@ -1,0 +1,102 @@
+//! `hyperverge regions`.
+
+use super::{Named, Resource, act, find, list};
+use crate::print::{self, optional, row};
+use crate::session::{Output, argument, client};
+use anyhow::Result;
+use clap::Subcommand;
+use hyperverge_api_types::{CreatedEnrollmentToken, NewEnrollmentToken, Page, Region, RegionPatch};
+
+impl Resource for Region {
+    type List = Page<Self>;
+    const PATH: &str = "regions";
+    const NOUN: &str = "region";
+    const HEAD: &[&str] = &["NAME", "AGENTS", "FIRST AGENT", "PRIVATE"];
+
+    fn id(&self) -> String {
+        self.id.to_string()
+    }
+
+    fn name(&self) -> String {
+        self.name.clone()
+    }
+
+    fn row(&self) -> Vec<String> {
+        row![self.name, self.agents, optional(&self.first_agent_at), self.private]
+    }
+}
+
+/// Commands for regions.
+#[derive(Debug, Subcommand)]
+pub enum RegionsCommand {
+    /// List all regions.
+    List(Output),
+    /// Print a token that enrols agents in a region. If the region is new, it is created.
+    Enrol {
+        /// The region's name.
+        region: String,
+        /// How long the token is valid, such as 1h.
+        #[arg(long, default_value = "1h")]
+        expires_in: String,
+        /// How many agents the token enrols. The default is 1.
+        #[arg(long)]
+        uses: Option<i64>,
+        /// Its agents leave without an alert while the region has another. For autoscaling.
+        #[arg(long)]
+        ephemeral: bool,
+        /// Create the region as a private one, which checks only monitors that name it.
+        #[arg(long)]
+        private: bool,
+    },
+    /// Rename a region. Monitors that name it follow, and its history stays.
+    Rename {
+        #[command(flatten)]
+        region: Named,
+        new_name: String,
+    },
+    /// Let a region check only monitors that name it.
+    MakePrivate(Named),
+    /// Let a region also check monitors that run in every region.
+    MakePublic(Named),
+    /// Retire a region that no agent and no monitor uses.
+    Retire(Named),
+}
+
+impl RegionsCommand {
+    pub(crate) async fn run(self) -> Result<()> {
+        match self {
+            Self::List(output) => list::<Region>(output).await,
+            Self::Enrol { region, expires_in, uses, ephemeral, private } => {
+                let body = NewEnrollmentToken {
+                    region,
+                    expires_in: Some(argument("expires_in", &expires_in)?),
+                    uses,
+                    ephemeral: ephemeral.then_some(true),
+                    private: private.then_some(true),
+                };
+                let made: CreatedEnrollmentToken =
+                    client()?.post("enrollment-tokens", &body).await?;
+                print::line(&made.token);
+                Ok(())
+            }
+            Self::Rename { region, new_name } => {
+                change(&region, RegionPatch { name: Some(new_name), private: None }).await
+            }
+            Self::MakePrivate(named) => {
+                change(&named, RegionPatch { name: None, private: Some(true) }).await
+            }
+            Self::MakePublic(named) => {
+                change(&named, RegionPatch { name: None, private: Some(false) }).await
+            }
+            Self::Retire(named) => act::<Region>(&named, None, "retired").await,
+        }
+    }
+}
+
+async fn change(named: &Named, patch: RegionPatch) -> Result<()> {
+    let client = client()?;
+    let path = format!("regions/{}", find::<Region>(&client, &named.named).await?);
+    let region: Region = client.patch(&path, &patch).await?;
+    print::table(Region::HEAD, &[region.row()]);
+    Ok(())
+}

@@ -1,0 +1,29 @@
+// The versions of the agents, compared. It appears while they differ or one is too old.
+import type { JSX } from "preact";
+import { useLoad } from "../api/load";
+import type { AgentVersions, SomeMonitors } from "../api/types";
+import { plural } from "../time";
+import { Glyph } from "./glyph";
+import { Card } from "./page";
+
+function some({ count, monitors }: SomeMonitors): string {
+  const more = count - monitors.length;
+  return count === 0 ? "nothing" : monitors.join(", ") + (more > 0 ? ` and ${more} more` : "");
+}
+
+export function Versions(): JSX.Element | null {
+  const { data } = useLoad<AgentVersions>("/agents/versions", 30);
+  if (!data || (data.items.length < 2 && data.items.every((item) => item.lacks.length === 0))) return null;
+  return (
+    <Card title="Versions">
+      {data.items.map((item) => (
+        <p key={item.agents[0]}>
+          <Glyph state={item.fails_alone.count > 0 ? "down" : "up"} /> <b>{item.version}</b>, {plural(item.agents.length, "agent", "agents")}.
+          {" "}Fails while others pass: {some(item.fails_alone)}. Cannot run: {some(item.cannot_run)}.
+          {item.lacks.length > 0 && <span class="hint"> Lacks {item.lacks.join(", ")}.</span>}
+        </p>
+      ))}
+      <p class="hint">The control plane has version {data.control_plane}. Upgrade the other agents when the newest ones fail nothing alone.</p>
+    </Card>
+  );
+}

@@ -1,0 +1,89 @@
+//! Compares the versions of a fleet, for an upgrade that begins with a few agents.
+
+use super::{Agent, Current, Health, Monitor, Region};
+use hyperverge_protocol::monitor::{FEATURES, Kind};
+use hyperverge_protocol::{
+    ADDRESSES_CAPABILITY, BURST_CAPABILITY, FIRST_CHECK_CAPABILITY, TRIAL_CAPABILITY,
+};
+use std::collections::{BTreeMap, BTreeSet};
+use uuid::Uuid;
+
+/// Agents with the same version and the same missing capabilities.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct VersionGroup {
+    pub version: String,
+    /// Capabilities of today's agent that these lack.
+    pub lacks: Vec<&'static str>,
+    pub agents: Vec<String>,
+    /// Monitors of their regions that need such a capability.
+    pub cannot_run: BTreeSet<Uuid>,
+    /// Monitors that only these agents fail, while agents of another group pass.
+    pub fails_alone: BTreeSet<Uuid>,
+}
+
+/// What is compared.
+#[derive(Debug)]
+pub struct VersionInput<'a> {
+    /// Enrolled agents that have connected, each with its version.
+    pub agents: &'a [(String, Agent)],
+    pub regions: &'a [Region],
+    pub monitors: &'a [Monitor],
+    /// The assignments of failing monitors that have results, and whether each fails.
+    pub results: &'a [(Current, bool)],
+}
+
+/// The groups, the newest version first.
+pub fn compare_versions(input: &VersionInput<'_>) -> Vec<VersionGroup> {
+    let mut members: BTreeMap<(&str, Vec<&'static str>), Vec<&Agent>> = BTreeMap::new();
+    for (version, agent) in input.agents {
+        members.entry((version, lacks(agent))).or_default().push(agent);
+    }
+    let mut groups: Vec<VersionGroup> = (members.into_iter())
+        .map(|((version, lacks), agents)| VersionGroup {
+            version: version.to_owned(),
+            cannot_run: cannot_run(input, &agents, &lacks),
+            fails_alone: fails_alone(input, &agents),
+            agents: agents.iter().map(|agent| agent.id.clone()).collect(),
+            lacks,
+        })
+        .collect();
+    groups.sort_by_cached_key(|group| {
+        let numbers = group.version.split(['.', '-', '+']).map_while(|it| it.parse::<u64>().ok());
+        (std::cmp::Reverse(numbers.collect::<Vec<_>>()), group.lacks.len())
+    });
+    groups
+}
+
+/// The right to ping depends on the host, and not on the version.
+fn lacks(agent: &Agent) -> Vec<&'static str> {
+    let kinds = Kind::ALL.into_iter().filter(|kind| !matches!(kind, Kind::Heartbeat | Kind::Icmp));
+    let link = [ADDRESSES_CAPABILITY, BURST_CAPABILITY, FIRST_CHECK_CAPABILITY, TRIAL_CAPABILITY];
+    let all = kinds.map(Kind::capability).chain(FEATURES).chain(link);
+    all.filter(|word| !agent.capabilities.contains(*word)).collect()
+}
+
+fn cannot_run(input: &VersionInput<'_>, agents: &[&Agent], lacks: &[&str]) -> BTreeSet<Uuid> {
+    let has_agent = |region: &&Region| agents.iter().any(|agent| agent.region_id == region.id);
+    let regions: Vec<&Region> = input.regions.iter().filter(has_agent).collect();
+    let needs =
+        |monitor: &Monitor, word: &str| monitor.capability == word || monitor.needs.contains(word);
+    let unable = input.monitors.iter().filter(|monitor| {
+        lacks.iter().any(|word| needs(monitor, word))
+            && regions.iter().any(|region| monitor.runs_in(region))
+    });
+    unable.map(|monitor| monitor.id).collect()
+}
+
+fn fails_alone(input: &VersionInput<'_>, agents: &[&Agent]) -> BTreeSet<Uuid> {
+    let ours: BTreeSet<&str> = agents.iter().map(|agent| agent.id.as_str()).collect();
+    let online = input.agents.iter().filter(|(_, agent)| agent.health == Health::Healthy);
+    let online: BTreeSet<&str> = online.map(|(_, agent)| agent.id.as_str()).collect();
+    let monitors = |is_ours: bool, fails: bool| -> BTreeSet<Uuid> {
+        let results = input.results.iter().filter(|(held, failing)| {
+            let agent = held.agent_id.as_str();
+            online.contains(agent) && ours.contains(agent) == is_ours && *failing == fails
+        });
+        results.map(|(held, _)| held.monitor_id).collect()
+    };
+    &(&monitors(true, true) & &monitors(false, false)) - &monitors(false, true)
+}

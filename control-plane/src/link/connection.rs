@@ -1,0 +1,59 @@
+//! The stream of an agent after its handshake, over either transport.
+
+use super::frames::{Reader, Writer};
+use super::tls;
+use crate::limits::FIRST_FRAME;
+use ed25519_dalek::VerifyingKey;
+use futures_util::FutureExt;
+use hyperverge_tunnel::{Stream, websocket};
+use quinn::VarInt;
+use std::net::IpAddr;
+use tokio_rustls::TlsAcceptor;
+
+/// A peer that has proved its key.
+pub(super) struct Connection {
+    pub(super) key: VerifyingKey,
+    pub(super) address: IpAddr,
+    pub(super) recv: Reader,
+    pub(super) send: Writer,
+    /// `None` for a WebSocket, which ends with its writer.
+    pub(super) quic: Option<quinn::Connection>,
+}
+
+impl Connection {
+    /// Waits for the stream of a QUIC connection.
+    pub(super) async fn of_quic(connection: quinn::Connection) -> Option<Self> {
+        let Some(key) = tls::quic_peer_key(&connection) else {
+            connection.close(VarInt::from_u32(0), b"no raw public key was shown");
+            return None;
+        };
+        let accepted = tokio::time::timeout(FIRST_FRAME, connection.accept_bi()).await;
+        let Ok(Ok((send, recv))) = accepted else {
+            connection.close(VarInt::from_u32(0), b"no stream was opened in time");
+            return None;
+        };
+        let delivered = send.stopped().map(drop).boxed();
+        Some(Self {
+            key,
+            address: connection.remote_address().ip(),
+            recv: Box::new(recv),
+            send: Writer::new(Box::new(send), delivered),
+            quic: Some(connection),
+        })
+    }
+
+    /// Makes the link's handshake inside a WebSocket.
+    pub(super) async fn of_websocket(
+        upgraded: impl Stream,
+        address: IpAddr,
+        tls: &TlsAcceptor,
+    ) -> std::io::Result<Self> {
+        let (stream, pump) = websocket::accept(upgraded).await;
+        let stream = tls.accept(stream).await?;
+        let key = stream.get_ref().1.peer_certificates().and_then(tls::peer_key);
+        let key = key.ok_or_else(|| std::io::Error::other("no raw public key was shown"))?;
+        let (recv, send) = tokio::io::split(stream);
+        let send = Writer::new(Box::new(send), pump.closed().boxed());
+        Ok(Self { key, address, recv: Box::new(recv), send, quic: None })
+    }
+}

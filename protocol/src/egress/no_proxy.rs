@@ -1,0 +1,44 @@
+//! Lists of hosts that are reached without a proxy, as in `NO_PROXY`.
+
+use super::Cidr;
+use std::net::IpAddr;
+
+/// Whether `entries` list the host, a domain above it, or one of its addresses. `*` lists all.
+pub fn lists(entries: &[String], host: &str, addresses: &[IpAddr]) -> bool {
+    let literal: Option<IpAddr> = host.trim_matches(['[', ']']).parse().ok();
+    let host = format!(".{}", host.trim_end_matches('.').to_ascii_lowercase());
+    entries.iter().any(|entry| match entry.parse::<Cidr>() {
+        Ok(network) => addresses.iter().chain(&literal).any(|address| network.contains(*address)),
+        Err(_) => entry.trim() == "*" || host.ends_with(&format!(".{}", domain(entry))),
+    })
+}
+
+/// Whether this is a domain, an address or a network.
+pub fn is_entry(entry: &str) -> bool {
+    let name = domain(entry);
+    let is_name =
+        !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || "-._".contains(c));
+    is_name || entry.parse::<Cidr>().is_ok()
+}
+
+/// `example.com` for `*.Example.com`.
+fn domain(entry: &str) -> String {
+    entry.trim().trim_start_matches('*').trim_matches('.').to_ascii_lowercase()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn entries_match_domains_and_networks() {
+        let entries = [" .Example.com", "10.0.0.0/8", "::1"].map(str::to_owned);
+        for host in ["example.com", "a.EXAMPLE.com.", "10.1.2.3", "[::1]"] {
+            assert!(lists(&entries, host, &[]), "{host}");
+        }
+        for host in ["notexample.com", "11.0.0.1"] {
+            assert!(!lists(&entries, host, &[]), "{host}");
+            assert!(lists(&["*".to_owned()], host, &[]), "{host}");
+        }
+    }
+}

@@ -1,0 +1,27 @@
+"""Runs the cases of one file, each in a process of its own and side by side. The campaign runs them in turn."""
+
+import subprocess
+import sys
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+
+from .bed import IS_CAMPAIGN
+
+# They take long, and mostly repeat what a short case or a unit test holds.
+LONG = ("test_small_packets", "test_killed_replica", "test_watchdog")
+NAMESPACE = ["unshare", "--user", "--map-root-user", "--net"]
+
+
+def run(case):
+    command = [*(NAMESPACE if ".test_networks." in case else []), sys.executable, "-m", "unittest", case]
+    done = subprocess.run(command, check=False, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    print(f"==== {case}\n{done.stdout}", flush=True)
+    return done.returncode == 0
+
+
+suites = unittest.defaultTestLoader.loadTestsFromName(f"fleet.test_{sys.argv[1]}")
+cases = [case.id() for suite in suites for case in suite]
+cases = [case for case in cases if IS_CAMPAIGN or not any(name in case for name in LONG)]
+with ThreadPoolExecutor(1 if IS_CAMPAIGN else 3) as pool:
+    passed = list(pool.map(run, cases))
+sys.exit(0 if passed and all(passed) else 1)

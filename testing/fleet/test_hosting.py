@@ -1,0 +1,56 @@
+"""A control plane below a path, and its backup on standard output."""
+
+import json
+import os
+import re
+import subprocess
+from http.client import HTTPConnection
+
+from timeline.api import OWNER
+from timeline.clock import wait_for
+from timeline.programs import free_address
+
+from .bed import DEADLINE, PROGRAMS, Bed
+
+HEADERS = {"content-type": "application/json", "x-forwarded-for": "192.0.2.1"}
+
+
+class Hosting(Bed):
+    def request(self, path, body=None):
+        connection = HTTPConnection(self.address)
+        self.addCleanup(connection.close)
+        connection.request("POST" if body else "GET", path, body, HEADERS)
+        return connection.getresponse()
+
+    def test_everything_works_below_the_path_of_public_url(self):
+        self.address = free_address(self.host)
+        self.control_plane(self.address, {"server.public_url": f"http://{self.address}/ops/hv"})
+        self.sign_in(self.address)
+        self.assertEqual(self.request("/ops/hv").getheader("location"), "/ops/hv/ui/")
+        files = re.findall(r'(?:src|href)="([^"]+)"', self.request("/ops/hv/ui/regions").read().decode())
+        self.assertEqual({(file.startswith("/ops/hv/assets/"), self.request(file).status) for file in files}, {(True, 200)})
+        self.assertIn(b'href="/ops/hv/pages.css"', self.request("/ops/hv/status/none").read())
+        login = self.request("/ops/hv/api/v1/auth/login", json.dumps(OWNER | {"cookie": True}))
+        self.assertIn("Path=/ops/hv/api/v1/auth;", login.getheader("set-cookie"))
+        statuses = [self.request(path).status for path in ("/metrics", "//metrics", "/ops/hv/metrics", "/ops/hvx/ready")]
+        self.assertEqual(statuses, [200, 404, 404, 404])
+        agent = self.join(self.token("here"), {"link.transport": "websocket"})
+        self.flows(self.monitor("shop"), 10, "a result")
+        self.assertEqual(agent.status()["address"], f"http://{self.address}/ops/hv")
+
+    def test_backup_on_standard_output_can_be_restored(self):
+        self.open()
+        self.monitor("shop")
+        program, config = PROGRAMS / "hyperverge-control-plane", ["--config", self.plane.config]
+        environment = {"PATH": os.environ["PATH"], "HYPERVERGE_BACKUP_PASSPHRASE": "a passphrase that is long enough"}
+        made = subprocess.run([program, "backup", "-", *config], env=environment, capture_output=True, check=True)
+        self.assertIn(b"standard output: database and keys", made.stderr)
+        self.assertEqual(list(self.folder.glob("*backup*")), [])
+        (self.folder / "copy").write_bytes(made.stdout)
+        self.monitor("later")
+        self.plane.stop(kill=False)
+        subprocess.run([program, "restore", self.folder / "copy", "--replace", *config], env=environment, check=True)
+        self.plane.start()
+        wait_for("the control plane", lambda: self.api.accepts("/ready"), DEADLINE)
+        self.api.log_in()
+        self.assertEqual([monitor["name"] for monitor in self.api.items("monitors")], ["shop"])

@@ -1,0 +1,30 @@
+//! Networks, replicas and agents that change. `testing/fleet/` has the cases, and `make campaign NAME=fleet` runs
+//! all of them.
+
+use crate::timeline::run_module;
+use anyhow::Result;
+
+#[test]
+fn link_works_without_udp() -> Result<()> {
+    run_module(&["fleet", "networks"])
+}
+
+#[test]
+fn agent_leaves_a_replica_that_fails() -> Result<()> {
+    run_module(&["fleet", "replicas"])
+}
+
+#[test]
+fn monitors_move_between_the_agents_of_a_region() -> Result<()> {
+    run_module(&["fleet", "regions"])
+}
+
+#[test]
+fn agents_name_their_trouble_and_recover() -> Result<()> {
+    run_module(&["fleet", "agents"])
+}
+
+#[test]
+fn control_plane_works_below_a_path_and_streams_its_backup() -> Result<()> {
+    run_module(&["fleet", "hosting"])
+}
