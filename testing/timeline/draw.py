@@ -57,6 +57,24 @@ class RoundPlan:
         return Random(f"{self.seed} {self.number} {purpose}")
 
 
+class LocalOutages:
+    """Counts the outages of a round in which more of the other regions see the target healthy than failing."""
+
+    def __init__(self, has_fourth_region: bool) -> None:
+        self._most_regions = 2 if has_fourth_region else 1
+        self._left = dict.fromkeys(REGIONS, LOCAL_OUTAGES_PER_REGION)
+
+    def admit(self, regions: Sequence[str]) -> bool:
+        """Whether the round may have one more outage in these regions. If so, it is counted."""
+        if len(regions) > self._most_regions:
+            return True
+        if not all(self._left[region] for region in regions):
+            return False
+        for region in regions:
+            self._left[region] -= 1
+        return True
+
+
 def draw(
     seed: int, outages: int, per_monitor: int, installation_events: Sequence[str], monitor_events: Sequence[str]
 ) -> list[RoundPlan]:
@@ -67,20 +85,21 @@ def draw(
     for index in range(count):
         number, random = index + 1, Random(f"{seed} {index}")
         share = len(range(index, outages, count))
-        local_regions = list(REGIONS) * LOCAL_OUTAGES_PER_REGION
+        event = order[index % len(order)]
+        local = LocalOutages(has_fourth_region=event == "region-added")
         monitors: list[MonitorPlan] = []
         for first in range(0, share, per_monitor):
             name, faults = f"r{number}-m{len(monitors) + 1}", min(per_monitor, share - first)
             events = random.sample(monitor_events, min(faults, len(monitor_events)))
-            monitors.append(draw_monitor(random, name, faults, events, local_regions))
+            monitors.append(draw_monitor(random, name, faults, events, local))
         monitors += draw_jobs(random, f"r{number}")
         # Early enough that a long event is over about when the last fault is.
         event_at = FIRST_INSTALLATION_EVENT + random.uniform(0, BETWEEN_FAULTS[1] * (per_monitor - 1))
-        rounds.append(RoundPlan(seed, number, order[index % len(order)], event_at, monitors))
+        rounds.append(RoundPlan(seed, number, event, event_at, monitors))
     return rounds
 
 
-def draw_monitor(random: Random, name: str, count: int, events: list[str], local_regions: list[str]) -> MonitorPlan:
+def draw_monitor(random: Random, name: str, count: int, events: list[str], local: LocalOutages) -> MonitorPlan:
     regions = tuple(sorted(random.sample(REGIONS, min(EVENTS[event].regions for event in events))))
     is_fast = random.random() < SHARE_OF_FAST_MONITORS
     faults: list[Fault] = []
@@ -89,7 +108,7 @@ def draw_monitor(random: Random, name: str, count: int, events: list[str], local
         if is_fast:
             faults.append(Fault("short", Span(start, start + random.uniform(*SHORT_FAULT_SECONDS)), "down"))
         else:
-            faults.append(draw_fault(random, start, regions, local_regions))
+            faults.append(draw_fault(random, start, regions, local))
     interval, is_slow = 1 if is_fast else 2, any(fault.kind == "slow" for fault in faults)
     settings = Settings(name, {"team": "shop"}, interval, timeout=interval, warns_if_slow=is_slow)
     is_named = len(regions) < len(REGIONS) or random.random() < 0.25
@@ -99,17 +118,15 @@ def draw_monitor(random: Random, name: str, count: int, events: list[str], local
     return MonitorPlan(settings, faults, cues[::-1])
 
 
-def draw_fault(random: Random, start: float, regions: Sequence[str], local_regions: list[str]) -> Fault:
-    """`local_regions` has an entry for each fault below the quorum that the round may still have."""
+def draw_fault(random: Random, start: float, regions: Sequence[str], local: LocalOutages) -> Fault:
     [kind] = random.choices(list(FAULT_WEIGHTS), list(FAULT_WEIGHTS.values()))
     span = Span(start, start + random.uniform(*FAULT_SECONDS))
     two, one = tuple(sorted(random.sample(regions, 2))), random.choice(regions)
     if kind == "slow":
         return Fault(kind, span, "degraded", random.choice([two, None]))
-    if kind == "quorum":
+    if kind == "quorum" and local.admit(two):
         return Fault(kind, span, "down", two)
-    if kind == "below-quorum" and one in local_regions:
-        local_regions.remove(one)
+    if kind == "below-quorum" and local.admit((one,)):
         return Fault(kind, span, "down", (one,))
     return Fault("all-regions", span, "down")
 
