@@ -18,11 +18,31 @@ pub struct KnownAddresses {
     /// The address or URL of the last session. It stays until another one has worked.
     #[serde(default, rename = "last_address", skip_serializing_if = "Option::is_none")]
     pub last: Option<String>,
+    /// The token's `quic`, once a statement has replaced it. A gateway may advertise only itself,
+    /// so these stay as the way to the others.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub token_addresses: Vec<String>,
 }
 
 impl KnownAddresses {
     pub fn of(token: &EnrollmentToken) -> Self {
-        Self { quic: token.addresses.clone(), url: token.url.clone(), last: None }
+        let (quic, url) = (token.addresses.clone(), token.url.clone());
+        Self { quic, url, last: None, token_addresses: Vec::new() }
+    }
+
+    /// Takes what a statement names, and keeps the rest. Returns whether anything has changed.
+    pub fn learn(&mut self, quic: Vec<String>, url: Option<String>) -> bool {
+        let before = self.clone();
+        if !quic.is_empty() && quic != self.quic {
+            let replaced = std::mem::replace(&mut self.quic, quic);
+            if self.token_addresses.is_empty() {
+                self.token_addresses = replaced;
+            }
+        }
+        if url.is_some() {
+            self.url = url;
+        }
+        *self != before
     }
 
     /// Gives `routes` those that `transport` allows.
@@ -34,8 +54,9 @@ impl KnownAddresses {
             Transport::Websocket => route.is_websocket() || self.url.is_none(),
         };
         let advertised = self.quic.iter().chain(&self.url).map(|address| Route::of(address));
-        let last = self.last.as_deref().map(Route::of).filter(is_allowed);
-        routes.replace(agent_id.as_bytes(), advertised.filter(is_allowed).collect(), last);
+        let fallbacks = self.last.iter().chain(&self.token_addresses);
+        let fallbacks = fallbacks.map(|address| Route::of(address)).filter(is_allowed).collect();
+        routes.replace(agent_id.as_bytes(), advertised.filter(is_allowed).collect(), fallbacks);
     }
 
     /// New routes with those that `transport` allows.
@@ -43,5 +64,25 @@ impl KnownAddresses {
         let mut routes = Routes::default();
         self.fill(&mut routes, agent_id, transport);
         routes
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use ed25519_dalek::SigningKey;
+
+    #[test]
+    fn gateway_that_advertises_only_itself_keeps_the_others() {
+        let agent_id = AgentId::of(&SigningKey::from_bytes(&[1; 32]).verifying_key());
+        let enrolled = r#"{ "addresses": ["a:1", "b:1", "c:1"] }"#;
+        let mut known: KnownAddresses = serde_json::from_str(enrolled).unwrap();
+        for (gateway, expected) in [("b:1", ["b:1", "a:1", "c:1"]), ("c:1", ["c:1", "a:1", "b:1"])]
+        {
+            assert!(known.learn(vec![gateway.to_owned()], None));
+            assert!(!known.learn(vec![gateway.to_owned()], None));
+            known = serde_json::from_str(&serde_json::to_string(&known).unwrap()).unwrap();
+            assert_eq!(known.routes(agent_id, Transport::Auto).all(), expected.map(Route::of));
+        }
     }
 }

@@ -58,20 +58,15 @@ impl LinkTask {
         let open = |key| envelope::open(Purpose::Addresses, envelope, key).ok();
         let payload = self.enrolled.pins.iter().find_map(open);
         let statement = payload.and_then(|payload| Addresses::decode(payload.clone()).ok());
-        let Some(Addresses { mut addresses, url, .. }) = statement.filter(|statement| {
+        let Some(Addresses { addresses, url, .. }) = statement.filter(|statement| {
             statement.agent_id == self.enrolled.agent_id.as_bytes().as_slice()
                 && check_addresses(&statement.addresses, statement.url.as_deref()).is_ok()
         }) else {
             return warn!("refused a statement about the control plane's addresses");
         };
         let known = &mut self.enrolled.addresses;
-        if addresses.is_empty() {
-            addresses.clone_from(&known.quic);
-        }
-        let url = url.or_else(|| known.url.clone());
-        if (&addresses, &url) != (&known.quic, &known.url) {
-            info!(?addresses, url, "the control plane has new addresses");
-            (known.quic, known.url) = (addresses, url);
+        if known.learn(addresses, url) {
+            info!(addresses = ?known.quic, url = known.url, "the control plane has new addresses");
             self.keep_addresses().await;
         }
     }

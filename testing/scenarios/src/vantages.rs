@@ -33,7 +33,8 @@ impl Others {
     pub fn have(&self, table: &str, port: u16) -> bool {
         let port = format!(":{port:04X}");
         let sockets = std::fs::read_to_string(format!("/proc/net/{table}")).unwrap_or_default();
-        let inodes = sockets.lines().filter_map(|line| {
+        // After many connections, the table has tens of thousands of lines. Most are never split.
+        let inodes = sockets.lines().filter(|line| line.contains(&port)).filter_map(|line| {
             let fields: Vec<&str> = line.split_whitespace().collect();
             fields.get(1).filter(|local| local.ends_with(&port))?;
             Some(format!("socket:[{}]", fields.get(9)?))
@@ -56,9 +57,13 @@ pub fn relay(others: Others, [first, second]: [SocketAddr; 2]) -> Result<SocketA
     let address = listener.local_addr()?;
     std::thread::spawn(move || {
         while let Ok((client, from)) = listener.accept() {
-            let to = if others.have("tcp", from.port()) { second } else { first };
-            // Either side may hang up whenever it likes.
-            std::thread::spawn(move || drop(hand_on(client, to)));
+            let others = others.clone();
+            // A slow look-up must not delay the next connections, or all of them would time out.
+            std::thread::spawn(move || {
+                let to = if others.have("tcp", from.port()) { second } else { first };
+                // Either side may hang up whenever it likes.
+                drop(hand_on(client, to));
+            });
         }
     });
     Ok(address)

@@ -77,13 +77,16 @@ pub fn rank(agent_id: &[u8], address: &str) -> [u8; 32] {
 }
 
 impl Routes {
-    /// Sets the known routes. `last` has worked before, and stays as the worst of its transport.
-    pub fn replace(&mut self, agent_id: &[u8], advertised: Vec<Route>, last: Option<Route>) {
+    /// Sets the known routes. Within a transport, the `fallbacks` come last, in their order.
+    pub fn replace(&mut self, agent_id: &[u8], advertised: Vec<Route>, fallbacks: Vec<Route>) {
         let mut all = advertised;
         all.sort_by_key(|route| rank(agent_id, route.address()));
         all.dedup();
-        let last = last.filter(|last| !all.contains(last));
-        all.extend(last);
+        for fallback in fallbacks {
+            if !all.contains(&fallback) {
+                all.push(fallback);
+            }
+        }
         all.sort_by_key(Route::is_websocket);
         self.troubles.retain(|route, _| all.contains(route));
         self.preferred = all;

@@ -6,7 +6,7 @@ const URL: &str = "https://example.com";
 fn routes(agent: u8, addresses: &[&str], last: Option<&str>) -> Routes {
     let mut routes = Routes::default();
     let advertised = addresses.iter().copied().map(Route::of).collect();
-    routes.replace(&[agent], advertised, last.map(Route::of));
+    routes.replace(&[agent], advertised, last.into_iter().map(Route::of).collect());
     routes
 }
 
