@@ -18,8 +18,8 @@ pub struct KnownAddresses {
     /// The address or URL of the last session. It stays until another one has worked.
     #[serde(default, rename = "last_address", skip_serializing_if = "Option::is_none")]
     pub last: Option<String>,
-    /// The token's `quic`, once a statement has replaced it. A gateway may advertise only itself,
-    /// so these stay as the way to the others.
+    /// The gateways that the token named, if a statement has changed `quic`. They stay as
+    /// fallbacks, because a gateway may advertise only itself.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub token_addresses: Vec<String>,
 }

@@ -1,8 +1,8 @@
 //! `run`: starts the parts of the agent, and stops them in order.
 //!
-//! To stop, the agent hands its monitors over, and then starts no more checks. Running ones finish, or their slots are reported as
-//! missed. All results are sealed, and sent as far as time allows. The rest stays in the spool for
-//! the next start, as after a crash.
+//! To stop, the agent hands its monitors over, and then starts no more checks. Running ones finish,
+//! or their slots are reported as missed. All results are sealed, and sent as far as time allows.
+//! The rest stays in the spool for the next start, as after a crash.
 
 use crate::assignments::store;
 use crate::config::Config;

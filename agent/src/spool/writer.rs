@@ -306,7 +306,8 @@ impl Writer {
         unwritten.collect()
     }
 
-    /// Removes from the current segment what was appended since `before`. If that fails, the spool stops sealing.
+    /// Removes from the current segment what was appended since `before`. If that fails, the spool
+    /// stops sealing.
     fn cut_back(&mut self, before: Option<(u64, u64)>) {
         let Some(current) = self.current.as_mut() else { return };
         let keep = match before {

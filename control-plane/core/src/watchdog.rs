@@ -10,7 +10,7 @@ pub struct Pulse {
     pub is_scheduled: bool,
     /// Notifications that are late and still wait for a decision.
     pub overdue: i64,
-    /// How far the freshest agent with monitors is behind, online or not. `None`: there is none.
+    /// The age of the newest result of any agent with monitors. `None`: no agent has monitors.
     pub results_age_ms: Option<i64>,
     /// How long ago the outbox was last checked.
     pub outbox_age_ms: i64,

@@ -1,4 +1,5 @@
-//! Enrolment tokens. Each works for a number of agents, until it expires. The database has only their hashes.
+//! Enrolment tokens. Each works for a number of agents, until it expires. The database has only
+//! their hashes.
 
 use super::{Row, StoreError, Tx};
 use crate::{from_row, params};

@@ -11,8 +11,8 @@
 //! So a monitor reaches whatever its proxy allows.
 //!
 //! The proxy of `[egress]` belongs to the agent's host, so trouble with it is no failure of a target.
-//! For a monitor's own proxy, every failure on the way has the reason `proxy`, except timeouts. Making the tunnel
-//! counts as `connect`, and a TLS handshake with the proxy as `tls`.
+//! For a monitor's own proxy, every failure on the way has the reason `proxy`, except timeouts.
+//! Making the tunnel counts as `connect`, and a TLS handshake with the proxy as `tls`.
 
 use super::stream::Stream;
 use super::target::Target;

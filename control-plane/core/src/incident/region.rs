@@ -5,7 +5,8 @@
 //! | every agent of a region | routes that name regions are notified | the scope becomes `global` |
 //! | one agent of several in a region | | an incident opens with the scope `global` |
 //!
-//! A quarantined agent has an incident with the scope `global` at once. With that scope, the default channels are notified too.
+//! A quarantined agent has an incident with the scope `global` at once. With that scope, the
+//! default channels are notified too.
 
 use super::{Change, EventKind, Intent, Open};
 use crate::correlation::{RegionState, RegionView, SILENT, Scope, Verdict};
