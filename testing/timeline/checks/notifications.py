@@ -4,7 +4,7 @@ import re
 from collections.abc import Iterator
 
 from ..answers import Answers, Incident
-from ..limits import CATCH_UP, GROUP_WAIT, STALE_AFTER
+from ..limits import GROUP_WAIT, STALE_AFTER
 from ..spans import Span, time_in
 from ..truth import DELIVERY, Outage, Truth
 from .incidents import incidents_of
@@ -30,8 +30,6 @@ def problems_of(truth: Truth, outage: Outage, incident: Incident, answers: Answe
     # The incident stays open until every region has seen enough good checks.
     suppressed = truth.suppressed_during(Span(outage.span.start, outage.span.end + truth.tolerance + DELIVERY))
     absences = [one for one in truth.installation.absences if one.overlap(outage.span.widened(GROUP_WAIT + DELIVERY))]
-    # A silence also holds a notification that an absence has delayed.
-    suppressed |= {True for one in absences if True in truth.suppressed_during(Span(one.end, one.end + CATCH_UP))}
     if suppressed == {True}:
         if own:
             yield "is notified, although it was suppressed"

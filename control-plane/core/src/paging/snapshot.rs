@@ -25,6 +25,8 @@ const CONFIRMING_MS: i64 = 60_000;
 const BLIP_MS: i64 = 5_000;
 /// How long the last region may take to recover, besides its checks, ms.
 const LAST_REGION_MS: i64 = 30_000;
+/// How late its results may arrive besides, under load or after an absence, ms.
+const LAG_MS: i64 = 300_000;
 /// Reasons of failure that prove that the network works.
 const ANSWERS: [&str; 6] = ["status", "body", "header", "response", "assertion", "tls_expired"];
 /// How long an intent waits at most, ms; the group wait is at most 10 minutes. An intent further in
@@ -207,6 +209,8 @@ impl PagingSnapshot {
         let facts = incident.facts(spec.map(|spec| &spec.labels));
         let is_outage = incident.paged || waiting.iter().any(|waiting| !waiting.quiet);
         let notify_after = spec.map(|spec| spec.policy.notify_after_ms());
+        // A silence that begins after an outage does not suppress its late notification.
+        let failed_at = incident.resolved_at.and(incident.ended_at()).map_or(now, |at| at.min(now));
         Candidate {
             severity: Some(self.severity(incident, is_outage)),
             notify_at: notify_after
@@ -233,7 +237,7 @@ impl PagingSnapshot {
             parents: parents.collect(),
             interval_ms: spec.map_or(0, |spec| ms(spec.interval.0)),
             recheck_ms: spec.map_or(0, recheck_ms),
-            suppression: matching_suppression(&self.suppressions, &facts, now),
+            suppression: matching_suppression(&self.suppressions, &facts, failed_at),
             others_healthy_at: self.others_healthy_at(incident),
             notified_by_region: self.is_notified_by_region(incident),
             found_late: incident.resolved_at == Some(incident.opened_at),
@@ -283,10 +287,12 @@ pub fn is_about_certificate(incident: &Incident) -> bool {
 }
 
 fn recovers(monitor: &MonitorFacts, incident: &Incident, now: i64) -> bool {
+    // An incident that flaps stays open for another reason than its last region.
+    let longest = LAST_REGION_MS + if incident.flaps { 0 } else { LAG_MS };
     monitor.is_in_doubt
         || monitor.recovered_at.is_some_and(|at| {
             at - incident.started_at >= BLIP_MS
-                && (0..recheck_ms(&monitor.spec) + LAST_REGION_MS).contains(&(now - at))
+                && (0..recheck_ms(&monitor.spec) + longest).contains(&(now - at))
         })
 }
 

@@ -15,6 +15,9 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use uuid::Uuid;
 
+/// How long a result waits on its agent before it is sent, at most, ms.
+const UNSENT_MS: i64 = 3_000;
+
 /// A check, with the revision that it checked.
 pub(super) type Check = (i64, CheckReport);
 
@@ -95,7 +98,8 @@ pub(super) fn states(
     before: Option<Verdict>,
     window: &Window,
 ) -> Vec<Transition> {
-    let mut timeline = Timeline { history, last: None, row: None, transitions: Vec::new() };
+    let transitions = Vec::new();
+    let mut timeline = Timeline { history, region_id, last: None, row: None, transitions };
     if let (Some(verdict), Some(revision)) = (before, history.in_force(window.read.start)) {
         timeline.begin(revision, verdict, window.read.start - 1);
     }
@@ -135,6 +139,7 @@ const UNTRUSTED: &str = "unsupported_distrust";
 
 struct Timeline<'a> {
     history: &'a History,
+    region_id: Uuid,
     /// The newest counted check, and its revision.
     last: Option<(Newest, &'a Revision)>,
     row: Option<StateRow>,
@@ -211,7 +216,11 @@ impl<'a> Timeline<'a> {
         let paused = self.history.paused_after(revision.number).filter(|at| *at <= now);
         let gap = paused.unwrap_or(now) - last.started_at;
         let is_stale = gap > Thresholds::of(&revision.spec).stale_after_ms;
-        let missed = is_stale.then(|| last.started_at + interval_ms(&revision.spec).min(gap));
+        let missed = is_stale.then(|| {
+            let due = last.started_at + interval_ms(&revision.spec).min(gap);
+            // An agent loses its last results when it is revoked. That is no gap in the data.
+            self.revoked_within(due..now.min(due + UNSENT_MS)).unwrap_or(due)
+        });
         let Some(at) = missed.or(paused) else { return };
         if missed.is_none() {
             self.finish_recovery();
@@ -219,6 +228,11 @@ impl<'a> Timeline<'a> {
         (self.last, self.row) = (None, None);
         let reason = Some(SILENT.to_owned());
         self.enter(Transition { at, state: RegionState::Unknown, reason, message: None });
+    }
+
+    fn revoked_within(&self, time: Range<i64>) -> Option<i64> {
+        let own = self.history.revocations.iter().filter(|one| one.region_id == self.region_id);
+        own.map(|one| one.from).filter(|at| time.contains(at)).min()
     }
 
     /// Ends a failure at its first good check if an edit or a pause cuts the recovery short.

@@ -175,6 +175,14 @@ fn revoked_and_distrusted_regions_count_as_they_did_then() {
 }
 
 #[test]
+fn results_that_a_revoked_agent_could_not_send_leave_no_gap() {
+    let mut history = history(&["..xxxxxxxxxxxxxx....", "..xxx               "], &[]);
+    let region_id = Uuid::from_u128(1);
+    history.revocations.push(Revocation { region_id, from: 7 * SECOND, until: None });
+    assert_eq!(letters(&whole(history, 20).changes, 20), "..xxxxxxxxxxxxxx....");
+}
+
+#[test]
 fn counted_successes_end_an_outage() {
     let mut history = history(&["..xxx               "], &[]);
     let region_id = Uuid::from_u128(0);

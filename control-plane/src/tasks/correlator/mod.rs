@@ -41,7 +41,8 @@ use uuid::Uuid;
 /// Notifications become due by time, without a signal.
 const PERIOD: Duration = Duration::from_millis(500);
 const LEASE: &str = "correlator";
-const LEASE_MS: i64 = 30_000;
+/// After a kill, notifications wait this long. A round that takes longer keeps the lease by its lock.
+const LEASE_MS: i64 = 3_000;
 /// The shortest and the longest pause between two comparisons of agents while no notification is
 /// due, ms. It grows while they find nothing. Before anybody is notified, suspicious agents are
 /// always compared.
@@ -156,13 +157,13 @@ fn good_for(last: Option<(i64, i64)>, now: i64) -> Option<i64> {
     (!(at..at + good_for).contains(&now)).then(|| (2 * good_for).min(most))
 }
 
-/// Runs one round of an organisation in one transaction. Writes nothing if the lease is lost.
+/// Runs one round of an organisation in one transaction. Writes nothing if another process has the lease.
 /// Compares the agents if `suspicious`.
 pub async fn settle(shared: &Shared, lease: &Lease, suspicious: bool) -> Result<(), StoreError> {
     let organisation_id = lease.organisation_id;
     let wait = shared.settings().correlator.group_wait_ms();
     let mut tx = shared.store.begin().await?;
-    if !leases::guard(&mut tx, lease).await? {
+    if leases::acquire(&mut tx, organisation_id, LEASE, lease.holder, LEASE_MS).await?.is_none() {
         return Ok(());
     }
     let now = tx.now().await?;

@@ -207,30 +207,53 @@ async fn child_is_suppressed_by_parent_and_notifies_if_still_failing() {
     .await;
 }
 
+async fn silence(scene: &Scene, monitor: &str) -> StoredSuppression {
+    let mut tx = scene.begin().await;
+    let now = tx.now().await.unwrap();
+    let monitors = vec![monitor.to_owned()];
+    let stored = StoredSuppression {
+        suppression: Suppression {
+            id: clock::new_id(),
+            kind: SuppressionKind::Silence,
+            matchers: Matchers { monitors, ..Matchers::default() },
+            starts_at: now - 1_000,
+            ends_at: now + 3_600_000,
+            text: "known".to_owned(),
+        },
+        repeats: None,
+        name_changes: Default::default(),
+        revision: 1,
+        created_by: clock::new_id(),
+        created_at: now,
+    };
+    SILENCES.insert(&mut tx, scene.organisation(), &stored).await.unwrap();
+    tx.commit().await.unwrap();
+    stored
+}
+
+#[tokio::test]
+async fn silence_that_begins_after_an_outage_does_not_hide_it() {
+    on_both(async |store| {
+        let mut scene = Scene::new(store, 1).await;
+        let brief = scene.monitor("brief", "brief.example", json!({})).await;
+        scene.see(&[brief], &[0]).await;
+        scene.see(&[brief], &[]).await;
+        let mut tx = scene.begin().await;
+        let sql = "UPDATE incidents SET started_at = started_at - 70000, recovered_at = resolved_at - 60000";
+        tx.execute(sql, params![]).await.unwrap();
+        tx.commit().await.unwrap();
+        silence(&scene, "brief").await;
+        scene.round().await;
+        assert_eq!(kinds(&scene.outbox().await), [("hook", Resolved)]);
+    })
+    .await;
+}
+
 #[tokio::test]
 async fn silence_suppresses_with_one_event_and_its_end_notifies_if_still_failing() {
     on_both(async |store| {
         let mut scene = Scene::new(store, 1).await;
-        let mut tx = scene.begin().await;
-        let now = tx.now().await.unwrap();
-        let monitors = vec!["noisy".to_owned()];
-        let mut stored = StoredSuppression {
-            suppression: Suppression {
-                id: clock::new_id(),
-                kind: SuppressionKind::Silence,
-                matchers: Matchers { monitors, ..Matchers::default() },
-                starts_at: now - 1_000,
-                ends_at: now + 3_600_000,
-                text: "known".to_owned(),
-            },
-            repeats: None,
-            name_changes: Default::default(),
-            revision: 1,
-            created_by: clock::new_id(),
-            created_at: now,
-        };
-        SILENCES.insert(&mut tx, scene.organisation(), &stored).await.unwrap();
-        tx.commit().await.unwrap();
+        let mut stored = silence(&scene, "noisy").await;
         let noisy = scene.monitor("noisy", "noisy.example", json!({})).await;
         scene.see(&[noisy], &[0]).await;
         for _ in 0..3 {
