@@ -16,8 +16,7 @@ use crate::runner::Prober;
 use crate::spool::Spool;
 use crate::status::Status;
 use crate::{clock, host_name, limits, server};
-use anyhow::{Context, bail, ensure};
-use ed25519_dalek::SigningKey;
+use anyhow::{Context, ensure};
 use hyperverge_agent_core::schedule::Caps;
 use hyperverge_agent_core::spool::SpoolLimits;
 use std::sync::Arc;
@@ -32,7 +31,7 @@ pub async fn run<P: Prober>(
     prober: Arc<P>,
     stop: CancellationToken,
 ) -> anyhow::Result<()> {
-    let (key, enrolled) = who(config)?;
+    let (key, enrolled) = identity::load(&config.state_dir)?.context(identity::NOT_ENROLLED)?;
     let metrics = Arc::new(Metrics::new());
     let status = Arc::new(Status::default());
     let boot_id = clock::kernel_boot_id();
@@ -58,7 +57,7 @@ pub async fn run<P: Prober>(
         },
         prober,
     );
-    let connector = Connector { key, pins: enrolled.pins.clone(), settings: config.link.clone() };
+    let connector = Connector::new(config, key, &enrolled);
     let (leave, leave_requests) = mpsc::channel(1);
     let link = LinkTask::new(
         task::Surroundings {
@@ -126,16 +125,6 @@ async fn listen(config: &Config, enrolled: &Enrolled) -> anyhow::Result<TcpListe
     Ok(listener)
 }
 
-/// The key and the enrolment. Without them, the error says what to do.
-fn who(config: &Config) -> anyhow::Result<(SigningKey, Enrolled)> {
-    let missing = "this agent is not enrolled; run `hyperverge-agent enroll TOKEN` first";
-    let Some(key) = identity::load_key(&config.state_dir)? else { bail!(missing) };
-    let Some(enrolled) = identity::load_enrollment(&config.state_dir, &key)? else {
-        bail!(missing)
-    };
-    Ok((key, enrolled))
-}
-
 /// Gives the engine the set on disk, so that a restarted agent continues without the control plane.
 /// Returns the set's version, or 0.
 async fn cached_set(
@@ -144,8 +133,8 @@ async fn cached_set(
     boot_id: [u8; 16],
     engine: &mpsc::Sender<Input>,
 ) -> u64 {
-    let (key, agent_id) = (enrolled.assignment_key, enrolled.agent_id);
-    match store::load(&config.state_dir, key, agent_id, boot_id, clock::boot_ms()) {
+    let (keys, agent_id) = (enrolled.assignment_keys.clone(), enrolled.agent_id);
+    match store::load(&config.state_dir, keys, agent_id, boot_id, clock::boot_ms()) {
         Ok(Some((set, life))) => {
             let version = set.version;
             // Nothing else uses the queue yet, so it has room.

@@ -5,6 +5,7 @@ mod network;
 
 use crate::config::Config;
 use crate::identity;
+use crate::key::AgentKey;
 use crate::probe::icmp::{self, Right};
 use crate::{clock, durable};
 use std::path::Path;
@@ -47,7 +48,7 @@ fn bad(layer: &'static str, says: impl Into<String>) -> Finding {
 /// Checks all layers. Stops if the next one needs something that is missing.
 pub async fn examine(config: &Config) -> Vec<Finding> {
     let mut findings = vec![disk(&config.state_dir), ping()];
-    let key = match identity::load_key(&config.state_dir) {
+    let key = match AgentKey::load(&config.state_dir) {
         Ok(Some(key)) => key,
         Ok(None) => {
             findings.push(bad("key", "this host has none yet: enrol it with `enroll TOKEN`"));
@@ -58,8 +59,7 @@ pub async fn examine(config: &Config) -> Vec<Finding> {
             return findings;
         }
     };
-    findings
-        .push(good("key", format!("agent {}", hyperverge_protocol::identity::fingerprint(&key))));
+    findings.push(good("key", format!("agent {}", key.agent_id)));
     let enrolled = match identity::load_enrollment(&config.state_dir, &key) {
         Ok(Some(enrolled)) => enrolled,
         Ok(None) => {

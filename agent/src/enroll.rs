@@ -2,12 +2,13 @@
 //! token says.
 //!
 //! Every step can be repeated after a failure. The key is on disk before it is sent. The spool,
-//! whose numbers belong to the key, exists before the enrolment is stored. A control plane that
+//! whose numbers belong to the agent, exists before the enrolment is stored. A control plane that
 //! knows the key gives the same answer again.
 
 use crate::addresses::KnownAddresses;
 use crate::config::Config;
 use crate::identity::{self, Enrollment, IdentityError};
+use crate::key::AgentKey;
 use crate::link::ask::{ask, with_remedy};
 use crate::link::connect::{ConnectError, Connector};
 use crate::link::frames::LinkIoError;
@@ -15,9 +16,9 @@ use crate::spool::{self, SpoolError};
 use crate::{clock, host_name};
 use bytes::Bytes;
 use ed25519_dalek::VerifyingKey;
-use hyperverge_protocol::identity::{AgentId, fingerprint};
+use hyperverge_protocol::identity::AgentId;
 use hyperverge_protocol::token::{EnrollmentToken, TokenError};
-use hyperverge_protocol::wire::{EnrollRequest, agent_frame};
+use hyperverge_protocol::wire::{EnrollRequest, StandingRequest, agent_frame};
 
 /// Why an enrolment failed.
 #[derive(Debug, thiserror::Error)]
@@ -34,8 +35,11 @@ pub enum EnrollError {
     Link(#[from] LinkIoError),
     #[error("the control plane refused: {0}")]
     Refused(String),
-    #[error("the control plane answered for another key")]
-    OtherKey,
+    #[error(
+        "the control plane does not know this agent by its rotated key; empty {0}, and enrol it \
+         with a new token"
+    )]
+    OtherAgent(std::path::PathBuf),
     #[error(
         "this agent is already enrolled in another control plane; use another state_dir, or remove {0}"
     )]
@@ -51,24 +55,28 @@ pub struct Outcome {
 
 /// Whether this host is enrolled at a control plane.
 pub fn is_enrolled(config: &Config) -> Result<bool, EnrollError> {
-    let key = identity::load_or_create_key(&config.state_dir)?;
+    let key = AgentKey::load_or_create(&config.state_dir)?;
     Ok(identity::load_enrollment(&config.state_dir, &key)?.is_some())
 }
 
 /// Enrols this host with `token`.
 pub async fn enroll(config: &Config, token: &str) -> Result<Outcome, EnrollError> {
     let token = EnrollmentToken::parse(token)?;
-    let key = identity::load_or_create_key(&config.state_dir)?;
-    if let Some(before) = identity::load_enrollment(&config.state_dir, &key)?
-        && hex::encode(before.assignment_key) != token.assignment_key
-    {
+    let key = AgentKey::load_or_create(&config.state_dir)?;
+    let before = identity::load_enrollment(&config.state_dir, &key)?;
+    let AgentKey { agent_id, signing } = key;
+    let routes = KnownAddresses::of(&token).routes(agent_id, config.link.transport);
+    let connector = Connector { key: signing, pins: pins(&token), settings: config.link.clone() };
+    let connect = || connector.connect(routes.attempts(clock::boot_ms()), None);
+    let is_of_token = |key: &VerifyingKey| hex::encode(key) == token.assignment_key;
+    // With other keys, it is the same control plane only if it knows this agent.
+    let has_other_keys = before.is_some_and(|it| !it.assignment_keys.iter().any(is_of_token));
+    let standing = agent_frame::Body::Standing(StandingRequest { is_enrolling: true });
+    if has_other_keys && ask(connect().await?, standing).await?.is_err() {
         return Err(EnrollError::Elsewhere(config.state_dir.clone()));
     }
     spool::create(&config.state_dir)?;
-    let agent_id = fingerprint(&key);
-    let routes = KnownAddresses::of(&token).routes(agent_id, config.link.transport);
-    let connector = Connector { key, pins: pins(&token), settings: config.link.clone() };
-    let link = connector.connect(routes.attempts(clock::boot_ms()), None).await?;
+    let link = connect().await?;
     let request = EnrollRequest {
         token_secret: Bytes::copy_from_slice(&token.secret()?),
         host_name: host_name(),
@@ -79,7 +87,7 @@ pub async fn enroll(config: &Config, token: &str) -> Result<Outcome, EnrollError
         EnrollError::Refused(format!("{} ({code})", with_remedy(refusal.code(), &refusal.message)))
     })?;
     if enrolled.agent_id != agent_id.as_bytes().as_slice() {
-        return Err(EnrollError::OtherKey);
+        return Err(EnrollError::OtherAgent(config.state_dir.clone()));
     }
     let region = enrolled.region;
     Enrollment::new(&token, region.clone(), agent_id).save(&config.state_dir)?;

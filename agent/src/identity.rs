@@ -1,21 +1,23 @@
-//! The agent's key, and the control plane that it belongs to.
+//! The control plane that the agent belongs to.
 //!
-//! The ed25519 key is made on this host at the first enrolment and never leaves it. The agent's id
-//! is the key's fingerprint. `enrollment.json` has what the token said (addresses, the link's keys,
-//! the assignment key), but not its secret.
+//! `enrollment.json` has what the token said (addresses, the link's keys, the assignment key), but
+//! not its secret. Signed statements of the control plane change it later.
 
 use crate::addresses::KnownAddresses;
-use crate::{clock, durable, limits};
-use ed25519_dalek::pkcs8::{DecodePrivateKey, EncodePrivateKey, spki::der::pem::LineEnding};
-use ed25519_dalek::{SigningKey, VerifyingKey};
+use crate::key::AgentKey;
+use crate::{durable, limits};
+use ed25519_dalek::VerifyingKey;
 use hyperverge_protocol::identity::{self, AgentId};
 use hyperverge_protocol::token::EnrollmentToken;
 use serde::{Deserialize, Serialize};
 use std::io;
 use std::path::{Path, PathBuf};
 
-const KEY_FILE: &str = "agent.key";
 const ENROLLMENT_FILE: &str = "enrollment.json";
+
+/// What to do on a host without an enrolment.
+pub const NOT_ENROLLED: &str =
+    "this agent is not enrolled; run `hyperverge-agent enroll TOKEN` first";
 
 /// Why the identity cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -32,38 +34,8 @@ pub enum IdentityError {
     Exposed { path: PathBuf },
 }
 
-fn file_error(path: &Path) -> impl FnOnce(io::Error) -> IdentityError + '_ {
+pub(crate) fn file_error(path: &Path) -> impl FnOnce(io::Error) -> IdentityError + '_ {
     |source| IdentityError::File { path: path.to_owned(), source }
-}
-
-/// Loads the agent's key. Returns `None` if there is none.
-pub fn load_key(state_dir: &Path) -> Result<Option<SigningKey>, IdentityError> {
-    use std::os::unix::fs::PermissionsExt;
-    let path = state_dir.join(KEY_FILE);
-    let Some(bytes) = durable::read(&path, limits::SMALL_FILE_BYTES).map_err(file_error(&path))?
-    else {
-        return Ok(None);
-    };
-    let mode = path.metadata().map_err(file_error(&path))?.permissions().mode();
-    if mode & 0o077 != 0 {
-        return Err(IdentityError::Exposed { path });
-    }
-    let pem = String::from_utf8(bytes).map_err(|_| IdentityError::Key { path: path.clone() })?;
-    SigningKey::from_pkcs8_pem(&pem).map(Some).map_err(|_| IdentityError::Key { path })
-}
-
-/// Loads the agent's key, or makes and stores one.
-pub fn load_or_create_key(state_dir: &Path) -> Result<SigningKey, IdentityError> {
-    durable::private_dir(state_dir).map_err(file_error(state_dir))?;
-    if let Some(key) = load_key(state_dir)? {
-        return Ok(key);
-    }
-    let path = state_dir.join(KEY_FILE);
-    let key = SigningKey::generate(&mut clock::rng());
-    let pem =
-        key.to_pkcs8_pem(LineEnding::LF).map_err(|_| IdentityError::Key { path: path.clone() })?;
-    durable::replace(&path, pem.as_bytes()).map_err(file_error(&path))?;
-    Ok(key)
 }
 
 /// What is stored about an enrolment.
@@ -73,8 +45,11 @@ pub struct Enrollment {
     pub addresses: KnownAddresses,
     /// Raw public keys that the link may present, in hexadecimal.
     pub link_keys: Vec<String>,
-    /// The key that signs assignment sets, in hexadecimal.
+    /// The newest key that signs assignment sets, in hexadecimal.
     pub assignment_key: String,
+    /// Earlier ones that are not retired yet.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub old_assignment_keys: Vec<String>,
     pub region: String,
     /// The agent's id, 64 hexadecimal digits.
     pub agent_id: String,
@@ -87,7 +62,15 @@ pub struct Enrolled {
     pub region: String,
     pub addresses: KnownAddresses,
     pub pins: Vec<VerifyingKey>,
-    pub assignment_key: VerifyingKey,
+    /// The oldest comes first.
+    pub assignment_keys: Vec<VerifyingKey>,
+}
+
+impl Enrolled {
+    /// Whether both trust the same keys of the control plane.
+    pub fn has_keys_of(&self, other: &Self) -> bool {
+        self.pins == other.pins && self.assignment_keys == other.assignment_keys
+    }
 }
 
 impl Enrollment {
@@ -97,6 +80,7 @@ impl Enrollment {
             addresses: KnownAddresses::of(token),
             link_keys: token.link_keys.clone(),
             assignment_key: token.assignment_key.clone(),
+            old_assignment_keys: Vec::new(),
             region,
             agent_id: agent_id.to_string(),
         }
@@ -112,12 +96,13 @@ impl Enrollment {
         if self.addresses.quic.is_empty() || self.link_keys.is_empty() {
             return Err("addresses and link_keys must not be empty".to_owned());
         }
+        let assignment_keys = self.old_assignment_keys.iter().chain([&self.assignment_key]);
         Ok(Enrolled {
             agent_id,
             region: self.region.clone(),
             addresses: self.addresses.clone(),
             pins: self.link_keys.iter().map(key).collect::<Result<_, _>>()?,
-            assignment_key: key(&self.assignment_key)?,
+            assignment_keys: assignment_keys.map(key).collect::<Result<_, _>>()?,
         })
     }
 
@@ -136,15 +121,21 @@ impl Enrollment {
 /// Loads the enrolment of the agent with `key`. Returns `None` if there is none.
 pub fn load_enrollment(
     state_dir: &Path,
-    key: &SigningKey,
+    key: &AgentKey,
 ) -> Result<Option<Enrolled>, IdentityError> {
     let Some(record) = read_enrollment(state_dir)? else { return Ok(None) };
     let damaged = |rule| IdentityError::Record { path: state_dir.join(ENROLLMENT_FILE), rule };
     let enrolled = record.keys().map_err(damaged)?;
-    if enrolled.agent_id != identity::fingerprint(key) {
+    if enrolled.agent_id != key.agent_id {
         return Err(damaged("it does not match agent.key".to_owned()));
     }
     Ok(Some(enrolled))
+}
+
+/// Loads the key and the enrolment. Returns `None` if this host is not enrolled.
+pub fn load(state_dir: &Path) -> Result<Option<(AgentKey, Enrolled)>, IdentityError> {
+    let Some(key) = AgentKey::load(state_dir)? else { return Ok(None) };
+    Ok(load_enrollment(state_dir, &key)?.map(|enrolled| (key, enrolled)))
 }
 
 fn read_enrollment(state_dir: &Path) -> Result<Option<Enrollment>, IdentityError> {
@@ -154,42 +145,39 @@ fn read_enrollment(state_dir: &Path) -> Result<Option<Enrollment>, IdentityError
     record.map_err(|error| IdentityError::Record { path, rule: error.to_string() })
 }
 
-/// Stores new addresses of the control plane that has this `assignment_key`. Does nothing if the
-/// host has been enrolled elsewhere since the agent started.
-pub fn save_addresses(
+/// Stores what the agent has learned since `before`. Returns false and does nothing if the host has
+/// been enrolled again with other keys.
+pub fn save_changes(
     state_dir: &Path,
-    assignment_key: &VerifyingKey,
-    addresses: KnownAddresses,
-) -> Result<(), IdentityError> {
-    let record = read_enrollment(state_dir)?;
-    let record = record.filter(|record| record.assignment_key == hex::encode(assignment_key));
-    record.map_or(Ok(()), |record| Enrollment { addresses, ..record }.save(state_dir))
+    before: &Enrolled,
+    after: &Enrolled,
+) -> Result<bool, IdentityError> {
+    let stored = read_enrollment(state_dir)?.and_then(|record| record.keys().ok());
+    let is_same = |it: &Enrolled| it.agent_id == before.agent_id && it.has_keys_of(before);
+    let Some(stored) = stored.filter(is_same) else { return Ok(false) };
+    let addresses = if after.addresses == before.addresses { &stored } else { after };
+    let mut assignment_keys: Vec<String> = after.assignment_keys.iter().map(hex::encode).collect();
+    let record = Enrollment {
+        addresses: addresses.addresses.clone(),
+        link_keys: after.pins.iter().map(hex::encode).collect(),
+        assignment_key: assignment_keys.pop().unwrap_or_default(),
+        old_assignment_keys: assignment_keys,
+        region: stored.region.clone(),
+        agent_id: stored.agent_id.to_string(),
+    };
+    record.save(state_dir).map(|()| true)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::os::unix::fs::PermissionsExt;
-
-    #[test]
-    fn a_key_is_made_once_and_kept_private() {
-        let dir = tempfile::tempdir().expect("a directory");
-        let state = dir.path().join("state");
-        assert!(load_key(&state).expect("nothing there").is_none());
-        let key = load_or_create_key(&state).expect("made");
-        assert_eq!(load_or_create_key(&state).expect("kept").to_bytes(), key.to_bytes());
-        let file = state.join(KEY_FILE);
-        let pem = std::fs::read_to_string(&file).expect("readable");
-        assert!(pem.starts_with("-----BEGIN PRIVATE KEY-----"));
-        std::fs::set_permissions(&file, std::fs::Permissions::from_mode(0o644)).expect("set");
-        assert!(matches!(load_key(&state), Err(IdentityError::Exposed { .. })));
-    }
+    use ed25519_dalek::SigningKey;
 
     #[test]
     fn an_enrolment_belongs_to_its_key() {
         let dir = tempfile::tempdir().expect("a directory");
-        let key = load_or_create_key(dir.path()).expect("made");
-        let public = hex::encode(key.verifying_key());
+        let key = AgentKey::load_or_create(dir.path()).expect("made");
+        let public = hex::encode(key.signing.verifying_key());
         let token = EnrollmentToken::new(
             vec!["localhost:4433".into()],
             vec![public.clone()],
@@ -197,11 +185,11 @@ mod tests {
             "eu".into(),
             &[1; 32],
         );
-        let record = Enrollment::new(&token, "eu".into(), identity::fingerprint(&key));
+        let record = Enrollment::new(&token, "eu".into(), key.agent_id);
         record.save(dir.path()).expect("saved");
         let enrolled = load_enrollment(dir.path(), &key).expect("good").expect("there");
-        assert_eq!(enrolled.pins, [key.verifying_key()]);
-        let other = SigningKey::from_bytes(&[9; 32]);
+        assert_eq!(enrolled.pins, [key.signing.verifying_key()]);
+        let other = SigningKey::from_bytes(&[9; 32]).into();
         assert!(matches!(load_enrollment(dir.path(), &other), Err(IdentityError::Record { .. })));
         let text = std::fs::read_to_string(dir.path().join(ENROLLMENT_FILE)).expect("readable");
         assert!(!text.contains(&hex::encode([1u8; 32])), "the secret is not kept");

@@ -9,7 +9,7 @@
 //! | 3 check | [`engine`], [`runner`], [`probe`] |
 //! | 4 result | [`rows`], [`spool`], [`link`] |
 //!
-//! [`app`] puts them together. [`enroll`] and [`doctor`] are other commands.
+//! [`app`] puts them together. [`enroll`], [`rotate_key`] and [`doctor`] are other commands.
 
 pub mod addresses;
 pub mod app;
@@ -23,12 +23,14 @@ pub mod engine;
 pub mod enroll;
 mod hand_over;
 pub mod identity;
+pub mod key;
 pub mod limits;
 pub mod link;
 pub mod logging;
 pub mod metrics;
 pub mod probe;
 pub mod prober;
+pub mod rotate_key;
 pub mod rows;
 pub mod runner;
 pub mod server;

@@ -5,7 +5,8 @@ use clap::{CommandFactory, Parser, Subcommand};
 use hyperverge_agent::config::Config;
 use hyperverge_agent::prober::RealProber;
 use hyperverge_agent::status::Report;
-use hyperverge_agent::{app, doctor, enroll, limits, logging, server};
+use hyperverge_agent::{app, doctor, enroll, limits, logging, rotate_key, server};
+use hyperverge_protocol::identity::fingerprint;
 use std::io::Write;
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -36,6 +37,8 @@ enum Command {
         #[arg(long)]
         once: bool,
     },
+    /// Give this agent a new key, while it runs or not. It keeps its id.
+    RotateKey,
     /// Check each step from the configuration to the control plane, and name the one that fails.
     Doctor,
     /// Show the link, the monitors and the waiting results of the running agent. The exit code is
@@ -81,6 +84,12 @@ fn execute(arguments: Arguments) -> anyhow::Result<ExitCode> {
             let token = if token == "-" { read_token()? } else { token };
             let outcome = runtime(&config)?.block_on(enroll::enroll(&config, &token))?;
             say(&format!("enrolled agent {} in region {}", outcome.agent_id, outcome.region));
+            Ok(ExitCode::SUCCESS)
+        }
+        Command::RotateKey => {
+            let config = config()?;
+            let key = runtime(&config)?.block_on(rotate_key::rotate_key(&config))?;
+            say(&format!("agent {} has the new key {}", key.agent_id, fingerprint(&key.signing)));
             Ok(ExitCode::SUCCESS)
         }
         Command::Doctor => {

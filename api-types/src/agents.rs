@@ -12,7 +12,7 @@ use uuid::Uuid;
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct Agent {
-    /// The fingerprint of its key, 64 hexadecimal digits.
+    /// The fingerprint of its first key, 64 hexadecimal digits.
     pub id: String,
     pub region: String,
     /// `enrolled`, `quarantined` (it sent contradictory results, so they are refused) or `revoked`.
@@ -41,6 +41,13 @@ pub struct Agent {
     /// Whether it may leave without an alert while its region has another agent.
     #[serde(default)]
     pub ephemeral: bool,
+    /// The fingerprint of its present key. It differs from `id` after `hyperverge-agent rotate-key`.
+    #[serde(default)]
+    pub key_id: String,
+    /// Whether it knows only old keys of the control plane. It stops working when they are retired,
+    /// unless it is upgraded or enrolled again.
+    #[serde(default)]
+    pub old_keys: bool,
 }
 
 /// The versions of the agents, compared.

@@ -132,7 +132,7 @@ impl App {
             TcpListener::bind(&listen).await.with_context(|| format!("server.listen: {listen}"))?;
         let server = listener.local_addr().context("server.listen")?;
         let link = match roles.has(Role::Gateway) {
-            true => Some(bind(&settings.link.listen, keys.link())?),
+            true => Some(bind(&settings.link.listen, &keys)?),
             false => None,
         };
         let (link, link_address) = link.unzip();
@@ -157,6 +157,9 @@ impl App {
 
     async fn spawn(&mut self, roles: &Roles, tasks: &mut Tasks) -> anyhow::Result<()> {
         let shared = &self.shared;
+        let keys =
+            crate::tasks::keys::run(shared.clone(), roles.signs_assignments(), tasks.stop.clone());
+        tasks.spawn("keys", keys);
         if roles.has(Role::Api) {
             // Jobs must not be judged before this absence is stored. The task logs a failure.
             presence::round(shared, shared.run).await.ok();

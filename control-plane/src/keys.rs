@@ -2,7 +2,7 @@
 //!
 //! | key | signs or encrypts | needed by |
 //! |---|---|---|
-//! | link | the QUIC handshake | gateway; the API puts its public half into tokens |
+//! | link | the link's handshake | gateway; the API puts its public half into tokens |
 //! | assignment | assignment sets | scheduler; never a process that is only `api` |
 //! | session | access tokens | api |
 //! | wrapping | stored secrets (XChaCha20-Poly1305) | every role |
@@ -10,128 +10,135 @@
 //! They are separate, so that a stolen key of one role does not reveal the others. Anyone with the
 //! assignment key controls what agents do.
 //!
+//! During a rotation there are several keys of a kind. Files and settings hold them, and the
+//! database says by fingerprints which one is current. It never has a key itself.
+//!
 //! | file | does |
 //! |---|---|
 //! | `keys/files.rs` | reads key files, and creates them at the first start |
-//! | `keys/next.rs` | replaces the wrapping key |
-//! | `startup/known_keys.rs` | compares the keys with the database |
+//! | `keys/signing.rs`, `keys/seal.rs` | choose the key for a signature or a secret |
+//! | `keys/next.rs` | replaces the wrapping key of a stopped installation |
+//! | `startup/known_keys.rs`, `tasks/keys.rs` | follow the database, at the start and later |
+//! | `rotation/` | has the commands `keys …` |
 
 mod files;
+mod kind;
+mod known;
 mod next;
+mod ring;
 pub(crate) mod seal;
+mod signing;
 mod texts;
 
-pub use files::{Absent, KeyFileError, given, open};
+pub use files::{Absent, KeyFileError, examine, open, read};
+pub use kind::{KeyKind, Seed, hexadecimal_lines};
+pub use known::{Fingerprints, KeyState, KnownKey, UnknownWord};
 pub use next::NextKey;
 pub use seal::SealError;
+pub use signing::TokenKeys;
 pub use texts::{KeyFile, KeyTexts};
 
-use ed25519_dalek::{SigningKey, VerifyingKey};
-use hyperverge_protocol::identity::{self, Fingerprint};
-use rand::rngs::StdRng;
-use rand::{CryptoRng, RngExt, SeedableRng};
-use sha2::{Digest, Sha256};
+use rand::{CryptoRng, RngExt};
+use ring::Ring;
+use std::sync::Arc;
+use tokio::sync::watch;
 
-/// The keys of one process.
+/// The keys of one process. All clones follow a rotation.
 #[derive(Clone)]
-pub struct Keys {
-    link: SigningKey,
-    assignment: Option<SigningKey>,
-    assignment_public: VerifyingKey,
-    session: SigningKey,
-    wrapping: [u8; 32],
+pub struct Keys(watch::Sender<Arc<Rings>>);
+
+#[derive(Clone, PartialEq, Eq)]
+struct Rings([Ring; 4]);
+
+impl std::ops::Index<KeyKind> for Rings {
+    type Output = Ring;
+    fn index(&self, kind: KeyKind) -> &Ring {
+        &self.0[kind as usize]
+    }
+}
+
+/// Tells when the keys change.
+#[derive(Debug)]
+pub struct KeyChanges(watch::Receiver<Arc<Rings>>);
+
+impl KeyChanges {
+    /// Ends at the next change.
+    pub async fn next(&mut self) {
+        if self.0.changed().await.is_err() {
+            std::future::pending::<()>().await;
+        }
+    }
 }
 
 impl Keys {
+    fn new(rings: [Ring; 4]) -> Self {
+        Self(watch::Sender::new(Arc::new(Rings(rings))))
+    }
+
     /// Creates new keys. Tests use this with a seeded generator.
     pub fn generate(rng: &mut impl CryptoRng) -> Self {
-        let assignment = SigningKey::generate(rng);
-        Self {
-            link: SigningKey::generate(rng),
-            assignment_public: assignment.verifying_key(),
-            assignment: Some(assignment),
-            session: SigningKey::generate(rng),
-            wrapping: rng.random(),
+        Self::new(KeyKind::ALL.map(|kind| Ring::of(kind, &[rng.random()])))
+    }
+
+    fn rings(&self) -> Arc<Rings> {
+        self.0.borrow().clone()
+    }
+
+    /// A copy with other keys of one kind. The first of them is the current one.
+    pub fn with(&self, kind: KeyKind, first: Seed, more: &[Seed]) -> Self {
+        let mut rings = self.rings().0.clone();
+        rings[kind as usize] = Ring::of(kind, &[&[first], more].concat());
+        Self::new(rings)
+    }
+
+    /// Keeps those of its keys and of `more` that the installation knows, in their present states.
+    /// Fails with a key that is needed and missing, and then changes nothing.
+    pub fn arrange<'k>(
+        &self,
+        more: Option<&Self>,
+        known: &'k [KnownKey],
+    ) -> Result<(), &'k KnownKey> {
+        let (mut rings, more) = (Rings::clone(&self.rings()), more.map(Self::rings));
+        for kind in KeyKind::ALL {
+            let of_kind = known.iter().filter(|key| key.kind == kind);
+            rings.0[kind as usize] =
+                rings[kind].arranged(more.as_ref().map(|it| &it[kind]), of_kind)?;
         }
-    }
-
-    /// The key of the link's TLS handshake.
-    pub fn link(&self) -> &SigningKey {
-        &self.link
-    }
-
-    /// Signs assignment sets. `None` in a process that is only `api`.
-    pub fn assignment(&self) -> Option<&SigningKey> {
-        self.assignment.as_ref()
-    }
-
-    /// The public half, which enrolment tokens contain. Every process has it.
-    pub fn assignment_public(&self) -> &VerifyingKey {
-        &self.assignment_public
-    }
-
-    /// Signs access tokens.
-    pub fn session(&self) -> &SigningKey {
-        &self.session
-    }
-
-    /// Encrypts `plain` for storage. `aad` binds the result to its row
-    /// (`channel/<organisation>/<id>`), so that nobody can move it to another one.
-    pub fn seal(&self, aad: &[u8], plain: &[u8]) -> Vec<u8> {
-        seal::seal(&self.wrapping, aad, plain, &mut crate::clock::rng())
-    }
-
-    /// Like [`Self::seal`], but the same text always gives the same result. Use it for what is sent
-    /// again with the same id.
-    pub fn seal_repeatably(&self, aad: &[u8], plain: &[u8]) -> Vec<u8> {
-        let mut rng = StdRng::from_seed(self.hash(aad, plain));
-        seal::seal(&self.wrapping, aad, plain, &mut rng)
-    }
-
-    /// A hash with the wrapping key. Without the key, nobody can test a guess of `plain`.
-    pub fn hash(&self, purpose: &[u8], plain: &[u8]) -> [u8; 32] {
-        let mut hash = Sha256::new();
-        for part in [self.wrapping.as_slice(), purpose, plain] {
-            hash.update(part.len().to_be_bytes());
-            hash.update(part);
+        if rings != *self.rings() {
+            self.0.send_replace(Arc::new(rings));
         }
-        hash.finalize().into()
+        Ok(())
     }
 
-    /// Decrypts what [`Self::seal`] returned for the same `aad`.
-    pub fn open_sealed(&self, aad: &[u8], sealed: &[u8]) -> Result<Vec<u8>, SealError> {
-        seal::open(&self.wrapping, aad, sealed)
+    /// For a part that must act when the keys change.
+    pub fn changes(&self) -> KeyChanges {
+        KeyChanges(self.0.subscribe())
     }
 
-    /// Names and fingerprints, as in `key_fingerprints`. The wrapping key has no public half, so
-    /// its fingerprint is a hash with its own prefix.
-    pub(crate) fn fingerprints(&self) -> [(&'static str, String); 4] {
-        [
-            ("link", identity::fingerprint(&self.link).to_string()),
-            ("assignment", Fingerprint::of(&self.assignment_public).to_string()),
-            ("session", identity::fingerprint(&self.session).to_string()),
-            ("wrapping", self.wrapping_fingerprint()),
-        ]
+    /// The fingerprint of the current key.
+    pub fn current(&self, kind: KeyKind) -> String {
+        self.rings()[kind].current().fingerprint.clone()
     }
 
-    pub(crate) fn wrapping_fingerprint(&self) -> String {
-        wrapping_fingerprint(&self.wrapping)
+    /// The fingerprints of the old keys and the current one.
+    pub fn active(&self, kind: KeyKind) -> Fingerprints {
+        self.rings()[kind].active().iter().map(|key| &key.fingerprint).collect()
     }
-}
 
-fn wrapping_fingerprint(key: &[u8; 32]) -> String {
-    let mut hash = Sha256::new();
-    hash.update(b"hyperverge wrapping key\0");
-    hash.update(key);
-    hex::encode(hash.finalize())
+    /// The fingerprints of all keys that it has.
+    pub fn held(&self) -> Fingerprints {
+        self.rings().0.iter().flat_map(|ring| &ring.keys).map(|key| &key.fingerprint).collect()
+    }
 }
 
 impl std::fmt::Debug for Keys {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Keys")
-            .field("link", &identity::fingerprint(&self.link))
-            .field("assignment", &Fingerprint::of(&self.assignment_public))
-            .field("session", &identity::fingerprint(&self.session))
-            .finish_non_exhaustive()
+        f.debug_tuple("Keys").field(&self.held()).finish()
+    }
+}
+
+impl std::fmt::Debug for Rings {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_list().entries(self.0.iter().map(|ring| &ring.current().fingerprint)).finish()
     }
 }

@@ -21,6 +21,7 @@ mod pages;
 pub mod recovery;
 pub mod reload;
 pub mod roles;
+pub mod rotation;
 pub mod server;
 pub mod settings;
 pub mod shared;

@@ -4,11 +4,13 @@
 //! want to change is a setting instead (`[limits]`).
 
 mod jobs;
+mod keys;
 mod people;
 mod requests;
 mod subscribers;
 
 pub use jobs::*;
+pub use keys::*;
 pub use people::*;
 pub use requests::*;
 pub use subscribers::*;

@@ -9,6 +9,7 @@
 //! | `frames` | reads and writes the frames of a stream |
 //! | `arrival` | handles the first frame: an enrolment or a Hello |
 //! | `enrolment`, `throttle` | turn a token into an agent, once |
+//! | `agent_keys` | finds the agent of a key, and takes its next key |
 //! | `admission` | turns a Hello into a session, or refuses it |
 //! | `ahead` | handles agents that know more than the database, after a restore |
 //! | `session` | runs one agent's session: reads frames and answers them in order |
@@ -26,6 +27,7 @@
 
 mod addresses;
 mod admission;
+mod agent_keys;
 mod ahead;
 mod arrival;
 mod clock;

@@ -8,7 +8,9 @@ use hyperverge_control_plane::backup::commands;
 use hyperverge_control_plane::roles::{Role, Roles};
 use hyperverge_control_plane::settings::SettingsArgs;
 use hyperverge_control_plane::store::Store;
-use hyperverge_control_plane::{api, app, clock, limits, server, startup, telemetry, tenants};
+use hyperverge_control_plane::{
+    api, app, clock, limits, rotation, server, startup, telemetry, tenants,
+};
 use rand::RngExt;
 use std::io::{BufRead, IsTerminal, Read, Write};
 use std::path::PathBuf;
@@ -61,6 +63,11 @@ enum Command {
     RotateWrappingKey {
         #[command(flatten)]
         source: SettingsArgs,
+    },
+    /// Show, rotate and retire the keys of this installation, or replace lost ones.
+    Keys {
+        #[command(subcommand)]
+        command: rotation::KeysCommand,
     },
     /// Manage the organisations of this installation.
     Organisation {
@@ -117,7 +124,7 @@ fn print(text: &str) -> anyhow::Result<()> {
 async fn run(command: Command) -> anyhow::Result<()> {
     match command {
         Command::Serve { source, roles } => serve(&source, &roles).await,
-        Command::CheckConfig { source, roles } => check_config(&source, &roles),
+        Command::CheckConfig { source, roles } => check_config(&source, &roles).await,
         Command::Openapi => openapi(),
         Command::Metrics => metrics(),
         Command::Man { folder } => Ok(clap_mangen::generate_to(Cli::command(), folder)?),
@@ -130,6 +137,7 @@ async fn run(command: Command) -> anyhow::Result<()> {
         Command::RotateWrappingKey { source } => {
             print(&commands::rotate_wrapping_key(&source).await?)
         }
+        Command::Keys { command } => print(&command.run().await?),
         Command::Organisation { command } => organisation(command).await,
         Command::People { command } => command.run().await,
         Command::Healthcheck { source } => healthcheck(&source).await,
@@ -165,8 +173,12 @@ async fn on_signals(mut terminate: Signal, mut interrupt: Signal, stop: Cancella
     std::process::exit(KILLED);
 }
 
-fn check_config(source: &SettingsArgs, roles: &[Role]) -> anyhow::Result<()> {
-    let configured = startup::examine(source.source()?, &Roles::new(roles))?;
+async fn check_config(source: &SettingsArgs, roles: &[Role]) -> anyhow::Result<()> {
+    let roles = Roles::new(roles);
+    let configured = startup::examine(source.source()?, &roles)?;
+    if let Some(warning) = rotation::check(&configured.settings, roles.signs_assignments()).await? {
+        writeln!(std::io::stderr(), "warning: {warning}").context("standard error")?;
+    }
     let keys = configured.settings.keys_dir();
     print(&format!("configuration is good; keys are in {}\n", keys.display()))
 }

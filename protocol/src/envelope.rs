@@ -19,6 +19,7 @@ pub enum Purpose {
     BurstOrder,
     TrialOrder,
     Addresses,
+    NextKey,
 }
 
 impl Purpose {
@@ -29,6 +30,7 @@ impl Purpose {
             Self::BurstOrder => b"hyperverge/1/burst-order\0",
             Self::TrialOrder => b"hyperverge/1/trial-order\0",
             Self::Addresses => b"hyperverge/1/addresses\0",
+            Self::NextKey => b"hyperverge/1/next-key\0",
         }
     }
 }
@@ -68,6 +70,16 @@ pub fn open<'a>(
     key.verify_strict(&signed_bytes(purpose, &envelope.payload), &signature)
         .map_err(|_| EnvelopeError::BadSignature)?;
     Ok(&envelope.payload)
+}
+
+/// The payload of `envelope`, if one of `keys` signed it for `purpose`.
+pub fn open_with_any<'a>(
+    purpose: Purpose,
+    envelope: &'a Envelope,
+    keys: &[VerifyingKey],
+) -> Result<&'a Bytes, EnvelopeError> {
+    let is_named = |key: &&VerifyingKey| envelope.key_id == Fingerprint::of(key).as_bytes()[..];
+    open(purpose, envelope, keys.iter().find(is_named).ok_or(EnvelopeError::WrongKey)?)
 }
 
 fn signed_bytes(purpose: Purpose, payload: &[u8]) -> Vec<u8> {

@@ -1,6 +1,6 @@
 //! Identity: ed25519 keys and their fingerprints.
 //!
-//! An agent's id is the fingerprint of its public key: SHA-256 of the 32 raw bytes. Nobody can use
+//! An agent's id is the fingerprint of its first public key: SHA-256 of the 32 raw bytes. Nobody can use
 //! an id without its key, and a key has only one id, so a revocation cannot be evaded. TLS carries
 //! the same key as a raw public key (RFC 7250). Its SPKI is a fixed prefix (RFC 8410) and the 32
 //! bytes.
@@ -13,11 +13,14 @@ use std::fmt;
 const SPKI_PREFIX: [u8; 12] =
     [0x30, 0x2a, 0x30, 0x05, 0x06, 0x03, 0x2b, 0x65, 0x70, 0x03, 0x21, 0x00];
 
+/// How many keys of one kind a control plane has at once, during rotations.
+pub const KEYS_OF_A_KIND: usize = 4;
+
 /// SHA-256 of a raw ed25519 public key. Shown as 64 hexadecimal digits.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Fingerprint([u8; 32]);
 
-/// The fingerprint of an agent's key, which is the agent's id.
+/// The fingerprint of an agent's first key, which is the agent's id.
 pub type AgentId = Fingerprint;
 
 /// Why bytes are not a key or fingerprint.
@@ -80,6 +83,12 @@ pub fn public_key(bytes: &[u8]) -> Result<VerifyingKey, IdentityError> {
         return Err(IdentityError::WeakKey);
     }
     Ok(key)
+}
+
+/// Reads the keys of a signed statement. Returns `None` if it has none, too many, or a damaged one.
+pub fn public_keys(raw: &[impl AsRef<[u8]>]) -> Option<Vec<VerifyingKey>> {
+    let keys = raw.iter().map(|key| public_key(key.as_ref()).ok());
+    (1..=KEYS_OF_A_KIND).contains(&raw.len()).then(|| keys.collect())?
 }
 
 /// The RFC 7250 form of `key`: its SubjectPublicKeyInfo, 44 bytes.

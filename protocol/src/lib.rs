@@ -48,6 +48,8 @@ pub const LINK_PATH: &str = "/link";
 pub const ADDRESSES_CAPABILITY: &str = "addresses:1";
 /// The capability of a control plane that answers [`wire::Leaving`].
 pub const LEAVING_CAPABILITY: &str = "leaving:1";
+/// The capability of a control plane that reads [`wire::TrustedKeys`].
+pub const KEYS_CAPABILITY: &str = "keys:1";
 /// The capability of an agent that runs confirmation checks ([`wire::BurstOrder`]).
 pub const BURST_CAPABILITY: &str = "burst:1";
 /// The capability of an agent that follows `first_due_ms` of a [`wire::Assignment`].

@@ -17,7 +17,6 @@ pub const SECRET_BYTES: usize = 32;
 /// The longest token text that is read.
 pub const TEXT_BYTES: usize = 8 * 1024;
 const ADDRESSES: usize = 16;
-const PINS: usize = 4;
 
 /// What an enrolment token says.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -102,7 +101,7 @@ impl EnrollmentToken {
             return field("addresses", "must hold 1 to 16 addresses");
         }
         check_addresses(&self.addresses, self.url.as_deref())?;
-        if self.link_keys.is_empty() || self.link_keys.len() > PINS {
+        if self.link_keys.is_empty() || self.link_keys.len() > identity::KEYS_OF_A_KIND {
             return field("link_keys", "must hold 1 to 4 keys");
         }
         for key in self.link_keys.iter().chain([&self.assignment_key]) {

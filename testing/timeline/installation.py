@@ -114,18 +114,50 @@ class Installation:
             self.agents[region].start()
         self.note(start, f"{'killed' if kill else 'stopped'}: the agent of {', '.join(regions)}")
 
-    def add_agent(self, region: str, may_check: bool = True) -> None:
+    def add_agent(self, region: str, may_check: bool = True, transport: str = "") -> None:
         start = time.time()
         config = self.folder / f"agent-{region}-{secrets.token_hex(2)}.toml"
         config.write_text(f"""
             state_dir = "{config.with_suffix("")}"
             server.listen = "127.0.0.1:0"
             egress.allow = {LOOPBACK if may_check else "[]"}
+            {f'link.transport = "{transport}"' if transport else ""}
         """)
         agent = self.agents[region] = Program(self.programs / "hyperverge-agent", "run", config)
         agent.run("enroll", self.api.call("POST", "enrollment-tokens", {"region": region})["token"])
         agent.start()
         self.note(start, f"an agent is added in {region}{'' if may_check else ', which may not reach the targets'}")
+
+    def replace_agent(self, region: str, transport: str, drains: bool) -> None:
+        """No check is missed, so the truth does not change."""
+        start, old = time.time(), self.agents[region]
+        [shown] = self.api.items("agents", region=region, state="enrolled")
+        path = f"agents/{shown['id']}"
+        self.add_agent(region, transport=transport)
+        try:
+            wait_for("the new agent to connect", self.agents_are_online, START_DEADLINE)
+            if drains:
+                self.api.call("POST", f"{path}/drain")
+                wait_for("the draining", lambda: not self.api.call("GET", path)["monitors"], START_DEADLINE)
+        finally:
+            old.stop(kill=False)
+        self.api.call("POST", f"{path}/revoke")
+        self.note(start, f"the agent of {region} is {'drained and ' if drains else ''}replaced by one on {transport}")
+
+    def rotate_keys(self, region: str) -> None:
+        """Replaces each key of the control plane but that of our session, and the key of one agent."""
+        start, kinds = time.time(), ("link", "assignment", "wrapping")
+        for kind in kinds:
+            self.control_plane.run("keys", "rotate", kind)
+        self.agents[region].run("rotate-key")
+
+        def all_have_learned() -> bool:
+            return not any(agent["old_keys"] for agent in self.api.items("agents", state="enrolled"))
+
+        wait_for("the agents to learn the keys", all_have_learned, START_DEADLINE)
+        for kind in kinds:
+            self.control_plane.run("keys", "retire", kind)
+        self.note(start, f"the keys of the control plane and of the agent of {region} are replaced")
 
     def revoke(self, region: str) -> None:
         agents = [one for one in self.api.items("agents") if one["region"] == region and one["state"] == "enrolled"]

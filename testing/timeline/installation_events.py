@@ -37,6 +37,14 @@ def agent_revoked(installation: Installation, random: Random) -> None:
     installation.revoke(random.choice(REGIONS))
 
 
+def agent_replaced(installation: Installation, random: Random, transport: str, drains: bool) -> None:
+    installation.replace_agent(random.choice(REGIONS), transport, drains)
+
+
+def keys_rotated(installation: Installation, random: Random) -> None:
+    installation.rotate_keys(random.choice(REGIONS))
+
+
 def region_added(installation: Installation, random: Random, may_check: bool) -> None:
     installation.add_agent(f"new-{random.randrange(1000)}", may_check)
 
@@ -57,6 +65,9 @@ EVENTS: Mapping[str, Event] = {
     "agent-killed": partial(agent_away, seconds=AROUND_OFFLINE, kill=True),
     "all-agents-killed": all_agents_killed,
     "agent-revoked": agent_revoked,
+    "agent-replaced-without-udp": partial(agent_replaced, transport="websocket", drains=False),
+    "agent-drained": partial(agent_replaced, transport="auto", drains=True),
+    "keys-rotated": keys_rotated,
     "region-added": partial(region_added, may_check=True),
     "forbidden-region-added": partial(region_added, may_check=False),
     "control-plane-stopped-briefly": partial(control_plane_away, seconds=SHORT, kill=False),

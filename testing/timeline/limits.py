@@ -10,7 +10,8 @@ JOB_GRACE = 4.0
 WARN_LATENCY = 0.7
 SLOW_ANSWER = 0.9
 
-OUTAGES_PER_ROUND = 84
+# 1,000 outages give each event of the installation a round.
+OUTAGES_PER_ROUND = 67
 # Three targets that fail only for one agent can make it distrusted.
 LOCAL_OUTAGES_PER_REGION = 2
 # The time after the last outage of a round, in which all regions see the recovery.
@@ -24,8 +25,6 @@ JOB_PRECISION = 2.0
 SAME_FIGURE = 0.1
 # An agent that ends may lose the results of this time.
 UNSENT_RESULTS = 2.5
-# After an absence, the agents connect and deliver their results within this time.
-CATCH_UP = 30.0
 # A longer pause of the targets delays checks, so it adds to the tolerance.
 STALL = 0.5
 

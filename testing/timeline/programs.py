@@ -28,15 +28,14 @@ class Program:
         environment = {name: value for name, value in os.environ.items() if not name.startswith("HYPERVERGE_")}
         with self.config.with_suffix(".log").open("ab") as log:
             command = [str(self.path), *arguments, "--config", str(self.config)]
-            self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=environment)
-        return self.process
+            return subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=environment)
 
     def run(self, *arguments: str) -> None:
         if self.spawn(*arguments).wait(START_DEADLINE) != 0:
             raise Broken(f"{self.path.name} {arguments[0]} failed: see {self.config.with_suffix('.log')}")
 
     def start(self) -> None:
-        self.spawn(self.verb)
+        self.process = self.spawn(self.verb)
 
     def stop(self, kill: bool) -> None:
         if self.process is not None:

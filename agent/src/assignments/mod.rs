@@ -91,12 +91,14 @@ pub struct Complete {
     pub set: HeldSet,
     pub manifest: SetManifest,
     pub parts: Vec<SetPart>,
+    /// The assignment keys to trust from now on, if the set names any.
+    pub keys: Option<Vec<VerifyingKey>>,
 }
 
 /// Collects a manifest and its parts into a set.
 #[derive(Debug)]
 pub struct Assembler {
-    key: VerifyingKey,
+    keys: Vec<VerifyingKey>,
     agent_id: AgentId,
     /// The current version. Only higher ones are accepted.
     held: u64,
@@ -111,9 +113,14 @@ struct Pending {
 }
 
 impl Assembler {
-    /// Accepts sets that `key` has signed for `agent_id` and that are newer than `held`.
-    pub fn new(key: VerifyingKey, agent_id: AgentId, held: u64) -> Self {
-        Self { key, agent_id, held, pending: None }
+    /// Accepts sets that one of `keys` has signed for `agent_id` and that are newer than `held`.
+    pub fn new(keys: Vec<VerifyingKey>, agent_id: AgentId, held: u64) -> Self {
+        Self { keys, agent_id, held, pending: None }
+    }
+
+    /// Replaces the keys that may sign sets and orders.
+    pub fn trust(&mut self, keys: Vec<VerifyingKey>) {
+        self.keys = keys;
     }
 
     /// The current version, or 0.
@@ -137,12 +144,12 @@ impl Assembler {
 
     /// Verifies an order for confirmation checks.
     pub fn open_burst(&self, envelope: &Envelope) -> Result<Burst, OrderError> {
-        order::open_burst(envelope, &self.key, &self.agent_id)
+        order::open_burst(envelope, &self.keys, &self.agent_id)
     }
 
     /// Verifies an order to check a monitor that nobody has saved.
     pub fn open_trial(&self, envelope: &Envelope) -> Result<Trial, OrderError> {
-        order::open_trial(envelope, &self.key, &self.agent_id)
+        order::open_trial(envelope, &self.keys, &self.agent_id)
     }
 
     /// Takes a part. Returns `Ok(None)` while others are missing.
@@ -163,7 +170,7 @@ impl Assembler {
     }
 
     fn verify(&self, envelope: &Envelope) -> Result<AssignmentSet, SetError> {
-        let payload = envelope::open(Purpose::AssignmentSet, envelope, &self.key)?;
+        let payload = envelope::open_with_any(Purpose::AssignmentSet, envelope, &self.keys)?;
         let set = AssignmentSet::decode(payload.clone()).map_err(|_| SetError::Malformed)?;
         if set.agent_id != self.agent_id.as_bytes().as_slice() {
             return Err(SetError::OtherAgent);
@@ -196,7 +203,8 @@ impl Assembler {
             region: set.region,
             assignments,
         };
-        Ok(Some(Complete { set: held, manifest, parts: kept }))
+        let keys = hyperverge_protocol::identity::public_keys(&set.assignment_keys);
+        Ok(Some(Complete { set: held, manifest, parts: kept, keys }))
     }
 }
 

@@ -31,13 +31,13 @@ pub struct Trial {
     pub expires_ms: i64,
 }
 
-/// Reads the burst in `envelope`, if `key` has signed it for `agent`.
+/// Reads the burst in `envelope`, if one of `keys` has signed it for `agent`.
 pub(super) fn open_burst(
     envelope: &Envelope,
-    key: &VerifyingKey,
+    keys: &[VerifyingKey],
     agent: &AgentId,
 ) -> Result<Burst, OrderError> {
-    let order: BurstOrder = believed(Purpose::BurstOrder, envelope, key)?;
+    let order: BurstOrder = believed(Purpose::BurstOrder, envelope, keys)?;
     addressed(&order.agent_id, agent)?;
     Ok(Burst {
         id: id(&order.burst_id)?,
@@ -49,13 +49,13 @@ pub(super) fn open_burst(
     })
 }
 
-/// Reads the trial in `envelope`, if `key` has signed it for `agent`.
+/// Reads the trial in `envelope`, if one of `keys` has signed it for `agent`.
 pub(super) fn open_trial(
     envelope: &Envelope,
-    key: &VerifyingKey,
+    keys: &[VerifyingKey],
     agent: &AgentId,
 ) -> Result<Trial, OrderError> {
-    let order: TrialOrder = believed(Purpose::TrialOrder, envelope, key)?;
+    let order: TrialOrder = believed(Purpose::TrialOrder, envelope, keys)?;
     addressed(&order.agent_id, agent)?;
     let TrialOrder { trial_id, region, spec_json, expires_ms, .. } = order;
     Ok(Trial { id: id(&trial_id)?, region, spec_json, expires_ms })
@@ -64,9 +64,9 @@ pub(super) fn open_trial(
 fn believed<M: Message + Default>(
     purpose: Purpose,
     envelope: &Envelope,
-    key: &VerifyingKey,
+    keys: &[VerifyingKey],
 ) -> Result<M, OrderError> {
-    let payload = envelope::open(purpose, envelope, key)?;
+    let payload = envelope::open_with_any(purpose, envelope, keys)?;
     M::decode(payload.clone()).map_err(|_| OrderError::Malformed)
 }
 

@@ -110,7 +110,7 @@ pub fn save_life(state_dir: &Path, life: &Life) -> Result<(), StoreError> {
 /// Loads and verifies the stored set, with its life until now. Returns `None` if there is none.
 pub fn load(
     state_dir: &Path,
-    key: VerifyingKey,
+    keys: Vec<VerifyingKey>,
     agent_id: AgentId,
     boot_id: [u8; 16],
     boot_ms: i64,
@@ -120,7 +120,7 @@ pub fn load(
     else {
         return Ok(None);
     };
-    let set = decode(bytes.into(), Assembler::new(key, agent_id, 0))?;
+    let set = decode(bytes.into(), Assembler::new(keys, agent_id, 0))?;
     let path = life_path(state_dir);
     let saved = durable::read(&path, limits::SMALL_FILE_BYTES).map_err(file_error(&path))?;
     let saved: Option<Life> = saved.and_then(|json| serde_json::from_slice(&json).ok());

@@ -42,6 +42,7 @@ fn manifest(version: u64, agent_id: AgentId, key: &SigningKey) -> SetManifest {
         lifetime_ms: DAY_MS,
         region: "eu".into(),
         part_hashes: parts().iter().map(hash).collect(),
+        assignment_keys: Vec::new(),
     };
     let payload = set.encode_to_vec().into();
     SetManifest { envelope: Some(envelope::seal(Purpose::AssignmentSet, payload, key)) }
@@ -52,7 +53,7 @@ fn part(version: u64, index: u32) -> SetPart {
 }
 
 fn assembler(held: u64) -> Assembler {
-    Assembler::new(signer().verifying_key(), agent(), held)
+    Assembler::new(vec![signer().verifying_key()], agent(), held)
 }
 
 fn complete(version: u64) -> Complete {
@@ -132,7 +133,7 @@ fn nonsense_that_cannot_be_scheduled_is_left_out() {
 fn the_cache_is_verified_and_its_life_runs_on() {
     let dir = tempfile::tempdir().expect("a directory");
     let load = |key: &SigningKey, boot: u8, boot_ms| {
-        store::load(dir.path(), key.verifying_key(), agent(), [boot; 16], boot_ms)
+        store::load(dir.path(), vec![key.verifying_key()], agent(), [boot; 16], boot_ms)
     };
     assert!(load(&signer(), 1, 0).expect("nothing there").is_none());
     let complete = complete(9);

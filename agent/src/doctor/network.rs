@@ -3,17 +3,17 @@
 use super::{Finding, Mark, bad, good};
 use crate::config::Config;
 use crate::identity::Enrolled;
+use crate::key::AgentKey;
 use crate::link::ask::{ask, with_remedy};
 use crate::link::connect::{ConnectError, Connector};
-use ed25519_dalek::SigningKey;
 use futures_util::future::join_all;
 use hyperverge_agent_core::routes::Route;
 use hyperverge_protocol::wire::{RefusalCode, StandingRequest, agent_frame};
 
 /// One working route is enough, so the failures of others are then only warnings.
-pub(super) async fn examine(config: &Config, key: SigningKey, enrolled: &Enrolled) -> Vec<Finding> {
+pub(super) async fn examine(config: &Config, key: AgentKey, enrolled: &Enrolled) -> Vec<Finding> {
     let routes = enrolled.addresses.routes(enrolled.agent_id, config.link.transport);
-    let connector = Connector { key, pins: enrolled.pins.clone(), settings: config.link.clone() };
+    let connector = Connector::new(config, key, enrolled);
     let each = join_all(routes.all().iter().map(|route| try_route(&connector, route))).await;
     let works = each.iter().any(|found| found.iter().all(|finding| finding.mark != Mark::Fail));
     let mut findings: Vec<Finding> = Vec::new();
@@ -35,7 +35,7 @@ async fn try_route(connector: &Connector, route: &Route) -> Vec<Finding> {
     };
     let (address, layer) =
         (route.address(), if route.is_websocket() { "websocket" } else { "udp" });
-    let standing = match ask(link, agent_frame::Body::Standing(StandingRequest {})).await {
+    let standing = match ask(link, agent_frame::Body::Standing(StandingRequest::default())).await {
         Ok(Ok(enrolled)) => {
             good("standing", format!("the control plane accepts it in region {}", enrolled.region))
         }

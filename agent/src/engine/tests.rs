@@ -93,7 +93,7 @@ async fn a_set_of_thousands_is_prepared_beside_the_checks_that_are_due() {
     let key = ed25519_dalek::SigningKey::from_bytes(&[7; 32]);
     let limits = SpoolLimits { bytes: 64 * 1024 * 1024, age_ms: 3_600_000 };
     let (spool, found) =
-        Spool::open(state.path(), limits, key, boot_id, metrics.clone()).expect("a spool");
+        Spool::open(state.path(), limits, key.into(), boot_id, metrics.clone()).expect("a spool");
     let around = Surroundings {
         state_dir: state.path().to_owned(),
         boot_id,

@@ -1,4 +1,4 @@
-//! One request without a session: an enrolment, or the question whether this agent may take part.
+//! One request without a session: an enrolment, a next key, or the question whether this agent may take part.
 
 use super::connect::Link;
 use super::frames::{self, LinkIoError};
@@ -36,8 +36,8 @@ pub fn with_remedy(code: RefusalCode, message: &str) -> String {
              then on each host, {AGAIN}"
         ),
         RefusalCode::NotEnrolled => format!(
-            "{message}. The database may come from an older backup. Run `hyperverge-agent enroll \
-             TOKEN` with a new token, and restart the agent"
+            "{message}. A backup may have been restored, or a key replaced. Run \
+             `hyperverge-agent enroll TOKEN` with a new token, and restart the agent"
         ),
         _ => message.to_owned(),
     }

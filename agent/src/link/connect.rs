@@ -4,7 +4,9 @@
 use super::tls::TlsSetupError;
 use super::{quic, websocket};
 use crate::clock;
-use crate::config;
+use crate::config::{self, Config};
+use crate::identity::Enrolled;
+use crate::key::AgentKey;
 use ed25519_dalek::{SigningKey, VerifyingKey};
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
@@ -104,6 +106,11 @@ pub struct Connector {
 }
 
 impl Connector {
+    /// Connects with `key` to the control plane of an enrolment.
+    pub fn new(config: &Config, key: AgentKey, enrolled: &Enrolled) -> Self {
+        Self { key: key.signing, pins: enrolled.pins.clone(), settings: config.link.clone() }
+    }
+
     /// Makes the attempts until one succeeds. QUIC leaves out the address `skip`.
     pub async fn connect(
         &self,

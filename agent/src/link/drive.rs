@@ -253,7 +253,7 @@ impl LinkTask {
             return Ok(());
         };
         debug!(lane = lane.as_str(), number, "batch sent");
-        Ok(wires.post_batch(envelope)?)
+        Ok(wires.post_batch(self.with_present_key(envelope))?)
     }
 
     fn hello(&self, boot_ms: i64) -> agent_frame::Body {

@@ -10,12 +10,14 @@
 //! | [`drive`] | does what the session (`hyperverge_agent_core::session`) decides |
 //! | `receive` | handles what the control plane sends |
 //! | `search` | looks for a better route, and learns addresses |
+//! | `keys` | follows keys that change |
 //! | [`task`] | reconnects for ever |
 
 pub mod ask;
 pub mod connect;
 pub mod drive;
 pub mod frames;
+mod keys;
 mod quic;
 mod receive;
 mod search;

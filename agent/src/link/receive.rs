@@ -7,11 +7,12 @@ use crate::assignments::store::{self, Life};
 use crate::assignments::{Complete, SetError};
 use crate::clock;
 use crate::engine::Input;
+use crate::identity::Enrolled;
 use crate::metrics::BURST_FORGED;
-use hyperverge_protocol::LEAVING_CAPABILITY;
 use hyperverge_protocol::wire::{
     ControlFrame, Envelope, Refusal, RefusalCode, SetAccepted, agent_frame, control_frame,
 };
+use hyperverge_protocol::{KEYS_CAPABILITY, LEAVING_CAPABILITY};
 use std::sync::Arc;
 use tracing::{debug, error, warn};
 
@@ -24,11 +25,14 @@ impl LinkTask {
         let boot_ms = clock::boot_ms();
         match frame.body {
             Some(control_frame::Body::Welcome(welcome)) => {
-                self.may_leave = welcome.capabilities.iter().any(|it| it == LEAVING_CAPABILITY);
+                let offers = |capability| welcome.capabilities.iter().any(|it| it == capability);
+                self.may_leave = offers(LEAVING_CAPABILITY);
+                self.may_report_keys = offers(KEYS_CAPABILITY);
                 self.session.handle_welcome(&welcome);
+                self.report_keys(wires)?;
             }
             Some(control_frame::Body::Addresses(envelope)) => {
-                self.handle_addresses(&envelope).await
+                self.handle_addresses(&envelope, wires).await?;
             }
             Some(control_frame::Body::Leaving(reply)) => {
                 let _gone = self.leaving.take().map(|asker| asker.send(reply.has_successor));
@@ -87,6 +91,9 @@ impl LinkTask {
                 return Ok(());
             }
         };
+        if let Some(assignment_keys) = complete.keys.clone() {
+            self.learn_keys(Enrolled { assignment_keys, ..self.enrolled.clone() }, wires).await?;
+        }
         let version = complete.set.version;
         let life = Life::begin(version, self.boot_id, clock::boot_ms());
         let (state_dir, saved_life) = (self.state_dir.clone(), life.clone());

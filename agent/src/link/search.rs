@@ -1,11 +1,15 @@
 //! Looks for another route while a session runs, and keeps the addresses that the agent learns.
 
 use super::connect::{ConnectError, Link};
+use super::drive::Ended;
 use super::task::LinkTask;
+use super::wires::Wires;
+use crate::addresses::KnownAddresses;
 use crate::clock;
-use crate::identity;
+use crate::identity::Enrolled;
 use hyperverge_agent_core::routes::{Route, Stall};
 use hyperverge_protocol::envelope::{self, Purpose};
+use hyperverge_protocol::identity::public_keys;
 use hyperverge_protocol::token::check_addresses;
 use hyperverge_protocol::wire::{Addresses, Envelope};
 use prost::Message;
@@ -53,40 +57,43 @@ impl LinkTask {
         *search = Some(Search { stall, task: AbortOnDropHandle::new(task) });
     }
 
-    /// Takes the addresses of a statement that a pinned key has signed for this agent.
-    pub(super) async fn handle_addresses(&mut self, envelope: &Envelope) {
-        let open = |key| envelope::open(Purpose::Addresses, envelope, key).ok();
-        let payload = self.enrolled.pins.iter().find_map(open);
-        let statement = payload.and_then(|payload| Addresses::decode(payload.clone()).ok());
-        let Some(Addresses { addresses, url, .. }) = statement.filter(|statement| {
+    /// Takes the addresses and keys of a statement that a pinned key has signed for this agent.
+    pub(super) async fn handle_addresses(
+        &mut self,
+        envelope: &Envelope,
+        wires: &mut Wires,
+    ) -> Result<(), Ended> {
+        let payload = envelope::open_with_any(Purpose::Addresses, envelope, &self.enrolled.pins);
+        let statement = payload.ok().and_then(|payload| Addresses::decode(payload.clone()).ok());
+        let Some(Addresses { addresses, url, link_keys, .. }) = statement.filter(|statement| {
             statement.agent_id == self.enrolled.agent_id.as_bytes().as_slice()
                 && check_addresses(&statement.addresses, statement.url.as_deref()).is_ok()
         }) else {
-            return warn!("refused a statement about the control plane's addresses");
+            warn!("refused a statement about the control plane's addresses");
+            return Ok(());
         };
-        let known = &mut self.enrolled.addresses;
+        let mut known = self.enrolled.addresses.clone();
         if known.learn(addresses, url) {
             info!(addresses = ?known.quic, url = known.url, "the control plane has new addresses");
-            self.keep_addresses().await;
+            self.keep_addresses(known).await;
         }
+        let Some(pins) = public_keys(&link_keys) else { return Ok(()) };
+        self.learn_keys(Enrolled { pins, ..self.enrolled.clone() }, wires).await
     }
 
     /// Notes that a session works on `route`.
     pub(super) async fn handle_working(&mut self, route: &Route) {
-        let last = Some(route.address().to_owned());
-        if self.enrolled.addresses.last != last {
-            self.enrolled.addresses.last = last;
-            self.keep_addresses().await;
+        let mut known = self.enrolled.addresses.clone();
+        known.last = Some(route.address().to_owned());
+        if known != self.enrolled.addresses {
+            self.keep_addresses(known).await;
         }
     }
 
-    async fn keep_addresses(&mut self) {
-        let (id, addresses) = (self.enrolled.agent_id, self.enrolled.addresses.clone());
-        addresses.fill(&mut self.routes, id, self.connector.settings.transport);
-        let (state_dir, key) = (self.state_dir.clone(), self.enrolled.assignment_key);
-        let saving = move || identity::save_addresses(&state_dir, &key, addresses);
-        if let Ok(Err(error)) = tokio::task::spawn_blocking(saving).await {
-            warn!(%error, "cannot store the control plane's addresses");
-        }
+    /// Uses the addresses even if the disk does not take them.
+    async fn keep_addresses(&mut self, addresses: KnownAddresses) {
+        let changed = Enrolled { addresses, ..self.enrolled.clone() };
+        self.save(&changed).await;
+        self.adopt(changed);
     }
 }

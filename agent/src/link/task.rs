@@ -69,6 +69,8 @@ pub struct LinkTask {
     pub(super) received_us: i64,
     pub(super) established_ms: Option<i64>,
     pub(super) leave_requests: mpsc::Receiver<oneshot::Sender<bool>>,
+    /// Whether the control plane reads which of its keys the agent trusts.
+    pub(super) may_report_keys: bool,
     /// Whether the control plane answers the announcement of a stop.
     pub(super) may_leave: bool,
     /// Waits for that answer.
@@ -79,7 +81,7 @@ impl LinkTask {
     /// A link whose session begins with the batches in the spool.
     pub fn new(around: Surroundings, found: Found) -> Self {
         let mut assembler =
-            Assembler::new(around.enrolled.assignment_key, around.enrolled.agent_id, 0);
+            Assembler::new(around.enrolled.assignment_keys.clone(), around.enrolled.agent_id, 0);
         assembler.handle_held(around.set_version);
         let Enrolled { agent_id, region, addresses, .. } = &around.enrolled;
         around.status.link().agent = agent_id.to_string();
@@ -104,6 +106,7 @@ impl LinkTask {
             received_us: 0,
             established_ms: None,
             leave_requests: around.leave_requests,
+            may_report_keys: false,
             may_leave: false,
             leaving: None,
         }
@@ -152,12 +155,16 @@ impl LinkTask {
             if lasted.is_some_and(|lasted| lasted >= limits::SESSION_STABLE_MS) {
                 attempt = 0;
             }
+            if self.reload_keys() {
+                continue;
+            }
             let wait = BACKOFF.delay(attempt, &mut clock::rng()).max(least);
             attempt = attempt.saturating_add(1);
             tokio::select! {
                 () = tokio::time::sleep(wait) => {}
                 () = stop.cancelled() => return,
             }
+            self.reload_keys();
         }
     }
 

@@ -12,10 +12,10 @@ mod recover;
 mod tests;
 mod writer;
 
+use crate::key::AgentKey;
 use crate::metrics::Metrics;
 use crate::{durable, limits};
 use bytes::Bytes;
-use ed25519_dalek::SigningKey;
 use hyperverge_agent_core::Lane;
 use hyperverge_agent_core::batch::Draft;
 use hyperverge_agent_core::missed::Missed;
@@ -128,7 +128,7 @@ impl Spool {
     pub fn open(
         state_dir: &Path,
         spool_limits: SpoolLimits,
-        key: SigningKey,
+        key: AgentKey,
         boot_id: [u8; 16],
         metrics: Arc<Metrics>,
     ) -> Result<(Self, Found), SpoolError> {

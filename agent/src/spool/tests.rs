@@ -1,4 +1,5 @@
 use super::*;
+use ed25519_dalek::SigningKey;
 use hyperverge_agent_core::missed::MissedReason;
 use hyperverge_protocol::wire::{Envelope, Outcome, ResultBatch, ResultRow};
 use prost::Message;
@@ -11,7 +12,7 @@ fn open(dir: &Path, limits: SpoolLimits) -> (Spool, Found, Arc<Metrics>) {
     let metrics = Arc::new(Metrics::new());
     let key = SigningKey::from_bytes(&[5; 32]);
     let (spool, found) =
-        Spool::open(dir, limits, key, [1; 16], metrics.clone()).expect("a usable directory");
+        Spool::open(dir, limits, key.into(), [1; 16], metrics.clone()).expect("a usable directory");
     (spool, found, metrics)
 }
 

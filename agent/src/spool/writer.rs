@@ -9,17 +9,16 @@ use super::meta::{LaneMeta, Meta};
 use super::record::{self, Record};
 use super::recover::{self, Recovered, segment_path};
 use super::{Acknowledged, Numbers, Reconciliation, SealReport, SealRequest};
+use crate::key::AgentKey;
 use crate::limits;
 use crate::metrics::{FOLDED_FAILURE, FOLDED_SUCCESS, Metrics};
 use bytes::Bytes;
-use ed25519_dalek::SigningKey;
 use hyperverge_agent_core::Lane;
 use hyperverge_agent_core::batch::Draft;
 use hyperverge_agent_core::limits::SEGMENT_BYTES;
 use hyperverge_agent_core::missed::{Missed, MissedRanges, MissedReason};
 use hyperverge_agent_core::spool::{Admission, Reconciled, Sealed, Spool, fold};
 use hyperverge_protocol::envelope::{self, Purpose};
-use hyperverge_protocol::identity;
 use hyperverge_protocol::wire::{MissedSlots, ResultBatch};
 use prost::Message;
 use std::collections::BTreeMap;
@@ -51,7 +50,7 @@ struct Current {
 
 pub(super) struct Writer {
     dir: PathBuf,
-    key: SigningKey,
+    key: AgentKey,
     boot_id: [u8; 16],
     spool: Spool,
     current: Option<Current>,
@@ -69,7 +68,7 @@ pub(super) struct Writer {
 /// What a writer needs besides the recovered data.
 pub(super) struct Surroundings {
     pub(super) dir: PathBuf,
-    pub(super) key: SigningKey,
+    pub(super) key: AgentKey,
     pub(super) boot_id: [u8; 16],
     pub(super) session: Arc<AtomicBool>,
     pub(super) numbers: watch::Sender<Numbers>,
@@ -204,7 +203,7 @@ impl Writer {
         now_ms: Option<i64>,
     ) -> io::Result<(Sealed, Bytes)> {
         let mut batch = ResultBatch {
-            agent_id: Bytes::copy_from_slice(identity::fingerprint(&self.key).as_bytes()),
+            agent_id: Bytes::copy_from_slice(self.key.agent_id.as_bytes()),
             boot_id: Bytes::copy_from_slice(&self.boot_id),
             lane: lane.to_wire().into(),
             number,
@@ -220,7 +219,7 @@ impl Writer {
         // The draft keeps its rows, because they are reported as missed if the disk does not accept
         // them.
         draft.rows = std::mem::take(&mut batch.rows);
-        let envelope = envelope::seal(Purpose::ResultBatch, payload.into(), &self.key);
+        let envelope = envelope::seal(Purpose::ResultBatch, payload.into(), &self.key.signing);
         let envelope = Bytes::from(envelope.encode_to_vec());
         let due = draft.rows.iter().map(|row| row.due_us / 1_000).max();
         let record = Record {
@@ -561,7 +560,7 @@ mod tests {
         let dir = crate::spool::directory(state.path());
         let around = Surroundings {
             dir: dir.clone(),
-            key: SigningKey::from_bytes(&[5; 32]),
+            key: ed25519_dalek::SigningKey::from_bytes(&[5; 32]).into(),
             boot_id: [1; 16],
             session: Arc::default(),
             numbers: watch::Sender::new(Numbers { live: 1, backlog: 1 }),

@@ -131,7 +131,8 @@ impl Overloaded {
         let key = ed25519_dalek::SigningKey::from_bytes(&[7; 32]);
         let limits = SpoolLimits { bytes: 64 * 1024 * 1024, age_ms: 3_600_000 };
         let (spool, found) =
-            Spool::open(state.path(), limits, key, boot_id, metrics.clone()).expect("a spool");
+            Spool::open(state.path(), limits, key.into(), boot_id, metrics.clone())
+                .expect("a spool");
         let mut settings = ProbeSettings::default();
         settings.egress.allow = vec!["127.0.0.0/8".parse().expect("a network")];
         let prober = Arc::new(Laborious {

@@ -25,11 +25,15 @@ impl Resource for Agent {
     }
 
     fn row(&self) -> Vec<String> {
-        let is_draining = self.draining && self.state.is(AgentState::Enrolled);
+        let state = match self.state.is(AgentState::Enrolled) {
+            true if self.draining => "draining".to_owned(),
+            true if self.old_keys => format!("{}, with old keys", self.state),
+            _ => self.state.to_string(),
+        };
         row![
             self.host_name,
             self.region,
-            if is_draining { "draining".to_owned() } else { self.state.to_string() },
+            state,
             self.version,
             optional(&self.last_heartbeat_at),
             optional(&self.lost_at),

@@ -92,7 +92,7 @@ pub struct Api {
 
 impl Api {
     fn new(shared: Arc<Shared>) -> Self {
-        let access = AccessTokens::new(shared.keys.session());
+        let access = AccessTokens::new(shared.keys.clone());
         Self {
             shared,
             access: Arc::new(access),

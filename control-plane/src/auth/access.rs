@@ -1,9 +1,10 @@
 //! Access tokens: JWTs that are valid for 15 minutes.
 //!
-//! The algorithm (EdDSA) and the key are fixed here, so a token cannot choose them. jsonwebtoken
+//! The algorithm (EdDSA) is fixed here, and a token can only name one of our keys. jsonwebtoken
 //! checks form, issuer, audience and expiry. ed25519-dalek verifies the signature strictly, as the
 //! library's crypto provider, because the library's own one includes RSA and older curves.
 
+use crate::keys::Keys;
 use ed25519_dalek::{Signature, Signer as _, SigningKey, VerifyingKey};
 use hyperverge_control_core::people::Role;
 use hyperverge_protocol::identity;
@@ -54,17 +55,16 @@ pub enum AccessError {
     Invalid,
 }
 
-/// Creates and checks tokens with one key.
+/// Creates and checks tokens with the session keys.
+#[derive(Debug)]
 pub struct AccessTokens {
-    encoding: EncodingKey,
-    decoding: DecodingKey,
+    keys: Keys,
     validation: Validation,
-    key_id: String,
 }
 
 impl AccessTokens {
-    /// Tokens that `key` signs.
-    pub fn new(key: &SigningKey) -> Self {
+    /// Tokens that the session keys of `keys` sign.
+    pub fn new(keys: Keys) -> Self {
         // An error means that this provider is already installed.
         let _already = PROVIDER.install_default().is_err();
         let mut validation = Validation::new(Algorithm::EdDSA);
@@ -72,14 +72,7 @@ impl AccessTokens {
         validation.set_audience(&[AUDIENCE]);
         validation.set_required_spec_claims(&["exp", "iss", "aud", "sub"]);
         validation.leeway = LEEWAY_S;
-        Self {
-            // The library only passes these bytes to the provider below, which expects the raw seed
-            // and the raw point.
-            encoding: EncodingKey::from_ed_der(key.as_bytes()),
-            decoding: DecodingKey::from_ed_der(key.verifying_key().as_bytes()),
-            validation,
-            key_id: identity::fingerprint(key).short(),
-        }
+        Self { keys, validation }
     }
 
     /// A token for a signed-in user. `now_ms` is wall-clock time.
@@ -105,8 +98,11 @@ impl AccessTokens {
             sid: family,
         };
         let mut header = Header::new(Algorithm::EdDSA);
-        header.kid = Some(self.key_id.clone());
-        jsonwebtoken::encode(&header, &claims, &self.encoding).map_err(AccessError::Encode)
+        let key = self.keys.session();
+        header.kid = Some(identity::fingerprint(&key).short());
+        // The library only passes these bytes to the provider below, which expects the raw key.
+        let encoding = EncodingKey::from_ed_der(key.as_bytes());
+        jsonwebtoken::encode(&header, &claims, &encoding).map_err(AccessError::Encode)
     }
 
     /// Reads a token. The caller must check whether the account still exists.
@@ -114,21 +110,16 @@ impl AccessTokens {
         if token.len() > TEXT_BYTES {
             return Err(AccessError::Invalid);
         }
-        let data = jsonwebtoken::decode::<Claims>(token, &self.decoding, &self.validation)
-            .map_err(|error| match error.kind() {
+        let key_id = jsonwebtoken::decode_header(token).ok().and_then(|header| header.kid);
+        let key = key_id.and_then(|id| self.keys.session_public(&id));
+        let decoding = DecodingKey::from_ed_der(key.ok_or(AccessError::Invalid)?.as_bytes());
+        let data = jsonwebtoken::decode::<Claims>(token, &decoding, &self.validation).map_err(
+            |error| match error.kind() {
                 ErrorKind::ExpiredSignature => AccessError::Expired,
                 _ => AccessError::Invalid,
-            })?;
-        if data.header.kid.as_deref() != Some(&self.key_id) {
-            return Err(AccessError::Invalid);
-        }
+            },
+        )?;
         Ok(data.claims)
-    }
-}
-
-impl std::fmt::Debug for AccessTokens {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("AccessTokens").field("key_id", &self.key_id).finish_non_exhaustive()
     }
 }
 
@@ -188,7 +179,9 @@ mod tests {
     use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 
     fn tokens(seed: u8) -> AccessTokens {
-        AccessTokens::new(&SigningKey::from_bytes(&[seed; 32]))
+        AccessTokens::new(Keys::generate(
+            &mut <rand::rngs::StdRng as rand::SeedableRng>::from_seed([seed; 32]),
+        ))
     }
 
     fn issue(tokens: &AccessTokens, now_ms: i64) -> String {

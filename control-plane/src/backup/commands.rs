@@ -98,10 +98,7 @@ pub async fn restore(args: RestoreArgs) -> anyhow::Result<String> {
 pub async fn rotate_wrapping_key(source: &SettingsArgs) -> anyhow::Result<String> {
     let settings = source.load()?;
     let rotated = super::rotate_wrapping_key(&settings).await?;
-    let resealed = rotated.resealed;
-    let mut text = vec![format!("Stored credentials encrypted with a new key: {resealed}")];
-    let unreadable = |name| format!("Not readable with the old key, and left as it is: {name}");
-    text.extend(rotated.unreadable.iter().map(unreadable));
+    let mut text = rotated.secrets.lines();
     text.push(match &rotated.to_change {
         Some(file) => format!(
             "The new key is in {}. Put it in the place of keys.wrapping (or where \

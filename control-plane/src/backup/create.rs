@@ -5,13 +5,14 @@
 //! complete. The next backup to the same FILE removes an incomplete one.
 
 use super::facts::{self, Facts, Holds};
+use super::fingerprints::{self, StoredKey};
 use super::keys::SealedKeys;
 use super::{BackupError, Passphrase, database_error, io_error, place, postgres};
 use crate::clock;
-use crate::keys::{self, Absent, Keys};
+use crate::keys::{self, Absent, KeyKind, Keys};
 use crate::limits::BACKUP_SPARE_BYTES;
 use crate::settings::Settings;
-use sqlx::{Connection, Row};
+use sqlx::Connection;
 use std::fs::{self, File, Metadata, OpenOptions, TryLockError};
 use std::io::Write;
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
@@ -40,16 +41,11 @@ pub async fn create(
     let dump = match place::sqlite_file(settings.database.url.expose()) {
         Some(database) => {
             copy(&database, &draft.path).await?;
-            let mut copy = facts::open(&draft.path).await.map_err(database_error("the copy"))?;
-            let known = sqlx::query("SELECT name, fingerprint FROM key_fingerprints");
-            let known = known.fetch_all(&mut copy).await.map_err(database_error("the copy"))?;
-            copy.close().await.map_err(database_error("the copy"))?;
-            let known = known.iter().map(|row| (row.get(0), row.get(1)));
-            require_same(&keys, known.collect())?;
+            require_same(&keys, &fingerprints::of_sqlite(&draft.path).await?)?;
             None
         }
         None => {
-            require_same(&keys, postgres::fingerprints(settings.database.url.expose()).await?)?;
+            require_same(&keys, &fingerprints::of_postgres(settings.database.url.expose()).await?)?;
             Some(postgres::dump_command(settings.database.url.expose(), file))
         }
     };
@@ -106,11 +102,10 @@ async fn copy(database: &Path, draft: &Path) -> Result<(), BackupError> {
 }
 
 /// Fails if these keys are not the database's. After a restore they would decrypt nothing.
-fn require_same(keys: &Keys, known: Vec<(String, String)>) -> Result<(), BackupError> {
-    let other = keys.fingerprints().into_iter().find(|(name, ours)| {
-        !known.iter().any(|(known, fingerprint)| known == name && fingerprint == ours)
-    });
-    other.map_or(Ok(()), |(name, _)| Err(BackupError::OtherKey(name)))
+fn require_same(keys: &Keys, known: &[StoredKey]) -> Result<(), BackupError> {
+    let is_unknown = |kind: &KeyKind| known.iter().all(|key| key.kind != *kind);
+    let other = fingerprints::missing(keys, known).or(KeyKind::ALL.into_iter().find(is_unknown));
+    other.map_or(Ok(()), |kind| Err(BackupError::OtherKey(kind.name())))
 }
 
 /// The incomplete file. It is deleted when dropped, unless the process is killed.

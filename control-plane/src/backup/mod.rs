@@ -11,6 +11,7 @@
 //! | `passphrase` | reads the passphrase |
 //! | `keys` | encrypts the keys |
 //! | `facts` | reads and writes the table `hyperverge_backup` |
+//! | `fingerprints` | reads which keys a database needs |
 //! | `create` | `backup`: writes the file |
 //! | `restore` | `restore`: checks the file and puts it in place |
 //! | `place` | moves files, and sets their owners and modes |
@@ -22,19 +23,22 @@
 pub mod commands;
 mod create;
 mod facts;
+pub(crate) mod fingerprints;
 mod keys;
-mod other_sessions;
+pub(crate) mod other_sessions;
 mod passphrase;
-mod place;
+pub(crate) mod place;
 mod postgres;
+mod resealed;
 mod restore;
 mod rotate;
-mod sealed;
+pub(crate) mod sealed;
 mod settle;
 
 pub use create::{Created, create, stream};
 pub use other_sessions::InUse;
 pub use passphrase::{Passphrase, PassphraseError};
+pub use resealed::{Resealed, SecretKind, Unreadable};
 pub use restore::{Restored, restore};
 pub use rotate::{Rotated, rotate_wrapping_key};
 pub use settle::{Settled, Unsent, settle};

@@ -40,7 +40,7 @@ pub enum InUse {
 }
 
 /// Fails while a control plane or another program has the database open.
-pub(super) async fn require_alone(settings: &Settings) -> Result<(), BackupError> {
+pub(crate) async fn require_alone(settings: &Settings) -> Result<(), BackupError> {
     let url = settings.database.url.expose();
     if let Some(file) = sqlite_file(url) {
         return if file.exists() { Watch::sqlite(&file)?.require_nobody() } else { Ok(()) };

@@ -98,7 +98,6 @@ pub(super) fn different<'a>(dir: &Path, files: &'a [KeyFile]) -> Vec<&'a KeyFile
 
 /// Puts the key files into `dir`. Existing ones with another text are kept in the folder `aside`.
 pub(super) fn put_keys(dir: &Path, files: &[KeyFile], aside: &str) -> Result<(), BackupError> {
-    make_parent(&dir.join("key"))?;
     for file in different(dir, files) {
         let old = dir.join(file.name);
         let kept = dir.join(aside).join(file.name);
@@ -109,6 +108,12 @@ pub(super) fn put_keys(dir: &Path, files: &[KeyFile], aside: &str) -> Result<(),
                 .map_err(io_error(&kept))?;
         }
     }
+    write_keys(dir, files)
+}
+
+/// Replaces these key files in `dir`, each by one rename.
+pub(crate) fn write_keys(dir: &Path, files: &[KeyFile]) -> Result<(), BackupError> {
+    make_parent(&dir.join("key"))?;
     for file in files {
         let path = dir.join(file.name);
         let draft = beside(&path, ".draft");

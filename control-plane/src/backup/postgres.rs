@@ -4,8 +4,8 @@
 use super::{BackupError, database_error};
 use crate::settings::postgres_urls;
 use crate::store::writable_postgres;
+use sqlx::Connection;
 use sqlx::postgres::PgConnection;
-use sqlx::{Connection, Row};
 use std::path::Path;
 use url::Url;
 
@@ -67,25 +67,6 @@ pub(super) async fn connect(urls: &str) -> Result<PgConnection, BackupError> {
     let server = writable_postgres(&servers).await;
     let server = server.map_err(|why| BackupError::Refused(format!("database.url: {why}")))?;
     PgConnection::connect_with(server).await.map_err(failed())
-}
-
-/// The fingerprints of the keys in the database; empty if it has no tables yet.
-pub(super) async fn fingerprints(urls: &str) -> Result<Vec<(String, String)>, BackupError> {
-    let failed = || database_error("database.url");
-    let mut server = connect(urls).await?;
-    let there = "SELECT to_regclass('key_fingerprints') IS NOT NULL";
-    let there: bool = sqlx::query_scalar(there)
-        .persistent(false)
-        .fetch_one(&mut server)
-        .await
-        .map_err(failed())?;
-    if !there {
-        return Ok(Vec::new());
-    }
-    let rows = sqlx::query("SELECT name, fingerprint FROM key_fingerprints").persistent(false);
-    let rows = rows.fetch_all(&mut server).await.map_err(failed())?;
-    server.close().await.map_err(failed())?;
-    Ok(rows.iter().map(|row| (row.get(0), row.get(1))).collect())
 }
 
 #[cfg(test)]

@@ -8,8 +8,8 @@ use super::facts::{self, Facts, Holds};
 use super::other_sessions::{Watch, require_alone};
 use super::place::{self, beside, sqlite_file};
 use super::settle::{Settled, settle};
-use super::{BackupError, Passphrase, database_error, io_error, postgres};
-use crate::keys::{self, KeyFile, Keys};
+use super::{BackupError, Passphrase, database_error, fingerprints, io_error, postgres};
+use crate::keys::{self, KeyFile, KeyKind, Keys};
 use crate::limits::BACKUP_SPARE_BYTES;
 use crate::settings::Settings;
 use crate::store::{Store, StoreError};
@@ -66,17 +66,23 @@ pub async fn restore(
 /// The key files to write. A key that the configuration gives as text must be the same as the
 /// backup's.
 fn key_files(settings: &Settings, keys: &Keys) -> Result<Vec<KeyFile>, BackupError> {
-    let given =
-        keys::given(settings).map_err(|error| BackupError::Refused(telemetry::chain(&error)))?;
-    let ours = keys.fingerprints();
-    if let Some((name, _)) = given.iter().find(|given| !ours.contains(given)) {
-        return Err(BackupError::Refused(format!(
-            "keys.{name} of this configuration is not the backup's {name} key; remove it, and \
-             the key comes from the backup"
-        )));
+    let mut files = Vec::new();
+    for kind in KeyKind::ALL {
+        let seeds = keys.seeds(kind);
+        if !kind.is_given(&settings.keys) {
+            files.extend(KeyFile::all(kind, &seeds));
+            continue;
+        }
+        let given = keys::read(settings, kind);
+        let given = given.map_err(|error| BackupError::Refused(telemetry::chain(&error)))?;
+        if !seeds.iter().all(|seed| given.contains(seed)) {
+            return Err(BackupError::Refused(format!(
+                "keys.{kind} of this configuration is not the backup's {kind} key; remove it, and \
+                 the key comes from the backup"
+            )));
+        }
     }
-    let is_given = |file: &KeyFile| given.iter().any(|(name, _)| *name == file.key);
-    Ok(keys.files().into_iter().filter(|file| !is_given(file)).collect())
+    Ok(files)
 }
 
 /// Where the backup goes.
@@ -154,20 +160,18 @@ impl Place<'_> {
 
     async fn postgres(&self, keys: &Keys) -> Result<(Settled, Vec<PathBuf>), BackupError> {
         let url = self.settings.database.url.expose();
-        let known = postgres::fingerprints(url).await?;
+        let known = fingerprints::of_postgres(url).await?;
         if known.is_empty() {
             let load = postgres::load_command(url, self.file);
             return Err(BackupError::Refused(format!(
                 "the database is empty; load its dump first, then run this command again:\n  {load}"
             )));
         }
-        for (name, ours) in keys.fingerprints() {
-            if !known.iter().any(|(known, theirs)| known == name && *theirs == ours) {
-                return Err(BackupError::Refused(format!(
-                    "the {name} key of the backup is not the key of the database; \
-                     load the dump that was made with this backup"
-                )));
-            }
+        if let Some(name) = fingerprints::missing(keys, &known) {
+            return Err(BackupError::Refused(format!(
+                "the {name} key of the backup is not the key of the database; \
+                 load the dump that was made with this backup"
+            )));
         }
         require_alone(self.settings).await?;
         let kept = self.refuse_to_replace(None)?;

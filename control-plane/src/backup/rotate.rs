@@ -4,23 +4,21 @@
 //! starts waits for the transaction, finds that the database has another key, and exits. Its next
 //! start uses the new key.
 
-use super::BackupError;
 use super::other_sessions::{Watch, labelled, require_alone, require_no_sessions};
 use super::place::{give, make_parent, sqlite_file};
 use super::sealed::{Rekey, everything};
-use crate::keys::{self, Absent, NextKey};
+use super::{BackupError, Resealed};
+use crate::keys::{self, Absent, KeyKind, NextKey};
 use crate::params;
 use crate::settings::Settings;
 use crate::startup::known_keys;
-use crate::store::{Dialect, Store, Tx, sealing};
+use crate::store::{Dialect, Store, Tx, key_fingerprints, sealing};
 use std::path::PathBuf;
 
 /// What [`rotate_wrapping_key`] did.
 #[derive(Debug, Default)]
 pub struct Rotated {
-    pub resealed: u64,
-    /// What the old key could not decrypt either. It stays unchanged.
-    pub unreadable: Vec<String>,
+    pub secrets: Resealed,
     /// The file with the new key, if the configuration gives the key as text and a person must
     /// change it.
     pub to_change: Option<PathBuf>,
@@ -49,12 +47,10 @@ pub async fn rotate_wrapping_key(settings: &Settings) -> Result<Rotated, BackupE
     give(next.path())?;
     let mut tx = store.begin().await?;
     lock(&mut tx, watch.as_ref()).await?;
-    let mut rotated = Rotated::default();
-    everything(&mut tx, &Rekey { old: &keys, new: &next }, &mut rotated).await?;
-    const KNOWN: &str = "UPDATE key_fingerprints SET fingerprint = $1, created_at = $2
-        WHERE name = 'wrapping'";
+    let secrets = everything(&mut tx, &Rekey { old: &keys, new: &next.within(&keys) }).await?;
+    let mut rotated = Rotated { secrets, to_change: None };
     let now = tx.now().await?;
-    tx.execute(KNOWN, params![next.fingerprint(), now]).await?;
+    key_fingerprints::replace(&mut tx, KeyKind::Wrapping, &next.fingerprint(), now).await?;
     tx.commit().await?;
     store.close().await;
     if !next.put_in_place(settings).map_err(|error| refused(&error))? {

@@ -1,10 +1,11 @@
 //! Encrypts every encrypted column with another wrapping key.
 //!
+//! Control planes may run meanwhile, so a value is only replaced if it is still the one that was read.
 //! To encrypt another column, add a [`Column`], or a function like [`answers`], to [`everything`].
 
-use super::rotate::Rotated;
+use super::{Resealed, SecretKind, Unreadable};
 use crate::api::create::sealed_answer_place;
-use crate::keys::{Keys, NextKey, SealError};
+use crate::keys::{Keys, SealError};
 use crate::notify::{sealed_previous_place, sealed_secret_place, sealed_signer_place};
 use crate::params;
 use crate::store::assignments::sealed_part_place;
@@ -19,23 +20,21 @@ use base64::engine::general_purpose::STANDARD;
 use uuid::Uuid;
 
 /// The old and the new wrapping key.
-pub(super) struct Rekey<'a> {
-    pub(super) old: &'a Keys,
-    pub(super) new: &'a NextKey,
+pub(crate) struct Rekey<'a> {
+    pub(crate) old: &'a Keys,
+    pub(crate) new: &'a Keys,
 }
 
 impl Rekey<'_> {
     fn turn(&self, place: &str, sealed: &[u8]) -> Result<Vec<u8>, SealError> {
-        self.new.reseal(self.old, place.as_bytes(), sealed)
+        Ok(self.new.seal(place.as_bytes(), &self.old.open_sealed(place.as_bytes(), sealed)?))
     }
 }
 
 /// Handles every encrypted column.
-pub(super) async fn everything(
-    tx: &mut Tx,
-    rekey: &Rekey<'_>,
-    rotated: &mut Rotated,
-) -> Result<(), StoreError> {
+pub(crate) async fn everything(tx: &mut Tx, rekey: &Rekey<'_>) -> Result<Resealed, StoreError> {
+    let mut resealed = Resealed::default();
+    let done = &mut resealed;
     for column in [
         SIGNING_SECRETS,
         SIGNERS,
@@ -46,19 +45,22 @@ pub(super) async fn everything(
         SECOND_FACTORS,
         REFRESH_TOKENS,
     ] {
-        named(tx, rekey, rotated, &column).await?;
+        named(tx, rekey, done, &column).await?;
     }
     // Nobody waits for these answers any more.
     tx.execute("DELETE FROM trials", params![]).await?;
-    answers(tx, rekey, rotated).await?;
-    subscribers(tx, rekey, rotated).await?;
-    revisions(tx, rekey, rotated).await?;
-    parts(tx, rekey, rotated).await
+    answers(tx, rekey, done).await?;
+    subscribers(tx, rekey, done).await?;
+    revisions(tx, rekey, done).await?;
+    parts(tx, rekey, done).await?;
+    resealed.unreadable.sort();
+    resealed.unreadable.dedup();
+    Ok(resealed)
 }
 
 /// A column of a table whose rows have an id and a name.
 struct Column {
-    what: &'static str,
+    kind: SecretKind,
     read: &'static str,
     write: &'static str,
     /// The purpose and row to which the encryption binds the value.
@@ -66,80 +68,89 @@ struct Column {
 }
 
 const SIGNING_SECRETS: Column = Column {
-    what: "channel",
+    kind: SecretKind::SigningSecret,
     read: "SELECT organisation_id, id, name, sealed_secret AS sealed FROM channels
         WHERE sealed_secret IS NOT NULL",
-    write: "UPDATE channels SET sealed_secret = $3 WHERE organisation_id = $1 AND id = $2",
+    write: "UPDATE channels SET sealed_secret = $3
+        WHERE organisation_id = $1 AND id = $2 AND sealed_secret = $4",
     place: sealed_secret_place,
 };
 const SIGNERS: Column = Column {
-    what: "channel",
+    kind: SecretKind::SigningSecret,
     read: "SELECT organisation_id, id, name, sealed_signer AS sealed FROM channels
         WHERE sealed_signer IS NOT NULL",
-    write: "UPDATE channels SET sealed_signer = $3 WHERE organisation_id = $1 AND id = $2",
+    write: "UPDATE channels SET sealed_signer = $3
+        WHERE organisation_id = $1 AND id = $2 AND sealed_signer = $4",
     place: sealed_signer_place,
 };
 const PREVIOUS_KEYS: Column = Column {
-    what: "channel",
+    kind: SecretKind::SigningSecret,
     read: "SELECT organisation_id, id, name, sealed_previous AS sealed FROM channels
         WHERE sealed_previous IS NOT NULL",
-    write: "UPDATE channels SET sealed_previous = $3 WHERE organisation_id = $1 AND id = $2",
+    write: "UPDATE channels SET sealed_previous = $3
+        WHERE organisation_id = $1 AND id = $2 AND sealed_previous = $4",
     place: sealed_previous_place,
 };
 const CHANNELS: Column = Column {
-    what: "channel",
+    kind: SecretKind::Channel,
     read: "SELECT organisation_id, id, name, sealed_config AS sealed FROM channels
         WHERE sealed_config IS NOT NULL",
-    write: "UPDATE channels SET sealed_config = $3 WHERE organisation_id = $1 AND id = $2",
+    write: "UPDATE channels SET sealed_config = $3
+        WHERE organisation_id = $1 AND id = $2 AND sealed_config = $4",
     place: sealed_config_place,
 };
 const MONITORS: Column = Column {
-    what: "monitor",
+    kind: SecretKind::Monitor,
     read: "SELECT organisation_id, id, name, sealed_spec AS sealed FROM monitors
         WHERE sealed_spec IS NOT NULL",
-    write: "UPDATE monitors SET sealed_spec = $3 WHERE organisation_id = $1 AND id = $2",
+    write: "UPDATE monitors SET sealed_spec = $3
+        WHERE organisation_id = $1 AND id = $2 AND sealed_spec = $4",
     place: sealed_spec_place,
 };
 const JOBS: Column = Column {
-    what: "key of the job",
+    kind: SecretKind::Job,
     read: "SELECT m.organisation_id, m.id, m.name, h.sealed_key AS sealed FROM heartbeats h
         JOIN monitors m ON m.organisation_id = h.organisation_id AND m.id = h.monitor_id
         WHERE h.sealed_key IS NOT NULL",
-    write: "UPDATE heartbeats SET sealed_key = $3 WHERE organisation_id = $1 AND monitor_id = $2",
+    write: "UPDATE heartbeats SET sealed_key = $3
+        WHERE organisation_id = $1 AND monitor_id = $2 AND sealed_key = $4",
     place: sealed_key_place,
 };
 const REFRESH_TOKENS: Column = Column {
-    what: "refresh token of",
+    kind: SecretKind::RefreshToken,
     read: "SELECT u.organisation_id, u.id, u.email AS name, i.sealed_refresh AS sealed
         FROM identities i JOIN users u ON u.organisation_id = i.organisation_id AND u.id = i.user_id
         WHERE i.sealed_refresh IS NOT NULL",
-    write: "UPDATE identities SET sealed_refresh = $3 WHERE organisation_id = $1 AND user_id = $2",
+    write: "UPDATE identities SET sealed_refresh = $3
+        WHERE organisation_id = $1 AND user_id = $2 AND sealed_refresh = $4",
     place: sealed_refresh_place,
 };
 const SECOND_FACTORS: Column = Column {
-    what: "second factor of",
+    kind: SecretKind::SecondFactor,
     read: "SELECT organisation_id, id, email AS name, sealed_factor AS sealed FROM users
         WHERE sealed_factor IS NOT NULL",
-    write: "UPDATE users SET sealed_factor = $3 WHERE organisation_id = $1 AND id = $2",
+    write: "UPDATE users SET sealed_factor = $3
+        WHERE organisation_id = $1 AND id = $2 AND sealed_factor = $4",
     place: sealed_factor_place,
 };
 
 async fn named(
     tx: &mut Tx,
     rekey: &Rekey<'_>,
-    rotated: &mut Rotated,
+    done: &mut Resealed,
     column: &Column,
 ) -> Result<(), StoreError> {
     for row in tx.fetch_all(column.read, params![]).await? {
         let (organisation, id): (Uuid, Uuid) = (row.get("organisation_id")?, row.get("id")?);
-        match rekey.turn(&(column.place)(organisation, id), &row.get::<Vec<u8>>("sealed")?) {
+        let before: Vec<u8> = row.get("sealed")?;
+        match rekey.turn(&(column.place)(organisation, id), &before) {
             Ok(sealed) => {
-                let values = params![organisation, id, sealed];
-                rotated.resealed += tx.execute(column.write, values).await?;
+                let values = params![organisation, id, sealed, before];
+                done.count += tx.execute(column.write, values).await?;
             }
             Err(_) => {
-                let name: String = row.get("name")?;
-                rotated.unreadable.push(format!("{} {name}", column.what));
+                let (kind, name) = (column.kind, row.get("name")?);
+                done.unreadable.push(Unreadable { kind, name, organisation, id });
             }
         }
     }
@@ -148,7 +159,7 @@ async fn named(
 
 /// Answers to create requests, which may contain a secret that is shown once. They are kept for a
 /// day.
-async fn answers(tx: &mut Tx, rekey: &Rekey<'_>, rotated: &mut Rotated) -> Result<(), StoreError> {
+async fn answers(tx: &mut Tx, rekey: &Rekey<'_>, done: &mut Resealed) -> Result<(), StoreError> {
     const READ: &str = "SELECT organisation_id, idempotency_key, body FROM idempotency_keys
         WHERE body <> ''";
     const WRITE: &str = "UPDATE idempotency_keys SET body = $3
@@ -160,7 +171,7 @@ async fn answers(tx: &mut Tx, rekey: &Rekey<'_>, rotated: &mut Rotated) -> Resul
         // An answer that cannot be decrypted is useless, and is deleted after its day.
         if let Ok(sealed) = rekey.turn(&sealed_answer_place(organisation, &key), &sealed) {
             let values = params![organisation, key, STANDARD.encode(sealed)];
-            rotated.resealed += tx.execute(WRITE, values).await?;
+            done.count += tx.execute(WRITE, values).await?;
         }
     }
     Ok(())
@@ -170,39 +181,40 @@ async fn answers(tx: &mut Tx, rekey: &Rekey<'_>, rotated: &mut Rotated) -> Resul
 async fn subscribers(
     tx: &mut Tx,
     rekey: &Rekey<'_>,
-    rotated: &mut Rotated,
+    done: &mut Resealed,
 ) -> Result<(), StoreError> {
-    let new = rekey.new.within(rekey.old);
-    let (resealed, unreadable) =
-        status_subscribers::seal_all(tx, &new, |row| status_subscribers::address(rekey.old, row))
-            .await?;
-    rotated.resealed += resealed;
-    rotated.unreadable.extend(unreadable.iter().map(|id| format!("subscriber {id}")));
+    let (resealed, unreadable) = status_subscribers::seal_all(tx, rekey.new, |row| {
+        status_subscribers::address(rekey.old, row)
+    })
+    .await?;
+    done.count += resealed;
+    done.unreadable.extend(unreadable.into_iter().map(|(organisation, id)| Unreadable {
+        kind: SecretKind::Subscriber,
+        name: id.to_string(),
+        organisation,
+        id,
+    }));
     Ok(())
 }
 
 /// Specifications of revisions that agents may need. A failure here is not reported, but one of the monitor's
 /// present specification is.
-async fn revisions(
-    tx: &mut Tx,
-    rekey: &Rekey<'_>,
-    rotated: &mut Rotated,
-) -> Result<(), StoreError> {
+async fn revisions(tx: &mut Tx, rekey: &Rekey<'_>, done: &mut Resealed) -> Result<(), StoreError> {
     const READ: &str = "SELECT organisation_id, monitor_id, revision, sealed_spec
         FROM monitor_revisions WHERE sealed_spec IS NOT NULL
             AND (organisation_id, monitor_id, revision) > ($1, $2, $3)
         ORDER BY organisation_id, monitor_id, revision LIMIT 500";
     const WRITE: &str = "UPDATE monitor_revisions SET sealed_spec = $4
-        WHERE organisation_id = $1 AND monitor_id = $2 AND revision = $3";
+        WHERE organisation_id = $1 AND monitor_id = $2 AND revision = $3 AND sealed_spec = $5";
     let mut after = (Uuid::nil(), Uuid::nil(), 0i64);
     loop {
         let rows = tx.fetch_all(READ, params![after.0, after.1, after.2]).await?;
         for row in &rows {
             after = (row.get("organisation_id")?, row.get("monitor_id")?, row.get("revision")?);
-            let sealed: Vec<u8> = row.get("sealed_spec")?;
-            if let Ok(sealed) = rekey.turn(&sealed_spec_place(after.0, after.1), &sealed) {
-                let values = params![after.0, after.1, after.2, sealed];
-                rotated.resealed += tx.execute(WRITE, values).await?;
+            let before: Vec<u8> = row.get("sealed_spec")?;
+            if let Ok(sealed) = rekey.turn(&sealed_spec_place(after.0, after.1), &before) {
+                let values = params![after.0, after.1, after.2, sealed, before];
+                done.count += tx.execute(WRITE, values).await?;
             }
         }
         if rows.is_empty() {
@@ -213,12 +225,12 @@ async fn revisions(
 
 /// Signed sets, which contain specifications. An agent whose set cannot be decrypted gets a new
 /// one.
-async fn parts(tx: &mut Tx, rekey: &Rekey<'_>, rotated: &mut Rotated) -> Result<(), StoreError> {
+async fn parts(tx: &mut Tx, rekey: &Rekey<'_>, done: &mut Resealed) -> Result<(), StoreError> {
     const READ: &str = "SELECT organisation_id, agent_id, part, sealed_payload
         FROM assignment_set_parts WHERE (organisation_id, agent_id, part) > ($1, $2, $3)
         ORDER BY organisation_id, agent_id, part LIMIT 16";
     const WRITE: &str = "UPDATE assignment_set_parts SET sealed_payload = $4
-        WHERE organisation_id = $1 AND agent_id = $2 AND part = $3";
+        WHERE organisation_id = $1 AND agent_id = $2 AND part = $3 AND sealed_payload = $5";
     const ANEW: &str = "UPDATE assignment_sets SET issued_at = 0
         WHERE organisation_id = $1 AND agent_id = $2";
     let mut after = (Uuid::nil(), String::new(), 0i64);
@@ -226,12 +238,12 @@ async fn parts(tx: &mut Tx, rekey: &Rekey<'_>, rotated: &mut Rotated) -> Result<
         let rows = tx.fetch_all(READ, params![after.0, &after.1, after.2]).await?;
         for row in &rows {
             after = (row.get("organisation_id")?, row.get("agent_id")?, row.get("part")?);
-            let sealed: Vec<u8> = row.get("sealed_payload")?;
+            let before: Vec<u8> = row.get("sealed_payload")?;
             let place = sealed_part_place(after.0, &after.1, after.2);
-            match rekey.turn(&place, &sealed) {
+            match rekey.turn(&place, &before) {
                 Ok(sealed) => {
-                    let values = params![after.0, &after.1, after.2, sealed];
-                    rotated.resealed += tx.execute(WRITE, values).await?;
+                    let values = params![after.0, &after.1, after.2, sealed, before];
+                    done.count += tx.execute(WRITE, values).await?;
                 }
                 Err(_) => tx.execute(ANEW, params![after.0, &after.1]).await.map(drop)?,
             }

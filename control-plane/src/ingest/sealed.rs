@@ -2,7 +2,6 @@
 
 use super::{IngestRefusal, Source};
 use hyperverge_protocol::envelope::{self, Purpose};
-use hyperverge_protocol::identity::Fingerprint;
 use hyperverge_protocol::limits::{BATCH_BYTES, BATCH_ROWS};
 use hyperverge_protocol::wire::{Envelope, Lane, RefusalCode, ResultBatch};
 use prost::Message;
@@ -41,7 +40,7 @@ impl Sealed {
         };
         let number = batch.number;
         let named = |rule: &str| malformed(rule).of(lane, number);
-        if batch.agent_id != Fingerprint::of(&source.public_key).as_bytes().as_slice() {
+        if hex::encode(&batch.agent_id) != source.agent_id {
             return Err(named("agent_id must name the key that signed"));
         }
         if !(1..=i64::MAX.unsigned_abs()).contains(&number) {

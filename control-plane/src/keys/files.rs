@@ -5,12 +5,11 @@
 //! it. The public half of the assignment key has its own file (`assignment.pub`), the only one that
 //! a process with just the role `api` opens.
 
-use super::Keys;
+use super::kind::hexadecimal;
+use super::ring::{Key, Ring};
+use super::{KeyFile, KeyKind, Keys, Seed};
 use crate::clock;
 use crate::settings::{Secret, Settings};
-use ed25519_dalek::pkcs8::spki::der::pem::LineEnding;
-use ed25519_dalek::pkcs8::{DecodePrivateKey, EncodePrivateKey};
-use ed25519_dalek::{SigningKey, VerifyingKey};
 use hyperverge_protocol::identity;
 use rand::RngExt;
 use sha2::{Digest, Sha256};
@@ -33,15 +32,14 @@ pub enum KeyFileError {
     #[error(
         "key file {}: is missing, and this installation has keys already; \
          copy it from another control plane, or restore a backup. \
-         Without wrapping.key all stored credentials are lost", .0.display()
+         If it is lost, run `hyperverge-control-plane keys reset`", .0.display()
     )]
     Missing(PathBuf),
     #[error("{place}: {rule}")]
     Format { place: String, rule: &'static str },
 }
 
-const ED25519_RULE: &str = "must be an ed25519 private key, as PKCS#8 PEM or 64 hexadecimal digits";
-const WRAPPING_RULE: &str = "must be 64 hexadecimal digits";
+pub(super) const PUBLIC_FILE: &str = "assignment.pub";
 const PUBLIC_RULE: &str = "must be an ed25519 public key, 64 hexadecimal digits";
 
 /// What to do about a missing key.
@@ -60,132 +58,92 @@ pub fn open(
     with_assignment: bool,
     absent: Absent,
 ) -> Result<Keys, KeyFileError> {
-    let place = Place { dir: settings.keys_dir(), absent };
+    let ring = |kind| ring(settings, kind, with_assignment, absent);
+    let [link, assignment, session, wrapping] = KeyKind::ALL;
+    let (link, session, wrapping) = (ring(link)?, ring(session)?, ring(wrapping)?);
+    let keys = Keys::new([link, ring(assignment)?, session, wrapping]);
+    let dir = settings.keys_dir();
+    if !assignment.is_given(&settings.keys) && !dir.join(PUBLIC_FILE).exists() {
+        let seeds = read(settings, assignment)?;
+        create(&dir.join(PUBLIC_FILE), &KeyFile::public(&seeds).text, 0o644)?;
+    }
+    Ok(keys)
+}
+
+/// Reads one kind as [`open`] does, and creates nothing. Returns the fingerprints.
+pub fn examine(
+    settings: &Settings,
+    kind: KeyKind,
+    with_assignment: bool,
+) -> Result<Vec<String>, KeyFileError> {
+    let ring = ring(settings, kind, with_assignment, Absent::Refuse)?;
+    Ok(ring.keys.into_iter().map(|key| key.fingerprint).collect())
+}
+
+/// The private keys of one kind, from the settings or from their file.
+pub fn read(settings: &Settings, kind: KeyKind) -> Result<Vec<Seed>, KeyFileError> {
     let given = &settings.keys;
-    let link = place.signing("link", &given.link)?;
-    let session = match given.jwt_secret.is_empty() {
-        true => place.signing("session", &given.session)?,
-        false => derived(&given.jwt_secret),
+    if kind == KeyKind::Session && !given.jwt_secret.is_empty() {
+        return Ok(vec![derived(&given.jwt_secret)]);
+    }
+    let path = settings.keys_dir().join(kind.file());
+    let (place, text) = match kind.is_given(given) {
+        true => (format!("keys.{kind}"), kind.given(given).expose().to_owned()),
+        false => (path.display().to_string(), read_private(path)?),
     };
-    let make = || hex::encode(clock::rng().random::<[u8; 32]>());
-    let wrapping = place.text("wrapping.key", &given.wrapping, make)?;
-    let wrapping = thirty_two(&wrapping.text)
-        .ok_or(KeyFileError::Format { place: wrapping.place, rule: WRAPPING_RULE })?;
-    let (assignment, assignment_public) = place.assignment(&given.assignment, with_assignment)?;
-    Ok(Keys { link, assignment, assignment_public, session, wrapping })
+    kind.parse(&text).ok_or(KeyFileError::Format { place, rule: kind.rule() })
 }
 
-/// Names and fingerprints of the keys that `settings` contain as text.
-pub fn given(settings: &Settings) -> Result<Vec<(&'static str, String)>, KeyFileError> {
-    let place = Place { dir: settings.keys_dir(), absent: Absent::Refuse };
-    let given = &settings.keys;
-    let mut found = Vec::new();
-    for (name, text) in [("link", &given.link), ("assignment", &given.assignment)] {
-        if !text.is_empty() {
-            found.push((name, identity::fingerprint(&place.signing(name, text)?).to_string()));
-        }
-    }
-    if !given.jwt_secret.is_empty() || !given.session.is_empty() {
-        let key = match given.jwt_secret.is_empty() {
-            true => place.signing("session", &given.session)?,
-            false => derived(&given.jwt_secret),
-        };
-        found.push(("session", identity::fingerprint(&key).to_string()));
-    }
-    if !given.wrapping.is_empty() {
-        let wrong = || KeyFileError::Format { place: "keys.wrapping".into(), rule: WRAPPING_RULE };
-        let key = thirty_two(given.wrapping.expose()).ok_or_else(wrong)?;
-        found.push(("wrapping", super::wrapping_fingerprint(&key)));
-    }
-    Ok(found)
-}
-
-struct Place {
-    dir: PathBuf,
+fn ring(
+    settings: &Settings,
+    kind: KeyKind,
+    with_assignment: bool,
     absent: Absent,
+) -> Result<Ring, KeyFileError> {
+    if kind == KeyKind::Assignment && !with_assignment {
+        return public_assignment_keys(settings).map(Ring::new);
+    }
+    let dir = settings.keys_dir();
+    if absent == Absent::Make && !kind.is_given(&settings.keys) && !dir.join(kind.file()).exists() {
+        make_dir(&dir)?;
+        create(&dir.join(kind.file()), &kind.text(&[clock::rng().random()]), 0o600)?;
+    }
+    Ok(Ring::of(kind, &read(settings, kind)?))
 }
 
-struct Found {
-    place: String,
-    text: String,
+fn public_assignment_keys(settings: &Settings) -> Result<Vec<Key>, KeyFileError> {
+    let (kind, path) = (KeyKind::Assignment, settings.keys_dir().join(PUBLIC_FILE));
+    let wrong = |rule| KeyFileError::Format { place: path.display().to_string(), rule };
+    if path.exists() && !kind.is_given(&settings.keys) {
+        let text = fs::read_to_string(&path).map_err(|error| failed(&path, error))?;
+        let keys = hexadecimal(&text).and_then(|raw| identity::public_keys(&raw));
+        return Ok(keys.ok_or(wrong(PUBLIC_RULE))?.into_iter().map(Key::public).collect());
+    }
+    let seeds = read(settings, kind).map_err(|error| match error {
+        KeyFileError::Missing(_) => wrong(
+            "is missing: start a process with the role scheduler first, or copy the file from one",
+        ),
+        other => other,
+    })?;
+    Ok(seeds.into_iter().map(|seed| Key { seed: None, ..Key::private(kind, seed) }).collect())
 }
 
-impl Place {
-    fn assignment(
-        &self,
-        given: &Secret,
-        private: bool,
-    ) -> Result<(Option<SigningKey>, VerifyingKey), KeyFileError> {
-        let public_path = self.dir.join("assignment.pub");
-        if !private && public_path.exists() {
-            let place = public_path.display().to_string();
-            let text = fs::read_to_string(&public_path).map_err(|e| failed(&public_path, e))?;
-            let key = thirty_two(&text).and_then(|raw| identity::public_key(&raw).ok());
-            let key = key.ok_or(KeyFileError::Format { place, rule: PUBLIC_RULE })?;
-            return Ok((None, key));
-        }
-        if !private && given.is_empty() && !self.dir.join("assignment.pem").exists() {
-            return Err(KeyFileError::Format {
-                place: public_path.display().to_string(),
-                rule: "is missing: start a process with the role scheduler first, or copy the file from one",
-            });
-        }
-        let key = self.signing("assignment", given)?;
-        let public = key.verifying_key();
-        if given.is_empty() && !public_path.exists() {
-            create(&public_path, &hex::encode(public.as_bytes()), 0o644)?;
-        }
-        Ok((private.then_some(key), public))
+fn read_private(path: PathBuf) -> Result<String, KeyFileError> {
+    if !path.exists() {
+        return Err(KeyFileError::Missing(path));
     }
-    fn signing(&self, name: &'static str, given: &Secret) -> Result<SigningKey, KeyFileError> {
-        let found = self.text(&format!("{name}.pem"), given, || {
-            let key = SigningKey::generate(&mut clock::rng());
-            let pem = key.to_pkcs8_pem(LineEnding::LF).expect("a fresh key encodes");
-            pem.to_string()
-        })?;
-        let parsed = match found.text.contains("-----BEGIN") {
-            true => SigningKey::from_pkcs8_pem(found.text.trim()).ok(),
-            false => thirty_two(&found.text).map(|seed| SigningKey::from_bytes(&seed)),
-        };
-        parsed.ok_or(KeyFileError::Format { place: found.place, rule: ED25519_RULE })
+    let mode = fs::metadata(&path).map_err(|e| failed(&path, e))?.permissions().mode() & 0o777;
+    if mode & 0o077 != 0 {
+        return Err(KeyFileError::Permissions { path, mode });
     }
-
-    fn text(
-        &self,
-        file: &str,
-        given: &Secret,
-        make: impl FnOnce() -> String,
-    ) -> Result<Found, KeyFileError> {
-        if !given.is_empty() {
-            let stem = file.split('.').next().unwrap_or(file);
-            return Ok(Found { place: format!("keys.{stem}"), text: given.expose().to_owned() });
-        }
-        let path = self.dir.join(file);
-        if !path.exists() {
-            if self.absent == Absent::Refuse {
-                return Err(KeyFileError::Missing(path));
-            }
-            make_dir(&self.dir)?;
-            create(&path, &make(), 0o600)?;
-        }
-        let mode = fs::metadata(&path).map_err(|e| failed(&path, e))?.permissions().mode() & 0o777;
-        if mode & 0o077 != 0 {
-            return Err(KeyFileError::Permissions { path, mode });
-        }
-        let text = fs::read_to_string(&path).map_err(|e| failed(&path, e))?;
-        Ok(Found { place: path.display().to_string(), text })
-    }
+    fs::read_to_string(&path).map_err(|error| failed(&path, error))
 }
 
-fn derived(secret: &Secret) -> SigningKey {
+fn derived(secret: &Secret) -> Seed {
     let mut hash = Sha256::new();
     hash.update(b"hyperverge session key\0");
     hash.update(secret.expose());
-    SigningKey::from_bytes(&hash.finalize().into())
-}
-
-pub(super) fn thirty_two(text: &str) -> Option<[u8; 32]> {
-    hex::decode(text.trim()).ok()?.try_into().ok()
+    hash.finalize().into()
 }
 
 /// Writes a complete new file, or keeps the one that another process created first.
@@ -241,7 +199,7 @@ mod tests {
         let settings = settings(dir.path());
         let first = open(&settings, true, Absent::Make).unwrap();
         let second = open(&settings, true, Absent::Refuse).unwrap();
-        assert_eq!(first.fingerprints(), second.fingerprints());
+        assert_eq!(first.held(), second.held());
         for file in ["link.pem", "assignment.pem", "session.pem", "wrapping.key"] {
             let path = dir.path().join("keys").join(file);
             assert_eq!(fs::metadata(path).unwrap().permissions().mode() & 0o777, 0o600, "{file}");
@@ -268,8 +226,8 @@ mod tests {
         let whole = open(&settings, true, Absent::Make).unwrap();
         fs::remove_file(dir.path().join("keys/assignment.pem")).unwrap();
         let api = open(&settings, false, Absent::Make).unwrap();
-        assert!(api.assignment().is_none());
-        assert_eq!(api.assignment_public(), whole.assignment_public());
+        assert!(api.assignment(&api.held()).is_none());
+        assert_eq!(api.for_token().assignment, whole.for_token().assignment);
         assert!(!dir.path().join("keys/assignment.pem").exists());
     }
 

@@ -1,13 +1,13 @@
-//! Replaces the wrapping key.
+//! Replaces the wrapping key of a stopped installation, for `rotate-wrapping-key`.
 //!
 //! A rotation writes the new key to `wrapping.key.next`, encrypts everything again in one
 //! transaction, and renames the file to `wrapping.key`. The transaction also stores the fingerprint
 //! of the new key. So after a crash, the database shows which of the two files counts, and
 //! [`crate::startup::known_keys::after_rotation`] finishes the rotation at the next start.
 
-use super::files::{KeyFileError, failed, thirty_two, write_new};
-use super::seal::{self, SealError};
-use super::{Keys, wrapping_fingerprint};
+use super::files::{KeyFileError, failed, write_new};
+use super::kind::thirty_two;
+use super::{KeyKind, Keys};
 use crate::settings::Settings;
 use rand::RngExt;
 use std::fs;
@@ -43,7 +43,7 @@ impl NextKey {
 
     /// The fingerprint, as in `key_fingerprints`.
     pub fn fingerprint(&self) -> String {
-        wrapping_fingerprint(&self.key)
+        KeyKind::Wrapping.fingerprint(&self.key)
     }
 
     /// The file with the key.
@@ -51,15 +51,9 @@ impl NextKey {
         &self.path
     }
 
-    /// Encrypts with this key what `keys` encrypted for the same place.
-    pub fn reseal(&self, keys: &Keys, aad: &[u8], sealed: &[u8]) -> Result<Vec<u8>, SealError> {
-        let plain = keys.open_sealed(aad, sealed)?;
-        Ok(seal::seal(&self.key, aad, &plain, &mut crate::clock::rng()))
-    }
-
     /// `keys` with this as their wrapping key.
     pub fn within(&self, keys: &Keys) -> Keys {
-        Keys { wrapping: self.key, ..keys.clone() }
+        keys.with(KeyKind::Wrapping, self.key, &[])
     }
 
     /// Makes this the installation's `wrapping.key`. Returns false if the configuration gives that

@@ -1,12 +1,12 @@
-//! All keys of an installation as text, and as their files.
+//! The keys of an installation as text, and as their files.
 
-use super::Keys;
+use super::files::PUBLIC_FILE;
+use super::ring::Ring;
+use super::{KeyKind, Keys, Seed, hexadecimal_lines};
 use ed25519_dalek::SigningKey;
-use ed25519_dalek::pkcs8::EncodePrivateKey;
-use ed25519_dalek::pkcs8::spki::der::pem::LineEnding;
 use serde::{Deserialize, Serialize};
 
-/// 64 hexadecimal digits each.
+/// 64 hexadecimal digits for each key, one in each line.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KeyTexts {
     link: String,
@@ -18,56 +18,51 @@ pub struct KeyTexts {
 /// A file in the folder of the keys.
 #[derive(Clone, PartialEq, Eq)]
 pub struct KeyFile {
-    /// The name of the key, as in `keys.<name>`.
-    pub key: &'static str,
     pub name: &'static str,
     pub text: String,
     pub mode: u32,
 }
 
-impl Keys {
-    /// `None` in a process without the assignment key.
-    pub fn to_texts(&self) -> Option<KeyTexts> {
-        Some(KeyTexts {
-            link: hex::encode(self.link.as_bytes()),
-            assignment: hex::encode(self.assignment.as_ref()?.as_bytes()),
-            session: hex::encode(self.session.as_bytes()),
-            wrapping: hex::encode(self.wrapping),
-        })
+impl KeyFile {
+    /// The files for these keys of one kind.
+    pub fn all(kind: KeyKind, seeds: &[Seed]) -> Vec<Self> {
+        let private = Self { name: kind.file(), text: kind.text(seeds), mode: 0o600 };
+        let public = (kind == KeyKind::Assignment).then(|| Self::public(seeds));
+        [private].into_iter().chain(public).collect()
     }
 
-    /// The files of these keys. The assignment key has one only if this process has the key.
-    pub fn files(&self) -> Vec<KeyFile> {
-        let file = |key, name, text, mode| KeyFile { key, name, text, mode };
-        let pem =
-            |key: &SigningKey| key.to_pkcs8_pem(LineEnding::LF).expect("a key encodes").to_string();
-        let mut files = vec![
-            file("link", "link.pem", pem(&self.link), 0o600),
-            file("session", "session.pem", pem(&self.session), 0o600),
-            file("wrapping", "wrapping.key", hex::encode(self.wrapping), 0o600),
-        ];
-        if let Some(key) = &self.assignment {
-            let public = hex::encode(self.assignment_public.as_bytes());
-            files.push(file("assignment", "assignment.pem", pem(key), 0o600));
-            files.push(file("assignment", "assignment.pub", public, 0o644));
-        }
-        files
+    /// The public halves of assignment keys.
+    pub(super) fn public(seeds: &[Seed]) -> Self {
+        let public = |seed| SigningKey::from_bytes(seed).verifying_key().to_bytes();
+        let text = hexadecimal_lines(&seeds.iter().map(public).collect::<Vec<_>>());
+        Self { name: PUBLIC_FILE, text, mode: 0o644 }
+    }
+}
+
+impl Keys {
+    /// The private keys of one kind that this process has.
+    pub fn seeds(&self, kind: KeyKind) -> Vec<Seed> {
+        self.rings()[kind].keys.iter().filter_map(|key| key.seed).collect()
+    }
+
+    /// `None` in a process without the assignment key.
+    pub fn to_texts(&self) -> Option<KeyTexts> {
+        let [link, assignment, session, wrapping] =
+            KeyKind::ALL.map(|kind| hexadecimal_lines(&self.seeds(kind)));
+        (!assignment.is_empty()).then_some(KeyTexts { link, assignment, session, wrapping })
     }
 }
 
 impl KeyTexts {
     /// `None` if a text is not a key.
     pub fn to_keys(&self) -> Option<Keys> {
-        let raw = |text: &str| -> Option<[u8; 32]> { hex::decode(text).ok()?.try_into().ok() };
-        let signing = |text: &str| Some(SigningKey::from_bytes(&raw(text)?));
-        let assignment = signing(&self.assignment)?;
-        Some(Keys {
-            link: signing(&self.link)?,
-            assignment_public: assignment.verifying_key(),
-            assignment: Some(assignment),
-            session: signing(&self.session)?,
-            wrapping: raw(&self.wrapping)?,
-        })
+        let ring = |kind: KeyKind, text| Some(Ring::of(kind, &kind.parse(text)?));
+        Some(Keys::new([
+            ring(KeyKind::Link, &self.link)?,
+            ring(KeyKind::Assignment, &self.assignment)?,
+            ring(KeyKind::Session, &self.session)?,
+            ring(KeyKind::Wrapping, &self.wrapping)?,
+        ]))
     }
 }
 

@@ -1,20 +1,28 @@
-//! The signed statement that tells an agent where the control plane is.
+//! The signed statement that tells an agent where the control plane is, and which link keys it has.
 
+use crate::keys::{KeyKind, Keys};
 use crate::settings::Settings;
-use ed25519_dalek::{SigningKey, VerifyingKey};
 use hyperverge_protocol::envelope::{self, Purpose};
-use hyperverge_protocol::identity::Fingerprint;
 use hyperverge_protocol::wire::{Addresses, control_frame::Body};
 use prost::Message;
 
 /// Leaves out addresses that nobody has configured, because the agent's own are better than a guess.
-pub(super) fn statement(settings: &Settings, link_key: &SigningKey, agent: &VerifyingKey) -> Body {
+pub(super) fn statement(settings: &Settings, keys: &Keys, agent_id: &str) -> Body {
     let url = (!settings.server.is_url_guessed).then(|| settings.server.public_url.clone());
     let is_known = url.is_some() || !settings.link.advertise.is_empty();
     let statement = Addresses {
-        agent_id: Fingerprint::of(agent).as_bytes().to_vec().into(),
+        agent_id: hex::decode(agent_id).unwrap_or_default().into(),
         addresses: if is_known { settings.advertised() } else { Vec::new() },
         url,
+        link_keys: keys
+            .public(KeyKind::Link)
+            .iter()
+            .map(|key| key.to_bytes().to_vec().into())
+            .collect(),
     };
-    Body::Addresses(envelope::seal(Purpose::Addresses, statement.encode_to_vec().into(), link_key))
+    Body::Addresses(envelope::seal(
+        Purpose::Addresses,
+        statement.encode_to_vec().into(),
+        &keys.link(),
+    ))
 }

@@ -1,12 +1,13 @@
 //! Turns a Hello into a session, or refuses it.
 
-use super::{ahead, refusal};
+use super::{agent_keys, ahead, refusal};
 use crate::clock;
+use crate::keys::KeyKind;
 use crate::limits::TRANSACTION_ATTEMPTS;
-use crate::store::agents::{self, Agent, AgentState, LaneMark};
-use crate::store::{Store, StoreError, assignments};
+use crate::shared::Shared;
+use crate::store::agents::{self, Agent, LaneMark};
+use crate::store::{StoreError, assignments};
 use ed25519_dalek::VerifyingKey;
-use hyperverge_protocol::identity::Fingerprint;
 use hyperverge_protocol::wire::{Hello, Lane, LaneState, Refusal, RefusalCode};
 use uuid::Uuid;
 
@@ -21,42 +22,35 @@ pub(super) struct Admitted {
 
 /// Finds the agent that holds `key`, and makes this its newest session.
 pub(super) async fn admit(
-    store: &Store,
+    shared: &Shared,
     key: &VerifyingKey,
     hello: &Hello,
 ) -> Result<Result<Admitted, Refusal>, StoreError> {
     let mut attempt = 1;
     loop {
-        match try_admit(store, key, hello).await {
+        match try_admit(shared, key, hello).await {
             Err(error) if error.is_transient() && attempt < TRANSACTION_ATTEMPTS => attempt += 1,
             other => return other,
         }
     }
 }
 
-/// The agent with this id, if it may take part.
-pub(super) async fn find(store: &Store, id: &str) -> Result<Result<Agent, Refusal>, StoreError> {
-    Ok(match agents::find(&mut store.read().await?, id).await? {
-        None => Err(refusal::fatal(
-            RefusalCode::NotEnrolled,
-            "this key is not enrolled; enrol it with a token",
-        )),
-        Some(agent) if agent.state == AgentState::Enrolled => Ok(agent),
-        Some(agent) => Err(refusal::barred(agent.state, agent.state_reason.as_deref())),
-    })
-}
-
 async fn try_admit(
-    store: &Store,
+    shared: &Shared,
     key: &VerifyingKey,
     hello: &Hello,
 ) -> Result<Result<Admitted, Refusal>, StoreError> {
-    let id = Fingerprint::of(key).to_string();
+    let store = &shared.store;
     // Unknown agents are refused without a write transaction.
-    let agent = match find(store, &id).await? {
+    let agent = match agent_keys::identify(store, key).await? {
         Ok(agent) => agent,
         Err(refusal) => return Ok(Err(refusal)),
     };
+    let served = agent_keys::require_served(&shared.keys, KeyKind::Assignment, &agent.trusted_keys);
+    if let Err(refusal) = served {
+        return Ok(Err(refusal));
+    }
+    let id = agent.id.clone();
     let mut tx = store.begin().await?;
     let now = tx.now().await?;
     let ahead = ahead::follow(&mut tx, agent.organisation_id, &id, hello).await?;

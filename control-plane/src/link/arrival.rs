@@ -1,6 +1,7 @@
-//! Handles the first frames of a connection: an enrolment, a Hello, or a question of `doctor`.
+//! Handles the first frames of a connection: an enrolment, a Hello, a next key, or a question of `doctor`.
 
 use super::admission::{self, Admitted};
+use super::agent_keys;
 use super::connection::Connection;
 use super::endpoint::Gateway;
 use super::enrolment::{self, Outcome};
@@ -10,15 +11,17 @@ use super::refusal;
 use super::registry::{Ending, Line};
 use super::session::{self, End, Session};
 use crate::clock;
+use crate::keys::KeyKind;
 use crate::limits::{FAREWELL, FIRST_FRAME, HEARTBEAT_INTERVAL};
 use crate::metrics::labels::Enrolment;
+use crate::store::agents::Agent;
 use ed25519_dalek::VerifyingKey;
-use hyperverge_protocol::LEAVING_CAPABILITY;
 use hyperverge_protocol::identity::Fingerprint;
 use hyperverge_protocol::problem::FieldProblem;
 use hyperverge_protocol::wire::{
     EnrollRequest, Enrolled, Hello, Refusal, RefusalCode, Welcome, agent_frame, control_frame::Body,
 };
+use hyperverge_protocol::{KEYS_CAPABILITY, LEAVING_CAPABILITY};
 use quinn::VarInt;
 use std::net::IpAddr;
 use std::time::Duration;
@@ -76,9 +79,17 @@ async fn first_frame(
                 let enrolled = enroll(gateway, key, &request, address).await?;
                 send.write(Body::Enrolled(enrolled)).await?;
             }
-            agent_frame::Body::Standing(_) => {
-                send.write(Body::Enrolled(standing(gateway, key).await?)).await?;
+            agent_frame::Body::Standing(request) => {
+                let agent = standing(gateway, key, request.is_enrolling).await?;
+                send.write(Body::Enrolled(enrolled(&agent.id, agent.region))).await?;
                 return Err(End::Left("it only asked for its standing".into()));
+            }
+            agent_frame::Body::NextKey(envelope) => {
+                let agent = standing(gateway, key, false).await?;
+                let announced = agent_keys::announce(&gateway.shared.store, &agent, &envelope);
+                announced.await?.map_err(End::Refused)?;
+                send.write(Body::Enrolled(enrolled(&agent.id, agent.region))).await?;
+                return Err(End::Left("it only announced its next key".into()));
             }
             _ => {
                 let problem = FieldProblem::new("frame", "must be enroll or hello at first");
@@ -95,15 +106,23 @@ fn not_begun(error: &ReadError) -> End {
     }
 }
 
-/// Whether a session of this key would work.
-async fn standing(gateway: &Gateway, key: &VerifyingKey) -> Result<Enrolled, End> {
+/// The agent of this key, if its session would work.
+async fn standing(gateway: &Gateway, key: &VerifyingKey, is_enrolling: bool) -> Result<Agent, End> {
     if gateway.contact.is_lost() {
         return Err(End::Ordered(Ending::CutOff));
     }
-    let id = Fingerprint::of(key);
-    let agent = admission::find(&gateway.shared.store, &id.to_string()).await?;
-    let region = agent.map_err(End::Refused)?.region;
-    Ok(Enrolled { agent_id: id.as_bytes().to_vec().into(), region })
+    let shared = &gateway.shared;
+    let agent = agent_keys::identify(&shared.store, key).await?.map_err(End::Refused)?;
+    if !is_enrolling {
+        let served =
+            agent_keys::require_served(&shared.keys, KeyKind::Assignment, &agent.trusted_keys);
+        served.map_err(End::Refused)?;
+    }
+    Ok(agent)
+}
+
+fn enrolled(agent_id: &str, region: String) -> Enrolled {
+    Enrolled { agent_id: hex::decode(agent_id).unwrap_or_default().into(), region }
 }
 
 async fn enroll(
@@ -125,14 +144,13 @@ async fn enroll(
         return Err(End::Refused(refusal::busy(message, wait)));
     }
     match enrolment::enroll(&shared.store, key, request).await? {
-        Outcome::Enrolled { region, new } => {
+        Outcome::Enrolled { agent_id, region, new } => {
             count(if new { Enrolment::Enrolled } else { Enrolment::Again });
-            let agent = Fingerprint::of(key);
             if new {
-                tracing::info!(%agent, region, "agent enrolled");
+                tracing::info!(agent = agent_id, region, "agent enrolled");
                 shared.wake.planner.notify_one();
             }
-            Ok(Enrolled { agent_id: agent.as_bytes().to_vec().into(), region })
+            Ok(enrolled(&agent_id, region))
         }
         Outcome::Refused(refusal) => {
             count(Enrolment::Refused);
@@ -155,7 +173,7 @@ async fn admit(gateway: &Gateway, key: &VerifyingKey, hello: &Hello) -> Result<A
             wait,
         )));
     }
-    admission::admit(&gateway.shared.store, key, hello).await?.map_err(End::Refused)
+    admission::admit(&gateway.shared, key, hello).await?.map_err(End::Refused)
 }
 
 async fn welcomed(
@@ -169,7 +187,7 @@ async fn welcomed(
 ) -> (End, Writer) {
     let agent = &admitted.agent;
     let session_id = admitted.session_id;
-    let (presence, line) = Presence::begin(gateway, admitted);
+    let (presence, line) = Presence::begin(gateway, admitted, &key);
     tracing::info!(
         agent = agent.id,
         region = agent.region,
@@ -187,7 +205,7 @@ async fn welcomed(
         region: agent.region.clone(),
         control_version: env!("CARGO_PKG_VERSION").into(),
         heartbeat_interval_ms: u32::try_from(HEARTBEAT_INTERVAL.as_millis()).unwrap_or(u32::MAX),
-        capabilities: vec![LEAVING_CAPABILITY.to_owned()],
+        capabilities: vec![KEYS_CAPABILITY.to_owned(), LEAVING_CAPABILITY.to_owned()],
     };
     let outcome = match send.write(Body::Welcome(welcome)).await {
         Err(error) => (End::from(error), send),
@@ -212,9 +230,11 @@ struct Presence<'g> {
 }
 
 impl<'g> Presence<'g> {
-    fn begin(gateway: &'g Gateway, admitted: &'g Admitted) -> (Self, Line) {
+    fn begin(gateway: &'g Gateway, admitted: &'g Admitted, key: &VerifyingKey) -> (Self, Line) {
         let agent = &admitted.agent;
-        let line = gateway.registry.join(&agent.id, agent.organisation_id, admitted.session_id);
+        let key_id = Fingerprint::of(key).to_string();
+        let line =
+            gateway.registry.join(&agent.id, key_id, agent.organisation_id, admitted.session_id);
         gateway.shared.metrics.link_agents_connected.inc();
         (Self { gateway, admitted }, line)
     }

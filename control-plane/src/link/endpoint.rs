@@ -12,13 +12,13 @@ use super::registry::{Ending, Registry};
 use super::throttle::UnknownTokens;
 use super::tls::{self, TlsSetupError};
 use super::{Submit, arrival, reset, rounds};
+use crate::keys::Keys;
 use crate::limits::{
     FIRST_FRAME, GATEWAY_POLL, LINK_IDLE, PENDING_SESSIONS, RETRY_ABOVE, SHUTDOWN,
 };
 use crate::metrics::labels::{self, Handshake};
 use crate::shared::Shared;
 use crate::store::StoreError;
-use ed25519_dalek::SigningKey;
 use hyper_util::rt::TokioIo;
 use hyperverge_protocol::wire::Refusal;
 use quinn::crypto::rustls::QuicServerConfig;
@@ -79,19 +79,19 @@ impl std::fmt::Debug for Gateway {
 
 /// Opens the socket of `[link] listen`. Returns the bound address, because port 0 picks a free
 /// port.
-pub fn bind(listen: &str, key: &SigningKey) -> Result<(Endpoint, SocketAddr), BindError> {
+pub fn bind(listen: &str, keys: &Keys) -> Result<(Endpoint, SocketAddr), BindError> {
     let address: SocketAddr = listen.parse().map_err(|_| BindError::Address(listen.to_owned()))?;
     let failed = |source| BindError::Socket { address: listen.to_owned(), source };
     let socket = UdpSocket::bind(address).map_err(failed)?;
-    let (config, server) = (reset::endpoint_config(key), server_config(key)?);
+    let (config, server) = (reset::endpoint_config(&keys.link()), server_config(keys)?);
     let endpoint =
         Endpoint::new(config, Some(server), socket, Arc::new(TokioRuntime)).map_err(failed)?;
     let bound = endpoint.local_addr().map_err(failed)?;
     Ok((endpoint, bound))
 }
 
-fn server_config(key: &SigningKey) -> Result<ServerConfig, TlsSetupError> {
-    let tls = QuicServerConfig::try_from(tls::server_config(key)?);
+fn server_config(keys: &Keys) -> Result<ServerConfig, TlsSetupError> {
+    let tls = QuicServerConfig::try_from(tls::server_config(keys)?);
     let mut config = ServerConfig::with_crypto(Arc::new(tls.map_err(|_| TlsSetupError::Quic)?));
     config
         .max_incoming(PENDING_SESSIONS)
@@ -119,7 +119,7 @@ impl Gateway {
     ) -> Result<Self, BindError> {
         let clock = ControlClock::new(&shared.store).await?;
         let (registry, unknown_tokens) = (Registry::default(), UnknownTokens::default());
-        let tls = TlsAcceptor::from(Arc::new(tls::server_config(shared.keys.link())?));
+        let tls = TlsAcceptor::from(Arc::new(tls::server_config(&shared.keys)?));
         let contact = Arc::new(Contact::new(shared.store.dialect()));
         let (entrance, upgrades) = Entrance::new(contact.clone());
         let upgrades = Some(upgrades);

@@ -4,9 +4,9 @@
 //! the same key asks again, it gets the same answer however late, because the agent cannot know
 //! whether its first attempt arrived.
 
-use super::refusal;
+use super::{agent_keys, refusal};
 use crate::limits::TRANSACTION_ATTEMPTS;
-use crate::store::agents::{self, Agent, AgentState, NewAgent};
+use crate::store::agents::{self, Agent, NewAgent};
 use crate::store::tokens::{self, Claimable};
 use crate::store::{Store, StoreError, Tx, regions};
 use ed25519_dalek::VerifyingKey;
@@ -18,6 +18,7 @@ use hyperverge_protocol::wire::{EnrollRequest, Refusal, RefusalCode};
 #[derive(Debug)]
 pub(super) enum Outcome {
     Enrolled {
+        agent_id: String,
         region: String,
         /// False if the agent was already enrolled.
         new: bool,
@@ -48,15 +49,17 @@ async fn try_enroll(
     key: &VerifyingKey,
     request: &EnrollRequest,
 ) -> Result<Outcome, StoreError> {
-    let agent_id = Fingerprint::of(key).to_string();
+    let key_id = Fingerprint::of(key).to_string();
     let mut tx = store.begin().await?;
     let hash = token::secret_hash(&request.token_secret);
     let Some(token) = tokens::lock_by_secret(&mut tx, hash.to_vec()).await? else {
         return Ok(refused(RefusalCode::TokenUnknown, "token is not known here"));
     };
-    let known = agents::find(&mut tx, &agent_id).await?;
+    let known = agents::find_by_key(&mut tx, &key_id).await?;
+    let agent_id = known.as_ref().map_or(key_id, |agent| agent.id.clone());
     let now = tx.now().await?;
-    if let Some(refusal) = judge(&token, known.as_ref(), now) {
+    let barred = known.as_ref().and_then(|agent| agent_keys::judge(agent, key));
+    if let Some(refusal) = barred.or_else(|| judge(&token, known.as_ref(), now)) {
         return Ok(Outcome::Refused(refusal));
     }
     let new = known.is_none();
@@ -66,10 +69,11 @@ async fn try_enroll(
     if !has_used(&token, known.as_ref()) {
         tokens::spend(&mut tx, &token, &agent_id, now).await?;
     }
+    agents::trust(&mut tx, &agent_id, &token.trusted_keys).await?;
     let region = regions::get(&mut tx, token.organisation, token.region_id).await?;
     tx.commit().await?;
     let region = region.map(|region| region.name).unwrap_or_default();
-    Ok(Outcome::Enrolled { region, new })
+    Ok(Outcome::Enrolled { agent_id, region, new })
 }
 
 fn has_used(token: &Claimable, known: Option<&Agent>) -> bool {
@@ -78,9 +82,6 @@ fn has_used(token: &Claimable, known: Option<&Agent>) -> bool {
 
 /// Returns the reason why this token may not enrol this agent.
 fn judge(token: &Claimable, known: Option<&Agent>, now: i64) -> Option<Refusal> {
-    if let Some(agent) = known.filter(|agent| agent.state != AgentState::Enrolled) {
-        return Some(refusal::barred(agent.state, agent.state_reason.as_deref()));
-    }
     if has_used(token, known) {
         return None;
     }

@@ -4,6 +4,7 @@
 //! and ends the session. A session reports heartbeats, accepted sets and sent orders to the
 //! registry. [`super::rounds`] writes these reports together once a second.
 
+use crate::keys::Fingerprints;
 use crate::store::agents::AgentState;
 use crate::store::confirmations::OpenOrder;
 use std::collections::BTreeMap;
@@ -17,6 +18,8 @@ pub(super) enum Ending {
     /// The newer session may be on another replica.
     #[error("this key has a newer session")]
     Superseded,
+    #[error("this agent has a new key")]
+    KeyReplaced,
     #[error("this agent is {}", .0.as_str())]
     Barred(AgentState),
     #[error("this control plane cannot write to its database")]
@@ -39,6 +42,7 @@ pub(super) struct Report {
     /// The wall-clock skew of the newest heartbeat.
     pub(super) heartbeat_skew_ms: Option<i64>,
     pub(super) accepted_set: Option<i64>,
+    pub(super) trusted_keys: Option<Fingerprints>,
     /// Rounds of confirmation checks whose orders were sent.
     pub(super) sent_confirmations: Vec<Uuid>,
 }
@@ -47,6 +51,7 @@ impl Report {
     fn is_empty(&self) -> bool {
         self.heartbeat_skew_ms.is_none()
             && self.accepted_set.is_none()
+            && self.trusted_keys.is_none()
             && self.sent_confirmations.is_empty()
     }
 }
@@ -62,6 +67,8 @@ pub(super) struct Reporter {
 
 #[derive(Debug)]
 struct Entry {
+    /// The fingerprint of the key that the agent has shown.
+    key_id: String,
     organisation_id: Uuid,
     session_id: Uuid,
     ending: watch::Sender<Option<Ending>>,
@@ -75,12 +82,19 @@ pub(super) struct Registry(Mutex<BTreeMap<String, Entry>>);
 
 impl Registry {
     /// Adds the agent's session, and ends an older one on this gateway.
-    pub(super) fn join(&self, agent_id: &str, organisation_id: Uuid, session_id: Uuid) -> Line {
+    pub(super) fn join(
+        &self,
+        agent_id: &str,
+        key_id: String,
+        organisation_id: Uuid,
+        session_id: Uuid,
+    ) -> Line {
         let (ending, ending_line) = watch::channel(None);
         let (newest_set, newest_set_line) = watch::channel(0);
         let report = Report::default();
         let (orders, orders_line) = watch::channel(Vec::new());
-        let entry = Entry { organisation_id, session_id, ending, newest_set, orders, report };
+        let entry =
+            Entry { key_id, organisation_id, session_id, ending, newest_set, orders, report };
         if let Some(older) = self.entries().insert(agent_id.to_owned(), entry) {
             older.ending.send_replace(Some(Ending::Superseded));
         }
@@ -126,6 +140,7 @@ impl Registry {
             self.note(&agent_id, session_id, |newer| {
                 newer.heartbeat_skew_ms = newer.heartbeat_skew_ms.or(report.heartbeat_skew_ms);
                 newer.accepted_set = newer.accepted_set.or(report.accepted_set);
+                newer.trusted_keys = newer.trusted_keys.take().or(report.trusted_keys);
                 newer.sent_confirmations.extend(report.sent_confirmations);
             });
         }
@@ -150,6 +165,15 @@ impl Registry {
                 ending.get_or_insert(why);
                 first
             });
+        }
+    }
+
+    /// Ends the agent's session unless it has this key.
+    pub(super) fn require_key(&self, agent_id: &str, key_id: &str) {
+        let other = |entry: &Entry| (entry.key_id != key_id).then_some(entry.session_id);
+        let session_id = self.entries().get(agent_id).and_then(other);
+        if session_id.is_some() {
+            self.end(agent_id, session_id, Ending::KeyReplaced);
         }
     }
 
@@ -190,8 +214,8 @@ mod tests {
         let registry = Registry::default();
         let organisation = crate::clock::new_id();
         let [first, second] = [crate::clock::new_id(), crate::clock::new_id()];
-        let older = registry.join("a", organisation, first);
-        let newer = registry.join("a", organisation, second);
+        let older = registry.join("a", "a".into(), organisation, first);
+        let newer = registry.join("a", "a".into(), organisation, second);
         assert_eq!(*older.ending.borrow(), Some(Ending::Superseded));
         assert_eq!(*newer.ending.borrow(), None);
         registry.leave("a", first);
@@ -206,7 +230,7 @@ mod tests {
     fn what_could_not_be_written_is_kept_unless_newer_came() {
         let registry = Registry::default();
         let session = crate::clock::new_id();
-        let _line = registry.join("a", crate::clock::new_id(), session);
+        let _line = registry.join("a", "a".into(), crate::clock::new_id(), session);
         registry.note("a", session, |report| report.heartbeat_skew_ms = Some(5));
         registry.note("a", session, |report| report.accepted_set = Some(7));
         let taken = registry.take_reports();

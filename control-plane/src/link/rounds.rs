@@ -119,10 +119,13 @@ async fn write_one(tx: &mut Tx, reporter: &Reporter, now: i64) -> Result<bool, S
     if let Some(version) = report.accepted_set {
         newest &= agents::accept_set(tx, *organisation_id, agent_id, *session_id, version).await?;
     }
+    if let Some(trusted) = &report.trusted_keys {
+        agents::trust(tx, agent_id, trusted).await?;
+    }
     Ok(newest)
 }
 
-/// Reads which agents are revoked or quarantined, which have newer sets, and which orders are open.
+/// Reads which agents are revoked or quarantined, which have newer keys or sets, and which orders are open.
 async fn look(gateway: &Gateway) -> Result<(), StoreError> {
     let ids = gateway.registry.agent_ids();
     if ids.is_empty() {
@@ -131,6 +134,9 @@ async fn look(gateway: &Gateway) -> Result<(), StoreError> {
     let mut tx = gateway.shared.store.read().await?;
     for (agent_id, state) in agents::barred(&mut tx, ids.clone()).await? {
         gateway.registry.end(&agent_id, None, Ending::Barred(state));
+    }
+    for (agent_id, key_id) in agents::later_keys(&mut tx, ids.clone()).await? {
+        gateway.registry.require_key(&agent_id, &key_id);
     }
     for (agent_id, version) in assignments::set_versions(&mut tx, ids.clone()).await? {
         gateway.registry.announce_set(&agent_id, version);

@@ -5,66 +5,41 @@
 //! When too many are under way, the session stops reading, and flow control slows the agent
 //! down.
 
+mod end;
+mod keys;
+mod work;
+
+pub(super) use end::{End, farewell};
+
 use super::admission::Admitted;
 use super::endpoint::Gateway;
-use super::frames::{self, ReadError, Reader, WriteError, Writer};
+use super::frames::{self, ReadError, Reader, Writer};
 use super::refusal;
-use super::registry::{Ending, Line};
+use super::registry::Line;
 use super::set_delivery::SetDelivery;
-use super::{BatchSource, Submit, addresses};
+use super::{BatchSource, Submit};
 use crate::clock;
+use crate::keys::{Fingerprints, KeyChanges};
 use crate::limits::{BACKLOG_CREDIT, FAREWELL, SESSION_BATCHES, SESSION_SILENCE};
 use crate::settings::Settings;
-use crate::store::assignments::{self, StoredSet};
-use crate::store::confirmations::OrderKind;
-use crate::store::{StoreError, agents, trials};
+use crate::store::{agents, trials};
 use crate::telemetry;
 use ed25519_dalek::VerifyingKey;
 use futures_util::StreamExt;
 use futures_util::future::BoxFuture;
 use futures_util::stream::FuturesOrdered;
 use hyperverge_protocol::ADDRESSES_CAPABILITY;
-use hyperverge_protocol::frame::FrameError;
 use hyperverge_protocol::problem::FieldProblem;
 use hyperverge_protocol::wire::{
-    Envelope, Heartbeat, HeartbeatReply, Hello, LeavingReply, Refusal, RefusalCode, SetManifest,
-    SetPart, TrialAnswer, agent_frame, control_frame::Body,
+    Envelope, Heartbeat, HeartbeatReply, Hello, LeavingReply, TrialAnswer, agent_frame,
+    control_frame::Body,
 };
-use prost::Message;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Instant;
 use tokio::sync::{mpsc, watch};
 use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
-
-/// Why a session ended.
-#[derive(Debug, thiserror::Error)]
-pub(super) enum End {
-    /// The agent said goodbye, or its connection ended.
-    #[error("the agent left: {0}")]
-    Left(String),
-    #[error("this process is stopping")]
-    Stopping,
-    #[error("the agent sent nothing for too long")]
-    Silent,
-    #[error("{0}")]
-    Ordered(Ending),
-    #[error("refused: {}", .0.message)]
-    Refused(Refusal),
-}
-
-impl From<WriteError> for End {
-    fn from(error: WriteError) -> Self {
-        Self::Left(error.to_string())
-    }
-}
-
-impl From<StoreError> for End {
-    fn from(error: StoreError) -> Self {
-        Self::Refused(refusal::internal(&error))
-    }
-}
 
 /// A session that was admitted and welcomed.
 pub(super) struct Session<'g> {
@@ -77,6 +52,8 @@ pub(super) struct Session<'g> {
     sets: SetDelivery,
     settings: watch::Receiver<Arc<Settings>>,
     learns_addresses: bool,
+    key_changes: KeyChanges,
+    trusted_keys: Fingerprints,
     /// Open orders that this session has sent. The next session sends them again, because nobody
     /// knows what arrived. The agent runs each round only once.
     sent_orders: BTreeSet<Uuid>,
@@ -111,6 +88,8 @@ impl<'g> Session<'g> {
             sets,
             settings,
             learns_addresses,
+            key_changes: gateway.shared.keys.changes(),
+            trusted_keys: admitted.agent.trusted_keys.clone(),
             sent_orders,
             heard,
         }
@@ -160,11 +139,8 @@ impl<'g> Session<'g> {
                 if is_newer { self.send_newest_set().await } else { Ok(()) }
             }
             () = self.sets.due() => self.send_newest_set().await,
-            Ok(()) = self.settings.changed(), if self.learns_addresses => {
-                let (shared, settings) = (&self.gateway.shared, self.settings.borrow().clone());
-                let statement = addresses::statement(&settings, shared.keys.link(), &self.key);
-                Ok(self.send.write(statement).await?)
-            }
+            Ok(()) = self.settings.changed() => self.send_addresses().await,
+            () = self.key_changes.next() => self.follow_keys().await,
             // Comes after the set, which may hold the monitor of the order.
             Ok(()) = self.line.orders.changed() => self.send_orders().await,
             frame = frames.recv(), if self.answers.len() < SESSION_BATCHES => match frame {
@@ -191,6 +167,7 @@ impl<'g> Session<'g> {
                 self.tried(answer).await;
                 Ok(())
             }
+            agent_frame::Body::TrustedKeys(keys) => self.trusts(&keys),
             agent_frame::Body::Leaving(_) => {
                 let has_successor = self.leave().await;
                 Ok(self.send.write(Body::Leaving(LeavingReply { has_successor })).await?)
@@ -201,6 +178,7 @@ impl<'g> Session<'g> {
             }
             agent_frame::Body::Hello(_)
             | agent_frame::Body::Enroll(_)
+            | agent_frame::Body::NextKey(_)
             | agent_frame::Body::Standing(_) => {
                 let problem = FieldProblem::new("frame", "must not begin a session twice");
                 Err(End::Refused(refusal::malformed(&problem)))
@@ -269,48 +247,6 @@ impl<'g> Session<'g> {
         Ok(())
     }
 
-    async fn send_newest_set(&mut self) -> Result<(), End> {
-        let (agent, held) = (&self.admitted.agent, self.sets.held);
-        let keys = &self.gateway.shared.keys;
-        let mut tx = self.gateway.shared.store.read().await?;
-        let set =
-            assignments::newest_set(&mut tx, keys, agent.organisation_id, &agent.id, held).await?;
-        drop(tx);
-        let Some(set) = set else {
-            self.sets.handle_gone();
-            return Ok(());
-        };
-        for body in set_frames(&set)? {
-            self.send.write(body).await?;
-        }
-        self.sets.handle_sent(set.version, clock::monotonic());
-        self.gateway.shared.metrics.link_sets_sent_total.inc();
-        tracing::debug!(version = set.version, parts = set.parts.len(), "set sent");
-        Ok(())
-    }
-
-    async fn send_orders(&mut self) -> Result<(), End> {
-        let open = self.line.orders.borrow_and_update().clone();
-        self.sent_orders.retain(|id| open.iter().any(|order| order.id == *id));
-        for order in open {
-            if self.sent_orders.contains(&order.id) {
-                continue;
-            }
-            let malformed = |_| WriteError::Frame(FrameError::Malformed);
-            let envelope = Envelope::decode(order.envelope.as_slice()).map_err(malformed)?;
-            self.sent_orders.insert(order.id);
-            match order.kind {
-                OrderKind::Trial => self.send.write(Body::Trial(envelope)).await?,
-                OrderKind::Confirmation => {
-                    self.send.write(Body::Burst(envelope)).await?;
-                    self.note(|report| report.sent_confirmations.push(order.id));
-                    self.gateway.shared.metrics.burst_orders_sent_total.inc();
-                }
-            }
-        }
-        Ok(())
-    }
-
     /// Stores the answer for the API request that waits for it. If that fails, the request reports
     /// it missing.
     async fn tried(&mut self, answer: TrialAnswer) {
@@ -349,18 +285,6 @@ impl<'g> Session<'g> {
     }
 }
 
-fn set_frames(set: &StoredSet) -> Result<Vec<Body>, WriteError> {
-    let malformed = |_| WriteError::Frame(FrameError::Malformed);
-    let envelope = Envelope::decode(set.envelope.as_slice()).map_err(malformed)?;
-    let mut bodies = vec![Body::SetManifest(SetManifest { envelope: Some(envelope) })];
-    for (index, payload) in (0u32..).zip(&set.parts) {
-        let payload = payload.clone().into();
-        let version = u64::try_from(set.version).unwrap_or_default();
-        bodies.push(Body::SetPart(SetPart { version, index, payload }));
-    }
-    Ok(bodies)
-}
-
 fn unreadable(error: &ReadError) -> End {
     match refusal::unreadable(error) {
         Some(refusal) => End::Refused(refusal),
@@ -378,23 +302,4 @@ async fn read(mut recv: Reader, frames: mpsc::Sender<Frame>) {
             return;
         }
     }
-}
-
-/// The last refusal for the agent, and the code and reason that close its connection.
-pub(super) fn farewell(end: &End) -> (Option<Refusal>, u32, String) {
-    let refusal = match end {
-        End::Left(_) => return (None, 0, "goodbye".into()),
-        End::Stopping => return (None, 0, "the control plane is stopping".into()),
-        End::Silent => return (None, 0, end.to_string()),
-        End::Ordered(ending @ Ending::Superseded) => {
-            refusal::fatal(RefusalCode::Unspecified, ending.to_string())
-        }
-        End::Ordered(ending @ Ending::CutOff) => {
-            refusal::fatal(RefusalCode::Internal, ending.to_string())
-        }
-        End::Ordered(Ending::Barred(state)) => refusal::barred(*state, None),
-        End::Refused(refusal) => refusal.clone(),
-    };
-    let (code, reason) = (refusal.code as u32, refusal.message.clone());
-    (Some(refusal), code, reason)
 }

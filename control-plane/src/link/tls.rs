@@ -5,12 +5,13 @@
 //! later, in the database. So an unknown or revoked agent gets a readable answer, and a revocation
 //! needs no reload.
 
+use crate::keys::Keys;
 use ed25519_dalek::pkcs8::EncodePrivateKey;
 use ed25519_dalek::{SigningKey, VerifyingKey};
 use hyperverge_protocol::identity;
 use rustls::crypto::{CryptoProvider, verify_tls13_signature_with_raw_key};
-use rustls::server::AlwaysResolvesServerRawPublicKeys;
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
+use rustls::server::{ClientHello, ResolvesServerCert};
 use rustls::sign::CertifiedKey;
 use rustls::{
     CertificateError, DigitallySignedStruct, DistinguishedName, Error, SignatureScheme,
@@ -30,15 +31,15 @@ pub enum TlsSetupError {
     Quic,
 }
 
-/// A configuration that shows `key` and accepts any proven ed25519 key.
-pub(super) fn server_config(key: &SigningKey) -> Result<rustls::ServerConfig, TlsSetupError> {
+/// A configuration that shows the link key of the moment, and accepts any proven ed25519 key.
+pub(super) fn server_config(keys: &Keys) -> Result<rustls::ServerConfig, TlsSetupError> {
     let provider = Arc::new(rustls::crypto::ring::default_provider());
-    let resolver = AlwaysResolvesServerRawPublicKeys::new(certified(key)?);
+    certified(&keys.link())?;
     let mut config = rustls::ServerConfig::builder_with_provider(provider.clone())
         .with_protocol_versions(&[&rustls::version::TLS13])
         .map_err(TlsSetupError::Provider)?
         .with_client_cert_verifier(Arc::new(AnyProvenKey { provider }))
-        .with_cert_resolver(Arc::new(resolver));
+        .with_cert_resolver(Arc::new(LinkKey(keys.clone())));
     config.alpn_protocols = vec![hyperverge_protocol::ALPN.to_vec()];
     // 0-RTT can be replayed, and resumption would skip the proof of the key.
     config.max_early_data_size = 0;
@@ -63,6 +64,19 @@ fn certified(key: &SigningKey) -> Result<Arc<CertifiedKey>, TlsSetupError> {
         rustls::crypto::ring::sign::any_eddsa_type(&der).map_err(|_| TlsSetupError::Key)?;
     let spki = CertificateDer::from(identity::to_spki(&key.verifying_key()));
     Ok(Arc::new(CertifiedKey::new(vec![spki], signer)))
+}
+
+#[derive(Debug)]
+struct LinkKey(Keys);
+
+impl ResolvesServerCert for LinkKey {
+    fn resolve(&self, _hello: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
+        certified(&self.0.link()).ok()
+    }
+
+    fn only_raw_public_keys(&self) -> bool {
+        true
+    }
 }
 
 #[derive(Debug)]

@@ -1,24 +1,102 @@
-//! The fingerprints of the installation's keys, by the name of the key.
+//! The fingerprints of the installation's keys, and their states in a rotation.
 
 use super::{StoreError, Tx};
-use crate::params;
+use crate::keys::{Fingerprints, KeyKind, KeyState, KnownKey};
+use crate::{from_row, params};
 
-/// Whether any fingerprint is stored.
-pub async fn any(tx: &mut Tx) -> Result<bool, StoreError> {
-    const SQL: &str = "SELECT name FROM key_fingerprints LIMIT 1";
-    Ok(tx.fetch_optional(SQL, params![]).await?.is_some())
+/// All keys that are not retired. The old ones come first, and the next ones last.
+pub async fn all(tx: &mut Tx) -> Result<Vec<KnownKey>, StoreError> {
+    const SQL: &str = "SELECT name AS kind, fingerprint, 'current' AS state, created_at
+        FROM key_fingerprints UNION ALL SELECT name, fingerprint, state, created_at FROM other_keys";
+    let rows = tx.fetch_all(SQL, params![]).await?;
+    let mut keys = Vec::new();
+    for row in &rows {
+        keys.push(from_row!(row => KnownKey { get: fingerprint, created_at; word: kind, state; }));
+    }
+    keys.sort_by_key(|key| (key.state, key.created_at));
+    Ok(keys)
 }
 
-/// The fingerprint of the key with this name.
-pub async fn get(tx: &mut Tx, name: &str) -> Result<Option<String>, StoreError> {
-    const SQL: &str = "SELECT fingerprint FROM key_fingerprints WHERE name = $1";
-    let row = tx.fetch_optional(SQL, params![name]).await?;
-    row.map(|row| row.get("fingerprint")).transpose()
+/// Makes other changes of keys wait until the commit.
+pub async fn lock(tx: &mut Tx) -> Result<(), StoreError> {
+    const SQL: &str = "UPDATE key_fingerprints SET name = name WHERE name = 'link'";
+    tx.execute(SQL, params![]).await.map(drop)
 }
 
-/// Stores a fingerprint, unless the key already has one.
-pub async fn add(tx: &mut Tx, name: &str, fingerprint: &str, now: i64) -> Result<(), StoreError> {
+/// Stores the current key, unless there is one.
+pub async fn add(
+    tx: &mut Tx,
+    kind: KeyKind,
+    fingerprint: &str,
+    now: i64,
+) -> Result<(), StoreError> {
     const SQL: &str = "INSERT INTO key_fingerprints (name, fingerprint, created_at)
         VALUES ($1, $2, $3) ON CONFLICT (name) DO NOTHING";
-    tx.execute(SQL, params![name, fingerprint, now]).await.map(drop)
+    tx.execute(SQL, params![kind.name(), fingerprint, now]).await.map(drop)
+}
+
+/// Stores the next key, in the place of an earlier one that never became current.
+pub async fn put_next(
+    tx: &mut Tx,
+    kind: KeyKind,
+    fingerprint: &str,
+    now: i64,
+) -> Result<(), StoreError> {
+    const SQL: &str = "INSERT INTO other_keys (name, fingerprint, state, created_at)
+        VALUES ($1, $2, 'next', $3)";
+    fill_trusted_keys(tx).await?;
+    forget(tx, kind, KeyState::Next).await?;
+    tx.execute(SQL, params![kind.name(), fingerprint, now]).await.map(drop)
+}
+
+/// Makes the next key the current one, and that an old one.
+pub async fn promote(tx: &mut Tx, next: &KnownKey) -> Result<(), StoreError> {
+    const OLD: &str = "INSERT INTO other_keys (name, fingerprint, state, created_at)
+        SELECT name, fingerprint, 'old', created_at FROM key_fingerprints WHERE name = $1";
+    forget(tx, next.kind, KeyState::Next).await?;
+    tx.execute(OLD, params![next.kind.name()]).await?;
+    set_current(tx, next.kind, &next.fingerprint, next.created_at).await
+}
+
+/// Makes this the only key of its kind.
+pub async fn replace(
+    tx: &mut Tx,
+    kind: KeyKind,
+    fingerprint: &str,
+    now: i64,
+) -> Result<(), StoreError> {
+    fill_trusted_keys(tx).await?;
+    tx.execute("DELETE FROM other_keys WHERE name = $1", params![kind.name()]).await?;
+    set_current(tx, kind, fingerprint, now).await
+}
+
+/// Forgets the old keys of a kind, or its next one.
+pub async fn forget(tx: &mut Tx, kind: KeyKind, state: KeyState) -> Result<(), StoreError> {
+    const SQL: &str = "DELETE FROM other_keys WHERE name = $1 AND state = $2";
+    tx.execute(SQL, params![kind.name(), <&str>::from(state)]).await.map(drop)
+}
+
+async fn set_current(
+    tx: &mut Tx,
+    kind: KeyKind,
+    fingerprint: &str,
+    at: i64,
+) -> Result<(), StoreError> {
+    const SQL: &str =
+        "UPDATE key_fingerprints SET fingerprint = $2, created_at = $3 WHERE name = $1";
+    tx.execute(SQL, params![kind.name(), fingerprint, at]).await.map(drop)
+}
+
+/// Agents and tokens of older versions do not say which keys they trust. They know the present ones.
+async fn fill_trusted_keys(tx: &mut Tx) -> Result<(), StoreError> {
+    let known = all(tx).await?.into_iter();
+    let known = known.filter(|key| key.kind.is_for_agents() && key.state == KeyState::Current);
+    let present = known.map(|key| key.fingerprint).collect::<Fingerprints>().to_string();
+    for sql in [
+        "UPDATE enrollment_tokens SET trusted_keys = $1 WHERE trusted_keys = ''",
+        "UPDATE agents SET trusted_keys = $1 WHERE trusted_keys = ''",
+    ] {
+        tx.execute(sql, params![&present]).await?;
+    }
+    Ok(())
 }

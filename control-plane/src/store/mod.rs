@@ -40,6 +40,7 @@ pub mod identities;
 pub mod incidents;
 pub mod intents;
 pub mod key_fingerprints;
+pub mod key_holders;
 pub mod known_addresses;
 pub mod leases;
 pub mod links;

@@ -2,6 +2,7 @@
 //! their hashes.
 
 use super::{Row, StoreError, Tx};
+use crate::keys::Fingerprints;
 use crate::{from_row, params};
 use uuid::Uuid;
 
@@ -19,6 +20,8 @@ pub struct EnrollmentToken {
     pub uses: i64,
     pub used: i64,
     pub is_ephemeral: bool,
+    /// The keys of the control plane that it contains.
+    pub trusted_keys: Fingerprints,
 }
 
 /// A token to store.
@@ -33,13 +36,15 @@ pub struct NewToken {
     pub expires_at: i64,
     pub uses: i64,
     pub is_ephemeral: bool,
+    /// The keys of the control plane that it contains.
+    pub trusted_keys: Fingerprints,
 }
 
 /// Stores a token.
 pub async fn insert(tx: &mut Tx, organisation: Uuid, token: NewToken) -> Result<(), StoreError> {
     const SQL: &str = "INSERT INTO enrollment_tokens (organisation_id, id, secret_hash, region_id,
-            created_at, created_by, expires_at, uses, is_ephemeral)
-        VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9)";
+            created_at, created_by, expires_at, uses, is_ephemeral, trusted_keys)
+        VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)";
     let values = params![
         organisation,
         token.id,
@@ -50,6 +55,7 @@ pub async fn insert(tx: &mut Tx, organisation: Uuid, token: NewToken) -> Result<
         token.expires_at,
         token.uses,
         token.is_ephemeral,
+        token.trusted_keys.to_string(),
     ];
     tx.execute(SQL, values).await.map(drop)
 }
@@ -66,6 +72,8 @@ pub struct Claimable {
     pub uses: i64,
     pub used: i64,
     pub is_ephemeral: bool,
+    /// The keys of the control plane that it contains.
+    pub trusted_keys: Fingerprints,
 }
 
 /// The token with this secret, locked until the commit. So if two agents use it at once, the second
@@ -80,6 +88,7 @@ pub async fn lock_by_secret(
     let Some(row) = tx.fetch_optional(sql, params![secret_hash]).await? else { return Ok(None) };
     Ok(Some(from_row!(row => Claimable {
         get: id, region_id, expires_at, used_by, uses, used, is_ephemeral;
+        word: trusted_keys;
         .. organisation: row.get("organisation_id")?,
     })))
 }
@@ -159,5 +168,6 @@ fn read(row: &Row) -> Result<EnrollmentToken, StoreError> {
     Ok(from_row!(row => EnrollmentToken {
         get: id, region, created_at, created_by, expires_at, used_at, used_by, uses, used,
             is_ephemeral;
+        word: trusted_keys;
     }))
 }

@@ -7,14 +7,15 @@
 use super::reconcile;
 use crate::limits::{CONFIRMATION_ORDERS_SIGNED, CONFIRMATION_POLL, CONFIRMATIONS_EXPIRED};
 use crate::shared::Shared;
-use crate::store::StoreError;
 use crate::store::confirmations::{self, UnsignedOrder};
+use crate::store::{StoreError, Tx, agents};
 use bytes::Bytes;
 use ed25519_dalek::SigningKey;
 use hyperverge_protocol::envelope::{self, Purpose};
 use hyperverge_protocol::identity::{Fingerprint, IdentityError};
 use hyperverge_protocol::wire::BurstOrder;
 use prost::Message;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tokio_util::sync::CancellationToken;
 
@@ -43,15 +44,15 @@ pub async fn round(shared: &Shared) -> Result<(), ConfirmationError> {
     let now = tx.now().await?;
     let orders = confirmations::unsigned(&mut tx, now, CONFIRMATION_ORDERS_SIGNED).await?;
     let over = confirmations::any_expired(&mut tx, now).await?;
+    let signers = signers(shared, &mut tx, orders.iter().map(|order| &order.agent_id)).await?;
     drop(tx);
     if orders.is_empty() && !over {
         return Ok(());
     }
-    let key = shared.keys.assignment().ok_or(ConfirmationError::NoKey)?;
     let mut tx = shared.store.begin().await?;
     let mut signed = 0;
     for order in &orders {
-        let envelope = sign(order, key)?;
+        let envelope = sign(order, &signers[&order.agent_id])?;
         signed += u64::from(confirmations::put_envelope(&mut tx, order, &envelope).await?);
     }
     let expired = confirmations::expire(&mut tx, now, CONFIRMATIONS_EXPIRED).await?;
@@ -67,6 +68,21 @@ pub async fn round(shared: &Shared) -> Result<(), ConfirmationError> {
         shared.wake.confirmations.notify_one();
     }
     Ok(())
+}
+
+/// The assignment key that signs for each of these agents.
+pub(super) async fn signers(
+    shared: &Shared,
+    tx: &mut Tx,
+    agent_ids: impl Iterator<Item = &String>,
+) -> Result<BTreeMap<String, SigningKey>, ConfirmationError> {
+    let ids: BTreeSet<String> = agent_ids.cloned().collect();
+    let mut trusted = agents::trusted_keys(tx, ids.iter().cloned().collect()).await?;
+    let signer = |id: String| {
+        let key = shared.keys.assignment(&trusted.remove(&id).unwrap_or_default());
+        Ok((id, key.ok_or(ConfirmationError::NoKey)?))
+    };
+    ids.into_iter().map(signer).collect()
 }
 
 /// Signs an order and encodes its envelope.

@@ -15,6 +15,7 @@ pub mod channels;
 pub mod compaction;
 pub mod confirmations;
 pub mod correlator;
+pub mod keys;
 pub mod liveness;
 pub mod planner;
 pub mod presence;

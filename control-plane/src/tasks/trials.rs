@@ -1,7 +1,7 @@
 //! Signs the orders for trial checks of monitors that are not saved. A person waits for the
 //! answers, so a signal starts this task at once. The timer finds orders from other processes.
 
-use super::confirmations::ConfirmationError;
+use super::confirmations::{ConfirmationError, signers};
 use super::reconcile;
 use crate::limits::{CONFIRMATION_POLL, TRIAL_ORDERS_SIGNED};
 use crate::shared::Shared;
@@ -26,14 +26,15 @@ pub async fn round(shared: &Shared) -> Result<(), ConfirmationError> {
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
     let orders = trials::unsigned(&mut tx, &shared.keys, now, TRIAL_ORDERS_SIGNED).await?;
+    let signers = signers(shared, &mut tx, orders.iter().map(|order| &order.agent_id)).await?;
     drop(tx);
     if orders.is_empty() {
         return Ok(());
     }
-    let key = shared.keys.assignment().ok_or(ConfirmationError::NoKey)?;
     let mut tx = shared.store.begin().await?;
     for order in &orders {
-        trials::put_envelope(&mut tx, &shared.keys, order, &sign(order, key)?).await?;
+        let envelope = sign(order, &signers[&order.agent_id])?;
+        trials::put_envelope(&mut tx, &shared.keys, order, &envelope).await?;
     }
     tx.commit().await?;
     shared.wake.gateway.notify_one();

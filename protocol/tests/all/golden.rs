@@ -109,6 +109,7 @@ fn assignment_set() -> AssignmentSet {
         lifetime_ms: 86_400_000,
         region: "eu-west".into(),
         part_hashes: vec![bytes(0, 32), bytes(32, 32)],
+        assignment_keys: Vec::new(),
     }
 }
 

@@ -62,6 +62,7 @@ impl Workload {
             lifetime_ms: 86_400_000,
             region: crate::plane::REGION.to_owned(),
             part_hashes: payloads.iter().map(|p| Sha256::digest(p).to_vec().into()).collect(),
+            assignment_keys: Vec::new(),
         };
         let sealed = envelope::seal(Purpose::AssignmentSet, set.encode_to_vec().into(), key);
         let mut bodies =

@@ -331,8 +331,7 @@ fn refuse(rule: &str) -> Failure {
 }
 
 fn proxy_authorization(proxy: &egress::Proxy) -> Option<HeaderValue> {
-    let (user, password) = proxy.credentials.as_ref()?;
-    let mut value = basic(user, password)?;
+    let mut value = HeaderValue::try_from(hyperverge_tunnel::proxy::authorization(proxy)?).ok()?;
     value.set_sensitive(true);
     Some(value)
 }

@@ -68,7 +68,7 @@ impl Host {
     }
 
     pub(crate) fn key(&self) -> SigningKey {
-        identity::load_key(&self.config.state_dir).expect("readable").expect("there")
+        identity::load(&self.config.state_dir).expect("readable").expect("there").0.signing
     }
 
     pub(crate) fn run(&self) -> Running {

@@ -22,7 +22,7 @@ async fn an_enrolment_proves_the_key_and_keeps_the_pins() {
     assert_eq!(again.agent_id, outcome.agent_id);
     let id = Sha256::digest(host.key().verifying_key().as_bytes()).to_vec();
     assert_eq!(plane.state().enrolled, [id.clone(), id]);
-    let enrolled = identity::load_enrollment(&host.config.state_dir, &host.key())
+    let enrolled = identity::load_enrollment(&host.config.state_dir, &host.key().into())
         .expect("readable")
         .expect("there");
     assert_eq!(enrolled.pins, [plane.link_key.verifying_key()]);

@@ -218,7 +218,9 @@ impl Plane {
                 Some(code) => vec![refusal(code, 0, 0, true)],
                 None => vec![encode(control_frame::Body::Enrolled(Enrolled::default()))],
             },
-            agent_frame::Body::Leaving(_) => panic!("the Welcome did not offer that"),
+            agent_frame::Body::Leaving(_)
+            | agent_frame::Body::TrustedKeys(_)
+            | agent_frame::Body::NextKey(_) => panic!("the Welcome did not offer that"),
             agent_frame::Body::Hello(hello) => {
                 state.hellos.push(hello.clone());
                 if let Some(code) = state.hello_refusal {
@@ -294,6 +296,7 @@ impl Plane {
             lifetime_ms: 86_400_000,
             region: "eu-test".into(),
             part_hashes: vec![Sha256::digest(&payload).to_vec().into()],
+            assignment_keys: Vec::new(),
         };
         let envelope = sealed(signer, "assignment-set", set.encode_to_vec());
         vec![

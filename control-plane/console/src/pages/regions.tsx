@@ -17,6 +17,7 @@ function standing(agent: Agent): [State, string] {
   if (!agent.last_heartbeat_at) return ["unknown", "never connected"];
   const silent = span(now() - Date.parse(agent.last_heartbeat_at));
   if (agent.draining) return ["paused", `draining, last seen ${silent} ago`];
+  if (agent.old_keys) return ["degraded", `knows only old keys of the control plane, last seen ${silent} ago. Upgrade it, or enrol it again`];
   return agent.lost_at ? ["down", `offline for ${silent}`] : ["up", `last seen ${silent} ago`];
 }
 

@@ -1,16 +1,21 @@
 //! Agents: their state, their last heartbeat, and how far each has reported.
 //!
-//! An agent's id is the fingerprint of its key, and unique in the whole installation. A connection
+//! An agent's id is the fingerprint of its first key, and unique in the whole installation. A connection
 //! shows only the key, and the agent's row names its organisation.
 
+mod keys;
 mod lanes;
 mod leaving;
 mod presence;
 
 use super::{Row, StoreError, Tx};
+use crate::keys::Fingerprints;
 use crate::{from_row, params};
 use uuid::Uuid;
 
+pub use keys::{
+    all_enrolled, announce_key, find_by_key, later_keys, trust, trusted_keys, use_next_key,
+};
 pub use lanes::{
     Batch, LaneMark, LockedLane, advance_lane, find_batch, insert_batch, lanes, lock_lane,
     raise_lane,
@@ -86,6 +91,12 @@ pub struct Agent {
     pub token_id: Option<Uuid>,
     pub is_draining: bool,
     pub is_ephemeral: bool,
+    /// The fingerprint of `public_key`, if that is not its first key.
+    pub key_id: Option<String>,
+    /// The fingerprint of a key that it has announced and not used yet.
+    pub next_key_id: Option<String>,
+    /// The keys of the control plane that it knows.
+    pub trusted_keys: Fingerprints,
 }
 
 /// Which agents a list shows.
@@ -195,8 +206,9 @@ fn read(row: &Row) -> Result<Agent, StoreError> {
     Ok(from_row!(row => Agent {
         get: organisation_id, id, public_key, region_id, region, state_reason, host_name, version,
             enrolled_at, last_heartbeat_at, session_id, wall_skew_ms, complete_through,
-            accepted_version, lost_at, process_id, token_id, is_draining, is_ephemeral;
-        word: state;
+            accepted_version, lost_at, process_id, token_id, is_draining, is_ephemeral, key_id,
+            next_key_id;
+        word: state, trusted_keys;
         json: capabilities;
     }))
 }

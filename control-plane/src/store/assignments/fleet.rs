@@ -32,6 +32,7 @@ pub struct FleetAgent {
     /// It has announced that it stops.
     pub has_left: bool,
     pub is_draining: bool,
+    pub trusted_keys: crate::keys::Fingerprints,
 }
 
 impl FleetAgent {
@@ -69,7 +70,8 @@ impl FleetAgent {
 /// is left out once its monitors have moved.
 pub async fn fleet(tx: &mut Tx, organisation_id: Uuid) -> Result<Fleet, StoreError> {
     const AGENTS: &str = "SELECT id, region_id, state, capabilities, last_heartbeat_at, lost_at,
-            complete_through, discredited_at, version, settled_at, has_left, is_draining
+            complete_through, discredited_at, version, settled_at, has_left, is_draining,
+            trusted_keys
         FROM agents a WHERE organisation_id = $1 AND (state <> 'revoked' OR EXISTS (
             SELECT 1 FROM assignments
             WHERE organisation_id = $1 AND agent_id = a.id AND ended_at IS NULL))
@@ -83,7 +85,7 @@ pub async fn fleet(tx: &mut Tx, organisation_id: Uuid) -> Result<Fleet, StoreErr
                 Ok(from_row!(row => FleetAgent {
                     get: id, region_id, last_heartbeat_at, lost_at, complete_through, version,
                         settled_at, has_left, is_draining;
-                    word: state;
+                    word: state, trusted_keys;
                     json: capabilities;
                     .. distrusted: row.get::<Option<i64>>("discredited_at")?.is_some(),
                 }))

@@ -4,6 +4,7 @@ mod fleet;
 mod monitors;
 mod refusals;
 mod sets;
+mod signatures;
 mod unplanned;
 
 use super::{Row, StoreError, Tx};
@@ -20,6 +21,7 @@ pub use sets::{
     SetHead, StoredSet, change_set, content_version, doubt_set, due_for_renewal, newest_set,
     put_set, set_head, set_versions,
 };
+pub use signatures::{note_signed, signed_for_other_keys};
 pub use unplanned::{Unplanned, add_unplanned, remove_unplanned, unplanned};
 
 /// A stored assignment.

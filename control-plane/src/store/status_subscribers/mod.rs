@@ -33,12 +33,12 @@ pub async fn add(tx: &mut Tx, keys: &Keys, new: &Subscriber) -> Result<(), Store
 }
 
 /// Encrypts with `new` the address of each subscriber that `address` can read from its row. Returns
-/// how many there were, and the ids of the others.
+/// how many there were, and the organisations and ids of the others.
 pub(crate) async fn seal_all(
     tx: &mut Tx,
     new: &Keys,
     address: impl Fn(&Row) -> Option<String>,
-) -> Result<(u64, Vec<Uuid>), StoreError> {
+) -> Result<(u64, Vec<(Uuid, Uuid)>), StoreError> {
     const READ: &str = "SELECT * FROM status_subscribers WHERE (organisation_id, id) > ($1, $2)
         ORDER BY organisation_id, id LIMIT 500";
     const WRITE: &str = "UPDATE status_subscribers SET address_hash = $3, sealed_address = $4
@@ -52,7 +52,7 @@ pub(crate) async fn seal_all(
                 Some(address) => {
                     changed += tx.execute(WRITE, sealed(new, &with(row, address)?)).await?;
                 }
-                None => others.push(after.1),
+                None => others.push(after),
             }
         }
         if rows.is_empty() {

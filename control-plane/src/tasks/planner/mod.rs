@@ -16,6 +16,7 @@ mod step;
 
 use super::reconcile;
 use crate::clock;
+use crate::keys::KeyKind;
 use crate::limits::{PLANNED_CHANGES, PLANNED_MONITORS};
 use crate::shared::Shared;
 use crate::store::assignments::{self, Fleet};
@@ -155,7 +156,11 @@ impl Planner {
         let mut tx = shared.store.read().await?;
         let now = tx.now().await?;
         let old = now - RENEW_AFTER_MS;
-        let due = assignments::due_for_renewal(&mut tx, organisation_id, old, now).await?;
+        let mut due = assignments::due_for_renewal(&mut tx, organisation_id, old, now).await?;
+        let keys = shared.keys.active(KeyKind::Assignment);
+        due.extend(assignments::signed_for_other_keys(&mut tx, organisation_id, &keys).await?);
+        due.sort_unstable();
+        due.dedup();
         drop(tx);
         Ok(signed + site.renew(due).await?.unwrap_or(0))
     }

@@ -1,7 +1,7 @@
 //! Builds and signs an agent's set. A change encodes, encrypts and stores only the part that holds
 //! it.
 
-use crate::keys::Keys;
+use crate::keys::{KeyKind, Keys};
 use crate::store::assignments::{self, AssignedMonitor, FleetAgent, SetHead};
 use crate::store::{StoreError, Tx};
 use bytes::Bytes;
@@ -77,10 +77,16 @@ impl Signer<'_> {
         if parts.hashes.len() > limits::SET_PARTS {
             return Err(SetError::TooLarge { agent: agent.id.clone() });
         }
+        // Read before the signature, so that a rotation in between leads to another set.
+        let active = self.keys.active(KeyKind::Assignment);
         let head = self.sign(agent, &parts, version)?;
         let changed = &parts.changed;
         let (keys, organisation_id) = (self.keys, self.organisation_id);
-        Ok(assignments::change_set(tx, keys, organisation_id, &agent.id, &head, changed).await?)
+        let is_stored =
+            assignments::change_set(tx, keys, organisation_id, &agent.id, &head, changed).await?;
+        let trusted = &agent.trusted_keys;
+        assignments::note_signed(tx, (organisation_id, &agent.id), &active, trusted).await?;
+        Ok(is_stored)
     }
 
     async fn change(
@@ -131,7 +137,12 @@ impl Signer<'_> {
         let region = self.regions.iter().find(|region| region.id == agent.region_id);
         // Versions rise even if a restored backup lacks the last one.
         let version = self.now.max(last + 1);
+        let key = self.keys.assignment(&agent.trusted_keys).ok_or(SetError::NoKey)?;
+        let mut keys = self.keys.public(KeyKind::Assignment);
+        // Another process may have put the next key into use a moment ago.
+        keys.extend(Some(key.verifying_key()).filter(|signer| !keys.contains(signer)));
         let set = wire::AssignmentSet {
+            assignment_keys: keys.iter().map(|it| Bytes::copy_from_slice(it.as_bytes())).collect(),
             agent_id: Bytes::copy_from_slice(id.as_bytes()),
             version: version.unsigned_abs(),
             issued_ms: self.now,
@@ -139,8 +150,7 @@ impl Signer<'_> {
             region: region.map(|region| region.name.clone()).unwrap_or_default(),
             part_hashes: parts.hashes.iter().map(|hash| Bytes::copy_from_slice(hash)).collect(),
         };
-        let key = self.keys.assignment().ok_or(SetError::NoKey)?;
-        let envelope = envelope::seal(Purpose::AssignmentSet, set.encode_to_vec().into(), key);
+        let envelope = envelope::seal(Purpose::AssignmentSet, set.encode_to_vec().into(), &key);
         Ok(SetHead {
             version,
             content_hash: Sha256::digest(parts.hashes.concat()).to_vec(),

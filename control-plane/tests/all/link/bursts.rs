@@ -35,7 +35,7 @@ async fn order(site: &Site, agents: &[&FakeAgent]) -> Uuid {
 
 fn opened(site: &Site, agent: &FakeAgent, body: Option<Body>) -> Uuid {
     let Some(Body::Burst(sealed)) = body else { panic!("an order: {body:?}") };
-    let key = site.shared.keys.assignment_public();
+    let key = &site.shared.keys.for_token().assignment;
     let payload = envelope::open(Purpose::BurstOrder, &sealed, key).unwrap();
     let order = BurstOrder::decode(payload.clone()).unwrap();
     assert_eq!(hex::encode(&order.agent_id), agent.id());

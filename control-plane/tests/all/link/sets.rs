@@ -10,7 +10,7 @@ use prost::Message;
 
 async fn store_set(site: &Site, agent_id: &str, version: i64, parts: &[&[u8]]) {
     let set = AssignmentSet { version: version as u64, ..AssignmentSet::default() };
-    let key = site.shared.keys.assignment().unwrap();
+    let key = &site.shared.keys.assignment(&site.shared.keys.held()).unwrap();
     let envelope = envelope::seal(Purpose::AssignmentSet, set.encode_to_vec().into(), key);
     let stored = StoredSet {
         version,
@@ -37,7 +37,7 @@ async fn a_new_set_is_sent_whole_and_its_acceptance_noted() {
         store_set(&site, &agent.id(), version, &[b"first", b"second"]).await;
         site.shared.wake.gateway.notify_one();
         let Some(Body::SetManifest(manifest)) = link.receive().await else { panic!() };
-        let key = site.shared.keys.assignment_public();
+        let key = &site.shared.keys.for_token().assignment;
         let envelope = manifest.envelope.unwrap();
         let payload = envelope::open(Purpose::AssignmentSet, &envelope, key).unwrap();
         let set = AssignmentSet::decode(payload.clone()).unwrap();

@@ -68,7 +68,7 @@ impl Site {
     }
 
     async fn replica(store: Store, keys: Keys, organisation: Uuid, submit: Submit) -> Self {
-        let (endpoint, address) = link::bind("127.0.0.1:0", keys.link()).unwrap();
+        let (endpoint, address) = link::bind("127.0.0.1:0", &keys).unwrap();
         let shared = Arc::new(Shared::new(store, keys, Settings::default()));
         let gateway = Gateway::new(shared.clone(), endpoint, submit).await.unwrap();
         let stop = CancellationToken::new();
@@ -92,6 +92,7 @@ impl Site {
         ensured.await.unwrap();
         let known = regions::by_name(&mut tx, self.organisation, region).await.unwrap().unwrap();
         let token = NewToken {
+            trusted_keys: Default::default(),
             id,
             secret_hash: secret_hash(&secret).to_vec(),
             region_id: known.id,

@@ -68,6 +68,7 @@ async fn a_token_is_found_by_its_hash_spent_once_and_listed_without_it() {
             let (created_at, expires_at) = (5, 100);
             let secret_hash = vec![n; 32];
             let token = NewToken {
+                trusted_keys: Default::default(),
                 id,
                 secret_hash,
                 region_id,

@@ -58,7 +58,7 @@ async fn an_order_is_signed_once_and_an_old_one_never() {
         assert_eq!((orders[0].id, &orders[0].agent_id), (new.id, &fixture.agent));
 
         let sealed = Envelope::decode(Bytes::from(orders[0].envelope.clone())).unwrap();
-        let key = fixture.shared.keys.assignment().unwrap().verifying_key();
+        let key = fixture.shared.keys.for_token().assignment;
         let payload = envelope::open(Purpose::BurstOrder, &sealed, &key).unwrap();
         let order = BurstOrder::decode(payload.clone()).unwrap();
         assert_eq!(hex::encode(&order.agent_id), fixture.agent);

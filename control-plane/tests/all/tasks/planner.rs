@@ -29,7 +29,7 @@ async fn newest(fixture: &Fixture) -> StoredSet {
 /// What an agent does with a set: believes the signature, then the hashes.
 fn opened(fixture: &Fixture, set: &StoredSet) -> (wire::AssignmentSet, Vec<wire::Assignment>) {
     let sealed = wire::Envelope::decode(Bytes::from(set.envelope.clone())).unwrap();
-    let key = fixture.shared.keys.assignment().unwrap().verifying_key();
+    let key = fixture.shared.keys.for_token().assignment;
     let payload = envelope::open(Purpose::AssignmentSet, &sealed, &key).unwrap();
     let manifest = wire::AssignmentSet::decode(payload.clone()).unwrap();
     let hashes: Vec<Vec<u8>> = set.parts.iter().map(|part| Sha256::digest(part).to_vec()).collect();

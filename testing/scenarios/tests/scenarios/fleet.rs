@@ -28,3 +28,8 @@ fn agents_name_their_trouble_and_recover() -> Result<()> {
 fn control_plane_works_below_a_path_and_streams_its_backup() -> Result<()> {
     run_module(&["fleet", "hosting"])
 }
+
+#[test]
+fn keys_rotate_while_running_and_lost_ones_are_replaced() -> Result<()> {
+    run_module(&["fleet", "keys"])
+}

@@ -21,7 +21,7 @@ const CONTROL_PLANE: Layers = &[
     &["auth", "link", "startup"],
     &["api", "recovery", "reload", "tasks", "tenants"],
     &["backup", "console", "pages"],
-    &["app"],
+    &["app", "rotation"],
 ];
 
 const CORE: Layers = &[

@@ -8,7 +8,7 @@ mod versions;
 
 use crate::api::{Api, Timestamp};
 use crate::store::agents::{Agent, AgentState};
-use crate::store::{StoreError, Tx, assignments};
+use crate::store::{StoreError, Tx, assignments, key_fingerprints};
 use hyperverge_api_types as types;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
@@ -24,7 +24,11 @@ pub(super) fn router() -> OpenApiRouter<Api> {
 }
 
 async fn view(tx: &mut Tx, agent: Agent) -> Result<types::Agent, StoreError> {
+    let keys = key_fingerprints::all(tx).await?;
+    let has_old_keys = agent.trusted_keys.lacks(&keys).next().is_some();
     Ok(types::Agent {
+        old_keys: has_old_keys,
+        key_id: agent.key_id.unwrap_or_else(|| agent.id.clone()),
         monitors: assignments::count_of(tx, agent.organisation_id, &agent.id).await?,
         draining: agent.is_draining,
         ephemeral: agent.is_ephemeral,

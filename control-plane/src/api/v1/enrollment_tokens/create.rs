@@ -4,6 +4,7 @@ use crate::api::caller::Admin;
 use crate::api::create::{Begun, Create, CreateRequest};
 use crate::api::v1::people::Grantor;
 use crate::api::{Api, Problem, Timestamp, input::JsonBody};
+use crate::keys::TokenKeys;
 use crate::limits;
 use crate::store::regions::Region;
 use crate::store::tokens::NewToken;
@@ -45,9 +46,10 @@ pub(super) async fn create(
     }
     let region = region(tx, caller.organisation, &wanted, now).await?;
     let secret: [u8; SECRET_BYTES] = crate::clock::rng().random();
+    let keys = api.shared.keys.for_token();
     let made = types::CreatedEnrollmentToken {
         id: crate::clock::new_id(),
-        token: text(&api, &region.name, &secret),
+        token: text(&api, &keys, &region.name, &secret),
         region: region.name,
         created_at: Timestamp(now),
         expires_at: Timestamp(now + life_ms),
@@ -63,6 +65,7 @@ pub(super) async fn create(
         expires_at: made.expires_at.0,
         uses: made.uses,
         is_ephemeral: made.ephemeral,
+        trusted_keys: keys.fingerprints,
     };
     tokens::insert(tx, caller.organisation, token).await?;
     create.finish(&api, &made).await
@@ -111,13 +114,12 @@ async fn region(
     Ok(region)
 }
 
-fn text(api: &Api, region: &str, secret: &[u8; SECRET_BYTES]) -> String {
-    let keys = &api.shared.keys;
-    let link_key = hex::encode(keys.link().verifying_key().as_bytes());
-    let assignment_key = hex::encode(keys.assignment_public().as_bytes());
+fn text(api: &Api, keys: &TokenKeys, region: &str, secret: &[u8; SECRET_BYTES]) -> String {
+    let link_keys = keys.link.iter().map(hex::encode).collect();
+    let assignment_key = hex::encode(keys.assignment);
     let settings = api.shared.settings();
     let addresses = settings.advertised();
-    EnrollmentToken::new(addresses, vec![link_key], assignment_key, region.to_owned(), secret)
+    EnrollmentToken::new(addresses, link_keys, assignment_key, region.to_owned(), secret)
         .with_url(&settings.server.public_url)
         .to_text()
 }

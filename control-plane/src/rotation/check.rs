@@ -1,0 +1,36 @@
+//! Tells `check-config` whether the keys of this host are those of the database.
+
+use crate::backup::fingerprints;
+use crate::keys::{self, KeyKind, NextKey};
+use crate::limits::KEYS_CHECK;
+use crate::settings::Settings;
+use crate::telemetry;
+use anyhow::ensure;
+
+/// Fails if a start would refuse the keys. Returns a warning if the database does not answer.
+pub async fn check(settings: &Settings, with_assignment: bool) -> anyhow::Result<Option<String>> {
+    let read = tokio::time::timeout(KEYS_CHECK, fingerprints::of(settings.database.url.expose()));
+    let unchecked = |why| Ok(Some(format!("the keys are not compared with the database: {why}")));
+    let needed = match read.await {
+        Ok(Ok(needed)) => needed,
+        Ok(Err(error)) => return unchecked(telemetry::chain(&error)),
+        Err(_) => return unchecked("it does not answer".to_owned()),
+    };
+    // A start finishes an interrupted `rotate-wrapping-key`.
+    let mut held =
+        Vec::from_iter(NextKey::find(settings).ok().flatten().map(|it| it.fingerprint()));
+    for kind in KeyKind::ALL {
+        held.extend(keys::examine(settings, kind, with_assignment).unwrap_or_default());
+    }
+    let missing = needed.iter().filter(|key| !held.contains(&key.fingerprint));
+    let mut missing: Vec<&str> = missing.map(|key| key.kind.name()).collect();
+    missing.dedup();
+    ensure!(
+        missing.is_empty(),
+        "keys of this installation are missing in {} or [keys]: {}. Copy them from another control \
+         plane, or restore a backup. If they are lost, run `hyperverge-control-plane keys reset`",
+        settings.keys_dir().display(),
+        missing.join(", ")
+    );
+    Ok(None)
+}

@@ -1,0 +1,44 @@
+//! `keys list`: the keys, and what a rotation still waits for.
+
+use super::dependants::Dependants;
+use super::{in_state, short};
+use crate::keys::{KeyKind, KeyState};
+use crate::store::{Store, key_fingerprints, key_holders};
+use hyperverge_protocol::date::utc;
+
+pub(super) async fn list(store: &Store) -> anyhow::Result<Vec<String>> {
+    let mut tx = store.read().await?;
+    let known = key_fingerprints::all(&mut tx).await?;
+    let holders = key_holders::running(&mut tx).await?;
+    let mut lines = vec!["KEY         FINGERPRINT  STATE    CREATED".to_owned()];
+    let mut notes = Vec::new();
+    for kind in KeyKind::ALL {
+        for key in known.iter().filter(|key| key.kind == kind) {
+            let (fingerprint, state) = (short(&key.fingerprint), <&str>::from(key.state));
+            let created = utc(key.created_at).strftime("%Y-%m-%dT%H:%M:%SZ");
+            lines.push(format!("{kind:<12}{fingerprint:<13}{state:<9}{created}"));
+        }
+        for next in in_state(&known, kind, KeyState::Next) {
+            notes.push(format!("\nThe next {kind} key is used once every control plane has it."));
+            let lacking = holders.iter().filter(|holder| !holder.held.contains(&next.fingerprint));
+            notes.extend(lacking.map(|holder| format!("  {} lacks it", holder.process)));
+        }
+        let has_old = in_state(&known, kind, KeyState::Old).next().is_some();
+        let dependants = Dependants::of(&mut tx, &[kind]).await?;
+        notes.extend(match (has_old, dependants.is_empty()) {
+            (true, true) => {
+                Some(format!("\nYou can retire the old {kind} key: `keys retire {kind}`."))
+            }
+            (true, false) => Some(format!(
+                "\nThese know only an old {kind} key, and stop working when you retire it:"
+            )),
+            (false, false) => {
+                Some(format!("\nThese know only a retired {kind} key, and must enrol again:"))
+            }
+            (false, true) => None,
+        });
+        notes.extend(dependants.lines());
+    }
+    lines.extend(notes);
+    Ok(lines)
+}

@@ -1,0 +1,83 @@
+//! `keys retire`: ends the old keys of a kind.
+
+use super::dependants::Dependants;
+use super::{file_names, in_state, short, wait_for_processes};
+use crate::backup::place::write_keys;
+use crate::backup::sealed::{Rekey, everything};
+use crate::keys::{self, Absent, KeyFile, KeyKind, KeyState, KnownKey};
+use crate::settings::Settings;
+use crate::startup::known_keys::KeyMismatch;
+use crate::store::{Store, Tx, key_fingerprints};
+use anyhow::{Context, bail, ensure};
+
+pub(super) async fn retire(
+    store: &Store,
+    settings: &Settings,
+    kind: KeyKind,
+    force: bool,
+) -> anyhow::Result<Vec<String>> {
+    let before = key_fingerprints::all(&mut store.read().await?).await?;
+    let late = wait_for_processes(store, kind).await?;
+    let mut tx = store.begin().await?;
+    key_fingerprints::lock(&mut tx).await?;
+    let known = key_fingerprints::all(&mut tx).await?;
+    let has = |state| in_state(&known, kind, state).next().is_some();
+    let has_more = known.len() > before.len();
+    ensure!(
+        late.is_empty() && !has(KeyState::Next) && !has_more,
+        "not every control plane uses the new {kind} key yet: {}",
+        if late.is_empty() { "start one that has it".to_owned() } else { late.join(", ") }
+    );
+    if !has(KeyState::Old) {
+        return Ok(vec![format!(
+            "There is no old {kind} key. `keys rotate {kind}` adds a new one."
+        )]);
+    }
+    let current = in_state(&known, kind, KeyState::Current).next().context("no current key")?;
+    let mut held = keys::read(settings, kind)?.into_iter();
+    let seed = held.find(|seed| kind.fingerprint(seed) == current.fingerprint);
+    let name = short(&current.fingerprint);
+    let seed = seed.with_context(|| format!("this host lacks the {kind} key {name}"))?;
+    let dependants = Dependants::of(&mut tx, &[kind]).await?;
+    if !dependants.is_empty() && !force {
+        bail!(
+            "nothing is retired, because these know only an old {kind} key:\n{}\n\
+             Start or upgrade the agents, so that they learn the new key, and delete the tokens. \
+             Or add --force, and enrol the agents again",
+            dependants.lines().collect::<Vec<_>>().join("\n")
+        );
+    }
+    dependants.expire_tokens(&mut tx).await?;
+    let mut lines = match kind {
+        KeyKind::Wrapping => reseal(&mut tx, settings, &known).await?,
+        _ => Vec::new(),
+    };
+    key_fingerprints::forget(&mut tx, kind, KeyState::Old).await?;
+    tx.commit().await?;
+    lines.push(format!("{name} is the only {kind} key now."));
+    if !dependants.is_empty() {
+        lines.push("These agents must enrol again, and these tokens have expired:".into());
+        lines.extend(dependants.lines());
+    }
+    if kind.is_given(&settings.keys) {
+        lines
+            .push(format!("You can remove the other lines from keys.{kind}. They have no effect."));
+    } else {
+        write_keys(&settings.keys_dir(), &KeyFile::all(kind, &[seed]))?;
+        let files = file_names(settings, kind);
+        lines.push(format!("The old key is deleted from {files}. Copies of it have no effect."));
+    }
+    Ok(lines)
+}
+
+/// Encrypts every secret with the current key.
+async fn reseal(
+    tx: &mut Tx,
+    settings: &Settings,
+    known: &[KnownKey],
+) -> anyhow::Result<Vec<String>> {
+    let old = keys::open(settings, false, Absent::Refuse)?;
+    old.arrange(None, known).map_err(|missing| KeyMismatch::of(missing, &old))?;
+    let new = old.with(KeyKind::Wrapping, old.wrapping(), &[]);
+    Ok(everything(tx, &Rekey { old: &old, new: &new }).await?.lines())
+}

@@ -1,0 +1,72 @@
+//! `keys rotate`: adds a next key.
+
+use super::{file_names, short, wait_for_processes};
+use crate::backup::place::write_keys;
+use crate::clock;
+use crate::keys::{self, KeyFile, KeyKind, KeyState, Seed, hexadecimal_lines};
+use crate::settings::Settings;
+use crate::store::{Store, key_fingerprints, key_holders};
+use anyhow::{Context, ensure};
+use hyperverge_protocol::identity::KEYS_OF_A_KIND;
+use rand::RngExt;
+
+pub(super) async fn rotate(
+    store: &Store,
+    settings: &Settings,
+    kind: KeyKind,
+) -> anyhow::Result<Vec<String>> {
+    let mut tx = store.begin().await?;
+    key_fingerprints::lock(&mut tx).await?;
+    let (known, held) = (key_fingerprints::all(&mut tx).await?, keys::read(settings, kind)?);
+    let mut seeds: Vec<Seed> = Vec::new();
+    for key in known.iter().filter(|key| key.kind == kind && key.state != KeyState::Next) {
+        let seed = held.iter().find(|seed| kind.fingerprint(seed) == key.fingerprint);
+        let missing = || format!("this host lacks the {kind} key {}", short(&key.fingerprint));
+        seeds.push(*seed.with_context(missing)?);
+    }
+    ensure!(
+        seeds.len() < KEYS_OF_A_KIND,
+        "there are {KEYS_OF_A_KIND} {kind} keys; run `keys retire {kind}` first"
+    );
+    let next: Seed = clock::rng().random();
+    seeds.push(next);
+    let (fingerprint, now) = (kind.fingerprint(&next), tx.now().await?);
+    key_fingerprints::put_next(&mut tx, kind, &fingerprint, now).await?;
+    if kind.is_given(&settings.keys) {
+        tx.commit().await?;
+        return Ok(for_the_configuration(settings, kind, &seeds));
+    }
+    write_keys(&settings.keys_dir(), &KeyFile::all(kind, &seeds))?;
+    key_holders::promote_held(&mut tx, &[&fingerprint].into_iter().collect()).await?;
+    tx.commit().await?;
+    let (name, files) = (short(&fingerprint), file_names(settings, kind));
+    let mut lines = vec![format!("The new {kind} key {name} is in {files}, beside the old one.")];
+    let late = wait_for_processes(store, kind).await?;
+    if late.is_empty() {
+        lines.push("Every running control plane has it. Copy it to those that are stopped.".into());
+    } else {
+        lines.push("It is used once every control plane has it. Copy it to these:".into());
+        lines.extend(late.iter().map(|process| format!("  {process}")));
+    }
+    lines.push(next_steps(kind));
+    Ok(lines)
+}
+
+/// No file is written, because a container would lose it while the key is in use.
+fn for_the_configuration(settings: &Settings, kind: KeyKind, seeds: &[Seed]) -> Vec<String> {
+    let is_derived = kind == KeyKind::Session && !settings.keys.jwt_secret.is_empty();
+    let remove = if is_derived { ", remove keys.jwt_secret (JWT_SECRET)" } else { "" };
+    vec![
+        format!(
+            "Set keys.{kind} of every control plane to these lines{remove}, and restart them one by one."
+        ),
+        "The last line is the new key. It is shown only now, and used once all of them have it."
+            .into(),
+        format!("\n{}\n", hexadecimal_lines(seeds)),
+        next_steps(kind),
+    ]
+}
+
+fn next_steps(kind: KeyKind) -> String {
+    format!("Then make a new backup. The old key works until you run `keys retire {kind}`.")
+}
