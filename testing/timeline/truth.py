@@ -93,7 +93,9 @@ class Truth:
         if all(track.at(outage.end) == "none" for track in self.verdicts):
             return True
         # While a region has no data, the monitor is `unknown` until all the others have seen the recovery.
-        is_up_soon = all(track.at(outage.end + self.interval) == "up" for track in self.verdicts)
+        ends = [(track, piece.end) for track in self.verdicts for piece in track.spans("down", outage)[-1:]]
+        ends += [(track, outage.end) for track in self.verdicts]
+        is_up_soon = all(track.at(end + self.interval) == "up" for track, end in ends)
         return is_up_soon and not any(fault.span.contains(outage.end) for fault in self.log.faults)
 
     def is_lost(self, outage: Span) -> bool:

@@ -28,10 +28,12 @@ pub(super) async fn now(
     (page, stored): (&StatusPage, Option<Uuid>),
 ) -> Result<Standing, StoreError> {
     let now = tx.now().await?;
-    let names = page.monitors().into_iter().collect();
-    let ids = monitors::ids_of(tx, organisation, names).await?;
-    let all: Vec<Uuid> = ids.values().copied().collect();
     let range = now - DAYS * DAY_MS..now;
+    let mut names: Vec<String> = page.monitors().into_iter().collect();
+    let mut ids = monitors::ids_of(tx, organisation, names.clone()).await?;
+    names.retain(|name| !ids.contains_key(name));
+    ids.extend(monitors::deleted_ids_of(tx, organisation, &names, range.start).await?);
+    let all: Vec<Uuid> = ids.values().copied().collect();
     let verdicts = states::verdicts(tx, organisation, all.clone()).await?;
     let mut changes = uptime::changes(tx, organisation, all.clone(), &range).await?;
     let including_now = range.start..now + 1;
@@ -47,6 +49,7 @@ pub(super) async fn now(
         let facts = MonitorFacts {
             verdict: state.map_or(Verdict::Unknown, |state| state.verdict),
             since: state.map_or(now, |state| state.since),
+            is_deleted: names.contains(&name),
             is_paused: specs.get(&id).is_some_and(|spec| !spec.enabled),
             fails_in_part: in_part.iter().any(|monitor| monitor.monitor_id == id),
             changes: changes.remove(&id).unwrap_or_default(),

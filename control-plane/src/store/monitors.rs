@@ -12,6 +12,9 @@ use hyperverge_protocol::monitor::MonitorSpec;
 use std::collections::BTreeMap;
 use uuid::Uuid;
 
+/// How many of the newest deleted monitors are searched for a name.
+const DELETED_MONITORS: i64 = 10_000;
+
 /// A stored monitor.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Monitor {
@@ -273,6 +276,27 @@ pub async fn ids_of(
         WHERE organisation_id = $1 AND name ", texts "$2", "");
     let rows = tx.fetch_all(sql, params![organisation, names]).await?;
     rows.iter().map(|row| Ok((row.get("name")?, row.get("id")?))).collect()
+}
+
+/// The ids of the monitors that were last deleted under these names, at `since` or later.
+pub async fn deleted_ids_of(
+    tx: &mut Tx,
+    organisation: Uuid,
+    names: &[String],
+    since: i64,
+) -> Result<BTreeMap<String, Uuid>, StoreError> {
+    const SQL: &str = "SELECT monitor_id, open_spec FROM monitor_revisions
+        WHERE organisation_id = $1 AND deleted AND created_at >= $2 ORDER BY created_at DESC LIMIT $3";
+    let mut found = BTreeMap::new();
+    if names.is_empty() {
+        return Ok(found);
+    }
+    for row in &tx.fetch_all(SQL, params![organisation, since, DELETED_MONITORS]).await? {
+        if let Some(spec) = specs::read(row).ok().filter(|spec| names.contains(&spec.name)) {
+            found.entry(spec.name).or_insert(row.get("monitor_id")?);
+        }
+    }
+    Ok(found)
 }
 
 /// Every enabled monitor that this version can read.

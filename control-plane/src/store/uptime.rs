@@ -26,13 +26,15 @@ pub async fn end(
     Ok(())
 }
 
-/// The changes of these monitors that matter within `range`, in order.
+/// The changes of these monitors that matter within `range`, in order. Deleted ones keep theirs.
 pub async fn changes(
     tx: &mut Tx,
     organisation_id: Uuid,
-    monitor_ids: Vec<Uuid>,
+    mut monitor_ids: Vec<Uuid>,
     range: &Range<i64>,
 ) -> Result<BTreeMap<Uuid, Vec<VerdictChange>>, StoreError> {
+    monitor_ids.sort_unstable();
+    monitor_ids.dedup();
     macro_rules! select {
         ($these:literal) => {
             gathered!(
@@ -41,20 +43,19 @@ pub async fn changes(
                 bytes [],
                 uuids ["v.monitor_id"],
                 concat!(
-                    "FROM (SELECT v.* FROM monitor_states m JOIN verdicts v
-                        ON v.organisation_id = m.organisation_id AND v.monitor_id = m.monitor_id
+                    "FROM (SELECT v.* FROM (", $these, ") m CROSS JOIN verdicts v
+                        WHERE v.organisation_id = $1 AND v.monitor_id = m.monitor_id
                             AND v.since < $3 AND v.since >= COALESCE((SELECT MAX(b.since) FROM verdicts b
-                                WHERE b.organisation_id = m.organisation_id
+                                WHERE b.organisation_id = $1
                                     AND b.monitor_id = m.monitor_id AND b.since <= $2), 0)
-                    WHERE m.organisation_id = $1 AND m.monitor_id ", $these,
-                    " ORDER BY v.monitor_id, v.since) v"
+                    ORDER BY v.monitor_id, v.since) v"
                 )
             )
         };
     }
     let sql = match tx.dialect() {
-        Dialect::Sqlite => select!("IN (SELECT unhex(value) FROM json_each($4))"),
-        Dialect::Postgres => select!("= ANY($4)"),
+        Dialect::Sqlite => select!("SELECT unhex(value) AS monitor_id FROM json_each($4)"),
+        Dialect::Postgres => select!("SELECT unnest($4::uuid[]) AS monitor_id"),
     };
     let values = params![organisation_id, range.start, range.end, monitor_ids];
     let rows: Vec<(i64, String, Uuid)> = gather(tx, sql, values).await?;

@@ -1,9 +1,9 @@
 //! Asks instead of waiting for the next interval: while a monitor is down, and while its failures
-//! are scattered.
+//! are unconfirmed or scattered.
 //!
 //! | when | regions check again |
 //! |---|---|
-//! | it is down | after 10 s, 20 s, 40 s and so on |
+//! | it is down, or a failure of a slow monitor got no confirmation | after 10 s, 20 s, 40 s and so on |
 //! | a region has begun to recover, or an all-clear is in doubt | every 10 s |
 //! | more checks would show sooner that a failure rate begins or ends | every 20 s |
 //!
@@ -11,8 +11,8 @@
 
 use super::vote::recovers;
 use super::{MonitorChanges, MonitorSnapshot, MonitorState};
-use crate::correlation::Evaluation;
-use crate::correlation::confirmation::RECHECK_MS;
+use crate::correlation::confirmation::{ASK_AGAIN_MS, RECHECK_MS};
+use crate::correlation::{Evaluation, RegionState, Seat};
 use crate::failure_rate::RateRule;
 use hyperverge_protocol::monitor::Kind;
 use serde::{Deserialize, Serialize};
@@ -41,7 +41,7 @@ pub fn plan_recheck(snapshot: &MonitorSnapshot, changes: &mut MonitorChanges, no
     let is_on = spec.policy.confirm && spec.kind != Kind::Heartbeat && interval > RECHECK_MS;
     let after = |pause_ms: i64| Recheck { at: now.saturating_add(pause_ms), pause_ms };
     let before = snapshot.state.recheck;
-    let next = pace(snapshot, &input.evaluation).filter(|_| is_on).map(|pace| {
+    let next = pace(snapshot, &input.evaluation, interval).filter(|_| is_on).map(|pace| {
         let (first, longest) = match pace {
             Pace::Doubling => (RECHECK_MS, interval),
             Pace::Every(pause_ms) => (pause_ms, pause_ms),
@@ -64,7 +64,7 @@ pub fn plan_recheck(snapshot: &MonitorSnapshot, changes: &mut MonitorChanges, no
     }
 }
 
-fn pace(snapshot: &MonitorSnapshot, evaluation: &Evaluation) -> Option<Pace> {
+fn pace(snapshot: &MonitorSnapshot, evaluation: &Evaluation, interval_ms: i64) -> Option<Pace> {
     let monitor = &snapshot.monitor;
     let is_outage = snapshot.incident.as_ref().is_some_and(|open| open.widest_down.is_some());
     if is_outage && evaluation.down > 0 && !evaluation.is_rate() {
@@ -74,7 +74,15 @@ fn pace(snapshot: &MonitorSnapshot, evaluation: &Evaluation) -> Option<Pace> {
     if is_outage && evaluation.is_in_doubt {
         return Some(Pace::Every(RECHECK_MS));
     }
-    let rule =
-        RateRule::of(&monitor.spec, &monitor.seats).filter(|_| monitor.recent.is_watched())?;
-    monitor.recent.wants_checks(&rule).then_some(Pace::Every(SCATTERED_MS))
+    let rule = RateRule::of(&monitor.spec, &monitor.seats).filter(|_| monitor.recent.is_watched());
+    if rule.is_some_and(|rule| monitor.recent.wants_checks(&rule)) {
+        return Some(Pace::Every(SCATTERED_MS));
+    }
+    // A quicker monitor asks for its confirmation again with its next failure.
+    let waits = interval_ms > ASK_AGAIN_MS && monitor.seats.iter().any(has_unconfirmed_failure);
+    waits.then_some(Pace::Doubling)
+}
+
+fn has_unconfirmed_failure(seat: &Seat) -> bool {
+    seat.row.as_ref().is_some_and(|row| row.failures > 0 && row.state != RegionState::Down)
 }

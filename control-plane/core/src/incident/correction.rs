@@ -20,9 +20,11 @@ pub struct CorrectedSpan {
 }
 
 /// Gives an incident the start and the end that the record shows. `None` if it has them.
+/// `is_all_up`: the record shows that every region has seen the recovery.
 pub fn corrected(
     incident: &Incident,
     (started_at, recovered_at): (Option<i64>, Option<i64>),
+    is_all_up: bool,
     delay: Option<Delay>,
 ) -> Option<CorrectedSpan> {
     let started_at = started_at.unwrap_or(incident.started_at);
@@ -31,7 +33,9 @@ pub fn corrected(
     let split = |ended| Some((ended, incident.summary.split_once(ended)?));
     let parts = split(UP_AGAIN).or_else(|| split(UNSEEN));
     if let Some((end, (ended, (name, rest)))) = recovered_at.zip(parts) {
-        let rest = &rest[rest.find([';', '.', ':']).unwrap_or(rest.len())..];
+        // The regions without data stand after a colon.
+        let (ended, marks) = if is_all_up { (UP_AGAIN, ";.") } else { (ended, ";.:") };
+        let rest = &rest[rest.find(|mark| marks.contains(mark)).unwrap_or(rest.len())..];
         summary = format!("{name}{ended}{}{rest}", elapsed(end - started_at));
         let is_news = !incident.paged && end < incident.opened_at && !rest.contains(FOUND_LATE);
         if let Some(delay) = delay.filter(|_| is_news) {

@@ -4,6 +4,7 @@ use super::changes::{Settlement, TimelineNote};
 use super::decide::Decision;
 use super::evidence::EVIDENCE_CANDIDATES;
 use super::{Candidate, Form, Join, RecipientResolver, StoredGroup};
+use crate::correlation::Verdict;
 use crate::incident::Incident;
 use crate::notification::{Notice, NoticeGroup, NoticeKind};
 use serde_json::{Value, json};
@@ -122,7 +123,7 @@ impl Decision<'_> {
         }
         let worst = form.all().filter_map(|id| self.snapshot.incidents.get(&id));
         let worst = worst.map(|one| one.severity).max().unwrap_or(lead.severity);
-        let lead = Incident { severity: worst, ..lead.clone() };
+        let lead = Incident { severity: worst, ..self.speaks(lead, &form.members) };
         let notice = Notice {
             group: self.describe(id).map(|group| self.with_news(group, &form.members)),
             ..self.notice(&lead, NoticeKind::Widened, lead.last_event)
@@ -227,11 +228,15 @@ impl Decision<'_> {
     }
 
     /// The incident that a notification of late members describes: the lead, or the first open
-    /// member if the lead is over.
+    /// member if the lead is over, or is not down as that member is.
     fn speaks(&self, lead: &Incident, members: &[Uuid]) -> Incident {
         let mut open = members.iter().filter_map(|id| self.snapshot.incidents.get(id));
-        match open.find(|one| one.resolved_at.is_none()).filter(|_| lead.resolved_at.is_some()) {
-            Some(member) => Incident { id: lead.id, ..member.clone() },
+        let is_worse = |one: &&Incident| {
+            lead.resolved_at.is_some()
+                || (one.verdict == Verdict::Down && lead.verdict != one.verdict)
+        };
+        match open.find(|one| one.resolved_at.is_none() && is_worse(one)) {
+            Some(member) => Incident { id: lead.id, last_event: lead.last_event, ..member.clone() },
             None => lead.clone(),
         }
     }

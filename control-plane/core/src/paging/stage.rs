@@ -114,6 +114,10 @@ fn opens<'a>(
     let suppressed_stage =
         || by_parent(candidate, graph, now).or_else(|| by_suppression(candidate, now));
     if over {
+        // Its end waits for the record, whose span decides what suppresses it.
+        if ended.is_some_and(|ended| ended.due_at > now) && !candidate.is_collected {
+            return Stage::Rests;
+        }
         if candidate.was_covered {
             return unnotified(candidate, ended, SUPPRESSED);
         }

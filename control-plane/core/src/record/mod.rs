@@ -52,6 +52,8 @@ pub struct Outage {
     pub started_at: i64,
     /// `None`: it lasts beyond the range.
     pub ended_at: Option<i64>,
+    /// When every region was up after it, if that was before the next outage.
+    pub all_up_at: Option<i64>,
     /// The regions when the most of them were down.
     pub worst: Evaluation,
     /// No region failed for a while since the previous outage, so an incident would have resolved.

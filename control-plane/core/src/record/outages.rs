@@ -35,6 +35,11 @@ impl<'a> OutageFinder<'a> {
         let well = seen.as_ref().filter(|(_, it)| it.verdict == Verdict::Up && it.down == 0);
         self.resolves_at =
             well.map(|(spec, _)| self.resolves_at.unwrap_or(at.saturating_add(recovery_ms(spec))));
+        let is_up = |region: &RegionView| region.state == RegionState::Up;
+        let is_all_up = well.is_some_and(|(_, it)| it.regions.iter().all(is_up));
+        if let Some(last) = self.outages.last_mut().filter(|_| is_all_up) {
+            last.all_up_at.get_or_insert(at);
+        }
         let is_down = seen.as_ref().is_some_and(|(_, it)| it.verdict == Verdict::Down);
         self.down_until = (!is_down).then(|| self.down_until.unwrap_or(at));
         let open = self.outages.last_mut().filter(|outage| outage.ended_at.is_none());
@@ -43,6 +48,7 @@ impl<'a> OutageFinder<'a> {
                 self.outages.push(Outage {
                     started_at: at,
                     ended_at: None,
+                    all_up_at: None,
                     worst,
                     follows_recovery: std::mem::take(&mut self.has_recovered),
                     is_brief: false,

@@ -12,6 +12,8 @@ pub struct KnownIncident {
     pub ended_at: Option<i64>,
     /// When it last reached its quorum or widened. `None`: it was never down.
     pub last_down_at: Option<i64>,
+    /// When people were first notified that it is down.
+    pub notified_at: Option<i64>,
     pub flaps: bool,
     /// It is about a failure rate, and has the span of that.
     pub is_rate: bool,
@@ -42,7 +44,10 @@ pub fn repairs<'a>(
     for incident in incidents.iter().filter(|incident| !incident.is_rate) {
         let own = outages.iter().zip(&owners).filter(|(_, owner)| **owner == Some(incident.id));
         let own: Vec<&Outage> = own.map(|(outage, _)| outage).collect();
-        repairs.extend(of_incident(incident, &own, window, cause));
+        let (earlier, own) = own.split_at(notified_outage(incident, &own, window, cause));
+        repairs.extend(of_incident(incident, own, window, cause));
+        repairs.extend(earlier.iter().copied().map(Repair::Missing));
+        repairs.extend(end_of_one_region(incident, outages).filter(|_| is_late));
     }
     let is_missing = |(outage, owner): &(&Outage, &Option<Uuid>)| {
         // The incident below the quorum already reports a brief overlap of its regions.
@@ -55,6 +60,36 @@ pub fn repairs<'a>(
     let missing = outages.iter().zip(&owners).filter(is_missing);
     repairs.extend(missing.map(|(outage, _)| Repair::Missing(outage)));
     repairs
+}
+
+/// A region delivers its newest results before its backlog. So its share of a late outage can become
+/// an incident below the quorum that lasts until the delivery.
+fn end_of_one_region(incident: &KnownIncident, outages: &[Outage]) -> Option<Repair<'static>> {
+    let is_over = incident.last_down_at.is_none() && !incident.flaps;
+    let ended_at = incident.ended_at.filter(|_| is_over)?;
+    let all_up_at = outages.iter().find(|outage| overlap(incident, outage))?.all_up_at?;
+    let recovered_at = Some(all_up_at);
+    (all_up_at < ended_at).then_some(Repair::Span {
+        incident_id: incident.id,
+        started_at: None,
+        recovered_at,
+    })
+}
+
+/// Where in `own` the outage begins that people were notified of. The notification of an incident
+/// may have waited through an absence, until a later outage. The incident then belongs to that one.
+fn notified_outage(
+    incident: &KnownIncident,
+    own: &[&Outage],
+    window: &Window,
+    cause: Cause,
+) -> usize {
+    let may_move =
+        !incident.flaps && cause != Cause::Upgrade && window.range.start <= incident.started_at;
+    let notified_at = incident.notified_at.filter(|_| may_move);
+    let begins =
+        |outage: &&Outage| outage.follows_recovery && Some(outage.started_at) <= notified_at;
+    own.iter().rposition(begins).unwrap_or(0)
 }
 
 /// The repairs of an incident that overlaps the outages `own`. Unless it flaps, it keeps only those
@@ -101,7 +136,9 @@ fn owner(
         // Nobody knows yet whether the outage lasts until an incident after the window.
         incident.started_at <= window.range.end
             && overlap(incident, outage)
-            && incident.last_down_at.is_some_and(|at| !is_separate(at))
+            && incident
+                .last_down_at
+                .is_some_and(|at| !is_separate(at.max(incident.notified_at.unwrap_or(at))))
     };
     incidents.iter().filter(reports).max_by_key(|one| (one.started_at, one.id)).map(|one| one.id)
 }

@@ -79,6 +79,7 @@ mod tests {
             verdict: Verdict::Up,
             since: 0,
             is_paused: false,
+            is_deleted: false,
             fails_in_part: false,
             changes: changes.iter().map(|(at, verdict)| (*at, Some(*verdict))).collect(),
             maintenance: maintenance.into_iter().collect(),

@@ -21,6 +21,8 @@ pub struct MonitorFacts {
     /// Since when, ms.
     pub since: i64,
     pub is_paused: bool,
+    /// Only its past counts.
+    pub is_deleted: bool,
     /// A share of its checks fails, or some of its addresses. Other warnings are not for visitors.
     pub fails_in_part: bool,
     /// Its verdicts over the days, in order.
@@ -113,8 +115,9 @@ pub fn standing(
     past.sort_by_key(|post| std::cmp::Reverse(post.starts_at));
     planned.sort_by_key(|post| post.starts_at);
     let part = |part: &super::Part| {
-        let seen: Vec<&MonitorFacts> =
+        let all: Vec<&MonitorFacts> =
             part.monitors.iter().filter_map(|name| monitors.get(name)).collect();
+        let seen: Vec<&MonitorFacts> = all.iter().copied().filter(|one| !one.is_deleted).collect();
         let has_lost = seen.len() < part.monitors.len();
         let is_in = |kind| {
             under_way.iter().any(|post| post.kind == kind && post.parts.contains(&part.name))
@@ -126,7 +129,7 @@ pub fn standing(
             PartWord::Automatic if is_in(PostKind::Maintenance) => PartState::Maintenance,
             PartWord::Automatic => seen_state(&seen, has_lost, now),
         };
-        let (changes, maintenance) = combined(&seen);
+        let (changes, maintenance) = combined(&all);
         let time = |range| time_spent(&changes, &maintenance, range);
         let first = (now.div_euclid(DAY_MS) + 1 - DAYS) * DAY_MS;
         let days = (0..DAYS).map(|day| first + day * DAY_MS);
@@ -238,6 +241,7 @@ mod tests {
             verdict,
             since,
             is_paused: false,
+            is_deleted: false,
             fails_in_part: false,
             changes,
             maintenance: Vec::new(),

@@ -371,6 +371,17 @@ fn outage_within_a_past_silence_notifies_nobody() {
 }
 
 #[test]
+fn silence_decides_nothing_while_the_end_waits_for_the_record() {
+    let held = Candidate {
+        resolved: true,
+        was_covered: true,
+        waiting: vec![waits(1, Opened, NOW + 75_000), waits(2, Resolved, NOW + 75_000)],
+        ..down(1, "a.example")
+    };
+    assert_eq!(decide(vec![held]), Plan::default());
+}
+
+#[test]
 fn unnotified_incident_below_quorum_notifies_low_priority_routes() {
     let fell = Candidate {
         verdict: Verdict::Up,

@@ -205,6 +205,7 @@ fn second_outage_of_an_absence_gets_its_own_incident() {
         started_at: 2 * SECOND,
         ended_at,
         last_down_at,
+        notified_at: None,
         flaps: false,
         is_rate: false,
     }];
@@ -227,6 +228,7 @@ fn open_incident_splits_at_a_recovery_that_the_live_verdict_missed() {
         started_at,
         ended_at: None,
         last_down_at,
+        notified_at: None,
         flaps: false,
         is_rate: false,
     };
@@ -250,6 +252,26 @@ fn open_incident_splits_at_a_recovery_that_the_live_verdict_missed() {
 }
 
 #[test]
+fn incident_belongs_to_the_outage_in_which_people_were_notified() {
+    let id = Uuid::from_u128(7);
+    let waited = KnownIncident {
+        id,
+        started_at: 2 * SECOND,
+        ended_at: Some(18 * SECOND),
+        last_down_at: Some(3 * SECOND),
+        notified_at: Some(12 * SECOND),
+        flaps: false,
+        is_rate: false,
+    };
+    let outages = whole(history(&["..xxxx....xxx......."], &[]), 20).outages;
+    let (started_at, recovered_at) = (Some(10 * SECOND), Some(13 * SECOND));
+    assert_eq!(
+        repairs(&outages, &[waited], &window(20), Cause::Late),
+        [Repair::Span { incident_id: id, started_at, recovered_at }, Repair::Missing(&outages[0])]
+    );
+}
+
+#[test]
 fn outage_that_stayed_below_its_quorum_gets_an_incident_unless_it_is_brief() {
     let (id, started_at, ended_at) = (Uuid::from_u128(7), 2 * SECOND, Some(8 * SECOND));
     let local = [KnownIncident {
@@ -257,6 +279,7 @@ fn outage_that_stayed_below_its_quorum_gets_an_incident_unless_it_is_brief() {
         started_at,
         ended_at,
         last_down_at: None,
+        notified_at: None,
         flaps: false,
         is_rate: false,
     }];
@@ -264,6 +287,9 @@ fn outage_that_stayed_below_its_quorum_gets_an_incident_unless_it_is_brief() {
     let outages = whole(history.clone(), 10).outages;
     let repaired = repairs(&outages, &local, &window(10), Cause::Change);
     assert_eq!(repaired, [Repair::Missing(&outages[0])]);
+    let until_delivery = [KnownIncident { ended_at: Some(60 * SECOND), ..local[0].clone() }];
+    let cut = Repair::Span { incident_id: id, started_at: None, recovered_at: Some(8 * SECOND) };
+    assert_eq!(repairs(&outages, &until_delivery, &window(10), Cause::Late)[0], cut);
 
     for arrival in history.arrivals.iter_mut().filter(|one| one.region_id == Uuid::from_u128(1)) {
         let SlotReport::Check(check) = &mut arrival.step else { panic!("a check") };
@@ -308,6 +334,7 @@ fn outage_at_the_end_of_a_window_takes_no_later_incident() {
         started_at,
         ended_at: None,
         last_down_at,
+        notified_at: None,
         flaps: false,
         is_rate: false,
     };

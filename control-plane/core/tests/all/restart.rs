@@ -5,7 +5,7 @@
 use hyperverge_control_core::assignment::Slots;
 use hyperverge_control_core::correlation::{Scope, Seat, SeatAssignment, Verdict};
 use hyperverge_control_core::evaluation::{
-    MonitorChanges, MonitorSnapshot, MonitorState, Outdated, WatchedMonitor, evaluate,
+    MonitorChanges, MonitorSnapshot, MonitorState, Outdated, WatchedMonitor, evaluate, plan_recheck,
 };
 use hyperverge_protocol::monitor::MonitorSpec;
 use serde_json::json;
@@ -99,4 +99,25 @@ fn recovery_without_a_time_waits_for_the_record() {
     let changes = evaluate(&mut stalled, &[], 0, now);
     assert_eq!(changes.recovered_at, Some(now));
     assert_eq!(changes.outdated, Some(Outdated { from: 90_000, is_late: true }));
+}
+
+#[test]
+fn unconfirmed_failure_of_a_daily_check_is_checked_again() {
+    let now = EDITED_AT + 2_000;
+    let recheck = |interval: &str, failures: u32| {
+        let mut daily = MonitorSnapshot { incident: None, ..snapshot(now, true) };
+        let spec =
+            json!({ "name": "shop", "target": "https://example.com/", "interval": interval });
+        daily.monitor.spec = Arc::new(MonitorSpec::from_json(spec.to_string().as_bytes()).unwrap());
+        let row = json!({ "revision": 2, "state": "up", "failures": failures, "successes": 0,
+            "newest_slot": 101, "newest_at": now, "observed_at": now });
+        daily.monitor.seats[0].row = Some(serde_json::from_value(row).unwrap());
+        let mut changes = evaluate(&mut daily, &[], 0, now);
+        plan_recheck(&daily, &mut changes, now);
+        changes.state.and_then(|state| state.recheck).map(|recheck| recheck.at - now)
+    };
+    assert_eq!(
+        [recheck("24h", 1), recheck("24h", 0), recheck("60s", 1)],
+        [Some(10_000), None, None]
+    );
 }

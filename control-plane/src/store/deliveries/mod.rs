@@ -242,7 +242,8 @@ pub async fn keep_reference(
     tx.execute(SQL, values).await.map(drop)
 }
 
-/// The newest reference of each incident that is open, or was resolved at `since` or later.
+/// The newest reference of each incident that is open, or was resolved at `since` or later. One whose
+/// end is still on its way has none: a repetition that arrives after the end would fire again.
 pub async fn references(
     tx: &mut Tx,
     organisation_id: Uuid,
@@ -252,7 +253,7 @@ pub async fn references(
     const SQL: &str = "SELECT d.reference FROM deliveries d
         JOIN incidents i ON i.organisation_id = d.organisation_id AND i.id = d.incident_id
         WHERE d.organisation_id = $1 AND d.channel_id = $2 AND d.reference IS NOT NULL
-            AND (i.resolved_at IS NULL OR i.resolved_at >= $3)
+            AND (i.resolved_at IS NULL OR (i.resolved_at >= $3 AND d.kind = 'resolved'))
             AND NOT EXISTS (SELECT 1 FROM deliveries later
                 WHERE later.organisation_id = d.organisation_id AND later.channel_id = d.channel_id
                     AND later.incident_id = d.incident_id AND later.reference IS NOT NULL

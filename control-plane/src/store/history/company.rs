@@ -95,7 +95,8 @@ impl Joined {
     /// `resolved_at`; `None` if it did not.
     pub fn heard(&self, delivery: &Delivery, resolved_at: Option<i64>) -> Option<i64> {
         if tells_the_beginning(&delivery.notice) {
-            return Some(delivery.created_at.max(self.at));
+            // The group's earlier notifications did not name it.
+            return Some(delivery.created_at).filter(|at| *at >= self.at);
         }
         resolved_at.filter(|at| *at <= delivery.created_at).map(|_| delivery.created_at)
     }
@@ -110,7 +111,7 @@ pub fn tells_the_beginning(notice: &Notice) -> bool {
 #[derive(Debug, Clone)]
 pub struct IncidentDelivery {
     pub delivery: Delivery,
-    /// When it did: when it was created, or when the incident joined the group.
+    /// When it was created.
     pub at: i64,
     /// The lead of the group, if the notification was the group's.
     pub through: Option<Uuid>,

@@ -22,7 +22,11 @@ pub async fn known_incidents(
             COALESCE(i.recovered_at, i.resolved_at) AS ended_at,
             (SELECT MAX(e.at) FROM incident_events e
                 WHERE e.organisation_id = i.organisation_id AND e.incident_id = i.id
-                    AND e.verdict = 'down' AND e.kind IN ('opened', 'widened')) AS last_down_at
+                    AND e.verdict = 'down' AND e.kind IN ('opened', 'widened')) AS last_down_at,
+            (SELECT MIN(e.at) FROM incident_events e
+                WHERE e.organisation_id = i.organisation_id AND e.incident_id = i.id
+                    AND e.verdict = 'down' AND e.kind = 'paged'
+                    AND (i.resolved_at IS NULL OR e.at < i.resolved_at)) AS notified_at
         FROM incidents i
         WHERE i.organisation_id = $1 AND i.subject_kind = 'monitor' AND i.subject_id = $2
             AND i.track <> 'certificate'
@@ -31,7 +35,8 @@ pub async fn known_incidents(
     let monitor = claimed.monitor_id.to_string();
     let values = params![claimed.organisation_id, monitor, range.start, range.end, INCIDENTS];
     let read = |row: &Row| {
-        Ok(from_row!(row => KnownIncident { get: id, started_at, ended_at, last_down_at, flaps;
+        Ok(from_row!(row => KnownIncident {
+            get: id, started_at, ended_at, last_down_at, notified_at, flaps;
             .. is_rate: row.get::<Option<String>>("cause")?.as_deref() == Some(FAILURE_RATE),
         }))
     };

@@ -71,7 +71,10 @@ impl Repairer<'_> {
         }
         let span = incident.started_at..recovered_at.unwrap_or(self.now);
         let delay = self.delay(tx, &span).await?;
-        let Some(mut span) = corrected(&incident, (started_at, recovered_at), delay) else {
+        let mut outages = self.computed.outages.iter();
+        let is_all_up = outages.any(|it| it.ended_at == recovered_at && it.all_up_at.is_some());
+        let Some(mut span) = corrected(&incident, (started_at, recovered_at), is_all_up, delay)
+        else {
             return Ok(());
         };
         if mark.cause == Cause::Upgrade {

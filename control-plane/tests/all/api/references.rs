@@ -40,6 +40,8 @@ async fn page_shows_a_lost_monitor_until_its_name_is_back() {
         let public = editor.get("/status/store.json").await;
         assert_eq!(public["headline"], "There is no data for Shop");
         assert_eq!(public["state"], "unknown");
+        let uptime = public["groups"][0]["parts"][0]["uptime"].as_f64();
+        assert!(uptime.is_some_and(|share| share < 1.0), "its outage stays: {public}");
         let lost = editor.app.get(&page, &editor.token).await;
         assert_eq!(lost.json()["unknown_monitors"], json!(["shop"]));
         assert_ne!(lost.headers["etag"], whole.headers["etag"]);

@@ -5,7 +5,7 @@ use hyperverge_control_core::notification::{
     ChannelConfig, ChannelKind, DeliveryState, NoticeKind,
 };
 use hyperverge_control_plane::notify::remind;
-use hyperverge_control_plane::store::organisations;
+use hyperverge_control_plane::store::{deliveries, organisations};
 use hyperverge_control_plane::{clock, params};
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -113,6 +113,14 @@ async fn an_incident_is_one_alert_from_its_beginning_to_its_end() {
     assert_eq!(alertmanager.alerts().await, Some(Vec::new()));
     remind(&stage.shared).await.unwrap();
     alertmanager.until_one(|alert| alert["labels"]["severity"] == "critical").await;
+
+    let mut tx = stage.shared.store.begin().await.unwrap();
+    tx.execute("UPDATE incidents SET state = 'resolved', resolved_at = 2", params![])
+        .await
+        .unwrap();
+    let repeated = deliveries::references(&mut tx, stage.organisation, channel, 0).await.unwrap();
+    assert!(repeated.is_empty(), "a repetition could overtake the end");
+    tx.commit().await.unwrap();
 
     let _running = stage.run(QUICK);
     tell(3, NoticeKind::Resolved, "critical").await;

@@ -95,7 +95,7 @@ impl ApiScene {
             to.sort_unstable();
             to
         };
-        assert_eq!(of("opened"), ["hook", "late", "shop"]);
+        assert_eq!(of("opened"), ["late"], "the others were notified before it failed");
         assert_eq!(of("resolved"), ["hook", "late", "shop"]);
         let summary = reported["summary"].as_str().unwrap();
         assert!(summary.contains("is being notified with one"), "{summary}");

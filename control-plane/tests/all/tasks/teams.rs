@@ -51,6 +51,28 @@ async fn team_of_a_late_member_is_notified_at_once_with_its_own_labels() {
 }
 
 #[tokio::test]
+async fn late_outage_stays_critical_beside_a_lead_that_has_narrowed() {
+    on_both(async |store| {
+        let mut asked = ApiScene::new(store, 3).await;
+        let (a, _) = (asked.failing("a", json!({})).await, asked.failing("b", json!({})).await);
+        assert_eq!(asked.after(0).await, ["hook opened a"]);
+        let mut tx = asked.scene.begin().await;
+        let sql = "UPDATE incidents SET verdict = 'up', scope = 'local', severity = 'warning'
+            WHERE subject_id = $1";
+        tx.execute(sql, params![a.to_string()]).await.unwrap();
+        tx.execute("UPDATE deliveries SET created_at = created_at - 600000", params![])
+            .await
+            .unwrap();
+        tx.commit().await.unwrap();
+        asked.failing("c", json!({})).await;
+        assert_eq!(asked.after(120_000).await, ["hook widened c"]);
+        let (_, news) = asked.scene.outbox().await.pop().unwrap();
+        assert_eq!((news.verdict.as_str(), news.severity.as_str()), ("down", "critical"));
+    })
+    .await;
+}
+
+#[tokio::test]
 async fn channel_that_takes_over_gets_the_outage_and_the_reminders() {
     on_both(async |store| {
         let mut asked = ApiScene::new(store, 3).await;
