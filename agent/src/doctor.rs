@@ -71,7 +71,7 @@ pub async fn examine(config: &Config) -> Vec<Finding> {
             return findings;
         }
     };
-    findings.push(good("token", format!("enrolled in region {}", enrolled.region)));
+    findings.push(good("token", format!("enrolled with a token for {}", enrolled.region)));
     findings.extend(network::examine(config, key, &enrolled).await);
     findings.push(clock_skew(&config.state_dir));
     findings

@@ -16,7 +16,7 @@ use crate::spool::{self, SpoolError};
 use crate::{clock, host_name};
 use bytes::Bytes;
 use ed25519_dalek::VerifyingKey;
-use hyperverge_protocol::identity::AgentId;
+use hyperverge_protocol::identity::{AgentId, fingerprint};
 use hyperverge_protocol::token::{EnrollmentToken, TokenError};
 use hyperverge_protocol::wire::{EnrollRequest, StandingRequest, agent_frame};
 
@@ -30,7 +30,9 @@ pub enum EnrollError {
     #[error("cannot create the spool")]
     Spool(#[from] SpoolError),
     #[error("the control plane cannot be reached")]
-    Connect(#[from] ConnectError),
+    Connect(#[source] ConnectError),
+    #[error("the control plane has another key than the token names; ask for a new token")]
+    OtherKey(#[source] ConnectError),
     #[error("the control plane did not answer")]
     Link(#[from] LinkIoError),
     #[error("the control plane refused: {0}")]
@@ -44,6 +46,12 @@ pub enum EnrollError {
         "this agent is already enrolled in another control plane; use another state_dir, or remove {0}"
     )]
     Elsewhere(std::path::PathBuf),
+}
+
+impl From<ConnectError> for EnrollError {
+    fn from(error: ConnectError) -> Self {
+        if error.has_wrong_pin() { Self::OtherKey(error) } else { Self::Connect(error) }
+    }
 }
 
 /// The result of an enrolment.
@@ -65,6 +73,7 @@ pub async fn enroll(config: &Config, token: &str) -> Result<Outcome, EnrollError
     let key = AgentKey::load_or_create(&config.state_dir)?;
     let before = identity::load_enrollment(&config.state_dir, &key)?;
     let AgentKey { agent_id, signing } = key;
+    let is_rotated = agent_id != fingerprint(&signing);
     let routes = KnownAddresses::of(&token).routes(agent_id, config.link.transport);
     let connector = Connector { key: signing, pins: pins(&token), settings: config.link.clone() };
     let connect = || connector.connect(routes.attempts(clock::boot_ms()), None);
@@ -72,8 +81,10 @@ pub async fn enroll(config: &Config, token: &str) -> Result<Outcome, EnrollError
     // With other keys, it is the same control plane only if it knows this agent.
     let has_other_keys = before.is_some_and(|it| !it.assignment_keys.iter().any(is_of_token));
     let standing = agent_frame::Body::Standing(StandingRequest { is_enrolling: true });
-    if has_other_keys && ask(connect().await?, standing).await?.is_err() {
-        return Err(EnrollError::Elsewhere(config.state_dir.clone()));
+    // A rotated key that it does not know would enrol a second agent, with another id.
+    if (has_other_keys || is_rotated) && ask(connect().await?, standing).await?.is_err() {
+        let error = if is_rotated { EnrollError::OtherAgent } else { EnrollError::Elsewhere };
+        return Err(error(config.state_dir.clone()));
     }
     spool::create(&config.state_dir)?;
     let link = connect().await?;
@@ -86,9 +97,6 @@ pub async fn enroll(config: &Config, token: &str) -> Result<Outcome, EnrollError
         let code = refusal.code().as_str_name().trim_start_matches("REFUSAL_CODE_");
         EnrollError::Refused(format!("{} ({code})", with_remedy(refusal.code(), &refusal.message)))
     })?;
-    if enrolled.agent_id != agent_id.as_bytes().as_slice() {
-        return Err(EnrollError::OtherAgent(config.state_dir.clone()));
-    }
     let region = enrolled.region;
     Enrollment::new(&token, region.clone(), agent_id).save(&config.state_dir)?;
     Ok(Outcome { agent_id, region })

@@ -117,6 +117,22 @@ class Keys(Bed):
         self.assert_each_check_is_stored_once(shop)
         self.assertEqual([(one["id"], one["key_id"]) for one in self.api.items("agents")], [(agent.id, third)])
 
+    def test_key_that_a_restore_forgot_enrols_no_second_agent(self):
+        self.open()
+        agent = self.join(self.token("here"))
+        (self.folder / "passphrase").write_text("a long enough passphrase")
+        backup = ("--passphrase-file", self.folder / "passphrase", self.folder / "backup")
+        self.command("backup", *backup)
+        self.assertEqual(agent.call("rotate-key").returncode, 0)
+        agent.stop()
+        self.plane.stop(kill=False)
+        self.command("restore", "--replace", *backup)
+        self.start()
+        self.api.log_in()
+        refused = agent.call("enroll", self.token("here"))
+        self.assertIn("empty", refused.stdout + refused.stderr)
+        self.assertEqual([one["id"] for one in self.api.items("agents")], [agent.id])
+
     def test_reset_keeps_monitors_and_lists_what_is_lost(self):
         self.open()
         agent, shop = self.join(self.token("here")), self.monitor("shop")
@@ -139,6 +155,7 @@ class Keys(Bed):
         agent.enrol(self.token("here"))
         self.flows(shop, DEADLINE, "results after the new enrolment")
         self.assertIn(before, self.results(shop))
+        wait_for("no green", lambda: self.api.call("GET", f"monitors/{private}")["state"]["verdict"] == "unknown", 20)
         self.api.call("PATCH", f"monitors/{private}", {"http": SECRET})
         revision = self.api.call("GET", f"monitors/{private}")["revision"]
         wait_for("its checks", lambda: any(one["revision"] == revision for one in self.results(private)), DEADLINE)

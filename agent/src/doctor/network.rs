@@ -10,15 +10,18 @@ use futures_util::future::join_all;
 use hyperverge_agent_core::routes::Route;
 use hyperverge_protocol::wire::{RefusalCode, StandingRequest, agent_frame};
 
+const STANDING: &str = "standing";
+
 /// One working route is enough, so the failures of others are then only warnings.
 pub(super) async fn examine(config: &Config, key: AgentKey, enrolled: &Enrolled) -> Vec<Finding> {
     let routes = enrolled.addresses.routes(enrolled.agent_id, config.link.transport);
     let connector = Connector::new(config, key, enrolled);
     let each = join_all(routes.all().iter().map(|route| try_route(&connector, route))).await;
     let works = each.iter().any(|found| found.iter().all(|finding| finding.mark != Mark::Fail));
+    let answers = each.iter().flatten().any(|finding| finding.layer == STANDING);
     let mut findings: Vec<Finding> = Vec::new();
     for mut finding in each.into_iter().flatten() {
-        if works && finding.mark == Mark::Fail {
+        if finding.mark == Mark::Fail && (works || (answers && finding.layer != STANDING)) {
             finding.mark = Mark::Warn;
         }
         if !findings.contains(&finding) {
@@ -37,14 +40,14 @@ async fn try_route(connector: &Connector, route: &Route) -> Vec<Finding> {
         (route.address(), if route.is_websocket() { "websocket" } else { "udp" });
     let standing = match ask(link, agent_frame::Body::Standing(StandingRequest::default())).await {
         Ok(Ok(enrolled)) => {
-            good("standing", format!("the control plane accepts it in region {}", enrolled.region))
+            good(STANDING, format!("the control plane accepts it in region {}", enrolled.region))
         }
         Ok(Err(refusal)) if refusal.code() == RefusalCode::Malformed => {
             let says = "this control plane is too old to say whether it accepts the agent";
-            Finding { layer: "standing", mark: Mark::Warn, says: says.to_owned() }
+            Finding { layer: STANDING, mark: Mark::Warn, says: says.to_owned() }
         }
-        Ok(Err(refusal)) => bad("standing", with_remedy(refusal.code(), &refusal.message)),
-        Err(error) => bad("standing", format!("{address}: {error}")),
+        Ok(Err(refusal)) => bad(STANDING, with_remedy(refusal.code(), &refusal.message)),
+        Err(error) => bad(STANDING, format!("{address}: {error}")),
     };
     vec![good(layer, format!("{address} answers with a pinned key")), standing]
 }

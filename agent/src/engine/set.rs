@@ -149,6 +149,7 @@ pub(super) fn prepare<P: Prober>(
 impl<P: Prober> Engine<P> {
     /// Starts to prepare `set`. If another set is in preparation, the newest one waits for it.
     pub(super) fn take_set(&mut self, set: Arc<HeldSet>, life: Life) {
+        self.around.status.link().region.clone_from(&set.region);
         if self.preparing.is_some() {
             self.next_set = Some((set, life));
             return;

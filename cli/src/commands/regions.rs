@@ -5,7 +5,9 @@ use crate::print::{self, optional, row};
 use crate::session::{Output, argument, client};
 use anyhow::Result;
 use clap::Subcommand;
-use hyperverge_api_types::{CreatedEnrollmentToken, NewEnrollmentToken, Page, Region, RegionPatch};
+use hyperverge_api_types::{
+    CreatedEnrollmentToken, EnrollmentToken, NewEnrollmentToken, Page, Region, RegionPatch,
+};
 
 impl Resource for Region {
     type List = Page<Self>;
@@ -23,6 +25,25 @@ impl Resource for Region {
 
     fn row(&self) -> Vec<String> {
         row![self.name, self.agents, optional(&self.first_agent_at), self.private]
+    }
+}
+
+impl Resource for EnrollmentToken {
+    type List = Page<Self>;
+    const PATH: &str = "enrollment-tokens";
+    const NOUN: &str = "enrolment token";
+    const HEAD: &[&str] = &["ID", "REGION", "USED", "USES", "EPHEMERAL", "EXPIRES"];
+
+    fn id(&self) -> String {
+        self.id.to_string()
+    }
+
+    fn name(&self) -> String {
+        self.id()
+    }
+
+    fn row(&self) -> Vec<String> {
+        row![self.id, self.region, self.used, self.uses, self.ephemeral, self.expires_at]
     }
 }
 
@@ -48,6 +69,10 @@ pub enum RegionsCommand {
         #[arg(long)]
         private: bool,
     },
+    /// List enrolment tokens, without their secrets.
+    Tokens(Output),
+    /// Delete an enrolment token. Agents that it has enrolled stay.
+    DeleteToken(Named),
     /// Rename a region. Monitors that name it follow, and its history stays.
     Rename {
         #[command(flatten)]
@@ -79,6 +104,8 @@ impl RegionsCommand {
                 print::line(&made.token);
                 Ok(())
             }
+            Self::Tokens(output) => list::<EnrollmentToken>(output).await,
+            Self::DeleteToken(named) => act::<EnrollmentToken>(&named, None, "deleted").await,
             Self::Rename { region, new_name } => {
                 change(&region, RegionPatch { name: Some(new_name), private: None }).await
             }

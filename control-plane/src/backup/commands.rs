@@ -74,6 +74,9 @@ pub async fn backup(args: BackupArgs) -> anyhow::Result<String> {
 
 /// Restores a backup. Returns the text to print.
 pub async fn restore(args: RestoreArgs) -> anyhow::Result<String> {
+    if args.file.as_os_str() == "-" {
+        anyhow::bail!("a backup cannot be restored from standard input; save it as a file first");
+    }
     let settings = args.source.load()?;
     let passphrase = Passphrase::read(args.passphrase.passphrase_file.as_deref(), false)?;
     let restored = super::restore(&settings, &args.file, args.replace, &passphrase).await?;

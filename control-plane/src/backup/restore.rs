@@ -75,7 +75,8 @@ fn key_files(settings: &Settings, keys: &Keys) -> Result<Vec<KeyFile>, BackupErr
         }
         let given = keys::read(settings, kind);
         let given = given.map_err(|error| BackupError::Refused(telemetry::chain(&error)))?;
-        if !seeds.iter().all(|seed| given.contains(seed)) {
+        // The backup may also have retired keys, which the configuration has dropped since.
+        if !seeds.iter().any(|seed| given.contains(seed)) {
             return Err(BackupError::Refused(format!(
                 "keys.{kind} of this configuration is not the backup's {kind} key; remove it, and \
                  the key comes from the backup"

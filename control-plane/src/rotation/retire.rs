@@ -42,8 +42,8 @@ pub(super) async fn retire(
     if !dependants.is_empty() && !force {
         bail!(
             "nothing is retired, because these know only an old {kind} key:\n{}\n\
-             Start or upgrade the agents, so that they learn the new key, and delete the tokens. \
-             Or add --force, and enrol the agents again",
+             Start or upgrade the agents, so that they learn the new key, and delete the tokens \
+             with `hyperverge regions delete-token ID`. Or add --force, and enrol the agents again",
             dependants.lines().collect::<Vec<_>>().join("\n")
         );
     }

@@ -35,7 +35,7 @@ async fn a_server_with_another_key_is_refused() {
     let host = Host::new();
     let token = plane.token(&SigningKey::from_bytes(&[99; 32]));
     let error = enroll::enroll(&host.config, &token).await.expect_err("not the one we trust");
-    assert!(matches!(error, EnrollError::Connect(ConnectError::WrongPin { .. })), "{error:?}");
+    assert!(matches!(error, EnrollError::OtherKey(ConnectError::WrongPin { .. })), "{error:?}");
     assert!(plane.state().enrolled.is_empty(), "the secret was not shown");
     let unenrolled =
         app::run(&host.config, Arc::new(crate::link::agent::FakeProber), CancellationToken::new());

@@ -13,16 +13,18 @@ type Place = (Uuid, Uuid);
 
 /// The enabled monitors that cannot be up after `plan`: the regions without an agent, or with a
 /// distrusted one, could make a quorum. Also those that lose their agent in a region with `plan`,
-/// because their other regions may have no data either.
+/// because their other regions may have no data either. That includes monitors that `input` lacks
+/// because they cannot be read.
 pub fn monitors_without_votes(input: &Input, plan: &Plan) -> BTreeSet<Uuid> {
     let after = After::of(input, plan);
     let enabled = || input.monitors.iter().filter(|monitor| monitor.enabled);
     let mut found: BTreeSet<Uuid> =
         enabled().filter(|monitor| after.has_no_vote(monitor)).map(|monitor| monitor.id).collect();
     let left = plan.ends.iter().map(|end| (end.monitor_id, end.region_id));
-    let left: BTreeSet<Uuid> =
-        left.filter(|place| !after.holders.contains_key(place)).map(|(id, _)| id).collect();
-    found.extend(enabled().map(|monitor| monitor.id).filter(|id| left.contains(id)));
+    found.extend(left.filter(|place| !after.holders.contains_key(place)).map(|(id, _)| id));
+    for paused in input.monitors.iter().filter(|monitor| !monitor.enabled) {
+        found.remove(&paused.id);
+    }
     found
 }
 

@@ -350,6 +350,8 @@ fn a_monitor_is_mute_when_those_who_have_nobody_could_make_a_quorum() {
     let first = plan(&input, 1_000_000);
     assert_eq!(monitors_without_votes(&input, &first), nobody);
     apply(&mut input, &first);
+    let unreadable = Input { monitors: Vec::new(), ..input.clone() };
+    assert_eq!(monitors_without_votes(&unreadable, &plan(&unreadable, 1_200_000)), monitor_1);
     let bar = |input: &mut Input, region: u128| {
         let region = Uuid::from_u128(100 + region);
         for agent in input.agents.iter_mut().filter(|agent| agent.region_id == region) {

@@ -98,7 +98,7 @@ async fn region(
             return Err(Problem::field("region", rule));
         }
         if wanted.private.is_some_and(|private| private != region.is_private) {
-            let rule = "differs from the region; change that with PATCH /api/v1/regions/{id}";
+            let rule = "differs from the region; change the region first, with `hyperverge regions make-private` or `make-public`";
             return Err(Problem::field("private", rule));
         }
         return Ok(region);
