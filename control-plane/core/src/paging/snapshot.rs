@@ -77,6 +77,8 @@ pub struct MonitorFacts {
     pub verdict: Verdict,
     /// When the outage of its open incident ended.
     pub recovered_at: Option<i64>,
+    /// When it was last edited, which restarts the counting of its checks.
+    pub revised_at: Option<i64>,
     /// Its failures are scattered, so a recovery may be chance.
     pub is_in_doubt: bool,
     /// Addresses that it was last reached at.
@@ -186,7 +188,7 @@ impl PagingSnapshot {
     }
 
     /// The severity with which an incident is notified. An outage keeps it while it narrows.
-    fn severity(&self, incident: &Incident, is_outage: bool) -> Severity {
+    pub(super) fn severity(&self, incident: &Incident, is_outage: bool) -> Severity {
         match self.monitor(incident).filter(|_| is_outage) {
             Some(monitor) => severity(Verdict::Down, Scope::Global, &monitor.spec.labels),
             None => incident.severity,
@@ -289,10 +291,12 @@ pub fn is_about_certificate(incident: &Incident) -> bool {
 fn recovers(monitor: &MonitorFacts, incident: &Incident, now: i64) -> bool {
     // An incident that flaps stays open for another reason than its last region.
     let longest = LAST_REGION_MS + if incident.flaps { 0 } else { LAG_MS };
+    let is_within = |at: i64, ms: i64| (0..recheck_ms(&monitor.spec) + ms).contains(&(now - at));
     monitor.is_in_doubt
+        // After an edit, only the record knows how long the outage was.
+        || monitor.revised_at.is_some_and(|at| is_within(at, LAST_REGION_MS))
         || monitor.recovered_at.is_some_and(|at| {
-            at - incident.started_at >= BLIP_MS
-                && (0..recheck_ms(&monitor.spec) + longest).contains(&(now - at))
+            at - incident.started_at >= BLIP_MS && is_within(at, longest)
         })
 }
 

@@ -132,9 +132,10 @@ pub(super) async fn monitors(
     let states = states::verdicts(tx, organisation_id, ids.clone()).await?;
     let mut verdicts: BTreeMap<Uuid, Verdict> =
         states.iter().map(|(id, state)| (*id, state.verdict)).collect();
-    let mut in_doubt = BTreeSet::new();
+    let (mut in_doubt, mut revised) = (BTreeSet::new(), BTreeMap::new());
     for monitor in states::watched(tx, organisation_id, speaking).await? {
         in_doubt.extend(monitor.recent.is_in_doubt().then_some(monitor.monitor_id));
+        revised.extend(monitor.revised_at.map(|at| (monitor.monitor_id, at)));
         verdicts.insert(monitor.monitor_id, monitor.present_verdict(now));
     }
     let (mut addresses, mut certificates) = (BTreeMap::new(), BTreeMap::new());
@@ -151,6 +152,7 @@ pub(super) async fn monitors(
             spec: Arc::new(spec),
             verdict: verdicts.get(&id).copied().unwrap_or(Verdict::Unknown),
             recovered_at: states.get(&id).and_then(|state| state.recovered_at),
+            revised_at: revised.remove(&id),
             is_in_doubt: in_doubt.contains(&id),
             addresses: addresses.remove(&id).unwrap_or_default(),
             certificate: certificates.remove(&id),

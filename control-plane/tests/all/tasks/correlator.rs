@@ -89,6 +89,25 @@ async fn alert_without_quorum_is_suppressed_and_noted_in_timeline() {
 }
 
 #[tokio::test]
+async fn outage_that_narrows_just_after_an_edit_is_notified_with_its_end() {
+    on_both(async |store| {
+        let mut scene = Scene::new(store, 3).await;
+        let edited = scene.monitor("edited", "edited.example", json!({})).await;
+        scene.see(&[edited], &[0, 1]).await;
+        scene.see(&[edited], &[0]).await;
+        let mut tx = scene.begin().await;
+        for table in ["monitors", "monitor_revisions", "assignments", "region_states"] {
+            tx.execute(format!("UPDATE {table} SET revision = 2").leak(), params![]).await.unwrap();
+        }
+        tx.commit().await.unwrap();
+        scene.round().await;
+        let timeline = scene.timeline(scene.incident("edited").await.id).await;
+        assert_eq!(timeline.last().unwrap().1, "No notification yet: its regions are recovering");
+    })
+    .await;
+}
+
+#[tokio::test]
 async fn one_cause_is_one_notice_to_everybody_concerned_and_one_end() {
     on_both(async |store| {
         let mut scene = Scene::new(store, 1).await;

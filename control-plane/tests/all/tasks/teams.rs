@@ -51,6 +51,25 @@ async fn team_of_a_late_member_is_notified_at_once_with_its_own_labels() {
 }
 
 #[tokio::test]
+async fn channel_gets_no_all_clear_while_its_last_member_only_narrows() {
+    on_both(async |store| {
+        let mut asked = ApiScene::new(store, 3).await;
+        asked.scene.channel("search", false).await;
+        let (a, b) = (asked.failing("a", json!({})).await, asked.failing("b", json!({})).await);
+        asked.failing("c", json!({ "notify": ["search"] })).await;
+        assert_eq!(asked.after(0).await.len(), 2);
+        asked.scene.see(&[b], &[]).await;
+        assert_eq!(asked.after(120_000).await, NOTHING);
+        let mut tx = asked.scene.begin().await;
+        let sql = "UPDATE incidents SET verdict = 'up', scope = 'local' WHERE subject_id = $1";
+        tx.execute(sql, params![a.to_string()]).await.unwrap();
+        tx.commit().await.unwrap();
+        assert_eq!(asked.after(0).await, NOTHING);
+    })
+    .await;
+}
+
+#[tokio::test]
 async fn late_outage_stays_critical_beside_a_lead_that_has_narrowed() {
     on_both(async |store| {
         let mut asked = ApiScene::new(store, 3).await;

@@ -130,6 +130,7 @@ fn add_certificates(
 
 fn facts(db: &Database, cast: &Cast, monitor: MonitorIndex, waits: bool, now: i64) -> MonitorFacts {
     let stored = || db.monitor_states.get(&monitor).map(|state| state.verdict);
+    let revised = db.revisions.get(&(monitor, cast.monitors[monitor].revision));
     MonitorFacts {
         spec: Arc::clone(&cast.monitors[monitor].spec),
         // Of what waits the vote as it is now: what is stored may have grown old.
@@ -138,6 +139,7 @@ fn facts(db: &Database, cast: &Cast, monitor: MonitorIndex, waits: bool, now: i6
             false => stored().unwrap_or(Verdict::Unknown),
         },
         recovered_at: db.monitor_states.get(&monitor).and_then(|state| state.recovered_at),
+        revised_at: revised.filter(|it| it.number > 1).map(|it| it.created_at),
         is_in_doubt: db.recent.get(&monitor).is_some_and(|recent| recent.is_in_doubt()),
         addresses: [cast.monitors[monitor].monitor.address.clone()].into(),
         certificate: None,

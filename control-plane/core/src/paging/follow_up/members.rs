@@ -5,6 +5,7 @@
 
 use super::Follower;
 use super::thread::Thread;
+use crate::correlation::{Scope, Verdict};
 use crate::incident::Incident;
 use crate::notification::route::matching;
 use crate::notification::{Notice, NoticeKind};
@@ -37,7 +38,7 @@ impl Follower<'_> {
         if notified.all.len() < 2 || over().next().is_none() {
             return;
         }
-        let waiting: BTreeSet<Uuid> = thread.open().flat_map(|it| self.may_notify(it)).collect();
+        let waiting: BTreeSet<Uuid> = thread.open().flat_map(|it| self.may_wait_for(it)).collect();
         let wait = group.interval_ms.min(LAST_MEMBER_INTERVAL_MS) + LAST_MEMBER_MS;
         for channel in notified.all.difference(&waiting) {
             let own: Vec<&Incident> =
@@ -66,6 +67,17 @@ impl Follower<'_> {
                 self.send(self.notice(incident, NoticeKind::Resolved), *channel, "resolved");
             }
         }
+    }
+
+    /// The channels that may wait for the end of an open member. An outage narrows before it ends.
+    fn may_wait_for(&self, member: &Incident) -> BTreeSet<Uuid> {
+        let mut found = self.may_notify(member);
+        if member.paged && member.verdict != Verdict::Down {
+            let severity = self.snapshot.paging.severity(member, true);
+            let (verdict, scope) = (Verdict::Down, Scope::Global);
+            found.extend(self.may_notify(&Incident { verdict, scope, severity, ..member.clone() }));
+        }
+        found
     }
 
     /// The channels that may have been notified because of the incident, at any hour and step.
