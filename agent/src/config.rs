@@ -10,6 +10,7 @@ pub use egress::{Egress, Ports};
 pub use link::{Link, ProxyVariables, Transport};
 
 use hyperverge_protocol::duration::Span;
+use hyperverge_protocol::egress::parse_url;
 use hyperverge_protocol::settings::{Override, SettingsError, lay};
 use serde::{Deserialize, Serialize};
 use std::net::SocketAddr;
@@ -42,6 +43,7 @@ pub struct Config {
     pub link: Link,
     pub limits: Limits,
     pub tls: Tls,
+    pub domains: Domains,
     pub runtime: Runtime,
     pub log: Log,
 }
@@ -72,6 +74,14 @@ pub struct Limits {
 pub struct Tls {
     /// A PEM file, or empty.
     pub ca_file: String,
+}
+
+/// Checks of `kind: domain`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Domains {
+    /// The URL of the list of registries, or empty for the built-in one.
+    pub registries: String,
 }
 
 /// Threads of the agent.
@@ -115,6 +125,7 @@ impl Default for Config {
                 spool_age: Span::from_secs(7 * 24 * 3600),
             },
             tls: Tls::default(),
+            domains: Domains { registries: "https://data.iana.org/rdap/dns.json".to_owned() },
             runtime: Runtime { workers: 2 },
             log: Log { level: "info".to_owned(), format: LogFormat::Json },
         }
@@ -196,8 +207,13 @@ impl Config {
         );
         let Limits { max_probes_in_flight, max_probes_per_target, spool_bytes, spool_age } =
             &self.limits;
-        let probes = 1..=100_000;
+        let (probes, registries) = (1..=100_000, self.domains.registries.trim());
         let rules = [
+            (
+                registries.is_empty() || parse_url(registries).is_ok(),
+                "domains.registries",
+                "must be a URL, or empty",
+            ),
             (self.state_dir.is_absolute(), "state_dir", "must be an absolute path"),
             (
                 probes.contains(max_probes_in_flight),

@@ -31,6 +31,8 @@ impl RealProber {
             egress: config.egress.policy()?,
             rules: config.egress.rules()?,
             roots: Roots::default().with_file(&config.tls.ca_file)?.with_host_store(),
+            registries: Some(config.domains.registries.trim().to_owned())
+                .filter(|url| !url.is_empty()),
             ..ProbeSettings::default()
         };
         Ok(Self { context: ProbeContext::new(settings)? })

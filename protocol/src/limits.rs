@@ -25,6 +25,8 @@ pub const SET_LEAD: Duration = Duration::from_secs(2);
 pub const INTERVAL_MIN: Duration = Duration::from_secs(1);
 /// See [`INTERVAL_MIN`].
 pub const INTERVAL_MAX: Duration = Duration::from_secs(24 * 3600);
+/// The longest interval of a job.
+pub const JOB_INTERVAL_MAX: Duration = Duration::from_secs(366 * 24 * 3600);
 /// The shortest timeout of a monitor.
 pub const TIMEOUT_MIN: Duration = Duration::from_millis(100);
 /// The longest timeout. An agent's report is complete only up to its slowest check, so a timeout

@@ -8,13 +8,12 @@ use super::deadline::{Deadline, Phase};
 use super::dial::{add, secure, since};
 use super::failure::Failure;
 use super::limits;
-use super::tls::{TlsClient, judge_read};
+use super::tls::{Handshake, judge_read};
 use super::wire::{Stamped, Wire};
 use crate::clock;
 use bytes::BufMut;
 use hyperverge_protocol::limits::SAMPLE_BYTES;
 use hyperverge_protocol::outcome::{Observation, Reason};
-use rustls_pki_types::ServerName;
 use std::io;
 use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -124,11 +123,10 @@ impl<'a> Conversation<'a> {
         Ok(count > 0)
     }
 
-    /// Makes a TLS handshake with `name`. Unencrypted data before it is ignored.
+    /// Makes a TLS handshake. Unencrypted data before it is ignored.
     pub async fn begin_tls(
         &mut self,
-        client: &TlsClient,
-        name: &ServerName<'static>,
+        handshake: &Handshake,
         deadline: &mut Deadline<'_>,
         seen: &mut Observation,
     ) -> Result<(), Failure> {
@@ -137,9 +135,9 @@ impl<'a> Conversation<'a> {
             let message = format!("{} speaks TLS already", self.shown);
             return Err(Failure::unsupported(Reason::UnsupportedSpec, message));
         };
-        let secured = secure(client, name, self.shown, wire, deadline, seen).await?;
+        let secured = secure(handshake, self.shown, wire, deadline, seen).await?;
         self.unsettled = secured.asked;
-        if client.offers_protocols() && secured.stream.get_ref().1.alpn_protocol().is_none() {
+        if handshake.offers_protocols() && secured.stream.get_ref().1.alpn_protocol().is_none() {
             let message =
                 format!("{} agreed on none of the protocols that were offered (ALPN)", self.shown);
             return Err(Failure::target(Reason::TlsHandshake, message));

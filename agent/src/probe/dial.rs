@@ -9,12 +9,11 @@ use super::connect::connect;
 use super::deadline::{Deadline, Phase};
 use super::failure::Failure;
 use super::route::Route;
-use super::tls::{self, Secured, TlsClient};
+use super::tls::{self, Handshake, Secured};
 use super::wire::{Stamped, Wire};
 use crate::clock;
 use hyperverge_protocol::egress::Destination;
 use hyperverge_protocol::outcome::{FailedAddress, Observation};
-use rustls_pki_types::ServerName;
 use std::time::{Duration, Instant};
 
 /// Finds the addresses of `destination` with `route`, and connects to one of them.
@@ -47,14 +46,12 @@ pub async fn dial(
 
 /// Makes a TLS handshake with `name` over `stream`. `shown` names the target in messages.
 pub async fn secure<S: Stamped>(
-    client: &TlsClient,
-    name: &ServerName<'static>,
+    handshake: &Handshake,
     shown: &str,
     stream: S,
     deadline: &mut Deadline<'_>,
     seen: &mut Observation,
 ) -> Result<Secured<S>, Failure> {
-    let handshake = client.begin(name);
     let began = clock::monotonic();
     let waited = stream.waited();
     let shaken = deadline.within(Phase::Tls, Box::pin(handshake.over(stream))).await;

@@ -1,20 +1,39 @@
 //! `kind: grpc`: calls `grpc.health.v1.Health/Check`, which is an HTTP/2 request with a short
 //! binary body.
 
+use super::deadline::timed;
 use super::failure::Failure;
-use super::http::HttpProbe;
+use super::http::{HttpProbe, LastAnswer, Session};
 use super::{CheckId, Ended, Probe, ProbeContext};
+use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::monitor::{HttpOptions, HttpVersion, Kind, Method, MonitorSpec};
 use hyperverge_protocol::outcome::Reason;
 use hyperverge_protocol::probes::grpc;
+use hyperverge_protocol::redaction::excerpt;
+use percent_encoding::percent_decode;
+use prost::Message;
 
-/// In an answer, the field `status` with the value `SERVING`.
-const SERVING: &str = "\u{2}\u{8}\u{1}";
+/// Characters of the server's own text in a message.
+const WORDS: usize = 200;
+/// A flag for compression, and the length of the message.
+const PREFIX_BYTES: usize = 5;
+/// The names of the codes in `grpc-status`, from 0.
+const CODES: &str = "OK CANCELLED UNKNOWN INVALID_ARGUMENT DEADLINE_EXCEEDED NOT_FOUND \
+    ALREADY_EXISTS PERMISSION_DENIED RESOURCE_EXHAUSTED FAILED_PRECONDITION ABORTED OUT_OF_RANGE \
+    UNIMPLEMENTED INTERNAL UNAVAILABLE DATA_LOSS UNAUTHENTICATED";
+
+/// `grpc.health.v1.HealthCheckResponse`.
+#[derive(Message)]
+struct Health {
+    #[prost(int32, tag = "1")]
+    status: i32,
+}
 
 /// A prepared monitor of this kind.
 #[derive(Debug)]
 pub struct GrpcProbe {
     call: HttpProbe,
+    timeout: Span,
     /// The checked service in messages.
     shown: String,
 }
@@ -26,11 +45,11 @@ impl Probe for GrpcProbe {
         let mut call = spec.clone();
         call.kind = Kind::Http;
         call.target = format!("{scheme}://{}/grpc.health.v1.Health/Check", spec.target);
+        let own = [("content-type", "application/grpc"), ("te", "trailers")];
+        let own = own.map(|(name, value)| (name.to_owned(), value.to_owned()));
         call.http = HttpOptions {
             method: Method::Post,
-            headers: [("content-type", "application/grpc"), ("te", "trailers")]
-                .map(|(name, value)| (name.to_owned(), value.to_owned()))
-                .into(),
+            headers: spec.grpc.metadata.clone().into_iter().chain(own).collect(),
             body: Some(question(service)),
             redirects: 0,
             verify: spec.tls.verify,
@@ -38,26 +57,55 @@ impl Probe for GrpcProbe {
             ..HttpOptions::default()
         };
         call.tls.verify = true;
-        call.expect.body = Some(SERVING.to_owned());
         let shown = if service.is_empty() { spec.target.clone() } else { service.to_owned() };
-        Ok(Self { call: HttpProbe::prepare(context, &call)?, shown })
+        Ok(Self { call: HttpProbe::prepare(context, &call)?, timeout: spec.timeout(), shown })
     }
 
     async fn run(&self, context: &ProbeContext, check: &CheckId<'_>) -> Ended {
-        let Ended { mut seen, judged, received } = self.call.run(context, check).await;
+        let mut session = Session::keeping_answer();
+        let mut ended = timed!(self.timeout, |deadline, seen| {
+            let asked = self.call.ask(context, check, None, &mut session, &mut deadline, &mut seen);
+            let (asked, answer) = (asked.await, session.take_answer());
+            // What the server says counts more than a limit that it exceeds.
+            if answer.fields.is_empty() { asked } else { self.judge(&answer).and(asked) }
+        });
         // The HTTP facts and the binary body are no use to people.
-        if let Some(details) = &mut seen.details {
+        if let Some(details) = &mut ended.seen.details {
             details.http = None;
         }
-        seen.sample = Vec::new();
-        let judged = judged.map_err(|failure| match failure.reason {
-            Reason::Body => {
-                let message = format!("{} does not say that it is serving", self.shown);
-                Failure::target(Reason::Of(&grpc::NOT_SERVING), message)
-            }
-            _ => failure,
-        });
-        Ended { seen, judged, received }
+        ended.seen.sample = Vec::new();
+        ended
+    }
+}
+
+impl GrpcProbe {
+    fn judge(&self, answer: &LastAnswer) -> Result<(), Failure> {
+        let field = |name| answer.fields.get(name).map(|value| value.as_bytes());
+        let code = field("grpc-status").map_or("0".into(), String::from_utf8_lossy);
+        let name =
+            code.parse().ok().and_then(|code| CODES.split(' ').nth(code)).unwrap_or("UNKNOWN");
+        let (reason, what) = match name {
+            "OK" => return self.judge_health(&answer.body),
+            "UNAUTHENTICATED" | "PERMISSION_DENIED" => (&grpc::LOGIN, "refuses the call"),
+            "UNIMPLEMENTED" => (&grpc::NOT_SERVING, "has no health service"),
+            "NOT_FOUND" => (&grpc::NOT_SERVING, "is not known to the health service"),
+            _ => (&grpc::NOT_SERVING, "answers with an error"),
+        };
+        let words = percent_decode(field("grpc-message").unwrap_or_default()).decode_utf8_lossy();
+        let said = format!("{name}: {}", excerpt(&words, WORDS));
+        let message = format!("{} {what} ({})", self.shown, said.trim_end_matches([':', ' ']));
+        Err(Failure::target(Reason::Of(reason), message))
+    }
+
+    fn judge_health(&self, body: &[u8]) -> Result<(), Failure> {
+        let health = body.get(PREFIX_BYTES..).and_then(|message| Health::decode(message).ok());
+        let what = match health.map(|health| health.status) {
+            Some(1) => return Ok(()),
+            Some(2) => "says that it is not serving (NOT_SERVING)",
+            Some(3) => "is not known to the health service (SERVICE_UNKNOWN)",
+            _ => "does not say that it is serving",
+        };
+        Err(Failure::target(Reason::Of(&grpc::NOT_SERVING), format!("{} {what}", self.shown)))
     }
 }
 

@@ -33,6 +33,7 @@ pub mod icmp;
 mod lanes;
 pub mod limits;
 pub mod lookup;
+pub mod mysql;
 pub mod ntp;
 mod order;
 pub mod own_servers;
@@ -81,6 +82,8 @@ pub struct ProbeSettings {
     pub name_servers: Option<dns::NameServers>,
     /// Bytes for the bodies of all running checks together.
     pub bodies: usize,
+    /// The URL of the list of domain registries. `None` uses only the built-in one.
+    pub registries: Option<String>,
 }
 
 impl Default for ProbeSettings {
@@ -93,6 +96,7 @@ impl Default for ProbeSettings {
             resolver: None,
             name_servers: None,
             bodies: limits::BODIES_BYTES,
+            registries: None,
         }
     }
 }
@@ -122,6 +126,7 @@ struct Shared {
     pings: icmp::Sockets,
     quic: quic::QuicSettings,
     bodies: BodyBudget,
+    registries: domain::Registries,
     user_agent: ::http::HeaderValue,
     plain_headers: Arc<::http::HeaderMap>,
 }
@@ -148,6 +153,7 @@ impl ProbeContext {
             pings: icmp::Sockets::default(),
             quic: quic::QuicSettings::new(),
             bodies: BodyBudget::new(settings.bodies),
+            registries: domain::Registries::new(settings.registries),
             plain_headers: Arc::new(http::request::plain(&user_agent)),
             user_agent,
         })))
@@ -265,7 +271,7 @@ fn entry(kind: Kind) -> Entry {
         Kind::Ntp => Entry::of::<ntp::NtpProbe>(),
         Kind::Smtp => Entry::of::<ClientProbe<client::Smtp>>(),
         Kind::Imap => Entry::of::<ClientProbe<client::Imap>>(),
-        Kind::Ssh => Entry::of::<ClientProbe<client::Ssh>>(),
+        Kind::Ssh => Entry::of::<client::SshProbe>(),
         Kind::Postgres => Entry::of::<ClientProbe<client::Postgres>>(),
         Kind::Mysql => Entry::of::<ClientProbe<client::Mysql>>(),
         Kind::Redis => Entry::of::<ClientProbe<client::Redis>>(),

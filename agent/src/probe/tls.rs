@@ -28,6 +28,7 @@ mod witness;
 pub use alert::{judge_close, judge_read, quic_alert};
 pub use clients::{TlsClient, TlsClients};
 pub use facts::note;
+pub(super) use groups::all as groups;
 pub use handshake::{Handshake, Secured};
 pub use options::{TlsOptionsError, elsewhere};
 pub use witness::Witness;

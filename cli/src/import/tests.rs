@@ -178,7 +178,7 @@ fn blackbox_job_gives_a_monitor_for_each_target() {
 modules:
   post: { prober: http, timeout: 5s, http: { method: POST, body: '{}', fail_if_ssl: true, fail_if_not_ssl: false } }
   smtp: { prober: tcp, tcp: { query_response: [{ expect: "^220" }, { send: "QUIT\r" }] } }
-  rpc: { prober: grpc, grpc: { tls: true, service: shop.Cart } }
+  rpc: { prober: grpc, grpc: { tls: true, service: shop.Cart, metadata: { x-team: [shop] } } }
   feed: { prober: websocket, websocket: { headers: { A: b }, query_response: [{ send: hi }, { expect: ho }] } }
   hops: { prober: icmp, icmp: { ttl: 300 } }
 "#;
@@ -204,7 +204,8 @@ scrape_configs:
 - { <<: *web, name: web-b-example, target: "http://b.example" }
 - { name: mail-a-example-25, type: tcp, target: "a.example:25",
     tcp: { steps: [{ expect_regex: "(?mR)^220" }, { send: "QUIT\r\n" }] } }
-- { name: rpc-a-example, type: grpc, target: "a.example:443", interval: 30s, grpc: { tls: true, service: shop.Cart } }
+- { name: rpc-a-example, type: grpc, target: "a.example:443", interval: 30s,
+    grpc: { tls: true, service: shop.Cart, metadata: { x-team: shop } } }
 - { name: feed-ws-a-example, type: websocket, target: "ws://a.example", interval: 30s,
     websocket: { headers: { A: b }, send: hi, expect: ho } }
 "#;

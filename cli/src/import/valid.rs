@@ -30,7 +30,7 @@ pub(super) fn make(draft: &mut Draft) -> Result<(), String> {
 
 fn lower_to_limits(draft: &mut Draft) {
     let Draft { spec, left_out, variables, .. } = draft;
-    lower(&mut spec.interval, Span(limits::INTERVAL_MAX), "interval", left_out);
+    lower(&mut spec.interval, Span(spec.kind.longest_interval()), "interval", left_out);
     lower(&mut spec.http.redirects, limits::REDIRECTS, "http.redirects", left_out);
     lower(&mut spec.policy.fail_after, limits::STREAK_MAX, "policy.fail_after", left_out);
     if let Some(timeout) = &mut spec.timeout {

@@ -63,7 +63,7 @@ pub struct MonitorSpec {
     /// URL, `host:port` or name, depending on the kind.
     #[serde(alias = "url", deserialize_with = "trimmed")]
     pub target: String,
-    /// 1s to 24h. A number without a unit means seconds.
+    /// 1s to 24h, or to 366d for a heartbeat. A number without a unit means seconds.
     #[serde(default = "default_interval", deserialize_with = "seconds")]
     pub interval: Span,
     /// At most the interval. The default is 10s, or the interval if that is shorter. A number

@@ -14,9 +14,10 @@ const FACTS: &str = "assert:facts-2";
 const BODY_HASH: &str = "http:body-hash";
 const NODE: &str = "http:node-header";
 const EACH: &str = "network:each-address";
+const METADATA: &str = "grpc:metadata";
 
 /// All of these capabilities. An agent of this version has them all.
-pub const FEATURES: [&str; 7] = [FACTS, SHARE, SERVICES, DIGEST, BODY_HASH, NODE, EACH];
+pub const FEATURES: [&str; 8] = [FACTS, SHARE, SERVICES, DIGEST, BODY_HASH, NODE, EACH, METADATA];
 
 impl MonitorSpec {
     /// Those of [`FEATURES`] that an agent needs for this monitor.
@@ -35,6 +36,7 @@ impl MonitorSpec {
         [(SHARE, shares), (SERVICES, services), (DIGEST, digest), (FACTS, facts), (BODY_HASH, hash)]
             .into_iter()
             .chain([(NODE, self.http.node_header.is_some()), (EACH, self.network.each_address)])
+            .chain([(METADATA, !self.grpc.metadata.is_empty())])
             .filter_map(|(word, needed)| needed.then_some(word))
             .collect()
     }

@@ -18,7 +18,7 @@ pub(super) static PROBE: ProbeKind = ProbeKind {
     login: None,
     check,
     facts: &[&EXPIRES, &DAYS_LEFT],
-    reasons: &[&ENDS, &NOT_REGISTERED],
+    reasons: &[&ENDS, &NOT_REGISTERED, &SUSPENDED],
 };
 
 pub static EXPIRES: FactInfo = FactInfo {
@@ -35,6 +35,8 @@ pub static ENDS: ReasonInfo =
     ReasonInfo { word: "domain_ends", meaning: "its registration ends soon, or has ended" };
 pub static NOT_REGISTERED: ReasonInfo =
     ReasonInfo { word: "domain_not_registered", meaning: "nobody has registered it" };
+pub static SUSPENDED: ReasonInfo =
+    ReasonInfo { word: "domain_suspended", meaning: "its registry has suspended it" };
 
 /// Options of `kind: domain`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,11 +1,16 @@
 //! `kind: grpc`: a query with gRPC's health protocol (`grpc.health.v1`).
 
 use super::{Port, ProbeKind, ReasonInfo, Target};
+use crate::limits::{HEADERS, SEND_BYTES};
 use crate::monitor::{MonitorSpec, Problems};
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 
 /// Bytes of a service's name. Its length still fits into one byte of the message.
 pub const SERVICE_BYTES: usize = 120;
+/// Names that the protocol itself uses.
+const RESERVED: [&str; 7] =
+    ["connection", "content-length", "content-type", "host", "te", "transfer-encoding", "upgrade"];
 
 pub(super) static PROBE: ProbeKind = ProbeKind {
     target: Target::Host(Port::Required),
@@ -14,11 +19,13 @@ pub(super) static PROBE: ProbeKind = ProbeKind {
     login: None,
     check,
     facts: &[],
-    reasons: &[&NOT_SERVING],
+    reasons: &[&NOT_SERVING, &LOGIN],
 };
 
 pub static NOT_SERVING: ReasonInfo =
     ReasonInfo { word: "grpc_not_serving", meaning: "it does not say that it is serving" };
+pub static LOGIN: ReasonInfo =
+    ReasonInfo { word: "grpc_login", meaning: "it refuses the credentials, or wants some" };
 
 /// Options of `kind: grpc`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -31,9 +38,30 @@ pub struct GrpcOptions {
     /// The service to check, such as `shop.Checkout`. By default the whole server.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub service: Option<String>,
+    /// Metadata of the call, such as `authorization`. The value of a name that ends in `-bin` is
+    /// base64.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub metadata: BTreeMap<String, String>,
 }
 
 fn check(spec: &MonitorSpec, found: &mut Problems) {
+    let metadata = &spec.grpc.metadata;
+    found.unless(metadata.len() <= HEADERS, "grpc.metadata", "must be at most 64");
+    for (name, value) in metadata.iter().take(HEADERS) {
+        let (field, name) = (format!("grpc.metadata.{name}"), name.to_ascii_lowercase());
+        let is_name = !name.is_empty()
+            && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte));
+        found.unless(is_name, &field, "must have a name of letters, digits, `-`, `_` and `.`");
+        let is_free = !name.starts_with("grpc-") && !RESERVED.contains(&name.as_str());
+        found.unless(is_free, &field, "must be absent, because gRPC sets it");
+        let is_value = (1..=SEND_BYTES).contains(&value.len())
+            && value.bytes().all(|byte| byte == b' ' || byte.is_ascii_graphic());
+        found.unless(
+            is_value,
+            &field,
+            format!("must be 1 to {SEND_BYTES} characters of printable ASCII"),
+        );
+    }
     let Some(service) = &spec.grpc.service else { return };
     let fits = (1..=SERVICE_BYTES).contains(&service.len())
         && service.bytes().all(|b| b.is_ascii_graphic());

@@ -63,7 +63,8 @@ impl Default for HeartbeatOptions {
 fn check(spec: &MonitorSpec, found: &mut Problems) {
     let options = &spec.heartbeat;
     let is_line = |text: &String| {
-        (1..=CRON_BYTES).contains(&text.len()) && !text.chars().any(char::is_control)
+        (1..=CRON_BYTES).contains(&text.len())
+            && !text.trim().chars().any(|c| c != '\t' && c.is_control())
     };
     for (field, text) in
         [("heartbeat.cron", &options.cron), ("heartbeat.time_zone", &options.time_zone)]

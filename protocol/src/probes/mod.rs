@@ -36,8 +36,10 @@ mod tls;
 pub mod udp;
 pub mod websocket;
 
+use crate::limits::{INTERVAL_MAX, JOB_INTERVAL_MAX};
 use crate::monitor::{LoginRules, MonitorSpec, Problems};
 use serde::{Deserialize, Serialize};
+use std::time::Duration;
 
 pub(crate) use fact::cut;
 pub use fact::{FactInfo, FactType, FactValue, KindFacts};
@@ -141,6 +143,13 @@ kinds! {
     Flow => flow,
     Domain => domain,
     Heartbeat => heartbeat,
+}
+
+impl Kind {
+    /// The longest interval of a monitor of this kind.
+    pub fn longest_interval(self) -> Duration {
+        if self == Self::Heartbeat { JOB_INTERVAL_MAX } else { INTERVAL_MAX }
+    }
 }
 
 /// The facts that the kinds list in their own files.

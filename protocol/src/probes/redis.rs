@@ -21,7 +21,5 @@ pub(super) static PROBE: ProbeKind = ProbeKind {
     reasons: &[&LOGIN],
 };
 
-pub static LOGIN: ReasonInfo = ReasonInfo {
-    word: "redis_login",
-    meaning: "it refuses the user or the password, or wants one",
-};
+pub static LOGIN: ReasonInfo =
+    ReasonInfo { word: "redis_login", meaning: "it refuses the user or the password" };

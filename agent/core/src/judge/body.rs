@@ -132,6 +132,12 @@ impl<'a> BodyReader<'a> {
         }
     }
 
+    /// Keeps the whole body, whatever the rules need.
+    #[must_use]
+    pub fn keeping_all(self) -> Self {
+        Self { keep: usize::MAX, ..self }
+    }
+
     /// Prepares for an answer with this `Content-Type`.
     pub fn declared(self, content_type: Option<&str>) -> Self {
         Self { charset: Charset::declared(content_type), ..self }

@@ -65,7 +65,9 @@ pub(super) fn gather(spec: &MonitorSpec) -> Vec<Vec<u8>> {
         Some(Auth::Bearer(token)) => found.text(token),
         None => {}
     }
-    for (name, value) in spec.http.headers.iter().chain(&spec.websocket.headers) {
+    for (name, value) in
+        spec.http.headers.iter().chain(&spec.websocket.headers).chain(&spec.grpc.metadata)
+    {
         found.header(name, value);
     }
     if let Some(body) = &spec.http.body {

@@ -1,6 +1,7 @@
 //! `kind: imap` (RFC 9051).
 
-use super::{Client, has_greeted, line, refused, strange};
+use super::{Client, Dialogue, has_greeted, line, refused, strange};
+use crate::probe::ProbeContext;
 use crate::probe::conversation::Conversation;
 use crate::probe::deadline::Deadline;
 use crate::probe::failure::Failure;
@@ -18,12 +19,15 @@ impl Client for Imap {
     const PORT: u16 = imap::PORT;
     const TLS_PORT: u16 = 993;
     const STARTTLS: Option<StartTls> = Some(StartTls::Imap);
-    const GOODBYE: &[u8] = b"z LOGOUT\r\n";
 
-    fn new(spec: &MonitorSpec) -> Self {
+    fn new(_: &ProbeContext, spec: &MonitorSpec) -> Self {
         let pair = spec.login.username.as_ref().zip(spec.login.password.as_ref());
         Self(pair.map(|(user, password)| STANDARD.encode(format!("\0{user}\0{password}"))))
     }
+}
+
+impl Dialogue for Imap {
+    const GOODBYE: &[u8] = b"z LOGOUT\r\n";
 
     async fn converse(
         &self,

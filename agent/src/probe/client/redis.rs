@@ -1,6 +1,7 @@
 //! `kind: redis`: `PING`, also for servers that are compatible with Redis.
 
-use super::{Client, line, refused, strange};
+use super::{Client, Dialogue, line, refused, strange};
+use crate::probe::ProbeContext;
 use crate::probe::conversation::Conversation;
 use crate::probe::deadline::Deadline;
 use crate::probe::failure::Failure;
@@ -11,20 +12,26 @@ use hyperverge_protocol::probes::redis;
 /// Errors about the user.
 const ABOUT_USER: [&str; 4] = ["-NOAUTH", "-WRONGPASS", "-NOPERM", "-ERR invalid password"];
 
-/// The commands, encoded.
+/// How a server without a password answers one. Its own client goes on after that.
+const NO_PASSWORD: [&str; 2] = ["without any password configured", "but no password is set"];
+
+/// The command for the login, if there are credentials.
 #[derive(Debug)]
-pub struct Redis(Vec<Vec<u8>>);
+pub struct Redis(Option<Vec<u8>>);
 
 impl Client for Redis {
     const PORT: u16 = redis::PORT;
-    const GOODBYE: &[u8] = b"*1\r\n$4\r\nQUIT\r\n";
 
-    fn new(spec: &MonitorSpec) -> Self {
-        let login = [&spec.login.username, &spec.login.password].into_iter().flatten();
-        let login: Vec<&str> = std::iter::once("AUTH").chain(login.map(String::as_str)).collect();
-        let ping = command(&["PING"]);
-        Self(if login.len() > 1 { vec![command(&login), ping] } else { vec![ping] })
+    fn new(_: &ProbeContext, spec: &MonitorSpec) -> Self {
+        Self(match (spec.login.username.as_deref(), spec.login.password.as_deref()) {
+            (Some(user), password) => Some(command(&["AUTH", user, password.unwrap_or_default()])),
+            (None, password) => password.map(|password| command(&["AUTH", password])),
+        })
     }
+}
+
+impl Dialogue for Redis {
+    const GOODBYE: &[u8] = b"*1\r\n$4\r\nQUIT\r\n";
 
     async fn converse(
         &self,
@@ -32,14 +39,15 @@ impl Client for Redis {
         deadline: &mut Deadline<'_>,
         _: &mut Observation,
     ) -> Result<(), Failure> {
-        for command in &self.0 {
+        for command in self.0.iter().chain([&command(&["PING"])]) {
             talk.say(command, deadline).await?;
             let reply = line(talk, deadline, |line| Some(line.to_owned())).await?;
-            if ABOUT_USER.iter().any(|start| reply.starts_with(start)) {
-                return Err(refused(talk, &redis::LOGIN, &reply[1..]));
-            }
-            if !reply.starts_with('+') {
-                return Err(strange(talk, reply.trim_start_matches('-')));
+            match ABOUT_USER.iter().any(|start| reply.starts_with(start)) {
+                // It speaks its protocol, and works for those who log in.
+                true if self.0.is_none() => {}
+                true => return Err(refused(talk, &redis::LOGIN, &reply[1..])),
+                _ if reply.starts_with('+') || NO_PASSWORD.iter().any(|it| reply.contains(it)) => {}
+                _ => return Err(strange(talk, reply.trim_start_matches('-'))),
             }
         }
         Ok(())

@@ -1,6 +1,7 @@
 //! `kind: smtp` (RFC 5321, RFC 4954).
 
-use super::{Client, has_greeted, line, refused, strange};
+use super::{Client, Dialogue, has_greeted, line, refused, strange, unsupported};
+use crate::probe::ProbeContext;
 use crate::probe::conversation::Conversation;
 use crate::probe::deadline::Deadline;
 use crate::probe::failure::Failure;
@@ -21,11 +22,14 @@ impl Client for Smtp {
     const PORT: u16 = smtp::PORT;
     const TLS_PORT: u16 = 465;
     const STARTTLS: Option<StartTls> = Some(StartTls::Smtp);
-    const GOODBYE: &[u8] = b"QUIT\r\n";
 
-    fn new(spec: &MonitorSpec) -> Self {
+    fn new(_: &ProbeContext, spec: &MonitorSpec) -> Self {
         Self(spec.login.username.clone().zip(spec.login.password.clone()))
     }
+}
+
+impl Dialogue for Smtp {
+    const GOODBYE: &[u8] = b"QUIT\r\n";
 
     async fn converse(
         &self,
@@ -40,16 +44,18 @@ impl Client for Smtp {
         expect(250, talk, deadline).await?;
         let Some((user, password)) = &self.0 else { return Ok(()) };
         let ways = String::from_utf8_lossy(talk.answer()).to_uppercase();
-        let offers = |way: &str| {
-            let lists = ways.lines().filter_map(|line| line.get(4..)?.strip_prefix("AUTH "));
-            lists.flat_map(str::split_whitespace).any(|one| one == way)
-        };
+        let lists = ways.lines().filter_map(|line| line.get(4..)?.strip_prefix("AUTH "));
+        let offered: Vec<&str> = lists.flat_map(str::split_whitespace).collect();
+        let offers = |way: &str| offered.contains(&way);
         let words: Vec<String> = if offers("PLAIN") {
             vec![format!("AUTH PLAIN {}", STANDARD.encode(format!("\0{user}\0{password}")))]
         } else if offers("LOGIN") {
             vec!["AUTH LOGIN".to_owned(), STANDARD.encode(user), STANDARD.encode(password)]
         } else {
-            return Err(refused(talk, &smtp::LOGIN, "it offers neither PLAIN nor LOGIN"));
+            return Err(match offered.is_empty() {
+                true => refused(talk, &smtp::LOGIN, "it offers no login"),
+                false => unsupported(talk, &format!("a login with {}", offered.join(" or "))),
+            });
         };
         let mut reply = (0, String::new());
         for word in words {

@@ -190,7 +190,8 @@ impl DnsProbe {
         let tls = self.tls.as_ref().ok_or_else(not_set_up)?;
         let (to, port) = (&named.destination, named.port);
         let wire = dial(context, &self.route, to, port, deadline, seen).await?;
-        let secured = secure(tls, &named.server_name, &named.shown, wire, deadline, seen).await?;
+        let secured =
+            secure(&tls.begin(&named.server_name), &named.shown, wire, deadline, seen).await?;
         Ok(secured.stream)
     }
 

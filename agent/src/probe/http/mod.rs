@@ -15,6 +15,7 @@ pub(super) mod post;
 mod proxy;
 mod redirect;
 pub(super) mod request;
+mod session;
 mod stream;
 mod target;
 mod unbrotli;
@@ -26,7 +27,6 @@ use super::failure::Failure;
 use super::{CheckId, Ended, Probe, ProbeContext};
 use ::http::response::Parts;
 use ::http::{HeaderValue, StatusCode};
-use cookies::Jar;
 use decode::Intake;
 use exchange::Exchange;
 use hyperverge_agent_core::judge::Judge;
@@ -36,6 +36,7 @@ use hyperverge_protocol::monitor::{Auth, Basic, HttpOptions, MonitorSpec};
 use hyperverge_protocol::outcome::{HttpFacts, Observation, Reason, with_node};
 use redirect::Hop;
 use request::Template;
+pub(super) use session::{LastAnswer, Session};
 use std::sync::Arc;
 use target::Target;
 use way::Way;
@@ -55,27 +56,6 @@ pub struct HttpProbe {
     /// Whether this is a step of a flow.
     is_step: bool,
     node_header: Option<String>,
-}
-
-/// The state that the requests of one check share.
-#[derive(Debug, Default)]
-pub(in crate::probe) struct Session {
-    jar: Jar,
-    /// Values of the answers by name, the newest last.
-    taken: Vec<(String, String)>,
-}
-
-impl Session {
-    /// The newest value with this name.
-    pub(in crate::probe) fn value(&self, name: &str) -> String {
-        let newest = self.taken.iter().rfind(|(other, _)| other == name);
-        newest.map(|(_, value)| value.clone()).unwrap_or_default()
-    }
-
-    /// Everything that the target gave to this check for its later requests.
-    pub(in crate::probe) fn into_received(self) -> Vec<String> {
-        self.taken.into_iter().map(|(_, value)| value).chain(self.jar.values).collect()
-    }
 }
 
 /// A request that replaces the monitor's own.
@@ -224,6 +204,7 @@ impl HttpProbe {
             return Err(judgement.into());
         }
         let reader = self.judge.body_reader();
+        let reader = if session.last.is_some() { reader.keeping_all() } else { reader };
         let mut intake = Intake::new(&head.headers, reader, self.body_limit);
         let read = exchange.read(&mut intake, &mut share, deadline).await;
         add(&mut seen.phases.transfer, exchange.transfer(read.is_ok()));
@@ -231,6 +212,11 @@ impl HttpProbe {
         seen.body_bytes = reader.bytes();
         if let Some(http) = seen.details.as_mut().and_then(|details| details.http.as_mut()) {
             http.body_sha256 = reader.sha256();
+        }
+        if let Some(last) = session.last.as_mut().filter(|_| read.is_ok()) {
+            last.body = reader.answer(&[]).body.to_vec();
+            last.fields = head.headers.clone();
+            last.fields.extend(exchange.trailers(deadline).await?);
         }
         let judged = read.and_then(|()| {
             let headers = if self.judge.wants().headers { listed(head) } else { Vec::new() };

@@ -176,7 +176,7 @@ impl Proxy {
         };
         // Only the target's certificate belongs into the observation.
         let mut aside = Observation::bare(Outcome::Ok, None, "");
-        let secured = secure(client, name, &self.shown, wire, deadline, &mut aside).await;
+        let secured = secure(&client.begin(name), &self.shown, wire, deadline, &mut aside).await;
         add(&mut seen.phases.tls, aside.phases.tls);
         Ok(Stream::Tls(Box::new(secured?.stream)))
     }

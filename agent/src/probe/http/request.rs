@@ -50,6 +50,8 @@ const OF_BODY: [HeaderName; 8] = [
 /// The headers of a monitor without headers of its own.
 pub(in crate::probe) fn plain(user_agent: &HeaderValue) -> HeaderMap {
     let mut headers = HeaderMap::new();
+    // Each request replaces the value. It should be the first header (RFC 9110, section 7.2).
+    headers.insert(HOST, HeaderValue::from_static(""));
     headers.insert(CONNECTION, HeaderValue::from_static("close"));
     headers.insert(ACCEPT, HeaderValue::from_static("*/*"));
     headers.insert(USER_AGENT, user_agent.clone());

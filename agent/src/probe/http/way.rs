@@ -129,13 +129,15 @@ impl Way {
             (None, None) => Stream::Plain(leg.dial(context, target, deadline, seen).await?),
             (None, Some(name)) => {
                 let wire = leg.dial(context, target, deadline, seen).await?;
-                let secured = secure(leg.tls, name, &target.shown, wire, deadline, seen).await?;
+                let secured =
+                    secure(&leg.tls.begin(name), &target.shown, wire, deadline, seen).await?;
                 Stream::Tls(Box::new(secured.stream))
             }
             (Some(proxy), None) => Box::pin(proxy.dial(context, target, deadline, seen)).await?,
             (Some(proxy), Some(name)) => {
                 let below = Box::pin(proxy.dial(context, target, deadline, seen)).await?;
-                let secured = secure(leg.tls, name, &target.shown, below, deadline, seen).await?;
+                let secured =
+                    secure(&leg.tls.begin(name), &target.shown, below, deadline, seen).await?;
                 Stream::Tunnel(Box::new(secured.stream))
             }
         };

@@ -5,7 +5,7 @@ use std::fmt;
 
 /// Type and code of an ICMP error message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Fault {
+pub struct Fault {
     pub(super) version: Version,
     pub(super) kind: u8,
     pub(super) code: u8,

@@ -11,8 +11,8 @@
 //! reads time stamps of the kernel. `shared.rs` has the socket that all checks share, and
 //! `round.rs` the requests of one check.
 
-mod fault;
-mod packet;
+pub mod fault;
+pub mod packet;
 mod round;
 mod shared;
 mod socket;

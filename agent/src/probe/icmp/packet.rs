@@ -17,7 +17,7 @@ pub(super) const REQUEST_BYTES: usize = HEADER_BYTES + 1_472;
 
 /// ICMP or ICMPv6.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Version {
+pub enum Version {
     V4,
     V6,
 }
@@ -39,7 +39,7 @@ impl Version {
 
 /// Identifies a request of this process.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Token {
+pub struct Token {
     pub(super) nonce: u64,
     pub(super) serial: u64,
 }
@@ -59,14 +59,14 @@ impl Token {
 
 /// A received message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Message {
+pub enum Message {
     Reply(Token),
     Fault(Fault, Quoted),
 }
 
 /// The part of the request that an error message quotes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Quoted {
+pub struct Quoted {
     pub(super) id: u16,
     pub(super) sequence: u16,
     pub(super) token: Option<Token>,
@@ -112,7 +112,7 @@ fn checksum(bytes: &[u8]) -> u16 {
 }
 
 /// Reads a message without its IP header. Returns `None` if it is neither a reply nor an error.
-pub(super) fn read(version: Version, message: &[u8]) -> Option<Message> {
+pub fn read(version: Version, message: &[u8]) -> Option<Message> {
     let (header, rest) = message.split_first_chunk::<HEADER_BYTES>()?;
     let (kind, code) = (header[0], header[1]);
     if kind == version.echo().1 {
@@ -127,7 +127,7 @@ pub(super) fn read(version: Version, message: &[u8]) -> Option<Message> {
 }
 
 /// Removes the IPv4 header, which raw sockets include.
-pub(super) fn without_header(packet: &[u8]) -> Option<&[u8]> {
+pub fn without_header(packet: &[u8]) -> Option<&[u8]> {
     let length = usize::from(packet.first()? & 0x0f) * 4;
     packet.get(length.max(20)..)
 }

@@ -9,6 +9,7 @@ use crate::probe::conversation::Conversation;
 use crate::probe::deadline::Deadline;
 use crate::probe::failure::Failure;
 use crate::probe::limits::FAREWELL_PATIENCE;
+use crate::probe::mysql::{Greeting, Packet};
 use hyperverge_protocol::monitor::StartTls;
 use std::io;
 
@@ -27,7 +28,7 @@ pub async fn leave(
             StartTls::Ldap => talk.part(&[0x30, 5, 2, 1, 2, 0x42, 0]).await,
             // PostgreSQL does not log connections that end here.
             StartTls::Postgres => return Ok(()),
-            StartTls::Mysql => return mysql::log_in(talk, mysql::AFTER_TLS).await,
+            StartTls::Mysql => return mysql::log_in(talk, true).await,
         }
         .map(|_| ())
     };
@@ -39,19 +40,23 @@ pub async fn leave(
 pub async fn leave_mysql(talk: &mut Conversation<'_>, deadline: &Deadline<'_>) {
     let parting = async {
         let greeting = talk.part(&[]).await?;
-        match mysql::is_greeting(&greeting) {
-            true => mysql::log_in(talk, mysql::IN_THE_CLEAR).await,
-            false => Ok(()),
+        match Packet::read(&greeting).and_then(|packet| Greeting::read(packet.content)) {
+            Some(_) => mysql::log_in(talk, false).await,
+            None => Ok(()),
         }
     };
     // The server is reachable, so the check has succeeded already.
     let _parted = in_time(parting, deadline).await;
 }
 
-/// The same after the server's greeting. `number` is that of the login packet.
-pub async fn leave_greeted_mysql(talk: &mut Conversation<'_>, number: u8, deadline: &Deadline<'_>) {
-    // The server speaks its protocol, so the check has succeeded already.
-    let _parted = in_time(mysql::log_in(talk, number), deadline).await;
+/// The same after the server's greeting.
+pub async fn leave_greeted_mysql(
+    talk: &mut Conversation<'_>,
+    is_secured: bool,
+    deadline: &Deadline<'_>,
+) {
+    // The result of the check is known already.
+    let _parted = in_time(mysql::log_in(talk, is_secured), deadline).await;
 }
 
 /// Sends the last message of a client.

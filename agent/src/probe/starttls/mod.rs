@@ -16,13 +16,37 @@ mod postgres;
 use super::conversation::Conversation;
 use super::deadline::Deadline;
 use super::failure::Failure;
+use super::tcp::Secure;
 use hyperverge_protocol::monitor::StartTls;
-use hyperverge_protocol::outcome::Reason;
+use hyperverge_protocol::outcome::{Observation, Reason};
 pub use leave::{leave, leave_greeted_mysql, leave_mysql, say_goodbye};
-pub(super) use mysql::packet;
+
+/// Starts TLS: after the dialogue of `protocol`, or else at once.
+pub(super) async fn secure(
+    protocol: Option<StartTls>,
+    tls: &Secure,
+    talk: &mut Conversation<'_>,
+    deadline: &mut Deadline<'_>,
+    seen: &mut Observation,
+) -> Result<(), Failure> {
+    let handshake = tls.client.begin(&tls.name);
+    if let Some(protocol) = protocol {
+        negotiate(protocol, talk, deadline).await?;
+    }
+    if protocol != Some(StartTls::Mysql) {
+        return talk.begin_tls(&handshake, deadline, seen).await;
+    }
+    // MySQL counts a broken handshake against this host. So a refused certificate gets the whole
+    // handshake and a login without credentials.
+    handshake.defer_refusal();
+    talk.begin_tls(&handshake, deadline, seen).await?;
+    let Some(refusal) = handshake.refusal(talk.shown()) else { return Ok(()) };
+    leave_greeted_mysql(talk, true, deadline).await;
+    Err(refusal)
+}
 
 /// Runs the dialogue up to the client's handshake.
-pub async fn negotiate(
+async fn negotiate(
     protocol: StartTls,
     talk: &mut Conversation<'_>,
     deadline: &mut Deadline<'_>,

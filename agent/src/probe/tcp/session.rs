@@ -107,11 +107,12 @@ impl Session {
         deadline: &mut Deadline<'_>,
         seen: &mut Observation,
     ) -> Result<(), Failure> {
-        if let Opening::StartTls(protocol) = self.opening {
-            starttls::negotiate(protocol, talk, deadline).await?;
-        }
-        if let (Opening::Tls | Opening::StartTls(_), Some(tls)) = (self.opening, &self.tls) {
-            talk.begin_tls(&tls.client, &tls.name, deadline, seen).await?;
+        match (self.opening, &self.tls) {
+            (Opening::Tls, Some(tls)) => starttls::secure(None, tls, talk, deadline, seen).await?,
+            (Opening::StartTls(protocol), Some(tls)) => {
+                starttls::secure(Some(protocol), tls, talk, deadline, seen).await?;
+            }
+            _ => {}
         }
         self.steps.take(talk, self.tls.as_ref(), deadline, seen).await?;
         // A monitor with steps ends the protocol itself.

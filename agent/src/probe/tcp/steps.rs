@@ -75,7 +75,7 @@ impl Steps {
                     listen(at, wanted, talk, &mut looks, deadline).await?;
                 }
                 (Action::BeginTls, Some(tls)) => {
-                    talk.begin_tls(&tls.client, &tls.name, deadline, seen).await?;
+                    talk.begin_tls(&tls.client.begin(&tls.name), deadline, seen).await?;
                 }
                 (Action::BeginTls, None) => {}
             }

@@ -13,7 +13,7 @@ use rustls::crypto::{ActiveKeyExchange, GetRandomFailed, SharedSecret, Supported
 use rustls::ffdhe_groups::FfdheGroup;
 use rustls::{Error, NamedGroup, PeerMisbehaved};
 
-pub(super) fn all() -> Vec<&'static dyn SupportedKxGroup> {
+pub(in crate::probe) fn all() -> Vec<&'static dyn SupportedKxGroup> {
     let mut all = ring::default_provider().kx_groups;
     all.push(&Secp521r1);
     all

@@ -64,6 +64,22 @@ impl Handshake {
         self.witness.asked()
     }
 
+    /// Whether the client offers protocols in ALPN.
+    pub fn offers_protocols(&self) -> bool {
+        !self.config.alpn_protocols.is_empty()
+    }
+
+    /// Lets the handshake succeed with a refused certificate, and without the client's own. The
+    /// caller must ask for [`refusal`](Self::refusal) before it sends anything.
+    pub fn defer_refusal(&self) {
+        self.witness.defer_refusal();
+    }
+
+    /// Why the certificate of the server `shown` was refused, if it was.
+    pub fn refusal(&self, shown: &str) -> Option<Failure> {
+        self.witness.take_refusal().map(|refusal| refusal.failure(shown))
+    }
+
     /// Makes the handshake over `stream`.
     pub async fn over<S>(&self, stream: S) -> io::Result<TlsStream<S>>
     where
@@ -90,8 +106,8 @@ impl Handshake {
     /// Why the handshake with the server `shown` failed. A refused certificate counts more than the
     /// end of the connection after it.
     pub fn failure(&self, shown: &str, error: &io::Error) -> Failure {
-        if let Some(refusal) = self.witness.take_refusal() {
-            return refusal.failure(shown);
+        if let Some(refusal) = self.refusal(shown) {
+            return refusal;
         }
         alert::judge_handshake(shown, error, &self.witness, &self.config.alpn_protocols)
     }
@@ -99,8 +115,8 @@ impl Handshake {
     /// The same inside QUIC, where the error code for a TLS `alert` is 0x100 plus the alert (RFC
     /// 9001, section 4.8).
     pub fn failure_in_quic(&self, shown: &str, alert: Option<u8>) -> Failure {
-        if let Some(refusal) = self.witness.take_refusal() {
-            return refusal.failure(shown);
+        if let Some(refusal) = self.refusal(shown) {
+            return refusal;
         }
         alert::judge_alert(shown, alert, &self.witness, &self.config.alpn_protocols)
     }

@@ -142,6 +142,14 @@ impl Verifier {
         Self { rules: Arc::clone(rules), witness: Arc::clone(witness) }
     }
 
+    fn refuse(&self, refusal: Refusal, why: E) -> Result<ServerCertVerified, Error> {
+        self.witness.refuse(refusal);
+        match self.witness.is_refusal_deferred() {
+            true => Ok(ServerCertVerified::assertion()),
+            false => Err(why.into()),
+        }
+    }
+
     /// Explains an invalid signature, for which a key that is too short may be the cause.
     fn signature(
         &self,
@@ -171,12 +179,10 @@ impl ServerCertVerifier for Verifier {
         self.witness.certificate(self.rules.recent.facts(leaf, intermediates, path));
         if let Err(why) = verified {
             let own = self.rules.trust.is_own(leaf, intermediates);
-            self.witness.refuse(Refusal::of_chain(leaf, intermediates, &why, now, own));
-            return Err(why.into());
+            return self.refuse(Refusal::of_chain(leaf, intermediates, &why, now, own), why);
         }
         if !self.rules.allows(leaf) {
-            self.witness.refuse(Refusal::of_pin());
-            return Err(E::ApplicationVerificationFailure.into());
+            return self.refuse(Refusal::of_pin(), E::ApplicationVerificationFailure);
         }
         Ok(ServerCertVerified::assertion())
     }

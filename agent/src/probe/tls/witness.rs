@@ -18,6 +18,7 @@ struct Seen {
     certificate: bool,
     facts: Option<TlsFacts>,
     refusal: Option<Refusal>,
+    is_refusal_deferred: bool,
     asked: bool,
 }
 
@@ -32,6 +33,14 @@ impl Witness {
     /// The client has refused the certificate.
     pub(super) fn refuse(&self, refusal: Refusal) {
         self.lock().refusal = Some(refusal);
+    }
+
+    pub(super) fn defer_refusal(&self) {
+        self.lock().is_refusal_deferred = true;
+    }
+
+    pub(super) fn is_refusal_deferred(&self) -> bool {
+        self.lock().is_refusal_deferred
     }
 
     /// Whether the server has sent a certificate.
@@ -79,8 +88,9 @@ impl ResolvesClientCert for Asked {
         root_hint_subjects: &[&[u8]],
         sigschemes: &[SignatureScheme],
     ) -> Option<Arc<CertifiedKey>> {
-        self.witness.lock().asked = true;
-        self.inner.resolve(root_hint_subjects, sigschemes)
+        let mut seen = self.witness.lock();
+        seen.asked = true;
+        self.inner.resolve(root_hint_subjects, sigschemes).filter(|_| seen.refusal.is_none())
     }
 
     fn only_raw_public_keys(&self) -> bool {

@@ -131,9 +131,20 @@ async fn databases() {
         let asserted = json!({ "assert": [format!("{kind}.version.matches(\"^1[0-9]\")")], "login": of(own)["login"] });
         assert_eq!(reason(&context, kind, port, asserted).await, "");
     }
-    // It wants a password for everything.
-    let bare = reason(&context, "redis", redis, json!({})).await;
-    assert!(bare.starts_with("redis_login "), "{bare}");
+    for (user, password, security) in
+        [("md5", PASSWORD, "none"), ("plain", PASSWORD, "starttls"), ("unicode", "pä²ss", "none")]
+    {
+        let login = json!({ "security": security, "username": user, "password": password, "database": "postgres" });
+        assert_eq!(
+            reason(&context, "postgres", postgres, json!({ "login": login })).await,
+            "",
+            "{user}"
+        );
+    }
+    let in_the_clear = json!({ "login": { "username": "plain", "password": PASSWORD } });
+    assert!(
+        reason(&context, "postgres", postgres, in_the_clear).await.starts_with("unsupported_spec ")
+    );
     for (port, security) in [(redis, "none"), (rediss, "tls")] {
         let of = |password| json!({ "login": { "security": security, "password": password } });
         assert_eq!(reason(&context, "redis", port, of(PASSWORD)).await, "");
@@ -141,24 +152,33 @@ async fn databases() {
         assert!(refused.starts_with("redis_login "), "{refused}");
     }
     let of = |password| json!({ "login": { "password": password } });
-    let ways = [(of(PASSWORD), true), (of("s3cret-wrong"), false), (json!({}), false)];
+    let ways = [(of(PASSWORD), true), (of("s3cret-wrong"), false), (json!({}), true)];
     stays_well(&context, "redis", redis, ways).await;
 }
 
 #[tokio::test]
 async fn ssh_servers_are_known_by_their_keys() {
     let context = context(Roots::default());
-    for kind in ["ed25519", "ecdsa", "rsa"] {
-        let (_sshd, port, fingerprint) = logins::sshd(kind);
+    for (kind, exchange) in [
+        (&["ed25519 -b 256"][..], "sntrup761x25519-sha512@openssh.com"),
+        (&["ecdsa -b 256"], "ecdh-sha2-nistp521"),
+        (&["ecdsa -b 384"], "ecdh-sha2-nistp256"),
+        (&["ecdsa -b 521"], "ecdh-sha2-nistp384"),
+        (&["ed25519 -b 256", "ecdsa -b 256", "rsa -b 2048"], "curve25519-sha256"),
+    ] {
+        let (_sshd, port, fingerprints) = logins::sshd(kind, exchange);
+        let (first, fingerprint) = (&fingerprints[0], &fingerprints[kind.len() - 1]);
         let keys = json!({ "ssh": { "host_keys": [fingerprint] }, "assert": ["ssh.version.startsWith(\"OpenSSH\")"] });
-        assert_eq!(reason(&context, "ssh", port, keys).await, "", "{kind}");
+        assert_eq!(reason(&context, "ssh", port, keys).await, "", "{kind:?}");
         let other = format!("SHA256:{}", "A".repeat(43));
         let found = reason(&context, "ssh", port, json!({ "ssh": { "host_keys": [other] } })).await;
-        assert!(found.starts_with("ssh_host_key ") && found.contains(&fingerprint), "{found}");
+        assert!(found.starts_with("ssh_host_key ") && found.contains(first), "{found}");
         let of = |key: &str| json!({ "ssh": { "host_keys": [key] } });
-        let ways = [(of(&fingerprint), true), (of(&other), false), (json!({}), true)];
+        let ways = [(of(fingerprint), true), (of(&other), false), (json!({}), true)];
         stays_well(&context, "ssh", port, ways).await;
     }
+    let (_sshd, old, _) = logins::sshd(&["ed25519 -b 256"], "diffie-hellman-group16-sha512");
+    assert!(reason(&context, "ssh", old, json!({})).await.starts_with("unsupported_spec "));
     for (port, word) in [(reserved_port(), "connect_refused"), (odd(b""), "timeout_processing")] {
         let found = reason(&context, "ssh", port, json!({ "timeout": "1s" })).await;
         assert!(found.starts_with(word), "{found}");

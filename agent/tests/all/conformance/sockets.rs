@@ -35,17 +35,18 @@ async fn reason(context: &ProbeContext, kind: &str, target: &str, more: Value) -
     }
 }
 
-/// The ports for WebSocket and gRPC, in the clear and over TLS each.
-fn peers(authority: &Authority) -> (Daemon, [u16; 4]) {
+/// The ports for WebSocket and gRPC, in the clear and over TLS each. Then those of gRPC with a token,
+/// and without a health service.
+fn peers(authority: &Authority) -> (Daemon, [u16; 6]) {
     let python = std::env::var("HYPERVERGE_TEST_PYTHON").expect("see scripts/test-environment");
     let dir = tempfile::tempdir().expect("a folder");
     authority.issue_into(dir.path(), &[NAME]);
     std::fs::write(dir.path().join("peers.py"), include_str!("servers/peers.py"))
         .expect("a script");
-    let ports = [(); 4].map(|()| reserved_port());
+    let ports = [(); 6].map(|()| reserved_port());
     let words = ports.map(|port| port.to_string());
     let args: Vec<&str> =
-        ["peers.py"].into_iter().chain(words.iter().map(String::as_str)).collect();
+        ["peers.py", "127.0.0.1"].into_iter().chain(words.iter().map(String::as_str)).collect();
     let ready = ports.map(|port| SocketAddr::from(([127, 0, 0, 1], port)));
     (Daemon::start(&python, &args, dir, &ready), ports)
 }
@@ -78,7 +79,12 @@ async fn a_socket_is_opened_and_spoken_on() {
         ("/", json!({ "send": "abc", "expect": "ABC" }), ""),
         ("/", json!({ "send": "abc" }), ""),
         ("/hello", json!({ "expect": "world" }), ""),
-        ("/", json!({ "send": "abc", "expect": "xyz" }), "timeout_transfer"),
+        ("/", json!({ "send": "abc", "expect": "xyz" }), "response"),
+        ("/", json!({ "expect": "xyz" }), "timeout_transfer"),
+        ("/once", json!({ "send": "abc", "expect": "ABC" }), ""),
+        ("/ping", json!({ "send": "abc", "expect": "ABC" }), ""),
+        ("/agent", json!({ "expect": "hyperverge-agent/" }), ""),
+        ("/policy", json!({}), "response"),
         ("/closed", json!({ "expect": "x" }), "response"),
         ("/private", json!({}), "status"),
         ("/private", json!({ "headers": login }), ""),
@@ -98,7 +104,7 @@ async fn a_socket_is_opened_and_spoken_on() {
 #[tokio::test]
 async fn a_service_says_whether_it_is_serving() {
     let authority = Authority::new();
-    let (_peers, [.., plain, secure]) = peers(&authority);
+    let (_peers, [.., plain, secure, private, bare]) = peers(&authority);
     let trusting = context(trusted(authority.pem().as_bytes()));
     for (port, tls) in [(plain, false), (secure, true)] {
         let target = format!("{NAME}:{port}");
@@ -117,6 +123,14 @@ async fn a_service_says_whether_it_is_serving() {
     let target = format!("{NAME}:{secure}");
     let found = reason(&doubting, "grpc", &target, json!({ "grpc": { "tls": true } })).await;
     assert!(found.starts_with("tls_"), "{found}");
+    for (port, metadata, expected) in [
+        (private, json!({ "Authorization": "Bearer s3cret-token" }), ""),
+        (private, json!({ "authorization": "Bearer s3cret-wrong" }), "grpc_login"),
+        (bare, json!({}), "grpc_not_serving"),
+    ] {
+        let options = json!({ "grpc": { "metadata": metadata } });
+        assert_eq!(reason(&trusting, "grpc", &format!("{NAME}:{port}"), options).await, expected);
+    }
     let nobody = format!("{NAME}:{}", reserved_port());
     assert_eq!(reason(&trusting, "grpc", &nobody, json!({})).await, "connect_refused");
 }

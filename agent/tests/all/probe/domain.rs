@@ -1,6 +1,8 @@
 //! `kind: domain` against a registry with recorded answers.
 
-use crate::probe::serving::{Server, answer, check, ended, failed};
+use crate::probe::serving::{Server, answer, check, check_id, ended, failed, loopback};
+use hyperverge_agent::probe::{self, ProbeContext, ProbeSettings};
+use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
 use hyperverge_protocol::probes::domain;
 use serde_json::json;
@@ -21,6 +23,9 @@ async fn ask(name: &str, end: &str, days: (u32, u32)) -> Observation {
             }
             "GET /com/v1/domain/busy.com HTTP/1.1" => answer("429 Too Many Requests", "", ""),
             "GET /com/v1/domain/silent.com HTTP/1.1" => answer("200 OK", "", r#"{"events":[]}"#),
+            "GET /com/v1/domain/held.com HTTP/1.1" => {
+                answer("200 OK", "", &recorded.replace("client delete prohibited", "client hold"))
+            }
             _ => answer("404 Not Found", "", r#"{"errorCode":404}"#),
         })
         .await;
@@ -32,7 +37,7 @@ async fn ask(name: &str, end: &str, days: (u32, u32)) -> Observation {
 #[tokio::test]
 async fn a_registration_that_ends_is_told_in_time() {
     let far = "2998-09-14T04:00:00Z";
-    let seen = ask("Google.com", far, (7, 30)).await;
+    let seen = ask("www.Google.com", far, (7, 30)).await;
     ended(&seen, Outcome::Ok, None);
     let shown = serde_json::to_value(seen.details.as_ref().expect("details")).expect("JSON");
     assert_eq!(shown["domain"]["expires"], far);
@@ -53,5 +58,34 @@ async fn trouble_of_the_registry_is_not_the_domains() {
     failed(&ask("nobody.com", far, (7, 30)).await, Reason::Of(&domain::NOT_REGISTERED));
     for name in ["busy.com", "silent.com"] {
         assert_eq!(ask(name, far, (7, 30)).await.outcome, Outcome::Unsupported, "{name}");
+    }
+}
+
+#[tokio::test]
+async fn domain_on_hold_fails() {
+    failed(&ask("held.com", "2998-09-14T04:00:00Z", (7, 30)).await, Reason::Of(&domain::SUSPENDED));
+}
+
+#[tokio::test]
+async fn registry_without_dates_can_only_confirm_the_registration() {
+    let seen = ask("silent.com", "", (7, 30)).await;
+    assert!(seen.message.starts_with("silent.com is registered, but"), "{}", seen.message);
+    ended(&ask("silent.com", "", (0, 0)).await, Outcome::Ok, None);
+}
+
+#[tokio::test]
+async fn fetched_list_names_a_new_registry() {
+    let registry =
+        Server::answering(|_| answer("200 OK", "", &RECORDED.replace("2028", "2998"))).await;
+    let list = json!({ "services": [[["invalid"], [registry.url("/rdap/")]]] }).to_string();
+    let iana = Server::answering(move |_| answer("200 OK", "", &list)).await;
+    let spec = br#"{ "name": "a", "kind": "domain", "target": "shop.invalid", "interval": "1h" }"#;
+    let spec = MonitorSpec::from_json(spec).expect("a monitor");
+    for (registries, outcome) in
+        [(None, Outcome::Unsupported), (Some(iana.url("/dns.json")), Outcome::Ok)]
+    {
+        let context =
+            ProbeContext::new(ProbeSettings { registries, ..loopback() }).expect("a context");
+        assert_eq!(probe::run(&context, &spec, &check_id()).await.outcome, outcome);
     }
 }

@@ -34,8 +34,8 @@ async fn a_login_is_gone_through_to_its_end() {
         say(&mut stream, 0, &greeting).await;
         let (number, login) = hear(&mut stream).await;
         // Without TLS, with the protocol of version 4.1 and the name of a plugin.
-        assert_eq!((number, login[0], login[1], login[2]), (1, 0x01, 0x82, 0x08));
-        assert!(login[32..].starts_with(b"hyperverge-agent\0\0mysql_native_password\0"));
+        assert_eq!((number, login[0], login[1], login[2]), (1, 0x09, 0x82, 0x08));
+        assert!(login[32..].starts_with(b"hyperverge-agent\0\0\0mysql_native_password\0"));
         say(&mut stream, 2, b"\xfecaching_sha2_password\0challenge").await;
         assert_eq!(hear(&mut stream).await, (3, Vec::new()));
         say(&mut stream, 4, b"\xff\x15\x04Access denied").await;

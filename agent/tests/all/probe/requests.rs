@@ -17,7 +17,8 @@ async fn request_of(path: &str, http: Value) -> String {
     let seen = check(&server.url(path), json!({ "http": http })).await;
     ended(&seen, Outcome::Ok, None);
     let heard = heard.lock().expect("the log").clone();
-    assert_eq!(header(&heard, "host"), Some(server.address.to_string()));
+    let first = heard.lines().nth(1).map(str::to_ascii_lowercase);
+    assert_eq!(first, Some(format!("host: {}", server.address)));
     assert_eq!(header(&heard, "connection").as_deref(), Some("close"));
     heard
 }

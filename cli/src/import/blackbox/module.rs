@@ -8,6 +8,7 @@ use hyperverge_protocol::egress::parse_endpoint;
 use hyperverge_protocol::monitor::{DnsTransport, Family, Kind, RecordType};
 use serde::Deserialize;
 use serde_json::Value;
+use std::collections::BTreeMap;
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
@@ -57,6 +58,7 @@ struct Grpc {
     preferred_ip_protocol: Option<IpProtocol>,
     ip_protocol_fallback: Option<bool>,
     service: Option<String>,
+    metadata: BTreeMap<String, Vec<String>>,
     tls: bool,
     tls_config: TlsConfig,
 }
@@ -177,6 +179,8 @@ impl Grpc {
         draft.spec.network.family = family(self.preferred_ip_protocol, self.ip_protocol_fallback);
         draft.spec.grpc.tls = self.tls;
         draft.spec.grpc.service.clone_from(&self.service);
+        let metadata = self.metadata.iter().map(|(name, values)| (name.clone(), values.join(",")));
+        draft.spec.grpc.metadata = metadata.collect();
         self.tls_config.add_to(&mut draft);
         draft
     }

@@ -5,7 +5,7 @@ use super::{connection, http};
 use crate::import::draft::{Draft, host_and_port, unknown_type};
 use crate::import::imported::{slug, title};
 use hyperverge_protocol::duration::Span;
-use hyperverge_protocol::limits::{INTERVAL_MAX, TIMEOUT_MAX};
+use hyperverge_protocol::limits::TIMEOUT_MAX;
 use hyperverge_protocol::monitor::{Kind, Security, StartTls};
 
 pub(super) fn convert(entry: Entry) -> Result<Draft, String> {
@@ -32,9 +32,7 @@ pub(super) fn convert(entry: Entry) -> Result<Draft, String> {
     for tag in &entry.tags {
         spec.labels.insert(slug(&title(tag, "name", "")), title(tag, "value", "yes"));
     }
-    if spec.kind == Kind::Heartbeat {
-        spec.interval = spec.interval.min(Span(INTERVAL_MAX));
-    } else {
+    if spec.kind != Kind::Heartbeat {
         // Uptime Kuma sets the timeout to 80 % of the interval, which can exceed the limit here.
         spec.timeout = span(entry.timeout).map(|timeout| timeout.min(Span(TIMEOUT_MAX)));
         spec.invert = entry.upside_down;
@@ -121,9 +119,6 @@ fn grpc(entry: &Entry) -> Draft {
 fn push(entry: &Entry) -> Draft {
     let mut draft = Draft::new(Kind::Heartbeat, &entry.name);
     draft.leave_out("its address for reports: the page of the new monitor shows another one");
-    if entry.interval > INTERVAL_MAX.as_secs_f64() {
-        draft.leave_out("its interval of more than 24h: set `heartbeat.cron` instead");
-    }
     if entry.maxretries > Some(0) {
         draft.leave_out("its retries: `heartbeat.grace` says how late a report may be");
     }

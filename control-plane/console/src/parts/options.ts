@@ -56,6 +56,7 @@ export const SECTIONS: Section[] = [
       { at: "websocket.expect", label: "Wait for", kinds: ["websocket"], placeholder: "any answer" },
       { at: "grpc.tls", label: "Speak TLS", kinds: ["grpc"], as: "yes" },
       { at: "grpc.service", label: "Service", kinds: ["grpc"], placeholder: "the whole server" },
+      { at: "grpc.metadata", label: "Metadata, one a line", kinds: ["grpc"], as: "pairs", placeholder: "authorization: Bearer …" },
       { at: "udp.send", label: "Send", kinds: ["udp"] },
       { at: "udp.expect", label: "The answer contains", kinds: ["udp"], placeholder: "anything" },
     ],

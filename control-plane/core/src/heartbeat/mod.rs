@@ -4,6 +4,7 @@
 //! as for other monitors.
 
 mod absence;
+mod crontab;
 mod flood;
 mod schedule;
 
@@ -20,6 +21,7 @@ use schedule::millis;
 use std::ops::Range;
 
 pub use absence::REPORT_LOST;
+pub use crontab::Crontab;
 pub use flood::{LastFault, Recoveries};
 pub use schedule::problems;
 

@@ -1,7 +1,6 @@
 //! When a job is due.
 
-use super::Reported;
-use cronexpr::{Crontab, MakeTimestamp, parse_crontab};
+use super::{Crontab, Reported};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 use hyperverge_protocol::probes::heartbeat::HeartbeatOptions;
@@ -11,17 +10,6 @@ use std::ops::Range;
 
 /// How much too early a job may report, ms, because the clock of its host is fast.
 const EARLY_MS: i64 = 30_000;
-
-/// Words that people can write instead of five fields.
-const NAMED: [(&str, &str); 7] = [
-    ("@hourly", "0 * * * *"),
-    ("@daily", "0 0 * * *"),
-    ("@midnight", "0 0 * * *"),
-    ("@weekly", "0 0 * * 0"),
-    ("@monthly", "0 0 1 * *"),
-    ("@yearly", "0 0 1 1 *"),
-    ("@annually", "0 0 1 1 *"),
-];
 
 /// Why a job would never be due.
 pub fn problems(spec: &MonitorSpec) -> Vec<FieldProblem> {
@@ -33,7 +21,7 @@ pub fn problems(spec: &MonitorSpec) -> Vec<FieldProblem> {
 pub(super) fn due(spec: &MonitorSpec, reported: &Reported) -> i64 {
     let last = reported.ended_at.unwrap_or(reported.watched_since);
     match crontab(&spec.heartbeat) {
-        Ok(Some(cron)) => next(&cron, last.saturating_add(EARLY_MS)).unwrap_or(i64::MAX),
+        Ok(Some(cron)) => cron.next(last.saturating_add(EARLY_MS)).unwrap_or(i64::MAX),
         // A crontab that cannot be read is refused when the monitor is saved.
         Ok(None) | Err(_) => {
             let began = reported.started_at.filter(|began| Some(*began) <= reported.ended_at);
@@ -58,23 +46,12 @@ pub(super) fn millis(span: Span) -> i64 {
 }
 
 fn crontab(options: &HeartbeatOptions) -> Result<Option<Crontab>, FieldProblem> {
-    let Some(line) = options.cron.as_deref().map(str::trim) else { return Ok(None) };
-    let zone = options.time_zone.as_deref().map_or("UTC", str::trim);
-    if zone.contains(char::is_whitespace) || TimeZone::get(zone).is_err() {
-        let rule = "must be a time zone, such as Europe/Berlin";
-        return Err(FieldProblem::new("heartbeat.time_zone", rule));
-    }
-    let named = NAMED.iter().find(|(name, _)| line.eq_ignore_ascii_case(name));
-    let fields = named.map_or(line, |(_, fields)| fields);
-    let cron = parse_crontab(&format!("{fields} {zone}")).ok();
-    // The 30th of February never comes.
-    let cron =
-        cron.filter(|cron| fields.split_whitespace().count() == 5 && next(cron, 0).is_some());
+    let Some(line) = &options.cron else { return Ok(None) };
+    let zone = TimeZone::get(options.time_zone.as_deref().map_or("UTC", str::trim));
+    let zone = zone.map_err(|_| {
+        FieldProblem::new("heartbeat.time_zone", "must be a time zone, such as Europe/Berlin")
+    })?;
+    let cron = Crontab::parse(line, zone).filter(|cron| cron.next(0).is_some());
     let rule = "must be five fields as in a crontab, such as 0 3 * * *, or a word such as @daily";
     cron.map(Some).ok_or_else(|| FieldProblem::new("heartbeat.cron", rule))
-}
-
-fn next(cron: &Crontab, after: i64) -> Option<i64> {
-    let after = MakeTimestamp::from_millisecond(after).ok()?;
-    Some(cron.find_next(after).ok()?.timestamp().as_millisecond())
 }

@@ -43,15 +43,17 @@ pub(super) fn visit(spec: &mut MonitorSpec, mut see: impl FnMut(String, Form, &m
         Some(Auth::Bearer(token)) => see("http.auth.bearer".into(), Form::Secret, token),
         None => {}
     }
-    for (name, value) in &mut spec.http.headers {
-        let form = if names::is_secret(name) { Form::Secret } else { Form::Text };
-        see(format!("http.headers.{name}"), form, value);
+    for (field, headers) in [
+        ("http.headers", &mut spec.http.headers),
+        ("websocket.headers", &mut spec.websocket.headers),
+        ("grpc.metadata", &mut spec.grpc.metadata),
+    ] {
+        for (name, value) in headers {
+            let form = if names::is_secret(name) { Form::Secret } else { Form::Text };
+            see(format!("{field}.{name}"), form, value);
+        }
     }
     visit_steps(&mut spec.flow.steps, &mut see);
-    for (name, value) in &mut spec.websocket.headers {
-        let form = if names::is_secret(name) { Form::Secret } else { Form::Text };
-        see(format!("websocket.headers.{name}"), form, value);
-    }
     for (field, form, text) in [
         ("http.body", Form::Text, &mut spec.http.body),
         ("http.proxy", Form::Proxy, &mut spec.http.proxy),

@@ -81,7 +81,12 @@ fn check_name(spec: &MonitorSpec, found: &mut Problems) {
 fn check_times(spec: &MonitorSpec, found: &mut Problems) {
     let interval = spec.interval.0;
     found.unless(interval >= limits::INTERVAL_MIN, "interval", "must be at least 1s");
-    found.unless(interval <= limits::INTERVAL_MAX, "interval", "must be at most 24h");
+    let longest = if spec.kind == Kind::Heartbeat { "366d" } else { "24h" };
+    found.unless(
+        interval <= spec.kind.longest_interval(),
+        "interval",
+        format!("must be at most {longest}"),
+    );
     if let Some(timeout) = spec.timeout {
         found.unless(timeout.0 >= limits::TIMEOUT_MIN, "timeout", "must be at least 100ms");
         found.unless(timeout.0 <= limits::TIMEOUT_MAX, "timeout", "must be at most 60s");

@@ -86,6 +86,7 @@ pub(crate) fn monitor(kind: Kind, secret: &str, targets: &Targets) -> Option<Val
         Kind::Redis => json!({ "target": redis, "login": { "password": secret } }),
         Kind::Websocket => json!({ "target": format!("ws://{echo}/{query}"),
             "websocket": { "headers": headers, "send": body } }),
+        Kind::Grpc => json!({ "target": echo, "grpc": { "metadata": { "x-api-key": secret } } }),
         Kind::Udp => json!({ "target": datagrams, "udp": { "send": body, "expect": "welcome" } }),
         Kind::Flow => {
             let path = format!("/{}{query}", secret.len());
@@ -98,7 +99,7 @@ pub(crate) fn monitor(kind: Kind, secret: &str, targets: &Targets) -> Option<Val
             ] } })
         }
         // The key of a heartbeat is made by the control plane.
-        Kind::Icmp | Kind::Ntp | Kind::Ssh | Kind::Grpc | Kind::Domain | Kind::Heartbeat => {
+        Kind::Icmp | Kind::Ntp | Kind::Ssh | Kind::Domain | Kind::Heartbeat => {
             return None;
         }
     })

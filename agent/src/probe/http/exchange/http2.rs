@@ -21,8 +21,8 @@ use crate::probe::deadline::{Deadline, Phase};
 use crate::probe::dial::since;
 use crate::probe::failure::Failure;
 use crate::probe::limits;
-use ::http::Request;
 use ::http::response::Parts;
+use ::http::{HeaderMap, Request};
 use bytes::Bytes;
 use h2::client::{Builder, Connection, SendRequest};
 use h2::{Reason, RecvStream};
@@ -112,6 +112,16 @@ impl<'a> Exchange<'a> {
             Ok(None) => Ok(None),
             Err(error) => Err(self.judge(&error)),
         }
+    }
+
+    pub(super) async fn trailers(
+        &mut self,
+        deadline: &mut Deadline<'_>,
+    ) -> Result<HeaderMap, Failure> {
+        let Some(body) = &mut self.body else { return Ok(HeaderMap::new()) };
+        let next = drive(&mut self.connection, body.trailers());
+        let trailers = deadline.within(Phase::Transfer, next).await?;
+        Ok(trailers.map_err(|error| self.judge(&error))?.unwrap_or_default())
     }
 
     pub(super) fn processing(&self) -> Option<Duration> {

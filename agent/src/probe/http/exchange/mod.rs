@@ -78,6 +78,17 @@ impl<'a> Exchange<'a> {
         }
     }
 
+    /// The fields after the body. Only gRPC has them, so only HTTP/2 reads them.
+    pub(super) async fn trailers(
+        &mut self,
+        deadline: &mut Deadline<'_>,
+    ) -> Result<HeaderMap, Failure> {
+        match self {
+            Self::Http2(exchange) => Box::pin(exchange.trailers(deadline)).await,
+            Self::Http1(_) | Self::Http3(_) => Ok(HeaderMap::new()),
+        }
+    }
+
     /// Reads the body into `intake` until its end, its limit, or the end of the budget of all
     /// checks.
     pub(super) async fn read(

@@ -118,24 +118,32 @@ impl Drop for Postfix {
     }
 }
 
-/// OpenSSH, and its key's fingerprint as `ssh-keygen` says it.
-pub(crate) fn sshd(kind: &str) -> (Daemon, u16, String) {
+/// OpenSSH with one key exchange, and the fingerprints of its keys. `kinds` follow `ssh-keygen -t`.
+pub(crate) fn sshd(kinds: &[&str], exchange: &str) -> (Daemon, u16, Vec<String>) {
     let (dir, port) = (tempfile::tempdir().expect("a folder"), reserved_port());
-    let key = dir.path().join("key");
-    run(Command::new("ssh-keygen").args(["-q", "-t", kind, "-N", "", "-f"]).arg(&key));
-    let shown = run(Command::new("ssh-keygen").arg("-lf").arg(&key));
-    let fingerprint = shown.split_whitespace().nth(1).expect("a fingerprint").to_owned();
+    let mut options = vec![
+        format!("ListenAddress=127.0.0.1:{port}"),
+        format!("KexAlgorithms={exchange}"),
+        "PidFile=none".to_owned(),
+    ];
+    let mut fingerprints = Vec::new();
+    for kind in kinds {
+        let key = dir.path().join(fingerprints.len().to_string());
+        run(Command::new("ssh-keygen")
+            .args(["-q", "-N", "", "-t"])
+            .args(kind.split(' '))
+            .arg("-f")
+            .arg(&key));
+        let shown = run(Command::new("ssh-keygen").arg("-lf").arg(&key));
+        fingerprints.push(shown.split_whitespace().nth(1).expect("a fingerprint").to_owned());
+        options.push(format!("HostKey={}", key.display()));
+    }
     if is_root() {
         std::fs::create_dir_all("/run/sshd").expect("where it gives up its rights");
     }
-    let options = [
-        "ListenAddress=127.0.0.1:".to_owned() + &port.to_string(),
-        format!("HostKey={}", key.display()),
-        "PidFile=none".to_owned(),
-    ];
     let mut args = vec!["-D", "-e", "-f", "/dev/null"];
     args.extend(options.iter().flat_map(|option| ["-o", option]));
-    (Daemon::start("/usr/sbin/sshd", &args, dir, &[at(port)]), port, fingerprint)
+    (Daemon::start("/usr/sbin/sshd", &args, dir, &[at(port)]), port, fingerprints)
 }
 
 /// MariaDB with a user who may read the database `shop`.
@@ -199,7 +207,7 @@ pub(crate) fn redis(authority: &Authority) -> (Daemon, [u16; 2]) {
     (Daemon::start("redis-server", &args, dir, &ports.map(at)), ports)
 }
 
-/// PostgreSQL with TLS, whose one user is [`USER`]. It does not run as root.
+/// PostgreSQL with TLS, and the users [`USER`], `md5`, `plain` and `unicode`. It does not run as root.
 pub(crate) fn postgres(authority: &Authority) -> (Daemon, u16) {
     let (dir, port) = (folder(authority), reserved_port());
     let find = concat!(env!("CARGO_MANIFEST_DIR"), "/../scripts/with-postgres");
@@ -214,14 +222,37 @@ pub(crate) fn postgres(authority: &Authority) -> (Daemon, u16) {
     run(Command::new("chmod").arg("600").arg(dir.path().join("key.pem")));
     let initdb = programs.join("initdb").display().to_string();
     let as_owner = |program: &str| [&ids[..], &[program.to_owned()]].concat();
-    let options = ["--username=monitor", "--pwfile=password", "--auth=scram-sha-256", "--no-sync"];
+    let options = [
+        "--username=monitor",
+        "--pwfile=password",
+        "--encoding=UTF8",
+        "--locale=C",
+        "--auth=scram-sha-256",
+        "--no-sync",
+    ];
     run(Command::new("setpriv")
         .args(as_owner(&initdb))
         .args(options)
         .arg(format!("--pgdata={}", data.display()))
         .current_dir(dir.path()));
     let root = dir.path().display().to_string();
+    let rules =
+        "host all md5 all md5\nhost all plain all password\nhost all all all scram-sha-256\n";
+    std::fs::write(data.join("pg_hba.conf"), rules).expect("its rules");
+    let users = format!(
+        "CREATE USER unicode PASSWORD 'pä²ss'\nSET password_encryption = md5\n\
+        CREATE USER md5 PASSWORD '{PASSWORD}'\nCREATE USER plain PASSWORD '{PASSWORD}'\n"
+    );
+    std::fs::write(dir.path().join("users.sql"), users).expect("its users");
+    let users = std::fs::File::open(dir.path().join("users.sql")).expect("its users");
     let mut args = as_owner(&programs.join("postgres").display().to_string());
+    run(Command::new("setpriv")
+        .args(&args)
+        .args(["--single", "-D"])
+        .arg(&data)
+        .arg("postgres")
+        .stdin(users)
+        .current_dir(dir.path()));
     args.extend(["-D".to_owned(), data.display().to_string(), "-p".to_owned(), port.to_string()]);
     args.extend(["-k".to_owned(), root.clone()]);
     for setting in [

@@ -1,4 +1,7 @@
-"""A WebSocket server by websockets and gRPC's own health service, each in the clear and over TLS."""
+"""A WebSocket server by websockets and gRPC's own health service, each in the clear and over TLS.
+
+Two more servers of gRPC want a token, and have no health service.
+"""
 
 import asyncio
 import http
@@ -25,31 +28,48 @@ async def talk(socket):
         await socket.send("world")
     if socket.request.path == "/closed":
         return
+    if socket.request.path == "/policy":
+        return await socket.close(1008, "not from there")
+    if socket.request.path == "/ping":
+        await (await socket.ping())
+    if socket.request.path == "/agent":
+        await socket.send(socket.request.headers["User-Agent"])
     async for message in socket:
         await socket.send(message.upper())
+        if socket.request.path == "/once":
+            return
 
 
-def health_server(port, credentials):
-    server = grpc.server(ThreadPoolExecutor(4))
+class Token(grpc.ServerInterceptor):
+    def intercept_service(self, continuation, call):
+        if dict(call.invocation_metadata).get("authorization") == "Bearer s3cret-token":
+            return continuation(call)
+        return grpc.unary_unary_rpc_method_handler(lambda _, context: context.abort(grpc.StatusCode.UNAUTHENTICATED, "no token"))
+
+
+def health_server(address, credentials=None, interceptors=(), has_health=True):
+    server = grpc.server(ThreadPoolExecutor(4), interceptors=interceptors)
     services = health.HealthServicer()
     services.set("shop.Checkout", SERVING)
     services.set("shop.Ledger", NOT_SERVING)
-    health_pb2_grpc.add_HealthServicer_to_server(services, server)
-    address = f"127.0.0.1:{port}"
+    if has_health:
+        health_pb2_grpc.add_HealthServicer_to_server(services, server)
     server.add_secure_port(address, credentials) if credentials else server.add_insecure_port(address)
     server.start()
     return server
 
 
 async def main():
-    plain, secure, grpc_plain, grpc_secure = map(int, sys.argv[1:])
+    host, plain, secure, *ports = sys.argv[1:]
+    grpc_plain, grpc_secure, private, bare = (f"{host}:{port}" for port in ports)
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain("cert.pem", "key.pem")
     pair = (open("key.pem", "rb").read(), open("cert.pem", "rb").read())
-    kept = [health_server(grpc_plain, None), health_server(grpc_secure, grpc.ssl_server_credentials([pair]))]
+    kept = [health_server(grpc_plain), health_server(grpc_secure, grpc.ssl_server_credentials([pair]))]
+    kept += [health_server(private, interceptors=[Token()]), health_server(bare, has_health=False)]
     async with (
-        serve(talk, "127.0.0.1", plain, process_request=admit),
-        serve(talk, "127.0.0.1", secure, ssl=context, process_request=admit),
+        serve(talk, host, int(plain), process_request=admit),
+        serve(talk, host, int(secure), ssl=context, process_request=admit),
     ):
         await asyncio.Future()
     del kept

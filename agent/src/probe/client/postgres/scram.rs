@@ -39,9 +39,19 @@ pub(super) struct Begun<'a> {
 /// The answer of a server that knows the password too.
 pub(super) struct Expected(Vec<u8>);
 
+/// Why a challenge gets no answer.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Unanswered {
+    Malformed,
+    /// More than [`MOST_ROUNDS`].
+    Rounds(u32),
+}
+
 impl Prover {
     pub(super) fn new(password: &str) -> Self {
-        Self { password: password.to_owned(), salted: Mutex::default() }
+        // PostgreSQL takes a password that SASLprep (RFC 4013) forbids as it is.
+        let password = stringprep::saslprep(password).unwrap_or(password.into()).into_owned();
+        Self { password, salted: Mutex::default() }
     }
 
     pub(super) fn begin(&self) -> Begun<'_> {
@@ -75,16 +85,19 @@ impl Begun<'_> {
         format!("n,,{}", self.first)
     }
 
-    /// The proof for `challenge`. Returns `None` if that is not a valid challenge.
-    pub(super) fn answer(&self, challenge: &str) -> Option<(String, Expected)> {
+    /// The proof for `challenge`.
+    pub(super) fn answer(&self, challenge: &str) -> Result<(String, Expected), Unanswered> {
         let field = |name: &str| {
             challenge.split(',').find_map(|field| field.strip_prefix(name)?.strip_prefix('='))
         };
-        let nonce = field("r").filter(|nonce| nonce.starts_with(&self.nonce))?;
-        let salt = STANDARD.decode(field("s")?).ok()?;
-        let rounds: NonZeroU32 = field("i")?.parse().ok()?;
+        let nonce = field("r").filter(|nonce| nonce.starts_with(&self.nonce));
+        let salt = field("s").and_then(|salt| STANDARD.decode(salt).ok());
+        let rounds = field("i").and_then(|rounds| rounds.parse::<NonZeroU32>().ok());
+        let (Some(nonce), Some(salt), Some(rounds)) = (nonce, salt, rounds) else {
+            return Err(Unanswered::Malformed);
+        };
         if rounds.get() > MOST_ROUNDS {
-            return None;
+            return Err(Unanswered::Rounds(rounds.get()));
         }
         let salted = self.prover.salt(salt, rounds);
         let sign = |key: &[u8], text: &str| {
@@ -99,7 +112,7 @@ impl Begun<'_> {
         let proof: Vec<u8> = pairs.map(|(key, signed)| key ^ signed).collect();
         let server_key = sign(&salted, "Server Key");
         let expected = sign(server_key.as_ref(), &all).as_ref().to_vec();
-        Some((format!("{last},p={}", STANDARD.encode(proof)), Expected(expected)))
+        Ok((format!("{last},p={}", STANDARD.encode(proof)), Expected(expected)))
     }
 }
 
@@ -133,7 +146,7 @@ mod tests {
             "r=other,s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096",
             &challenge.replace("4096", "4000000000"),
         ] {
-            assert!(begun.answer(wrong).is_none(), "{wrong}");
+            assert!(begun.answer(wrong).is_err(), "{wrong}");
         }
     }
 }

@@ -1,10 +1,13 @@
 //! `kind: flow`: a sequence of requests that share cookies and pass values on.
 
+mod body_form;
+
 use super::deadline::{Deadline, timed};
 use super::dial::add;
 use super::failure::Failure;
 use super::http::{HttpProbe, Session};
 use super::{CheckId, Ended, Probe, ProbeContext};
+use body_form::BodyForm;
 use hyperverge_agent_core::judge::{Answer, Judge};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::limits::MESSAGE_BYTES;
@@ -130,17 +133,13 @@ fn options(step: &FlowStep, value: impl Fn(&str) -> String) -> HttpOptions {
     let headers = step.headers.iter();
     // A line end in a value would begin another header.
     let line = |name: &str| value(name).chars().filter(|c| !c.is_control()).collect::<String>();
-    let is_json = step.body.as_ref().is_some_and(|body| body.trim_start().starts_with(['{', '[']));
-    let in_body = |name: &str| match is_json {
-        true => {
-            let quoted = serde_json::Value::from(value(name)).to_string();
-            quoted[1..quoted.len() - 1].to_owned()
-        }
-        false => value(name),
-    };
+    let form = BodyForm::of(step);
+    let in_body = |name: &str| form.escape(&value(name));
     let mut headers: BTreeMap<String, String> =
         headers.map(|(name, text)| (name.clone(), filled(text, line))).collect();
-    if is_json && !headers.keys().any(|name| name.eq_ignore_ascii_case("content-type")) {
+    if form == BodyForm::Json
+        && !headers.keys().any(|name| name.eq_ignore_ascii_case("content-type"))
+    {
         headers.insert("content-type".to_owned(), "application/json".to_owned());
     }
     HttpOptions {

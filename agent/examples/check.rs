@@ -1,0 +1,33 @@
+//! Checks monitors without a control plane, for `testing/servers/`.
+//!
+//! Each line of standard input is a monitor in JSON. Each line of standard output has the outcome,
+//! the reason and the message of one check. The argument is the only private network to reach.
+
+use anyhow::{Context, anyhow};
+use hyperverge_agent::probe::{CheckId, Prepared, ProbeContext, ProbeSettings};
+use hyperverge_protocol::egress::EgressPolicy;
+use hyperverge_protocol::monitor::MonitorSpec;
+use std::collections::HashMap;
+use std::io::Write;
+
+#[tokio::main(flavor = "current_thread")]
+async fn main() -> anyhow::Result<()> {
+    let network = std::env::args().nth(1).context("name a network, such as 127.0.0.0/8")?;
+    let egress = EgressPolicy { allow: vec![network.parse()?] };
+    let context = ProbeContext::new(ProbeSettings { egress, ..ProbeSettings::default() })?;
+    let mut prepared = HashMap::new();
+    for (slot, line) in (0..).zip(std::io::stdin().lines()) {
+        let line = line?;
+        let spec = MonitorSpec::from_json(line.as_bytes()).map_err(|it| anyhow!("{it:?}"))?;
+        let probe = prepared.entry(line).or_insert_with(|| Prepared::new(&context, &spec));
+        let seen =
+            probe.run(&context, &CheckId { monitor_name: &spec.name, region: "here", slot }).await;
+        let reason = seen.reason.map(|reason| reason.as_str());
+        writeln!(
+            std::io::stdout(),
+            "{}",
+            serde_json::to_string(&(seen.outcome, reason, seen.message))?
+        )?;
+    }
+    Ok(())
+}

@@ -1,0 +1,70 @@
+//! Reads a server's answer, and says what is wrong with it.
+
+use crate::probe::conversation::Conversation;
+use crate::probe::deadline::Deadline;
+use crate::probe::failure::Failure;
+use crate::probe::limits;
+use hyperverge_protocol::outcome::Reason;
+use hyperverge_protocol::probes::ReasonInfo;
+use hyperverge_protocol::redaction::excerpt;
+
+/// Characters of the server's answer in a message.
+const WORDS: usize = 200;
+
+/// Whether the server has sent its greeting already, before TLS.
+pub(super) fn has_greeted(talk: &Conversation<'_>) -> bool {
+    !talk.heard().is_empty()
+}
+
+/// Waits for a line for which `find` returns something.
+pub(super) async fn line<T>(
+    talk: &mut Conversation<'_>,
+    deadline: &mut Deadline<'_>,
+    find: impl Fn(&str) -> Option<T> + Send,
+) -> Result<T, Failure> {
+    loop {
+        let lines = talk.answer().split_inclusive(|byte| *byte == b'\n');
+        let whole = lines.filter(|line| line.ends_with(b"\n"));
+        let found = whole.map(String::from_utf8_lossy).find_map(|line| find(line.trim_end()));
+        if let Some(found) = found {
+            return Ok(found);
+        }
+        if talk.answer().len() > limits::LINE_BYTES * 2 {
+            return Err(strange(talk, ""));
+        }
+        talk.hear(deadline).await?;
+    }
+}
+
+/// The failure if the server does not speak the protocol, or is not ready. `words` are its answer.
+pub(super) fn strange(talk: &Conversation<'_>, words: &str) -> Failure {
+    let message = match shown(words) {
+        words if words.is_empty() => format!("{} does not answer as its kind does", talk.shown()),
+        words => format!("{} answered: {words}", talk.shown()),
+    };
+    Failure::target(Reason::Response, message)
+}
+
+/// The failure if the server refuses the login. `words` are its answer.
+pub(super) fn refused(
+    talk: &Conversation<'_>,
+    reason: &'static ReasonInfo,
+    words: &str,
+) -> Failure {
+    let mut message = format!("{} refuses the login", talk.shown());
+    let words = shown(words);
+    if !words.is_empty() {
+        message = format!("{message}: {words}");
+    }
+    Failure::target(Reason::Of(reason), message)
+}
+
+/// The result if the server `needs` something that a check cannot do.
+pub(super) fn unsupported(talk: &Conversation<'_>, needs: &str) -> Failure {
+    let message = format!("{} needs {}, which checks do not support", talk.shown(), shown(needs));
+    Failure::unsupported(Reason::UnsupportedSpec, message)
+}
+
+fn shown(words: &str) -> String {
+    excerpt(words, WORDS).trim().to_owned()
+}

@@ -1,0 +1,65 @@
+//! The messages of PostgreSQL's protocol.
+
+use crate::probe::client::{refused, strange};
+use crate::probe::conversation::Conversation;
+use crate::probe::deadline::Deadline;
+use crate::probe::failure::Failure;
+use crate::probe::limits;
+use hyperverge_protocol::probes::postgres;
+
+/// Error codes about the user, the password or the database. Two digits stand for a whole class.
+const ABOUT_USER: [&str; 3] = ["28", "3D000", "42501"];
+/// PgBouncer has one code for nearly every error, so its text decides.
+const OF_POOLER: &str = "08P01";
+const POOLER_ABOUT_USER: [&str; 6] = [
+    "authentication failed",
+    "no such user",
+    "no such database",
+    "login rejected",
+    "not allowed",
+    "SSL required",
+];
+
+/// A message from the server: its type and its content.
+pub(super) type Message = (u8, Vec<u8>);
+
+pub(super) fn message(kind: u8, body: &[u8]) -> Vec<u8> {
+    let length = u32::try_from(body.len() + 4).unwrap_or(u32::MAX).to_be_bytes();
+    [&[kind], &length[..], body].concat()
+}
+
+/// The message at position `at` of the answer.
+pub(super) async fn next(
+    talk: &mut Conversation<'_>,
+    at: &mut usize,
+    deadline: &mut Deadline<'_>,
+) -> Result<Message, Failure> {
+    loop {
+        if let Some([kind, a, b, c, d]) = talk.answer().get(*at..*at + 5) {
+            let length = usize::try_from(u32::from_be_bytes([*a, *b, *c, *d])).unwrap_or(0);
+            if !kind.is_ascii_alphanumeric() || !(4..=limits::CONVERSATION_BYTES).contains(&length)
+            {
+                return Err(strange(talk, ""));
+            }
+            if let Some(body) = talk.answer().get(*at + 5..*at + 1 + length) {
+                let found = (*kind, body.to_vec());
+                *at += 1 + length;
+                return Ok(found);
+            }
+        }
+        talk.hear(deadline).await?;
+    }
+}
+
+/// The failure for an error message. Its code decides whether the user is the cause.
+pub(super) fn failed(talk: &Conversation<'_>, error: &[u8]) -> Failure {
+    let fields: Vec<String> =
+        error.split(|byte| *byte == 0).map(|f| String::from_utf8_lossy(f).into_owned()).collect();
+    let field = |kind: char| fields.iter().find_map(|field| field.strip_prefix(kind));
+    let (code, words) = (field('C').unwrap_or_default(), field('M').unwrap_or_default());
+    let is_pooler = code == OF_POOLER && POOLER_ABOUT_USER.iter().any(|text| words.contains(text));
+    match is_pooler || ABOUT_USER.iter().any(|start| code.starts_with(start)) {
+        true => refused(talk, &postgres::LOGIN, words),
+        false => strange(talk, words),
+    }
+}

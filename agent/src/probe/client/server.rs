@@ -1,0 +1,92 @@
+//! One connection of a check to its server.
+
+use super::Dialogue;
+use crate::probe::conversation::Conversation;
+use crate::probe::deadline::Deadline;
+use crate::probe::dial::dial;
+use crate::probe::endpoint::Target;
+use crate::probe::failure::Failure;
+use crate::probe::route::Route;
+use crate::probe::tcp::{Secure, secure};
+use crate::probe::{ProbeContext, starttls};
+use hyperverge_agent_core::judge::{Answer, Judge};
+use hyperverge_protocol::duration::Span;
+use hyperverge_protocol::monitor::{MonitorSpec, Security, StartTls};
+use hyperverge_protocol::outcome::{Observation, Reason};
+
+/// The server of a monitor, and what the monitor expects of it.
+#[derive(Debug)]
+pub(super) struct Server {
+    target: Target,
+    route: Route,
+    /// Set if TLS is used.
+    tls: Option<Secure>,
+    starttls: Option<StartTls>,
+    judge: Judge,
+    pub(super) timeout: Span,
+}
+
+impl Server {
+    /// `port` counts if `place` has none.
+    pub(super) fn new(
+        context: &ProbeContext,
+        spec: &MonitorSpec,
+        (place, port): (&str, u16),
+        security: Security,
+        starttls: Option<StartTls>,
+    ) -> Result<Self, Failure> {
+        let judge = Judge::new(spec)
+            .map_err(|rule| Failure::unsupported(Reason::UnsupportedSpec, rule.to_string()))?;
+        let target = Target::new(place, Some(port), &context.0.egress)?;
+        let tls = (security != Security::None).then(|| secure(context, spec, &target));
+        Ok(Self {
+            tls: tls.transpose()?,
+            starttls: starttls.filter(|_| security == Security::Starttls),
+            target,
+            route: Route::new(&spec.network),
+            judge,
+            timeout: spec.timeout(),
+        })
+    }
+
+    pub(super) async fn check(
+        &self,
+        dialogue: &impl Dialogue,
+        context: &ProbeContext,
+        deadline: &mut Deadline<'_>,
+        seen: &mut Observation,
+    ) -> Result<(), Failure> {
+        let (destination, port) = (&self.target.destination, self.target.port);
+        let wire = dial(context, &self.route, destination, port, deadline, seen).await?;
+        let mut talk = Conversation::new(wire, &self.target.shown);
+        let talked = self.talk(dialogue, &mut talk, deadline, seen).await;
+        talk.note(seen);
+        // The server's answers may be about the user, so no sample is kept.
+        talked?;
+        Ok(self.judge.judge(seen, &Answer::default(), context.0.time.unix_s())?)
+    }
+
+    async fn talk<D: Dialogue>(
+        &self,
+        dialogue: &D,
+        talk: &mut Conversation<'_>,
+        deadline: &mut Deadline<'_>,
+        seen: &mut Observation,
+    ) -> Result<(), Failure> {
+        if let Some(tls) = &self.tls {
+            starttls::secure(self.starttls, tls, talk, deadline, seen).await?;
+        }
+        let talked = dialogue.converse(talk, deadline, seen).await;
+        let is_there = match &talked {
+            Ok(()) => true,
+            Err(failure) => {
+                matches!(failure.reason, Reason::Of(_) | Reason::Response | Reason::Status)
+            }
+        };
+        if is_there && dialogue.has_to_leave() {
+            let left = starttls::say_goodbye(D::GOODBYE, talk, deadline).await;
+            return talked.and(left);
+        }
+        talked
+    }
+}

@@ -1,0 +1,107 @@
+//! The key exchanges: elliptic curves (RFC 5656, RFC 8731), and X25519 with a post-quantum key.
+
+use super::packet::{number, text};
+use crate::clock;
+use crate::probe::tls;
+use ml_kem::MlKem768;
+use ml_kem::kem::{Decapsulate, Kem, KeyExport};
+use ring::digest::{Algorithm, Digest, SHA256, SHA384, SHA512, digest};
+use rustls::NamedGroup;
+use rustls::crypto::ActiveKeyExchange;
+
+const X25519_BYTES: usize = 32;
+
+/// A supported key exchange.
+#[derive(Debug)]
+pub(super) struct Method {
+    pub(super) name: &'static str,
+    group: NamedGroup,
+    hash: &'static Algorithm,
+    post_quantum: Option<fn() -> PostQuantumKey>,
+}
+
+/// The cheapest one first: the session protects nothing.
+pub(super) static METHODS: [Method; 8] = [
+    Method::curve("curve25519-sha256", NamedGroup::X25519, &SHA256),
+    Method::curve("curve25519-sha256@libssh.org", NamedGroup::X25519, &SHA256),
+    Method::curve("ecdh-sha2-nistp256", NamedGroup::secp256r1, &SHA256),
+    Method::curve("ecdh-sha2-nistp384", NamedGroup::secp384r1, &SHA384),
+    Method::curve("ecdh-sha2-nistp521", NamedGroup::secp521r1, &SHA512),
+    Method::hybrid("mlkem768x25519-sha256", ml_kem_768, &SHA256),
+    Method::hybrid("sntrup761x25519-sha512", sntrup_761, &SHA512),
+    Method::hybrid("sntrup761x25519-sha512@openssh.com", sntrup_761, &SHA512),
+];
+
+/// Turns the server's ciphertext into the shared secret.
+type Decapsulation = Box<dyn FnOnce(&[u8]) -> Option<Vec<u8>> + Send>;
+
+struct PostQuantumKey {
+    public: Vec<u8>,
+    decapsulate: Decapsulation,
+}
+
+/// An exchange that has begun.
+pub(super) struct Exchange {
+    /// What the client sends.
+    pub(super) public: Vec<u8>,
+    hash: &'static Algorithm,
+    curve: Box<dyn ActiveKeyExchange>,
+    decapsulate: Option<Decapsulation>,
+}
+
+impl Method {
+    const fn curve(name: &'static str, group: NamedGroup, hash: &'static Algorithm) -> Self {
+        Self { name, group, hash, post_quantum: None }
+    }
+
+    const fn hybrid(
+        name: &'static str,
+        key: fn() -> PostQuantumKey,
+        hash: &'static Algorithm,
+    ) -> Self {
+        Self { name, group: NamedGroup::X25519, hash, post_quantum: Some(key) }
+    }
+
+    /// `None` if this host has no randomness.
+    pub(super) fn begin(&self) -> Option<Exchange> {
+        let curve = tls::groups().into_iter().find(|it| it.name() == self.group)?.start().ok()?;
+        let key = self.post_quantum.map(|generate| generate());
+        let (public, decapsulate) = key.map(|key| (key.public, key.decapsulate)).unzip();
+        let public = [&public.unwrap_or_default(), curve.pub_key()].concat();
+        Some(Exchange { public, hash: self.hash, curve, decapsulate })
+    }
+}
+
+impl Exchange {
+    /// The hash that the server signs. `said` is what both sides sent before, and `theirs` is the
+    /// server's part of the exchange.
+    pub(super) fn finish(self, said: [&[u8]; 5], theirs: &[u8]) -> Option<Digest> {
+        let mut all = Vec::new();
+        for part in said.into_iter().chain([&self.public, theirs]) {
+            text(&mut all, part);
+        }
+        match self.decapsulate {
+            None => number(&mut all, self.curve.complete(theirs).ok()?.secret_bytes()),
+            Some(decapsulate) => {
+                let (ciphertext, point) = theirs.split_last_chunk::<X25519_BYTES>()?;
+                let curve = self.curve.complete(point).ok()?;
+                let both = [&decapsulate(ciphertext)?, curve.secret_bytes()].concat();
+                text(&mut all, digest(self.hash, &both).as_ref());
+            }
+        }
+        Some(digest(self.hash, &all))
+    }
+}
+
+fn ml_kem_768() -> PostQuantumKey {
+    let (private, public) = MlKem768::generate_keypair_from_rng(&mut clock::rng());
+    let decapsulate = move |text: &[u8]| Some(private.decapsulate_slice(text).ok()?.to_vec());
+    PostQuantumKey { public: public.to_bytes().to_vec(), decapsulate: Box::new(decapsulate) }
+}
+
+fn sntrup_761() -> PostQuantumKey {
+    let (public, private) = sntrup761::generate_key(clock::rng());
+    let decapsulate =
+        move |text: &[u8]| Some(private.decapsulate(&text.try_into().ok()?).as_ref().to_vec());
+    PostQuantumKey { public: public.as_ref().to_vec(), decapsulate: Box::new(decapsulate) }
+}

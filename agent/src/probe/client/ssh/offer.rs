@@ -1,0 +1,67 @@
+//! The algorithms that each side offers (`SSH_MSG_KEXINIT`), and those that they agree on.
+
+use super::exchange::{METHODS, Method};
+use super::host_key::KeyType;
+use super::packet::{part, text};
+use crate::clock;
+use rand::RngExt;
+
+pub(super) const KEXINIT: u8 = 20;
+const COOKIE_BYTES: usize = 16;
+// Only keys are exchanged, so these lists only have to satisfy the server.
+const CIPHERS: &str = "aes128-ctr,aes256-ctr,aes128-gcm@openssh.com,aes256-gcm@openssh.com,\
+    chacha20-poly1305@openssh.com,aes192-ctr,aes128-cbc,aes192-cbc,aes256-cbc";
+const MACS: &str = "hmac-sha2-256,hmac-sha2-512,hmac-sha2-256-etm@openssh.com,\
+    hmac-sha2-512-etm@openssh.com,umac-128-etm@openssh.com,umac-64-etm@openssh.com,\
+    hmac-sha1-etm@openssh.com,umac-128@openssh.com,umac-64@openssh.com,hmac-sha1";
+const COMPRESSIONS: &str = "none,zlib@openssh.com,zlib";
+
+/// The client's offer, with these types of host keys.
+pub(super) fn offer(key_types: &[KeyType]) -> Vec<u8> {
+    let cookie: [u8; COOKIE_BYTES] = clock::rng().random();
+    let methods = METHODS.each_ref().map(|method| method.name).join(",");
+    let keys = key_types.concat().join(",");
+    let mut message = [&[KEXINIT], &cookie[..]].concat();
+    for list in [&methods, &keys, CIPHERS, CIPHERS, MACS, MACS, COMPRESSIONS, COMPRESSIONS, "", ""]
+    {
+        text(&mut message, list.as_bytes());
+    }
+    message.extend([0; 5]);
+    message
+}
+
+/// The server's offer, as lists with commas.
+#[derive(Debug)]
+pub(super) struct Offer<'a> {
+    methods: &'a str,
+    keys: &'a str,
+    ciphers: &'a str,
+}
+
+impl<'a> Offer<'a> {
+    pub(super) fn read(message: &'a [u8]) -> Option<Self> {
+        let mut rest = message.get(1 + COOKIE_BYTES..)?;
+        let mut list = || std::str::from_utf8(part(&mut rest)?).ok();
+        Some(Self { methods: list()?, keys: list()?, ciphers: list()? })
+    }
+
+    /// The key exchange, and those of `key_types` that the server has. The error says what the
+    /// server needs instead.
+    pub(super) fn agree(
+        &self,
+        key_types: &[KeyType],
+    ) -> Result<(&'static Method, Vec<KeyType>), String> {
+        let has = |list: &str, name: &str| list.split(',').any(|one| one == name);
+        let method = METHODS.iter().find(|method| has(self.methods, method.name));
+        let method = method.ok_or_else(|| format!("the key exchange {}", self.methods))?;
+        let has_key = |names: &KeyType| names.iter().any(|name| has(self.keys, name));
+        let common: Vec<KeyType> = key_types.iter().copied().filter(has_key).collect();
+        if common.is_empty() {
+            return Err(format!("the host key {}", self.keys));
+        }
+        match CIPHERS.split(',').any(|name| has(self.ciphers, name)) {
+            true => Ok((method, common)),
+            false => Err(format!("the cipher {}", self.ciphers)),
+        }
+    }
+}

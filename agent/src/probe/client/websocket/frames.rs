@@ -1,0 +1,94 @@
+//! Sends and receives the messages of an open WebSocket. tungstenite makes and reads the frames.
+
+use crate::probe::client::strange;
+use crate::probe::conversation::Conversation;
+use crate::probe::deadline::Deadline;
+use crate::probe::failure::Failure;
+use crate::probe::limits;
+use std::io;
+use tokio_tungstenite::tungstenite::protocol::{Role, WebSocketConfig};
+use tokio_tungstenite::tungstenite::{Error, Message, WebSocket};
+
+pub(super) struct Frames {
+    socket: WebSocket<Buffers>,
+    /// How much of everything received the socket has got.
+    at: usize,
+}
+
+/// Stands in for the connection, whose reads and writes the conversation measures.
+#[derive(Default)]
+struct Buffers {
+    received: io::Cursor<Vec<u8>>,
+    to_send: Vec<u8>,
+}
+
+impl Frames {
+    /// `at` is the position of the first frame in everything received.
+    pub(super) fn new(at: usize) -> Self {
+        let config = WebSocketConfig::default()
+            .read_buffer_size(limits::READ_BYTES)
+            .max_frame_size(Some(limits::CONVERSATION_BYTES));
+        Self {
+            socket: WebSocket::from_raw_socket(Buffers::default(), Role::Client, Some(config)),
+            at,
+        }
+    }
+
+    pub(super) async fn send(
+        &mut self,
+        message: Message,
+        talk: &mut Conversation<'_>,
+        deadline: &mut Deadline<'_>,
+    ) {
+        // Writing to a buffer does not fail.
+        drop(self.socket.write(message));
+        self.flush(talk, deadline).await;
+    }
+
+    /// The next message. Pings are answered meanwhile.
+    pub(super) async fn next(
+        &mut self,
+        talk: &mut Conversation<'_>,
+        deadline: &mut Deadline<'_>,
+    ) -> Result<Message, Failure> {
+        loop {
+            self.socket.get_mut().received.get_mut().extend_from_slice(&talk.heard()[self.at..]);
+            self.at = talk.heard().len();
+            match self.socket.read() {
+                Ok(message) => return Ok(message),
+                Err(Error::Io(_)) => self.flush(talk, deadline).await,
+                Err(error) => return Err(strange(talk, &format!("a bad frame ({error})"))),
+            }
+            talk.hear(deadline).await?;
+        }
+    }
+
+    /// A server that has closed the connection may have answered before. So an error is left to the
+    /// next read.
+    async fn flush(&mut self, talk: &mut Conversation<'_>, deadline: &mut Deadline<'_>) {
+        drop(self.socket.flush());
+        let bytes = std::mem::take(&mut self.socket.get_mut().to_send);
+        if !bytes.is_empty() {
+            drop(talk.say(&bytes, deadline).await);
+        }
+    }
+}
+
+impl io::Read for Buffers {
+    fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
+        match self.received.read(into)? {
+            0 => Err(io::ErrorKind::WouldBlock.into()),
+            count => Ok(count),
+        }
+    }
+}
+
+impl io::Write for Buffers {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.to_send.write(bytes)
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}

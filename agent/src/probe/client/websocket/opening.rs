@@ -1,0 +1,90 @@
+//! The HTTP request that opens a WebSocket.
+
+use crate::clock;
+use crate::probe::client::strange;
+use crate::probe::conversation::Conversation;
+use crate::probe::deadline::Deadline;
+use crate::probe::failure::Failure;
+use crate::probe::{ProbeContext, limits};
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use hyperverge_protocol::egress::parse_url;
+use hyperverge_protocol::monitor::MonitorSpec;
+use hyperverge_protocol::outcome::Reason;
+use hyperverge_protocol::probes::websocket::as_http;
+use memchr::memmem;
+use rand::RngExt;
+use tokio_tungstenite::tungstenite::handshake::derive_accept_key;
+use url::Position;
+
+/// The request without its key and its end.
+#[derive(Debug)]
+pub(super) struct Opening(String);
+
+impl Opening {
+    pub(super) fn new(context: &ProbeContext, spec: &MonitorSpec) -> Self {
+        let url = parse_url(&as_http(&spec.target)).ok();
+        let part = |range| url.as_ref().map(|url| &url[range]).unwrap_or_default();
+        let mut headers = vec![
+            ("Host", part(Position::BeforeHost..Position::AfterPort)),
+            ("Upgrade", "websocket"),
+            ("Connection", "Upgrade"),
+            ("Sec-WebSocket-Version", "13"),
+            ("User-Agent", context.0.user_agent.to_str().unwrap_or_default()),
+        ];
+        // The monitor's own header replaces one of the same name.
+        for (name, value) in &spec.websocket.headers {
+            match headers.iter_mut().find(|(known, _)| known.eq_ignore_ascii_case(name)) {
+                Some(header) => header.1 = value,
+                None => headers.push((name, value)),
+            }
+        }
+        let lines: String =
+            headers.iter().map(|(name, value)| format!("{name}: {value}\r\n")).collect();
+        Self(format!(
+            "GET {} HTTP/1.1\r\n{lines}",
+            part(Position::BeforePath..Position::AfterQuery)
+        ))
+    }
+
+    /// Returns the position of the first frame in everything received.
+    pub(super) async fn open(
+        &self,
+        talk: &mut Conversation<'_>,
+        deadline: &mut Deadline<'_>,
+    ) -> Result<usize, Failure> {
+        let key = STANDARD.encode(clock::rng().random::<[u8; 16]>());
+        let request = format!("{}Sec-WebSocket-Key: {key}\r\n\r\n", self.0);
+        talk.say(request.as_bytes(), deadline).await?;
+        loop {
+            if let Some(end) = memmem::find(talk.heard(), b"\r\n\r\n") {
+                return judge(talk, &key).map(|()| end + 4);
+            }
+            if talk.heard().len() > limits::LINE_BYTES * 2 {
+                return Err(strange(talk, ""));
+            }
+            talk.hear(deadline).await?;
+        }
+    }
+}
+
+/// Checks that the server has accepted the connection.
+fn judge(talk: &Conversation<'_>, key: &str) -> Result<(), Failure> {
+    let head = String::from_utf8_lossy(talk.answer()).into_owned();
+    let mut lines = head.split("\r\n");
+    let first = lines.next().unwrap_or_default();
+    let status = first.strip_prefix("HTTP/1.1 ").map(|rest| rest.get(..3).unwrap_or_default());
+    match status {
+        Some("101") => {}
+        Some(status) => {
+            let message = format!("{} answered {status} instead of a connection", talk.shown());
+            return Err(Failure::target(Reason::Status, message));
+        }
+        None => return Err(strange(talk, "")),
+    }
+    let accepted = derive_accept_key(key.as_bytes());
+    let agrees = lines.filter_map(|line| line.split_once(':')).any(|(name, value)| {
+        name.eq_ignore_ascii_case("sec-websocket-accept") && value.trim() == accepted
+    });
+    if agrees { Ok(()) } else { Err(strange(talk, "a connection for somebody else")) }
+}

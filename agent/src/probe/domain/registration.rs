@@ -1,0 +1,73 @@
+//! What a registry says about a domain (RFC 9083).
+
+use hyperverge_protocol::date::parse_rfc3339;
+use serde::Deserialize;
+
+/// States in which a domain does not resolve (RFC 8056), without spaces.
+const SUSPENDED: [&str; 5] =
+    ["clienthold", "serverhold", "redemptionperiod", "pendingrestore", "pendingdelete"];
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub(super) struct Registration {
+    status: Option<Vec<String>>,
+    events: Option<Vec<Event>>,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct Event {
+    event_action: String,
+    event_date: Option<String>,
+}
+
+impl Registration {
+    /// The state that takes the domain out of the DNS, if it has one.
+    pub(super) fn suspension(&self) -> Option<&str> {
+        let is_suspended = |status: &&String| {
+            SUSPENDED.contains(&status.replace([' ', '_', '-'], "").to_ascii_lowercase().as_str())
+        };
+        self.status.iter().flatten().find(is_suspended).map(String::as_str)
+    }
+
+    /// When it ends, as the registry writes it and in ms.
+    pub(super) fn end(&self) -> Option<(&str, i64)> {
+        let mut events = self.events.iter().flatten();
+        let end = events.find(|event| event.event_action.eq_ignore_ascii_case("expiration"))?;
+        let text = end.event_date.as_deref()?;
+        Some((text, parse_rfc3339(text)?))
+    }
+}
+
+/// The domain that somebody has registered for `host`: `example.co.uk` for `www.example.co.uk`.
+pub(super) fn registered_name(host: &str) -> &str {
+    let mut name = host;
+    // A private suffix such as `github.io` is itself registered.
+    while let Some(suffix) =
+        psl::suffix(name.as_bytes()).filter(|it| it.typ() == Some(psl::Type::Private))
+    {
+        let private = &name[name.len() - suffix.as_bytes().len()..];
+        name = private.split_once('.').map_or("", |(_, parent)| parent);
+    }
+    let labels = psl::suffix_str(name).unwrap_or(name).split('.').count();
+    host.rmatch_indices('.').nth(labels).map_or(host, |(dot, _)| &host[dot + 1..])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn registered_name_has_one_label_before_the_registrys_suffix() {
+        for (host, name) in [
+            ("example.com", "example.com"),
+            ("www.shop.example.com", "example.com"),
+            ("www.example.co.uk", "example.co.uk"),
+            ("pages.github.io", "github.io"),
+            ("github.io", "github.io"),
+            ("www.example.internal", "example.internal"),
+        ] {
+            assert_eq!(registered_name(host), name);
+        }
+    }
+}

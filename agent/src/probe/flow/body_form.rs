@@ -1,0 +1,72 @@
+//! Escapes a value for the body of a step.
+
+use hyperverge_protocol::probes::flow::{FlowStep, pieces};
+use url::form_urlencoded::byte_serialize;
+
+/// The language of a body.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum BodyForm {
+    Json,
+    UrlEncoded,
+    Xml,
+    Text,
+}
+
+impl BodyForm {
+    /// By the step's `Content-Type`, or else by how the body begins.
+    pub(super) fn of(step: &FlowStep) -> Self {
+        let declared =
+            step.headers.iter().find(|(name, _)| name.eq_ignore_ascii_case("content-type"));
+        let declared = declared.map(|(_, value)| value.to_ascii_lowercase()).unwrap_or_default();
+        let media_type = declared.split(';').next().unwrap_or_default().trim();
+        let body = step.body.as_deref().unwrap_or_default().trim();
+        // A body that is one value passes a whole document on.
+        let has_text = pieces(body).any(|(text, _)| !text.is_empty());
+        match media_type {
+            "application/x-www-form-urlencoded" if has_text => Self::UrlEncoded,
+            _ if has_text && media_type.ends_with("xml") => Self::Xml,
+            _ if body.starts_with(['{', '[']) => Self::Json,
+            _ => Self::Text,
+        }
+    }
+
+    pub(super) fn escape(self, value: &str) -> String {
+        match self {
+            Self::Json => {
+                let quoted = serde_json::Value::from(value).to_string();
+                quoted[1..quoted.len() - 1].to_owned()
+            }
+            Self::UrlEncoded => byte_serialize(value.as_bytes()).collect(),
+            Self::Xml => {
+                let marks = [
+                    ('&', "&amp;"),
+                    ('<', "&lt;"),
+                    ('>', "&gt;"),
+                    ('"', "&quot;"),
+                    ('\'', "&apos;"),
+                ];
+                marks.iter().fold(value.to_owned(), |text, (mark, name)| text.replace(*mark, name))
+            }
+            Self::Text => value.to_owned(),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn value_is_escaped_for_the_content_type() {
+        let escaped = |content_type: &str, body: &str| {
+            let step = serde_json::json!({ "name": "a", "path": "/", "body": body,
+                "headers": { "Content-Type": content_type } });
+            BodyForm::of(&serde_json::from_value(step).expect("a step")).escape("a+b&<c")
+        };
+        let form = "application/x-www-form-urlencoded; charset=UTF-8";
+        assert_eq!(escaped(form, "{{v}}=1"), "a%2Bb%26%3Cc");
+        assert_eq!(escaped(form, "{{v}}"), "a+b&<c");
+        assert_eq!(escaped("application/soap+xml", "<v>{{v}}</v>"), "a+b&amp;&lt;c");
+        assert_eq!(escaped("text/plain", "v={{v}}"), "a+b&<c");
+    }
+}

@@ -1,0 +1,92 @@
+//! The protocol of MySQL and MariaDB, without I/O (MySQL Internals, "Connection Phase").
+//!
+//! `kind: mysql` logs in with it. Other kinds use it to start TLS, and to end their connection.
+
+mod login;
+mod proof;
+
+pub use login::{Login, Step, tls_request};
+
+/// Three bytes of length, and one for the number.
+pub const HEAD_BYTES: usize = 4;
+pub const OK: u8 = 0;
+pub const ERROR: u8 = 0xff;
+/// `COM_QUIT`.
+pub const QUIT: &[u8] = &[1, 0, 0, 0, 1];
+const PROTOCOL_10: u8 = 10;
+const CLIENT_SSL: u32 = 0x0800;
+
+/// One packet of the server.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Packet<'a> {
+    pub number: u8,
+    pub content: &'a [u8],
+}
+
+impl<'a> Packet<'a> {
+    /// The first packet in `heard`, if it is complete.
+    pub fn read(heard: &'a [u8]) -> Option<Self> {
+        let content = heard.get(HEAD_BYTES..HEAD_BYTES + Self::length(heard)?)?;
+        Some(Self { number: heard[3], content })
+    }
+
+    /// The length that the first packet in `heard` announces.
+    pub fn length(heard: &[u8]) -> Option<usize> {
+        let [low, middle, high, _] = *heard.first_chunk()?;
+        usize::try_from(u32::from_le_bytes([low, middle, high, 0])).ok()
+    }
+}
+
+/// A packet to send.
+pub fn packet(number: u8, content: &[u8]) -> Vec<u8> {
+    let length = u32::try_from(content.len()).unwrap_or_default().to_le_bytes();
+    [&length[..3], &[number], content].concat()
+}
+
+/// The server's first packet.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Greeting {
+    pub version: String,
+    pub has_tls: bool,
+    challenge: Vec<u8>,
+    plugin: String,
+}
+
+impl Greeting {
+    /// Reads version 10 of the protocol.
+    pub fn read(content: &[u8]) -> Option<Self> {
+        let (version, rest) = until_zero(content.strip_prefix(&[PROTOCOL_10])?);
+        // Thread, first part of the challenge, a zero, capabilities, character set, state,
+        // capabilities, length of the challenge, padding, second part of the challenge, and plugin.
+        let challenge = [rest.get(4..12)?, rest.get(31..43).unwrap_or_default()].concat();
+        let capabilities = u16::from_le_bytes(*rest.get(13..)?.first_chunk()?);
+        Some(Self {
+            // MariaDB adds this prefix for clients that do not know its version numbers.
+            version: version.strip_prefix("5.5.5-").unwrap_or(&version).to_owned(),
+            has_tls: u32::from(capabilities) & CLIENT_SSL != 0,
+            challenge,
+            plugin: until_zero(rest.get(44..).unwrap_or_default()).0,
+        })
+    }
+}
+
+/// The text before the first zero, and the bytes after it.
+fn until_zero(bytes: &[u8]) -> (String, &[u8]) {
+    let mut parts = bytes.splitn(2, |byte| *byte == 0);
+    let text = String::from_utf8_lossy(parts.next().unwrap_or_default()).into_owned();
+    (text, parts.next().unwrap_or_default())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn greeting_says_whether_the_server_has_tls() {
+        let greeting = |high| [b"\x0a8.0.36\0\x01\0\0\0challeng\0\xff", &[high][..]].concat();
+        let has_tls = |content: &[u8]| Greeting::read(content).map(|greeting| greeting.has_tls);
+        assert_eq!([has_tls(&greeting(0xf7)), has_tls(&greeting(0xff))], [Some(false), Some(true)]);
+        let whole = greeting(0xff);
+        assert!((0..whole.len()).all(|length| has_tls(&whole[..length]).is_none()));
+    }
+}

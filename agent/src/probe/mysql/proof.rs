@@ -1,0 +1,60 @@
+//! How each plugin proves a password.
+
+use ed25519_dalek::VerifyingKey;
+use ed25519_dalek::hazmat::{ExpandedSecretKey, raw_sign};
+use ring::digest::{self, Algorithm};
+use rsa::pkcs8::DecodePublicKey;
+use sha2::{Digest, Sha512};
+
+pub(super) const NATIVE: &str = "mysql_native_password";
+pub(super) const CACHING: &str = "caching_sha2_password";
+pub(super) const SHA256: &str = "sha256_password";
+/// MariaDB's.
+pub(super) const ED25519: &str = "client_ed25519";
+
+pub(super) fn native(password: &[u8], challenge: &[u8]) -> Vec<u8> {
+    let sha1 = |parts: &[&[u8]]| hash(&digest::SHA1_FOR_LEGACY_USE_ONLY, parts);
+    let once = sha1(&[password]);
+    xor(&once, &sha1(&[challenge, &sha1(&[&once])]))
+}
+
+pub(super) fn caching(password: &[u8], challenge: &[u8]) -> Vec<u8> {
+    let sha256 = |parts: &[&[u8]]| hash(&digest::SHA256, parts);
+    let once = sha256(&[password]);
+    xor(&once, &sha256(&[&sha256(&[&once]), challenge]))
+}
+
+/// The password takes the place of the seed of an Ed25519 key.
+pub(super) fn signed(password: &[u8], challenge: &[u8]) -> Vec<u8> {
+    let key = ExpandedSecretKey::from_bytes(&Sha512::digest(password).into());
+    raw_sign::<Sha512>(&key, challenge, &VerifyingKey::from(&key)).to_bytes().to_vec()
+}
+
+/// The password for the server with this public `key` in PEM. `None` if that is no usable key.
+pub(super) fn encrypted(password: &[u8], challenge: &[u8], key: &[u8]) -> Option<Vec<u8>> {
+    let key = std::str::from_utf8(key).ok()?.trim_end_matches('\0');
+    let key = rsa::PublicKey::from_public_key_pem(key).ok()?;
+    key.oaep_encrypt::<sha1::Sha1>(&xor(&[password, &[0]].concat(), challenge)).ok()
+}
+
+fn hash(algorithm: &'static Algorithm, parts: &[&[u8]]) -> Vec<u8> {
+    digest::digest(algorithm, &parts.concat()).as_ref().to_vec()
+}
+
+fn xor(text: &[u8], mask: &[u8]) -> Vec<u8> {
+    text.iter().zip(mask.iter().cycle()).map(|(byte, mask)| byte ^ mask).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn proofs_equal_those_of_pymysql() {
+        let (password, challenge) = (b"s3cret-pass", b"challenge-of-20bytes");
+        let expected = "4b12cad5d9c59c8fbbfda162bdee531d683e26a399fb27650eab8a6b6cb5376b";
+        assert_eq!(hex::encode(caching(password, challenge)), expected);
+        let expected = "d69a79ddfb897ae023bfd38463b266cce846e0ac";
+        assert_eq!(hex::encode(native(password, challenge)), expected);
+    }
+}

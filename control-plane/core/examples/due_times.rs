@@ -1,0 +1,23 @@
+//! Prints when a line of a crontab is due, in Unix seconds, for `testing/servers/test_cron.py`.
+//!
+//! The arguments are the line, its time zone, and the first and the last second.
+
+use hyperverge_control_core::heartbeat::Crontab;
+use jiff::tz::TimeZone;
+use std::error::Error;
+use std::io::{BufWriter, Write};
+
+fn main() -> Result<(), Box<dyn Error>> {
+    let arguments: Vec<String> = std::env::args().skip(1).collect();
+    let [line, zone, from, until] = &arguments[..] else {
+        return Err("needs four arguments".into());
+    };
+    let crontab = Crontab::parse(line, TimeZone::get(zone)?).ok_or("the line is refused")?;
+    let (mut at, until) = (from.parse::<i64>()? * 1_000, until.parse::<i64>()? * 1_000);
+    let mut out = BufWriter::new(std::io::stdout());
+    while let Some(next) = crontab.next(at).filter(|next| *next <= until) {
+        writeln!(out, "{}", next / 1_000)?;
+        at = next;
+    }
+    Ok(out.flush()?)
+}

@@ -1,0 +1,64 @@
+//! The batches of results that an agent sends.
+
+use crate::Target;
+use hyperverge_control_core::assignment::Slots;
+use hyperverge_control_core::results::{AssignedSlots, ConfirmationOrder, RowValidator};
+use hyperverge_protocol::outcome::Details;
+use hyperverge_protocol::wire::{self, MissedSlots, ResultBatch, ResultRow};
+use prost::Message;
+use uuid::Uuid;
+
+const ID: Uuid = Uuid::from_u128(7);
+const NOW_MS: i64 = 100_000;
+
+pub(crate) fn target() -> Target {
+    let (slots, last_slot) = (Slots::new(0, 1_000), None);
+    let assigned = AssignedSlots { monitor_id: ID, revision: 1, slots, first_slot: 0, last_slot };
+    let order = ConfirmationOrder { monitor_id: ID, revision: 1, failures: 2, asked_at: 0 };
+    // Rows are dated, or count from a boot of their host.
+    let validators = [None, Some(ID)]
+        .map(|boot| RowValidator::new([assigned], [(ID, order)].into(), boot, NOW_MS));
+    let run = move |input: &[u8]| {
+        let Ok(ResultBatch { rows, missed, .. }) = ResultBatch::decode(input) else { return false };
+        let mut accepted = 0;
+        for validator in &validators {
+            accepted += missed.iter().filter(|range| validator.missed(range).is_ok()).count();
+            for stored in rows.iter().filter_map(|row| validator.row(row).ok()) {
+                let details = wire::Details::decode(&stored.row.details.unwrap_or_default()[..]);
+                drop(serde_json::to_string(&Details::from_wire(&details.expect("stored details"))));
+                accepted += 1;
+            }
+        }
+        accepted > 0
+    };
+    Target { name: "batch", seeds: vec![seed().encode_to_vec()], run: Box::new(run) }
+}
+
+fn seed() -> ResultBatch {
+    let monitor_id = ID.as_bytes().to_vec();
+    let (tls, dns, icmp) =
+        (Some(Default::default()), Some(Default::default()), Some(Default::default()));
+    let row = ResultRow {
+        monitor_id: monitor_id.clone().into(),
+        revision: 1,
+        slot: 1,
+        due_us: 1_000_000,
+        started_us: 1_000_100,
+        ended_us: 1_000_200,
+        outcome: wire::Outcome::Fail.into(),
+        reason: "status".to_owned(),
+        message: "answered 500".to_owned(),
+        phases: Some(Default::default()),
+        details: Some(wire::Details { tls, dns, icmp, ..Default::default() }),
+        ..ResultRow::default()
+    };
+    let confirmation = ResultRow { burst_id: monitor_id.clone().into(), ..row.clone() };
+    let missed = MissedSlots {
+        monitor_id: monitor_id.into(),
+        revision: 1,
+        first_slot: 2,
+        last_slot: 3,
+        reason: 1,
+    };
+    ResultBatch { rows: vec![row, confirmation], missed: vec![missed], ..ResultBatch::default() }
+}

@@ -1,0 +1,119 @@
+//! Databases, mail servers, SSH, and the beginnings of TLS in other protocols.
+
+use crate::Target;
+use crate::server::{as_it_is, over_tcp, seed};
+use serde_json::{Value, json};
+
+const MYSQL_GREETING: &[u8] =
+    b"\x49\0\0\0\x0a8.4.2\0\x01\0\0\0abcdefgh\0\xff\xff\xff\x02\0\xff\xdf\x15\
+    \0\0\0\0\0\0\0\0\0\0ijklmnopqrst\0caching_sha2_password\0";
+
+pub(crate) fn targets() -> Vec<Target> {
+    vec![mysql(), postgres(), lines(), starttls(), ssh()]
+}
+
+/// With a login, and without.
+fn logins(kind: &str) -> [Value; 2] {
+    let login = json!({ "username": "monitor", "password": "made up" });
+    [
+        json!({ "kind": kind, "target": "SERVER", "login": login }),
+        json!({ "kind": kind, "target": "SERVER" }),
+    ]
+}
+
+fn mysql() -> Target {
+    let ok: &[u8] = b"\x07\0\0\x02\0\0\0\x02\0\0\0";
+    let seeds = vec![
+        seed(0, &[MYSQL_GREETING, b"\x02\0\0\x02\x01\x03", ok, ok]),
+        seed(
+            0,
+            &[
+                MYSQL_GREETING,
+                b"\x02\0\0\x02\x01\x04",
+                b"\x1b\0\0\x04\x01-----BEGIN PUBLIC KEY-----",
+            ],
+        ),
+        seed(
+            1,
+            &[
+                MYSQL_GREETING,
+                b"\x14\0\0\x02\xfeclient_ed25519\0abcd",
+                b"\x0b\0\0\x04\xff\x15\x04#28000no",
+            ],
+        ),
+    ];
+    over_tcp("mysql", &logins("mysql"), as_it_is, seeds)
+}
+
+fn postgres() -> Target {
+    let ready: &[u8] = b"R\0\0\0\x08\0\0\0\0S\0\0\0\x16server_version\x0018\0Z\0\0\0\x05I";
+    let sasl: &[u8] = b"R\0\0\0\x17\0\0\0\x0aSCRAM-SHA-256\0\0";
+    let challenge: &[u8] = b"R\0\0\0\x2d\0\0\0\x0br=........................,s=YWJj,i=1";
+    let seeds = vec![
+        seed(0, &[b"R\0\0\0\x0c\0\0\0\x05salt", ready, b"Z\0\0\0\x05I"]),
+        seed(0, &[sasl, challenge, b"R\0\0\0\x0e\0\0\0\x0cv=YWJj"]),
+        seed(1, &[b"E\0\0\0\x10C28P01\0Mno\0\0"]),
+    ];
+    // The challenge repeats the nonce at the end of the request.
+    let with_nonce =
+        |request: &[u8], turn: &[u8]| match (request.last_chunk::<24>(), turn.get(9..35)) {
+            (Some(nonce), Some([b'r', b'=', ..])) => [&turn[..11], nonce, &turn[35..]].concat(),
+            _ => turn.to_vec(),
+        };
+    over_tcp("postgres", &logins("postgres"), with_nonce, seeds)
+}
+
+fn lines() -> Target {
+    let [with_login, _] = logins("redis");
+    let others = ["redis", "smtp", "imap"].map(|kind| json!({ "kind": kind, "target": "SERVER" }));
+    let seeds = vec![
+        seed(0, &[b"+OK\r\n", b"+PONG\r\n"]),
+        seed(1, &[b"-NOAUTH Authentication required.\r\n"]),
+        seed(2, &[b"220 mail\r\n", b"250-mail\r\n250 AUTH PLAIN LOGIN\r\n"]),
+        seed(3, &[b"* OK [CAPABILITY IMAP4rev1] ready\r\n", b"a OK done\r\n"]),
+    ];
+    over_tcp("lines", &[&[with_login], &others[..]].concat(), as_it_is, seeds)
+}
+
+fn starttls() -> Target {
+    let protocols = ["smtp", "imap", "pop3", "ftp", "ldap", "postgres", "mysql"];
+    let monitors =
+        protocols.map(|it| json!({ "kind": "tls", "target": "SERVER", "tls": { "starttls": it } }));
+    let alert: &[u8] = b"\x15\x03\x03\0\x02\x02\x28";
+    let seeds = vec![
+        seed(0, &[b"220 mail\r\n", b"250-mail\r\n250 STARTTLS\r\n", b"220 go\r\n", alert]),
+        seed(1, &[b"* OK ready\r\n", b"a OK go\r\n", alert]),
+        seed(2, &[b"+OK ready\r\n", b"+OK go\r\n", alert]),
+        seed(3, &[b"220-one\r\n220 ready\r\n", b"234 go\r\n", alert]),
+        seed(4, &[b"\x30\x0c\x02\x01\x01\x78\x07\x0a\x01\0\x04\0\x04\0", alert]),
+        seed(5, &[b"S", alert]),
+        seed(6, &[MYSQL_GREETING, alert]),
+    ];
+    over_tcp("starttls", &monitors, as_it_is, seeds)
+}
+
+fn ssh() -> Target {
+    let text = |parts: &[&[u8]]| -> Vec<u8> {
+        parts.iter().flat_map(|part| [&(part.len() as u32).to_be_bytes(), *part].concat()).collect()
+    };
+    let packet = |head: &[u8], parts: &[&[u8]]| text(&[&[&[0], head, &text(parts)].concat()]);
+    let exchange = |method: &str, key: &str, way: &str, public_bytes: usize| {
+        let offer = packet(&[20; 17], &[method.as_bytes(), way.as_bytes(), b"aes128-ctr"]);
+        let signature = text(&[way.as_bytes(), &text(&[&[1; 28], &[2; 28]])]);
+        let key = text(&[key.as_bytes(), &[3; 32], &[4; 65]]);
+        seed(
+            0,
+            &[
+                b"hello\r\nSSH-2.0-a\r\n",
+                &offer,
+                &packet(&[31], &[&key, &vec![9; public_bytes], &signature]),
+            ],
+        )
+    };
+    let mut seeds = vec![exchange("curve25519-sha256", "ssh-rsa", "rsa-sha2-256", 32)];
+    for key in ["ssh-ed25519", "ecdsa-sha2-nistp256", "ecdsa-sha2-nistp521"] {
+        seeds.push(exchange("curve25519-sha256", key, key, 32));
+    }
+    seeds.push(exchange("mlkem768x25519-sha256", "ssh-ed25519", "ssh-ed25519", 1_120));
+    over_tcp("ssh", &[json!({ "kind": "ssh", "target": "SERVER" })], as_it_is, seeds)
+}

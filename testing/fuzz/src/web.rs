@@ -1,0 +1,64 @@
+//! HTTP with its proxies, cookies and charsets, WebSocket, and RDAP.
+
+use crate::Target;
+use crate::server::{as_it_is, over_tcp, seed};
+use serde_json::json;
+use tokio_tungstenite::tungstenite::handshake::derive_accept_key;
+
+const OK: &[u8] = b"HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\n{\"a\":\"ok\"}";
+
+pub(crate) fn targets() -> Vec<Target> {
+    vec![http(), websocket(), rdap()]
+}
+
+fn http() -> Target {
+    let digest = json!({ "auth": { "digest": { "username": "a", "password": "made up" } } });
+    let proxy = |url| json!({ "target": "https://SERVER/", "http": { "proxy": url } });
+    let monitors = [
+        json!({ "target": "http://SERVER/", "expect": { "body": "ok" }, "assert": ["response.json().a == 'ok'"] }),
+        json!({ "target": "http://SERVER/", "http": digest, "expect": { "body_without": "é" } }),
+        proxy("socks5://a:b@SERVER"),
+        proxy("http://SERVER"),
+    ];
+    let redirect = b"HTTP/1.1 302 Found\r\nLocation: /a?b\r\nSet-Cookie: a=b; Path=/; Max-Age=9\r\nContent-Length: 0\r\n\r\n";
+    let challenge = b"HTTP/1.1 401 No\r\nWWW-Authenticate: Digest realm=\"a\", nonce=\"b\", qop=\"auth\"\r\n\r\n";
+    let seeds = vec![
+        seed(0, &[OK]),
+        seed(0, &[redirect, b"", OK]),
+        seed(0, &[b"HTTP/1.1 200 OK\r\nContent-Type: text/html; charset=utf-16\r\n\r\n\xff\xfeo", b"\0k\0"]),
+        seed(1, &[b"HTTP/1.1 200 OK\r\nContent-Encoding: deflate\r\n\r\n\x78\x9c\xcb\xcf\x06\0\x01\x4b\0\xdb"]),
+        seed(1, &[b"HTTP/1.1 200 OK\r\nContent-Encoding: gzip, br, zstd\r\n\r\n\x28\xb5\x2f\xfd"]),
+        seed(1, &[challenge, b"", OK]),
+        seed(2, &[b"\x05\x02", b"\x01\0", b"\x05\0\0\x03\x01a\0\x01"]),
+        seed(3, &[b"HTTP/1.1 200 Connected\r\n\r\n"]),
+    ];
+    over_tcp("http", &monitors, as_it_is, seeds)
+}
+
+fn websocket() -> Target {
+    let monitors = [json!({ "send": "a", "expect": "ok" }), json!({})].map(
+        |options| json!({ "kind": "websocket", "target": "ws://SERVER/", "websocket": options }),
+    );
+    let head: &[u8] = b"HTTP/1.1 101 Go\r\nUpgrade: websocket\r\nSec-WebSocket-Accept: ";
+    let with_key = |request: &[u8], turn: &[u8]| {
+        let request = String::from_utf8_lossy(request);
+        match request.lines().find_map(|line| line.strip_prefix("Sec-WebSocket-Key: ")) {
+            Some(key) => [turn, derive_accept_key(key.as_bytes()).as_bytes(), b"\r\n\r\n"].concat(),
+            None => turn.to_vec(),
+        }
+    };
+    let seeds = vec![
+        seed(0, &[head, b"\x89\x01a\x01\x01o\x80\x01k\x88\x02\x03\xe8"]),
+        seed(1, &[head, b"\x82\x7e\0\x01a", b"\x88\x04\x03\xf0no"]),
+    ];
+    over_tcp("websocket", &monitors, with_key, seeds)
+}
+
+fn rdap() -> Target {
+    let options = json!({ "server": "http://SERVER/" });
+    let monitor =
+        json!({ "kind": "domain", "target": "a.invalid", "interval": "1h", "domain": options });
+    let answer = br#"{"status":["active"],"events":[{"eventAction":"expiration","eventDate":"2998-09-14T04:00:00.5-05:00"}]}"#;
+    let as_body = |_: &[u8], turn: &[u8]| [b"HTTP/1.1 200 OK\r\n\r\n", turn].concat();
+    over_tcp("rdap", &[monitor], as_body, vec![seed(0, &[answer])])
+}
