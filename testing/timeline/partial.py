@@ -63,7 +63,9 @@ def problems(outage: PartialOutage, log: InstallationLog) -> list[str]:
 
 def share_problems(monitor: Monitor, span: Span) -> list[str]:
     query = f"history?monitor={monitor.id}&from={to_text(span.start)}&to={to_text(span.end)}"
-    checks = monitor.api.call("GET", query)["items"][0]["checks"]
+    checks = monitor.api.call("GET", query)["items"][0].get("checks")
+    if checks is None:
+        return ["the history has no share of good checks"]
     failed = sum(one.answer == "down" for one in monitor.log.requests if span.contains(one.at))
     # The target also saw confirmation checks, which history leaves out.
     is_right = 0 < checks["failed"] <= failed + EDGE_CHECKS and abs(checks["total"] - 3 * span.length) <= span.length
