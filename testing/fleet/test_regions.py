@@ -41,7 +41,8 @@ class Regions(Bed):
         for monitor, _, slot in list(self.checks):
             slots[monitor] += [int(slot)]
         wrong = {name: all for name, all in slots.items() if sorted(all) != list(range(min(all), max(all) + 1))}
-        print(f"{count} monitors, {len(self.checks)} checks, {len(wrong)} monitors with a gap or a double check")
+        gaps = sum(len(set(all)) <= max(all) - min(all) for all in wrong.values())
+        print(f"{count} monitors, {len(self.checks)} checks, {gaps} with a gap, {len(wrong) - gaps} only with a double check")
         self.assertEqual((wrong, self.notifications), ({}, []))
         self.assertIn("used by 6 agents", self.agent().call("enroll", token).stdout)
 
