@@ -104,8 +104,7 @@ fn of_incident<'a>(
     let (started_at, recovered_at) = span(incident, (first, last), window);
     let span = |recovered_at| Repair::Span { incident_id: incident.id, started_at, recovered_at };
     let is_open = incident.ended_at.is_none();
-    let may_split =
-        !incident.flaps && cause != Cause::Upgrade && (is_open || last.ended_at.is_some());
+    let may_split = !incident.flaps && cause != Cause::Upgrade;
     let recovers_before = |place: &usize| may_split && own[*place].follows_recovery;
     let Some(second) = (1..own.len()).find(recovers_before) else {
         return vec![span(recovered_at)];
@@ -117,7 +116,8 @@ fn of_incident<'a>(
         Some((place, at)) => vec![span(None), Repair::Split { recovered_at: at, next: own[place] }],
         None => vec![span(recovered_at)],
     };
-    repairs.extend(over.iter().copied().map(Repair::Missing));
+    // An outage that lasts beyond the window gets its incident from the next one.
+    repairs.extend(over.iter().copied().filter(|it| it.ended_at.is_some()).map(Repair::Missing));
     repairs
 }
 

@@ -218,6 +218,8 @@ fn second_outage_of_an_absence_gets_its_own_incident() {
     assert_eq!(late, [span(6), Repair::Missing(&record.outages[1])]);
     assert_eq!(repairs(&record.outages, &live, &window(20), Cause::Change), late);
     assert_eq!(repairs(&record.outages, &[], &window(20), Cause::Upgrade), []);
+    let lagging = whole(history(&["..xxxx....xx"], &[]), 12).outages;
+    assert_eq!(repairs(&lagging, &live, &window(12), Cause::Late), [span(6)]);
 }
 
 #[test]
