@@ -5,7 +5,7 @@ use hyperverge_fuzz::targets;
 #[test]
 fn seeds_reach_their_parsers_and_cause_no_panic() {
     for target in targets() {
-        // These need a signature of the check's random bytes, which a seed cannot have.
+        // These succeed only after a handshake with random keys, which a seed cannot make.
         let can_succeed = !["ssh", "starttls"].contains(&target.name);
         assert_eq!((target.run)(&target.seeds[0]), can_succeed, "{target:?}");
         for seed in &target.seeds {

@@ -227,8 +227,8 @@ impl Decision<'_> {
         self.changes.groups.insert(id, group);
     }
 
-    /// The incident that a notification of late members describes: the lead, or the first open
-    /// member if the lead is over, or is not down as that member is.
+    /// The incident that a notification of late members describes: the lead, unless it is over or
+    /// has narrowed. Then an open member takes its place, so that an outage keeps its severity.
     fn speaks(&self, lead: &Incident, members: &[Uuid]) -> Incident {
         let mut open = members.iter().filter_map(|id| self.snapshot.incidents.get(id));
         let is_worse = |one: &&Incident| {

@@ -76,8 +76,8 @@ fn end_of_one_region(incident: &KnownIncident, outages: &[Outage]) -> Option<Rep
     })
 }
 
-/// Where in `own` the outage begins that people were notified of. The notification of an incident
-/// may have waited through an absence, until a later outage. The incident then belongs to that one.
+/// The position in `own` of the outage that people were notified of. A notification may wait
+/// through an absence until a later outage. The incident then belongs to that outage.
 fn notified_outage(
     incident: &KnownIncident,
     own: &[&Outage],
