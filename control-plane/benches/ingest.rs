@@ -317,7 +317,6 @@ async fn assign(
         predecessor_through: None,
         able_at: None,
         first_due_ms: None,
-        has_refused: false,
         refusal: None,
     };
     assignments::assign(tx, agent.source.organisation_id, &assignment).await.unwrap();

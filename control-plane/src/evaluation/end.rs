@@ -25,6 +25,7 @@ pub async fn end(
 ) -> Result<EvaluationSummary, StoreError> {
     let mut summary = EvaluationSummary::default();
     let mut recovered_at = None;
+    let stops_checks = matches!(ending, Ending::Deleted | Ending::Disabled);
     for state in states::lock(tx, organisation_id, vec![monitor_id]).await? {
         recovered_at = state.recovered_at;
         let next = MonitorState {
@@ -38,13 +39,11 @@ pub async fn end(
             ..state
         };
         states::set_verdict(tx, organisation_id, &next).await?;
-        if matches!(ending, Ending::Deleted | Ending::Disabled) {
+        if stops_checks {
             uptime::end(tx, organisation_id, monitor_id, now).await?;
         }
-        if ending != Ending::Deleted {
-            let outdated = BTreeMap::from([(monitor_id, Outdated { from: now, is_late: false })]);
-            record::mark(tx, organisation_id, &outdated, false, now).await?;
-        }
+        let outdated = BTreeMap::from([(monitor_id, Outdated { from: now, is_late: false })]);
+        record::mark(tx, organisation_id, &outdated, false, now).await?;
         summary.verdicts += 1;
     }
     states::delete_rows(tx, organisation_id, monitor_id).await?;
@@ -66,7 +65,7 @@ pub async fn end(
         let change =
             NewChange { subject, track, incident: Some(incident), change, evidence, recovered_at };
         let incident_id = incidents::record_one(tx, organisation_id, &change, now).await?;
-        if ending == Ending::Disabled && open.widest_down.is_some() {
+        if stops_checks && open.widest_down.is_some() {
             let end = record::End { incident_id, monitor_id, is_uncertain: false };
             record::hold_ends(tx, organisation_id, &[end], now).await?;
         }

@@ -1,7 +1,7 @@
 //! Finds the first results of assignments, which decide whether their region has a vote. Also
 //! finds agents that begin or cease to refuse a monitor.
 
-use crate::store::assignments::Assignment;
+use crate::store::assignments::HeldAssignment;
 use hyperverge_control_core::correlation::{CheckReport, shows_ability};
 use hyperverge_protocol::outcome::Outcome;
 use std::collections::BTreeMap;
@@ -21,12 +21,10 @@ pub(super) struct NewAbilities {
 }
 
 impl NewAbilities {
-    pub(super) fn of(assigned: &[Assignment]) -> Self {
-        let unproven = assigned.iter().filter(|one| one.able_at.is_none());
-        let unproven = unproven.map(|one| ((one.monitor_id, one.revision), one.has_refused));
-        let refused = assigned.iter().filter_map(|one| {
-            Some(((one.monitor_id, one.revision), one.refusal.as_deref()? == "current"))
-        });
+    pub(super) fn of(held: &[HeldAssignment]) -> Self {
+        let key = |one: &HeldAssignment| (one.assigned.monitor_id, one.assigned.revision);
+        let unproven = held.iter().filter_map(|one| Some((key(one), one.has_refused?)));
+        let refused = held.iter().filter_map(|one| Some((key(one), one.is_refusal_current?)));
         Self { unproven: unproven.collect(), refused: refused.collect(), ..Self::default() }
     }
 

@@ -12,7 +12,7 @@ use crate::store::{StoreError, Tx, assignments, certificates, votes};
 use hyperverge_control_core::correlation::SlotReport;
 use hyperverge_control_core::record::LATE_AFTER_MS;
 use hyperverge_control_core::results::{
-    AssignedSlots, ConfirmationOrder, NewMissed, NewResult, RowValidator, SKEW_MS,
+    ConfirmationOrder, NewMissed, NewResult, RowValidator, SKEW_MS,
 };
 use hyperverge_protocol::wire::{RefusalCode, ResultBatch};
 use std::collections::{BTreeMap, BTreeSet};
@@ -182,13 +182,13 @@ async fn accept(
 ) -> Result<AcceptedRows, StoreError> {
     let (source, batch) = (&sealed.source, &sealed.batch);
     let ids = monitor_ids(batch);
-    let assigned =
+    let held =
         assignments::held_by(tx, source.organisation_id, &source.agent_id, source.region_id, ids)
             .await?;
     let ordered = ordered(tx, sealed).await?;
     let boot = Uuid::from_slice(&batch.boot_id).unwrap_or_default();
-    let mut abilities = NewAbilities::of(&assigned);
-    let assigned = assigned.iter().map(AssignedSlots::from);
+    let mut abilities = NewAbilities::of(&held);
+    let assigned = held.into_iter().map(|one| one.assigned);
     let validator = RowValidator::new(assigned, ordered, batch.undated.then_some(boot), now);
     let mut accepted = AcceptedRows { rows: Vec::new(), missed: Vec::new(), refused: 0 };
     let mut first = None;

@@ -2,7 +2,7 @@
 
 use super::plan::{plan, resolved};
 use super::sentence::{self, UP_AGAIN};
-use super::{Change, EventKind, Input, Intent, Open, flap};
+use super::{Change, Ending, EventKind, Input, Intent, Open, flap};
 use crate::correlation::Evaluation;
 use crate::notification::{FOUND_LATE, NoticeKind, seen_by};
 use crate::time_text::{elapsed, utc};
@@ -39,8 +39,8 @@ pub struct FoundOutage<'a> {
     pub worst: &'a Evaluation,
     /// `None`: its results were in time, and it was too short for the live verdict.
     pub delay: Option<Delay>,
-    /// It ended because the monitor was paused.
-    pub is_paused: bool,
+    /// `None`: the target recovered.
+    pub ending: Option<Ending>,
 }
 
 /// Opens the incident of an outage of the record. Also returns the input that leads to it.
@@ -85,7 +85,7 @@ pub fn found_late(
     group_wait_ms: i64,
     now: i64,
 ) -> Option<(Input, Change, Change)> {
-    let FoundOutage { spec, span, worst, delay, is_paused } = outage;
+    let FoundOutage { spec, span, worst, delay, ending } = outage;
     let (input, mut opened) = opened_late(spec, worst, span.start, group_wait_ms, now)?;
     if delay.is_none() {
         let why = "it was over before its results arrived".to_owned();
@@ -96,7 +96,11 @@ pub fn found_late(
     let (name, lasted) = (&spec.name, elapsed(span.end - span.start));
     let late = delay.map(|delay| format!(". {}", delay.sentence()));
     let (seen, late) = (seen.unwrap_or_default(), late.unwrap_or_default());
-    let ended = if *is_paused { " was disabled while it was down, after " } else { UP_AGAIN };
+    let ended = match ending {
+        None => UP_AGAIN,
+        Some(Ending::Deleted) => " was deleted while it was down, after ",
+        Some(_) => " was disabled while it was down, after ",
+    };
     let end = Change {
         kind: EventKind::Resolved,
         summary: format!("{name}{ended}{lasted}{seen}{late}"),

@@ -60,7 +60,7 @@ pub struct Outage {
     pub follows_recovery: bool,
     /// It was shorter than an interval. Regions that fail one after the other overlap like this.
     pub is_brief: bool,
-    /// It ended because the monitor was paused.
+    /// It ended because the monitor was paused or deleted.
     pub is_paused: bool,
 }
 

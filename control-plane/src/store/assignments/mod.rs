@@ -1,6 +1,7 @@
 //! Assignments, current and ended ones, and each agent's signed set.
 
 mod fleet;
+mod held;
 mod monitors;
 mod refusals;
 mod sets;
@@ -10,10 +11,10 @@ mod unplanned;
 use super::{Row, StoreError, Tx};
 use crate::{from_row, params};
 use hyperverge_control_core::assignment::{Current, Slots};
-use hyperverge_control_core::results::AssignedSlots;
 use uuid::Uuid;
 
 pub use fleet::{Fleet, FleetAgent, count_of, fleet, of_failing, regions};
+pub use held::{HeldAssignment, held_by};
 pub use monitors::{AssignedMonitor, PlannedMonitor, asked_of, ids_after, planned};
 pub use refusals::{doubt_refusals, note_refusals, refusals};
 pub(crate) use sets::sealed_part_place;
@@ -45,8 +46,6 @@ pub struct Assignment {
     pub predecessor_through: Option<i64>,
     /// When its first check started that succeeded or failed.
     pub able_at: Option<i64>,
-    /// Its agent may not or cannot make the check.
-    pub has_refused: bool,
     /// Its agent refused the newest check: `current`, or `earlier` if it has restarted since.
     pub refusal: Option<String>,
 }
@@ -74,18 +73,6 @@ impl From<Assignment> for Current {
             revision: row.revision,
             first_slot: row.first_slot,
             predecessor_through: row.predecessor_through,
-        }
-    }
-}
-
-impl From<&Assignment> for AssignedSlots {
-    fn from(assignment: &Assignment) -> Self {
-        Self {
-            monitor_id: assignment.monitor_id,
-            revision: assignment.revision,
-            slots: assignment.slots(),
-            first_slot: assignment.first_slot,
-            last_slot: assignment.last_slot,
         }
     }
 }
@@ -139,22 +126,6 @@ pub async fn end(
     Ok(tx.execute(SQL, values).await? == 1)
 }
 
-/// Every current and ended assignment of these monitors to `agent_id`. Ingest checks the agent's
-/// rows with them.
-pub async fn held_by(
-    tx: &mut Tx,
-    organisation_id: Uuid,
-    agent_id: &str,
-    region_id: Uuid,
-    monitor_ids: Vec<Uuid>,
-) -> Result<Vec<Assignment>, StoreError> {
-    let sql = crate::among!(tx, "SELECT * FROM assignments
-        WHERE organisation_id = $1 AND region_id = $2 AND agent_id = $3 AND monitor_id ", uuids "$4",
-        " ORDER BY monitor_id, revision, first_slot");
-    let values = params![organisation_id, region_id, agent_id, monitor_ids];
-    tx.fetch_all(sql, values).await?.iter().map(read).collect()
-}
-
 /// The current assignments of these monitors, by monitor and region.
 pub async fn current_of(
     tx: &mut Tx,
@@ -189,7 +160,6 @@ pub async fn newest_ended(
 fn read(row: &Row) -> Result<Assignment, StoreError> {
     Ok(from_row!(row => Assignment {
         get: monitor_id, region_id, agent_id, revision, first_slot, anchor_ms, interval_ms,
-            assigned_at, ended_at, last_slot, predecessor_through, first_due_ms, able_at, has_refused,
-            refusal;
+            assigned_at, ended_at, last_slot, predecessor_through, first_due_ms, able_at, refusal;
     }))
 }

@@ -159,7 +159,6 @@ async fn write(
             interval_ms: assign.slots.interval_ms,
             first_due_ms: assign.slots.first_due_ms,
             able_at: None,
-            has_refused: false,
             refusal: None,
             assigned_at: now,
             ended_at: None,

@@ -8,7 +8,7 @@ use hyperverge_control_core::record::{
     Cause, Outage, Record, Rewrite, Window, may_have_rate, record, rewrite,
 };
 use hyperverge_control_core::uptime::VerdictChange;
-use hyperverge_protocol::monitor::{Kind, MonitorSpec};
+use hyperverge_protocol::monitor::Kind;
 use std::ops::Range;
 
 const DAY_MS: i64 = 86_400_000;
@@ -21,7 +21,7 @@ const DOUBT_WAIT_MS: i64 = 600_000;
 pub(super) enum Step {
     /// Its results are not complete yet.
     Waits,
-    /// Nothing can be computed: the monitor is deleted, a job, or has no stored results.
+    /// Nothing can be computed: the monitor is a job, or has no stored results.
     Empty,
     Computed(Box<Computed>),
     /// Computed from incomplete results, only for the span of an incident whose end must be sent.
@@ -36,8 +36,7 @@ pub(super) struct Computed {
     pub(super) written: Range<i64>,
     pub(super) rewrite: Rewrite,
     pub(super) outages: Vec<Outage>,
-    /// The newest specification.
-    pub(super) spec: MonitorSpec,
+    pub(super) newest: Revision,
 }
 
 pub(super) async fn step(shared: &Shared, claimed: &Claimed) -> Result<Step, StoreError> {
@@ -54,8 +53,9 @@ pub(super) async fn step(shared: &Shared, claimed: &Claimed) -> Result<Step, Sto
     let through = if is_preview { now } else { through };
     let revisions = history::revisions(&mut tx, organisation_id, monitor_id, now).await?;
     let is_job = revisions.iter().all(|revision| revision.spec.kind == Kind::Heartbeat);
-    let newest = revisions.last().filter(|newest| !newest.deleted && !is_job);
-    let Some(spec) = newest.map(|newest| newest.spec.clone()) else { return Ok(Step::Empty) };
+    let Some(newest) = revisions.last().filter(|_| !is_job).cloned() else {
+        return Ok(Step::Empty);
+    };
     let mut kept_from = now - i64::from(shared.settings().retention.results_days) * DAY_MS;
     if mark.cause == Cause::Upgrade {
         // The retention may have been shorter in the past.
@@ -84,7 +84,7 @@ pub(super) async fn step(shared: &Shared, claimed: &Claimed) -> Result<Step, Sto
     let Record { changes, mut outages } = record(inputs, &stored, &written);
     outages.retain(|outage| outage.ended_at.is_none_or(|at| at > window.range.start));
     let rewrite = rewrite(&stored, &changes, &written.range);
-    let computed = Box::new(Computed { window, written: written.range, rewrite, outages, spec });
+    let computed = Box::new(Computed { window, written: written.range, rewrite, outages, newest });
     Ok(if is_preview { Step::Preview(computed) } else { Step::Computed(computed) })
 }
 

@@ -7,8 +7,8 @@ use crate::store::incidents::{self, NewChange, Subject};
 use crate::store::record::{self, Claimed};
 use crate::store::{StoreError, Tx, presence};
 use hyperverge_control_core::incident::{
-    Change, CorrectedSpan, Delay, FoundOutage, Incident, Track, corrected, ended_late, found_late,
-    opened_late,
+    Change, CorrectedSpan, Delay, Ending, FoundOutage, Incident, Track, corrected, ended_late,
+    found_late, opened_late,
 };
 use hyperverge_control_core::record::{Cause, Outage, Repair, repairs};
 use hyperverge_control_core::subject::SubjectKind;
@@ -89,9 +89,13 @@ impl Repairer<'_> {
     /// Adds the resolved incident of an outage that the live verdict has missed.
     async fn add(&mut self, tx: &mut Tx, outage: &Outage) -> Result<(), StoreError> {
         let Outage { started_at, ended_at, ref worst, is_brief, is_paused, .. } = *outage;
-        let (spec, span) = (&self.computed.spec, started_at..ended_at.unwrap_or(self.now));
+        let (spec, span) = (&self.computed.newest.spec, started_at..ended_at.unwrap_or(self.now));
         let delay = self.delay(tx, &span).await?.or((!is_brief).then_some(Delay::Overtaken));
-        let found = FoundOutage { spec, span, worst, delay, is_paused };
+        let is_deleted =
+            self.computed.newest.deleted && self.computed.newest.created_at == span.end;
+        let ending =
+            is_paused.then_some(if is_deleted { Ending::Deleted } else { Ending::Disabled });
+        let found = FoundOutage { spec, span, worst, delay, ending };
         let Some((input, opened, resolved)) = found_late(&found, self.group_wait_ms, self.now)
         else {
             return Ok(());
@@ -104,7 +108,7 @@ impl Repairer<'_> {
     /// Resolves the open incident, and opens one for `next`. The live verdict goes on with that.
     async fn split(&mut self, tx: &mut Tx, at: i64, next: &Outage) -> Result<(), StoreError> {
         let Claimed { organisation_id, monitor_id, .. } = *self.claimed;
-        let (spec, id) = (&self.computed.spec, monitor_id.to_string());
+        let (spec, id) = (&self.computed.newest.spec, monitor_id.to_string());
         let open = incidents::open_of(tx, organisation_id, SubjectKind::Monitor, &id).await?;
         let opened = opened_late(spec, &next.worst, next.started_at, self.group_wait_ms, self.now);
         let Some(((incident, open), (input, opened))) = open.zip(opened) else { return Ok(()) };
@@ -122,7 +126,8 @@ impl Repairer<'_> {
         (change, evidence): (Change, Value),
         recovered_at: Option<i64>,
     ) -> Result<Uuid, StoreError> {
-        let (id, name) = (self.claimed.monitor_id.to_string(), self.computed.spec.name.clone());
+        let (id, name) =
+            (self.claimed.monitor_id.to_string(), self.computed.newest.spec.name.clone());
         self.summary.note(&name, &change);
         let subject = Subject { kind: SubjectKind::Monitor, id, name };
         let new = NewChange { subject, track, incident, change, evidence, recovered_at };

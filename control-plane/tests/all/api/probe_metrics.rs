@@ -36,7 +36,6 @@ async fn seen(app: &App, organisation_id: Uuid, monitor_id: Uuid, region: &str, 
         predecessor_through: None,
         able_at: None,
         first_due_ms: None,
-        has_refused: false,
         refusal: None,
     };
     assignments::assign(&mut tx, organisation_id, &assignment).await.unwrap();

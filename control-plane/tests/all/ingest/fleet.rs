@@ -129,7 +129,6 @@ impl Fleet {
                 predecessor_through: None,
                 able_at: None,
                 first_due_ms: None,
-                has_refused: false,
                 refusal: None,
             };
             assignments::assign(&mut tx, self.organisation, &assignment).await.unwrap();

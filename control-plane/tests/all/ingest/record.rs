@@ -7,7 +7,7 @@ use hyperverge_control_core::incident::Ending;
 use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::uptime::{TimeSpent, time_spent};
 use hyperverge_control_plane::clock;
-use hyperverge_control_plane::store::{compaction, intents, record, uptime};
+use hyperverge_control_plane::store::{compaction, intents, monitors, record, uptime};
 use hyperverge_control_plane::{evaluation, tasks};
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::wire::{MissedReason, MissedSlots, Outcome};
@@ -155,6 +155,31 @@ async fn end_of_a_paused_outage_waits_for_late_results() {
             .unwrap();
         tx.commit().await.unwrap();
         assert_eq!(waiting(&fleet).await, [(NoticeKind::Resolved, true)]);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn late_results_correct_the_incident_of_a_deleted_monitor() {
+    on_both(async |store| {
+        let mut fleet = Fleet::new(store, 2).await;
+        let (monitor, outage) = (fleet.monitor("shop").await, 5..40);
+        all_report(&mut fleet, monitor, 0..10, &outage).await;
+        let (organisation, mut tx) =
+            (fleet.organisation, fleet.shared.store.begin().await.unwrap());
+        let now = tx.now().await.unwrap();
+        let stored = monitors::get(&mut tx, organisation, monitor).await.unwrap().unwrap();
+        evaluation::end(&mut tx, organisation, monitor, &stored.spec, Ending::Deleted, now)
+            .await
+            .unwrap();
+        monitors::delete(&mut tx, organisation, &stored, now).await.unwrap();
+        tx.commit().await.unwrap();
+
+        all_report(&mut fleet, monitor, 10..99, &outage).await;
+        compute(&fleet).await;
+        assert_eq!(spent(&fleet, monitor).await.down, 35_000);
+        let [incident] = &fleet.incidents().await[..] else { panic!("one incident") };
+        assert_eq!(incident.recovered_at, Some(incident.started_at + 35_000));
     })
     .await;
 }

@@ -23,7 +23,6 @@ fn assignment(monitor_id: Uuid, region_id: Uuid, agent_id: &str, first_slot: i64
         predecessor_through: None,
         able_at: None,
         first_due_ms: None,
-        has_refused: false,
         refusal: None,
     }
 }
@@ -52,7 +51,8 @@ async fn one_current_assignment_in_a_region_and_the_past_is_kept() {
         let ids = vec![monitor, new_id()];
         let held =
             assignments::held_by(&mut tx, organisation, agent, region, ids.clone()).await.unwrap();
-        assert_eq!(held, [Assignment { ended_at: Some(99), last_slot: Some(19), ..first }]);
+        let spans = held.iter().map(|one| (one.assigned.first_slot, one.assigned.last_slot));
+        assert_eq!(spans.collect::<Vec<_>>(), [(first.first_slot, Some(19))]);
         let current = assignments::current_of(&mut tx, organisation, ids).await.unwrap();
         assert_eq!(current, [second]);
     })

@@ -35,7 +35,6 @@ pub(crate) async fn assigned_monitor(tx: &mut Tx, fleet: &SmallFleet, first_slot
             predecessor_through: None,
             able_at: None,
             first_due_ms: None,
-            has_refused: false,
             refusal: None,
         };
         assignments::assign(tx, fleet.organisation_id, &assignment).await.unwrap();

@@ -153,7 +153,6 @@ impl Scene {
                 predecessor_through: None,
                 able_at: None,
                 first_due_ms: None,
-                has_refused: false,
                 refusal: None,
             };
             assignments::assign(tx, self.organisation(), &assignment).await.unwrap();
