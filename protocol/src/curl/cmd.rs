@@ -1,0 +1,80 @@
+//! Splits a command for the Windows command prompt.
+//!
+//! There are two steps, as on Windows: the prompt removes its carets, and the program splits the
+//! rest at spaces outside quotes.
+
+use super::CurlRule;
+use super::shell::{REST, Words};
+
+pub(super) fn split(command: &str) -> Result<Words, CurlRule> {
+    let command = command.replace("\r\n", "\n");
+    let (line, rest) = without_carets(&command);
+    let left_out = Vec::from_iter((!rest.trim().is_empty()).then(|| REST.to_owned()));
+    Ok(Words { words: words(&line)?, left_out })
+}
+
+/// Returns the first command, and what follows it.
+fn without_carets(command: &str) -> (String, &str) {
+    let (mut line, mut chars, mut is_quoted) = (String::new(), command.chars(), false);
+    while let Some(c) = chars.next() {
+        match c {
+            '^' if !is_quoted => match chars.next() {
+                // The caret joins two lines, and escapes the first character of the second.
+                Some('\n') => line.extend(chars.next()),
+                escaped => line.extend(escaped),
+            },
+            '&' | '|' | '<' | '>' | '\n' if !is_quoted => break,
+            _ => {
+                is_quoted ^= c == '"';
+                line.push(c);
+            }
+        }
+    }
+    (line, chars.as_str())
+}
+
+fn words(line: &str) -> Result<Vec<String>, CurlRule> {
+    let (mut words, mut word) = (Vec::new(), None::<String>);
+    let (mut chars, mut is_quoted) = (line.chars().peekable(), false);
+    while let Some(c) = chars.next() {
+        if c.is_whitespace() && !is_quoted {
+            words.extend(word.take());
+            continue;
+        }
+        let word = word.get_or_insert_default();
+        match c {
+            // Browsers double every backslash, although Windows only needs that before a quote.
+            '\\' => word.push(chars.next_if(|next| matches!(next, '\\' | '"')).unwrap_or(c)),
+            '"' if is_quoted && chars.next_if_eq(&'"').is_some() => word.push(c),
+            '"' => is_quoted = !is_quoted,
+            _ => word.push(c),
+        }
+    }
+    words.extend(word);
+    if is_quoted { Err(CurlRule::Quote) } else { Ok(words) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn carets_and_quotes_give_the_words_that_the_browser_meant() {
+        for (command, expected) in [
+            ("^\"a^&b=^%^2F^\" ^\r\n  -k", &["a&b=%2F", "-k"][..]),
+            (r#"^"^{^\^"a^\^":^\^"b^\^\n^\^"^}^""#, &[r#"{"a":"b\n"}"#]),
+            ("^\"one^\n\ntwo^\"", &["one\ntwo"]),
+            (r#""a&b^c" "{""a"":1}" """#, &["a&b^c", r#"{"a":1}"#, ""]),
+        ] {
+            let found = split(command).expect(command);
+            assert_eq!(found.words, expected, "{command}");
+            assert!(found.left_out.is_empty(), "{command}");
+        }
+    }
+
+    #[test]
+    fn a_second_command_is_reported_and_an_open_quote_refused() {
+        assert_eq!(split("^\"a^\" &\ncurl ^\"b^\"").expect("words").left_out, [REST]);
+        assert_eq!(split("^\"a").err(), Some(CurlRule::Quote));
+    }
+}

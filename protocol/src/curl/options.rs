@@ -1,0 +1,107 @@
+//! The options of curl: their names, and whether they take a value.
+
+use super::{ARGUMENTS, CurlRule};
+
+/// An option with its value, or a URL, which has the name `url`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct Argument<'a> {
+    /// The long name without its hyphens, or the letter of an unknown short option.
+    pub(super) name: &'a str,
+    /// Empty if the option takes none.
+    pub(super) value: &'a str,
+}
+
+/// Each short option, followed by its long name.
+const SHORT: &str = "0http1.0 4ipv4 6ipv6 #progress-bar Auser-agent bcookie ccookie-jar \
+    Ccontinue-at ddata Ddump-header ereferer Ecert ffail Fform ggloboff Gget Hheader iinclude \
+    Ihead kinsecure Kconfig Llocation mmax-time nnetrc Nno-buffer ooutput Oremote-name \
+    pproxytunnel qdisable rrange ssilent Sshow-error Tupload-file uuser Uproxy-user vverbose \
+    wwrite-out xproxy Xrequest yspeed-time Yspeed-limit ztime-cond";
+
+/// Options with a value. Those that a monitor lacks are here too, or their value would be a URL.
+const WITH_VALUE: &str = "abstract-unix-socket alt-svc aws-sigv4 cacert capath cert cert-type \
+    ciphers config connect-timeout connect-to continue-at cookie cookie-jar curves data \
+    data-ascii data-binary data-raw data-urlencode dns-servers doh-url dump-header etag-compare \
+    etag-save expect100-timeout form form-string header hsts interface json keepalive-time key \
+    key-type limit-rate local-port max-filesize max-redirs max-time netrc-file noproxy \
+    oauth2-bearer output output-dir pass pinnedpubkey preproxy proto proto-default proto-redir \
+    proxy proxy-cacert proxy-cert proxy-header proxy-key proxy-user range referer request \
+    request-target resolve retry retry-delay retry-max-time socks4 socks4a socks5 \
+    socks5-hostname speed-limit speed-time stderr time-cond tls-max tls13-ciphers trace \
+    trace-ascii unix-socket upload-file url url-query user user-agent variable write-out";
+
+/// Options that only change what curl prints, or that ask for what a check does anyway.
+const NEUTRAL: &str = "basic disable dump-header fail fail-with-body http2 include no-buffer \
+    no-progress-meter output output-dir progress-bar remote-name show-error show-headers silent \
+    stderr tlsv1.2 trace trace-ascii verbose write-out";
+
+fn is_in(list: &str, name: &str) -> bool {
+    list.split(' ').any(|known| known == name)
+}
+
+/// Returns the arguments that are not neutral.
+pub(super) fn read(words: &[String]) -> Result<Vec<Argument<'_>>, CurlRule> {
+    let (mut arguments, mut words) = (Vec::new(), words.iter().map(String::as_str));
+    while let Some(word) = words.next() {
+        if word == "--" {
+            arguments.extend(words.by_ref().map(|value| Argument { name: "url", value }));
+        } else if let Some(long) = word.strip_prefix("--") {
+            arguments.push(match long.split_once('=') {
+                Some((name, value)) => Argument { name, value },
+                None => with_next_word(long, &mut words)?,
+            });
+        } else if let Some(letters) = word.strip_prefix('-') {
+            read_letters(letters, &mut words, &mut arguments)?;
+        } else {
+            arguments.push(Argument { name: "url", value: word });
+        }
+        if arguments.len() > ARGUMENTS {
+            return Err(CurlRule::Arguments);
+        }
+    }
+    arguments.retain(|argument| !is_in(NEUTRAL, argument.name));
+    Ok(arguments)
+}
+
+/// Reads joined short options, such as `-sSLXPOST`. The first one with a value takes the rest.
+fn read_letters<'a>(
+    letters: &'a str,
+    words: &mut impl Iterator<Item = &'a str>,
+    arguments: &mut Vec<Argument<'a>>,
+) -> Result<(), CurlRule> {
+    for (at, letter) in letters.char_indices().take(ARGUMENTS + 1) {
+        let (short, value) = letters[at..].split_at(letter.len_utf8());
+        let name = SHORT.split(' ').find_map(|pair| pair.strip_prefix(letter)).unwrap_or(short);
+        if is_in(WITH_VALUE, name) && !value.is_empty() {
+            arguments.push(Argument { name, value });
+            break;
+        }
+        arguments.push(with_next_word(name, words)?);
+    }
+    Ok(())
+}
+
+fn with_next_word<'a>(
+    name: &'a str,
+    words: &mut impl Iterator<Item = &'a str>,
+) -> Result<Argument<'a>, CurlRule> {
+    let value = if is_in(WITH_VALUE, name) { words.next() } else { Some("") };
+    Ok(Argument { name, value: value.ok_or_else(|| CurlRule::NoValue(format!("--{name}")))? })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn joined_options_get_their_long_names_and_values() {
+        let words = "-sSLkXPUT -Gd a=1 --max-time=3 -o - -Z a.example -- -b";
+        let words: Vec<String> = words.split(' ').map(str::to_owned).collect();
+        let arguments = read(&words).expect("arguments");
+        let pairs = arguments.iter().map(|one| format!("{}:{}", one.name, one.value));
+        assert_eq!(
+            pairs.collect::<Vec<_>>().join(" "),
+            "location: insecure: request:PUT get: data:a=1 max-time:3 Z: url:a.example url:-b"
+        );
+    }
+}

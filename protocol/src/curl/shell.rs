@@ -1,0 +1,46 @@
+//! Splits a command into words, by the rules of the shell for which it is written.
+
+use super::{CurlRule, bash, cmd};
+
+/// The report's line for a second command, a pipe or a redirection.
+pub(super) const REST: &str = "what follows the first command";
+
+#[derive(Debug, Default)]
+pub(super) struct Words {
+    pub(super) words: Vec<String>,
+    pub(super) left_out: Vec<String>,
+}
+
+/// Returns the words after `curl`.
+pub(super) fn split(command: &str) -> Result<Words, CurlRule> {
+    let command = command.trim_start_matches('\u{feff}').trim();
+    // Manuals print a prompt before their commands.
+    let command = command.strip_prefix("$ ").unwrap_or(command).trim_start();
+    let (program, rest) = command.split_once(char::is_whitespace).unwrap_or((command, ""));
+    let program = program.rsplit(['/', '\\']).next().unwrap_or(program).to_ascii_lowercase();
+    let is_windows = match program.as_str() {
+        "curl" => false,
+        "curl.exe" => true,
+        _ => return Err(CurlRule::NotCurl),
+    };
+    match has_cmd_quoting(rest).unwrap_or(is_windows) {
+        true => cmd::split(rest),
+        false => bash::split(rest),
+    }
+}
+
+/// The first escape outside double quotes decides. `None` if there is none.
+fn has_cmd_quoting(command: &str) -> Option<bool> {
+    let mut chars = command.chars();
+    let mut is_quoted = false;
+    while let Some(c) = chars.next() {
+        match (c, is_quoted) {
+            ('"', _) => is_quoted = !is_quoted,
+            ('\\', true) => drop(chars.next()),
+            ('\'' | '\\', false) => return Some(false),
+            ('^', false) if chars.as_str().starts_with(['"', '\r', '\n']) => return Some(true),
+            _ => {}
+        }
+    }
+    None
+}
