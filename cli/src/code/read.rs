@@ -11,6 +11,12 @@ const KINDS: [&str; 3] = ["yaml", "yml", "json"];
 const FILES: usize = 20_000;
 /// The largest file, in bytes.
 const BYTES: u64 = 32 * 1024 * 1024;
+/// The most keys and values of a file. Monitors with schemas exceed the parser's default.
+const NODES: usize = 4_000_000;
+/// The most documents of a file.
+const DOCUMENTS: usize = 100_000;
+/// The most nested lists and objects.
+const DEPTH: usize = 128;
 
 /// A resource, with its place in the files.
 #[derive(Debug)]
@@ -72,7 +78,15 @@ fn read(path: &Path) -> Result<Vec<Resource>> {
     };
     let text = text.strip_prefix('\u{feff}').unwrap_or(&text);
     // YAML 1.1 reads the country code `no` as false.
-    let options = serde_saphyr::options! { strict_booleans: true };
+    let options = serde_saphyr::options! {
+        strict_booleans: true,
+        budget: serde_saphyr::budget! {
+            max_nodes: NODES,
+            max_events: 2 * NODES,
+            max_documents: DOCUMENTS,
+            max_depth: DEPTH,
+        },
+    };
     let documents: Vec<Spanned<Value>> = serde_saphyr::from_multiple_with_options(text, options)
         .map_err(|error| anyhow::anyhow!("{name}: {error}"))?;
     let mut resources = Vec::new();
@@ -152,6 +166,13 @@ mod tests {
         let error = expand("${OTHER}", "a.yaml:3", &known).expect_err("missing").to_string();
         assert_eq!(error, "a.yaml:3: the environment has no variable OTHER");
         assert!(expand("${OTHER", "a.yaml:3", &known).is_err());
+    }
+
+    #[test]
+    fn a_file_may_hold_thousands_of_documents() {
+        let file = tempfile::NamedTempFile::new().expect("a file");
+        std::fs::write(&file, "---\nkind: Monitor\n".repeat(2_000)).expect("written");
+        assert_eq!(read(file.path()).expect("read").len(), 2_000);
     }
 
     #[test]
