@@ -55,7 +55,8 @@ enum Command {
     Apply(code::ApplyOptions),
     /// Write monitors, channels and other resources as files for `apply`.
     Export(code::ExportOptions),
-    /// Convert monitors of Uptime Kuma, Gatus, blackbox_exporter or openstatus to files for `apply`.
+    /// Convert an OpenAPI document, a curl command, or monitors of Uptime Kuma, Gatus,
+    /// blackbox_exporter or openstatus to files for `apply`.
     #[command(subcommand)]
     Import(import::Command),
     /// Print a JSON Schema, with which editors complete and check files for `apply`.

@@ -21,6 +21,10 @@ pub(super) struct Draft {
     pub(super) has_variables: bool,
     /// Fields that the file gets as `${NAME}`, although their type is not text.
     pub(super) variables: BTreeMap<&'static str, String>,
+    /// Environment variables by name, each with the placeholder that its texts have for it.
+    pub(super) secrets: BTreeMap<String, String>,
+    /// The file's `warn.schema`. It stays out of `spec`, which is copied for each default.
+    pub(super) schema: Option<Value>,
 }
 
 /// A duration of a format. A number without a unit means seconds.
@@ -54,14 +58,26 @@ pub(super) fn each_text(value: &mut Value, visit: &mut impl FnMut(&mut String)) 
 impl Draft {
     pub(super) fn new(kind: Kind, target: &str) -> Self {
         let least = json!({ "name": "monitor", "kind": kind, "target": target });
-        let spec = serde_json::from_value(least).expect("all other fields have defaults");
+        Self::of(serde_json::from_value(least).expect("all other fields have defaults"))
+    }
+
+    pub(super) fn of(spec: MonitorSpec) -> Self {
         Self {
             spec,
             left_out: Vec::new(),
             notes: Vec::new(),
             has_variables: false,
             variables: BTreeMap::new(),
+            secrets: BTreeMap::new(),
+            schema: None,
         }
+    }
+
+    /// Returns a text that the file gets as `${variable}`. It is valid in a URL and as a token.
+    pub(super) fn secret(&mut self, variable: &str) -> String {
+        let placeholder = format!("__variable-{variable}-__");
+        self.secrets.insert(variable.to_owned(), placeholder.clone());
+        placeholder
     }
 
     pub(super) fn leave_out(&mut self, what: impl Into<String>) {

@@ -12,18 +12,23 @@ const BYTES: u64 = 512 * 1024 * 1024;
 /// Reads a YAML or JSON file, in any of the usual encodings.
 pub(super) fn document(path: &Path) -> Result<Value> {
     let name = path.display();
-    let size = std::fs::metadata(path).with_context(|| format!("reading {name}"))?.len();
-    anyhow::ensure!(size <= BYTES, "{name} is longer than {BYTES} bytes");
-    let text = decoded(&std::fs::read(path).with_context(|| format!("reading {name}"))?);
     // A JSON value cannot hold bytes, so they stay base64 text with a mark.
-    let text = text.replace("!!binary ", BINARY);
+    let text = text(path)?.replace("!!binary ", BINARY);
     let options = serde_saphyr::options! { strict_booleans: true };
     serde_saphyr::from_str_with_options(&text, options)
         .map_err(|error| anyhow::anyhow!("{name} is neither YAML nor JSON: {error}"))
 }
 
+/// Reads a text file, in any of the usual encodings.
+pub(super) fn text(path: &Path) -> Result<String> {
+    let name = path.display();
+    let size = std::fs::metadata(path).with_context(|| format!("reading {name}"))?.len();
+    anyhow::ensure!(size <= BYTES, "{name} is longer than {BYTES} bytes");
+    Ok(decoded(&std::fs::read(path).with_context(|| format!("reading {name}"))?))
+}
+
 /// Decodes UTF-8, or UTF-16 with a byte order mark, as some Windows programs write it.
-fn decoded(bytes: &[u8]) -> String {
+pub(super) fn decoded(bytes: &[u8]) -> String {
     let wide = |read: fn([u8; 2]) -> u16| {
         let units: Vec<u16> =
             bytes[2..].chunks_exact(2).map(|pair| read([pair[0], pair[1]])).collect();

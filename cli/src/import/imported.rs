@@ -9,7 +9,7 @@ use serde_json::Value;
 use std::collections::BTreeSet;
 
 /// The longest name, in characters. It leaves room for a number.
-const NAME_CHARS: usize = 58;
+pub(super) const NAME_CHARS: usize = 58;
 
 #[derive(Debug, Default)]
 pub(super) struct Imported {
@@ -60,6 +60,16 @@ impl Imported {
 
     /// Adds a monitor, or reports why not. Returns its name, which gets a number if it is taken.
     pub(super) fn add(&mut self, title: &str, draft: Result<Draft, String>) -> Option<String> {
+        self.add_as(title, title, draft)
+    }
+
+    /// The same, for a monitor whose name differs from its title in the report.
+    pub(super) fn add_as(
+        &mut self,
+        name: &str,
+        title: &str,
+        draft: Result<Draft, String>,
+    ) -> Option<String> {
         let draft = draft.and_then(|mut draft| valid::make(&mut draft).map(|()| draft));
         let mut draft = draft.map_err(|why| self.leave_out(title, why)).ok()?;
         draft.left_out.drain(..).for_each(|what| self.leave_out(title, what));
@@ -69,7 +79,7 @@ impl Imported {
                 self.leave_out(title, format!("{note}. This holds for all such monitors"));
             }
         }
-        let name = unique(&slug(title), '-', &mut self.names);
+        let name = unique(&slug(name), '-', &mut self.names);
         draft.spec.name.clone_from(&name);
         self.monitors.push(draft);
         Some(name)

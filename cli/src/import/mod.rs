@@ -1,4 +1,5 @@
-//! `hyperverge import`: converts monitors and status pages of other programs to files for `apply`.
+//! `hyperverge import`: converts monitors of other programs, OpenAPI documents and curl commands to
+//! files for `apply`.
 //!
 //! | step | module |
 //! |---|---|
@@ -11,11 +12,14 @@
 //! To convert one more option, add its field to the format's struct, and use it.
 
 mod blackbox;
+mod curl;
 mod draft;
 mod file;
 mod gatus;
 mod imported;
 mod loose;
+mod oauth2;
+mod openapi;
 mod openstatus;
 mod resource;
 #[cfg(test)]
@@ -28,10 +32,11 @@ use crate::session::yaml;
 use anyhow::{Context, Result};
 use file::document;
 use imported::Imported;
+use std::collections::BTreeSet;
 use std::io::Write;
 use std::path::PathBuf;
 
-/// The program to import from.
+/// What to import from.
 #[derive(Debug, clap::Subcommand)]
 pub enum Command {
     /// Convert a backup (JSON) or the database (kuma.db) of Uptime Kuma.
@@ -59,6 +64,20 @@ pub enum Command {
         #[command(flatten)]
         into: Into,
     },
+    /// Write a monitor for each GET operation of a Swagger 2.0, OpenAPI 3.0 or 3.1 document.
+    Openapi {
+        #[command(flatten)]
+        options: openapi::Options,
+        #[command(flatten)]
+        into: Into,
+    },
+    /// Write a monitor for a curl command, such as one that a browser has copied.
+    Curl {
+        #[command(flatten)]
+        options: curl::Options,
+        #[command(flatten)]
+        into: Into,
+    },
 }
 
 /// Where to write the files.
@@ -77,6 +96,8 @@ pub(crate) async fn run(command: Command) -> Result<()> {
         Command::Blackbox { modules, prometheus, into } => {
             (blackbox::convert(&document(&modules)?, &document(&prometheus)?), into)
         }
+        Command::Openapi { options, into } => (openapi::read(&options)?, into),
+        Command::Curl { options, into } => (curl::read(&options)?, into),
     };
     write(&imported, &into)?;
     report(&imported);
@@ -106,6 +127,10 @@ fn report(imported: &Imported) {
     let mut out = std::io::stderr();
     for (whose, what) in &imported.left_out {
         writeln!(out, "{}", print::plain(&format!("not imported: {whose}: {what}"))).ok();
+    }
+    let variables = imported.monitors.iter().flat_map(|monitor| monitor.secrets.keys());
+    for name in variables.collect::<BTreeSet<_>>() {
+        writeln!(out, "set the environment variable {name} for `apply`").ok();
     }
     let count = |number: usize, one: &str| match number {
         1 => format!("1 {one}"),

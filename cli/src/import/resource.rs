@@ -32,8 +32,15 @@ pub(super) struct Part {
 pub(super) fn of(monitor: &Draft) -> Value {
     let mut resource = json!(monitor.spec);
     remove_defaults(&mut resource, "", &monitor.spec);
+    if let Some(schema) = &monitor.schema {
+        resource["warn"]["schema"] = schema.clone();
+    }
     if !monitor.has_variables {
         escape(&mut resource);
+    }
+    for (name, placeholder) in &monitor.secrets {
+        let variable = format!("${{{name}}}");
+        each_text(&mut resource, &mut |text| *text = text.replace(placeholder, &variable));
     }
     // In a file, `kind` is the kind of the resource.
     if let Some(kind) = resource.get("kind").cloned() {

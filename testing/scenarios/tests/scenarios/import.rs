@@ -6,7 +6,9 @@ use std::path::{Path, PathBuf};
 
 const FILES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/import");
 /// The command with its files; how many monitors come of them; what is left out.
-const PROGRAMS: [(&str, &[&str], usize, &[&str]); 4] = [
+const PROGRAMS: [(&str, &[&str], usize, &[&str]); 6] = [
+    ("openapi", &["openapi.yaml"], 2, &["POST /drinks", "--value id="]),
+    ("curl", &["curl.txt"], 1, &["`if-none-match`"]),
     (
         "gatus",
         &["gatus.yaml"],

@@ -1,0 +1,90 @@
+//! Names monitors after their operations.
+//!
+//! `apply` finds a monitor by its name, so a name must not depend on the order of operations.
+
+use super::document::Operation;
+use crate::import::imported::{NAME_CHARS, slug};
+use std::collections::BTreeMap;
+
+/// The longest prefix, in characters.
+const PREFIX_CHARS: usize = 24;
+/// The characters of a path's hash, with the hyphen before it.
+const HASH_CHARS: usize = 7;
+
+pub(super) fn prefix(title: &str) -> String {
+    cut(&slug(title), PREFIX_CHARS).to_owned()
+}
+
+/// A name for each operation. A long or shared name ends with a hash of the path.
+pub(super) fn all(prefix: &str, operations: &[&Operation<'_>]) -> Vec<String> {
+    let name = |operation: &&Operation<'_>| match operation.id().unwrap_or(operation.path) {
+        "/" => format!("{prefix}-root"),
+        text => format!("{prefix}-{}", words(text)),
+    };
+    let names: Vec<String> = operations.iter().map(name).collect();
+    let mut uses = BTreeMap::<&str, usize>::new();
+    names.iter().for_each(|name| *uses.entry(name).or_default() += 1);
+    let distinct = |(name, operation): (&String, &&Operation<'_>)| {
+        if name.len() <= NAME_CHARS && uses.get(name.as_str()) == Some(&1) {
+            return name.clone();
+        }
+        format!("{}-{:06x}", cut(name, NAME_CHARS - HASH_CHARS), hash(operation.path))
+    };
+    names.iter().zip(operations).map(distinct).collect()
+}
+
+/// Converts `listOrders` and `list_orders` to `list-orders`.
+pub(super) fn words(text: &str) -> String {
+    let (mut spaced, mut was_lower) = (String::new(), false);
+    for c in text.chars() {
+        if was_lower && c.is_uppercase() {
+            spaced.push(' ');
+        }
+        spaced.push(c);
+        was_lower = c.is_lowercase() || c.is_ascii_digit();
+    }
+    slug(&spaced)
+}
+
+fn cut(slug: &str, chars: usize) -> &str {
+    slug.get(..chars).unwrap_or(slug).trim_end_matches('-')
+}
+
+/// 24 bits of FNV-1a, which is the same in every release.
+fn hash(text: &str) -> u32 {
+    let step = |hash: u32, byte: u8| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193);
+    text.bytes().fold(0x811c_9dc5, step) & 0x00ff_ffff
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::{Value, json};
+    use std::collections::BTreeSet;
+
+    fn names(operations: &[(&str, Value)]) -> Vec<String> {
+        let operations: Vec<Operation<'_>> = operations
+            .iter()
+            .map(|(path, fields)| Operation { method: "get", path, item: fields, fields })
+            .collect();
+        all("shop", &operations.iter().collect::<Vec<_>>())
+    }
+
+    #[test]
+    fn a_name_comes_from_the_id_or_else_the_path() {
+        let with_id = json!({ "operationId": "listOrders" });
+        let operations = [("/a", with_id), ("/orders/{orderId}", json!({})), ("/", json!({}))];
+        assert_eq!(names(&operations), ["shop-list-orders", "shop-orders-order-id", "shop-root"]);
+    }
+
+    #[test]
+    fn long_and_shared_names_are_unique_in_any_order() {
+        let (one, two) = (format!("/{}/1", "a".repeat(80)), format!("/{}/2", "a".repeat(80)));
+        let mut operations = [&one, &two, "/a-b", "/a/b"].map(|path| (path, json!({})));
+        let first = names(&operations);
+        assert_eq!(BTreeSet::from_iter(&first).len(), operations.len());
+        assert!(first.iter().all(|name| name.len() <= NAME_CHARS), "{first:?}");
+        operations.reverse();
+        assert!(names(&operations).iter().rev().eq(&first));
+    }
+}
