@@ -5,6 +5,7 @@ import { askNow } from "../api/board";
 import { Refused, call } from "../api/client";
 import type { Monitor } from "../api/types";
 import { Both, type Change, changes } from "../parts/both";
+import { FromCurl } from "../parts/curl";
 import { Action, Field, type Problems, Rest, Tabs, problemsOf } from "../parts/form";
 import { Fields, SHOWN, type Spec } from "../parts/monitor-fields";
 import { Card, Nothing, Page } from "../parts/page";
@@ -90,6 +91,7 @@ function Editor({ id, title, first }: { id: string | null; title: string; first:
     <Page title={title} under={["Monitors", "/"]} actions={<Tabs label="View" value={text === null ? "form" : "json"} options={tabs} choose={(word) => view(word === "json")} />}>
       <div class="editing">
       <Card class="editor">
+        {!id && text === null && spec.kind === "http" && <FromCurl spec={spec} change={(part) => setSpec({ ...spec, ...part })} />}
         {text === null ? <Fields spec={spec} problems={problems} change={(part) => setSpec({ ...spec, ...part })} /> : (
           <Field label="The monitor as the API takes it" name="json" problems={problems}>
             <textarea rows={24} spellcheck={false} value={text} onInput={(event) => setText(event.currentTarget.value)} />

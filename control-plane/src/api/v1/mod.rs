@@ -9,6 +9,7 @@ mod backtests;
 mod board;
 mod capacity;
 mod channels;
+mod curl;
 mod dead_letters;
 mod deliveries;
 mod enrollment_tokens;
@@ -52,6 +53,7 @@ pub(super) fn routes() -> OpenApiRouter<Api> {
         .merge(api_tokens::router())
         .merge(audit_log::router())
         .merge(apply::router())
+        .merge(curl::router())
         .merge(board::router())
         .merge(deliveries::router())
         .merge(history::router())

@@ -1,0 +1,44 @@
+// Fills the form of a new monitor from a pasted curl command. The control plane reads the command.
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import { call } from "../api/client";
+import { Action, Field } from "./form";
+import type { Spec } from "./monitor-fields";
+
+interface Conversion {
+  monitor: Spec;
+  left_out: string[];
+}
+
+interface FromCurlProps {
+  spec: Spec;
+  change: (part: Partial<Spec>) => void;
+}
+
+export function FromCurl({ spec, change }: FromCurlProps): JSX.Element {
+  const [command, setCommand] = useState("");
+  const [leftOut, setLeftOut] = useState<string[] | null>(null);
+  const fill = async (): Promise<void> => {
+    setLeftOut(null);
+    const { monitor, left_out } = (await call<Conversion>("POST", "/imports/curl", { command })).body;
+    // Only the request changes. Labels, regions and channels stay as they were typed.
+    const { target, http, network, timeout, enabled } = monitor;
+    change({ name: spec.name || monitor.name, target, http, network, timeout: timeout ?? spec.timeout, enabled });
+    setLeftOut(left_out);
+  };
+  return (
+    <details class="more">
+      <summary>Start from a curl command</summary>
+      <Field label="curl command" name="command" hint="In your browser's network panel, choose Copy as cURL.">
+        <textarea rows={4} spellcheck={false} value={command} onInput={(event) => setCommand(event.currentTarget.value)} />
+      </Field>
+      <Action act={fill} disabled={command.trim() === ""}>Fill the form</Action>
+      {leftOut && (
+        <div class="hint" role="status">
+          <p>The form is filled. The JSON view shows all fields.</p>
+          {leftOut.map((what) => <p key={what}>Not imported: {what}</p>)}
+        </div>
+      )}
+    </details>
+  );
+}
