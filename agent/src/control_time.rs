@@ -32,9 +32,14 @@ impl ControlTime {
 
     /// The current time in Unix seconds.
     pub fn unix_s(&self) -> i64 {
+        self.unix_ms().div_euclid(1_000)
+    }
+
+    /// The current time in milliseconds since 1970.
+    pub fn unix_ms(&self) -> i64 {
         match self.0.load(Relaxed) {
-            UNKNOWN => clock::wall_ms() / 1_000,
-            offset_us => clock::boot_us().saturating_add(offset_us).div_euclid(1_000_000),
+            UNKNOWN => clock::wall_ms(),
+            offset_us => clock::boot_us().saturating_add(offset_us).div_euclid(1_000),
         }
     }
 }

@@ -293,6 +293,8 @@ pub const BOARD_FRESH: Duration = Duration::from_secs(1);
 pub const BOARD_REMEMBERED_MS: i64 = 600_000;
 /// Points of a chart, for each region.
 pub const CHART_POINTS: i64 = 400;
+/// Checks that a chart of measurements reads, of all regions together.
+pub const MEASURED_CHECKS: usize = 200_000;
 /// Monitors whose uptime is asked for at once, and days of each.
 pub const UPTIME_MONITORS: usize = 100;
 /// See [`UPTIME_MONITORS`].

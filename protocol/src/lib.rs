@@ -14,6 +14,7 @@
 //! [`settings`] reads the configuration of every program.
 
 pub mod backoff;
+pub mod curl;
 pub mod date;
 pub mod dns;
 pub mod duration;
@@ -28,10 +29,13 @@ pub mod monitor;
 pub mod names;
 pub mod outcome;
 pub mod pattern;
+pub mod placeholders;
 pub mod probes;
 pub mod problem;
 pub mod redaction;
+pub mod schema;
 pub mod settings;
+pub mod sigv4;
 pub mod token;
 
 /// The protobuf messages of the link, generated from `proto/link.proto`.

@@ -32,6 +32,10 @@ pub const TIMEOUT_MIN: Duration = Duration::from_millis(100);
 /// The longest timeout. An agent's report is complete only up to its slowest check, so a timeout
 /// stays well below the 90 s after which a region has no data.
 pub const TIMEOUT_MAX: Duration = Duration::from_secs(60);
+/// How long a check may wait for tokens and clean up, besides its timeout.
+pub const EXTRA_TIME: Duration = Duration::from_secs(10);
+/// The shortest pause before a step of a flow is repeated.
+pub const REPEAT_MIN: Duration = Duration::from_millis(100);
 /// A monitor's or channel's name.
 pub const NAME_BYTES: usize = 63;
 /// A target: URL, host:port or name.
@@ -121,6 +125,14 @@ pub const ASSERTION_STEPS: u64 = 500_000;
 pub const ASSERTION_STACK_BYTES: usize = 32 * 1024 * 1024;
 /// Values of a JSON body that assertions can read.
 pub const JSON_VALUES: usize = 100_000;
+/// A schema as JSON without spaces. Large public APIs need up to 18 KB for one operation.
+pub const SCHEMA_BYTES: usize = 64 * 1024;
+/// Steps of a schema for one answer: about three for each value and subschema.
+pub const SCHEMA_STEPS: u64 = 1_000_000;
+/// Nested subschemas that apply to one answer.
+pub const SCHEMA_DEPTH: usize = 256;
+/// Numbers that one monitor measures.
+pub const MEASUREMENTS: usize = 8;
 /// Response codes, answers or authority records that a monitor may expect.
 pub const DNS_EXPECTED: usize = 32;
 /// Text of one record that a monitor may expect.

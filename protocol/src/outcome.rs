@@ -4,6 +4,7 @@
 //! `policy` and `unsupported` describe the agent, not the target, so they count as no data.
 
 mod details;
+mod measurements;
 mod node;
 
 use crate::probes::ReasonInfo;
@@ -11,6 +12,7 @@ use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
 pub use details::{Details, DnsFacts, FailedAddress, HttpFacts, IcmpFacts, TlsFacts};
+pub use measurements::Measurements;
 pub use node::{node_of, with_node};
 
 /// How one check ended.
@@ -92,6 +94,8 @@ pub enum Reason {
     Jitter,
     Latency,
     Assertion,
+    /// The body breaks `expect.schema` or `warn.schema`.
+    Schema,
     Inverted,
     /// Some addresses fail and others work (`network.each_address`).
     SomeAddresses,
@@ -106,6 +110,8 @@ pub enum Reason {
     UnsupportedFamily,
     /// The agent lacks descriptors, ports or memory. It never counts against the target.
     AgentFault,
+    /// The token server gives no token, so the target cannot be checked.
+    TokenServer,
     /// A reason that only one kind has; see [`crate::probes`].
     #[serde(skip)]
     Of(&'static ReasonInfo),

@@ -54,6 +54,15 @@ pub struct Pattern {
 impl Pattern {
     /// Compiles `source` within the bounds of this module.
     pub fn parse(source: &str) -> Result<Self, PatternRule> {
+        Self::compile(source, thompson::WhichCaptures::None)
+    }
+
+    /// Like [`Self::parse`], for [`Self::extract`].
+    pub(crate) fn parse_with_groups(source: &str) -> Result<Self, PatternRule> {
+        Self::compile(source, thompson::WhichCaptures::All)
+    }
+
+    fn compile(source: &str, captures: thompson::WhichCaptures) -> Result<Self, PatternRule> {
         if !(1..=PATTERN_BYTES).contains(&source.len()) {
             return Err(PatternRule::Length);
         }
@@ -69,9 +78,9 @@ impl Pattern {
             .map_err(|error| rule(&error, error.size_limit().is_some()))?;
         let general = meta::Config::new()
             .utf8_empty(false)
-            .which_captures(thompson::WhichCaptures::None)
+            .which_captures(captures)
             .nfa_size_limit(Some(2 * COMPILED_BYTES))
-            // One-pass automata are only for captures, which nobody uses.
+            // One-pass automata would only speed up captures, which are rare.
             .onepass(false)
             .hybrid_cache_capacity(CACHE_BYTES);
         let general = meta::Regex::builder()
@@ -96,6 +105,17 @@ impl Pattern {
     pub fn steps(&self, len: usize) -> usize {
         let most = len.saturating_mul(self.nfa.states().len());
         1 + most.min(STEPS) / 32
+    }
+
+    /// The first group of the first match, or the whole match if the pattern has no group.
+    pub(crate) fn extract<'t>(&self, text: &'t [u8]) -> Result<Option<&'t [u8]>, TooManySteps> {
+        if text.len().saturating_mul(self.nfa.states().len()) > STEPS {
+            return Err(TooManySteps);
+        }
+        let mut groups = self.general.create_captures();
+        self.general.captures(text, &mut groups);
+        let span = groups.get_group(usize::from(groups.group_len() > 1));
+        Ok(span.map(|span| &text[span.range()]))
     }
 
     /// Whether `text` holds a match.

@@ -28,6 +28,7 @@ pub mod schedule;
 pub mod secrets;
 pub mod session;
 pub mod spool;
+pub mod token;
 
 use hyperverge_protocol::wire;
 

@@ -133,7 +133,7 @@ pub(super) fn prepare<P: Prober>(
             let check = Check::Ready {
                 name: spec.name.clone(),
                 region: region.clone(),
-                timeout: spec.timeout().0,
+                timeout: spec.longest_check(),
                 prepared: prober.prepare(&spec),
             };
             (Arc::new(check), spec.asked_host().into())

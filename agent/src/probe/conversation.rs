@@ -38,6 +38,8 @@ pub struct Conversation<'a> {
 enum Stream {
     Plain(Wire),
     Tls(Box<TlsStream<Wire>>),
+    /// Through a proxy.
+    Tunnel(Box<super::http::Stream>),
     /// Lost in a failed handshake.
     Gone,
 }
@@ -45,8 +47,17 @@ enum Stream {
 impl<'a> Conversation<'a> {
     /// Starts a conversation over an established connection.
     pub fn new(wire: Wire, shown: &'a str) -> Self {
+        Self::over(Stream::Plain(wire.may_be_urgent()), shown)
+    }
+
+    /// Starts a conversation through a proxy.
+    pub(super) fn through(tunnel: super::http::Stream, shown: &'a str) -> Self {
+        Self::over(Stream::Tunnel(Box::new(tunnel)), shown)
+    }
+
+    fn over(stream: Stream, shown: &'a str) -> Self {
         Self {
-            stream: Stream::Plain(wire.may_be_urgent()),
+            stream,
             shown,
             heard: Vec::new(),
             turn: 0,
@@ -242,6 +253,7 @@ impl Stream {
         match self {
             Self::Plain(wire) => wire.waited(),
             Self::Tls(stream) => stream.waited(),
+            Self::Tunnel(stream) => stream.waited(),
             Self::Gone => Duration::ZERO,
         }
     }
@@ -250,6 +262,10 @@ impl Stream {
         match self {
             Self::Plain(wire) => wire.write_all(bytes).await,
             Self::Tls(stream) => {
+                stream.write_all(bytes).await?;
+                stream.flush().await
+            }
+            Self::Tunnel(stream) => {
                 stream.write_all(bytes).await?;
                 stream.flush().await
             }
@@ -265,6 +281,7 @@ impl Stream {
         match self {
             Self::Plain(wire) => wire.read_buf(&mut heard).await,
             Self::Tls(stream) => stream.read_buf(&mut heard).await,
+            Self::Tunnel(stream) => stream.read_buf(&mut heard).await,
             Self::Gone => Err(io::ErrorKind::NotConnected.into()),
         }
     }

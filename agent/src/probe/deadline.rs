@@ -4,6 +4,7 @@ use super::failure::Failure;
 use super::limits;
 use crate::clock;
 use hyperverge_protocol::duration::Span;
+use hyperverge_protocol::limits::EXTRA_TIME;
 use hyperverge_protocol::outcome::{Phases, Reason};
 use std::future::{Future, poll_fn};
 use std::pin::{Pin, pin};
@@ -26,7 +27,7 @@ macro_rules! timed {
             "",
         );
         let judged: Result<(), $crate::probe::failure::Failure> = $check;
-        let took = $crate::probe::dial::since(started);
+        let took = $crate::probe::dial::since(started).saturating_sub($deadline.postponed());
         let judged = judged.map_err(|failure| failure.unless_stalled(took, timeout));
         $crate::probe::Ended { seen: $seen, judged, received: Vec::new() }
     }};
@@ -61,12 +62,37 @@ pub struct Deadline<'a> {
     at: Instant,
     timeout: Span,
     timer: Pin<&'a mut Sleep>,
+    /// At most [`EXTRA_TIME`].
+    postponed: Duration,
 }
 
 impl<'a> Deadline<'a> {
     /// `timer` must end at `at`, which is `timeout` after the start of the check.
     pub fn new(at: Instant, timeout: Span, timer: Pin<&'a mut Sleep>) -> Self {
-        Self { at, timeout, timer }
+        Self { at, timeout, timer, postponed: Duration::ZERO }
+    }
+
+    /// By how much the end was moved.
+    pub fn postponed(&self) -> Duration {
+        self.postponed
+    }
+
+    /// Waits for `work` in time that does not count for the check, while there is some left.
+    pub async fn aside(&mut self, work: impl Future<Output = ()>) {
+        let began = clock::monotonic();
+        let _late = tokio::time::timeout(EXTRA_TIME.saturating_sub(self.postponed), work).await;
+        self.postpone(super::dial::since(began));
+    }
+
+    /// Moves the end, as far as that is possible, so that `least` is left.
+    pub fn reserve(&mut self, least: Duration) {
+        self.postpone((clock::monotonic() + least).saturating_duration_since(self.at));
+    }
+
+    fn postpone(&mut self, by: Duration) {
+        let by = by.min(EXTRA_TIME.saturating_sub(self.postponed));
+        (self.at, self.postponed) = (self.at + by, self.postponed + by);
+        self.timer.as_mut().reset(self.at.into());
     }
 
     /// When the check's time is over.

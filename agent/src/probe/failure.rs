@@ -56,6 +56,13 @@ impl Failure {
         Self { before_target: true, ..self }
     }
 
+    /// Puts `place` before the message.
+    #[must_use]
+    pub fn named(self, place: &str) -> Self {
+        let named = Self::new(self.outcome, self.reason, format!("{place}{}", self.message));
+        Self { before_target: self.before_target, ..named }
+    }
+
     /// A failure of this host's operating system, if `error` is one. Missing descriptors, ports,
     /// memory or permissions say nothing about the target.
     pub fn of_this_host(error: &io::Error) -> Option<Self> {

@@ -52,11 +52,9 @@ impl Probe for GrpcProbe {
             headers: spec.grpc.metadata.clone().into_iter().chain(own).collect(),
             body: Some(question(service)),
             redirects: 0,
-            verify: spec.tls.verify,
             version: HttpVersion::Http2,
-            ..HttpOptions::default()
+            ..spec.http.shared()
         };
-        call.tls.verify = true;
         let shown = if service.is_empty() { spec.target.clone() } else { service.to_owned() };
         Ok(Self { call: HttpProbe::prepare(context, &call)?, timeout: spec.timeout(), shown })
     }

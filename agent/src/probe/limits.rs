@@ -56,6 +56,8 @@ pub const QUIC_KEEP_ALIVE: Duration = Duration::from_secs(10);
 pub const HEADERS: usize = 1_000;
 /// How long a failed check waits for the beginning of the answer, as a sample.
 pub const SAMPLE_PATIENCE: Duration = Duration::from_millis(500);
+/// The time that a flow has for its clean-up, also after its timeout.
+pub const CLEANUP: Duration = Duration::from_secs(5);
 /// If a check ends later than this after its timeout, this host was stopped or overloaded. Then the
 /// failure does not count against the target.
 pub const STALL: Duration = Duration::from_secs(1);

@@ -11,6 +11,7 @@
 //! that this host may have caused is never `fail`; see [`failure::Failure`].
 
 pub mod arrival;
+mod auth;
 pub mod budget;
 pub mod certificate;
 pub mod client;
@@ -127,6 +128,7 @@ struct Shared {
     quic: quic::QuicSettings,
     bodies: BodyBudget,
     registries: domain::Registries,
+    tokens: auth::Tokens,
     user_agent: ::http::HeaderValue,
     plain_headers: Arc<::http::HeaderMap>,
 }
@@ -154,6 +156,7 @@ impl ProbeContext {
             quic: quic::QuicSettings::new(),
             bodies: BodyBudget::new(settings.bodies),
             registries: domain::Registries::new(settings.registries),
+            tokens: auth::Tokens::default(),
             plain_headers: Arc::new(http::request::plain(&user_agent)),
             user_agent,
         })))
@@ -183,7 +186,7 @@ pub trait Probe: std::fmt::Debug + Sized + Send + Sync + 'static {
     /// Prepares what all checks of a monitor share. Every check reports an error of it.
     fn prepare(context: &ProbeContext, spec: &MonitorSpec) -> Result<Self, Failure>;
 
-    /// Makes one check. It must end within the monitor's timeout, and must not panic, whatever the
+    /// Makes one check. It must end within [`MonitorSpec::longest_check`], and must not panic, whatever the
     /// target sends.
     fn run(
         &self,
@@ -275,7 +278,7 @@ fn entry(kind: Kind) -> Entry {
         Kind::Postgres => Entry::of::<ClientProbe<client::Postgres>>(),
         Kind::Mysql => Entry::of::<ClientProbe<client::Mysql>>(),
         Kind::Redis => Entry::of::<ClientProbe<client::Redis>>(),
-        Kind::Websocket => Entry::of::<ClientProbe<client::Websocket>>(),
+        Kind::Websocket => Entry::of::<client::WebsocketProbe>(),
         Kind::Grpc => Entry::of::<grpc::GrpcProbe>(),
         Kind::Udp => Entry::of::<udp::UdpProbe>(),
         Kind::Flow => Entry::of::<flow::FlowProbe>(),
@@ -298,7 +301,7 @@ impl Prepared {
         Self { probe, invert: spec.invert, timeout, secrets, each_address, limited_host }
     }
 
-    /// Makes one check. It ends within the monitor's timeout.
+    /// Makes one check. It ends within [`MonitorSpec::longest_check`].
     pub async fn run(&self, context: &ProbeContext, check: &CheckId<'_>) -> Observation {
         if let Some(Err(failure)) = self.limited_host.as_ref().map(|it| context.judge_rate(it)) {
             return Observation::bare(failure.outcome, Some(failure.reason), failure.message);

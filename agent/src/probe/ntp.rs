@@ -121,7 +121,7 @@ impl NtpProbe {
         if let Some((reason, message)) = exceeded(&self.options.expect) {
             return Err(Failure::target(reason, message));
         }
-        self.judge.judge(seen, &Answer::default(), context.0.time.unix_s())?;
+        self.judge.judge(seen, &Answer::default(), context.0.time.unix_ms())?;
         match exceeded(&self.options.warn) {
             Some((reason, message)) => Err(Failure::degraded(reason, message)),
             None => Ok(()),

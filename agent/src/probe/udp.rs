@@ -61,7 +61,7 @@ impl Probe for UdpProbe {
         {
             Ok(()) => self
                 .judge
-                .judge(&seen, &Answer::default(), context.0.time.unix_s())
+                .judge(&seen, &Answer::default(), context.0.time.unix_ms())
                 .map_err(Failure::from),
             Err(failure) => Err(failure),
         })

@@ -4,7 +4,7 @@
 use super::Problem;
 use super::input::{JsonBody, refused};
 use hyperverge_protocol::json::{Document, Draft};
-use hyperverge_protocol::monitor::sort_shares;
+use hyperverge_protocol::monitor::normalise;
 use hyperverge_protocol::problem::FieldProblem;
 use serde::de::DeserializeOwned;
 use uuid::Uuid;
@@ -25,7 +25,7 @@ fn as_sent(_: &mut Document) {}
 pub const MONITOR: Resource = Resource {
     requests: &["MonitorSpec"],
     fields: &["created_at", "updated_at", "state", "warnings"],
-    sort: sort_shares,
+    sort: normalise,
 };
 pub const CHANNEL: Resource = Resource {
     requests: &["NewChannel", "ChannelChange"],

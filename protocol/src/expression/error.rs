@@ -33,6 +33,8 @@ pub(super) enum Error {
     JsonTooLarge(usize),
     #[error("a regular expression takes too many steps on this text")]
     Pattern,
+    #[error("the pattern of `extract` finds nothing")]
+    NoMatch,
     #[error("this answer is too large for it: given up after {0} steps")]
     TooCostly(u64),
 }

@@ -6,6 +6,7 @@ use super::functions;
 use super::node::{Loop, LoopNode, Node, Operator};
 use super::operators;
 use super::value::{List, Map, Text, Value};
+use crate::pattern::Pattern;
 
 /// The value of `root` for `facts`.
 pub(super) fn evaluate<'a>(root: &'a Node, facts: &'a Facts<'_>) -> Result<Value<'a>, Error> {
@@ -58,18 +59,32 @@ impl<'a> Evaluation<'a, '_> {
                     nodes.iter().map(|node| self.value(node)).collect::<Result<_, _>>()?;
                 functions::call(*function, &args, self.facts)?
             }
-            Node::Matches(of, pattern) => match self.value(of)? {
-                Value::Text(text) => {
-                    self.facts.charge(pattern.steps(text.as_str().len()))?;
-                    let found = pattern.is_match(text.as_str().as_bytes());
-                    Value::Bool(found.map_err(|_| Error::Pattern)?)
-                }
-                other => {
-                    return Err(Error::Operand { name: "matches", sort: other.sort() });
-                }
-            },
+            Node::Matches(of, pattern) => {
+                let text = self.searched(of, pattern, "matches")?;
+                Value::Bool(pattern.is_match(text.as_str().as_bytes()).map_err(|_| Error::Pattern)?)
+            }
+            Node::Extract(of, pattern) => {
+                let text = self.searched(of, pattern, "extract")?;
+                let part = pattern.extract(text.as_str().as_bytes()).map_err(|_| Error::Pattern)?;
+                Value::text(String::from_utf8_lossy(part.ok_or(Error::NoMatch)?))
+            }
             Node::Loop(kind, parts) => self.go_through(*kind, parts)?,
         })
+    }
+
+    /// The text in which the function `name` searches. The search is charged.
+    fn searched(
+        &mut self,
+        of: &'a Node,
+        pattern: &Pattern,
+        name: &'static str,
+    ) -> Result<Text<'a>, Error> {
+        match self.value(of)? {
+            Value::Text(text) => {
+                self.facts.charge(pattern.steps(text.as_str().len())).map(|()| text)
+            }
+            other => Err(Error::Operand { name, sort: other.sort() }),
+        }
     }
 
     fn truth(&mut self, node: &'a Node) -> Result<bool, Error> {

@@ -55,6 +55,8 @@ pub(super) enum Fact {
     RttMax,
     Jitter,
     TcpReceived,
+    Now,
+    Values,
     /// A fact that a kind lists in [`crate::probes`].
     Listed(&'static FactInfo),
 }
@@ -84,7 +86,7 @@ const SECURE: &[Kind] = &[
 ];
 
 /// Facts that are not listed in [`crate::probes`], with their names and the kinds that have them.
-const FACTS: [(Fact, &str, &[Kind]); 36] = [
+const FACTS: [(Fact, &str, &[Kind]); 38] = [
     (Fact::Status, "response.status", HTTP),
     (Fact::Body, "response.body", HTTP),
     (Fact::Json, "response.json()", HTTP),
@@ -121,6 +123,8 @@ const FACTS: [(Fact, &str, &[Kind]); 36] = [
     (Fact::RttMax, "icmp.rtt_max", &[Kind::Icmp]),
     (Fact::Jitter, "icmp.jitter", &[Kind::Icmp]),
     (Fact::TcpReceived, "tcp.received", &[Kind::Tcp]),
+    (Fact::Now, "now", &Kind::ALL),
+    (Fact::Values, "values", &[Kind::Http, Kind::Flow]),
 ];
 
 /// Every fact with its name.
@@ -162,7 +166,13 @@ impl Fact {
     /// The type that its value always has, in the words of [`Value::sort`].
     pub(super) fn value_sort(self) -> Option<&'static str> {
         match self {
-            Self::Json | Self::Headers | Self::Answers | Self::Texts | Self::TextParts => None,
+            Self::Json
+            | Self::Headers
+            | Self::Answers
+            | Self::Texts
+            | Self::TextParts
+            | Self::Values => None,
+            Self::Now => Some("a time"),
             Self::Authoritative | Self::Truncated => Some("true or false"),
             Self::Body
             | Self::HttpVersion
@@ -184,6 +194,9 @@ impl Fact {
     }
 }
 
+/// The values that the steps of a flow have taken, by name.
+pub type Values = serde_json::Map<String, serde_json::Value>;
+
 /// What one check saw. All assertions of its monitor share it, with one budget of steps
 /// ([`ASSERTION_STEPS`]).
 #[derive(Debug)]
@@ -192,7 +205,8 @@ pub struct Facts<'a> {
     headers: &'a [(String, String)],
     body: &'a [u8],
     cut: bool,
-    now_s: i64,
+    now_ms: i64,
+    values: Option<&'a Values>,
     steps: Cell<u64>,
     /// Kept, because an expression may read a header 100,000 times.
     joined: OnceCell<Vec<(&'a str, Cow<'a, str>)>>,
@@ -203,26 +217,43 @@ pub struct Facts<'a> {
 
 impl<'a> Facts<'a> {
     /// Header names are in lower case. `body` is what http or tcp read, and `cut` says whether
-    /// there was more. `now_s` is the wall clock in Unix seconds.
+    /// there was more. `now_ms` is the time since 1970.
     pub fn new(
         seen: &'a Observation,
         headers: &'a [(String, String)],
         body: &'a [u8],
         cut: bool,
-        now_s: i64,
+        now_ms: i64,
     ) -> Self {
         Self {
             seen,
             headers,
             body,
             cut,
-            now_s,
+            now_ms,
+            values: None,
             steps: Cell::new(ASSERTION_STEPS),
             joined: OnceCell::new(),
             text: OnceCell::new(),
             json: OnceCell::new(),
             texts: OnceCell::new(),
         }
+    }
+
+    /// Adds the values of earlier steps.
+    #[must_use]
+    pub fn with_values(self, values: Option<&'a Values>) -> Self {
+        Self { values, ..self }
+    }
+
+    /// Gives the next expressions a budget of their own.
+    pub fn renew_budget(&self) {
+        self.steps.set(ASSERTION_STEPS);
+    }
+
+    /// The body as JSON, or why it is none. It is parsed only once.
+    pub fn body_as_json(&self) -> Result<&serde_json::Value, String> {
+        self.json().map_err(|error| error.to_string())
     }
 
     /// Takes `steps` from the budget. Once the budget is used up, every call fails.
@@ -288,6 +319,8 @@ impl<'a> Facts<'a> {
             Fact::RttMin => icmp.and_then(|icmp| icmp.min_us).map(micros),
             Fact::RttMax => icmp.and_then(|icmp| icmp.max_us).map(micros),
             Fact::Jitter => icmp.and_then(|icmp| icmp.jitter_us).map(micros),
+            Fact::Now => Some(Value::Time(self.now_ms)),
+            Fact::Values => self.values.map(|values| Value::Map(Map::Json(values))),
             Fact::Listed(fact) => {
                 details.and_then(|details| details.facts.get(fact)).map(|value| listed(fact, value))
             }
@@ -308,7 +341,7 @@ impl<'a> Facts<'a> {
     }
 
     fn days_until(&self, expires_s: i64) -> Value<'static> {
-        Value::Int(expires_s.saturating_sub(self.now_s).div_euclid(24 * 3600))
+        Value::Int(expires_s.saturating_sub(self.now_ms.div_euclid(1_000)).div_euclid(24 * 3600))
     }
 }
 

@@ -5,6 +5,8 @@ use super::fact::Facts;
 use super::node::Function;
 use super::operators::{BYTES_A_STEP, whole};
 use super::value::{Text, Value};
+use super::{texts, times};
+use crate::date::rfc3339;
 
 /// Calls `function`. The compiler has checked the number of `args`.
 pub(super) fn call<'a>(
@@ -19,6 +21,20 @@ pub(super) fn call<'a>(
             facts.charge(text.as_str().len() / BYTES_A_STEP)?;
         }
     }
+    match (function, args) {
+        (Function::Timestamp, [value]) => return times::timestamp(value),
+        (Function::Duration, [Value::Text(text)]) => return times::duration(text.as_str()),
+        (Function::Substring, [Value::Text(text), bounds @ ..]) => {
+            return texts::substring(text.as_str(), bounds);
+        }
+        (Function::Split, [Value::Text(text), Value::Text(mark)]) => {
+            return texts::split(text.as_str(), mark.as_str(), facts);
+        }
+        (Function::Replace, [Value::Text(text), Value::Text(old), Value::Text(new)]) => {
+            return texts::replace([text, old, new].map(Text::as_str), facts);
+        }
+        _ => {}
+    }
     match args {
         [Value::Text(text), Value::Text(part)] => {
             of_two(function, text.as_str(), part.as_str()).ok_or_else(|| refused(&Value::Null))
@@ -26,7 +42,9 @@ pub(super) fn call<'a>(
         [of, part] => Err(refused(if matches!(of, Value::Text(_)) { part } else { of })),
         [Value::Text(text)] => of_text(function, text),
         [value] => of_value(function, value, facts).unwrap_or_else(|| Err(refused(value))),
-        _ => Err(refused(&Value::Null)),
+        _ => Err(refused(
+            args.iter().find(|it| !matches!(it, Value::Text(_))).unwrap_or(&Value::Null),
+        )),
     }
 }
 
@@ -35,6 +53,7 @@ fn of_two<'a>(function: Function, text: &str, part: &str) -> Option<Value<'a>> {
         Function::Contains => text.contains(part),
         Function::StartsWith => text.starts_with(part),
         Function::EndsWith => text.ends_with(part),
+        Function::IndexOf => return Some(texts::index_of(text, part)),
         _ => return None,
     }))
 }
@@ -51,7 +70,7 @@ fn of_text<'a>(function: Function, text: &Text<'a>) -> Result<Value<'a>, Error> 
         Function::Uint => Value::Uint(str.parse().map_err(|_| unread())?),
         Function::Double => Value::Double(str.parse().map_err(|_| unread())?),
         Function::Text => Value::Text(text.clone()),
-        Function::Contains | Function::StartsWith | Function::EndsWith => {
+        _ => {
             return Err(Error::Operand { name: function.as_str(), sort: "one text" });
         }
     })
@@ -75,6 +94,11 @@ fn of_value<'a>(
         (Function::Size, Value::Map(map)) => facts.charge(1).map(|()| size(map.len())),
         (Function::Text, Value::Bool(value)) => Ok(Value::text(value.to_string())),
         (Function::Text, Value::Double(value)) => Ok(Value::text(value.to_string())),
+        (Function::Text, Value::Time(ms)) => Ok(Value::text(rfc3339(*ms))),
+        (Function::Text, Value::Duration(ms)) => Ok(Value::text(times::duration_text(*ms))),
+        (Function::Int, Value::Time(ms) | Value::Duration(ms)) => {
+            Ok(Value::Int(ms.div_euclid(1_000)))
+        }
         (Function::Text, _) => Ok(Value::text(number?.to_string())),
         (Function::Int, Value::Double(value)) if !value.is_finite() => Err(overflow()),
         (Function::Uint, Value::Double(value)) if !value.is_finite() => Err(overflow()),

@@ -3,7 +3,8 @@
 
 use super::Rule;
 use super::fact::{Fact, names};
-use super::node::{FUNCTIONS, Loop, LoopNode, Node, Operator};
+use super::node::{FUNCTIONS, Function, Loop, LoopNode, Node, Operator};
+use super::times;
 use crate::limits::{ASSERTION_DEPTH, ASSERTION_LOOPS, ASSERTION_NODES};
 use crate::pattern::Pattern;
 use crate::problem::shown;
@@ -64,6 +65,9 @@ impl Lowering {
         if let Some(place) = self.scope.iter().rposition(|variable| variable == name) {
             return Ok(Node::Variable(place, name.to_owned()));
         }
+        if let Some(fact) = Fact::by_name(name) {
+            return Ok(Node::Fact(fact));
+        }
         let section = format!("{name}.");
         let fields = names().filter_map(|fact| fact.strip_prefix(&section));
         let fields: Vec<&str> = fields.collect();
@@ -102,7 +106,12 @@ impl Lowering {
             (operators::CONDITIONAL, ..) => Ok(Node::If(self.operands(args)?)),
             (operators::HAS, None, [of]) => self.has(of),
             ("matches", Some(text), [pattern]) | ("matches", None, [text, pattern]) => {
-                self.matches(text, pattern)
+                let pattern = Pattern::parse(literal(pattern)?)?;
+                Ok(Node::Matches(self.boxed(text)?, Box::new(pattern)))
+            }
+            ("extract", Some(text), [pattern]) => {
+                let pattern = Pattern::parse_with_groups(literal(pattern)?)?;
+                Ok(Node::Extract(self.boxed(text)?, Box::new(pattern)))
             }
             (name, Some(range), args) if loop_named(name).is_some() => {
                 self.go_through(name, range, args)
@@ -121,14 +130,6 @@ impl Lowering {
             }
             _ => Err(Rule::Has),
         }
-    }
-
-    fn matches(&mut self, text: &IdedExpr, pattern: &IdedExpr) -> Result<Node, Rule> {
-        let Expr::Literal(LiteralValue::String(source)) = &pattern.expr else {
-            return Err(Rule::PatternLiteral);
-        };
-        let pattern = Pattern::parse(source.inner())?;
-        Ok(Node::Matches(self.boxed(text)?, Box::new(pattern)))
     }
 
     fn go_through(
@@ -166,21 +167,30 @@ impl Lowering {
         target: Option<&IdedExpr>,
         args: &[IdedExpr],
     ) -> Result<Node, Rule> {
-        let named = |(_, other, on_value, _): &&(_, &str, bool, usize)| {
-            *other == name && *on_value == target.is_some()
-        };
-        let Some((function, _, _, wanted)) = FUNCTIONS.iter().find(named) else {
+        let own = usize::from(target.is_some());
+        let named = FUNCTIONS.iter().filter(|it| it.1 == name && it.2 == target.is_some());
+        let mut forms = named.map(|(function, _, _, wanted)| (*function, wanted - own)).peekable();
+        let Some((_, fewest)) = forms.peek().copied() else {
             return Err(unknown(&format!("{name}()")));
         };
-        let mut nodes = Vec::with_capacity(*wanted);
-        for expr in target.into_iter().chain(args) {
-            nodes.push(self.node(expr)?);
+        let nodes = target.into_iter().chain(args).map(|expr| self.node(expr));
+        let nodes = nodes.collect::<Result<Vec<_>, _>>()?;
+        let Some((function, _)) = forms.find(|(_, wanted)| *wanted == args.len()) else {
+            return Err(Rule::Arguments(name.to_owned(), ["no", "1", "2"][fewest]));
+        };
+        // Otherwise a typing error would fail every check.
+        if let (Function::Duration, [Node::Text(text)]) = (function, &nodes[..]) {
+            times::duration(text).map_err(|_| Rule::Duration)?;
         }
-        if nodes.len() != *wanted {
-            let count = if wanted - usize::from(target.is_some()) == 0 { "no" } else { "1" };
-            return Err(Rule::Arguments(name.to_owned(), count));
-        }
-        Ok(Node::Call(*function, nodes))
+        Ok(Node::Call(function, nodes))
+    }
+}
+
+/// The source of a pattern.
+fn literal(pattern: &IdedExpr) -> Result<&str, Rule> {
+    match &pattern.expr {
+        Expr::Literal(LiteralValue::String(source)) => Ok(source.inner()),
+        _ => Err(Rule::PatternLiteral),
     }
 }
 

@@ -4,7 +4,9 @@ use super::error::Error;
 use super::evaluate::evaluate;
 use super::fact::Facts;
 use super::node::Node;
+use super::times::duration_text;
 use super::value::{Map, Value};
+use crate::date::rfc3339;
 use crate::redaction::excerpt;
 
 /// Characters of an expression in a message, and of a value.
@@ -58,6 +60,8 @@ fn describe(value: &Value<'_>, node: &Node) -> String {
         Value::Int(value) => value.to_string(),
         Value::Uint(value) => value.to_string(),
         Value::Double(value) => format!("{}", (value * 1e6).round() / 1e6),
+        Value::Time(ms) => rfc3339(*ms),
+        Value::Duration(ms) => duration_text(*ms),
         Value::Text(text) if node.fixed_path().is_some_and(|fact| !fact.is_shown()) => {
             format!("a text of {} bytes", text.as_str().len())
         }

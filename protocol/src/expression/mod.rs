@@ -25,6 +25,8 @@ mod lower;
 mod message;
 mod node;
 mod operators;
+mod texts;
+mod times;
 mod value;
 
 use crate::limits::{
@@ -35,7 +37,7 @@ use crate::monitor::Kind;
 use crate::pattern::{Pattern, PatternRule};
 use error::Error;
 use fact::Fact;
-pub use fact::Facts;
+pub use fact::{Facts, Values};
 use node::Node;
 use value::Value;
 
@@ -66,10 +68,12 @@ pub enum Rule {
     Has,
     #[error("must name the variable of a loop, as in list.all(x, x > 0)")]
     Variable,
-    #[error("must give `matches` its pattern as a literal")]
+    #[error("must give `matches` and `extract` their pattern as a literal")]
     PatternLiteral,
     #[error("must have a good pattern in `matches`, which {0}")]
     Pattern(#[from] PatternRule),
+    #[error("must give `duration` a text such as \"90s\" or \"1h30m\"")]
+    Duration,
     #[error("must be true or false as a whole, such as response.status == 200")]
     NotATest,
     #[error("must not use `{0}`, which kind {1} does not have")]
@@ -146,19 +150,54 @@ impl Expression {
         }
     }
 
-    /// The text or number that the expression results in, or why it has no value.
-    pub fn text(&self, facts: &Facts<'_>) -> Result<String, String> {
+    /// The text, number or truth value that the expression results in, or why it has none.
+    pub fn value(&self, facts: &Facts<'_>) -> Result<serde_json::Value, String> {
         match evaluate::evaluate(&self.root, facts) {
-            Ok(Value::Text(text)) => Ok(text.as_str().to_owned()),
-            Ok(Value::Int(number)) => Ok(number.to_string()),
-            Ok(Value::Uint(number)) => Ok(number.to_string()),
-            Ok(Value::Double(number)) => Ok(number.to_string()),
-            Ok(Value::Bool(value)) => Ok(value.to_string()),
+            Ok(Value::Text(text)) => Ok(text.as_str().into()),
+            Ok(Value::Int(number)) => Ok(number.into()),
+            Ok(Value::Uint(number)) => Ok(number.into()),
+            Ok(Value::Double(number)) if number.is_finite() => Ok(number.into()),
+            Ok(Value::Double(number)) => Ok(number.to_string().into()),
+            Ok(Value::Bool(value)) => Ok(value.into()),
+            Ok(Value::Time(ms)) => Ok(crate::date::rfc3339(ms).into()),
             Ok(other) => {
                 Err(format!("`{}` is {}, not a text or a number", self.source, other.sort()))
             }
             Err(error) => Err(message::has_no_value(&self.source, &error)),
         }
+    }
+
+    /// The number that the expression results in. True is 1, and times and durations are seconds.
+    pub fn number(&self, facts: &Facts<'_>) -> Option<f64> {
+        match evaluate::evaluate(&self.root, facts).ok()? {
+            Value::Bool(value) => Some(f64::from(u8::from(value))),
+            Value::Time(ms) | Value::Duration(ms) => Some(ms as f64 / 1e3),
+            Value::Text(text) => text.as_str().trim().parse().ok(),
+            other => operators::as_double(&other),
+        }
+    }
+
+    /// The names that it reads below `values`.
+    pub(crate) fn value_names(&self) -> impl Iterator<Item = &str> {
+        self.nodes().filter_map(|node| match node {
+            Node::Field(of, name) if matches!(**of, Node::Fact(Fact::Values)) => {
+                Some(name.as_str())
+            }
+            Node::Index(pair) => match &**pair {
+                [Node::Fact(Fact::Values), Node::Text(name)] => Some(name.as_str()),
+                _ => None,
+            },
+            _ => None,
+        })
+    }
+
+    /// Whether only agents with the capability `apis:1` can evaluate it.
+    pub(crate) fn needs_apis(&self) -> bool {
+        self.nodes().any(|node| match node {
+            Node::Fact(Fact::Now | Fact::Values) | Node::Extract(..) => true,
+            Node::Call(function, _) => function.needs_apis(),
+            _ => false,
+        })
     }
 
     /// Names that agents of the first version do not know.
@@ -181,11 +220,11 @@ impl Expression {
         })
     }
 
-    /// The patterns of every `matches`.
+    /// The patterns of every `matches` and `extract`.
     pub(crate) fn patterns(&self) -> Vec<&Pattern> {
         let mut found = Vec::new();
         for node in self.nodes() {
-            if let Node::Matches(_, pattern) = node {
+            if let Node::Matches(_, pattern) | Node::Extract(_, pattern) = node {
                 found.push(&**pattern);
             }
         }

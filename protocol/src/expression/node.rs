@@ -29,6 +29,7 @@ pub(super) enum Node {
     Binary(Operator, Box<[Self; 2]>),
     Call(Function, Vec<Self>),
     Matches(Box<Self>, Box<Pattern>),
+    Extract(Box<Self>, Box<Pattern>),
     Loop(Loop, Box<LoopNode>),
 }
 
@@ -107,7 +108,7 @@ impl Operator {
     }
 }
 
-/// Functions. `matches` and the loops are nodes of their own.
+/// Functions. `matches`, `extract` and the loops are nodes of their own.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Function {
     Contains,
@@ -121,10 +122,16 @@ pub(super) enum Function {
     Uint,
     Double,
     Text,
+    Split,
+    Substring,
+    IndexOf,
+    Replace,
+    Timestamp,
+    Duration,
 }
 
 /// Name, whether it is a method (`x.f(…)`), and the number of arguments, with `x`.
-pub(super) const FUNCTIONS: [(Function, &str, bool, usize); 12] = [
+pub(super) const FUNCTIONS: [(Function, &str, bool, usize); 19] = [
     (Function::Contains, "contains", true, 2),
     (Function::StartsWith, "startsWith", true, 2),
     (Function::EndsWith, "endsWith", true, 2),
@@ -137,9 +144,22 @@ pub(super) const FUNCTIONS: [(Function, &str, bool, usize); 12] = [
     (Function::Uint, "uint", false, 1),
     (Function::Double, "double", false, 1),
     (Function::Text, "string", false, 1),
+    (Function::Split, "split", true, 2),
+    (Function::Substring, "substring", true, 2),
+    (Function::Substring, "substring", true, 3),
+    (Function::IndexOf, "indexOf", true, 2),
+    (Function::Replace, "replace", true, 3),
+    (Function::Timestamp, "timestamp", false, 1),
+    (Function::Duration, "duration", false, 1),
 ];
 
 impl Function {
+    /// Whether only agents with the capability `apis:1` know it.
+    pub(super) fn needs_apis(self) -> bool {
+        use Function::{Duration, IndexOf, Replace, Split, Substring, Timestamp};
+        matches!(self, Split | Substring | IndexOf | Replace | Timestamp | Duration)
+    }
+
     pub(super) fn as_str(self) -> &'static str {
         FUNCTIONS.iter().find(|(function, ..)| *function == self).map_or("", |(_, name, ..)| name)
     }
@@ -186,9 +206,10 @@ impl Node {
             | Self::List(_)
             | Self::Map(_)
             | Self::Negate(_)
-            | Self::Call(Function::Size | Function::Int | Function::Uint, _)
-            | Self::Call(Function::Double | Function::Text, _)
-            | Self::Call(Function::LowerAscii | Function::UpperAscii | Function::Trim, _) => false,
+            | Self::Extract(..) => false,
+            Self::Call(function, _) => {
+                matches!(function, Function::Contains | Function::StartsWith | Function::EndsWith)
+            }
             Self::Fact(fact) => !matches!(fact.sort(), super::fact::Sort::Other),
             Self::Binary(operator, _) => operator.is_test(),
             Self::If(parts) => parts[1].may_be_bool() && parts[2].may_be_bool(),
@@ -206,7 +227,8 @@ impl Node {
             | Self::Has(node, _)
             | Self::Not(node)
             | Self::Negate(node)
-            | Self::Matches(node, _) => vec![node],
+            | Self::Matches(node, _)
+            | Self::Extract(node, _) => vec![node],
             Self::Index(pair) | Self::And(pair) | Self::Or(pair) | Self::Binary(_, pair) => {
                 pair.iter().collect()
             }

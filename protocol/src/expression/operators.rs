@@ -3,6 +3,7 @@
 use super::error::Error;
 use super::fact::Facts;
 use super::node::Operator;
+use super::times;
 use super::value::{List, Map, Value};
 use std::cmp::Ordering;
 
@@ -59,7 +60,7 @@ fn integer<'a>(number: i128, operator: &'static str) -> Result<Value<'a>, Error>
     }
 }
 
-fn as_double(value: &Value<'_>) -> Option<f64> {
+pub(super) fn as_double(value: &Value<'_>) -> Option<f64> {
     match value {
         Value::Int(value) => Some(*value as f64),
         Value::Uint(value) => Some(*value as f64),
@@ -91,7 +92,7 @@ fn compute<'a>(
         (Some(a), Some(b), Operator::Subtract) => Ok(Value::Double(a - b)),
         (Some(a), Some(b), Operator::Multiply) => Ok(Value::Double(a * b)),
         (Some(a), Some(b), Operator::Divide) => Ok(Value::Double(a / b)),
-        _ => Err(mismatch(sign, left, right)),
+        _ => times::compute(operator, left, right),
     }
 }
 
@@ -120,6 +121,7 @@ pub(super) fn equal(left: &Value<'_>, right: &Value<'_>, facts: &Facts<'_>) -> R
     Ok(match (left, right) {
         (Value::Null, Value::Null) => true,
         (Value::Bool(a), Value::Bool(b)) => a == b,
+        (Value::Time(a), Value::Time(b)) | (Value::Duration(a), Value::Duration(b)) => a == b,
         (Value::Text(a), Value::Text(b)) => {
             let (a, b) = (a.as_str(), b.as_str());
             facts.charge(a.len().min(b.len()) / BYTES_A_STEP)?;
@@ -204,6 +206,9 @@ fn compare(
             Some(a.cmp(b))
         }
         (Value::Bool(a), Value::Bool(b)) => Some(a.cmp(b)),
+        (Value::Time(a), Value::Time(b)) | (Value::Duration(a), Value::Duration(b)) => {
+            Some(a.cmp(b))
+        }
         _ if as_double(left).is_some() && as_double(right).is_some() => numbers(left, right),
         _ => return Err(mismatch(operator.as_str(), left, right)),
     };

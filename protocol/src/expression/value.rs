@@ -14,6 +14,10 @@ pub(super) enum Value<'a> {
     /// A number too large for `Int`, or written with a `u`.
     Uint(u64),
     Double(f64),
+    /// Milliseconds since 1970.
+    Time(i64),
+    /// Milliseconds.
+    Duration(i64),
     Text(Text<'a>),
     List(List<'a>),
     Map(Map<'a>),
@@ -72,6 +76,8 @@ impl<'a> Value<'a> {
             Self::Null => "null",
             Self::Bool(_) => "true or false",
             Self::Int(_) | Self::Uint(_) | Self::Double(_) => "a number",
+            Self::Time(_) => "a time",
+            Self::Duration(_) => "a duration",
             Self::Text(_) => "a text",
             Self::List(_) => "a list",
             Self::Map(_) => "an object",

@@ -97,6 +97,18 @@ impl Document {
         }
     }
 
+    /// Gives `field` a text if it has no value and the field `condition.0` has the text `condition.1`.
+    pub fn default_to(&mut self, (field, text): (&str, &str), condition: (&str, &str)) {
+        let path = |name: &str| [Step::Field(name.to_owned())];
+        let holds = matches!(self.node.at(&path(condition.0)), Some(Node::Text(it)) if it.trim().eq_ignore_ascii_case(condition.1));
+        if holds && matches!(self.node.at(&path(field)), None | Some(Node::Null)) {
+            self.node.take(field);
+            if let Node::Object(fields) = &mut self.node {
+                fields.push((field.to_owned(), Node::Text(text.to_owned())));
+            }
+        }
+    }
+
     /// Reads a `T`, and the errors of the document.
     pub fn draft<T: DeserializeOwned>(mut self) -> Result<Draft<T>, Vec<FieldProblem>> {
         let mut named: Vec<Vec<Step>> = Vec::new();

@@ -38,6 +38,10 @@ pub struct Expect {
     /// http: headers by name, each with a regular expression for its value.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub headers: BTreeMap<String, String>,
+    /// http: a JSON Schema that the body must satisfy.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(value_type = Option<Object>))]
+    pub schema: Option<serde_json::Value>,
     /// The certificate, and every one that it depends on, must be good for at least this many days.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub chain_days: Option<u32>,
@@ -89,6 +93,9 @@ pub struct Warn {
     pub jitter: Option<Span>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ttl: Option<Span>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(value_type = Option<Object>))]
+    pub schema: Option<serde_json::Value>,
 }
 
 impl Default for Expect {
@@ -102,6 +109,7 @@ impl Default for Expect {
             body_without: None,
             body_regex: None,
             headers: BTreeMap::new(),
+            schema: None,
             chain_days: None,
             chain_share: None,
             loss: None,

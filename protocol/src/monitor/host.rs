@@ -3,14 +3,14 @@
 use super::{Kind, MonitorSpec};
 use crate::egress::{parse_endpoint, parse_proxy, parse_url};
 use crate::probes::websocket::as_http;
+use url::Position;
 
 impl MonitorSpec {
     /// The host that a check opens connections to, as far as the specification says. A proxy comes
     /// before the target, a given address before a name, and a name server before the name to look
     /// up.
     pub fn asked_host(&self) -> String {
-        if self.kind == Kind::Http
-            && let Some(proxy) = self.http.proxy.as_deref().and_then(|text| parse_proxy(text).ok())
+        if let Some(proxy) = self.http.proxy.as_deref().and_then(|text| parse_proxy(text).ok())
             && let Some(host) = proxy.url.host_str()
         {
             return host.to_owned();
@@ -29,6 +29,12 @@ impl MonitorSpec {
             Some(host) => host.to_owned(),
             None => asked.clone(),
         }
+    }
+
+    /// Host and port of the first server that its checks get tokens from.
+    pub fn token_server(&self) -> Option<String> {
+        let url = parse_url(&self.oauth2_clients().next()?.token_url).ok()?;
+        Some(url[Position::BeforeHost..Position::AfterPort].to_owned())
     }
 }
 

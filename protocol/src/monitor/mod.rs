@@ -19,6 +19,7 @@ mod status;
 
 use crate::duration::{Span, seconds, some_seconds};
 use crate::json::{self, Document, Draft, trimmed};
+use crate::limits::EXTRA_TIME;
 use crate::names::slugs;
 use crate::probes::domain::DomainOptions;
 use crate::probes::flow::FlowOptions;
@@ -32,6 +33,7 @@ use crate::problem::FieldProblem;
 use serde::de::Error;
 use serde::{Deserialize, Deserializer, Serialize};
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 pub use crate::probes::Kind;
 pub use agree::Aspect;
@@ -42,11 +44,11 @@ pub use failure_rate::{FailureRate, FailureShares};
 pub use needs::FEATURES;
 pub(crate) use options::is_default;
 pub use options::{
-    Auth, Basic, DnsOptions, DnsTransport, Family, HttpOptions, HttpVersion, IcmpOptions,
-    LoginOptions, Method, NetworkOptions, RecordType, Security, StartTls, Step, TcpOptions,
+    Auth, AwsSigv4, Basic, DnsOptions, DnsTransport, Family, HttpOptions, HttpVersion, IcmpOptions,
+    LoginOptions, Method, NetworkOptions, Oauth2, RecordType, Security, StartTls, Step, TcpOptions,
     TlsOptions, TlsVersion,
 };
-pub use share::{Share, sort_shares};
+pub use share::Share;
 pub use status::StatusRange;
 pub(crate) use status::ranges as status_ranges;
 
@@ -111,6 +113,10 @@ pub struct MonitorSpec {
     /// read.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub assert: Vec<String>,
+    /// http, flow: numbers to keep from each answer, by name. Each is an expression such as
+    /// `response.json().waiting`.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub measure: BTreeMap<String, String>,
     /// What every region must see alike. A difference is `degraded`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub agree: Vec<Aspect>,
@@ -140,6 +146,13 @@ pub struct MonitorSpec {
 const NOT_FOR_AGENTS: [&str; 2] = ["runbook", "agree"];
 /// The same for the fields of `policy`.
 const POLICY_NOT_FOR_AGENTS: [&str; 2] = ["notify_after", "failure_rate"];
+
+/// Prepares the document of a monitor for reading, where one field depends on another.
+pub fn normalise(document: &mut Document) {
+    share::sort_shares(document);
+    // Registries refuse the usual interval.
+    document.default_to(("interval", "1h"), ("kind", "domain"));
+}
 
 /// Returns a specification's JSON as agents get it.
 pub fn for_agents(json: String) -> String {
@@ -243,6 +256,45 @@ impl Quorum {
 }
 
 impl MonitorSpec {
+    /// A monitor of the kind `http` with all defaults.
+    pub fn http(name: &str, target: &str) -> Self {
+        Self {
+            name: name.to_owned(),
+            kind: Kind::Http,
+            target: target.to_owned(),
+            interval: default_interval(),
+            timeout: None,
+            regions: every_region(),
+            http: Default::default(),
+            tcp: Default::default(),
+            icmp: Default::default(),
+            dns: Default::default(),
+            ntp: Default::default(),
+            ssh: Default::default(),
+            websocket: Default::default(),
+            grpc: Default::default(),
+            udp: Default::default(),
+            flow: Default::default(),
+            domain: Default::default(),
+            heartbeat: Default::default(),
+            login: Default::default(),
+            tls: Default::default(),
+            network: Default::default(),
+            expect: Default::default(),
+            warn: Default::default(),
+            assert: Default::default(),
+            measure: Default::default(),
+            agree: Default::default(),
+            invert: Default::default(),
+            policy: Default::default(),
+            notify: Default::default(),
+            depends_on: Default::default(),
+            labels: Default::default(),
+            runbook: Default::default(),
+            enabled: true,
+        }
+    }
+
     /// Returns every broken rule. The specification is valid if there is none.
     pub fn check(&self) -> Vec<FieldProblem> {
         check::check(self)
@@ -251,7 +303,7 @@ impl MonitorSpec {
     /// Reads and checks JSON, and reports every error.
     pub fn from_json(json: &[u8]) -> Result<Self, Vec<FieldProblem>> {
         let mut document = Document::parse(json).map_err(|problem| vec![problem])?;
-        sort_shares(&mut document);
+        normalise(&mut document);
         let draft: Draft<Self> = document.draft()?;
         let problems = draft.value.check_with(draft.problems);
         if problems.is_empty() { Ok(draft.value) } else { Err(problems) }
@@ -269,6 +321,31 @@ impl MonitorSpec {
     /// The timeout, or its default.
     pub fn timeout(&self) -> Span {
         self.timeout.unwrap_or_else(|| DEFAULT_TIMEOUT.min(self.interval))
+    }
+
+    /// How long one check may take, with the wait for tokens and the clean-up of a flow.
+    pub fn longest_check(&self) -> Duration {
+        let cleans_up = self.flow.steps.iter().any(|step| step.cleanup);
+        let has_extra = cleans_up || self.oauth2_clients().next().is_some();
+        self.timeout().0 + if has_extra { EXTRA_TIME } else { Duration::ZERO }
+    }
+
+    /// The credentials of the monitor and of its steps.
+    pub fn credentials(&self) -> impl Iterator<Item = &Auth> {
+        self.http.auth.iter().chain(self.flow.steps.iter().filter_map(|step| step.auth.as_ref()))
+    }
+
+    /// Those of its credentials that need a token server.
+    pub fn oauth2_clients(&self) -> impl Iterator<Item = &Oauth2> {
+        self.credentials().filter_map(|auth| match auth {
+            Auth::Oauth2(client) => Some(client),
+            _ => None,
+        })
+    }
+
+    /// Whether certificates must be valid.
+    pub fn verifies(&self) -> bool {
+        self.http.verify && self.tls.verify
     }
 
     /// How old a region's newest result may be before the region has no data.

@@ -3,7 +3,7 @@
 //! Agents refuse words that they do not know. So every later addition is a capability. Agents
 //! report theirs, and get only monitors that they can check.
 
-use super::{Aspect, Auth, MonitorSpec, RecordType};
+use super::{Aspect, Auth, HttpOptions, Kind, MonitorSpec, RecordType};
 use crate::expression::Expression;
 use std::collections::BTreeSet;
 
@@ -15,9 +15,12 @@ const BODY_HASH: &str = "http:body-hash";
 const NODE: &str = "http:node-header";
 const EACH: &str = "network:each-address";
 const METADATA: &str = "grpc:metadata";
+/// Tokens, signatures, schemas, measurements, placeholders, and what flows and expressions need for them.
+const APIS: &str = "apis:1";
 
 /// All of these capabilities. An agent of this version has them all.
-pub const FEATURES: [&str; 8] = [FACTS, SHARE, SERVICES, DIGEST, BODY_HASH, NODE, EACH, METADATA];
+pub const FEATURES: [&str; 9] =
+    [APIS, FACTS, SHARE, SERVICES, DIGEST, BODY_HASH, NODE, EACH, METADATA];
 
 impl MonitorSpec {
     /// Those of [`FEATURES`] that an agent needs for this monitor.
@@ -36,8 +39,42 @@ impl MonitorSpec {
         [(SHARE, shares), (SERVICES, services), (DIGEST, digest), (FACTS, facts), (BODY_HASH, hash)]
             .into_iter()
             .chain([(NODE, self.http.node_header.is_some()), (EACH, self.network.each_address)])
-            .chain([(METADATA, !self.grpc.metadata.is_empty())])
+            .chain([(METADATA, !self.grpc.metadata.is_empty()), (APIS, self.needs_apis())])
             .filter_map(|(word, needed)| needed.then_some(word))
             .collect()
     }
+
+    fn needs_apis(&self) -> bool {
+        let is_new_auth = |auth: &Auth| matches!(auth, Auth::Oauth2(_) | Auth::AwsSigv4(_));
+        let is_shared = match self.kind {
+            Kind::Http => !self.tls.verify,
+            _ => self.http != HttpOptions::default(),
+        };
+        is_shared
+            || self.credentials().any(is_new_auth)
+            || self.http.placeholders
+            || self.expect.schema.is_some()
+            || self.warn.schema.is_some()
+            || !self.measure.is_empty()
+            || self.assert.iter().any(|source| needs_apis(source, self.kind))
+            || self.flow_needs_apis()
+    }
+
+    fn flow_needs_apis(&self) -> bool {
+        let mut taken = BTreeSet::new();
+        self.flow.steps.iter().any(|step| {
+            let has_built_in = step.placeholders().any(|name| !taken.contains(name));
+            taken.extend(step.take.keys().map(String::as_str));
+            has_built_in
+                || step.url.is_some()
+                || step.auth.is_some()
+                || step.until.is_some()
+                || step.cleanup
+                || step.assert.iter().chain(step.take.values()).any(|it| needs_apis(it, Kind::Http))
+        })
+    }
+}
+
+fn needs_apis(source: &str, kind: Kind) -> bool {
+    Expression::parse_value(source, kind).is_ok_and(|it| it.needs_apis())
 }

@@ -39,7 +39,7 @@ const FIELDS: [(&str, &str); 2] =
     [("certificate_days", "certificate_share"), ("chain_days", "chain_share")];
 
 /// Moves each share into its own field.
-pub fn sort_shares(document: &mut Document) {
+pub(super) fn sort_shares(document: &mut Document) {
     for section in ["expect", "warn"] {
         for (days, share) in FIELDS {
             document.move_text(section, (days, share), |text| text.trim_end().ends_with('%'));

@@ -2,7 +2,7 @@
 //!
 //! The link and the database use the encoded `wire::Details`. The API shows these types as JSON.
 
-use super::Reason;
+use super::{Measurements, Reason};
 use crate::limits::{ADDRESSES, DETAIL_ANSWERS};
 use crate::probes::{KindFacts, cut};
 use crate::wire;
@@ -24,6 +24,10 @@ pub struct Details {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(feature = "openapi", schema(required = false))]
     pub failed_addresses: Vec<FailedAddress>,
+    /// The numbers of the monitor's `measure`.
+    #[serde(skip_serializing_if = "Measurements::is_empty")]
+    #[cfg_attr(feature = "openapi", schema(required = false))]
+    pub measurements: Measurements,
     // Facts of all later kinds. Not a doc comment: it would make a schema that nobody can flatten.
     #[serde(flatten)]
     #[cfg_attr(feature = "openapi", schema(inline))]
@@ -157,6 +161,7 @@ impl Details {
                 jitter_us: icmp.jitter_us,
             }),
             facts: self.facts.to_wire(),
+            measurements: self.measurements.to_wire(),
             failed_addresses: (self.failed_addresses.iter().take(ADDRESSES).cloned())
                 .map(|FailedAddress { address, reason }| wire::FailedAddress { address, reason })
                 .collect(),
@@ -197,6 +202,7 @@ impl Details {
                 jitter_us: icmp.jitter_us,
             }),
             facts: KindFacts::from_wire(&details.facts),
+            measurements: Measurements::from_wire(&details.measurements),
             failed_addresses: (details.failed_addresses.iter().take(ADDRESSES))
                 .map(|one| FailedAddress { address: cut(&one.address), reason: cut(&one.reason) })
                 .collect(),

@@ -36,12 +36,18 @@ pub struct GrpcOptions {
     #[serde(skip_serializing_if = "crate::monitor::is_default")]
     pub tls: bool,
     /// The service to check, such as `shop.Checkout`. By default the whole server.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(deserialize_with = "service", skip_serializing_if = "Option::is_none")]
     pub service: Option<String>,
     /// Metadata of the call, such as `authorization`. The value of a name that ends in `-bin` is
     /// base64.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub metadata: BTreeMap<String, String>,
+}
+
+/// In gRPC, the empty name means the whole server.
+fn service<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Option<String>, D::Error> {
+    crate::json::trimmed(deserializer)
+        .map(|name: Option<String>| name.filter(|name| !name.is_empty()))
 }
 
 fn check(spec: &MonitorSpec, found: &mut Problems) {

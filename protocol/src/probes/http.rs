@@ -1,11 +1,14 @@
 //! `kind: http`: one request, and the redirects that follow.
 
-use super::{ProbeKind, Target};
+use super::{Kind, ProbeKind, Target};
 use crate::monitor::check;
 
 pub(super) static PROBE: ProbeKind = ProbeKind {
     target: Target::Url,
-    has_options: |spec| spec.http != Default::default(),
+    has_options: |spec| match spec.kind {
+        Kind::Flow | Kind::Websocket | Kind::Grpc => spec.http != spec.http.shared(),
+        _ => spec.http != Default::default(),
+    },
     // An `http://` target may redirect to https.
     speaks_tls: |_| true,
     login: None,

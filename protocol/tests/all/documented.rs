@@ -5,7 +5,7 @@ use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 
 #[test]
 fn every_monitor_in_the_documentation_is_accepted() {
-    for name in ["monitors", "checks", "assertions"] {
+    for name in ["monitors", "checks", "assertions", "apis"] {
         let text = page(name);
         let mut examples = blocks(&text, "json").peekable();
         assert!(examples.peek().is_some(), "{name}.md shows none");

@@ -264,8 +264,8 @@ fn a_mistake_is_refused_with_its_rule() {
     );
     assert_eq!(refused("size('a') == size('a', 'b')"), "must call `size` with 1 argument(s)");
     assert_eq!(
-        refused("duration('1s') == 1"),
-        "must only use known names and functions: `duration()` is none"
+        refused("bytes('1s') == 1"),
+        "must only use known names and functions: `bytes()` is none"
     );
     assert_eq!(
         refused("response.body.matches(response.body)"),

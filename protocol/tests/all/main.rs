@@ -2,6 +2,7 @@
 //!
 //! They are one program, because each further program is linked again after every change.
 
+mod apis;
 mod dns;
 mod documented;
 mod egress;

@@ -51,11 +51,7 @@ fn tls_options_belong_where_tls_is_spoken() {
     refused("dns", json!({ "tls": options }), nowhere);
     refused("tcp", json!({ "tls": options }), nowhere);
     accepted("tls", json!({ "tls": { "verify": false } }));
-    refused(
-        "http",
-        json!({ "tls": { "verify": false } }),
-        "tls.verify must be left out when kind is http: say http.verify",
-    );
+    accepted("http", json!({ "tls": { "verify": false } }));
     for field in ["starttls", "alpn"] {
         let value = if field == "alpn" { json!(["h2"]) } else { json!("smtp") };
         accepted("tls", json!({ "tls": { field: value } }));

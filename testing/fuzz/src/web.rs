@@ -1,4 +1,4 @@
-//! HTTP with its proxies, cookies and charsets, WebSocket, and RDAP.
+//! HTTP with its proxies, cookies and charsets, WebSocket, RDAP, and the answers of APIs.
 
 use crate::Target;
 use crate::server::{as_it_is, over_tcp, seed};
@@ -8,7 +8,7 @@ use tokio_tungstenite::tungstenite::handshake::derive_accept_key;
 const OK: &[u8] = b"HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\n{\"a\":\"ok\"}";
 
 pub(crate) fn targets() -> Vec<Target> {
-    vec![http(), websocket(), rdap()]
+    vec![http(), websocket(), rdap(), api()]
 }
 
 fn http() -> Target {
@@ -61,4 +61,23 @@ fn rdap() -> Target {
     let answer = br#"{"status":["active"],"events":[{"eventAction":"expiration","eventDate":"2998-09-14T04:00:00.5-05:00"}]}"#;
     let as_body = |_: &[u8], turn: &[u8]| [b"HTTP/1.1 200 OK\r\n\r\n", turn].concat();
     over_tcp("rdap", &[monitor], as_body, vec![seed(0, &[answer])])
+}
+
+/// Schemas, times, parts of texts and measurements.
+fn api() -> Target {
+    let item = json!({ "properties": { "at": { "pattern": "^\\d" }, "list": { "uniqueItems": true, "items": { "$ref": "#" } } } });
+    let monitor = json!({
+        "target": "http://SERVER/",
+        "warn": { "schema": { "anyOf": [item, { "type": "null" }] } },
+        "assert": ["string(timestamp(response.json().at) + duration(response.json().span)) != ''"],
+        "measure": {
+            "age": "now - timestamp(response.json().at)",
+            "part": "response.body.extract('(.)\"').replace('a', 'é').split('é')[0].substring(response.json().from)",
+        },
+    });
+    let answer =
+        br#"{"at":"2026-01-01T00:00:00.5+01:00","span":"1h","from":0,"list":[{"list":[null]},1]}"#;
+    let as_body = |_: &[u8], turn: &[u8]| [b"HTTP/1.1 200 OK\r\n\r\n", turn].concat();
+    let http_date = br#"{"at":"Wed, 31 Dec 2025 23:55:00 GMT","span":"-1.5s"}"#;
+    over_tcp("api", &[monitor], as_body, vec![seed(0, &[answer]), seed(0, &[http_date])])
 }

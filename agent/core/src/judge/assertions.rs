@@ -1,74 +1,88 @@
-//! `assert`: expressions that must be true. They are checked in their order.
+//! The expressions of a monitor: `assert` and `measure`, and `take` and `until` of a step.
 
-use super::{Answer, Judgement};
-use hyperverge_protocol::expression::{Expression, Facts, Uses};
+use super::Judgement;
+use hyperverge_protocol::expression::{Expression, Facts, Rule, Uses};
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
-use hyperverge_protocol::outcome::{Observation, Reason};
+use hyperverge_protocol::outcome::{Measurements, Reason};
 use hyperverge_protocol::problem::FieldProblem;
+use serde_json::Value;
+use std::collections::BTreeMap;
+
+type Named = Vec<(String, Expression)>;
 
 #[derive(Debug)]
 pub(super) struct Assertions {
     expressions: Vec<Expression>,
-    /// Values that this step of a flow passes on, by name.
-    takes: Vec<(String, Expression)>,
-    uses: Uses,
+    measures: Named,
+    /// Values that this step of a flow passes on.
+    takes: Named,
+    /// In a box, because few monitors have it.
+    until: Option<Box<Expression>>,
 }
 
 impl Assertions {
+    /// The judge of a step has the kind `http`, and only that step.
     pub(super) fn new(spec: &MonitorSpec) -> Result<Self, FieldProblem> {
-        let mut expressions = Vec::with_capacity(spec.assert.len());
-        let mut uses = Uses::default();
-        for (index, source) in spec.assert.iter().enumerate() {
-            let expression = Expression::parse(source, spec.kind)
-                .map_err(|rule| FieldProblem::new(format!("assert[{index}]"), rule.to_string()))?;
-            uses.body |= expression.uses().body;
-            uses.headers |= expression.uses().headers;
-            expressions.push(expression);
-        }
-        let mut takes = Vec::new();
-        for (name, source) in spec.flow.steps.first().iter().flat_map(|step| &step.take) {
-            let expression = Expression::parse_value(source, Kind::Http)
-                .map_err(|rule| FieldProblem::new(format!("take.{name}"), rule.to_string()))?;
-            uses.body |= expression.uses().body;
-            uses.headers |= expression.uses().headers;
-            takes.push((name.clone(), expression));
-        }
-        Ok(Self { expressions, takes, uses })
+        let refused = |field: String| move |rule: Rule| FieldProblem::new(field, rule.to_string());
+        let test = |field, source| Expression::parse(source, spec.kind).map_err(refused(field));
+        let named = |field: &str, sources: &BTreeMap<String, String>| {
+            let compile = |(name, source): (&String, &String)| {
+                let value = Expression::parse_value(source, spec.kind);
+                Ok((name.clone(), value.map_err(refused(format!("{field}.{name}")))?))
+            };
+            sources.iter().map(compile).collect::<Result<Named, FieldProblem>>()
+        };
+        let sources = spec.assert.iter().enumerate();
+        let expressions = sources.map(|(index, source)| test(format!("assert[{index}]"), source));
+        let step = spec.flow.steps.first().filter(|_| spec.kind == Kind::Http);
+        let until = step.and_then(|step| step.until.as_ref());
+        Ok(Self {
+            expressions: expressions.collect::<Result<_, _>>()?,
+            measures: named("measure", &spec.measure)?,
+            takes: step.map_or(Ok(Vec::new()), |step| named("take", &step.take))?,
+            until: until
+                .map(|source| test("until".to_owned(), source).map(Box::new))
+                .transpose()?,
+        })
     }
 
     pub(super) fn uses(&self) -> Uses {
-        self.uses
+        let named = self.measures.iter().chain(&self.takes).map(|(_, expression)| expression);
+        let all = self.expressions.iter().chain(named).chain(self.until.as_deref());
+        all.map(Expression::uses).fold(Uses::default(), |all, one| Uses {
+            body: all.body || one.body,
+            headers: all.headers || one.headers,
+        })
+    }
+
+    pub(super) fn must(&self, facts: &Facts<'_>) -> Result<(), Judgement> {
+        self.expressions.iter().try_for_each(|expression| expression.judge(facts).map_err(failed))
+    }
+
+    /// Fails while the step must be repeated.
+    pub(super) fn until(&self, facts: &Facts<'_>) -> Result<(), Judgement> {
+        let judged = self.until.as_ref().map_or(Ok(()), |until| until.judge(facts));
+        facts.renew_budget();
+        judged.map_err(failed)
     }
 
     /// Each value that later steps take from the answer, or why it has none.
-    pub(super) fn take(
-        &self,
-        seen: &Observation,
-        answer: &Answer<'_>,
-        now_s: i64,
-    ) -> Vec<Result<(String, String), Judgement>> {
-        let facts = Facts::new(seen, answer.headers, answer.body, answer.cut, now_s);
+    pub(super) fn take(&self, facts: &Facts<'_>) -> Vec<Result<(String, Value), Judgement>> {
+        facts.renew_budget();
         let take = |(name, expression): &(String, Expression)| {
-            let value = expression.text(&facts);
-            value
-                .map(|value| (name.clone(), value))
-                .map_err(|message| Judgement::fail(Reason::Assertion, message))
+            expression.value(facts).map(|value| (name.clone(), value)).map_err(failed)
         };
         self.takes.iter().map(take).collect()
     }
 
-    pub(super) fn must(
-        &self,
-        seen: &Observation,
-        answer: &Answer<'_>,
-        now_s: i64,
-    ) -> Result<(), Judgement> {
-        let facts = Facts::new(seen, answer.headers, answer.body, answer.cut, now_s);
-        for expression in &self.expressions {
-            expression
-                .judge(&facts)
-                .map_err(|message| Judgement::fail(Reason::Assertion, message))?;
-        }
-        Ok(())
+    /// A number that the answer lacks is left out.
+    pub(super) fn measure(&self, facts: &Facts<'_>) -> Measurements {
+        facts.renew_budget();
+        let numbers = self.measures.iter();
+        Measurements::new(numbers.filter_map(|(name, it)| Some((name.clone(), it.number(facts)?))))
     }
+}
+
+fn failed(message: String) -> Judgement {
+    Judgement::fail(Reason::Assertion, message)
 }

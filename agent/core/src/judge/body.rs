@@ -205,8 +205,7 @@ impl<'a> BodyReader<'a> {
             body: &self.kept,
             cut: self.cut,
             found: Found { text: found(&self.text), without: found(&self.without) },
-            authority: &[],
-            unwritten: 0,
+            ..Answer::default()
         }
     }
 

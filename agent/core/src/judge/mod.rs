@@ -5,9 +5,9 @@
 //! this order:
 //!
 //! 1. `expect`: status (before the body is read), headers, body (`body`, `body_without`,
-//!    `body_regex`), a name server's answer, certificate, loss, jitter, latency;
+//!    `body_regex`), schema, a name server's answer, certificate, loss, jitter, latency;
 //! 2. `assert`, in the order of the monitor;
-//! 3. `warn`: a name server's answer, certificate, loss, jitter, latency.
+//! 3. `warn`: schema, a name server's answer, certificate, loss, jitter, latency.
 //!
 //! Messages say what was expected and what was found. They never quote the answer's body or the
 //! patterns for it, because both may hold secrets.
@@ -24,12 +24,14 @@ mod dns;
 mod headers;
 mod icmp;
 mod latency;
+mod schema;
 mod status;
 
 pub use addresses::of_addresses;
 pub use body::{BodyReader, Found};
+use hyperverge_protocol::expression::{Facts, Values};
 use hyperverge_protocol::monitor::MonitorSpec;
-use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
+use hyperverge_protocol::outcome::{Measurements, Observation, Outcome, Reason};
 use hyperverge_protocol::problem::FieldProblem;
 
 /// The parts of the target's answer that are not in the [`Observation`].
@@ -49,6 +51,20 @@ pub struct Answer<'a> {
     pub authority: &'a [String],
     /// dns: number of other records of the requested type, whose data has no text form.
     pub unwritten: usize,
+    /// The values of earlier steps.
+    pub values: Option<&'a Values>,
+}
+
+/// Everything that follows from one answer.
+#[derive(Debug)]
+pub struct Findings {
+    pub judged: Result<(), Judgement>,
+    /// `until` of a step is not true yet.
+    pub is_pending: bool,
+    /// The values for later steps. They are there after a failure too, because its message may
+    /// show them, and the clean-up needs them.
+    pub taken: Vec<(String, serde_json::Value)>,
+    pub measurements: Measurements,
 }
 
 /// What a probe must keep of an answer for the rules of its monitor.
@@ -100,17 +116,23 @@ pub struct Judge {
     certificate: certificate::Certificate,
     icmp: icmp::Icmp,
     assertions: assertions::Assertions,
+    schemas: schema::Schemas,
     dns: dns::Dns,
+    wants_headers: bool,
 }
 
 impl Judge {
     /// Compiles the rules of `spec`. The error names the field that cannot be compiled.
     pub fn new(spec: &MonitorSpec) -> Result<Self, FieldProblem> {
         let assertions = assertions::Assertions::new(spec)?;
+        let (headers, schemas) = (headers::Headers::new(spec)?, schema::Schemas::new(spec)?);
+        let uses = assertions.uses();
         Ok(Self {
             status: status::Status::new(spec),
-            headers: headers::Headers::new(spec)?,
-            body: body::Body::new(spec, assertions.uses().body)?,
+            wants_headers: !headers.is_empty() || uses.headers,
+            headers,
+            body: body::Body::new(spec, uses.body || !schemas.is_empty())?,
+            schemas,
             latency: latency::Latency::new(spec),
             certificate: certificate::Certificate::new(spec),
             icmp: icmp::Icmp::new(spec),
@@ -121,10 +143,7 @@ impl Judge {
 
     /// What the [`Answer`] must contain.
     pub fn wants(&self) -> Wants {
-        Wants {
-            body: self.body.wants(),
-            headers: !self.headers.is_empty() || self.assertions.uses().headers,
-        }
+        Wants { body: self.body.wants(), headers: self.wants_headers }
     }
 
     /// Judges the status of an http answer, before its body is read.
@@ -137,35 +156,54 @@ impl Judge {
         self.body.reader()
     }
 
-    /// Each value that a step of a flow passes on, or why it has none.
-    pub fn take(
-        &self,
-        seen: &Observation,
-        answer: &Answer<'_>,
-        now_s: i64,
-    ) -> Vec<Result<(String, String), Judgement>> {
-        self.assertions.take(seen, answer, now_s)
+    /// Judges an answer, and takes values and measurements from it. The body is parsed only once.
+    pub fn examine(&self, seen: &Observation, answer: &Answer<'_>, now_ms: i64) -> Findings {
+        let (facts, assertions) = (facts(seen, answer, now_ms), &self.assertions);
+        let (until, mut taken) = (assertions.until(&facts), Vec::new());
+        let is_pending = until.is_err();
+        let mut judged = until.and_then(|()| self.apply(seen, answer, &facts, now_ms));
+        for value in assertions.take(&facts) {
+            judged = judged.and(value.map(|value| taken.push(value)));
+        }
+        Findings { judged, is_pending, taken, measurements: assertions.measure(&facts) }
     }
 
-    /// Judges a check that got its answer. `now_s` is the wall clock in Unix seconds.
+    /// Judges a check that got its answer. `now_ms` is the time since 1970.
     pub fn judge(
         &self,
         seen: &Observation,
         answer: &Answer<'_>,
-        now_s: i64,
+        now_ms: i64,
     ) -> Result<(), Judgement> {
+        self.apply(seen, answer, &facts(seen, answer, now_ms), now_ms)
+    }
+
+    fn apply(
+        &self,
+        seen: &Observation,
+        answer: &Answer<'_>,
+        facts: &Facts<'_>,
+        now_ms: i64,
+    ) -> Result<(), Judgement> {
+        let now_s = now_ms.div_euclid(1_000);
         self.headers.must(answer)?;
         self.body.must(answer)?;
+        self.schemas.must(facts)?;
         self.dns.must(seen, answer)?;
         self.certificate.must(seen, now_s)?;
         self.icmp.must(seen)?;
         self.latency.must(seen)?;
-        self.assertions.must(seen, answer, now_s)?;
+        self.assertions.must(facts)?;
+        self.schemas.should(facts)?;
         self.dns.should(seen)?;
         self.certificate.should(seen, now_s)?;
         self.icmp.should(seen)?;
         self.latency.should(seen)
     }
+}
+
+fn facts<'a>(seen: &'a Observation, answer: &Answer<'a>, now_ms: i64) -> Facts<'a> {
+    Facts::new(seen, answer.headers, answer.body, answer.cut, now_ms).with_values(answer.values)
 }
 
 #[cfg(test)]

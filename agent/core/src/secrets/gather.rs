@@ -6,7 +6,8 @@
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use hyperverge_protocol::monitor::{Auth, MonitorSpec, Step};
-use hyperverge_protocol::probes::flow::{FlowStep, filled, step_url};
+use hyperverge_protocol::placeholders::filled;
+use hyperverge_protocol::probes::flow::FlowStep;
 use url::Url;
 
 /// Headers without secrets.
@@ -58,13 +59,7 @@ pub(super) fn gather(spec: &MonitorSpec) -> Vec<Vec<u8>> {
     if let Some(proxy) = &spec.http.proxy {
         found.url(proxy);
     }
-    match &spec.http.auth {
-        Some(Auth::Basic(basic) | Auth::Digest(basic)) => {
-            found.basic(&basic.username, &basic.password)
-        }
-        Some(Auth::Bearer(token)) => found.text(token),
-        None => {}
-    }
+    spec.credentials().for_each(|auth| found.credentials(auth));
     for (name, value) in
         spec.http.headers.iter().chain(&spec.websocket.headers).chain(&spec.grpc.metadata)
     {
@@ -128,6 +123,23 @@ impl Found {
         self.0.push(text.as_bytes().to_vec());
     }
 
+    fn credentials(&mut self, auth: &Auth) {
+        match auth {
+            Auth::Basic(login) | Auth::Digest(login) => {
+                self.basic(&login.username, &login.password)
+            }
+            Auth::Bearer(token) => self.text(token),
+            Auth::Oauth2(client) => {
+                self.url(&client.token_url);
+                self.text(&client.client_secret);
+            }
+            Auth::AwsSigv4(keys) => {
+                self.text(&keys.secret_access_key);
+                keys.session_token.iter().for_each(|token| self.text(token));
+            }
+        }
+    }
+
     /// Some services take the key as user, with an empty password.
     fn basic(&mut self, user: &str, password: &str) {
         self.text(user);
@@ -162,7 +174,7 @@ impl Found {
     /// Adds the texts of a step. Only the text around a placeholder can be a secret.
     fn step(&mut self, target: &str, step: &FlowStep) {
         let split = |text: &str, mark: &str| filled(text, |_| mark.to_owned());
-        self.url(&step_url(target, &split(&step.path, "&")));
+        self.url(&split(&step.address(target), "&"));
         for (name, value) in &step.headers {
             self.header(name, split(value, " ").trim());
         }

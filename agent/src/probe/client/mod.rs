@@ -21,7 +21,7 @@ pub use postgres::Postgres;
 pub use redis::Redis;
 pub use smtp::Smtp;
 pub use ssh::SshProbe;
-pub use websocket::Websocket;
+pub use websocket::WebsocketProbe;
 
 use super::conversation::Conversation;
 use super::deadline::{Deadline, timed};
@@ -42,11 +42,6 @@ pub trait Client: Dialogue + Debug + Sized + Send + 'static {
     const STARTTLS: Option<StartTls> = None;
 
     fn new(context: &ProbeContext, spec: &MonitorSpec) -> Self;
-
-    /// The target, and how the connection is secured.
-    fn place(spec: &MonitorSpec) -> (String, Security) {
-        (spec.target.clone(), spec.login.security)
-    }
 }
 
 /// What a client says in one connection.
@@ -77,9 +72,9 @@ pub struct ClientProbe<C> {
 
 impl<C: Client> Probe for ClientProbe<C> {
     fn prepare(context: &ProbeContext, spec: &MonitorSpec) -> Result<Self, Failure> {
-        let (place, security) = C::place(spec);
+        let security = spec.login.security;
         let port = if security == Security::Tls { C::TLS_PORT } else { C::PORT };
-        let server = Server::new(context, spec, (&place, port), security, C::STARTTLS)?;
+        let server = Server::new(context, spec, (&spec.target, port), security, C::STARTTLS)?;
         Ok(Self { server, client: C::new(context, spec) })
     }
 

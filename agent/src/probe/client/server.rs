@@ -6,6 +6,7 @@ use crate::probe::deadline::Deadline;
 use crate::probe::dial::dial;
 use crate::probe::endpoint::Target;
 use crate::probe::failure::Failure;
+use crate::probe::http::Tunnel;
 use crate::probe::route::Route;
 use crate::probe::tcp::{Secure, secure};
 use crate::probe::{ProbeContext, starttls};
@@ -19,6 +20,8 @@ use hyperverge_protocol::outcome::{Observation, Reason};
 pub(super) struct Server {
     target: Target,
     route: Route,
+    /// Set if the monitor has a proxy.
+    tunnel: Option<Box<Tunnel>>,
     /// Set if TLS is used.
     tls: Option<Secure>,
     starttls: Option<StartTls>,
@@ -44,6 +47,7 @@ impl Server {
             starttls: starttls.filter(|_| security == Security::Starttls),
             target,
             route: Route::new(&spec.network),
+            tunnel: Tunnel::new(context, spec)?,
             judge,
             timeout: spec.timeout(),
         })
@@ -57,13 +61,22 @@ impl Server {
         seen: &mut Observation,
     ) -> Result<(), Failure> {
         let (destination, port) = (&self.target.destination, self.target.port);
-        let wire = dial(context, &self.route, destination, port, deadline, seen).await?;
-        let mut talk = Conversation::new(wire, &self.target.shown);
+        let shown = &self.target.shown;
+        let mut talk = if let Some(tunnel) = &self.tunnel {
+            // In a box, because few checks need so much memory.
+            let opened = Box::pin(tunnel.open(context, self.tls.as_ref(), deadline, seen));
+            Conversation::through(opened.await?, shown)
+        } else {
+            Conversation::new(
+                dial(context, &self.route, destination, port, deadline, seen).await?,
+                shown,
+            )
+        };
         let talked = self.talk(dialogue, &mut talk, deadline, seen).await;
         talk.note(seen);
         // The server's answers may be about the user, so no sample is kept.
         talked?;
-        Ok(self.judge.judge(seen, &Answer::default(), context.0.time.unix_s())?)
+        Ok(self.judge.judge(seen, &Answer::default(), context.0.time.unix_ms())?)
     }
 
     async fn talk<D: Dialogue>(
@@ -73,7 +86,7 @@ impl Server {
         deadline: &mut Deadline<'_>,
         seen: &mut Observation,
     ) -> Result<(), Failure> {
-        if let Some(tls) = &self.tls {
+        if let (Some(tls), None) = (&self.tls, &self.tunnel) {
             starttls::secure(self.starttls, tls, talk, deadline, seen).await?;
         }
         let talked = dialogue.converse(talk, deadline, seen).await;

@@ -127,7 +127,7 @@ impl DnsProbe {
         seen.details_mut().dns = Some(facts);
         seen.sample = sample;
         let answer = Answer { authority: &authority, unwritten, ..Answer::default() };
-        Ok(self.judge.judge(seen, &answer, context.0.time.unix_s())?)
+        Ok(self.judge.judge(seen, &answer, context.0.time.unix_ms())?)
     }
 
     /// Sends the query to the right server.

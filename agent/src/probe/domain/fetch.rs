@@ -31,10 +31,8 @@ pub(super) async fn list(
     url: &str,
     patience: Duration,
 ) -> Result<Vec<u8>, String> {
-    let call =
-        serde_json::json!({ "name": "registries", "target": url, "http": { "identify": false } });
-    let call = MonitorSpec::from_json(call.to_string().as_bytes());
-    let call = call.map_err(|problems| format!("{problems:?}"))?;
+    let mut call = MonitorSpec::http("registries", url);
+    call.http.identify = false;
     let mut list = Vec::new();
     let ended = timed!(Span(patience), |deadline, seen| {
         body(context, check, &call, &mut deadline, &mut seen).await.map(|body| list = body)

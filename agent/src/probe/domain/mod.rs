@@ -16,7 +16,7 @@ use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
 use hyperverge_protocol::probes::{FactValue, domain};
 use registration::{Registration, registered_name};
 
-const DAY_S: i64 = 86_400;
+const DAY_MS: i64 = 86_400_000;
 const NOT_FOUND: u16 = 404;
 
 /// A prepared monitor of this kind.
@@ -72,14 +72,28 @@ impl DomainProbe {
         })?;
         let mut call = self.call.clone();
         call.target = format!("{}/domain/{name}", server.trim_end_matches('/'));
+        let not_rdap =
+            || Failure::unsupported(Reason::Response, "the registry's answer is not RDAP");
+        let absent = || {
+            Failure::target(
+                Reason::Of(&domain::NOT_REGISTERED),
+                format!("nobody has registered {name}"),
+            )
+        };
         // A failure of the registry says nothing about the domain.
         match fetch::body(context, check, &call, deadline, seen).await {
-            Ok(body) => serde_json::from_slice(&body).map_err(|_| {
-                Failure::unsupported(Reason::Response, "the registry's answer is not RDAP")
-            }),
+            Ok(body) => match serde_json::from_slice::<Registration>(&body) {
+                Ok(found) if found.is_of_domain() => Ok(found),
+                Ok(Registration { error_code: Some(NOT_FOUND), .. }) => Err(absent()),
+                _ => Err(not_rdap()),
+            },
+            // A page of HTML comes from a web server that does not know the path.
             Err(_) if seen.status == Some(NOT_FOUND) => {
-                let message = format!("nobody has registered {name}");
-                Err(Failure::target(Reason::Of(&domain::NOT_REGISTERED), message))
+                Err(if seen.sample.trim_ascii_start().starts_with(b"<") {
+                    not_rdap()
+                } else {
+                    absent()
+                })
             }
             Err(failure) if failure.outcome == Outcome::Policy => Err(failure),
             Err(failure) => Err(Failure { outcome: Outcome::Unsupported, ..failure }),
@@ -92,9 +106,9 @@ impl DomainProbe {
         registration: &Registration,
         seen: &mut Observation,
     ) -> Result<(), Failure> {
-        let (name, options, now_s) = (&self.name, &self.call.domain, context.0.time.unix_s());
+        let (name, options, now_ms) = (&self.name, &self.call.domain, context.0.time.unix_ms());
         let end = registration.end().map(|(text, end_ms)| {
-            let days = (end_ms.div_euclid(1_000) - now_s).div_euclid(DAY_S);
+            let days = (end_ms - now_ms).div_euclid(DAY_MS);
             let facts = &mut seen.details_mut().facts;
             facts.add(&domain::EXPIRES, FactValue::Text(text.to_owned()));
             facts.add(&domain::DAYS_LEFT, FactValue::Number(days));
@@ -120,7 +134,7 @@ impl DomainProbe {
             );
             return Err(Failure::unsupported(Reason::Response, message));
         }
-        self.judge.judge(seen, &Answer::default(), now_s)?;
+        self.judge.judge(seen, &Answer::default(), now_ms)?;
         match ends_within(options.warn_days) {
             Some((_, message)) => Err(Failure::degraded(Reason::Of(&domain::ENDS), message)),
             None => Ok(()),

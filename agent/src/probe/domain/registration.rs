@@ -8,8 +8,11 @@ const SUSPENDED: [&str; 5] =
     ["clienthold", "serverhold", "redemptionperiod", "pendingrestore", "pendingdelete"];
 
 #[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[serde(default, rename_all = "camelCase")]
 pub(super) struct Registration {
+    /// Some servers send their error with the status 200.
+    pub(super) error_code: Option<u16>,
+    ldh_name: Option<String>,
     status: Option<Vec<String>>,
     events: Option<Vec<Event>>,
 }
@@ -22,6 +25,12 @@ struct Event {
 }
 
 impl Registration {
+    /// Whether it describes a domain, and is not just any JSON.
+    pub(super) fn is_of_domain(&self) -> bool {
+        self.error_code.is_none()
+            && (self.ldh_name.is_some() || self.status.is_some() || self.events.is_some())
+    }
+
     /// The state that takes the domain out of the DNS, if it has one.
     pub(super) fn suspension(&self) -> Option<&str> {
         let is_suspended = |status: &&String| {

@@ -1,16 +1,19 @@
 //! `kind: http`: one request, its redirects, and the expectations about the answer.
 //!
-//! Each request has its own connection. `way.rs` connects (resolve, connect, TLS), and `exchange/`
+//! Each request has its own connection. `ask.rs` follows redirects, `way.rs` connects (resolve, connect, TLS), and `exchange/`
 //! sends the request in the negotiated version of HTTP. The body passes through `decode.rs` to the
 //! judge.
 
+mod ask;
+mod body_form;
 mod cookies;
 mod decode;
-mod digest;
+mod derived;
 mod exchange;
 mod gunzip;
 mod inflate;
 mod meter;
+mod placeholders;
 pub(super) mod post;
 mod proxy;
 mod redirect;
@@ -18,25 +21,31 @@ pub(super) mod request;
 mod session;
 mod stream;
 mod target;
+mod tunnel;
 mod unbrotli;
 mod way;
 
+pub(super) use derived::request_to;
+pub(super) use placeholders::RequestText;
+pub(super) use session::{LastAnswer, Session};
+pub(super) use stream::Stream;
+pub(super) use tunnel::Tunnel;
+
+use super::auth::Credentials;
 use super::deadline::{Deadline, timed};
 use super::dial::add;
 use super::failure::Failure;
 use super::{CheckId, Ended, Probe, ProbeContext};
+use ::http::HeaderValue;
 use ::http::response::Parts;
-use ::http::{HeaderValue, StatusCode};
 use decode::Intake;
 use exchange::Exchange;
-use hyperverge_agent_core::judge::Judge;
+use hyperverge_agent_core::judge::{Answer, Judge};
 use hyperverge_protocol::duration::Span;
-use hyperverge_protocol::egress::parse_url;
-use hyperverge_protocol::monitor::{Auth, Basic, HttpOptions, MonitorSpec};
-use hyperverge_protocol::outcome::{HttpFacts, Observation, Reason, with_node};
+use hyperverge_protocol::monitor::{HttpOptions, MonitorSpec};
+use hyperverge_protocol::outcome::{Observation, Reason, with_node};
 use redirect::Hop;
 use request::Template;
-pub(super) use session::{LastAnswer, Session};
 use std::sync::Arc;
 use target::Target;
 use way::Way;
@@ -44,139 +53,103 @@ use way::Way;
 /// A prepared monitor of this kind.
 #[derive(Debug)]
 pub struct HttpProbe {
-    first: Hop,
+    own: Aim,
+    /// The request with its placeholders, if the monitor has them filled.
+    text: Option<Box<RequestText>>,
     way: Way,
-    template: Template,
     judge: Judge,
     timeout: Span,
     redirects: u8,
     body_limit: usize,
-    /// Credentials for servers that ask for digest authentication.
-    digest: Option<Basic>,
+    credentials: Option<Box<Credentials>>,
     /// Whether this is a step of a flow.
     is_step: bool,
     node_header: Option<String>,
 }
 
-/// A request that replaces the monitor's own.
+/// A request, and where it goes.
 #[derive(Debug)]
 pub(in crate::probe) struct Aim {
     first: Hop,
     template: Template,
 }
 
+impl Aim {
+    fn new(context: &ProbeContext, target: Target, options: &HttpOptions) -> Self {
+        let first = Hop::first(Arc::new(target), options.method);
+        Self { first, template: Template::new(options, &context.0.plain_headers) }
+    }
+}
+
 impl Probe for HttpProbe {
     fn prepare(context: &ProbeContext, spec: &MonitorSpec) -> Result<Self, Failure> {
-        let refuse =
-            |rule: String| Failure::unsupported(Reason::UnsupportedSpec, format!("target {rule}"));
-        let url = parse_url(&spec.target).map_err(|rule| refuse(rule.to_string()))?;
-        let target = Target::new(url, &context.0.egress)
-            .map_err(|error| error.into_failure(|rule| refuse(rule.to_owned())))?;
+        // Credentials have no placeholders: a password may contain `{{`.
+        let options = || HttpOptions { auth: None, ..spec.http.clone() };
+        let text = || Box::new(RequestText { url: spec.target.clone(), options: options() });
         Ok(Self {
-            first: Hop::first(Arc::new(target), spec.http.method),
+            own: Aim::new(context, Target::parse(context, &spec.target, "target")?, &spec.http),
+            text: spec.http.placeholders.then(text),
             way: Way::new(context, spec)?,
-            template: Template::new(&spec.http, &context.0.plain_headers),
             judge: Judge::new(spec).map_err(|problem| {
                 Failure::unsupported(Reason::UnsupportedSpec, problem.to_string())
             })?,
             timeout: spec.timeout(),
             redirects: spec.http.redirects,
             body_limit: spec.http.body_limit as usize,
-            digest: match &spec.http.auth {
-                Some(Auth::Digest(login)) => Some(login.clone()),
-                _ => None,
-            },
+            credentials: Credentials::new(context, spec)?,
             is_step: !spec.flow.steps.is_empty(),
             node_header: spec.http.node_header.clone(),
         })
     }
 
     async fn run(&self, context: &ProbeContext, check: &CheckId<'_>) -> Ended {
-        let mut session = Session::default();
+        let text = self.text.as_deref();
+        let mut session = if text.is_some() { Session::with_id() } else { Session::default() };
         let ended = timed!(self.timeout, |deadline, seen| {
-            self.ask(context, check, None, &mut session, &mut deadline, &mut seen).await
+            self.ask_with(context, check, text, &mut session, &mut deadline, &mut seen).await
         });
         Ended { received: session.into_received(), ..ended }
     }
 }
 
 impl HttpProbe {
-    /// Prepares another request to which the same rules apply.
-    pub(in crate::probe) fn aim(
-        &self,
-        context: &ProbeContext,
-        url: &str,
-        options: &HttpOptions,
-    ) -> Result<Aim, Failure> {
-        let refuse =
-            |rule: &str| Failure::unsupported(Reason::UnsupportedSpec, format!("its URL {rule}"));
-        let url = parse_url(url).map_err(|rule| refuse(&rule.to_string()))?;
-        let target = Target::new(url, &context.0.egress);
-        let target = target.map_err(|error| error.into_failure(refuse))?;
-        Ok(Aim {
-            first: Hop::first(Arc::new(target), options.method),
-            template: Template::new(options, &context.0.plain_headers),
-        })
-    }
-
-    /// Sends the monitor's own request, or that of `aim`. Follows redirects, and judges the last
-    /// answer.
-    pub(in crate::probe) async fn ask(
+    /// Like [`Self::ask`], for a request whose placeholders the session fills.
+    pub(in crate::probe) async fn ask_with(
         &self,
         context: &ProbeContext,
         check: &CheckId<'_>,
-        aim: Option<&Aim>,
+        text: Option<&RequestText>,
         session: &mut Session,
         deadline: &mut Deadline<'_>,
         seen: &mut Observation,
     ) -> Result<(), Failure> {
-        let (first, template) =
-            aim.map_or((&self.first, &self.template), |aim| (&aim.first, &aim.template));
-        let mut hop = first.clone();
-        loop {
-            let own_host = hop.target.url.host() == first.target.url.host();
-            let mut exchange = self.way.open(context, &hop, own_host, deadline, seen).await?;
-            let proxy = self.way.proxy(context, &hop.target, own_host)?;
-            let request = template.request(&hop, check, &session.jar, proxy);
-            let sent = exchange.send(request, deadline).await;
-            add(&mut seen.phases.processing, exchange.processing());
-            let head = sent?;
-            seen.status = Some(head.status.as_u16());
-            let version = exchange::version(&head).to_owned();
-            seen.details_mut().http = Some(HttpFacts { version, ..HttpFacts::default() });
-            if head.status == StatusCode::PROXY_AUTHENTICATION_REQUIRED
-                && let Some(proxy) = proxy.filter(|proxy| proxy.reads(&hop.target))
+        let aim = text.map(|text| self.aim(context, text, session)).transpose()?;
+        self.ask(context, check, aim.as_deref(), session, deadline, seen).await
+    }
+
+    fn aim(
+        &self,
+        context: &ProbeContext,
+        text: &RequestText,
+        session: &Session,
+    ) -> Result<Box<Aim>, Failure> {
+        let now_ms = context.0.time.unix_ms();
+        let RequestText { url, options } = text.filled(|name| session.value(name, now_ms));
+        let Aim { first, template } =
+            Aim::new(context, Target::parse(context, &url, "its URL")?, &options);
+        // Without credentials of its own, it has those of the monitor.
+        let template = match text.options.auth {
+            None if !text
+                .options
+                .headers
+                .keys()
+                .any(|it| it.eq_ignore_ascii_case("authorization")) =>
             {
-                return Err(proxy.refusal());
+                template.with_authorization_of(&self.own.template)
             }
-            if let Some(login) = self.digest.as_ref()
-                && hop.login.is_none()
-                && !hop.foreign
-                && let Some(answer) = digest::answer(login, &head, &hop, &template.body)
-            {
-                hop.login = Some(answer);
-                continue;
-            }
-            let next = match self.redirects {
-                0 => None,
-                _ => redirect::next(&hop, &head, !template.body.is_empty())?,
-            };
-            let Some(next) = next else {
-                if self.is_step {
-                    session.jar.take(&hop.target.url, &head.headers);
-                }
-                let judged = self.finish(context, exchange, &head, session, deadline, seen).await;
-                return judged.map_err(|failure| self.with_node(failure, &head));
-            };
-            if seen.redirects >= self.redirects {
-                let message = format!("redirected more than {} times", self.redirects);
-                return Err(Failure::target(Reason::RedirectLimit, message));
-            }
-            let next = next.judged(&context.0.egress)?;
-            session.jar.take(&hop.target.url, &head.headers);
-            hop = next;
-            seen.redirects += 1;
-        }
+            _ => template,
+        };
+        Ok(Box::new(Aim { first, template }))
     }
 
     /// Adds the server that answered to the message, if the monitor names its header.
@@ -220,16 +193,12 @@ impl HttpProbe {
         }
         let judged = read.and_then(|()| {
             let headers = if self.judge.wants().headers { listed(head) } else { Vec::new() };
-            let answer = reader.answer(&headers);
-            let now_s = context.0.time.unix_s();
-            let mut judged = self.judge.judge(seen, &answer, now_s);
-            if self.is_step {
-                // Also after a failure, because its message may show these values.
-                for value in self.judge.take(seen, &answer, now_s) {
-                    judged = judged.and(value.map(|value| session.taken.push(value)));
-                }
-            }
-            Ok(judged?)
+            let answer = Answer { values: Some(&session.values), ..reader.answer(&headers) };
+            let found = self.judge.examine(seen, &answer, context.0.time.unix_ms());
+            seen.details_mut().measurements = found.measurements;
+            session.is_pending = found.is_pending;
+            found.taken.into_iter().for_each(|(name, value)| session.take(name, value));
+            Ok(found.judged?)
         });
         if judged.is_err() {
             seen.sample = reader.into_sample();

@@ -26,8 +26,6 @@ use crate::probe::limits;
 use crate::probe::route::Route;
 use crate::probe::tls::{TlsClient, alpn};
 use ::http::HeaderValue;
-use base64::Engine;
-use base64::prelude::BASE64_STANDARD;
 use hyperverge_protocol::egress::{self, Destination, ProxyScheme, parse_proxy};
 use hyperverge_protocol::monitor::TlsOptions;
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
@@ -48,6 +46,8 @@ pub(super) struct Proxy {
     shown: String,
     /// Whether it is the proxy of `[egress]`.
     is_of_host: bool,
+    /// Whether a target without TLS gets a tunnel too, because it does not speak HTTP/1.
+    always_tunnels: bool,
 }
 
 #[derive(Debug)]
@@ -99,13 +99,28 @@ impl Proxy {
                 Speaks::Http { secure, authorization: proxy_authorization(&proxy) }
             }
         };
-        Ok(Self { destination, port: proxy.port, speaks, route, shown, is_of_host: false })
+        Ok(Self {
+            destination,
+            port: proxy.port,
+            speaks,
+            route,
+            shown,
+            is_of_host: false,
+            always_tunnels: false,
+        })
+    }
+
+    #[must_use]
+    pub(super) fn tunnelling(self, always_tunnels: bool) -> Self {
+        Self { always_tunnels, ..self }
     }
 
     /// Whether the proxy reads requests to `target`. Then they contain the whole URL and
     /// [`Self::authorization`].
     pub(super) fn reads(&self, target: &Target) -> bool {
-        matches!(self.speaks, Speaks::Http { .. }) && target.server_name.is_none()
+        matches!(self.speaks, Speaks::Http { .. })
+            && target.server_name.is_none()
+            && !self.always_tunnels
     }
 
     /// The value of `Proxy-Authorization`.
@@ -334,12 +349,6 @@ fn proxy_authorization(proxy: &egress::Proxy) -> Option<HeaderValue> {
     let mut value = HeaderValue::try_from(hyperverge_tunnel::proxy::authorization(proxy)?).ok()?;
     value.set_sensitive(true);
     Some(value)
-}
-
-/// The value for basic authentication (RFC 7617).
-pub(super) fn basic(user: &str, password: &str) -> Option<HeaderValue> {
-    let pair = BASE64_STANDARD.encode(format!("{user}:{password}"));
-    HeaderValue::try_from(format!("Basic {pair}")).ok()
 }
 
 fn status(head: &[u8]) -> Option<u16> {

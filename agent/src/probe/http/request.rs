@@ -5,9 +5,9 @@
 
 use super::cookies::Jar;
 use super::decode::ACCEPTED;
-use super::proxy::{Proxy, basic};
+use super::proxy::Proxy;
 use super::redirect::Hop;
-use crate::probe::CheckId;
+use crate::probe::{CheckId, auth};
 use ::http::header::{
     ACCEPT, ACCEPT_CHARSET, ACCEPT_ENCODING, ACCEPT_LANGUAGE, AUTHORIZATION, CACHE_CONTROL,
     CONNECTION, CONTENT_ENCODING, CONTENT_LANGUAGE, CONTENT_LENGTH, CONTENT_LOCATION, CONTENT_TYPE,
@@ -15,7 +15,8 @@ use ::http::header::{
 };
 use ::http::{HeaderMap, Method, Request};
 use bytes::Bytes;
-use hyperverge_protocol::monitor::{Auth, HttpOptions};
+use hyperverge_protocol::monitor::HttpOptions;
+use hyperverge_protocol::sigv4;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -79,7 +80,7 @@ impl Template {
             own.insert(ACCEPT_ENCODING, HeaderValue::from_static(ACCEPTED));
         }
         let mut foreign = own.clone();
-        if let Some(value) = options.auth.as_ref().and_then(authorization) {
+        if let Some(value) = options.auth.as_ref().and_then(auth::fixed) {
             own.insert(AUTHORIZATION, value);
         }
         let mut check = (options.identify, options.identify);
@@ -102,6 +103,33 @@ impl Template {
         let foreign = (foreign != own).then_some(foreign);
         let own = if own == **plain { Arc::clone(plain) } else { Arc::new(own) };
         Self { own, foreign, check, body }
+    }
+
+    /// Takes the credentials of `other`, unless it has its own.
+    pub(super) fn with_authorization_of(mut self, other: &Self) -> Self {
+        if let Some(value) =
+            other.own.get(AUTHORIZATION).filter(|_| !self.own.contains_key(AUTHORIZATION))
+        {
+            self.foreign.get_or_insert_with(|| HeaderMap::clone(&self.own));
+            Arc::make_mut(&mut self.own).insert(AUTHORIZATION, value.clone());
+        }
+        self
+    }
+
+    /// What a signature covers. Of the headers, those are the monitor's own, which are marked as
+    /// sensitive. Proxies may change the others.
+    pub(super) fn signed_parts<'a>(&'a self, hop: &'a Hop) -> sigv4::Request<'a> {
+        let is_sent =
+            |name: &HeaderName| name != COOKIE && (hop.with_body || !OF_BODY.contains(name));
+        let own = self.own.iter().filter(|(name, value)| value.is_sensitive() && is_sent(name));
+        sigv4::Request {
+            method: hop.method.as_str(),
+            url: &hop.target.url,
+            headers: own
+                .filter_map(|(name, value)| Some((name.as_str(), value.to_str().ok()?)))
+                .collect(),
+            body: if hop.with_body { &self.body } else { &[] },
+        }
     }
 
     /// Makes a request in the form for HTTP/1.1.
@@ -150,17 +178,6 @@ impl Template {
         *request.headers_mut() = headers;
         request
     }
-}
-
-/// Credentials that are sent without being asked for.
-fn authorization(auth: &Auth) -> Option<HeaderValue> {
-    let mut value = match auth {
-        Auth::Digest(_) => return None,
-        Auth::Basic(pair) => basic(&pair.username, &pair.password)?,
-        Auth::Bearer(token) => HeaderValue::try_from(format!("Bearer {token}")).ok()?,
-    };
-    value.set_sensitive(true);
-    Some(value)
 }
 
 /// The monitor's headers. `MonitorSpec::check` has refused invalid ones.

@@ -1,14 +1,22 @@
 //! What the requests of one check share.
 
 use super::cookies::Jar;
+use crate::clock;
 use ::http::HeaderMap;
+use hyperverge_protocol::expression::Values;
+use hyperverge_protocol::placeholders::{UUID, time};
+use serde_json::Value;
 
 /// The state that the requests of one check share.
 #[derive(Debug, Default)]
 pub(in crate::probe) struct Session {
     pub(super) jar: Jar,
-    /// Values of the answers by name, the newest last.
-    pub(super) taken: Vec<(String, String)>,
+    /// The newest value of each name.
+    pub(in crate::probe) values: Values,
+    /// Tokens, and every value that was taken.
+    pub(super) received: Vec<String>,
+    /// `until` of the last step is not true yet.
+    pub(in crate::probe) is_pending: bool,
     /// Set if the caller reads the answer itself.
     pub(super) last: Option<Box<LastAnswer>>,
 }
@@ -31,14 +39,40 @@ impl Session {
         *self.last.take().unwrap_or_default()
     }
 
-    /// The newest value with this name.
-    pub(in crate::probe) fn value(&self, name: &str) -> String {
-        let newest = self.taken.iter().rfind(|(other, _)| other == name);
-        newest.map(|(_, value)| value.clone()).unwrap_or_default()
+    /// A session whose requests may use `{{uuid}}`.
+    pub(in crate::probe) fn with_id() -> Self {
+        let id = uuid::Builder::from_random_bytes(clock::random_id()).into_uuid();
+        Self {
+            values: Values::from_iter([(UUID.to_owned(), id.to_string().into())]),
+            ..Self::default()
+        }
+    }
+
+    /// Keeps a value of an answer for later steps.
+    pub(super) fn take(&mut self, name: String, value: Value) {
+        let secret = text(&value);
+        if !self.received.contains(&secret) {
+            self.received.push(secret);
+        }
+        self.values.insert(name, value);
+    }
+
+    /// The text for `{{name}}`. A name that a step has taken wins over a built-in one.
+    pub(super) fn value(&self, name: &str, now_ms: i64) -> String {
+        self.values.get(name).map(text).or_else(|| time(name, now_ms)).unwrap_or_default()
     }
 
     /// Everything that the target gave to this check for its later requests.
     pub(in crate::probe) fn into_received(self) -> Vec<String> {
-        self.taken.into_iter().map(|(_, value)| value).chain(self.jar.values).collect()
+        self.received.into_iter().chain(self.jar.values).collect()
+    }
+}
+
+fn text(value: &Value) -> String {
+    match value {
+        Value::String(text) => text.clone(),
+        // JSON would write 3.0 for 3.
+        Value::Number(number) if number.is_f64() => number.as_f64().unwrap_or_default().to_string(),
+        other => other.to_string(),
     }
 }

@@ -11,7 +11,7 @@ use tokio_rustls::client::TlsStream;
 /// See the documentation of this module. The large variants are in boxes, because every check holds
 /// this value.
 #[derive(Debug)]
-pub(super) enum Stream {
+pub(in crate::probe) enum Stream {
     Plain(Wire),
     Tls(Box<TlsStream<Wire>>),
     /// Through a proxy.

@@ -1,11 +1,12 @@
 //! The parts of a URL that a connection and a request need.
 
+use crate::probe::ProbeContext;
 use crate::probe::endpoint::server_name;
 use crate::probe::failure::Failure;
 use ::http::header::{CONNECTION, HOST};
 use ::http::uri::{Authority, PathAndQuery, Scheme};
 use ::http::{HeaderValue, Request, Uri};
-use hyperverge_protocol::egress::{AddressRule, Destination, EgressPolicy};
+use hyperverge_protocol::egress::{AddressRule, Destination, EgressPolicy, parse_url};
 use hyperverge_protocol::outcome::Reason;
 use rustls_pki_types::ServerName;
 use url::Url;
@@ -44,6 +45,14 @@ impl TargetError {
 }
 
 impl Target {
+    /// Reads the URL `text`, which is called `what` in a refusal.
+    pub(super) fn parse(context: &ProbeContext, text: &str, what: &str) -> Result<Self, Failure> {
+        let refuse =
+            |rule: &str| Failure::unsupported(Reason::UnsupportedSpec, format!("{what} {rule}"));
+        let url = parse_url(text).map_err(|rule| refuse(&rule.to_string()))?;
+        Self::new(url, &context.0.egress).map_err(|error| error.into_failure(refuse))
+    }
+
     /// Makes a target of `url`, which `parse_url` must have accepted. Checks its host against the
     /// policy, as far as that is possible without the network.
     pub(super) fn new(url: Url, egress: &EgressPolicy) -> Result<Self, TargetError> {
@@ -119,7 +128,6 @@ impl Target {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use hyperverge_protocol::egress::parse_url;
 
     fn target(text: &str) -> Target {
         Target::new(parse_url(text).expect(text), &EgressPolicy::default()).expect(text)

@@ -57,14 +57,15 @@ impl Way {
             HttpVersion::Http2 => alpn::HTTP_2,
             HttpVersion::Http3 => alpn::HTTP_3,
         };
-        let tls = |options: &TlsOptions| context.0.tls.client(options, spec.http.verify, protocols);
+        let tls = |options: &TlsOptions| context.0.tls.client(options, spec.verifies(), protocols);
         let route = Route::new(&spec.network);
         let foreign = tls::elsewhere(&spec.tls);
         let proxy = spec
             .http
             .proxy
             .as_deref()
-            .map(|text| Proxy::new(context, text, route.elsewhere()).map(Box::new));
+            .map(|text| Proxy::new(context, text, route.elsewhere()))
+            .map(|proxy| proxy.map(|it| Box::new(it.tunnelling(version == HttpVersion::Http2))));
         let of_host = context.0.rules.proxy.as_ref().filter(|_| proxy.is_none());
         Ok(Self {
             version,

@@ -93,7 +93,7 @@ impl Session {
         talk.note(seen);
         let judged = talked.and_then(|()| {
             let answer = Answer { body: talk.heard(), ..Answer::default() };
-            Ok(self.judge.judge(seen, &answer, context.0.time.unix_s())?)
+            Ok(self.judge.judge(seen, &answer, context.0.time.unix_ms())?)
         });
         if judged.is_err() {
             seen.sample = talk.sample();
@@ -135,7 +135,7 @@ pub(in crate::probe) fn secure(
     target: &Target,
 ) -> Result<Secure, Failure> {
     let protocols: Vec<&str> = spec.tls.alpn.iter().map(String::as_str).collect();
-    let client = context.0.tls.client(&spec.tls, spec.tls.verify, &protocols)?;
+    let client = context.0.tls.client(&spec.tls, spec.verifies(), &protocols)?;
     let name = target.server_name.clone().ok_or_else(|| {
         Failure::unsupported(Reason::UnsupportedSpec, "target must name a host TLS can verify")
     })?;

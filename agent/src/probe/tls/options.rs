@@ -9,6 +9,7 @@ use hyperverge_protocol::monitor::{TlsOptions, TlsVersion};
 use hyperverge_trust::{CERTIFICATES, certificates};
 use rustls::client::{ClientConfig, Resumption};
 use rustls::crypto::CryptoProvider;
+use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls::time_provider::TimeProvider;
 use rustls::{InconsistentKeys, SupportedProtocolVersion};
 use rustls_pki_types::pem::PemObject;
@@ -79,13 +80,20 @@ pub(super) fn config(
             let chain = certificates(certificate.as_bytes()).ok_or(TlsOptionsError::Certificate)?;
             let key =
                 PrivateKeyDer::from_pem_slice(key.as_bytes()).map_err(|_| TlsOptionsError::Key)?;
-            builder.with_client_auth_cert(chain, key).map_err(|error| match error {
-                rustls::Error::InconsistentKeys(InconsistentKeys::KeyMismatch) => {
-                    TlsOptionsError::KeyMismatch
+            let key =
+                provider.key_provider.load_private_key(key).map_err(|_| TlsOptionsError::Key)?;
+            let identity = CertifiedKey::new(chain, key);
+            // rustls cannot read a certificate of X.509 version 1, but servers accept one.
+            let is_readable = || x509_parser::parse_x509_certificate(&identity.cert[0]).is_ok();
+            match identity.keys_match() {
+                Err(rustls::Error::InconsistentKeys(InconsistentKeys::KeyMismatch)) => {
+                    return Err(TlsOptionsError::KeyMismatch);
                 }
-                rustls::Error::InvalidCertificate(_) => TlsOptionsError::Certificate,
-                _ => TlsOptionsError::Key,
-            })?
+                Err(rustls::Error::InvalidCertificate(_)) if !is_readable() => {
+                    return Err(TlsOptionsError::Certificate);
+                }
+                _ => builder.with_client_cert_resolver(Arc::new(SingleCertAndKey::from(identity))),
+            }
         }
         _ => return Err(TlsOptionsError::Half),
     };

@@ -20,6 +20,7 @@ pub(super) struct Http {
     http_headers: BTreeMap<String, Header>,
     body: Option<String>,
     basic_auth: Option<BasicAuth>,
+    oauth2: Option<crate::import::oauth2::Client>,
     follow_redirects: Option<bool>,
     proxy_url: Option<String>,
     valid_status_codes: Vec<StatusRange>,
@@ -72,6 +73,7 @@ impl Http {
         spec.http.auth = self.basic_auth.as_ref().map(|BasicAuth { username, password }| {
             Auth::Basic(Basic { username: username.clone(), password: password.clone() })
         });
+        spec.http.auth = self.oauth2.clone().map(Auth::from).or(spec.http.auth.take());
         if self.follow_redirects == Some(false) {
             spec.http.redirects = 0;
         }

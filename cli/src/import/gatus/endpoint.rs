@@ -45,6 +45,7 @@ struct Client {
     timeout: Option<Period>,
     network: String,
     proxy_url: Option<String>,
+    oauth2: Option<crate::import::oauth2::Client>,
 }
 
 pub(super) fn convert(mut endpoint: Endpoint) -> Result<Draft, String> {
@@ -146,6 +147,7 @@ fn http(endpoint: &mut Endpoint, url: &str) -> Draft {
     http.headers = take(&mut endpoint.headers);
     http.body = endpoint.body.take();
     http.proxy = endpoint.client.proxy_url.take();
+    http.auth = endpoint.client.oauth2.take().map(Into::into);
     if endpoint.client.ignore_redirect {
         http.redirects = 0;
     }

@@ -41,6 +41,11 @@ pub(super) struct Entry {
     pub(super) basic_auth_user: String,
     pub(super) basic_auth_pass: String,
     pub(super) bearer_token: String,
+    pub(super) oauth_token_url: String,
+    pub(super) oauth_client_id: String,
+    pub(super) oauth_client_secret: String,
+    pub(super) oauth_scopes: String,
+    pub(super) oauth_audience: String,
     #[serde(alias = "tlsCa")]
     pub(super) tls_ca: Option<String>,
     #[serde(alias = "tlsCert")]

@@ -5,7 +5,7 @@ use crate::import::draft::Draft;
 use crate::import::loose;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use hyperverge_protocol::monitor::{Auth, Basic, Kind};
+use hyperverge_protocol::monitor::{Auth, Basic, Kind, Oauth2};
 use std::collections::BTreeMap;
 
 /// Uptime Kuma's default, which becomes the default here.
@@ -57,12 +57,17 @@ pub(super) fn convert(entry: &Entry, word: &str) -> Result<Draft, String> {
 pub(super) fn websocket(entry: &Entry) -> Draft {
     let mut draft = Draft::new(Kind::Websocket, &entry.url);
     let mut headers = headers(entry, &mut draft);
-    let authorization = auth(entry, &mut draft).map(|auth| match auth {
-        Auth::Bearer(token) => format!("Bearer {token}"),
-        Auth::Basic(Basic { username, password }) | Auth::Digest(Basic { username, password }) => {
-            format!("Basic {}", STANDARD.encode(format!("{username}:{password}")))
+    // Agents of version 0.2.0 know only the header.
+    let authorization = match auth(entry, &mut draft) {
+        Some(Auth::Bearer(token)) => Some(format!("Bearer {token}")),
+        Some(Auth::Basic(Basic { username, password })) => {
+            Some(format!("Basic {}", STANDARD.encode(format!("{username}:{password}"))))
         }
-    });
+        other => {
+            draft.spec.http.auth = other;
+            None
+        }
+    };
     for (name, value) in
         [("Authorization", authorization), ("Sec-WebSocket-Protocol", entry.ws_subprotocol.clone())]
     {
@@ -90,6 +95,13 @@ fn auth(entry: &Entry, draft: &mut Draft) -> Option<Auth> {
             Some(Auth::Bearer(entry.bearer_token.clone()))
         }
         "basic" if !username.is_empty() => Some(Auth::Basic(Basic { username, password })),
+        "oauth2-cc" => Some(Auth::Oauth2(Oauth2 {
+            token_url: entry.oauth_token_url.clone(),
+            client_id: entry.oauth_client_id.clone(),
+            client_secret: entry.oauth_client_secret.clone(),
+            scopes: entry.oauth_scopes.split_whitespace().map(str::to_owned).collect(),
+            audience: Some(entry.oauth_audience.clone()).filter(|audience| !audience.is_empty()),
+        })),
         "" | "basic" | "bearer" | "null" => None,
         "mtls" if draft.spec.target.starts_with("https:") => {
             let tls = &mut draft.spec.tls;

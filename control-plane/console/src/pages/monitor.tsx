@@ -11,6 +11,7 @@ import { Action } from "../parts/form";
 import { Badge, Glyph, toState } from "../parts/glyph";
 import { Job } from "../parts/job";
 import { LatencyCard } from "../parts/latency";
+import { MeasurementsCard } from "../parts/measurements";
 import { Card, Nothing, Page } from "../parts/page";
 import { useNarrow } from "../parts/rows";
 import { DayStrip } from "../parts/strip";
@@ -63,6 +64,7 @@ export function MonitorPage({ id }: { id: string }): JSX.Element {
       <Standing id={id} monitor={monitor} />
       <Uptime id={id} state={state} />
       {!isJob && <LatencyCard id={id} interval={monitor.interval ?? "30s"} createdAt={monitor.created_at} />}
+      {monitor.measure && <MeasurementsCard id={id} names={Object.keys(monitor.measure)} interval={monitor.interval ?? "30s"} />}
       <div class="two">
         {isJob ? <div><Job id={id} monitor={monitor} /></div> : <Checks id={id} />}
         <div>

@@ -21,6 +21,7 @@ export interface Section {
 
 const TLS = ["http", "tls", "smtp", "imap", "postgres", "mysql", "redis", "websocket", "grpc"];
 const LOGIN = ["smtp", "imap", "postgres", "mysql", "redis"];
+const HTTP = ["http", "flow", "websocket", "grpc"];
 
 export const SECTIONS: Section[] = [
   {
@@ -79,9 +80,16 @@ export const SECTIONS: Section[] = [
       { at: "http.redirects", label: "Redirects at most", kinds: ["http"], as: "number" },
       { at: "http.headers", label: "Headers, one a line", kinds: ["http"], as: "pairs", placeholder: "Accept: application/json" },
       { at: "http.body", label: "Body", kinds: ["http"], as: "long" },
-      { at: "http.auth.basic.username", label: "Sign in as", kinds: ["http"] },
-      { at: "http.auth.basic.password", label: "Password", kinds: ["http"] },
-      { at: "http.auth.bearer", label: "Bearer token", kinds: ["http"] },
+      { at: "http.auth.basic.username", label: "Sign in as", kinds: HTTP },
+      { at: "http.auth.basic.password", label: "Password", kinds: HTTP },
+      { at: "http.auth.bearer", label: "Bearer token", kinds: HTTP },
+      { at: "http.auth.oauth2.token_url", label: "OAuth 2: token URL", kinds: HTTP, placeholder: "https://…" },
+      { at: "http.auth.oauth2.client_id", label: "OAuth 2: client id", kinds: HTTP },
+      { at: "http.auth.oauth2.client_secret", label: "OAuth 2: client secret", kinds: HTTP },
+      { at: "http.auth.oauth2.scopes", label: "OAuth 2: scopes", kinds: HTTP, as: "list" },
+      { at: "http.placeholders", label: "Fill in {{uuid}} and {{now}}", kinds: ["http"], as: "yes" },
+      { at: "warn.schema", label: "Degraded unless it fits this JSON Schema", kinds: ["http"], as: "json", placeholder: '{ "required": ["id"] }' },
+      { at: "measure", label: "Numbers to keep, one a line", kinds: ["http", "flow"], as: "pairs", placeholder: "queue: response.json().waiting" },
       { at: "tcp.tls", label: "Speak TLS", kinds: ["tcp"], as: "yes" },
       { at: "icmp.packets", label: "Packets", kinds: ["icmp"], as: "number" },
       { at: "dns.record", label: "Record", kinds: ["dns"], as: ["A", "AAAA", "CAA", "CNAME", "MX", "NS", "PTR", "SOA", "SRV", "TXT"] },
@@ -90,7 +98,7 @@ export const SECTIONS: Section[] = [
       { at: "network.family", label: "Addresses", kinds: [], as: ["any", "ipv4", "ipv6"] },
       { at: "network.each_address", label: "Check each address", kinds: [...TLS, "tcp", "udp", "icmp", "dns", "ntp", "ssh", "flow"], as: "yes" },
       { at: "http.node_header", label: "Header that tells servers apart", kinds: ["http"], placeholder: "X-Served-By" },
-      { at: "assert", label: "Assertions, one a line", kinds: [], as: "lines", placeholder: 'json.status == "ok"' },
+      { at: "assert", label: "Assertions, one a line", kinds: [], as: "lines", placeholder: 'response.json().status == "ok"' },
       { at: "runbook", label: "Runbook, linked in notifications", kinds: [], placeholder: "https://…" },
     ],
   },

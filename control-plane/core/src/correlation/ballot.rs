@@ -7,6 +7,7 @@
 //! | it has never been able to check this target | no |
 //! | all its agents are revoked | no |
 
+use super::TOKEN_SERVER;
 use super::is_inconclusive;
 use crate::words::words;
 use hyperverge_protocol::outcome::Outcome;
@@ -61,7 +62,7 @@ pub fn without_vote(regions: &[Ability]) -> Vec<Option<NoVote>> {
 /// refuses to. `None`: the agent has passing trouble.
 pub fn shows_ability(outcome: Outcome, reason: Option<&str>) -> Option<bool> {
     match (outcome, reason) {
-        (_, Some("agent_fault" | "policy_rate")) => None,
+        (_, Some("agent_fault" | "policy_rate" | TOKEN_SERVER)) => None,
         (Outcome::Policy | Outcome::Unsupported, _) => Some(false),
         (_, reason) => Some(!reason.is_some_and(is_inconclusive)),
     }

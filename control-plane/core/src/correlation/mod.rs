@@ -23,8 +23,8 @@ use hyperverge_protocol::monitor::MonitorSpec;
 pub use ballot::{Ability, NoVote, shows_ability, without_vote};
 pub use marks::{ConfirmationMark, ConfirmationMarks};
 pub use streak::{
-    CheckReport, HISTORY_AFTER_MS, Newest, SlotReport, StateRow, StreakCounter, Taken,
-    is_inconclusive,
+    CheckReport, HISTORY_AFTER_MS, Newest, SlotReport, StateRow, StreakCounter, TOKEN_SERVER,
+    Taken, is_inconclusive,
 };
 pub use verdict::{Evaluation, TOO_FEW_REGIONS, evaluate, evaluate_votes};
 pub use view::{

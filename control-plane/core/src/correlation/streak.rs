@@ -175,9 +175,14 @@ pub enum Taken {
     History,
 }
 
-/// Whether a reason is about the agent rather than the target.
+/// The reason of a check that got no token.
+pub const TOKEN_SERVER: &str = "token_server";
+
+/// Whether a reason is about something else than the target.
 pub fn is_inconclusive(reason: &str) -> bool {
-    reason.starts_with("policy") || reason.starts_with("unsupported") || reason == "agent_fault"
+    reason.starts_with("policy")
+        || reason.starts_with("unsupported")
+        || matches!(reason, "agent_fault" | TOKEN_SERVER)
 }
 
 /// Counts the reports of one monitor, region and revision, in the order of [`SlotReport::order`].

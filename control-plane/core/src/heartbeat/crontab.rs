@@ -28,6 +28,17 @@ const NAMED: [(&str, &str); 7] = [
 const RANGES: [(u32, u32); 5] = [(0, 59), (0, 23), (1, 31), (1, 12), (0, 7)];
 const SECOND: SignedDuration = SignedDuration::from_secs(1);
 
+/// Debian's cron reads only the first three letters of these.
+const LONG_NAMES: &str = "monday tuesday wednesday thursday friday saturday sunday january february \
+    march april june july august september october november december";
+
+fn with_short_names(line: &str) -> String {
+    let names = LONG_NAMES.split_whitespace();
+    names.fold(line.to_ascii_uppercase(), |line, name| {
+        line.replace(&name.to_ascii_uppercase(), &name[..3].to_ascii_uppercase())
+    })
+}
+
 /// A line of a crontab, in a time zone.
 #[derive(Debug)]
 pub struct Crontab {
@@ -49,7 +60,7 @@ impl Crontab {
             // Otherwise either of them is enough.
             .dom_and_dow(day.starts_with('*') || weekday.starts_with('*'));
         let fields: Vec<String> = fields.iter().zip(RANGES).map(without_long_steps).collect();
-        let pattern = parser.build().parse(&fields.join(" ")).ok()?;
+        let pattern = parser.build().parse(&with_short_names(&fields.join(" "))).ok()?;
         Some(Self { pattern, is_fixed: !minute.starts_with('*') && !hour.starts_with('*'), zone })
     }
 

@@ -20,14 +20,22 @@ pub fn problems(spec: &MonitorSpec) -> Vec<FieldProblem> {
 /// When the next report is due after the last one.
 pub(super) fn due(spec: &MonitorSpec, reported: &Reported) -> i64 {
     let last = reported.ended_at.unwrap_or(reported.watched_since);
+    let began = reported.started_at.filter(|began| Some(*began) <= reported.ended_at);
     match crontab(&spec.heartbeat) {
-        Ok(Some(cron)) => cron.next(last.saturating_add(EARLY_MS)).unwrap_or(i64::MAX),
+        Ok(Some(cron)) => next_run(&cron, began.unwrap_or(last), last).unwrap_or(i64::MAX),
         // A crontab that cannot be read is refused when the monitor is saved.
-        Ok(None) | Err(_) => {
-            let began = reported.started_at.filter(|began| Some(*began) <= reported.ended_at);
-            began.unwrap_or(last).saturating_add(millis(spec.interval)).max(last)
-        }
+        Ok(None) | Err(_) => began.unwrap_or(last).saturating_add(millis(spec.interval)).max(last),
     }
+}
+
+/// The run after one that `began` and `ended`. A run that began just before its time is that run.
+fn next_run(cron: &Crontab, began: i64, ended: i64) -> Option<i64> {
+    let next = cron.next(ended)?;
+    let Some(after) = cron.next(next).filter(|_| next - began <= EARLY_MS) else {
+        return Some(next);
+    };
+    // A job that runs every minute is more likely slow than half a minute early.
+    Some(if next - began <= (after - next) / 6 { after } else { next })
 }
 
 /// The time within which the next report comes, if the job works.
@@ -54,4 +62,29 @@ fn crontab(options: &HeartbeatOptions) -> Result<Option<Crontab>, FieldProblem> 
     let cron = Crontab::parse(line, zone).filter(|cron| cron.next(0).is_some());
     let rule = "must be five fields as in a crontab, such as 0 3 * * *, or a word such as @daily";
     cron.map(Some).ok_or_else(|| FieldProblem::new("heartbeat.cron", rule))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn slow_run_does_not_count_for_the_next_one() {
+        for (line, began, ended, due) in [
+            ("* * * * *", 1, 36, 60),
+            ("* * * * *", 1, 58, 60),
+            ("* * * * *", 36, 36, 60),
+            ("* * * * *", 55, 55, 120),
+            ("0 * * * *", 3_575, 3_590, 7_200),
+            ("0 * * * *", 1, 3_590, 3_600),
+            ("0 0 * January Friday", 1, 2, 86_400),
+        ] {
+            let cron = Crontab::parse(line, TimeZone::UTC).expect("a line");
+            assert_eq!(
+                next_run(&cron, began * 1_000, ended * 1_000),
+                Some(due * 1_000),
+                "{line} {began}"
+            );
+        }
+    }
 }

@@ -1,6 +1,6 @@
 //! What a monitor's incident is about, and when missing data is worth one.
 
-use crate::correlation::{Evaluation, RegionState, Scope, TOO_FEW_REGIONS, Verdict};
+use crate::correlation::{Evaluation, RegionState, Scope, TOKEN_SERVER, TOO_FEW_REGIONS, Verdict};
 use std::collections::BTreeMap;
 
 /// How long regions without data may keep a failing monitor from its quorum before people are
@@ -8,6 +8,8 @@ use std::collections::BTreeMap;
 pub const UNCONFIRMED_AFTER_MS: i64 = 120_000;
 /// How long a monitor may have no data before people are notified, ms.
 pub const NO_DATA_AFTER_MS: i64 = 300_000;
+/// The same if its token server fails, ms. Then the other clients of that server fail too.
+const NO_TOKEN_AFTER_MS: i64 = 15_000;
 
 /// What a monitor's incident is about, the least severe first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -38,6 +40,9 @@ impl Finding {
             (Verdict::Degraded, _) => Some(Self::Degraded),
             (Verdict::Up, 0) => None,
             (Verdict::Up, _) => Some(Self::Local),
+            (Verdict::Unknown, 0) if Self::missing(evaluation).as_deref() == Some(TOKEN_SERVER) => {
+                lasts(NO_TOKEN_AFTER_MS).then_some(Self::NoData)
+            }
             (Verdict::Unknown, 0) => lasts(NO_DATA_AFTER_MS).then_some(Self::NoData),
             (Verdict::Unknown, _) => lasts(UNCONFIRMED_AFTER_MS).then_some(Self::Unconfirmed),
         }

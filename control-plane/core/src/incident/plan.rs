@@ -1,6 +1,6 @@
 //! Decides how a monitor's incident changes.
 
-use super::severity::severity;
+use super::severity::with_cause;
 use super::{Change, EventKind, Finding, Input, Intent, Open, Plan, flap, outage, sentence};
 use crate::correlation::{
     DISTRUSTED, Evaluation, FAILURE_RATE, RegionState, RegionView, Scope, Verdict,
@@ -182,7 +182,7 @@ fn delayed_resolution(input: &Input, open: &Open, now: i64) -> Change {
         kind: EventKind::Delayed,
         verdict: open.verdict,
         scope: open.scope,
-        severity: severity(open.verdict, open.scope, &input.labels),
+        severity: with_cause((open.verdict, open.scope), open.cause.as_deref(), &input.labels),
         cause: open.cause.clone(),
         summary: format!(
             "{} is flapping: {}, and its incident stays open until it has been up for {settle}",
@@ -228,7 +228,7 @@ fn withdrawn(input: &Input, open: &Open, now: i64) -> Change {
         kind: EventKind::Resolved,
         verdict: open.verdict,
         scope: open.scope,
-        severity: severity(open.verdict, open.scope, &input.labels),
+        severity: with_cause((open.verdict, open.scope), open.cause.as_deref(), &input.labels),
         cause: open.cause.clone(),
         summary: format!("{name} failed only for distrusted agents"),
         started_at: open.started_at,
@@ -354,15 +354,16 @@ fn change(
 ) -> Change {
     let evaluation = &input.evaluation;
     let (verdict, scope) = (evaluation.verdict, finding.scope(evaluation));
+    let cause = match finding {
+        Finding::NoData => Finding::missing(evaluation),
+        _ => cause(input.open.as_ref(), evaluation),
+    };
     Change {
         kind,
         verdict,
         scope,
-        severity: severity(verdict, scope, &input.labels),
-        cause: match finding {
-            Finding::NoData => Finding::missing(evaluation),
-            _ => cause(input.open.as_ref(), evaluation),
-        },
+        severity: with_cause((verdict, scope), cause.as_deref(), &input.labels),
+        cause,
         summary: sentence::failure(&input.name, finding, evaluation),
         started_at,
         regions: evaluation.regions.clone(),
@@ -392,7 +393,7 @@ pub(super) fn resolved(
         kind: EventKind::Resolved,
         verdict,
         scope,
-        severity: severity(verdict, scope, labels),
+        severity: with_cause((verdict, scope), open.cause.as_deref(), labels),
         cause: open.cause.clone(),
         summary,
         started_at: open.started_at,

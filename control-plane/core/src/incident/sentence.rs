@@ -1,6 +1,7 @@
 //! The sentences about incidents that people read.
 
 use super::{Finding, Open};
+use crate::correlation::TOKEN_SERVER;
 use crate::correlation::{DISTRUSTED, Evaluation, FAILURE_RATE, RegionState, RegionView, Verdict};
 use crate::heartbeat::JOB;
 use crate::notification::{in_words, seen};
@@ -65,6 +66,12 @@ fn fails(region: &RegionView) -> String {
 
 /// `us-east has no agent online, ap-south has not reported yet`.
 fn without_data(evaluation: &Evaluation) -> String {
+    // The agent's message names the token server.
+    let lacks_token = |region: &&RegionView| region.reason.as_deref() == Some(TOKEN_SERVER);
+    let token_server = evaluation.of(RegionState::Unknown).find(lacks_token);
+    if let Some(message) = token_server.and_then(|region| region.message.clone()) {
+        return message;
+    }
     let silent = evaluation.of(RegionState::Unknown).map(|region| {
         let why = region.reason.as_deref().unwrap_or("pending");
         let why = match why {

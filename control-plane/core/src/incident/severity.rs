@@ -1,6 +1,6 @@
 //! The severity of an incident.
 
-use crate::correlation::{Scope, Verdict};
+use crate::correlation::{Scope, TOKEN_SERVER, Verdict};
 use crate::severity::Severity;
 use std::collections::BTreeMap;
 
@@ -19,6 +19,18 @@ pub fn severity(verdict: Verdict, scope: Scope, labels: &BTreeMap<String, String
     };
     let cap = labels.get(SEVERITY_LABEL).and_then(|word| word.parse().ok());
     seen.min(cap.unwrap_or(Severity::Critical))
+}
+
+/// Like [`severity`]. A monitor without data is critical if its token server is the `cause`.
+pub(super) fn with_cause(
+    (verdict, scope): (Verdict, Scope),
+    cause: Option<&str>,
+    labels: &BTreeMap<String, String>,
+) -> Severity {
+    match cause {
+        Some(TOKEN_SERVER) => severity(Verdict::Down, Scope::Global, labels),
+        _ => severity(verdict, scope, labels),
+    }
 }
 
 #[cfg(test)]

@@ -2,9 +2,11 @@
 
 use super::NoticeRegion;
 use crate::agreement;
+use crate::correlation::TOKEN_SERVER;
 use crate::correlation::{DISTRUSTED, FAILURE_RATE, TOO_FEW_REGIONS};
 use crate::heartbeat::REPORT_LOST;
 use hyperverge_protocol::outcome::Reason;
+use hyperverge_protocol::redaction::excerpt;
 
 /// How many characters the subject of a message has for what was seen.
 const SEEN_CHARS: usize = 60;
@@ -82,6 +84,8 @@ fn words(reason: Reason) -> &'static str {
         Reason::Jitter => "its response times vary too much",
         Reason::Latency => "it answered too slowly",
         Reason::Assertion => "its answer does not satisfy an assertion",
+        Reason::Schema => "its answer breaks the schema",
+        Reason::TokenServer => "its token server gives no token",
         Reason::Inverted => "it works although it should not",
         Reason::SomeAddresses => "some of its addresses fail",
         Reason::PolicyAddress => "the agent's host does not allow its address",
@@ -103,6 +107,10 @@ fn words(reason: Reason) -> &'static str {
 pub fn seen(reason: &str, message: Option<&str>) -> String {
     if let Some(message) = message.filter(|_| reason == FAILURE_RATE) {
         return message.to_owned();
+    }
+    // `the answer breaks the schema: $.id is missing (required)`.
+    if let Some(message) = message.filter(|_| reason == Reason::Schema.as_str()) {
+        return excerpt(message.strip_prefix("the answer ").unwrap_or(message), 3 * SEEN_CHARS);
     }
     // `1 of 3 addresses fails (192.0.2.7): answered 502, expected 200`.
     let addresses = message.filter(|_| reason == Reason::SomeAddresses.as_str());
@@ -146,6 +154,9 @@ pub(super) fn remedy(reason: &str) -> Option<&'static str> {
         }
         TOO_FEW_REGIONS => "Add a region that can check it, or lower `policy.quorum`.",
         REPORT_LOST => "Check that the job has run. Its next report ends this warning.",
+        TOKEN_SERVER => {
+            "Check the token server, and `client_id` and `client_secret` of the monitor."
+        }
         "agent_fault" => "The agent has trouble of its own. Read its log on its host.",
         _ if reason.starts_with("policy") => {
             "Allow the target under [egress] in /etc/hyperverge/agent.toml on the agent's host."

@@ -18,6 +18,8 @@ const BEFORE_UPGRADE: &str = "degraded or without data";
 pub enum CauseKind {
     /// A monitor that all of them depend on.
     Parent,
+    /// It gives them no token, so they cannot be checked.
+    TokenServer,
     Certificate,
     Host,
     Address,
@@ -32,6 +34,7 @@ words!(
     CauseKind,
     "kind of cause",
     Parent = "parent",
+    TokenServer = "token_server",
     Certificate = "certificate",
     Host = "host",
     Address = "address",
@@ -53,8 +56,13 @@ impl Cause {
     }
 
     /// How many incidents must share it. Two monitors that fail in only one region may be chance.
+    /// A token server is known as the cause from the first, and the others join its alert.
     pub(super) fn least(&self) -> usize {
-        if self.kind == CauseKind::Region { 3 } else { 2 }
+        match self.kind {
+            CauseKind::TokenServer => 1,
+            CauseKind::Region => 3,
+            _ => 2,
+        }
     }
 
     /// `42 monitors on the host edge.example.com`.
@@ -62,6 +70,7 @@ impl Cause {
         let value = &self.value;
         let shared = match self.kind {
             CauseKind::Parent => format!("that depend on {value}"),
+            CauseKind::TokenServer => format!("of the token server {value}"),
             CauseKind::Certificate => format!("that serve the certificate {value:.16}…"),
             CauseKind::Host => format!("on the host {value}"),
             CauseKind::Address => format!("at the address {value}"),
@@ -71,7 +80,7 @@ impl Cause {
                 "that were degraded or without data before the upgrade".to_owned()
             }
         };
-        format!("{members} monitors {shared}")
+        format!("{members} monitor{} {shared}", if members == 1 { "" } else { "s" })
     }
 
     /// The phrase as a sentence: `42 monitors on the host edge.example.com are down`. `verdict` is
@@ -86,6 +95,9 @@ impl Cause {
         match self.kind {
             CauseKind::Certificate if verdict == Verdict::Degraded => {
                 format!("{} need a new one soon", self.phrase(members))
+            }
+            CauseKind::TokenServer => {
+                format!("{} cannot be checked, because it gives no token", self.phrase(members))
             }
             CauseKind::Upgrade => format!("{members} monitors are {}", self.value),
             CauseKind::Region if !self.value.contains(',') => {
@@ -109,6 +121,7 @@ pub(super) fn causes(candidate: &Candidate) -> BTreeSet<Cause> {
     let of = |kind| move |value: &String| Cause::new(kind, value.clone());
     parents
         .map(of(CauseKind::Parent))
+        .chain(traits.token_server.iter().map(of(CauseKind::TokenServer)))
         .chain(traits.certificate.iter().map(of(CauseKind::Certificate)))
         .chain(traits.host.iter().map(of(CauseKind::Host)))
         .chain(traits.addresses.iter().map(of(CauseKind::Address)))

@@ -186,6 +186,9 @@ pub struct Waiting {
 /// What an incident may have in common with others.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Traits {
+    /// Host and port of its token server, only if that is why it has no data.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub token_server: Option<String>,
     /// The target's host, lower case.
     pub host: Option<String>,
     /// Addresses it resolved to.

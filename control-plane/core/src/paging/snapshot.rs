@@ -6,6 +6,7 @@ use super::{
     AffectedMonitors, Candidate, Cause, CauseKind, Group, Input, Parent, ParentState, StoredGroup,
     Traits, Waiting, network_of, shared,
 };
+use crate::correlation::TOKEN_SERVER;
 use crate::correlation::confirmation::Last;
 use crate::correlation::{RegionState, Scope, TOO_FEW_REGIONS, Verdict};
 use crate::incident::{Finding, Incident, Track, recheck_ms, severity};
@@ -308,7 +309,11 @@ fn traits(monitor: &MonitorFacts, incident: &Incident) -> Traits {
     if incident.track == Track::Certificate {
         return Traits { certificate: monitor.certificate.clone(), ..Traits::default() };
     }
+    if incident.cause.as_deref() == Some(TOKEN_SERVER) {
+        return Traits { token_server: monitor.spec.token_server(), ..Traits::default() };
+    }
     Traits {
+        token_server: None,
         host: Some(monitor.spec.asked_host().to_lowercase()),
         addresses: monitor.addresses.clone(),
         networks: monitor.addresses.iter().filter_map(|address| network_of(address)).collect(),

@@ -9,14 +9,14 @@ use std::time::Duration;
 pub(super) struct Family {
     pub(super) name: &'static str,
     pub(super) help: &'static str,
-    /// Each value with its phase, which is empty if there is only one.
-    pub(super) values: fn(&Reading) -> Vec<Value>,
+    /// Each value, with a further label if there are several.
+    pub(super) values: fn(&Reading) -> Vec<Value<'_>>,
 }
 
-type Value = (&'static str, Option<f64>);
+type Value<'a> = (Option<(&'static str, &'a str)>, Option<f64>);
 
 /// In the order of the text.
-pub(super) static FAMILIES: [Family; 11] = [
+pub(super) static FAMILIES: [Family; 12] = [
     Family {
         name: "probe_success",
         help: "Whether the check succeeded.",
@@ -26,6 +26,16 @@ pub(super) static FAMILIES: [Family; 11] = [
         name: "probe_good_checks_ratio",
         help: "Share of the recent checks that succeeded; 0 while the region is down.",
         values: |one| only(one.good_share),
+    },
+    Family {
+        name: "probe_measurement",
+        help: "A number that the monitor measures in the answer.",
+        values: |one| {
+            one.measurements
+                .iter()
+                .map(|(name, value)| (Some(("name", name)), Some(value)))
+                .collect()
+        },
     },
     Family {
         name: "probe_duration_seconds",
@@ -74,15 +84,15 @@ pub(super) static FAMILIES: [Family; 11] = [
     },
 ];
 
-fn only(value: Option<f64>) -> Vec<Value> {
-    vec![("", value)]
+fn only(value: Option<f64>) -> Vec<Value<'static>> {
+    vec![(None, value)]
 }
 
-fn http(one: &Reading, value: impl Fn() -> f64) -> Vec<Value> {
+fn http(one: &Reading, value: impl Fn() -> f64) -> Vec<Value<'_>> {
     only((one.kind == Kind::Http).then(value))
 }
 
-fn http_phases(one: &Reading) -> Vec<Value> {
+fn http_phases(one: &Reading) -> Vec<Value<'_>> {
     if one.kind != Kind::Http {
         return Vec::new();
     }
@@ -94,15 +104,15 @@ fn http_phases(one: &Reading) -> Vec<Value> {
         ("processing", phases.processing),
         ("transfer", phases.transfer),
     ];
-    all.map(|(phase, took)| (phase, Some(seconds(took)))).into()
+    all.map(|(phase, took)| (Some(("phase", phase)), Some(seconds(took)))).into()
 }
 
-fn icmp_phases(one: &Reading) -> Vec<Value> {
+fn icmp_phases(one: &Reading) -> Vec<Value<'_>> {
     if one.kind != Kind::Icmp {
         return Vec::new();
     }
     let all = [("resolve", one.phases.resolve), ("rtt", one.phases.processing)];
-    all.map(|(phase, took)| (phase, Some(seconds(took)))).into()
+    all.map(|(phase, took)| (Some(("phase", phase)), Some(seconds(took)))).into()
 }
 
 fn flag(is_so: bool) -> f64 {

@@ -7,7 +7,7 @@ mod families;
 
 use families::FAMILIES;
 use hyperverge_protocol::monitor::Kind;
-use hyperverge_protocol::outcome::{Details, Outcome, Phases};
+use hyperverge_protocol::outcome::{Details, Measurements, Outcome, Phases};
 use std::fmt::Write;
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -48,6 +48,7 @@ pub struct Reading {
     http_version: Option<f64>,
     is_tls: bool,
     expires_s: Option<i64>,
+    measurements: Measurements,
 }
 
 impl Reading {
@@ -59,7 +60,7 @@ impl Reading {
             Outcome::Fail => false,
             Outcome::Policy | Outcome::Unsupported => return None,
         };
-        let Details { http, tls, .. } = newest.details.unwrap_or_default();
+        let Details { http, tls, measurements, .. } = newest.details.unwrap_or_default();
         Some(Self {
             labels: format!("monitor=\"{}\",region=\"{}\"", escaped(monitor), escaped(region)),
             kind: newest.kind,
@@ -71,6 +72,7 @@ impl Reading {
             status: newest.status,
             http_version: http.and_then(|http| http.version.parse().ok()),
             is_tls: tls.is_some(),
+            measurements,
             expires_s: tls.map(|tls| tls.chain_expires_s).or(newest.certificate_expires_s),
         })
     }
@@ -92,13 +94,15 @@ pub fn exposition(readings: Vec<Reading>) -> impl Iterator<Item = String> + Send
             text = format!("# HELP {0} {1}\n# TYPE {0} gauge\n", family.name, family.help);
         }
         for reading in readings.iter().skip(part * PART).take(PART) {
-            for (phase, value) in (family.values)(reading) {
+            for (label, value) in (family.values)(reading) {
                 let Some(value) = value else { continue };
                 let (name, labels) = (family.name, &reading.labels);
                 // Writing to a text cannot fail.
-                let _written = match phase {
-                    "" => writeln!(text, "{name}{{{labels}}} {value}"),
-                    phase => writeln!(text, "{name}{{{labels},phase=\"{phase}\"}} {value}"),
+                let _written = match label {
+                    None => writeln!(text, "{name}{{{labels}}} {value}"),
+                    Some((key, own)) => {
+                        writeln!(text, "{name}{{{labels},{key}=\"{}\"}} {value}", escaped(own))
+                    }
                 };
             }
         }

@@ -64,6 +64,17 @@ pub struct Outage {
     pub is_paused: bool,
 }
 
+/// Scattered failures overlap for less than this, ms.
+const SHORTEST_NEWS_MS: i64 = 2_500;
+
+impl Outage {
+    /// Whether people hear of it afterwards, if the live verdict missed it with results in time.
+    /// The end of a mere overlap would be a false all-clear.
+    pub fn is_news(&self) -> bool {
+        !self.is_brief && self.ended_at.is_none_or(|end| end - self.started_at >= SHORTEST_NEWS_MS)
+    }
+}
+
 /// Computes the record within `window.range`.
 ///
 /// `history` has the checks of `window.read`, in any order. `stored` has the verdicts that are

@@ -4,7 +4,7 @@
 //! a key, so the whole value is a secret.
 
 use super::names;
-use hyperverge_protocol::probes::flow::pieces;
+use hyperverge_protocol::placeholders::pieces;
 
 /// Words that say how to read the credentials after them.
 const SCHEMES: [&str; 14] = [

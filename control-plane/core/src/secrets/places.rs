@@ -31,18 +31,7 @@ pub enum Form {
 /// Calls `see` with every such text and its field.
 pub(super) fn visit(spec: &mut MonitorSpec, mut see: impl FnMut(String, Form, &mut String)) {
     see("target".into(), Form::Url, &mut spec.target);
-    match &mut spec.http.auth {
-        Some(Auth::Basic(basic)) => {
-            see("http.auth.basic.username".into(), Form::Secret, &mut basic.username);
-            see("http.auth.basic.password".into(), Form::Secret, &mut basic.password);
-        }
-        Some(Auth::Digest(login)) => {
-            see("http.auth.digest.username".into(), Form::Secret, &mut login.username);
-            see("http.auth.digest.password".into(), Form::Secret, &mut login.password);
-        }
-        Some(Auth::Bearer(token)) => see("http.auth.bearer".into(), Form::Secret, token),
-        None => {}
-    }
+    visit_auth(spec.http.auth.as_mut(), "http.auth", &mut see);
     for (field, headers) in [
         ("http.headers", &mut spec.http.headers),
         ("websocket.headers", &mut spec.websocket.headers),
@@ -69,12 +58,43 @@ pub(super) fn visit(spec: &mut MonitorSpec, mut see: impl FnMut(String, Form, &m
     }
 }
 
+fn visit_auth(auth: Option<&mut Auth>, at: &str, see: &mut impl FnMut(String, Form, &mut String)) {
+    let mut see = |field: &str, form, text: &mut String| see(format!("{at}.{field}"), form, text);
+    match auth {
+        Some(Auth::Basic(login)) => {
+            see("basic.username", Form::Secret, &mut login.username);
+            see("basic.password", Form::Secret, &mut login.password);
+        }
+        Some(Auth::Digest(login)) => {
+            see("digest.username", Form::Secret, &mut login.username);
+            see("digest.password", Form::Secret, &mut login.password);
+        }
+        Some(Auth::Bearer(token)) if only_passes_on("authorization", token) => {}
+        Some(Auth::Bearer(token)) => see("bearer", Form::Secret, token),
+        Some(Auth::Oauth2(client)) => {
+            see("oauth2.token_url", Form::Url, &mut client.token_url);
+            see("oauth2.client_secret", Form::Secret, &mut client.client_secret);
+        }
+        Some(Auth::AwsSigv4(keys)) => {
+            see("aws_sigv4.secret_access_key", Form::Secret, &mut keys.secret_access_key);
+            if let Some(token) = &mut keys.session_token {
+                see("aws_sigv4.session_token", Form::Secret, token);
+            }
+        }
+        None => {}
+    }
+}
+
 /// Like [`visit`], for the steps of a flow.
 pub(super) fn visit_steps(steps: &mut [FlowStep], mut see: impl FnMut(String, Form, &mut String)) {
     for step in steps {
         // Steps are identified by name, because others may be added or removed before them.
         let at = format!("flow.steps[{}]", step.name);
         see(format!("{at}.path"), Form::Url, &mut step.path);
+        if let Some(url) = &mut step.url {
+            see(format!("{at}.url"), Form::Url, url);
+        }
+        visit_auth(step.auth.as_mut(), &format!("{at}.auth"), &mut see);
         for (name, value) in &mut step.headers {
             let form = if names::is_secret(name) { Form::Secret } else { Form::Text };
             if !only_passes_on(name, value) {

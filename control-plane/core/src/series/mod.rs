@@ -11,6 +11,7 @@ mod columns;
 mod day;
 mod facts;
 mod lane;
+mod measurements;
 mod steps;
 mod summary;
 
@@ -21,6 +22,7 @@ pub use chart::{Chart, ChartPoint, PointState};
 pub use columns::Unreadable;
 pub use day::{Day, PackedCheck};
 pub use lane::{LaneSpan, lane};
+pub use measurements::MeasurementChart;
 pub use steps::Step;
 pub use summary::{QUARTERS, Quarter, Summary};
 

@@ -274,6 +274,12 @@ fn incident_belongs_to_the_outage_in_which_people_were_notified() {
 }
 
 #[test]
+fn overlap_of_scattered_failures_is_no_news() {
+    let outages = whole(history(&["..xx......xxx......."], &[]), 20).outages;
+    assert_eq!(outages.iter().map(|outage| outage.is_news()).collect::<Vec<_>>(), [false, true]);
+}
+
+#[test]
 fn outage_that_stayed_below_its_quorum_gets_an_incident_unless_it_is_brief() {
     let (id, started_at, ended_at) = (Uuid::from_u128(7), 2 * SECOND, Some(8 * SECOND));
     let local = [KnownIncident {

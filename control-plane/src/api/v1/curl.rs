@@ -33,7 +33,7 @@ struct CurlConversion {
 /// Converts a curl command to a monitor. Stores nothing, sends no request, and reads no file.
 #[utoipa::path(post, path = "/imports/curl", tag = "monitors", operation_id = "convert_curl",
     request_body = CurlCommand, responses((status = 200, body = CurlConversion)))]
-async fn convert(Editor(_): Editor, body: JsonBody) -> Result<Json<CurlConversion>, Problem> {
+async fn convert(_editor: Editor, body: JsonBody) -> Result<Json<CurlConversion>, Problem> {
     let CurlCommand { command } = body.read()?;
     let Conversion { monitor, left_out } =
         curl::convert(&command).map_err(|rule| Problem::field("command", rule.to_string()))?;

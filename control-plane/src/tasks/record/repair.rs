@@ -88,9 +88,9 @@ impl Repairer<'_> {
 
     /// Adds the resolved incident of an outage that the live verdict has missed.
     async fn add(&mut self, tx: &mut Tx, outage: &Outage) -> Result<(), StoreError> {
-        let Outage { started_at, ended_at, ref worst, is_brief, is_paused, .. } = *outage;
+        let Outage { started_at, ended_at, ref worst, is_paused, .. } = *outage;
         let (spec, span) = (&self.computed.newest.spec, started_at..ended_at.unwrap_or(self.now));
-        let delay = self.delay(tx, &span).await?.or((!is_brief).then_some(Delay::Overtaken));
+        let delay = self.delay(tx, &span).await?.or(outage.is_news().then_some(Delay::Overtaken));
         let is_deleted =
             self.computed.newest.deleted && self.computed.newest.created_at == span.end;
         let ending =

@@ -162,6 +162,8 @@ fn about_outages() -> Vec<Row> {
         // The monitors stand in the query; `history.rs` tells of one that is there.
         row(get.clone(), "/api/v1/history", Viewer, nothing, 422),
         row(get.clone(), "/api/v1/monitors/{id}/series", Viewer, nothing, 200),
+        row(get.clone(), "/api/v1/monitors/{id}/measurements", Viewer, nothing, 200),
+        row(post.clone(), "/api/v1/imports/curl", Editor, || json!({ "command": "curl a" }), 200),
         row(get.clone(), "/api/v1/monitors/{id}/references", Viewer, nothing, 200),
         row(post.clone(), "/api/v1/monitors/{id}/check", Editor, nothing, 200),
         // The monitor is of another kind; `heartbeats.rs` tells of jobs.

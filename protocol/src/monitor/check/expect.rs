@@ -4,7 +4,9 @@
 use super::{Problems, tls};
 use crate::limits;
 use crate::monitor::{Expect, Kind, Method, MonitorSpec, Share, StatusRange};
+use crate::schema::Schema;
 
+const NO_BODY: &str = "must be absent with HEAD, whose answer has no body";
 const HTTP: &[Kind] = &[Kind::Http];
 const DNS: &[Kind] = &[Kind::Dns];
 const ICMP: &[Kind] = &[Kind::Icmp];
@@ -17,6 +19,7 @@ pub(super) fn check(spec: &MonitorSpec, found: &mut Problems) {
         check_status(&spec.expect.status, found);
         check_body(spec, found);
         check_headers(&spec.expect, found);
+        check_schemas(spec, found);
     }
 }
 
@@ -29,6 +32,8 @@ fn check_kinds(spec: &MonitorSpec, found: &mut Problems) {
         ("expect.body_without", expect.body_without.is_some(), HTTP),
         ("expect.body_regex", expect.body_regex.is_some(), HTTP),
         ("expect.headers", !expect.headers.is_empty(), HTTP),
+        ("expect.schema", expect.schema.is_some(), HTTP),
+        ("warn.schema", warn.schema.is_some(), HTTP),
         ("expect.loss", expect.loss.is_some(), ICMP),
         ("expect.jitter", expect.jitter.is_some(), ICMP),
         ("expect.rcode", !expect.rcode.is_empty(), DNS),
@@ -105,13 +110,21 @@ fn check_body(spec: &MonitorSpec, found: &mut Problems) {
         let Some(text) = text else { continue };
         let fits = (1..=limits::PATTERN_BYTES).contains(&text.len());
         found.unless(fits, field, "must be 1 to 1024 bytes");
-        found.unless(
-            spec.http.method != Method::Head,
-            field,
-            "must be absent with HEAD, whose answer has no body",
-        );
+        found.unless(spec.http.method != Method::Head, field, NO_BODY);
         if field == "expect.body_regex" && fits {
             found.pattern(field, text);
+        }
+    }
+}
+
+fn check_schemas(spec: &MonitorSpec, found: &mut Problems) {
+    for (field, schema) in
+        [("expect.schema", &spec.expect.schema), ("warn.schema", &spec.warn.schema)]
+    {
+        let Some(schema) = schema else { continue };
+        found.unless(spec.http.method != Method::Head, field, NO_BODY);
+        if let Err(rule) = Schema::compile(schema) {
+            found.unless(false, field, rule.to_string());
         }
     }
 }

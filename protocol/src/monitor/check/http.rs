@@ -1,10 +1,12 @@
 //! Section `http`.
 
-use super::Problems;
 use super::target::judge_tls_host;
+use super::{Problems, auth};
 use crate::egress::{AddressRule, EgressPolicy, ProxyScheme, parse_proxy};
 use crate::limits;
-use crate::monitor::{Auth, HttpOptions, HttpVersion, Method, MonitorSpec};
+use crate::monitor::{HttpOptions, HttpVersion, Kind, Method, MonitorSpec};
+use crate::placeholders::{BUILT_IN, is_built_in};
+use crate::problem::shown;
 use std::collections::BTreeSet;
 
 pub(crate) fn check(spec: &MonitorSpec, found: &mut Problems) {
@@ -13,10 +15,7 @@ pub(crate) fn check(spec: &MonitorSpec, found: &mut Problems) {
     check_node_header(http, found);
     check_headers(http, found);
     check_version(spec, found);
-    check_auth(http, found);
-    if let Some(proxy) = &http.proxy {
-        check_proxy(spec, proxy, found);
-    }
+    check_placeholders(spec, found);
     found.unless(
         (1..=limits::RESPONSE_BODY_BYTES).contains(&(http.body_limit as usize)),
         "http.body_limit",
@@ -36,6 +35,32 @@ pub(crate) fn check(spec: &MonitorSpec, found: &mut Problems) {
     }
 }
 
+/// The options that every kind has which speaks HTTP.
+pub(super) fn check_shared(spec: &MonitorSpec, found: &mut Problems) {
+    let headers = match spec.kind {
+        Kind::Http | Kind::Flow => ("http.headers", &spec.http.headers),
+        Kind::Websocket => ("websocket.headers", &spec.websocket.headers),
+        Kind::Grpc => ("grpc.metadata", &spec.grpc.metadata),
+        _ => return,
+    };
+    if let Some(given) = &spec.http.auth {
+        auth::check(given, "http.auth", headers, found);
+    }
+    if let Some(proxy) = &spec.http.proxy {
+        check_proxy(spec, proxy, found);
+    }
+}
+
+fn check_placeholders(spec: &MonitorSpec, found: &mut Problems) {
+    if !spec.http.placeholders {
+        return;
+    }
+    if let Some(name) = spec.http.placeholders_in(&spec.target).find(|name| !is_built_in(name)) {
+        let rule = format!("knows {BUILT_IN}, but the request has {{{{{}}}}}", shown(name));
+        found.unless(false, "http.placeholders", rule);
+    }
+}
+
 fn check_version(spec: &MonitorSpec, found: &mut Problems) {
     found.unless(
         spec.http.version != HttpVersion::Http3 || speaks_tls(spec),
@@ -47,38 +72,6 @@ fn check_version(spec: &MonitorSpec, found: &mut Problems) {
 /// Whether requests to the target itself use TLS.
 pub(super) fn speaks_tls(spec: &MonitorSpec) -> bool {
     spec.target.get(..6).is_some_and(|scheme| scheme.eq_ignore_ascii_case("https:"))
-}
-
-fn check_auth(http: &HttpOptions, found: &mut Problems) {
-    let Some(auth) = &http.auth else { return };
-    let fits =
-        |text: &str| text.len() <= limits::CREDENTIAL_BYTES && !text.chars().any(char::is_control);
-    match auth {
-        Auth::Basic(login) | Auth::Digest(login) => {
-            let kind = if matches!(auth, Auth::Basic(_)) { "basic" } else { "digest" };
-            found.unless(
-                fits(&login.username) && !login.username.contains(':'),
-                &format!("http.auth.{kind}.username"),
-                "must be at most 4096 bytes without control characters or a colon",
-            );
-            found.unless(
-                fits(&login.password),
-                &format!("http.auth.{kind}.password"),
-                "must be at most 4096 bytes without control characters",
-            );
-        }
-        Auth::Bearer(token) => {
-            // RFC 6750, section 2.1: b64token.
-            let lawful = |b: u8| b.is_ascii_alphanumeric() || b"-._~+/=".contains(&b);
-            found.unless(
-                (1..=limits::CREDENTIAL_BYTES).contains(&token.len()) && token.bytes().all(lawful),
-                "http.auth.bearer",
-                "must be the token alone, without the word Bearer: 1 to 4096 letters, digits and -._~+/=",
-            );
-        }
-    }
-    let twice = http.headers.keys().any(|name| name.eq_ignore_ascii_case("authorization"));
-    found.unless(!twice, "http.auth", "must be absent when http.headers hold Authorization");
 }
 
 fn check_proxy(spec: &MonitorSpec, text: &str, found: &mut Problems) {
@@ -178,7 +171,7 @@ fn check_node_header(http: &HttpOptions, found: &mut Problems) {
 }
 
 /// RFC 9110, section 5.6.2: a token.
-pub(super) fn is_header_name(name: &str) -> bool {
+pub(crate) fn is_header_name(name: &str) -> bool {
     let token = |b: u8| b.is_ascii_alphanumeric() || b"!#$%&'*+-.^_`|~".contains(&b);
     !name.is_empty() && name.bytes().all(token)
 }

@@ -1,7 +1,8 @@
 //! Rules for monitors, each with its field. Rules for all monitors are here, and those for a
 //! section in its file.
 
-mod assert;
+pub(crate) mod assert;
+pub(crate) mod auth;
 pub(crate) mod dns;
 mod expect;
 pub(crate) mod http;
@@ -11,7 +12,7 @@ mod network;
 mod patterns;
 mod pem;
 mod sections;
-mod target;
+pub(crate) mod target;
 pub(crate) mod tcp;
 mod tls;
 
@@ -28,6 +29,7 @@ pub(super) fn check(spec: &MonitorSpec) -> Vec<FieldProblem> {
     check_regions(spec, &mut found);
     sections::check(spec, &mut found);
     (spec.kind.info().check)(spec, &mut found);
+    http::check_shared(spec, &mut found);
     login::check(spec, &mut found);
     tls::check(spec, &mut found);
     network::check(spec, &mut found);
@@ -42,7 +44,7 @@ pub(super) fn check(spec: &MonitorSpec) -> Vec<FieldProblem> {
 
 /// Fields, each with others whose rules read it. Rules for the section of a kind also read `kind`.
 const RESTS_ON: [(&str, &[&str]); 5] = [
-    ("kind", &["target", "login", "network", "expect", "warn", "assert", "agree"]),
+    ("kind", &["target", "login", "network", "expect", "warn", "assert", "measure", "agree"]),
     ("target", &["http", "tls", "network"]),
     ("http.method", &["http.body"]),
     ("interval", &["timeout", "policy.stale_after"]),

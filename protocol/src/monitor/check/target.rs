@@ -15,18 +15,26 @@ pub(super) fn check(spec: &MonitorSpec, found: &mut Problems) {
         Target::Socket if !is_socket(&spec.target) => {
             found.unless(false, "target", "must be a URL such as wss://example.com/socket");
         }
-        Target::Url | Target::Socket => match egress::parse_url(&as_http(spec)) {
-            Err(rule) => found.unless(false, "target", rule.to_string()),
-            Ok(url) => {
-                judge_host(&url, "target", found);
-                if url.scheme() == "https" {
-                    judge_tls_host(&url, "target", found);
-                }
-            }
-        },
+        Target::Url | Target::Socket => judge_url(&as_http(spec), "target", found),
         Target::Host(port) => endpoint(spec, port, found),
         // No check connects to a name that it only asks about.
         Target::Question => {}
+    }
+}
+
+/// Checks the URL of a request.
+pub(crate) fn judge_url(text: &str, field: &str, found: &mut Problems) {
+    if text.len() > limits::TARGET_BYTES {
+        return found.unless(false, field, "must be at most 2048 bytes");
+    }
+    match egress::parse_url(text) {
+        Err(rule) => found.unless(false, field, rule.to_string()),
+        Ok(url) => {
+            judge_host(&url, field, found);
+            if url.scheme() == "https" {
+                judge_tls_host(&url, field, found);
+            }
+        }
     }
 }
 

@@ -13,11 +13,6 @@ pub(super) fn check(spec: &MonitorSpec, found: &mut Problems) {
     if !speaks_tls(spec) {
         return found.unless(false, "tls", "must be absent where no TLS is spoken");
     }
-    found.unless(
-        spec.kind != Kind::Http || tls.verify,
-        "tls.verify",
-        "must be left out when kind is http: say http.verify",
-    );
     check_certificates(tls, found);
     check_pins(tls, found);
     if let Some(name) = &tls.server_name {

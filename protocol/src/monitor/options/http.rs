@@ -1,12 +1,12 @@
 //! Section `http`.
 
-use super::is_default;
+use super::{Auth, is_default};
 use crate::json::trimmed;
 use crate::limits::RESPONSE_BODY_BYTES;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// Options of `kind: http`.
+/// Options of `kind: http`. `auth`, `proxy` and `verify` also apply to `flow`, `websocket` and `grpc`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
@@ -40,6 +40,9 @@ pub struct HttpOptions {
     /// show its value.
     #[serde(deserialize_with = "trimmed", skip_serializing_if = "Option::is_none")]
     pub node_header: Option<String>,
+    /// Whether `{{uuid}}` and times such as `{{now}}` are filled in, in target, headers and body.
+    #[serde(skip_serializing_if = "is_default")]
+    pub placeholders: bool,
 }
 
 /// Methods a check may use.
@@ -90,26 +93,19 @@ pub enum HttpVersion {
     Http3,
 }
 
-/// Credentials of a request.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
-pub enum Auth {
-    /// RFC 7617.
-    Basic(Basic),
-    /// RFC 6750, with the token.
-    Bearer(String),
-    /// RFC 7616.
-    Digest(Basic),
-}
+impl HttpOptions {
+    /// Only the options that every kind has which speaks HTTP.
+    #[must_use]
+    pub fn shared(&self) -> Self {
+        let (auth, proxy) = (self.auth.clone(), self.proxy.clone());
+        Self { auth, proxy, verify: self.verify, ..Self::default() }
+    }
 
-/// A user and a password.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
-pub struct Basic {
-    pub username: String,
-    pub password: String,
+    /// The names between double braces in a request with these options to `url`.
+    pub fn placeholders_in<'a>(&'a self, url: &'a str) -> impl Iterator<Item = &'a str> {
+        let texts = self.headers.values().chain(&self.body).map(String::as_str).chain([url]);
+        texts.flat_map(crate::placeholders::names)
+    }
 }
 
 impl Default for HttpOptions {
@@ -127,6 +123,7 @@ impl Default for HttpOptions {
             body_limit: RESPONSE_BODY_BYTES as u32,
             identify: true,
             node_header: None,
+            placeholders: false,
         }
     }
 }

@@ -4,6 +4,7 @@
 //! and is refused for other kinds. When a specification is written, fields with default values are
 //! omitted.
 
+mod auth;
 mod dns;
 mod http;
 mod icmp;
@@ -12,8 +13,9 @@ mod network;
 mod tcp;
 mod tls;
 
+pub use auth::{Auth, AwsSigv4, Basic, Oauth2};
 pub use dns::{DnsOptions, DnsTransport, RecordType};
-pub use http::{Auth, Basic, HttpOptions, HttpVersion, Method};
+pub use http::{HttpOptions, HttpVersion, Method};
 pub use icmp::IcmpOptions;
 pub use login::{LoginOptions, Security};
 pub use network::{Family, NetworkOptions};

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 #[serde(deny_unknown_fields, default)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct TlsOptions {
-    /// Whether certificates must be valid. (`kind: http` has `http.verify` instead.)
+    /// Whether certificates must be valid. `http.verify` means the same.
     #[serde(skip_serializing_if = "is_true")]
     pub verify: bool,
     /// The name to request (SNI) and to verify, instead of the target's host.

@@ -39,3 +39,8 @@ fn each_team_holds_the_alerts_of_its_own_monitors() -> Result<()> {
 fn escalation_survives_a_kill_and_stops_at_the_acknowledgement() -> Result<()> {
     run_module(&["timeline.on_call", &variable("HYPERVERGE_TEST_BIN_DIR")?, "escalation"])
 }
+
+#[test]
+fn failing_token_server_is_one_critical_alert() -> Result<()> {
+    run_module(&["timeline.tokens", &variable("HYPERVERGE_TEST_BIN_DIR")?])
+}

@@ -63,3 +63,9 @@ pub(super) fn failed(talk: &Conversation<'_>, error: &[u8]) -> Failure {
         false => strange(talk, words),
     }
 }
+
+/// Whether the error comes from PgBouncer's own database, which knows no `SELECT`.
+pub(super) fn is_pooler_console(error: &[u8]) -> bool {
+    let mut fields = error.split(|byte| *byte == 0);
+    fields.any(|field| field.starts_with(b"Minvalid command 'SELECT 1'"))
+}

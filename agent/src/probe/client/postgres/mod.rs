@@ -5,7 +5,7 @@ mod login;
 mod message;
 mod scram;
 
-use super::{Client, Dialogue};
+use super::{Client, Dialogue, strange};
 use crate::probe::ProbeContext;
 use crate::probe::conversation::Conversation;
 use crate::probe::deadline::Deadline;
@@ -14,7 +14,7 @@ use hyperverge_protocol::monitor::{LoginOptions, MonitorSpec, StartTls};
 use hyperverge_protocol::outcome::{Observation, Reason};
 use hyperverge_protocol::probes::postgres;
 use login::User;
-use message::{failed, message, next};
+use message::{failed, is_pooler_console, message, next};
 
 /// A user that does not exist.
 const NOBODY: &str = "hyperverge-agent";
@@ -54,7 +54,7 @@ impl Dialogue for Postgres {
         loop {
             match next(talk, &mut at, deadline).await? {
                 (b'Z', _) => return Ok(()),
-                (b'E', error) => return Err(failed(talk, &error)),
+                (b'E', error) if !is_pooler_console(&error) => return Err(failed(talk, &error)),
                 _ => {}
             }
         }
@@ -72,6 +72,8 @@ async fn greet(talk: &mut Conversation<'_>, deadline: &mut Deadline<'_>) -> Resu
             failure if failure.reason == Reason::Of(&postgres::LOGIN) => Ok(()),
             failure => Err(failure),
         },
-        _ => Ok(()),
+        // The greeting of MySQL can look like the head of a message. These begin with a small number.
+        (b'R' | b'v', content) if content.starts_with(&[0]) => Ok(()),
+        _ => Err(strange(talk, "")),
     }
 }

@@ -45,17 +45,26 @@ impl Frames {
         self.flush(talk, deadline).await;
     }
 
-    /// The next message. Pings are answered meanwhile.
+    /// The next message. Pings are answered meanwhile. `None` if the server has sent as much as a
+    /// check reads.
     pub(super) async fn next(
         &mut self,
         talk: &mut Conversation<'_>,
         deadline: &mut Deadline<'_>,
-    ) -> Result<Message, Failure> {
+    ) -> Result<Option<Message>, Failure> {
+        let is_full = |talk: &Conversation<'_>| talk.heard().len() >= limits::CONVERSATION_BYTES;
         loop {
             self.socket.get_mut().received.get_mut().extend_from_slice(&talk.heard()[self.at..]);
             self.at = talk.heard().len();
             match self.socket.read() {
-                Ok(message) => return Ok(message),
+                Ok(message) => return Ok(Some(message)),
+                Err(Error::Io(_)) if is_full(talk) => return Ok(None),
+                Err(Error::Capacity(_)) => {
+                    while !is_full(talk) {
+                        talk.hear(deadline).await?;
+                    }
+                    return Ok(None);
+                }
                 Err(Error::Io(_)) => self.flush(talk, deadline).await,
                 Err(error) => return Err(strange(talk, &format!("a bad frame ({error})"))),
             }

@@ -2,63 +2,49 @@
 
 mod frames;
 mod opening;
+mod probe;
 
-use super::{Client, Dialogue, strange};
-use crate::probe::ProbeContext;
+pub use probe::WebsocketProbe;
+
+use super::strange;
 use crate::probe::conversation::Conversation;
 use crate::probe::deadline::Deadline;
 use crate::probe::failure::Failure;
+use crate::probe::{ProbeContext, limits};
 use frames::Frames;
-use hyperverge_protocol::egress::parse_url;
-use hyperverge_protocol::monitor::{MonitorSpec, Security};
-use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
-use hyperverge_protocol::probes::websocket::as_http;
+use hyperverge_protocol::monitor::MonitorSpec;
+use hyperverge_protocol::outcome::{Outcome, Reason};
 use memchr::memmem;
 use opening::Opening;
 use tokio_tungstenite::tungstenite::Message;
 use tokio_tungstenite::tungstenite::protocol::CloseFrame;
-use url::Position;
+use url::Url;
 
 /// The opening request, and the dialogue after it.
 #[derive(Debug)]
-pub struct Websocket {
+struct Websocket {
     opening: Opening,
     /// A text, or a ping if the monitor neither sends nor expects one.
     question: Option<Message>,
     expected: Option<String>,
 }
 
-impl Client for Websocket {
-    const PORT: u16 = 80;
-    const TLS_PORT: u16 = 443;
-
-    fn new(context: &ProbeContext, spec: &MonitorSpec) -> Self {
+impl Websocket {
+    fn new(context: &ProbeContext, spec: &MonitorSpec, url: &Url) -> Self {
         let expected = spec.websocket.expect.clone();
         let ping = expected.is_none().then(|| Message::Ping("hyperverge".into()));
         let question = spec.websocket.send.as_deref().map(Message::text).or(ping);
-        Self { opening: Opening::new(context, spec), question, expected }
+        Self { opening: Opening::new(context, spec, url), question, expected }
     }
 
-    fn place(spec: &MonitorSpec) -> (String, Security) {
-        let Ok(url) = parse_url(&as_http(&spec.target)) else {
-            return (spec.target.clone(), Security::None);
-        };
-        let security = if url.scheme() == "https" { Security::Tls } else { Security::None };
-        (url[Position::BeforeHost..Position::AfterPort].to_owned(), security)
-    }
-}
-
-impl Dialogue for Websocket {
-    /// A close frame with the code 1000.
-    const GOODBYE: &[u8] = &[0x88, 0x82, 0, 0, 0, 0, 3, 0xe8];
-
-    async fn converse(
+    /// `first_frame` is the position after the opening in everything received.
+    async fn ask(
         &self,
+        first_frame: usize,
         talk: &mut Conversation<'_>,
         deadline: &mut Deadline<'_>,
-        _: &mut Observation,
     ) -> Result<(), Failure> {
-        let mut frames = Frames::new(self.opening.open(talk, deadline).await?);
+        let mut frames = Frames::new(first_frame);
         if let Some(question) = &self.question {
             frames.send(question.clone(), talk, deadline).await;
         }
@@ -67,9 +53,12 @@ impl Dialogue for Websocket {
         let (mut said, mut last) = (Vec::new(), None);
         loop {
             let data = match frames.next(talk, deadline).await {
-                Ok(Message::Pong(_)) if is_ping => return Ok(()),
-                Ok(Message::Close(frame)) => return Err(closed(talk, frame, last.as_deref())),
-                Ok(message @ (Message::Text(_) | Message::Binary(_))) if !is_ping => {
+                Ok(None) => return self.judge_beginning(talk, first_frame),
+                Ok(Some(Message::Pong(_))) if is_ping => return Ok(()),
+                Ok(Some(Message::Close(frame))) => {
+                    return Err(closed(talk, frame, last.as_deref()));
+                }
+                Ok(Some(message @ (Message::Text(_) | Message::Binary(_)))) if !is_ping => {
                     message.into_data()
                 }
                 Ok(_) => continue,
@@ -82,9 +71,21 @@ impl Dialogue for Websocket {
             last = Some(String::from_utf8_lossy(&data).into_owned());
         }
     }
-}
 
-impl Websocket {
+    /// Judges a server that sends more than a check reads. Its frames are not masked.
+    fn judge_beginning(&self, talk: &Conversation<'_>, first_frame: usize) -> Result<(), Failure> {
+        let heard = &talk.heard()[first_frame..];
+        if self.expected.iter().all(|text| memmem::find(heard, text.as_bytes()).is_some()) {
+            return Ok(());
+        }
+        let message = format!(
+            "{} did not send the expected text within the limit of {} bytes",
+            talk.shown(),
+            limits::CONVERSATION_BYTES
+        );
+        Err(Failure::target(Reason::Response, message))
+    }
+
     /// A wrong answer says more than the timeout or the end of the connection after it.
     fn unanswered(&self, talk: &Conversation<'_>, failure: Failure, last: Option<&str>) -> Failure {
         match last

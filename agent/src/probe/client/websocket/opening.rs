@@ -5,26 +5,26 @@ use crate::probe::client::strange;
 use crate::probe::conversation::Conversation;
 use crate::probe::deadline::Deadline;
 use crate::probe::failure::Failure;
-use crate::probe::{ProbeContext, limits};
+use crate::probe::{ProbeContext, auth, limits};
+use ::http::{HeaderName, HeaderValue};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use hyperverge_protocol::egress::parse_url;
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::Reason;
-use hyperverge_protocol::probes::websocket::as_http;
 use memchr::memmem;
 use rand::RngExt;
+use std::sync::OnceLock;
 use tokio_tungstenite::tungstenite::handshake::derive_accept_key;
-use url::Position;
+use url::{Position, Url};
 
 /// The request without its key and its end.
 #[derive(Debug)]
 pub(super) struct Opening(String);
 
 impl Opening {
-    pub(super) fn new(context: &ProbeContext, spec: &MonitorSpec) -> Self {
-        let url = parse_url(&as_http(&spec.target)).ok();
-        let part = |range| url.as_ref().map(|url| &url[range]).unwrap_or_default();
+    pub(super) fn new(context: &ProbeContext, spec: &MonitorSpec, url: &Url) -> Self {
+        let part = |range: std::ops::Range<Position>| &url[range];
+        let fixed = spec.http.auth.as_ref().and_then(auth::fixed);
         let mut headers = vec![
             ("Host", part(Position::BeforeHost..Position::AfterPort)),
             ("Upgrade", "websocket"),
@@ -32,6 +32,7 @@ impl Opening {
             ("Sec-WebSocket-Version", "13"),
             ("User-Agent", context.0.user_agent.to_str().unwrap_or_default()),
         ];
+        headers.extend(fixed.iter().flat_map(HeaderValue::to_str).map(|it| ("Authorization", it)));
         // The monitor's own header replaces one of the same name.
         for (name, value) in &spec.websocket.headers {
             match headers.iter_mut().find(|(known, _)| known.eq_ignore_ascii_case(name)) {
@@ -47,18 +48,25 @@ impl Opening {
         ))
     }
 
-    /// Returns the position of the first frame in everything received.
+    /// Returns the position of the first frame in everything received. Sets `challenges` if the
+    /// server refuses the `credentials`.
     pub(super) async fn open(
         &self,
+        credentials: &[(HeaderName, HeaderValue)],
+        challenges: &OnceLock<String>,
         talk: &mut Conversation<'_>,
         deadline: &mut Deadline<'_>,
     ) -> Result<usize, Failure> {
         let key = STANDARD.encode(clock::rng().random::<[u8; 16]>());
-        let request = format!("{}Sec-WebSocket-Key: {key}\r\n\r\n", self.0);
+        let line = |(name, value): &(HeaderName, HeaderValue)| {
+            format!("{name}: {}\r\n", value.to_str().unwrap_or_default())
+        };
+        let lines: String = credentials.iter().map(line).collect();
+        let request = format!("{}{lines}Sec-WebSocket-Key: {key}\r\n\r\n", self.0);
         talk.say(request.as_bytes(), deadline).await?;
         loop {
             if let Some(end) = memmem::find(talk.heard(), b"\r\n\r\n") {
-                return judge(talk, &key).map(|()| end + 4);
+                return judge(talk, &key, challenges).map(|()| end + 4);
             }
             if talk.heard().len() > limits::LINE_BYTES * 2 {
                 return Err(strange(talk, ""));
@@ -69,11 +77,19 @@ impl Opening {
 }
 
 /// Checks that the server has accepted the connection.
-fn judge(talk: &Conversation<'_>, key: &str) -> Result<(), Failure> {
+fn judge(talk: &Conversation<'_>, key: &str, challenges: &OnceLock<String>) -> Result<(), Failure> {
     let head = String::from_utf8_lossy(talk.answer()).into_owned();
     let mut lines = head.split("\r\n");
     let first = lines.next().unwrap_or_default();
     let status = first.strip_prefix("HTTP/1.1 ").map(|rest| rest.get(..3).unwrap_or_default());
+    let headers = lines.filter_map(|line| line.split_once(':'));
+    let values = |wanted: &'static str| {
+        let named = headers.clone().filter(move |(name, _)| name.eq_ignore_ascii_case(wanted));
+        named.map(|(_, value)| value.trim())
+    };
+    if status == Some("401") {
+        challenges.get_or_init(|| values("www-authenticate").collect::<Vec<_>>().join(", "));
+    }
     match status {
         Some("101") => {}
         Some(status) => {
@@ -83,8 +99,6 @@ fn judge(talk: &Conversation<'_>, key: &str) -> Result<(), Failure> {
         None => return Err(strange(talk, "")),
     }
     let accepted = derive_accept_key(key.as_bytes());
-    let agrees = lines.filter_map(|line| line.split_once(':')).any(|(name, value)| {
-        name.eq_ignore_ascii_case("sec-websocket-accept") && value.trim() == accepted
-    });
+    let agrees = values("sec-websocket-accept").any(|value| value == accepted);
     if agrees { Ok(()) } else { Err(strange(talk, "a connection for somebody else")) }
 }

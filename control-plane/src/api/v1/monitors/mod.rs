@@ -11,6 +11,7 @@ mod filter;
 mod get;
 mod heartbeat;
 mod list;
+mod measurements;
 mod overview;
 mod patch;
 mod patch_many;
@@ -55,6 +56,7 @@ pub(super) fn overview_router() -> OpenApiRouter<Api> {
     OpenApiRouter::default()
         .routes(routes!(overview::overview))
         .routes(routes!(series::series))
+        .routes(routes!(measurements::measurements))
         .routes(routes!(referrers::references))
         .routes(routes!(trial::check))
         .routes(routes!(check::check))

@@ -46,7 +46,17 @@ pub(super) fn patched(
     if auth.is_some_and(|auth| auth.keys().any(|kind| target["http"]["auth"].get(kind).is_none())) {
         target["http"]["auth"] = Value::Null;
     }
+    // A schema is replaced as a whole. A merge would keep old rules, and drop `"const": null`.
+    let schemas = ["expect", "warn"].map(|section| {
+        let schema = patch.get(section).map(|section| &section["schema"]);
+        (section, schema.filter(|schema| schema.is_object()).cloned())
+    });
     merge(&mut target, Value::Object(patch));
+    for (section, schema) in schemas {
+        if let Some(schema) = schema {
+            target[section]["schema"] = schema;
+        }
+    }
     JsonBody(target.to_string().into()).draft()
 }
 

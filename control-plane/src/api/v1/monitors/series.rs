@@ -53,7 +53,7 @@ pub(super) struct SeriesQuery {
     #[param(default = 288, minimum = 1, maximum = 400)]
     points: Option<i64>,
     /// Only results from this region.
-    region: Option<String>,
+    pub(super) region: Option<String>,
 }
 
 /// The results of a monitor in each region, in steps of time.
@@ -135,15 +135,15 @@ pub(super) async fn series(
 }
 
 #[derive(Debug, PartialEq, Eq)]
-struct Steps {
-    from: i64,
-    step: i64,
-    points: usize,
+pub(super) struct Steps {
+    pub(super) from: i64,
+    pub(super) step: i64,
+    pub(super) points: usize,
 }
 
 impl SeriesQuery {
     /// The shortest steps with at most the requested number of points.
-    fn steps(&self, now: i64) -> Result<Steps, Problem> {
+    pub(super) fn steps(&self, now: i64) -> Result<Steps, Problem> {
         let most = self.points.unwrap_or(288);
         if !(1..=CHART_POINTS).contains(&most) {
             return Err(Problem::field("points", format!("must be 1 to {CHART_POINTS}")));

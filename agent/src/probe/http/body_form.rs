@@ -1,6 +1,7 @@
-//! Escapes a value for the body of a step.
+//! Escapes a value for the body of a request.
 
-use hyperverge_protocol::probes::flow::{FlowStep, pieces};
+use hyperverge_protocol::monitor::HttpOptions;
+use hyperverge_protocol::placeholders::pieces;
 use url::form_urlencoded::byte_serialize;
 
 /// The language of a body.
@@ -13,13 +14,13 @@ pub(super) enum BodyForm {
 }
 
 impl BodyForm {
-    /// By the step's `Content-Type`, or else by how the body begins.
-    pub(super) fn of(step: &FlowStep) -> Self {
+    /// By the request's `Content-Type`, or else by how the body begins.
+    pub(super) fn of(request: &HttpOptions) -> Self {
         let declared =
-            step.headers.iter().find(|(name, _)| name.eq_ignore_ascii_case("content-type"));
+            request.headers.iter().find(|(name, _)| name.eq_ignore_ascii_case("content-type"));
         let declared = declared.map(|(_, value)| value.to_ascii_lowercase()).unwrap_or_default();
         let media_type = declared.split(';').next().unwrap_or_default().trim();
-        let body = step.body.as_deref().unwrap_or_default().trim();
+        let body = request.body.as_deref().unwrap_or_default().trim();
         // A body that is one value passes a whole document on.
         let has_text = pieces(body).any(|(text, _)| !text.is_empty());
         match media_type {
@@ -59,9 +60,9 @@ mod tests {
     #[test]
     fn value_is_escaped_for_the_content_type() {
         let escaped = |content_type: &str, body: &str| {
-            let step = serde_json::json!({ "name": "a", "path": "/", "body": body,
+            let request = serde_json::json!({ "body": body,
                 "headers": { "Content-Type": content_type } });
-            BodyForm::of(&serde_json::from_value(step).expect("a step")).escape("a+b&<c")
+            BodyForm::of(&serde_json::from_value(request).expect("options")).escape("a+b&<c")
         };
         let form = "application/x-www-form-urlencoded; charset=UTF-8";
         assert_eq!(escaped(form, "{{v}}=1"), "a%2Bb%26%3Cc");

@@ -1,0 +1,87 @@
+//! One step of a flow: its request, repeated while `until` is false.
+
+use crate::clock;
+use crate::probe::deadline::Deadline;
+use crate::probe::failure::Failure;
+use crate::probe::http::{HttpProbe, RequestText, Session, request_to};
+use crate::probe::{CheckId, Probe, ProbeContext};
+use hyperverge_protocol::monitor::{HttpOptions, MonitorSpec};
+use hyperverge_protocol::outcome::{Observation, Outcome};
+use hyperverge_protocol::placeholders::{filled, is_built_in};
+use hyperverge_protocol::probes::flow::FlowStep;
+
+#[derive(Debug)]
+pub(super) struct Step {
+    pub(super) spec: FlowStep,
+    /// The request, with an `x` for each value that is not known yet.
+    call: HttpProbe,
+    /// The request with its placeholders, if it has any.
+    text: Option<RequestText>,
+}
+
+impl Step {
+    pub(super) fn new(
+        context: &ProbeContext,
+        flow: &MonitorSpec,
+        step: &FlowStep,
+    ) -> Result<Self, Failure> {
+        let (url, unknown) = (step.address(&flow.target), |_: &str| "x".to_owned());
+        let mut call = request_to(flow, &filled(&url, unknown));
+        let has_header = step.headers.keys().any(|name| name.eq_ignore_ascii_case("authorization"));
+        let (method, headers, body) = (step.method, step.headers.clone(), step.body.clone());
+        let options =
+            HttpOptions { method, headers, body, auth: step.auth.clone(), ..call.http.clone() };
+        let mut text = RequestText { url, options };
+        text.declare_json();
+        // The credentials of the flow have no placeholders: a password may contain `{{`.
+        let inherited = call.http.auth.take().filter(|_| step.auth.is_none() && !has_header);
+        call.http = text.filled(unknown).options;
+        call.http.auth = call.http.auth.take().or(inherited);
+        (call.expect.status, call.assert) = (step.status.clone(), step.assert.clone());
+        if step.status.iter().all(|range| range.first >= 300 && range.last < 400) {
+            call.http.redirects = 0;
+        }
+        // The judge of this step takes the values from the answer.
+        call.flow.steps = vec![step.clone()];
+        let text = step.placeholders().next().map(|_| text);
+        Ok(Self { spec: step.clone(), call: HttpProbe::prepare(context, &call)?, text })
+    }
+
+    /// Whether the values that it uses have been taken.
+    pub(super) fn has_values(&self, session: &Session) -> bool {
+        self.spec.placeholders().all(|name| session.values.contains_key(name) || is_built_in(name))
+    }
+
+    /// Returns what its last try saw.
+    pub(super) async fn run(
+        &self,
+        context: &ProbeContext,
+        check: &CheckId<'_>,
+        session: &mut Session,
+        deadline: &mut Deadline<'_>,
+    ) -> (Observation, Result<(), Failure>) {
+        let (mut tries, mut pending) = (0, None);
+        loop {
+            let mut seen = Observation::bare(Outcome::Ok, None, "");
+            let asked = self
+                .call
+                .ask_with(context, check, self.text.as_ref(), session, deadline, &mut seen)
+                .await;
+            let left = deadline.remaining(clock::monotonic());
+            match asked {
+                Err(failure) if std::mem::take(&mut session.is_pending) => {
+                    tries += 1;
+                    let last = (seen, Err(failure.named(&format!("after {tries} tries, "))));
+                    if left <= self.spec.pause() {
+                        return last;
+                    }
+                    pending = Some(last);
+                }
+                // The condition says more than the timeout of the last try.
+                Err(_) if left.is_zero() => return pending.unwrap_or((seen, asked)),
+                _ => return (seen, asked),
+            }
+            tokio::time::sleep(self.spec.pause()).await;
+        }
+    }
+}

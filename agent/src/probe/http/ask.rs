@@ -1,0 +1,124 @@
+//! Sends a request, and again for each redirect and for credentials that the server asks for.
+
+use super::exchange::version;
+use super::redirect::{self, Hop};
+use super::{Aim, HttpProbe, Session};
+use crate::probe::auth::Login;
+use crate::probe::deadline::Deadline;
+use crate::probe::dial::add;
+use crate::probe::failure::Failure;
+use crate::probe::{CheckId, ProbeContext};
+use ::http::StatusCode;
+use ::http::header::WWW_AUTHENTICATE;
+use ::http::response::Parts;
+use hyperverge_protocol::outcome::{HttpFacts, Observation, Reason};
+
+/// `UNAUTHENTICATED` of gRPC, which comes with the status 200.
+const GRPC_UNAUTHENTICATED: &str = "16";
+
+impl HttpProbe {
+    /// Sends the monitor's own request, or that of `aim`. Follows redirects, and judges the last
+    /// answer.
+    pub(in crate::probe) async fn ask(
+        &self,
+        context: &ProbeContext,
+        check: &CheckId<'_>,
+        aim: Option<&Aim>,
+        session: &mut Session,
+        deadline: &mut Deadline<'_>,
+        seen: &mut Observation,
+    ) -> Result<(), Failure> {
+        let mut login = match &self.credentials {
+            Some(credentials) => Some(credentials.login(context, deadline).await?),
+            None => None,
+        };
+        let request = (aim.unwrap_or(&self.own), &mut login);
+        let asked = self.follow(context, check, request, session, deadline, seen).await;
+        session.received.extend(login.into_iter().flat_map(Login::into_tokens));
+        asked
+    }
+
+    async fn follow(
+        &self,
+        context: &ProbeContext,
+        check: &CheckId<'_>,
+        (Aim { first, template }, login): (&Aim, &mut Option<Login<'_>>),
+        session: &mut Session,
+        deadline: &mut Deadline<'_>,
+        seen: &mut Observation,
+    ) -> Result<(), Failure> {
+        let mut hop: Hop = first.clone();
+        loop {
+            let (before, own_host) =
+                (seen.phases, hop.target.url.host() == first.target.url.host());
+            let mut exchange = self.way.open(context, &hop, own_host, deadline, seen).await?;
+            let proxy = self.way.proxy(context, &hop.target, own_host)?;
+            let login = login.as_mut().filter(|_| !hop.foreign);
+            let mut request = template.request(&hop, check, &session.jar, proxy);
+            if let Some(login) = &login {
+                let added = login.headers(context, || template.signed_parts(&hop));
+                request
+                    .headers_mut()
+                    .extend(added.into_iter().map(|(name, value)| (Some(name), value)));
+            }
+            let sent = exchange.send(request, deadline).await;
+            add(&mut seen.phases.processing, exchange.processing());
+            let head = sent?;
+            seen.status = Some(head.status.as_u16());
+            let version = version(&head).to_owned();
+            seen.details_mut().http = Some(HttpFacts { version, ..HttpFacts::default() });
+            if head.status == StatusCode::PROXY_AUTHENTICATION_REQUIRED
+                && let Some(proxy) = proxy.filter(|proxy| proxy.reads(&hop.target))
+            {
+                return Err(proxy.refusal());
+            }
+            if let Some(login) = login {
+                let challenges = challenges(&head).filter(|_| hop.login.is_none());
+                if let Some(answer) =
+                    challenges.and_then(|it| login.answer(&it, &template.signed_parts(&hop)))
+                {
+                    hop.login = Some(answer);
+                    continue;
+                }
+                if !self.is_refusal(&head) {
+                    login.accept();
+                } else if login.renew(context, deadline).await? {
+                    seen.phases = before;
+                    continue;
+                }
+            }
+            let next = match self.redirects {
+                0 => None,
+                _ => redirect::next(&hop, &head, !template.body.is_empty())?,
+            };
+            let Some(next) = next else {
+                if self.is_step {
+                    session.jar.take(&hop.target.url, &head.headers);
+                }
+                let judged = self.finish(context, exchange, &head, session, deadline, seen).await;
+                return judged.map_err(|failure| self.with_node(failure, &head));
+            };
+            if seen.redirects >= self.redirects {
+                let message = format!("redirected more than {} times", self.redirects);
+                return Err(Failure::target(Reason::RedirectLimit, message));
+            }
+            let next = next.judged(&context.0.egress)?;
+            session.jar.take(&hop.target.url, &head.headers);
+            hop = next;
+            seen.redirects += 1;
+        }
+    }
+
+    /// Whether the target refuses the credentials, and the monitor does not expect that.
+    fn is_refusal(&self, head: &Parts) -> bool {
+        let is_unexpected = self.judge.judge_status(head.status.as_u16()).is_err();
+        (head.status == StatusCode::UNAUTHORIZED && is_unexpected)
+            || head.headers.get("grpc-status").is_some_and(|code| code == GRPC_UNAUTHENTICATED)
+    }
+}
+
+/// What a refusal asks for.
+fn challenges(head: &Parts) -> Option<String> {
+    let asked = head.headers.get_all(WWW_AUTHENTICATE).iter().filter_map(|it| it.to_str().ok());
+    (head.status == StatusCode::UNAUTHORIZED).then(|| asked.collect::<Vec<_>>().join(", "))
+}

@@ -1,0 +1,60 @@
+//! Fills the placeholders of a request. Each value is escaped for the place where it stands.
+
+use super::body_form::BodyForm;
+use hyperverge_protocol::monitor::HttpOptions;
+use hyperverge_protocol::placeholders::filled;
+use url::form_urlencoded::byte_serialize;
+
+/// A request with its placeholders.
+#[derive(Debug, Clone)]
+pub(in crate::probe) struct RequestText {
+    pub(in crate::probe) url: String,
+    pub(in crate::probe) options: HttpOptions,
+}
+
+impl RequestText {
+    #[must_use]
+    pub(in crate::probe) fn filled(&self, value: impl Fn(&str) -> String) -> Self {
+        let in_url = |name: &str| {
+            byte_serialize(value(name).as_bytes()).collect::<String>().replace('+', "%20")
+        };
+        // A line end in a value would begin another header.
+        let line = |name: &str| value(name).chars().filter(|c| !c.is_control()).collect::<String>();
+        let (own, form) = (&self.options, BodyForm::of(&self.options));
+        let headers = own.headers.iter().map(|(name, text)| (name.clone(), filled(text, line)));
+        let options = HttpOptions {
+            headers: headers.collect(),
+            body: own.body.as_ref().map(|body| filled(body, |name| form.escape(&value(name)))),
+            auth: own.auth.as_ref().map(|auth| auth.filled(line)),
+            ..own.clone()
+        };
+        Self { url: filled(&self.url, in_url), options }
+    }
+
+    /// Declares a body that looks like JSON as such, unless the request declares another type.
+    pub(in crate::probe) fn declare_json(&mut self) {
+        let is_declared =
+            self.options.headers.keys().any(|it| it.eq_ignore_ascii_case("content-type"));
+        if !is_declared && BodyForm::of(&self.options) == BodyForm::Json {
+            self.options.headers.insert("content-type".to_owned(), "application/json".to_owned());
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn value_stays_what_it_is_wherever_it_goes() {
+        let options =
+            serde_json::json!({ "headers": { "a": "b {{v}}" }, "body": "{\"v\": \"{{v}}\"}" });
+        let options = serde_json::from_value(options).expect("options");
+        let request = RequestText { url: "https://a.example/x/{{v}}?q={{v}}".to_owned(), options };
+        let RequestText { url, options } = request.filled(|_| "a/b \"c\"\r\n&d".to_owned());
+        let encoded = "a%2Fb%20%22c%22%0D%0A%26d";
+        assert_eq!(url, format!("https://a.example/x/{encoded}?q={encoded}"));
+        assert_eq!(options.headers["a"], "b a/b \"c\"&d");
+        assert_eq!(options.body.as_deref(), Some(r#"{"v": "a/b \"c\"\r\n&d"}"#));
+    }
+}

@@ -1,0 +1,181 @@
+//! `http.auth.oauth2`, and the other credentials of the kinds that speak HTTP.
+
+use crate::probe::serving::{
+    Server, answer, check, check_id, context, ended, failed, header, monitor, ok,
+};
+use futures_util::future::join_all;
+use hyperverge_agent::probe::Prepared;
+use hyperverge_protocol::monitor::AwsSigv4;
+use hyperverge_protocol::outcome::{Outcome, Reason};
+use hyperverge_protocol::{date, sigv4};
+use serde_json::{Value, json};
+use std::sync::atomic::{AtomicU32, Ordering::SeqCst};
+use std::sync::{Arc, Mutex};
+use tokio_tungstenite::tungstenite::handshake::derive_accept_key;
+
+/// Gives `s3cret-token-1`, `s3cret-token-2`, … to a request with the `secret`.
+async fn provider(secret: &'static str) -> (Server, Arc<AtomicU32>, Value) {
+    let issued = Arc::new(AtomicU32::new(0));
+    let count = Arc::clone(&issued);
+    let server = Server::answering(move |request| {
+        if !request.contains(secret) || !request.contains("grant_type=client_credentials&scope=a+b")
+        {
+            return answer(
+                "401 No",
+                "",
+                r#"{"error": "invalid_client", "error_description": "s3cret+"}"#,
+            );
+        }
+        let token = format!("s3cret-token-{}", count.fetch_add(1, SeqCst) + 1);
+        ok(&json!({ "access_token": token, "expires_in": 300 }).to_string())
+    })
+    .await;
+    let client = json!({ "token_url": server.url("/token"), "client_id": "me", "client_secret": "s3cret+", "scopes": ["a", "b"] });
+    (server, issued, json!({ "auth": { "oauth2": client } }))
+}
+
+/// `me:s3cret%2B`.
+const IN_HEADER: &str = "Basic bWU6czNjcmV0JTJC";
+
+/// Accepts the tokens from the number `oldest` on, also for a WebSocket. Repeats the others.
+async fn api(oldest: u32) -> Server {
+    Server::answering(move |request| {
+        let sent = header(request, "authorization").unwrap_or_default();
+        let number =
+            sent.strip_prefix("Bearer s3cret-token-").and_then(|it| it.parse::<u32>().ok());
+        match header(request, "sec-websocket-key") {
+            _ if number < Some(oldest) => answer("401 No", "", &sent),
+            None => ok(""),
+            Some(key) => {
+                let accept = derive_accept_key(key.as_bytes());
+                [
+                    format!("HTTP/1.1 101 Go\r\nSec-WebSocket-Accept: {accept}\r\n\r\n").as_bytes(),
+                    b"\x81\x02ok",
+                ]
+                .concat()
+            }
+        }
+    })
+    .await
+}
+
+#[tokio::test]
+async fn monitors_share_one_token() {
+    for secret in [IN_HEADER, "client_id=me&client_secret=s3cret%2B"] {
+        let ((_provider, issued, http), api, context) =
+            (provider(secret).await, api(1).await, context());
+        let prepare = |n| {
+            Prepared::new(&context, &monitor(&api.url(&format!("/{n}")), json!({ "http": http })))
+        };
+        let (monitors, id): (Vec<_>, _) = ((0..20).map(prepare).collect(), check_id());
+        for seen in
+            join_all(monitors.iter().chain(&monitors).map(|one| one.run(&context, &id))).await
+        {
+            ended(&seen, Outcome::Ok, None);
+        }
+        assert_eq!(issued.load(SeqCst), 1);
+    }
+}
+
+#[tokio::test]
+async fn refused_token_is_renewed_for_every_kind() {
+    let flow =
+        json!({ "kind": "flow", "flow": { "steps": [{ "name": "a", "path": "/{{uuid}}" }] } });
+    for mut fields in
+        [json!({}), flow, json!({ "kind": "websocket", "websocket": { "expect": "ok" } })]
+    {
+        let ((_provider, issued, http), api) = (provider(IN_HEADER).await, api(2).await);
+        fields["http"] = http;
+        ended(&check(&api.url("/"), fields).await, Outcome::Ok, None);
+        assert_eq!(issued.load(SeqCst), 2);
+    }
+}
+
+#[tokio::test]
+async fn target_that_refuses_every_token_costs_one_renewal() {
+    let ((_provider, issued, http), context) = (provider(IN_HEADER).await, context());
+    let (good, bad) = (api(1).await, api(u32::MAX).await);
+    let [good, bad] = [&good, &bad]
+        .map(|it| Prepared::new(&context, &monitor(&it.url("/"), json!({ "http": http }))));
+    for _ in 0..5 {
+        ended(&good.run(&context, &check_id()).await, Outcome::Ok, None);
+        let seen = bad.run(&context, &check_id()).await;
+        failed(&seen, Reason::Status);
+        assert_eq!(String::from_utf8_lossy(&seen.sample), "Bearer ***");
+    }
+    assert_eq!(issued.load(SeqCst), 2);
+}
+
+#[tokio::test]
+async fn failing_token_server_is_named_and_does_not_fail_the_target() {
+    let ((provider, _, http), api) = (provider("another secret").await, api(1).await);
+    let seen = check(&api.url("/"), json!({ "http": http })).await;
+    ended(&seen, Outcome::Unsupported, Some(Reason::TokenServer));
+    let message = format!(
+        "the token server {} gives no token: it answers 401 (invalid_client)",
+        provider.address
+    );
+    assert_eq!(seen.message, message);
+}
+
+#[tokio::test]
+async fn signature_equals_that_of_curl() {
+    let heard = Arc::new(Mutex::new(Vec::new()));
+    let log = Arc::clone(&heard);
+    let server = Server::answering(move |request| {
+        log.lock().unwrap().push(request.to_owned());
+        ok("")
+    })
+    .await;
+    let keys = json!({ "access_key_id": "AKID", "secret_access_key": "s3/cret", "region": "eu-west-1", "service": "execute-api" });
+    let (url, body) = (server.url("/v1/orders?a=1&b=x%20y"), "{\"a\": 1}");
+    let options = [
+        "--silent",
+        "--noproxy",
+        "*",
+        "--aws-sigv4",
+        "aws:amz:eu-west-1:execute-api",
+        "--user",
+        "AKID:s3/cret",
+    ];
+    let request = ["--header", "Content-Type: application/json", "--data", body, &url];
+    assert!(
+        tokio::process::Command::new("curl")
+            .args(options)
+            .args(request)
+            .status()
+            .await
+            .unwrap()
+            .success()
+    );
+    let http = json!({ "method": "POST", "body": body, "headers": { "Content-Type": "application/json" }, "auth": { "aws_sigv4": keys } });
+    ended(&check(&url, json!({ "http": http })).await, Outcome::Ok, None);
+
+    // The two requests may be of different seconds, so each is compared with a signature of its time.
+    let (keys, url): (AwsSigv4, url::Url) =
+        (serde_json::from_value(keys).unwrap(), url.parse().unwrap());
+    let heard = heard.lock().unwrap();
+    assert_eq!(heard.len(), 2);
+    for request in heard.iter() {
+        let t = header(request, "x-amz-date").unwrap();
+        let at = date::parse_rfc3339(&format!(
+            "{}-{}-{}:{}:{}",
+            &t[..4],
+            &t[4..6],
+            &t[6..11],
+            &t[11..13],
+            &t[13..]
+        ));
+        let headers = vec![("content-type", "application/json")];
+        let signed = sigv4::sign(
+            &keys,
+            &sigv4::Request { method: "POST", url: &url, headers, body: body.as_bytes() },
+            at.unwrap(),
+        );
+        assert_eq!(
+            header(request, "authorization").as_ref(),
+            signed.last().map(|(_, value)| value),
+            "{request}"
+        );
+    }
+}

@@ -1,0 +1,31 @@
+//! The client credentials of Gatus and blackbox_exporter, which differ only in their hyphens.
+
+use hyperverge_protocol::monitor::{Auth, Oauth2};
+use serde::Deserialize;
+
+#[derive(Default, Clone, Deserialize)]
+#[serde(default)]
+pub(super) struct Client {
+    #[serde(alias = "token-url")]
+    token_url: String,
+    #[serde(alias = "client-id")]
+    client_id: String,
+    #[serde(alias = "client-secret")]
+    client_secret: String,
+    scopes: Vec<String>,
+    endpoint_params: Parameters,
+}
+
+#[derive(Default, Clone, Deserialize)]
+#[serde(default)]
+struct Parameters {
+    audience: Option<String>,
+}
+
+impl From<Client> for Auth {
+    fn from(client: Client) -> Self {
+        let Client { token_url, client_id, client_secret, scopes, endpoint_params } = client;
+        let audience = endpoint_params.audience;
+        Self::Oauth2(Oauth2 { token_url, client_id, client_secret, scopes, audience })
+    }
+}

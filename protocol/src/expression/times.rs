@@ -1,0 +1,75 @@
+//! Times and durations, both in milliseconds.
+
+use super::error::Error;
+use super::node::Operator;
+use super::operators::{as_double, mismatch};
+use super::value::Value;
+use crate::date::{millis, parse_rfc3339};
+use crate::duration::Span;
+use jiff::Timestamp;
+use jiff::fmt::rfc2822::DateTimeParser;
+
+/// A number from here on counts milliseconds. As seconds, it would lie beyond the year 5000.
+const MILLIS_FROM: f64 = 1e11;
+
+/// `timestamp(…)`: RFC 3339, a date of HTTP, or a number since 1970. A time without a zone is UTC.
+pub(super) fn timestamp<'a>(value: &Value<'_>) -> Result<Value<'a>, Error> {
+    let of_number = |number: f64| {
+        let ms = if number.abs() < MILLIS_FROM { number * 1e3 } else { number };
+        ms.is_finite().then_some(ms as i64)
+    };
+    let (ms, sort) = match value {
+        Value::Time(ms) => (Some(*ms), ""),
+        Value::Text(text) => {
+            let text = text.as_str().trim();
+            (text.parse().map_or_else(|_| read(text), of_number), "a text that is no time")
+        }
+        other => (as_double(other).and_then(of_number), other.sort()),
+    };
+    ms.map(Value::Time).ok_or(Error::Operand { name: "timestamp", sort })
+}
+
+fn read(text: &str) -> Option<i64> {
+    let with_zone = || {
+        let iso = text.parse::<Timestamp>();
+        iso.or_else(|_| DateTimeParser::new().parse_timestamp(text)).ok()
+    };
+    parse_rfc3339(text)
+        .or_else(|| with_zone().map(Timestamp::as_millisecond))
+        .or_else(|| text.parse().ok().map(millis))
+}
+
+/// `duration("1h30m")`.
+pub(super) fn duration<'a>(text: &str) -> Result<Value<'a>, Error> {
+    let (sign, text) = text.strip_prefix('-').map_or((1, text), |rest| (-1, rest));
+    let ms = text.parse::<Span>().ok().and_then(|span| i64::try_from(span.as_millis()).ok());
+    let sort = "a text that is no duration such as 5m";
+    ms.map(|ms| Value::Duration(sign * ms)).ok_or(Error::Operand { name: "duration", sort })
+}
+
+/// `2m 5s`, or `-3s`.
+pub(super) fn duration_text(ms: i64) -> String {
+    let length = Span(std::time::Duration::from_millis(ms.unsigned_abs()));
+    format!("{}{length}", if ms < 0 { "-" } else { "" })
+}
+
+/// Adds or subtracts, if one side is a time or a duration.
+pub(super) fn compute<'a>(
+    operator: Operator,
+    left: &Value<'_>,
+    right: &Value<'_>,
+) -> Result<Value<'a>, Error> {
+    use Value::{Duration, Time};
+    let result = match (left, operator, right) {
+        (Time(a), Operator::Subtract, Time(b)) | (Duration(a), Operator::Subtract, Duration(b)) => {
+            a.checked_sub(*b).map(Duration)
+        }
+        (Time(a), Operator::Subtract, Duration(b)) => a.checked_sub(*b).map(Time),
+        (Time(a), Operator::Add, Duration(b)) | (Duration(a), Operator::Add, Time(b)) => {
+            a.checked_add(*b).map(Time)
+        }
+        (Duration(a), Operator::Add, Duration(b)) => a.checked_add(*b).map(Duration),
+        _ => return Err(mismatch(operator.as_str(), left, right)),
+    };
+    result.ok_or(Error::Overflow(operator.as_str()))
+}

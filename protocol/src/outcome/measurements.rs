@@ -1,0 +1,42 @@
+//! The numbers that a monitor's `measure` takes from one answer.
+
+use crate::limits::{MEASUREMENTS, NAME_BYTES};
+use crate::wire;
+use serde::Serialize;
+use std::collections::BTreeMap;
+
+/// Numbers by name. All are finite.
+#[derive(Debug, Clone, Default, PartialEq, Serialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct Measurements(BTreeMap<String, f64>);
+
+// A finite number equals itself.
+impl Eq for Measurements {}
+
+impl Measurements {
+    /// Keeps the finite numbers, within the limits.
+    pub fn new(numbers: impl IntoIterator<Item = (String, f64)>) -> Self {
+        let fits = |(name, value): &(String, f64)| name.len() <= NAME_BYTES && value.is_finite();
+        Self(numbers.into_iter().filter(fits).take(MEASUREMENTS).collect())
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    pub fn iter(&self) -> impl Iterator<Item = (&str, f64)> {
+        self.0.iter().map(|(name, value)| (name.as_str(), *value))
+    }
+
+    pub(super) fn to_wire(&self) -> Vec<wire::Measurement> {
+        let sent = |(name, value): (&str, f64)| wire::Measurement {
+            name: name.to_owned(),
+            value: value.to_bits(),
+        };
+        self.iter().map(sent).collect()
+    }
+
+    pub fn from_wire(sent: &[wire::Measurement]) -> Self {
+        Self::new(sent.iter().map(|one| (one.name.clone(), f64::from_bits(one.value))))
+    }
+}

@@ -1,0 +1,53 @@
+//! Says where a value breaks a schema. The validator's own texts quote the value, which may be secret.
+
+use crate::redaction::excerpt;
+use boon::{ErrorKind, InstanceToken, ValidationError};
+
+/// Characters of a field's name in a message.
+const NAME_CHARS: usize = 60;
+
+/// `$.items[3].price is string, expected number`.
+pub(super) fn of(error: &ValidationError<'_, '_>) -> String {
+    let cause = cause(error);
+    let mut path = "$".to_owned();
+    for token in &cause.instance_location.tokens {
+        path += &match token {
+            InstanceToken::Prop(name) => format!(".{}", excerpt(name, NAME_CHARS)),
+            InstanceToken::Item(index) => format!("[{index}]"),
+        };
+    }
+    let first = |name: Option<&str>| excerpt(name.unwrap_or_default(), NAME_CHARS);
+    match &cause.kind {
+        ErrorKind::Type { got, want } => {
+            let want: Vec<String> = want.iter().map(|one| one.to_string()).collect();
+            format!("{path} is {got}, expected {} (type)", want.join(" or "))
+        }
+        ErrorKind::Required { want } => {
+            format!("{path}.{} is missing (required)", first(want.first().copied()))
+        }
+        ErrorKind::AdditionalProperties { got } => {
+            let name = first(got.first().map(|name| &**name));
+            format!("{path}.{name} is not allowed (additionalProperties)")
+        }
+        ErrorKind::Format { want, .. } => format!("{path} is no {want} (format)"),
+        kind => match kind.keyword_path() {
+            Some(rule) => format!("{path} breaks the rule `{}`", rule.keyword),
+            None => format!("{path} is not allowed"),
+        },
+    }
+}
+
+/// The error that lies deepest in the value. Of several choices, that one came nearest. The order
+/// makes the message the same for every check of the same answer.
+fn cause<'e, 's, 'v>(error: &'e ValidationError<'s, 'v>) -> &'e ValidationError<'s, 'v> {
+    let depth = |error: &ValidationError<'_, '_>| error.instance_location.tokens.len();
+    let causes = error.causes.iter().map(cause);
+    let nearest = causes.min_by_key(|one| {
+        (std::cmp::Reverse(depth(one)), matches!(one.kind, ErrorKind::Type { .. }), one.schema_url)
+    });
+    let is_choice = matches!(error.kind, ErrorKind::AnyOf | ErrorKind::OneOf(_));
+    let says_more = |one: &&ValidationError<'_, '_>| {
+        !is_choice || depth(one) > depth(error) || !matches!(one.kind, ErrorKind::Type { .. })
+    };
+    nearest.filter(says_more).unwrap_or(error)
+}

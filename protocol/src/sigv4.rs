@@ -1,0 +1,93 @@
+//! Signs a request with AWS Signature Version 4.
+
+use crate::date::utc;
+use crate::monitor::AwsSigv4;
+use hmac::{Hmac, KeyInit, Mac};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, percent_encode};
+use sha2::{Digest, Sha256};
+use std::collections::BTreeMap;
+use url::{Position, Url};
+
+const ALGORITHM: &str = "AWS4-HMAC-SHA256";
+const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
+const RESERVED_IN_PATH: &AsciiSet = &RESERVED.remove(b'/');
+
+/// The parts of a request that a signature covers.
+#[derive(Debug)]
+pub struct Request<'a> {
+    pub method: &'a str,
+    pub url: &'a Url,
+    /// The headers to sign besides `Host`.
+    pub headers: Vec<(&'a str, &'a str)>,
+    pub body: &'a [u8],
+}
+
+/// The headers to add to `request`, at `now_ms` since 1970.
+pub fn sign(keys: &AwsSigv4, request: &Request<'_>, now_ms: i64) -> Vec<(&'static str, String)> {
+    let time = format!("{:.0}Z", utc(now_ms)).replace(['-', ':'], "");
+    let (day, _) = time.split_once('T').unwrap_or_default();
+    let (is_s3, body_hash) = (keys.service == "s3", hex::encode(Sha256::digest(request.body)));
+    let mut added = vec![("x-amz-date", time.clone())];
+    added.extend(keys.session_token.clone().map(|token| ("x-amz-security-token", token)));
+    // OpenSearch Serverless wants the hash too.
+    if is_s3 || keys.service == "aoss" {
+        added.push(("x-amz-content-sha256", body_hash.clone()));
+    }
+
+    let host = ("host", &request.url[Position::BeforeHost..Position::AfterPort]);
+    let own = added.iter().map(|(name, value)| (*name, value.as_str()));
+    let headers: BTreeMap<String, String> = (request.headers.iter().copied().chain([host]))
+        .chain(own)
+        .map(|(name, value)| (name.to_ascii_lowercase(), single_spaces(value)))
+        .collect();
+    let lines: String = headers.iter().map(|(name, value)| format!("{name}:{value}\n")).collect();
+    let names = headers.keys().map(String::as_str).collect::<Vec<_>>().join(";");
+    let (path, query) = (path(request.url, is_s3), query(request.url));
+    let canonical = format!("{}\n{path}\n{query}\n{lines}\n{names}\n{body_hash}", request.method);
+
+    let scope = [day, &keys.region, &keys.service, "aws4_request"];
+    let secret = format!("AWS4{}", keys.secret_access_key).into_bytes();
+    let key = scope.iter().fold(secret, |key, part| hmac(&key, part));
+    let (scope, hash) = (scope.join("/"), hex::encode(Sha256::digest(canonical)));
+    let signature = hex::encode(hmac(&key, &format!("{ALGORITHM}\n{time}\n{scope}\n{hash}")));
+    let credential = format!("Credential={}/{scope}", keys.access_key_id);
+    let value = format!("{ALGORITHM} {credential}, SignedHeaders={names}, Signature={signature}");
+    added.push(("authorization", value));
+    added
+}
+
+fn hmac(key: &[u8], text: &str) -> Vec<u8> {
+    // HMAC takes a key of any length.
+    let mac = Hmac::<Sha256>::new_from_slice(key);
+    mac.map(|mac| mac.chain_update(text).finalize().into_bytes().to_vec()).unwrap_or_default()
+}
+
+fn single_spaces(value: &str) -> String {
+    value.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+/// S3 signs the path as it is, encoded once. Other services drop empty segments and encode it again.
+fn path(url: &Url, is_s3: bool) -> String {
+    if is_s3 {
+        return url.path().split('/').map(encoded_once).collect::<Vec<_>>().join("/");
+    }
+    let mut path = url.path().to_owned();
+    while path.contains("//") {
+        path = path.replace("//", "/");
+    }
+    percent_encode(path.as_bytes(), RESERVED_IN_PATH).to_string()
+}
+
+fn query(url: &Url) -> String {
+    let query = url.query().unwrap_or_default().replace('+', " ");
+    let pairs = query.split('&').filter(|pair| !pair.is_empty());
+    let pairs = pairs.map(|pair| pair.split_once('=').unwrap_or((pair, "")));
+    let mut pairs: Vec<_> =
+        pairs.map(|(name, value)| (encoded_once(name), encoded_once(value))).collect();
+    pairs.sort();
+    pairs.iter().map(|(name, value)| format!("{name}={value}")).collect::<Vec<_>>().join("&")
+}
+
+fn encoded_once(text: &str) -> String {
+    percent_encode(&percent_decode_str(text).collect::<Vec<u8>>(), RESERVED).to_string()
+}
