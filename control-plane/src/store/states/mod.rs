@@ -173,18 +173,19 @@ pub async fn due_for_evaluation(
     after: Uuid,
     limit: i64,
 ) -> Result<Vec<Uuid>, StoreError> {
+    // With a join of the late agents, SQLite would read every assignment.
     const SQL: &str = "SELECT monitor_id FROM (
             SELECT monitor_id FROM region_states WHERE organisation_id = $1
             UNION SELECT monitor_id FROM monitor_states
                 WHERE organisation_id = $1
                     AND (verdict NOT IN ('up', 'unknown') OR hold_until IS NOT NULL OR is_watched
                         OR (verdict = 'up' AND scope IS NOT NULL))
-            UNION SELECT a.monitor_id FROM agents g
-                JOIN assignments a ON a.organisation_id = g.organisation_id AND a.agent_id = g.id
-                JOIN monitor_states m
-                    ON m.organisation_id = a.organisation_id AND m.monitor_id = a.monitor_id
-                WHERE g.organisation_id = $1 AND a.ended_at IS NULL AND m.verdict <> 'unknown'
-                    AND (g.complete_through IS NULL OR g.complete_through NOT BETWEEN $2 AND $3)
+            UNION SELECT a.monitor_id FROM assignments a
+                WHERE a.organisation_id = $1 AND a.ended_at IS NULL
+                    AND a.agent_id IN (SELECT id FROM agents WHERE organisation_id = $1
+                        AND (complete_through IS NULL OR complete_through NOT BETWEEN $2 AND $3))
+                    AND EXISTS (SELECT 1 FROM monitor_states m WHERE m.organisation_id = $1
+                        AND m.monitor_id = a.monitor_id AND m.verdict <> 'unknown')
             UNION SELECT m.monitor_id FROM monitor_states m
                 WHERE m.organisation_id = $1 AND m.verdict = 'unknown'
                     AND EXISTS (SELECT 1 FROM assignments a JOIN agents g
