@@ -169,6 +169,7 @@ fn candidate(
             addresses: BTreeSet::from([format!("198.51.100.{}", number % 8)]),
             networks: BTreeSet::from(["198.51.100.0/24".to_owned()]),
             certificate: None,
+            token_server: None,
             regions: BTreeSet::new(),
         },
         parents: Vec::new(),

@@ -8,7 +8,11 @@ use serde_json::{Value, json};
 
 fn monitor(mut fields: Value) -> Result<MonitorSpec, Vec<String>> {
     fields["name"] = json!("shop");
-    fields.as_object_mut().unwrap().entry("target").or_insert(json!("https://a.example/"));
+    fields
+        .as_object_mut()
+        .expect("an object")
+        .entry("target")
+        .or_insert(json!("https://a.example/"));
     let read = MonitorSpec::from_json(fields.to_string().as_bytes());
     read.map_err(|problems| problems.into_iter().map(|one| one.field).collect())
 }

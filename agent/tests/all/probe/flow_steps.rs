@@ -12,7 +12,7 @@ async fn counting() -> (Server, Log) {
     let heard = Log::default();
     let log = Arc::clone(&heard);
     let server = Server::answering(move |request| {
-        let mut log = log.lock().unwrap();
+        let mut log = log.lock().expect("the log");
         log.push(request.to_owned());
         match request.contains("/broken") {
             true => answer("500 Oops", "", ""),
@@ -25,9 +25,9 @@ async fn counting() -> (Server, Log) {
 
 fn paths(log: &Log) -> Vec<String> {
     log.lock()
-        .unwrap()
+        .expect("the log")
         .iter()
-        .map(|request| request.split(' ').nth(1).unwrap().to_owned())
+        .map(|request| request.split(' ').nth(1).expect("a path").to_owned())
         .collect()
 }
 

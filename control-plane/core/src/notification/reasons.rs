@@ -2,8 +2,7 @@
 
 use super::NoticeRegion;
 use crate::agreement;
-use crate::correlation::TOKEN_SERVER;
-use crate::correlation::{DISTRUSTED, FAILURE_RATE, TOO_FEW_REGIONS};
+use crate::correlation::{DISTRUSTED, FAILURE_RATE, TOKEN_SERVER, TOO_FEW_REGIONS};
 use crate::heartbeat::REPORT_LOST;
 use hyperverge_protocol::outcome::Reason;
 use hyperverge_protocol::redaction::excerpt;
@@ -27,6 +26,7 @@ pub fn in_words(reason: &str) -> &str {
     }
 }
 
+#[expect(clippy::too_many_lines, reason = "a table with a line for each reason")]
 fn words(reason: Reason) -> &'static str {
     match reason {
         Reason::DnsNxdomain => "its name does not exist in DNS",
