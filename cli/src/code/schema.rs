@@ -53,6 +53,10 @@ fn schema(document: &Value) -> Option<Value> {
         choices
             .push(json!({ "if": { "properties": { "kind": { "const": kind } } }, "then": then }));
     }
+    // Answers always have the `path` of a step, but in a file a step with a `url` needs none.
+    if let Some(step) = used.get_mut("FlowStep") {
+        step["required"].as_array_mut()?.retain(|field| field != "path");
+    }
     let kinds = KINDS.map(|(kind, _)| kind);
     Some(json!({
         "$schema": "https://json-schema.org/draft/2020-12/schema",

@@ -269,7 +269,7 @@ fn a_mistake_is_refused_with_its_rule() {
     );
     assert_eq!(
         refused("response.body.matches(response.body)"),
-        "must give `matches` its pattern as a literal"
+        "must give `matches` and `extract` their pattern as a literal"
     );
     assert_eq!(
         refused("response.body.matches('(')"),

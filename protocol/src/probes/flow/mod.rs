@@ -53,8 +53,9 @@ pub struct FlowStep {
     pub name: String,
     #[serde(default)]
     pub method: Method,
-    /// Path at the target, such as `/orders?draft=1`.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
+    /// Path at the target, such as `/orders?draft=1`. Beside `url`, it is empty or absent.
+    #[serde(default)]
+    #[cfg_attr(feature = "openapi", schema(required = true))]
     pub path: String,
     /// A whole URL instead of `path`, for another host.
     #[serde(default, deserialize_with = "trimmed", skip_serializing_if = "Option::is_none")]

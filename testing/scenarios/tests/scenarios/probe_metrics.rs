@@ -18,8 +18,8 @@ const MODULES: &str = "modules:
   icmp: {prober: icmp, icmp: {preferred_ip_protocol: ip4}}
   tls: {prober: tcp, tcp: {preferred_ip_protocol: ip4, tls: true, tls_config: {insecure_skip_verify: true}}}
 ";
-/// The only metric that `blackbox_exporter` does not have.
-const OURS: &str = "probe_good_checks_ratio";
+/// The metrics that `blackbox_exporter` does not have.
+const OURS: [&str; 2] = ["probe_good_checks_ratio", "probe_measurement"];
 /// What both must say of one target. Durations differ.
 const EQUAL: [&str; 5] = [
     "probe_success",
@@ -39,8 +39,8 @@ async fn prometheus_scrapes_what_blackbox_exporter_would_say() -> Result<()> {
 
     let theirs = theirs(&bed).await?;
     let types = types(&ours);
-    ensure!(types.len() == 11 && values(&ours, OURS).len() == 1, "{ours}");
-    for line in types.iter().filter(|line| !line.contains(OURS)) {
+    ensure!(types.len() == 12 && values(&ours, OURS[0]).len() == 1, "{ours}");
+    for line in types.iter().filter(|line| !OURS.iter().any(|name| line.contains(name))) {
         ensure!(types_of(&theirs).contains(line), "blackbox_exporter has no such line: {line}");
     }
     let http = &theirs["http"];
