@@ -29,7 +29,7 @@ pub(super) fn split(command: &str) -> Result<Words, CurlRule> {
     }
 }
 
-/// The first escape outside double quotes decides. `None` if there is none.
+/// The first escape outside double quotes decides. `None` without such an escape.
 fn has_cmd_quoting(command: &str) -> Option<bool> {
     let mut chars = command.chars();
     let mut is_quoted = false;

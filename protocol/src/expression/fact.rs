@@ -251,7 +251,7 @@ impl<'a> Facts<'a> {
         self.steps.set(ASSERTION_STEPS);
     }
 
-    /// The body as JSON, or why it is none. It is parsed only once.
+    /// The body as JSON, or why it is not JSON. It is parsed only once.
     pub fn body_as_json(&self) -> Result<&serde_json::Value, String> {
         self.json().map_err(|error| error.to_string())
     }

@@ -67,7 +67,7 @@ impl TokenClient {
         }
     }
 
-    /// Another token than `sent`, which the target has refused. `None` if there is none to try.
+    /// Replaces `sent`, which the target has refused. `None` if no other token can be tried.
     pub(super) async fn replace(
         &self,
         context: &ProbeContext,

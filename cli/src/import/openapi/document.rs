@@ -108,7 +108,7 @@ impl<'a> Document<'a> {
         target.ok_or_else(|| format!("`{reference}` is not in the document"))
     }
 
-    /// Follows references until a value is none.
+    /// Follows references to a value that is not a reference.
     pub(super) fn resolve(self, mut value: &'a Value) -> Result<&'a Value, String> {
         for _ in 0..=HOPS {
             let Some(reference) = value["$ref"].as_str() else { return Ok(value) };
