@@ -1,0 +1,108 @@
+"""A real Vault, and moto for AWS Secrets Manager. Both listen on loopback, and have made-up keys."""
+
+import json
+import os
+import re
+import subprocess
+from collections.abc import Mapping
+from contextlib import closing
+from http.client import HTTPConnection
+from pathlib import Path
+
+from .api import Api
+from .clock import Broken, wait_for
+from .limits import REQUEST_DEADLINE, START_DEADLINE
+from .programs import free_address
+
+VAULT_TOKEN = "made-up-token"
+AWS_REGION = "eu-west-1"
+AWS_KEY_ID = "MADEUPKEYID"
+AWS_KEY = "made-up-key"
+
+
+class Server:
+    """A process that inherits no credentials: it gets a home and an environment of its own."""
+
+    def __init__(self, command: list[str], home: Path, variables: Mapping[str, str]) -> None:
+        home.mkdir()
+        self.log = home / "log"
+        environment = {"PATH": os.environ["PATH"], "HOME": str(home), **variables}
+        with self.log.open("wb") as log:
+            self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=environment)
+
+    def close(self) -> None:
+        self.process.kill()
+        self.process.wait()
+
+
+class Vault(Server):
+    def __init__(self, folder: Path) -> None:
+        self.api = Api(free_address("127.0.0.1"))
+        self.api.token = VAULT_TOKEN
+        options = ["-dev-no-store-token", f"-dev-root-token-id={VAULT_TOKEN}", f"-dev-listen-address={self.api.address}"]
+        super().__init__(["vault", "server", "-dev", *options], folder / "vault", {})
+
+    def wait_until_ready(self) -> None:
+        wait_for("Vault", lambda: self.api.accepts("/v1/secret/config") and bool(self.unseal_keys()), START_DEADLINE)
+
+    def settings(self) -> str:
+        return f"""
+            secrets.vault_url = "http://{self.api.address}"
+            secrets.vault_token = "{VAULT_TOKEN}"
+        """
+
+    def write(self, path: str, value: str) -> str:
+        """Stores a value, and returns its source."""
+        self.api.call("POST", f"/v1/secret/data/{path}", {"data": {"value": value}})
+        return f"vault:secret/data/{path}#value"
+
+    def seal(self) -> None:
+        """A development server loses its data when it ends, but not while it is sealed."""
+        self.api.call("POST", "/v1/sys/seal")
+
+    def unseal(self) -> None:
+        self.api.call("POST", "/v1/sys/unseal", {"key": self.unseal_keys()[0]})
+
+    def unseal_keys(self) -> list[str]:
+        return re.findall(r"Unseal Key: (\S+)\n", self.log.read_text())
+
+
+class Moto(Server):
+    def __init__(self, folder: Path) -> None:
+        self.api = Api(free_address("127.0.0.1"))
+        self.names: set[str] = set()
+        host, port = self.api.address.split(":")
+        keys = {"AWS_ACCESS_KEY_ID": AWS_KEY_ID, "AWS_SECRET_ACCESS_KEY": AWS_KEY, "AWS_EC2_METADATA_DISABLED": "true"}
+        super().__init__(["moto_server", "--host", host, "--port", port], folder / "moto", keys)
+
+    def wait_until_ready(self) -> None:
+        wait_for("moto", lambda: self.api.accepts("/moto-api/"), START_DEADLINE)
+
+    def settings(self) -> str:
+        return f"""
+            secrets.aws_url = "http://{self.api.address}"
+            secrets.aws_region = "{AWS_REGION}"
+            secrets.aws_access_key_id = "{AWS_KEY_ID}"
+            secrets.aws_secret_access_key = "{AWS_KEY}"
+        """
+
+    def write(self, name: str, value: str) -> str:
+        """Stores a value, and returns its source."""
+        action, field = ("PutSecretValue", "SecretId") if name in self.names else ("CreateSecret", "Name")
+        self.call(action, {field: name, "SecretString": json.dumps({"value": value})})
+        self.names.add(name)
+        return f"aws:{name}#value"
+
+    def call(self, action: str, body: Mapping[str, str]) -> None:
+        # moto reads the region and the service from the scope, and verifies no signature.
+        scope = f"{AWS_KEY_ID}/20260101/{AWS_REGION}/secretsmanager/aws4_request"
+        headers = {
+            "authorization": f"AWS4-HMAC-SHA256 Credential={scope}, SignedHeaders=host, Signature=0",
+            "content-type": "application/x-amz-json-1.1",
+            "x-amz-target": f"secretsmanager.{action}",
+        }
+        with closing(HTTPConnection(self.api.address, timeout=REQUEST_DEADLINE)) as connection:
+            connection.request("POST", "/", json.dumps(body), headers)
+            answer = connection.getresponse()
+            if answer.status != 200:
+                raise Broken(f"moto answers {action} with {answer.status}: {answer.read().decode()}")
