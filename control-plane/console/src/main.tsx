@@ -4,7 +4,7 @@ import "./styles/base.css";
 import "./styles/parts.css";
 import "./styles/pages.css";
 import "./keys";
-import { Activity, Bell, Globe, LayoutGrid, Megaphone, Search, Settings as Gear, TriangleAlert, Wrench } from "lucide-preact";
+import { Activity, Bell, Globe, KeyRound, LayoutGrid, Megaphone, Search, Settings as Gear, TriangleAlert, Wrench } from "lucide-preact";
 import { type JSX, render } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { live, silentSince } from "./api/board";
@@ -20,6 +20,7 @@ import { MonitorPage } from "./pages/monitor";
 import { Monitors } from "./pages/monitors";
 import { Notifications } from "./pages/notifications";
 import { Regions } from "./pages/regions";
+import { Secrets } from "./pages/secrets";
 import { Settings } from "./pages/settings";
 import { StatusPages } from "./pages/status-pages";
 import { Choose, SignIn, SignInAgain } from "./pages/sign-in";
@@ -39,6 +40,7 @@ const NAVIGATION = [
   ["Notifications", "/notifications", Bell],
   ["Maintenance", "/maintenance", Wrench],
   ["Status pages", "/status-pages", Megaphone],
+  ["Secrets", "/secrets", KeyRound],
   ["Settings", "/settings", Gear],
 ] as const;
 
@@ -61,6 +63,7 @@ function Content(): JSX.Element {
     case "notifications": return <Notifications />;
     case "maintenance": return <Maintenance />;
     case "status-pages": return <StatusPages />;
+    case "secrets": return <Secrets />;
     case "settings": return <Settings />;
     default: return <Page title="Not found"><p class="nothing">There is no such page. <a href={href("/")}>Monitors</a></p></Page>;
   }

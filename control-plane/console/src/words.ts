@@ -17,6 +17,12 @@ export const EVENT: Record<string, string> = { opened: "Opened", widened: "Widen
 
 export const SCOPE: Record<string, string> = { global: "everywhere", regional: "in some regions", local: "in few regions" };
 
+const MANAGER: Record<string, string> = { vault: "Vault", aws: "AWS Secrets Manager", file: "files" };
+
+/** What an incident is about. The subject of the kind `secret` is a secret manager. */
+export const subjectName = ({ kind, name }: { kind: string; name: string }): string =>
+  kind === "secret" ? `Secrets from ${MANAGER[name] ?? name}` : name;
+
 const REASON: Record<string, string> = {
   status: "wrong status",
   latency: "too slow",

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { runnerImport } from "vite";
 
-const { asksForPassword, mayChange, mayTakeOver } = (await runnerImport("./src/access.ts")).module;
+const { asksForPassword, mayChange, mayRotate, mayTakeOver } = (await runnerImport("./src/access.ts")).module;
 
 test("only an owner changes an owner", () => {
   const owner = { id: "2", role: "owner" };
@@ -42,4 +42,12 @@ test("sign-in without passwords shows their fields only on request", () => {
 test("sign-in asks for a password where passwords are allowed or the methods are unknown", () => {
   assert.equal(asksForPassword({ passwords: true }, false), true);
   assert.equal(asksForPassword(undefined, false), true);
+});
+
+test("editors and admins rotate an entered value, and nobody one from a source", () => {
+  for (const [role, may] of [["viewer", false], ["editor", true], ["admin", true], ["owner", true]]) {
+    assert.equal(mayRotate({ role }, { source: null }), may, role);
+    assert.equal(mayRotate({ role }, { source: "aws:shop" }), false, role);
+  }
+  assert.equal(mayRotate(undefined, { source: null }), false);
 });

@@ -2,36 +2,10 @@
 // Then it looks at every page, wide and narrow, light and dark.
 //
 // Fails if a page logs an error, scrolls sideways or breaks a rule of accessibility.
-import { readFileSync, writeFileSync } from "node:fs";
-import { createRequire } from "node:module";
-import { join } from "node:path";
+import { writeFileSync } from "node:fs";
+import { BASE, WITHIN, browser, finish, inspect, open } from "./browser.mjs";
 
-const { BASE, EMAIL, PASSWORD, TARGET, WEBHOOK, SECRET_FILE, MODULES, SHOTS } = process.env;
-const require = createRequire(join(MODULES, "x.js"));
-const { chromium } = require("playwright-core");
-const AXE = readFileSync(require.resolve("axe-core/axe.min.js"), "utf8");
-const WITHIN = { timeout: 30_000 };
-const RULES = ["wcag2a", "wcag2aa", "wcag21aa", "wcag22aa"];
-const problems = [];
-
-const browser = await chromium.launch({ executablePath: "/usr/bin/chromium", args: ["--no-sandbox"] });
-
-async function open(options) {
-  const context = await browser.newContext(options);
-  const page = await context.newPage();
-  page.on("pageerror", (error) => problems.push(`${page.url()}: ${error}`));
-  page.on("console", (message) => {
-    // A browser reports each refused request, and whoever is not signed in yet is refused once.
-    const isRefusal = message.text().includes("401") || ["409", "412", "422"].some((status) => message.text().includes(status));
-    if (message.type() === "error" && !isRefusal) problems.push(`${page.url()}: ${message.text()}`);
-  });
-  await page.goto(`${BASE}/`);
-  await page.getByLabel("E-mail").fill(EMAIL);
-  await page.getByLabel("Password").fill(PASSWORD);
-  await page.getByRole("button", { name: "Sign in" }).click();
-  await page.getByRole("link", { name: "Incidents" }).first().waitFor(WITHIN);
-  return page;
-}
+const { EMAIL, PASSWORD, TARGET, WEBHOOK, SECRET_FILE } = process.env;
 
 /** From the first sign-in to an incident that is over. Answers the addresses of its pages. */
 async function firstRun(page) {
@@ -155,12 +129,7 @@ async function look(page, path, name) {
   await page.goto(BASE + path);
   await page.getByRole("heading", { level: 1 }).waitFor(WITHIN);
   await page.waitForLoadState("networkidle").catch(() => undefined);
-  const beyond = await page.evaluate(() => document.documentElement.scrollWidth - document.documentElement.clientWidth);
-  if (beyond > 0) problems.push(`${name} scrolls sideways by ${beyond} px`);
-  await page.evaluate(AXE);
-  const { violations } = await page.evaluate((runOnly) => globalThis.axe.run({ runOnly }), RULES);
-  for (const { id, nodes } of violations) problems.push(`${name} ${id}: ${nodes[0].html}`);
-  if (SHOTS) await page.screenshot({ path: join(SHOTS, `${name}.png`) });
+  await inspect(page, name);
 }
 
 async function changeFleet(page) {
@@ -185,7 +154,7 @@ const pages = {
   monitors: "/ui/", monitor, edit: `${monitor}/edit`, "what-if": `${monitor}/what-if`,
   moment: `${monitor}/at/${new Date().toISOString()}`, new: "/ui/monitors/new", incidents: "/ui/incidents", incident,
   regions: "/ui/regions", notifications: "/ui/notifications", maintenance: "/ui/maintenance", "status-pages": "/ui/status-pages", status: "/status/acme", subscribe: "/status/acme/subscribe", settings: "/ui/settings",
-  people: "/ui/settings?part=people", tokens: "/ui/settings?part=tokens", audit: "/ui/settings?part=audit", join: "/ui/join#x",
+  secrets: "/ui/secrets", people: "/ui/settings?part=people", tokens: "/ui/settings?part=tokens", audit: "/ui/settings?part=audit", join: "/ui/join#x",
 };
 for (const [size, width, height] of [["wide", 1440, 900], ["narrow", 390, 844]]) {
   for (const colorScheme of ["light", "dark"]) {
@@ -194,6 +163,4 @@ for (const [size, width, height] of [["wide", 1440, 900], ["narrow", 390, 844]])
     await page.context().close();
   }
 }
-await browser.close();
-for (const problem of new Set(problems)) console.error(problem);
-process.exit(problems.length > 0 ? 1 : 0);
+await finish();

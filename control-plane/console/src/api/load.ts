@@ -8,8 +8,8 @@ export interface Loaded<T> {
   reload: () => void;
 }
 
-/** Loads `path`, and again every `seconds`. Without a path it waits. */
-export function useLoad<T>(path: string | null, seconds = 0): Loaded<T> {
+/** Loads `path`, and again every `seconds`. Without a path it waits. `read` must be the same function in each render. */
+export function useLoad<T>(path: string | null, seconds = 0, read: (path: string) => Promise<T> = get): Loaded<T> {
   const [state, setState] = useState<{ path: string | null; data?: T; error: string }>({ path: null, error: "" });
   const asked = useRef(0);
   const load = useCallback(async () => {
@@ -17,12 +17,12 @@ export function useLoad<T>(path: string | null, seconds = 0): Loaded<T> {
     asked.current += 1;
     const mine = asked.current;
     try {
-      const data = await get<T>(path);
+      const data = await read(path);
       if (mine === asked.current) setState({ path, data, error: "" });
     } catch (error) {
       if (mine === asked.current) setState((before) => ({ ...before, path, error: (error as Error).message }));
     }
-  }, [path]);
+  }, [path, read]);
   useEffect(() => {
     void load();
     if (seconds === 0) return undefined;

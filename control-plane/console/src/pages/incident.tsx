@@ -14,7 +14,7 @@ import { Votes } from "../parts/votes";
 import { href } from "../routes";
 import { save } from "../save";
 import { clock, full } from "../time";
-import { EVENT, SCOPE, STATE, type State } from "../words";
+import { EVENT, SCOPE, STATE, type State, subjectName } from "../words";
 
 export function IncidentPage({ id }: { id: string }): JSX.Element {
   const { data, error, reload } = useLoad<IncidentExplanation>(`/incidents/${id}/explain`, 5);
@@ -23,6 +23,8 @@ export function IncidentPage({ id }: { id: string }): JSX.Element {
   const { incident, decisions } = data;
   const isOver = incident.state === "resolved";
   const state: State = isOver ? "up" : toState(incident.verdict);
+  const isSecret = incident.subject.kind === "secret";
+  const standing = isSecret ? "Not refreshed" : `${STATE[state]} ${SCOPE[incident.scope] ?? ""}`;
   const acknowledge = async (): Promise<void> => {
     await call("POST", `/incidents/${id}/acknowledge`);
     reload();
@@ -32,8 +34,8 @@ export function IncidentPage({ id }: { id: string }): JSX.Element {
     save(`post-mortem-${incident.subject.name}.md`, body);
   };
   return (
-    <Page title={incident.subject.name} under={["Incidents", "/incidents"]}
-      badge={<Badge state={state}>{isOver ? "Resolved" : `${STATE[state]} ${SCOPE[incident.scope] ?? ""}`}</Badge>}
+    <Page title={subjectName(incident.subject)} under={["Incidents", "/incidents"]}
+      badge={<Badge state={state}>{isOver ? "Resolved" : standing}</Badge>}
       actions={
         <>
           {incident.state === "open" && <Action by="a" class="button main" act={acknowledge}>Acknowledge</Action>}
@@ -45,6 +47,7 @@ export function IncidentPage({ id }: { id: string }): JSX.Element {
         <ul class="facts">
           <li>began {full(incident.started_at)}</li>
           {incident.subject.kind === "monitor" && <li><a href={href(`/monitors/${incident.subject.id}`)}>Monitor</a></li>}
+          {isSecret && <li><a href={href(`/secrets?text=${encodeURIComponent(`${incident.subject.name}:`)}`)}>Its secrets</a></li>}
           {incident.acknowledged_by && <li>acknowledged by {incident.acknowledged_by.name ?? incident.acknowledged_by.email ?? "somebody"}</li>}
           {incident.group && <li>one of several: {incident.group.summary}</li>}
         </ul>

@@ -11,7 +11,7 @@ import { href, narrow, query } from "../routes";
 import { lasted } from "../time";
 
 const STATES = [["", "All"], ["unresolved", "Open"], ["resolved", "Resolved"]] as const;
-const SUBJECTS = [["", "Everything"], ["monitor", "Monitors"], ["agent", "Agents"], ["region", "Regions"], ["database", "Database"]] as const;
+const SUBJECTS = [["", "Everything"], ["monitor", "Monitors"], ["agent", "Agents"], ["region", "Regions"], ["database", "Database"], ["channel", "Channels"], ["secret", "Secrets"]] as const;
 
 const dayOf = (incident: Incident): string =>
   incident.resolved_at ? new Date(incident.started_at).toLocaleDateString(undefined, { dateStyle: "full" }) : "Open";

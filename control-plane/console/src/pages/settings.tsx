@@ -1,6 +1,7 @@
 // The own account, people and their programs, who changed what, and the installation's disk.
 import { signal } from "@preact/signals";
 import type { JSX } from "preact";
+import { isAdmin } from "../access";
 import { signOut } from "../api/client";
 import { useLoad } from "../api/load";
 import type { Capacity, Me } from "../api/types";
@@ -30,11 +31,10 @@ type Part = (typeof PARTS)[number][0];
 
 export function Settings(): JSX.Element {
   const { data: me, reload } = useLoad<Me>("/me");
-  const isAdmin = me?.role === "admin" || me?.role === "owner";
-  const part = (isAdmin ? (query.value.get("part") ?? "") : "") as Part;
+  const part = (isAdmin(me) ? (query.value.get("part") ?? "") : "") as Part;
   return (
     <Page title="Settings" actions={<Action act={signOut}>Sign out</Action>}>
-      {isAdmin && <div class="filter"><Tabs label="Part" value={part} options={PARTS} choose={(word) => narrow({ part: word })} /></div>}
+      {isAdmin(me) && <div class="filter"><Tabs label="Part" value={part} options={PARTS} choose={(word) => narrow({ part: word })} /></div>}
       {part === "" && me && <><Account me={me} reload={reload} /><Display /></>}
       {part === "people" && me && <People me={me} />}
       {part === "tokens" && <ApiTokens />}

@@ -28,13 +28,15 @@ interface Entry {
   isLong?: boolean;
   /** It is on or off. */
   isFlag?: boolean;
+  /** The whole value is a secret. */
+  isSecret?: boolean;
 }
-const ADDRESS = { name: "url", label: "URL", example: "https://…" };
+const ADDRESS = { name: "url", label: "URL", example: "https://…", isSecret: true };
 /** What each kind must know. */
 export const ENTRIES: Record<Kind, Entry[]> = {
   email: [{ name: "to", label: "Addresses", example: "ann@example.com" }],
   slack: [
-    { name: "token", label: "Token of the bot", example: "xoxb-…", hint: "Its app needs the scope chat:write." },
+    { name: "token", label: "Token of the bot", example: "xoxb-…", hint: "Its app needs the scope chat:write.", isSecret: true },
     { name: "channel", label: "Channel", example: "#ops", hint: "Write /invite and the bot's name there." },
   ],
   slack_webhook: [{ ...ADDRESS, hint: "Of an incoming webhook in Slack." }],
@@ -46,38 +48,38 @@ export const ENTRIES: Record<Kind, Entry[]> = {
     { name: "forum", label: "It is a forum", example: "", hint: "Each incident gets a post.", isFlag: true },
   ],
   telegram: [
-    { name: "token", label: "Token of the bot", example: "123:abc", hint: "@BotFather makes one." },
+    { name: "token", label: "Token of the bot", example: "123:abc", hint: "@BotFather makes one.", isSecret: true },
     { name: "chat_id", label: "Chat", example: "-1001234", hint: "Its number, or the @name of a public channel." },
     { name: "topic_id", label: "Topic", example: "42", hint: "Only if the group has topics." },
   ],
   ntfy: [
     { name: "url", label: "Topic", example: "https://ntfy.sh/my-topic" },
-    { name: "token", label: "Access token", example: "tk_…", hint: "Only if the topic is protected." },
+    { name: "token", label: "Access token", example: "tk_…", hint: "Only if the topic is protected.", isSecret: true },
   ],
   pushover: [
-    { name: "token", label: "API token", example: "a…", hint: "Of an application that you register at Pushover." },
-    { name: "user", label: "User key", example: "u…", hint: "Or the key of a group." },
+    { name: "token", label: "API token", example: "a…", hint: "Of an application that you register at Pushover.", isSecret: true },
+    { name: "user", label: "User key", example: "u…", hint: "Or the key of a group.", isSecret: true },
   ],
   twilio: [
     { name: "account_sid", label: "Account SID at Twilio", example: "AC…" },
-    { name: "token", label: "Auth token", example: "" },
+    { name: "token", label: "Auth token", example: "", isSecret: true },
     { name: "from", label: "From", example: "+15550100000", hint: "A number of your account." },
     { name: "to", label: "Numbers", example: "+4915112345678", hint: "With their country, separated by commas." },
     { name: "call", label: "Call instead of writing", example: "", isFlag: true },
   ],
   pagerduty: [
-    { name: "routing_key", label: "Integration key", example: "R0123…", hint: "Of an integration of the type Events API v2." },
+    { name: "routing_key", label: "Integration key", example: "R0123…", hint: "Of an integration of the type Events API v2.", isSecret: true },
     { name: "url", label: "Server", example: "https://events.pagerduty.com", hint: "Accounts in Europe: https://events.eu.pagerduty.com" },
   ],
   opsgenie: [
-    { name: "api_key", label: "API key", example: "01234567-…", hint: "Of an API integration in Jira Service Management or Opsgenie." },
+    { name: "api_key", label: "API key", example: "01234567-…", hint: "Of an API integration in Jira Service Management or Opsgenie.", isSecret: true },
     { name: "url", label: "Server", example: "https://api.atlassian.com/jsm/ops/integration", hint: "Opsgenie: https://api.opsgenie.com" },
   ],
   alertmanager: [
     { name: "url", label: "Server", example: "https://alertmanager.example.com" },
-    { name: "token", label: "Token", example: "", hint: "Only if it requires one." },
+    { name: "token", label: "Token", example: "", hint: "Only if it requires one.", isSecret: true },
     { name: "username", label: "User", example: "", hint: "For basic authentication, instead of a token." },
-    { name: "password", label: "Password", example: "" },
+    { name: "password", label: "Password", example: "", isSecret: true },
   ],
   webhook: [{ ...ADDRESS, hint: "It gets signed JSON." }],
   custom: [

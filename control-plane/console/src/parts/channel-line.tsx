@@ -1,8 +1,9 @@
 // One channel: whether it works, and what can be done with it.
 import type { JSX } from "preact";
-import { useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import { call, now } from "../api/client";
 import type { Channel, ChannelTest } from "../api/types";
+import { query } from "../routes";
 import { span } from "../time";
 import { NAMES } from "./channel-kinds";
 import { ChannelTimes } from "./channel-times";
@@ -18,6 +19,11 @@ const shown = (value: unknown): string => String(value).replace(/^__redacted__$/
 
 export function ChannelLine({ channel, reload }: { channel: Channel; reload: () => void }): JSX.Element {
   const [said, setSaid] = useState("");
+  const line = useRef<HTMLLIElement>(null);
+  const isLinked = query.value.get("channel") === channel.id;
+  useEffect(() => {
+    if (isLinked) line.current?.scrollIntoView({ block: "center" });
+  }, [isLinked]);
   const test = async (): Promise<void> => {
     setSaid("");
     const { body } = await call<ChannelTest>("POST", `/channels/${channel.id}/test`);
@@ -34,7 +40,7 @@ export function ChannelLine({ channel, reload }: { channel: Channel; reload: () 
   };
   const trouble = channel.enabled ? (channel.failing_since ? `failing for ${span(now() - Date.parse(channel.failing_since))}` : "") : (channel.disabled_reason ?? "disabled");
   return (
-    <li class="channel">
+    <li ref={line} class="channel" aria-current={isLinked || undefined}>
       <Glyph state={!channel.enabled ? "paused" : channel.failing_since ? "down" : "up"} label />
       <span class="grow">
         <b>{channel.name}</b> {NAMES[channel.kind] ?? channel.kind} <small>{valuesOf(channel).map(shown).filter(Boolean).join(", ")}</small>

@@ -16,6 +16,7 @@ export const PLACES = [
   ["n", "Notifications", "/notifications"],
   ["t", "Maintenance", "/maintenance"],
   ["p", "Status pages", "/status-pages"],
+  ["k", "Secrets", "/secrets"],
   ["s", "Settings", "/settings"],
 ] as const;
 

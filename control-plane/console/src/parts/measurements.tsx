@@ -51,7 +51,7 @@ function Lane({ name, regions }: { name: string; regions: MeasurementSeries[] })
     const move = (values[place - 1] ?? null) === null ? "M" : "L";
     return `${move}${(place * wide).toFixed(1)} ${y(value).toFixed(1)}h${wide.toFixed(1)}`;
   }).join("");
-  const span = newest === null ? "No answer had this number in this time." : `${number(low)} to ${number(high)}`;
+  const span = newest === null ? "no data" : low === high ? `always ${number(low)}` : `${number(low)} to ${number(high)}`;
   return (
     <div class="lane">
       <div class="lane-name"><span /><b>{name}</b><small>{span}</small></div>

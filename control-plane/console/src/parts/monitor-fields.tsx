@@ -1,11 +1,13 @@
 // The fields of a monitor that most people need. The JSON view has all.
 import type { JSX } from "preact";
+import { useRef } from "preact/hooks";
 import { useLoad } from "../api/load";
 import type { Page_Channel } from "../api/types";
 import { KIND } from "../words";
 import { Field, type Problems } from "./form";
 import { SECTIONS, type Section, isOf, valueAt, withValue } from "./options";
 import { Policy } from "./policy";
+import { SecretHint } from "./secret-hint";
 import { Typed } from "./typed";
 
 /** A monitor as it is sent. Fields that the form does not know stay as they are. */
@@ -107,22 +109,26 @@ function Options({ section, kind, spec, problems, change }: OptionsProps): JSX.E
   const options = section.options.filter((option) => isOf(option, kind));
   const isUsed = options.some(({ at }) => valueAt(spec, at) !== undefined);
   const isWrong = Object.keys(problems).some((field) => options.some(({ at }) => field.startsWith(at)));
+  // A section stays open when its last value is deleted, so that the next one can be typed.
+  const wasNeeded = useRef(false);
+  wasNeeded.current ||= isUsed || isWrong;
   // A field that is cleared is sent as absent, so the whole part is set.
   const set = (at: string, value: unknown): void => {
     const [part = ""] = at.split(".");
     change({ [part]: withValue(spec, at, value)[part] });
   };
-  const fields = (
+  const grid = (
     <div class="grid">
-      {options.map(({ at, label, as = "text", placeholder }) => (
+      {options.map(({ at, label, as = "text", placeholder, isSecret }) => (
         <Field key={at} label={label} name={at} problems={problems}>
-          <Typed as={as} value={valueAt(spec, at)} change={(value) => set(at, value)} placeholder={placeholder} />
+          <Typed as={as} value={valueAt(spec, at)} change={(value) => set(at, value)} placeholder={placeholder} isSecret={isSecret} />
         </Field>
       ))}
     </div>
   );
+  const fields = <>{grid}{options.some((option) => option.isSecret) && <SecretHint fields="Passwords, tokens and headers" />}</>;
   if (options.length === 0) return <></>;
   return section.more ? (
-    <details class="more" open={isUsed || isWrong}><summary>{section.title}</summary>{fields}</details>
+    <details class="more" open={wasNeeded.current}><summary>{section.title}</summary>{fields}</details>
   ) : <fieldset><legend>{section.title}</legend>{fields}</fieldset>;
 }

@@ -4,6 +4,7 @@ import { useState } from "preact/hooks";
 import { call } from "../api/client";
 import { ENTRIES, KINDS, type Kind, configOf } from "./channel-kinds";
 import { Action, Field, type Problems, Rest, Tabs, problemsOf } from "./form";
+import { SecretHint, SecretInput } from "./secret-hint";
 
 export function NewChannel({ reload }: { reload: () => void }): JSX.Element {
   const [kind, setKind] = useState<Kind>("email");
@@ -33,16 +34,19 @@ export function NewChannel({ reload }: { reload: () => void }): JSX.Element {
           <Field label="Name" name="name" problems={problems}>
             <input placeholder="on-call" value={name} onInput={(event) => setName(event.currentTarget.value)} />
           </Field>
-          {ENTRIES[kind].map(({ name: entry, label, example, hint, isLong, isFlag }, index) => (
+          {ENTRIES[kind].map(({ name: entry, label, example, hint, isLong, isFlag, isSecret }, index) => (
             <Field key={entry} label={label} name={`config.${entry}`} also={index === 0 && problems.config ? ["config"] : []} problems={problems} hint={hint ?? ""}>
               {isFlag
                 ? <input type="checkbox" checked={Boolean(typed[entry])} onChange={(event) => setTyped({ ...typed, [entry]: event.currentTarget.checked ? "on" : "" })} />
                 : isLong
                 ? <textarea rows={3} placeholder={example} value={typed[entry] ?? ""} onInput={(event) => setTyped({ ...typed, [entry]: event.currentTarget.value })} />
+                : isSecret
+                ? <SecretInput placeholder={example} value={typed[entry] ?? ""} change={(text) => setTyped({ ...typed, [entry]: text })} />
                 : <input placeholder={example} value={typed[entry] ?? ""} onInput={(event) => setTyped({ ...typed, [entry]: event.currentTarget.value })} />}
             </Field>
           ))}
         </div>
+        {ENTRIES[kind].some((entry) => entry.isSecret) && <SecretHint fields="Tokens, keys and the URL of a webhook" />}
         <Rest problems={problems} shown={["name", "config"]} />
         <Action type="submit" class="button main" act={add}>Add</Action>
       </form>

@@ -10,6 +10,8 @@ export interface Option {
   kinds: string[];
   as?: Shape;
   placeholder?: string;
+  /** The whole value is a secret. */
+  isSecret?: boolean;
 }
 
 export interface Section {
@@ -47,7 +49,7 @@ export const SECTIONS: Section[] = [
     title: "How it is asked",
     options: [
       { at: "login.username", label: "User", kinds: LOGIN, placeholder: "none" },
-      { at: "login.password", label: "Password", kinds: LOGIN },
+      { at: "login.password", label: "Password", kinds: LOGIN, isSecret: true },
       { at: "login.security", label: "Security", kinds: LOGIN, as: ["none", "starttls", "tls"] },
       { at: "login.database", label: "Database", kinds: ["postgres", "mysql"] },
       { at: "flow.steps", label: "Steps, as JSON", kinds: ["flow"], as: "json", placeholder: '[{ "name": "sign in", "method": "POST", "path": "/login", "body": "…", "take": { "token": "response.json().token" } }]' },
@@ -73,6 +75,20 @@ export const SECTIONS: Section[] = [
     ],
   },
   {
+    title: "Authentication",
+    more: true,
+    options: [
+      { at: "http.auth.basic.username", label: "Sign in as", kinds: HTTP },
+      { at: "http.auth.basic.password", label: "Password", kinds: HTTP, isSecret: true },
+      { at: "http.auth.bearer", label: "Bearer token", kinds: HTTP, isSecret: true },
+      { at: "http.auth.oauth2.token_url", label: "OAuth 2: token URL", kinds: HTTP, placeholder: "https://…" },
+      { at: "http.auth.oauth2.client_id", label: "OAuth 2: client id", kinds: HTTP },
+      { at: "http.auth.oauth2.client_secret", label: "OAuth 2: client secret", kinds: HTTP, isSecret: true },
+      { at: "http.auth.oauth2.scopes", label: "OAuth 2: scopes", kinds: HTTP, as: "list" },
+      { at: "http.auth.oauth2.audience", label: "OAuth 2: audience", kinds: HTTP },
+    ],
+  },
+  {
     title: "Request and more",
     more: true,
     options: [
@@ -80,13 +96,6 @@ export const SECTIONS: Section[] = [
       { at: "http.redirects", label: "Redirects at most", kinds: ["http"], as: "number" },
       { at: "http.headers", label: "Headers, one a line", kinds: ["http"], as: "pairs", placeholder: "Accept: application/json" },
       { at: "http.body", label: "Body", kinds: ["http"], as: "long" },
-      { at: "http.auth.basic.username", label: "Sign in as", kinds: HTTP },
-      { at: "http.auth.basic.password", label: "Password", kinds: HTTP },
-      { at: "http.auth.bearer", label: "Bearer token", kinds: HTTP },
-      { at: "http.auth.oauth2.token_url", label: "OAuth 2: token URL", kinds: HTTP, placeholder: "https://…" },
-      { at: "http.auth.oauth2.client_id", label: "OAuth 2: client id", kinds: HTTP },
-      { at: "http.auth.oauth2.client_secret", label: "OAuth 2: client secret", kinds: HTTP },
-      { at: "http.auth.oauth2.scopes", label: "OAuth 2: scopes", kinds: HTTP, as: "list" },
       { at: "http.placeholders", label: "Fill in {{uuid}} and {{now}}", kinds: ["http"], as: "yes" },
       { at: "warn.schema", label: "Degraded unless it fits this JSON Schema", kinds: ["http"], as: "json", placeholder: '{ "required": ["id"] }' },
       { at: "measure", label: "Numbers to keep, one a line", kinds: ["http", "flow"], as: "pairs", placeholder: "queue: response.json().waiting" },

@@ -2,6 +2,7 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import type { Shape } from "./options";
+import { SecretInput } from "./secret-hint";
 
 const words = (text: string, between: RegExp): string[] => text.split(between).map((word) => word.trim()).filter(Boolean);
 
@@ -42,9 +43,10 @@ interface TypedProps {
   value: unknown;
   change: (value: unknown) => void;
   placeholder?: string;
+  isSecret?: boolean;
 }
 
-export function Typed({ as, value, change, placeholder }: TypedProps): JSX.Element {
+export function Typed({ as, value, change, placeholder, isSecret }: TypedProps): JSX.Element {
   const [typed, setTyped] = useState("");
   if (as === "yes") return <input type="checkbox" checked={value === true} onChange={(event) => change(event.currentTarget.checked || undefined)} />;
   if (typeof as !== "string") {
@@ -61,8 +63,9 @@ export function Typed({ as, value, change, placeholder }: TypedProps): JSX.Eleme
     setTyped(next);
     change(read(next, as));
   };
+  if (isSecret) return <SecretInput value={text} change={input} placeholder={placeholder} />;
   return as === "pairs" || as === "lines" || as === "long" || as === "json" ? (
-    <textarea rows={as === "json" ? 12 : 3} spellcheck={false} placeholder={placeholder} value={text} onInput={(event) => input(event.currentTarget.value)} />
+    <textarea rows={as === "json" && text ? 12 : 3} spellcheck={false} placeholder={placeholder} value={text} onInput={(event) => input(event.currentTarget.value)} />
   ) : (
     <input inputMode={as === "number" ? "numeric" : undefined} placeholder={placeholder} value={text} onInput={(event) => input(event.currentTarget.value)} />
   );

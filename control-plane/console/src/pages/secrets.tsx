@@ -1,0 +1,33 @@
+// Named secrets, which monitors and channels share.
+import type { JSX } from "preact";
+import { isAdmin } from "../access";
+import { useLoad } from "../api/load";
+import { useSecrets } from "../api/secrets";
+import type { Me } from "../api/types";
+import { Card, Nothing, Page } from "../parts/page";
+import { NewSecret } from "../parts/secret-forms";
+import { SecretLine } from "../parts/secret-line";
+import { narrow, query } from "../routes";
+import { matches, reference } from "../secrets";
+
+export function Secrets(): JSX.Element {
+  const { data, error, reload } = useSecrets(15);
+  const me = useLoad<Me>("/me").data;
+  const text = query.value.get("text") ?? "";
+  const shown = data?.filter((secret) => matches(secret, text)) ?? [];
+  const none = isAdmin(me) ? "No secret yet." : "No secret yet. An admin can add one.";
+  return (
+    <Page title="Secrets">
+      <div class="filter">
+        <input id="filter" type="search" aria-label="Filter secrets" placeholder="Name, host or source" value={text}
+          onInput={(event) => narrow({ text: event.currentTarget.value })} />
+      </div>
+      <Card>
+        <p class="hint">Monitors and channels use a secret as <code>{reference("NAME")}</code>. It goes only to its hosts, and the console never shows its value.</p>
+        {shown.length > 0 && <ul class="lines">{shown.map((secret) => <SecretLine key={secret.id} secret={secret} me={me} reload={reload} />)}</ul>}
+        {(shown.length === 0 || error) && <Nothing error={error} loaded={data !== undefined}>{text ? "No secret matches this filter." : none}</Nothing>}
+        {isAdmin(me) && <NewSecret added={() => { narrow({ text: null }); reload(); }} />}
+      </Card>
+    </Page>
+  );
+}

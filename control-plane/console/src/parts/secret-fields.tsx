@@ -1,0 +1,44 @@
+// The fields of a named secret.
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import type { SecretDraft } from "../secrets";
+import { Field, type Problems, Tabs } from "./form";
+
+const ORIGINS = [["value", "Enter a value"], ["source", "Use a secret manager"]] as const;
+
+export interface DraftProps {
+  draft: SecretDraft;
+  problems: Problems;
+  change: (part: Partial<SecretDraft>) => void;
+}
+
+/** A password input drops the line ends of a pasted key, so a style hides the text of a textarea. */
+export function ValueField({ draft, problems, change, hint }: DraftProps & { hint: string }): JSX.Element {
+  const [isVisible, setVisible] = useState(false);
+  return (
+    <>
+      <Field label="Value" name="value" problems={problems} hint={hint}>
+        <textarea class={isVisible ? "" : "masked"} rows={3} spellcheck={false} autocomplete="off" autocapitalize="off" autocorrect="off"
+          value={draft.value} onInput={(event) => change({ value: event.currentTarget.value })} />
+      </Field>
+      <p><label><input type="checkbox" checked={isVisible} onChange={() => setVisible(!isVisible)} /> Show what I type</label></p>
+    </>
+  );
+}
+
+/** The hosts, and either the value or the source. */
+export const SecretFields = ({ draft, problems, change, valueHint }: DraftProps & { valueHint: string }): JSX.Element => (
+  <>
+    <Field label="Hosts" name="hosts" problems={problems} hint="Only these receive the secret. Separate them with commas.">
+      <input placeholder="https://api.example.com, *.example.org" spellcheck={false} autocapitalize="off" value={draft.hosts}
+        onInput={(event) => change({ hosts: event.currentTarget.value })} />
+    </Field>
+    <Tabs label="Origin" value={draft.isManaged ? "source" : "value"} options={ORIGINS} choose={(word) => change({ isManaged: word === "source" })} />
+    {draft.isManaged ? (
+      <Field label="Source" name="source" problems={problems} hint="vault:PATH#KEY, aws:NAME#KEY or file:/PATH. The operator must allow the path.">
+        <input placeholder="vault:secret/data/shop#token" spellcheck={false} autocapitalize="off" value={draft.source}
+          onInput={(event) => change({ source: event.currentTarget.value })} />
+      </Field>
+    ) : <ValueField draft={draft} problems={problems} change={change} hint={valueHint} />}
+  </>
+);

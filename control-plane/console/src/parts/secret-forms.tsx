@@ -1,0 +1,93 @@
+// The forms that create, rotate and change a named secret.
+import type { ComponentChildren, JSX } from "preact";
+import { useState } from "preact/hooks";
+import { Refused, call } from "../api/client";
+import type { Secret } from "../api/types";
+import { EMPTY_DRAFT, type SecretDraft, draftOf, newSecret, secretChange } from "../secrets";
+import { Action, Field, type Problems, Rest, problemsOf } from "./form";
+import { type DraftProps, SecretFields, ValueField } from "./secret-fields";
+
+const CHANGED_MEANWHILE = "This secret changed while you edited it. Cancel, and open the form again.";
+
+interface SecretFormProps {
+  first: SecretDraft;
+  button: string;
+  /** The fields that show their own errors. */
+  shown: string[];
+  send: (draft: SecretDraft) => Promise<unknown>;
+  saved: () => void;
+  cancel?: () => void;
+  children: (fields: DraftProps) => ComponentChildren;
+}
+
+function SecretForm({ first, button, shown, send, saved, cancel, children }: SecretFormProps): JSX.Element {
+  const [draft, setDraft] = useState(first);
+  const [problems, setProblems] = useState<Problems>({});
+  const submit = async (): Promise<void> => {
+    try {
+      await send(draft);
+      saved();
+    } catch (refused) {
+      setProblems(refused instanceof Refused && refused.status === 412 ? { "": CHANGED_MEANWHILE } : problemsOf(refused));
+    }
+  };
+  return (
+    <form onSubmit={(event) => event.preventDefault()}>
+      {children({ draft, problems, change: (part) => setDraft((before) => ({ ...before, ...part })) })}
+      <Rest problems={problems} shown={[...shown, draft.isManaged ? "source" : "value"]} />
+      <div class="inline">
+        <Action type="submit" class="button main" act={submit}>{button}</Action>
+        {cancel && <button type="button" class="button" onClick={cancel}>Cancel</button>}
+      </div>
+    </form>
+  );
+}
+
+export function NewSecret({ added }: { added: () => void }): JSX.Element {
+  // A new key empties the form, and masks the next value again.
+  const [count, setCount] = useState(0);
+  return (
+    <details class="sunken">
+      <summary>Add a secret</summary>
+      <SecretForm key={count} first={EMPTY_DRAFT} button="Add" shown={["name", "hosts"]}
+        send={(draft) => call("POST", "/secrets", newSecret(draft))} saved={() => { setCount(count + 1); added(); }}>
+        {(fields) => (
+          <>
+            <Field label="Name" name="name" problems={fields.problems}>
+              <input placeholder="SHOP_TOKEN" spellcheck={false} value={fields.draft.name} onInput={(event) => fields.change({ name: event.currentTarget.value })} />
+            </Field>
+            <SecretFields {...fields} valueHint="It may have several lines, like a private key." />
+          </>
+        )}
+      </SecretForm>
+    </details>
+  );
+}
+
+interface EditProps {
+  secret: Secret;
+  saved: () => void;
+  cancel: () => void;
+}
+
+export const RotateSecret = ({ secret, saved, cancel }: EditProps): JSX.Element => (
+  <div class="sunken">
+    <SecretForm first={EMPTY_DRAFT} button="Save" shown={[]} saved={saved} cancel={cancel}
+      send={({ value }) => call("PATCH", `/secrets/${secret.id}`, { value })}>
+      {(fields) => <ValueField {...fields} hint="Its monitors and channels use the new value within seconds." />}
+    </SecretForm>
+  </div>
+);
+
+export function ChangeSecret({ secret, saved, cancel }: EditProps): JSX.Element {
+  // The list reloads under an open form. The first revision keeps it from restoring a host that somebody removed.
+  const [revision] = useState(secret.revision);
+  return (
+    <div class="sunken">
+      <SecretForm first={draftOf(secret)} button="Save" shown={["hosts"]} saved={saved} cancel={cancel}
+        send={(draft) => call("PATCH", `/secrets/${secret.id}`, secretChange(draft), { "If-Match": `"${revision}"` })}>
+        {(fields) => <SecretFields {...fields} valueHint="Leave it empty to keep the present value." />}
+      </SecretForm>
+    </div>
+  );
+}
