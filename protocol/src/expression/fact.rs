@@ -256,6 +256,11 @@ impl<'a> Facts<'a> {
         self.json().map_err(|error| error.to_string())
     }
 
+    /// The length of the text that [`Self::body_as_json`] parses.
+    pub fn body_bytes(&self) -> usize {
+        self.body.len()
+    }
+
     /// Takes `steps` from the budget. Once the budget is used up, every call fails.
     pub(super) fn charge(&self, steps: usize) -> Result<(), Error> {
         let left = self.steps.get().checked_sub(steps as u64);

@@ -11,7 +11,8 @@ const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 
 pub(super) fn read(body: &[u8]) -> Result<serde_json::Value, Error> {
     let body = body.strip_prefix(BYTE_ORDER_MARK).unwrap_or(body);
-    if values(body) > JSON_VALUES {
+    // A short body cannot have too many values.
+    if body.len() >= JSON_VALUES && values(body) > JSON_VALUES {
         return Err(Error::JsonTooLarge(JSON_VALUES));
     }
     serde_json::from_slice(body).or_else(|error| {

@@ -10,7 +10,7 @@ use crate::limits::{SCHEMA_BYTES, SCHEMA_STEPS};
 use boon::{CompileError, Compiler, SchemaIndex, Schemas, SchemeUrlLoader};
 pub use patterns::is_pattern;
 use serde_json::Value;
-use work::Graph;
+use work::{Bound, Graph};
 
 /// Nothing is loaded from there. The compiler only needs a name.
 const LOCATION: &str = "urn:hyperverge:schema";
@@ -43,6 +43,7 @@ pub struct Schema {
     compiled: Schemas,
     root: SchemaIndex,
     graph: Graph,
+    bound: Option<Bound>,
 }
 
 impl std::fmt::Debug for Schema {
@@ -68,12 +69,18 @@ impl Schema {
             compiler.add_resource(LOCATION, source.clone()).map_err(invalid)?;
             compiler.compile(LOCATION, &mut compiled).map_err(invalid)
         })?;
-        Ok(Self { compiled, root, graph })
+        Ok(Self { compiled, root, bound: graph.bound(), graph })
     }
 
     /// Checks `answer`. The message names the path and the rule, never the value.
     pub fn judge(&self, answer: &Value) -> Result<(), String> {
-        let Some(depth) = self.graph.depth_of(answer) else {
+        self.judge_parsed(answer, usize::MAX)
+    }
+
+    /// Like [`Self::judge`], for an answer whose text has at most `bytes`. A short one is faster.
+    pub fn judge_parsed(&self, answer: &Value, bytes: usize) -> Result<(), String> {
+        let depth = self.bound.and_then(|bound| bound.depth_for(bytes));
+        let Some(depth) = depth.or_else(|| self.graph.depth_of(answer)) else {
             return Err(format!(
                 "the answer is too large for the schema: given up after {SCHEMA_STEPS} steps"
             ));

@@ -15,6 +15,9 @@ use std::collections::BTreeMap;
 pub(super) const FRAME_BYTES: usize = 24 * 1024;
 pub(super) const STACK_BYTES: usize = 2 * SCHEMA_DEPTH * FRAME_BYTES;
 
+/// A schema that nests deeper has no [`Bound`], which would reserve too much stack for each answer.
+const BOUND_DEPTH: usize = 32;
+
 /// Keywords with subschemas for the same value, for each field, and for each item.
 const SAME: [&str; 7] = ["allOf", "anyOf", "oneOf", "not", "if", "then", "else"];
 const FIELDS: [&str; 2] = ["unevaluatedProperties", "propertyNames"];
@@ -39,6 +42,20 @@ struct Node {
 /// The subschemas that the root, which is the first, leads to.
 #[derive(Debug)]
 pub(super) struct Graph(Vec<Node>);
+
+/// The most work for any answer. With it, the steps for a short answer need no counting.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Bound {
+    steps_per_byte: u64,
+    depth: usize,
+}
+
+impl Bound {
+    /// How deep a validation nests at most. `None` if `bytes` of JSON may take too many steps.
+    pub(super) fn depth_for(self, bytes: usize) -> Option<usize> {
+        (self.steps_per_byte.saturating_mul(bytes as u64) <= SCHEMA_STEPS).then_some(self.depth)
+    }
+}
 
 struct Builder<'a> {
     root: &'a Value,
@@ -71,6 +88,35 @@ impl Graph {
     pub(super) fn depth_of(&self, value: &Value) -> Option<usize> {
         let mut walk = Walk::default();
         walk.visit(self, 0, value, 0).map(|()| walk.deepest + 1)
+    }
+
+    /// `None` if the schema is recursive or nests deeply.
+    pub(super) fn bound(&self) -> Option<Bound> {
+        self.bound_of(0, BOUND_DEPTH, &mut vec![None; self.0.len()])
+    }
+
+    fn bound_of(&self, at: usize, levels: usize, known: &mut [Option<Bound>]) -> Option<Bound> {
+        if let Some(bound) = known[at] {
+            return (bound.depth <= levels).then_some(bound);
+        }
+        let (node, levels, mut deepest) = (&self.0[at], levels.checked_sub(1)?, 0);
+        let mut sum = |all: &[usize]| {
+            all.iter().try_fold(0_u64, |sum, at| {
+                let below = self.bound_of(*at, levels, known)?;
+                deepest = deepest.max(below.depth);
+                sum.checked_add(below.steps_per_byte)
+            })
+        };
+        let mut field = 0;
+        for at in node.named.values().chain(&node.unnamed) {
+            field = field.max(sum(&[*at])?);
+        }
+        field = field.checked_add(sum(&node.fields)?)?;
+        // Each byte belongs to the value itself, to one field or to one item.
+        let costliest = (node.steps + node.text_steps).max(field).max(sum(&node.items)?);
+        let steps_per_byte = costliest.checked_add(sum(&node.same)?)?;
+        known[at] = Some(Bound { steps_per_byte, depth: deepest + 1 });
+        known[at]
     }
 }
 
@@ -179,5 +225,53 @@ impl Walk {
             items.try_for_each(|item| self.visit(graph, *at, item, depth + 1))?;
         }
         Some(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn a_bound_is_never_below_the_counted_work() {
+        let twice = |schema: Value| json!({ "allOf": [schema, schema] });
+        let text = json!({ "pattern": "^(a|b){1,50}c$" });
+        let schemas = [
+            json!({}),
+            twice(twice(text.clone())),
+            twice(json!({ "items": twice(json!({ "items": {}, "contains": twice(json!({})) })) })),
+            json!({ "properties": { "a": twice(text.clone()) }, "additionalProperties": {} }),
+            json!({ "patternProperties": { "": twice(text.clone()), "a{9}": text } }),
+        ];
+        let long = "a".repeat(1_000);
+        let answers = [
+            json!(0),
+            json!(long),
+            json!(vec![0; 100]),
+            json!(vec![vec![0; 100]; 3]),
+            json!({ "": 0, "a": 0 }),
+            json!({ "a": long, long.clone(): [] }),
+        ];
+        for schema in &schemas {
+            let graph = Graph::new(schema).unwrap();
+            let bound = graph.bound().unwrap();
+            for answer in &answers {
+                let mut walk = Walk::default();
+                walk.visit(&graph, 0, answer, 0).unwrap();
+                let most = bound.steps_per_byte * answer.to_string().len() as u64;
+                assert!(walk.steps <= most && walk.deepest < bound.depth, "{schema} {answer}");
+            }
+        }
+    }
+
+    #[test]
+    fn long_answers_and_recursive_schemas_are_counted() {
+        let bound = |schema: Value| Graph::new(&schema).unwrap().bound();
+        let list = bound(json!({ "items": { "type": "integer" } })).unwrap();
+        assert_eq!(list.depth_for(10_000), Some(2));
+        assert_eq!(list.depth_for(1_000_000), None);
+        assert!(bound(json!({ "items": { "$ref": "#" } })).is_none());
+        assert!(bound(json!({ "uniqueItems": true })).is_none());
     }
 }

@@ -42,5 +42,5 @@ impl Schemas {
 fn judge(schema: Option<&Schema>, facts: &Facts<'_>) -> Result<(), String> {
     let Some(schema) = schema else { return Ok(()) };
     let answer = facts.body_as_json().map_err(|why| format!("the schema cannot apply: {why}"))?;
-    schema.judge(answer)
+    schema.judge_parsed(answer, facts.body_bytes())
 }
