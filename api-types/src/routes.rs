@@ -52,7 +52,7 @@ pub struct RouteMatch {
     pub severity: Vec<Severity>,
     /// `local`, `regional` or `global`. Empty matches `regional` and `global`.
     pub scope: Vec<Scope>,
-    /// `monitor`, `agent`, `region`, `database` or `channel`. Empty matches `monitor`.
+    /// `monitor`, `agent`, `region`, `database`, `channel` or `secret`. Empty matches `monitor`.
     pub subject: Vec<SubjectKind>,
 }
 

@@ -14,7 +14,7 @@
 
 use crate::commands::{
     AgentsCommand, ChannelsCommand, DeadLettersCommand, PeopleCommand, RegionsCommand,
-    RoutesCommand, StatusPagesCommand, SuppressionsCommand, TokensCommand,
+    RoutesCommand, SecretsCommand, StatusPagesCommand, SuppressionsCommand, TokensCommand,
 };
 use crate::session::Output;
 use crate::{
@@ -81,6 +81,9 @@ enum Command {
     /// List, test and delete routes, which send incidents to more channels.
     #[command(subcommand)]
     Routes(RoutesCommand),
+    /// Create and rotate named secrets, which monitors and channels share.
+    #[command(subcommand)]
+    Secrets(SecretsCommand),
     /// Suppress notifications of a known problem.
     #[command(subcommand)]
     Silences(SuppressionsCommand),
@@ -132,6 +135,7 @@ impl Arguments {
             Command::Regions(command) => command.run().await,
             Command::Channels(command) => command.run().await,
             Command::Routes(command) => command.run().await,
+            Command::Secrets(command) => command.run().await,
             Command::Silences(command) => commands::silences(command).await,
             Command::Maintenance(command) => commands::maintenance(command).await,
             Command::DeadLetters(command) => command.run().await,

@@ -96,7 +96,7 @@ fn password(file: Option<PathBuf>) -> Result<String> {
 }
 
 /// Asks a question at the terminal, and hides the answer.
-fn ask(question: &str) -> Result<String> {
+pub(crate) fn ask(question: &str) -> Result<String> {
     let mut out = std::io::stderr();
     write!(out, "{question}").ok();
     out.flush().ok();

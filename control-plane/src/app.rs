@@ -28,7 +28,7 @@ use crate::startup::{self, Configured, known_keys};
 use crate::store::{Store, StoreError, leases, sealing};
 use crate::tasks::{
     capacity, census, certificates, channels, compaction, confirmations, correlator, liveness,
-    planner, presence, provider, record, retention, status_pages, trials, upkeep,
+    planner, presence, provider, record, retention, secrets, status_pages, trials, upkeep,
 };
 use anyhow::{Context, bail};
 use futures_util::FutureExt;
@@ -208,6 +208,7 @@ impl App {
             tasks.spawn("record", record::run(shared.clone(), stop.clone()));
             tasks.spawn("capacity", capacity::run(shared.clone(), stop.clone()));
             tasks.spawn("channels", channels::run(shared.clone(), stop.clone()));
+            tasks.spawn("secrets", secrets::run(shared.clone(), stop.clone()));
             tasks.spawn("compaction", compaction::run(shared.clone(), stop.clone()));
             tasks.spawn("retention", retention::run(shared.clone(), stop.clone()));
             if self.has_upkeep {

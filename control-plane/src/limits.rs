@@ -7,12 +7,14 @@ mod jobs;
 mod keys;
 mod people;
 mod requests;
+mod secrets;
 mod subscribers;
 
 pub use jobs::*;
 pub use keys::*;
 pub use people::*;
 pub use requests::*;
+pub use secrets::*;
 pub use subscribers::*;
 
 use std::time::Duration;

@@ -6,6 +6,7 @@ use anyhow::Context;
 use clap::{CommandFactory, Parser, Subcommand};
 use hyperverge_control_plane::backup::commands;
 use hyperverge_control_plane::roles::{Role, Roles};
+use hyperverge_control_plane::secrets::load_settings;
 use hyperverge_control_plane::settings::SettingsArgs;
 use hyperverge_control_plane::store::Store;
 use hyperverge_control_plane::{
@@ -185,7 +186,8 @@ async fn check_config(source: &SettingsArgs, roles: &[Role]) -> anyhow::Result<(
 
 async fn healthcheck(source: &SettingsArgs) -> anyhow::Result<()> {
     // An error elsewhere in the file says nothing about the process that runs.
-    let server = source.source()?.read()?.settings.server;
+    // A probe needs no secret, and must work while a secret manager is away.
+    let server = source.source()?.read(&|_, _| Ok(String::new()))?.settings.server;
     let listen = server.listen.parse().context("server.listen")?;
     Ok(server::probe(listen, !server.tls_cert.is_empty()).await?)
 }
@@ -200,7 +202,7 @@ fn metrics() -> anyhow::Result<()> {
 
 async fn organisation(command: OrganisationCommand) -> anyhow::Result<()> {
     let OrganisationCommand::Create { source, name, owner_email } = command;
-    let settings = source.load()?;
+    let settings = load_settings(&source)?;
     let (password, made) = password()?;
     let store = Store::open(settings.database.url.expose()).await.context("database.url")?;
     let id = tenants::create(&store, &name, &owner_email, password.clone()).await?;

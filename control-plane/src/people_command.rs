@@ -4,6 +4,7 @@ use super::{password, print};
 use anyhow::Context;
 use clap::Subcommand;
 use hyperverge_control_plane::recovery;
+use hyperverge_control_plane::secrets::load_settings;
 use hyperverge_control_plane::settings::Settings;
 use hyperverge_control_plane::settings::SettingsArgs;
 use hyperverge_control_plane::store::Store;
@@ -31,7 +32,7 @@ pub(super) enum PeopleCommand {
 impl PeopleCommand {
     pub(super) async fn run(self) -> anyhow::Result<()> {
         let (Self::Recover { source, .. } | Self::Link { source, .. }) = &self;
-        let settings = source.load()?;
+        let settings = load_settings(&source)?;
         let store = open(&settings).await?;
         let (done, warnings) = match self {
             Self::Recover { email, .. } => {

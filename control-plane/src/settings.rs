@@ -3,7 +3,7 @@
 //! The structs below have every key with its default, and nothing reads configuration from
 //! elsewhere. To add a key, add a field with a default, and if it has a rule, a line in
 //! `settings/check.rs`. Secrets are [`Secret`]s, so that no log shows one. Each may also come from
-//! a file (`HYPERVERGE_DATABASE__URL_FILE`).
+//! a file (`HYPERVERGE_DATABASE__URL_FILE`) or from a secret manager (`settings/managed.rs`).
 
 mod args;
 mod bound;
@@ -12,10 +12,12 @@ mod egress;
 mod error;
 mod load;
 mod mail;
+mod managed;
 mod oidc;
 mod origin;
 pub(crate) mod postgres_urls;
 mod secret;
+mod secrets;
 pub mod smtp_url;
 
 pub use args::SettingsArgs;
@@ -26,9 +28,11 @@ pub use error::LoadError;
 pub(crate) use load::with_port;
 pub use load::{Loaded, Source, Sources, process_environment};
 pub use mail::{MailSettings, OauthSettings};
+pub use managed::ReadSecret;
 pub use oidc::OidcSettings;
 pub use origin::origin;
 pub use secret::Secret;
+pub use secrets::SecretsSettings;
 
 use hyperverge_control_core::status_page::StatusPage;
 use hyperverge_protocol::duration::Span;
@@ -46,6 +50,7 @@ pub struct Settings {
     pub mail: MailSettings,
     pub mail_oauth: OauthSettings,
     pub oidc: OidcSettings,
+    pub secrets: SecretsSettings,
     pub egress: EgressSettings,
     pub tls: TlsSettings,
     pub log: LogSettings,

@@ -90,7 +90,7 @@ fn judge(
     source: Source,
     more: impl FnOnce(&Settings, &Sources) -> Vec<StartupError>,
 ) -> Result<Configured, StartupError> {
-    let Loaded { settings, sources, problems } = source.read()?;
+    let Loaded { settings, sources, problems } = crate::secrets::read_settings(&source)?;
     let mut problems: Vec<_> = problems.into_iter().map(StartupError::from).collect();
     let certificate = Certificate::load(&settings.server).unwrap_or_else(|source| {
         let place = sources.of("server.tls_cert").to_owned();

@@ -60,6 +60,10 @@ pub enum ClientError {
 }
 
 impl ClientError {
+    pub(crate) fn is_not_found(&self) -> bool {
+        matches!(self, Self::Problem { status, .. } if *status == StatusCode::NOT_FOUND)
+    }
+
     /// Whether a retry may succeed, for example because the server is restarting.
     pub fn may_pass(&self) -> bool {
         match self {

@@ -1,16 +1,18 @@
 //! `hyperverge export`: writes resources as files for `apply`.
 
-use crate::client::{Client, Monitor, Pages};
+use crate::client::{Client, ClientError, Monitor, Pages};
 use crate::commands::Resource;
 use crate::print;
 use crate::session::{client, typed, yaml};
 use anyhow::{Context, Result};
-use hyperverge_api_types::{Channel, MaintenanceWindow, Route, StatusPage, SuppressionState};
+use hyperverge_api_types::{
+    Channel, MaintenanceWindow, Route, Secret, StatusPage, SuppressionState,
+};
 use serde_json::{Map, Value, json};
 use std::path::PathBuf;
 
 /// Fields that only the control plane sets.
-const OWN: [&str; 13] = [
+const OWN: [&str; 18] = [
     "id",
     "revision",
     "created_at",
@@ -24,6 +26,11 @@ const OWN: [&str; 13] = [
     "public_key",
     "unknown_monitors",
     "next_starts_at",
+    "uses",
+    "used_by",
+    "value_changed_at",
+    "refreshed_at",
+    "failure",
 ];
 
 /// Options of `hyperverge export`.
@@ -36,6 +43,11 @@ pub struct Options {
 
 pub(crate) async fn run(options: Options) -> Result<()> {
     let export = Export { client: client()?, into: options.into };
+    match export.write::<Secret>("Secret", |_| true).await {
+        // A released control plane has no secrets.
+        Err(error) if error.downcast_ref().is_some_and(ClientError::is_not_found) => {}
+        written => written?,
+    }
     export.write::<Channel>("Channel", |_| true).await?;
     export.write::<Monitor>("Monitor", |_| true).await?;
     export.write::<Route>("Route", |_| true).await?;

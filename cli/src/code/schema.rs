@@ -6,7 +6,8 @@ use anyhow::{Context, Result};
 use serde_json::{Map, Value, json};
 
 /// Kinds of resources. Each has the name of the OpenAPI schema that creates one.
-const KINDS: [(&str, &str); 5] = [
+const KINDS: [(&str, &str); 6] = [
+    ("Secret", "NewNamedSecret"),
     ("Monitor", "MonitorSpec"),
     ("Channel", "NewChannel"),
     ("Route", "NewRoute"),

@@ -7,6 +7,7 @@ mod notifications;
 mod people;
 mod regions;
 mod resource;
+mod secrets;
 mod status_pages;
 mod suppressions;
 
@@ -15,6 +16,7 @@ pub use notifications::{ChannelsCommand, DeadLettersCommand, RoutesCommand};
 pub use people::{PeopleCommand, TokensCommand};
 pub use regions::RegionsCommand;
 pub(crate) use resource::{Resource, table};
+pub use secrets::SecretsCommand;
 pub use status_pages::StatusPagesCommand;
 pub use suppressions::SuppressionsCommand;
 pub(crate) use suppressions::{maintenance, silences};

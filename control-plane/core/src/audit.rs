@@ -4,7 +4,7 @@
 use serde_json::{Map, Value, json};
 
 /// Fields that people do not set.
-const OWN: [&str; 9] = [
+const OWN: [&str; 15] = [
     "id",
     "revision",
     "created_at",
@@ -14,6 +14,12 @@ const OWN: [&str; 9] = [
     "warnings",
     "unknown_monitors",
     "next_starts_at",
+    "uses",
+    "used_by",
+    "value_changed_at",
+    "refreshed_at",
+    "failing_since",
+    "failure",
 ];
 /// Secrets that an answer shows once, and that the audit log must not have.
 const SECRET: [&str; 4] = ["secret", "token", "invitation", "link"];

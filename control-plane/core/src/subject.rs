@@ -10,6 +10,8 @@ pub enum SubjectKind {
     Region,
     Database,
     Channel,
+    /// The manager of named secrets.
+    Secret,
 }
 words!(
     /// What an incident is about.
@@ -19,5 +21,6 @@ words!(
     Agent = "agent",
     Region = "region",
     Database = "database",
-    Channel = "channel"
+    Channel = "channel",
+    Secret = "secret"
 );

@@ -81,6 +81,19 @@ impl FromRequestParts<Api> for Id {
     }
 }
 
+/// The id or the name in a path.
+#[derive(Debug, Clone)]
+pub struct Named(pub String);
+
+impl FromRequestParts<Api> for Named {
+    type Rejection = Problem;
+
+    async fn from_request_parts(parts: &mut Parts, api: &Api) -> Result<Self, Problem> {
+        let path = Path::<String>::from_request_parts(parts, api).await;
+        path.map(|Path(text)| Self(text)).map_err(|_| Problem::not_found("resource"))
+    }
+}
+
 /// Query parameters. An error names unknown, repeated and invalid ones.
 #[derive(Debug, Clone, Copy)]
 pub struct Params<T>(pub T);

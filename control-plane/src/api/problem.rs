@@ -87,6 +87,11 @@ impl Problem {
         Self::new(StatusCode::FORBIDDEN, detail)
     }
 
+    /// 403 with the field that needs another role.
+    pub fn forbidden_field(problem: FieldProblem) -> Self {
+        Self { status: StatusCode::FORBIDDEN, ..Self::invalid(vec![problem]) }
+    }
+
     /// 404: the caller's organisation has no such `thing`.
     pub fn not_found(thing: &str) -> Self {
         Self::new(StatusCode::NOT_FOUND, format!("there is no such {thing}"))

@@ -59,8 +59,23 @@ pub const STATUS_POST: Resource = Resource {
     sort: as_sent,
 };
 
-pub(super) const ALL: [Resource; 7] =
-    [MONITOR, CHANNEL, ROUTE, SILENCE, MAINTENANCE_WINDOW, STATUS_PAGE, STATUS_POST];
+pub const SECRET: Resource = Resource {
+    requests: &["NewNamedSecret", "SecretChange"],
+    fields: &[
+        "created_at",
+        "updated_at",
+        "uses",
+        "used_by",
+        "value_changed_at",
+        "refreshed_at",
+        "failing_since",
+        "failure",
+    ],
+    sort: as_sent,
+};
+
+pub(super) const ALL: [Resource; 8] =
+    [SECRET, MONITOR, CHANNEL, ROUTE, SILENCE, MAINTENANCE_WINDOW, STATUS_PAGE, STATUS_POST];
 
 /// The `revision` in the body of a request.
 #[derive(Debug, Clone, Copy)]

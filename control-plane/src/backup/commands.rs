@@ -1,6 +1,7 @@
 //! The commands `backup`, `restore` and `rotate-wrapping-key`: their options and output.
 
 use super::{Passphrase, Unsent};
+use crate::secrets::load_settings;
 use crate::settings::SettingsArgs;
 use clap::Args;
 use std::io::IsTerminal;
@@ -54,7 +55,7 @@ pub async fn backup(args: BackupArgs) -> anyhow::Result<String> {
     if args.is_to_stdout() && std::io::stdout().is_terminal() {
         anyhow::bail!("standard output is a terminal; redirect it to a file or a program");
     }
-    let settings = args.source.load()?;
+    let settings = load_settings(&args.source)?;
     let passphrase = Passphrase::read(args.passphrase.passphrase_file.as_deref(), true)?;
     let made = match args.is_to_stdout() {
         true => super::stream(&settings, &passphrase, &mut std::io::stdout()).await?,
@@ -77,7 +78,7 @@ pub async fn restore(args: RestoreArgs) -> anyhow::Result<String> {
     if args.file.as_os_str() == "-" {
         anyhow::bail!("a backup cannot be restored from standard input; save it as a file first");
     }
-    let settings = args.source.load()?;
+    let settings = load_settings(&args.source)?;
     let passphrase = Passphrase::read(args.passphrase.passphrase_file.as_deref(), false)?;
     let restored = super::restore(&settings, &args.file, args.replace, &passphrase).await?;
     let mut text = vec![format!("Restored the backup of {}.", restored.made_at)];
@@ -99,7 +100,7 @@ pub async fn restore(args: RestoreArgs) -> anyhow::Result<String> {
 
 /// Replaces the wrapping key. Returns the text to print.
 pub async fn rotate_wrapping_key(source: &SettingsArgs) -> anyhow::Result<String> {
-    let settings = source.load()?;
+    let settings = load_settings(&source)?;
     let rotated = super::rotate_wrapping_key(&settings).await?;
     let mut text = rotated.secrets.lines();
     text.push(match &rotated.to_change {

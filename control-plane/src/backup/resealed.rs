@@ -26,6 +26,7 @@ pub enum SecretKind {
     Channel,
     SigningSecret,
     Monitor,
+    NamedSecret,
     Job,
     SecondFactor,
     RefreshToken,
@@ -41,6 +42,7 @@ impl Resealed {
             let what = match kind {
                 SecretKind::Channel | SecretKind::SigningSecret => "channel",
                 SecretKind::Monitor => "monitor",
+                SecretKind::NamedSecret => "secret",
                 SecretKind::Job => "key of the job",
                 SecretKind::SecondFactor => "second factor of",
                 SecretKind::RefreshToken => "refresh token of",

@@ -12,6 +12,7 @@ use crate::store::assignments::sealed_part_place;
 use crate::store::channel_secrets::sealed_config_place;
 use crate::store::heartbeats::sealed_key_place;
 use crate::store::identities::sealed_refresh_place;
+use crate::store::named_secrets::sealed_value_place;
 use crate::store::second_factors::sealed_factor_place;
 use crate::store::specs::sealed_spec_place;
 use crate::store::{StoreError, Tx, status_subscribers};
@@ -41,6 +42,7 @@ pub(crate) async fn everything(tx: &mut Tx, rekey: &Rekey<'_>) -> Result<Reseale
         PREVIOUS_KEYS,
         CHANNELS,
         MONITORS,
+        NAMED_SECRETS,
         JOBS,
         SECOND_FACTORS,
         REFRESH_TOKENS,
@@ -106,6 +108,13 @@ const MONITORS: Column = Column {
     write: "UPDATE monitors SET sealed_spec = $3
         WHERE organisation_id = $1 AND id = $2 AND sealed_spec = $4",
     place: sealed_spec_place,
+};
+const NAMED_SECRETS: Column = Column {
+    kind: SecretKind::NamedSecret,
+    read: "SELECT organisation_id, id, name, sealed_value AS sealed FROM secrets",
+    write: "UPDATE secrets SET sealed_value = $3
+        WHERE organisation_id = $1 AND id = $2 AND sealed_value = $4",
+    place: sealed_value_place,
 };
 const JOBS: Column = Column {
     kind: SecretKind::Job,

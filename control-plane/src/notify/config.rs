@@ -2,7 +2,7 @@
 
 use super::signing::SigningKeys;
 use crate::keys::Keys;
-use crate::store::channel_secrets::whole_config;
+use crate::store::channel_secrets::sent_config;
 use crate::store::channels::Channel;
 use hyperverge_control_core::notification::ChannelConfig;
 
@@ -17,7 +17,7 @@ pub(super) struct OpenChannel {
 impl OpenChannel {
     /// Decrypts the secrets, or explains why that fails. `now` is in ms.
     pub(super) fn open(keys: &Keys, channel: &Channel, now: i64) -> Result<Self, String> {
-        let config = whole_config(keys, channel).map_err(|error| error.to_string())?;
+        let config = sent_config(keys, channel).map_err(|error| error.to_string())?;
         let is_signed = channel.kind().info().is_signed;
         let signing = is_signed.then(|| SigningKeys::open(keys, channel, now));
         let signing = signing.transpose().map_err(|error| error.to_string())?;

@@ -124,7 +124,7 @@ impl Connector {
 
     /// A connector for a server that the operator configured. It may go to every address except
     /// those of metadata services, because the operator chose the server.
-    pub(super) fn for_operators_server(&self) -> Self {
+    pub(crate) fn for_operators_server(&self) -> Self {
         Self { policy: EgressPolicy::everywhere(), owner: Owner::Operator, ..self.clone() }
     }
 

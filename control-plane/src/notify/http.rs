@@ -143,7 +143,7 @@ pub(crate) async fn fetch(
 }
 
 /// Like [`fetch`], with a connector.
-pub(super) async fn fetch_with(
+pub(crate) async fn fetch_with(
     connector: &Connector,
     request: http::Request<Vec<u8>>,
 ) -> Result<http::Response<Vec<u8>>, FetchError> {

@@ -36,7 +36,7 @@ pub(crate) use actions::ActionTicket;
 pub use actions::action_links;
 pub use connect::{ConnectError, Connector};
 pub use dispatch::{Notifier, Pace};
-pub(crate) use http::{FetchError, fetch};
+pub(crate) use http::{FetchError, fetch, fetch_with};
 pub use reminders::remind;
 pub(crate) use secret::sealed_secret_place;
 pub use secret::{SecretError, SigningSecret};

@@ -21,6 +21,7 @@ pub use check::check;
 use crate::clock;
 use crate::keys::{KeyKind, KeyState, KnownKey};
 use crate::limits::{KEYS_FOLLOWED, KEYS_POLL};
+use crate::secrets::load_settings;
 use crate::settings::{Settings, SettingsArgs};
 use crate::store::{Store, StoreError, key_fingerprints, key_holders};
 use anyhow::{Context, ensure};
@@ -66,7 +67,7 @@ impl KeysCommand {
         | Self::Rotate { source, .. }
         | Self::Retire { source, .. }
         | Self::Reset { source, .. }) = &self;
-        let settings = source.load()?;
+        let settings = load_settings(&source)?;
         let url = settings.database.url.expose();
         // Opening the store would create an empty database.
         let has_keys = !crate::backup::fingerprints::of(url).await?.is_empty();

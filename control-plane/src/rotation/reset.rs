@@ -122,6 +122,9 @@ fn advice(secrets: &[Unreadable]) -> Vec<String> {
             SecretKind::Monitor => {
                 "These monitors ARE NOT CHECKED until you enter their secrets again:"
             }
+            SecretKind::NamedSecret => {
+                "What uses these secrets DOES NOT WORK until you enter them again, or their manager is read:"
+            }
             SecretKind::Job => {
                 "These jobs keep their addresses, which cannot be shown until they get a new key:"
             }

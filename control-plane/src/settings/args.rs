@@ -1,6 +1,6 @@
 //! The options `--config` and `--set`, which every command with settings has.
 
-use super::{Settings, Source, process_environment};
+use super::{Source, process_environment};
 use anyhow::Context;
 use clap::Args;
 use hyperverge_protocol::settings::Override;
@@ -27,11 +27,5 @@ impl SettingsArgs {
         }
         let environment = process_environment();
         Ok(Source { file: self.config.clone(), environment, flags })
-    }
-
-    /// Reads the settings, and fails if they have a problem.
-    pub fn load(&self) -> anyhow::Result<Settings> {
-        let (settings, _) = self.source()?.read()?.into_result()?;
-        Ok(settings)
     }
 }

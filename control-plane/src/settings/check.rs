@@ -64,6 +64,7 @@ pub(super) fn check(settings: &Settings, sources: &Sources) -> Vec<SettingProble
     database_and_keys(settings, &mut checker);
     mail_and_egress(settings, &mut checker);
     settings.oidc.check(&mut checker);
+    settings.secrets.check(&mut checker);
     log_and_numbers(settings, &mut checker);
     checker.problems
 }

@@ -4,8 +4,8 @@ use super::SettingProblem;
 use hyperverge_protocol::settings::SettingsError;
 use std::path::PathBuf;
 
-/// Keys whose value may come from a file.
-pub(super) const SECRET_KEYS: [&str; 11] = [
+/// Keys whose value may come from a file or a secret manager.
+pub(super) const SECRET_KEYS: [&str; 15] = [
     "database.url",
     "keys.link",
     "keys.assignment",
@@ -17,6 +17,10 @@ pub(super) const SECRET_KEYS: [&str; 11] = [
     "mail_oauth.refresh_token",
     "oidc.client_secret",
     "egress.proxy",
+    "watchdog.url",
+    "secrets.vault_token",
+    "secrets.aws_secret_access_key",
+    "secrets.aws_session_token",
 ];
 /// The longest key file or configuration file that is read.
 pub(super) const FILE_BYTES: u64 = 1024 * 1024;

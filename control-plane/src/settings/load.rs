@@ -1,7 +1,7 @@
 //! Reads the configuration file and the environment, and remembers where each value came from.
 
 use super::error::{FILE_BYTES, LoadError, SECRET_KEYS};
-use super::{Settings, check};
+use super::{ReadSecret, SettingProblem, Settings, check, managed};
 use hyperverge_protocol::settings::{ENV_PREFIX, Override, SettingsError, lay};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -84,7 +84,7 @@ impl Source {
     ///
     /// # Errors
     /// Only if the configuration file cannot be read or is not TOML.
-    pub fn read(&self) -> Result<Loaded, LoadError> {
+    pub fn read(&self, read_secret: ReadSecret<'_>) -> Result<Loaded, LoadError> {
         let text = self.file.as_deref().map(read_file).transpose()?;
         let mut problems = Vec::new();
         let mut overrides = from_environment(&self.environment, &mut problems);
@@ -92,9 +92,9 @@ impl Source {
         let place = self.file.as_ref().map_or_else(String::new, |path| path.display().to_string());
         let layered = lay::<Settings>(&place, text.as_deref(), &overrides);
         problems.extend(layered.problems.into_iter().map(LoadError::from));
-        let unread =
+        let is_syntax =
             |error: &LoadError| matches!(error, LoadError::Value(SettingsError::Syntax { .. }));
-        if problems.iter().any(unread) {
+        if problems.iter().any(is_syntax) {
             return Err(LoadError::Several(problems));
         }
         let mut settings = layered.settings;
@@ -104,6 +104,20 @@ impl Source {
         }
         for over in &overrides {
             sources.note(&over.key, &over.source_name);
+        }
+        let mut unread = Vec::new();
+        for (key, source) in managed::sources(&settings) {
+            let value = source.map_err(str::to_owned).and_then(|source| {
+                read_secret(&settings, &source)
+                    .map_err(|why| format!("cannot be read from {source}: {why}"))
+            });
+            match value {
+                Ok(value) => overrides.push(Override::new(key, value.trim(), sources.of(key))),
+                Err(rule) => {
+                    unread.push(SettingProblem { place: sources.of(key).to_owned(), key, rule })
+                }
+            }
+            settings = lay(&place, text.as_deref(), &overrides).settings;
         }
         trim(&mut settings);
         settings.certificates.is_set = sources.is_set("certificates.warn");
@@ -118,7 +132,9 @@ impl Source {
                 Err(_) => problems.push(LoadError::Port(port.clone())),
             }
         }
-        problems.extend(check::check(&settings, &sources).into_iter().map(LoadError::from));
+        let mut broken = check::check(&settings, &sources);
+        broken.retain(|problem| unread.iter().all(|other| other.key != problem.key));
+        problems.extend(unread.into_iter().chain(broken).map(LoadError::from));
         Ok(Loaded { settings, sources, problems })
     }
 }
@@ -217,7 +233,9 @@ mod tests {
         flags: &[Override],
     ) -> Result<(Settings, Sources), LoadError> {
         let (environment, flags) = (environment.to_vec(), flags.to_vec());
-        Source { file: file.map(Path::to_owned), environment, flags }.read()?.into_result()
+        Source { file: file.map(Path::to_owned), environment, flags }
+            .read(&|_, _| Err("no manager".into()))?
+            .into_result()
     }
 
     fn env(pairs: &[(&str, &str)]) -> Vec<(String, String)> {

@@ -48,6 +48,7 @@ pub mod login_sessions;
 pub mod monitor_names;
 pub mod monitors;
 pub mod monitors_found;
+pub mod named_secrets;
 pub mod notices;
 pub mod organisations;
 pub mod presence;

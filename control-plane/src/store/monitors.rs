@@ -75,11 +75,11 @@ pub async fn insert(
     spec: &MonitorSpec,
     now: i64,
 ) -> Result<(), StoreError> {
-    let Stored { open, sealed } = specs::store(keys, organisation, id, spec)?;
-    let values = params![organisation, id, &spec.name, &open, sealed.clone(), spec.enabled, now];
+    let Stored { open, sealed, filled } = specs::store(tx, keys, (organisation, id), spec).await?;
+    let values = params![organisation, id, &spec.name, &open, sealed, spec.enabled, now];
     tx.execute(INSERT, values).await?;
     tx.execute(INSERT_STATE, params![organisation, id, now]).await?;
-    let values = params![organisation, id, 1i64, &open, sealed, now, false];
+    let values = params![organisation, id, 1i64, &open, filled, now, false];
     tx.execute(INSERT_REVISION, values).await?;
     assignments::add_unplanned(tx, organisation, id, 1).await
 }
@@ -210,11 +210,11 @@ pub async fn replace(
     if get(tx, organisation, id).await?.is_some_and(|old| !old.spec.has_target_of(&shown)) {
         tx.execute(RETARGET, params![organisation, id, revision]).await?;
     }
-    let Stored { open, sealed } = specs::store(keys, organisation, id, spec)?;
+    let Stored { open, sealed, filled } = specs::store(tx, keys, (organisation, id), spec).await?;
     let (name, enabled) = (&spec.name, spec.enabled);
-    let values = params![organisation, id, name, revision, &open, sealed.clone(), enabled, now];
+    let values = params![organisation, id, name, revision, &open, sealed, enabled, now];
     tx.execute(SQL, values).await?;
-    let values = params![organisation, id, revision, &open, sealed, now, false];
+    let values = params![organisation, id, revision, &open, filled, now, false];
     tx.execute(INSERT_REVISION, values).await?;
     assignments::add_unplanned(tx, organisation, id, revision).await
 }
@@ -235,6 +235,7 @@ pub async fn delete(
         "DELETE FROM region_states WHERE organisation_id = $1 AND monitor_id = $2",
         "DELETE FROM heartbeats WHERE organisation_id = $1 AND monitor_id = $2",
         "DELETE FROM comparisons WHERE organisation_id = $1 AND monitor_id = $2",
+        "DELETE FROM secret_uses WHERE organisation_id = $1 AND owner_id = $2",
         "DELETE FROM heartbeat_reports WHERE organisation_id = $1 AND monitor_id = $2",
     ] {
         tx.execute(sql, params![organisation, monitor.id]).await?;

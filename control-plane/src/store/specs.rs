@@ -1,9 +1,10 @@
 //! Stores a specification in two columns: one that is readable without secrets, and one that is
 //! complete but encrypted.
 
-use super::{Row, StoreError};
+use super::named_secrets::uses;
+use super::{Row, StoreError, Tx};
 use crate::keys::Keys;
-use hyperverge_control_core::secrets;
+use hyperverge_control_core::secrets::{self, named};
 use hyperverge_protocol::monitor::MonitorSpec;
 use uuid::Uuid;
 
@@ -12,22 +13,31 @@ pub(super) struct Stored {
     pub(super) open: String,
     /// `None` if the specification has no secrets.
     pub(super) sealed: Option<Vec<u8>>,
+    /// For the revision, which agents get: the same with the values of its named secrets.
+    pub(super) filled: Option<Vec<u8>>,
 }
 
-/// Encodes a specification for its monitor.
-pub(super) fn store(
+/// Encodes a specification for its monitor. The uses of its named secrets must be stored.
+pub(super) async fn store(
+    tx: &mut Tx,
     keys: &Keys,
-    organisation: Uuid,
-    monitor: Uuid,
+    (organisation, monitor): (Uuid, Uuid),
     spec: &MonitorSpec,
 ) -> Result<Stored, StoreError> {
     let shown = secrets::redact(spec);
     let open = super::json_text("open_spec", &shown)?;
-    if shown == *spec {
-        return Ok(Stored { open, sealed: None });
+    let encrypted = |whole: &MonitorSpec| {
+        let json = (*whole != shown).then(|| super::json_text("sealed_spec", whole)).transpose()?;
+        Ok::<_, StoreError>(json.map(|json| seal(keys, organisation, monitor, &json)))
+    };
+    let sealed = encrypted(spec)?;
+    if named::monitor_names(spec).is_empty() {
+        return Ok(Stored { open, filled: sealed.clone(), sealed });
     }
-    let whole = super::json_text("sealed_spec", spec)?;
-    Ok(Stored { open, sealed: Some(seal(keys, organisation, monitor, &whole)) })
+    let secrets = uses::values(tx, keys, organisation, monitor).await?;
+    let filled = named::fill_monitor(spec, &secrets)
+        .map_err(|problems| unreadable(std::io::Error::other(format!("{problems:?}"))))?;
+    Ok(Stored { open, sealed, filled: encrypted(&filled)? })
 }
 
 /// Encrypts a specification's JSON for its monitor.

@@ -22,6 +22,7 @@ pub mod presence;
 pub mod provider;
 pub mod record;
 pub mod retention;
+pub mod secrets;
 pub mod status_pages;
 pub mod trials;
 pub mod upkeep;

@@ -24,6 +24,26 @@ pub const PIECE: usize = size_of::<u128>();
 pub const ELLIPSIS: &str = "\u{2026}";
 /// Bytes at the beginning of a secret that are searched for. No credential is longer.
 pub const LONGEST: usize = HEADER_BYTES;
+/// Headers without secrets.
+const OPEN_HEADERS: [&str; 12] = [
+    "accept",
+    "accept-charset",
+    "accept-encoding",
+    "accept-language",
+    "cache-control",
+    "content-language",
+    "content-type",
+    "origin",
+    "pragma",
+    "range",
+    "referer",
+    "user-agent",
+];
+
+/// Whether results may repeat the value of this header.
+pub fn is_open_header(name: &str) -> bool {
+    OPEN_HEADERS.iter().any(|open| name.eq_ignore_ascii_case(open))
+}
 
 /// The first `limit` characters of `text`, on one line.
 pub fn excerpt(text: &str, limit: usize) -> String {

@@ -8,23 +8,9 @@ use base64::engine::general_purpose::STANDARD;
 use hyperverge_protocol::monitor::{Auth, MonitorSpec, Step};
 use hyperverge_protocol::placeholders::filled;
 use hyperverge_protocol::probes::flow::FlowStep;
+use hyperverge_protocol::redaction::is_open_header;
 use url::Url;
 
-/// Headers without secrets.
-const OPEN_HEADERS: [&str; 12] = [
-    "accept",
-    "accept-charset",
-    "accept-encoding",
-    "accept-language",
-    "cache-control",
-    "content-language",
-    "content-type",
-    "origin",
-    "pragma",
-    "range",
-    "referer",
-    "user-agent",
-];
 /// Words in a name, in lower case, that mean that the value is a secret.
 const TELLING: [&str; 16] = [
     "auth",
@@ -184,7 +170,7 @@ impl Found {
     }
 
     fn header(&mut self, name: &str, value: &str) {
-        if OPEN_HEADERS.iter().any(|open| name.eq_ignore_ascii_case(open)) {
+        if is_open_header(name) {
             return;
         }
         self.text(value);

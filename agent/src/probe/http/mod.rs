@@ -5,7 +5,6 @@
 //! judge.
 
 mod ask;
-mod body_form;
 mod cookies;
 mod decode;
 mod derived;
@@ -172,7 +171,11 @@ impl HttpProbe {
     ) -> Result<(), Failure> {
         // Kept until the judge has seen the body.
         let mut share = context.0.bodies.share();
-        if let Err(judgement) = self.judge.judge_status(head.status.as_u16()) {
+        let status = self.judge.judge_status(head.status.as_u16());
+        // A step may have created something all the same, and the clean-up needs its values.
+        if let Err(judgement) = status.clone()
+            && !(self.is_step && head.status.is_success())
+        {
             seen.sample = exchange.sample(&head.headers, &mut share, deadline).await;
             return Err(judgement.into());
         }
@@ -200,6 +203,7 @@ impl HttpProbe {
             found.taken.into_iter().for_each(|(name, value)| session.take(name, value));
             Ok(found.judged?)
         });
+        let judged = status.map_err(Failure::from).and(judged);
         if judged.is_err() {
             seen.sample = reader.into_sample();
         }

@@ -1,9 +1,7 @@
 //! Fills the placeholders of a request. Each value is escaped for the place where it stands.
 
-use super::body_form::BodyForm;
 use hyperverge_protocol::monitor::HttpOptions;
-use hyperverge_protocol::placeholders::filled;
-use url::form_urlencoded::byte_serialize;
+use hyperverge_protocol::placeholders::{BodyForm, filled, in_url};
 
 /// A request with its placeholders.
 #[derive(Debug, Clone)]
@@ -15,9 +13,6 @@ pub(in crate::probe) struct RequestText {
 impl RequestText {
     #[must_use]
     pub(in crate::probe) fn filled(&self, value: impl Fn(&str) -> String) -> Self {
-        let in_url = |name: &str| {
-            byte_serialize(value(name).as_bytes()).collect::<String>().replace('+', "%20")
-        };
         // A line end in a value would begin another header.
         let line = |name: &str| value(name).chars().filter(|c| !c.is_control()).collect::<String>();
         let (own, form) = (&self.options, BodyForm::of(&self.options));
@@ -28,7 +23,7 @@ impl RequestText {
             auth: own.auth.as_ref().map(|auth| auth.filled(line)),
             ..own.clone()
         };
-        Self { url: filled(&self.url, in_url), options }
+        Self { url: filled(&self.url, |name| in_url(&value(name))), options }
     }
 
     /// Declares a body that looks like JSON as such, unless the request declares another type.

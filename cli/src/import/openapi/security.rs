@@ -13,8 +13,8 @@ use url::Url;
 
 const FIXED_TOKEN: &str =
     "the sign-in of a person: the monitor sends a fixed token, which you must renew";
-const VISIBLE_KEY: &str = "that a variable is secret: the name of its header or parameter does \
-    not say so, and the API shows its value";
+const VISIBLE_KEY: &str = "the protection of its key, which viewers can read under this name of a \
+    header or parameter: set its variable to `{{secret.NAME}}` of a named secret";
 
 /// A scheme that a monitor can use.
 enum Scheme<'a> {

@@ -33,6 +33,7 @@ mod late;
 mod outage;
 mod plan;
 mod region;
+pub mod secret;
 mod sentence;
 mod severity;
 mod stored;

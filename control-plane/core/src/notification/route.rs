@@ -45,7 +45,8 @@ impl Facts {
             SubjectKind::Agent
             | SubjectKind::Region
             | SubjectKind::Database
-            | SubjectKind::Channel => self.scope != Scope::Global,
+            | SubjectKind::Channel
+            | SubjectKind::Secret => self.scope != Scope::Global,
         }
     }
 

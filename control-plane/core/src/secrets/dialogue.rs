@@ -1,5 +1,6 @@
 //! Finds secrets in the steps of a dialogue: what it sends after a login was asked for.
 
+use super::placeholders::only_names_secrets;
 use super::span::{Place, Span, redacted};
 use super::{MARKER, json, text};
 use hyperverge_protocol::monitor::Step;
@@ -63,7 +64,11 @@ fn is_sent(step: &Step) -> bool {
 
 fn hide(step: &Step, is_login: &mut bool) -> Step {
     match step {
-        Step::Send(text) => Step::Send(redacted(text, &secrets(text, is_login))),
+        Step::Send(text) => {
+            let mut spans = secrets(text, is_login);
+            spans.retain(|span| !only_names_secrets(&text[span.range.clone()]));
+            Step::Send(redacted(text, &spans))
+        }
         Step::SendHex(digits) if is_secret(digits, is_login) => Step::SendHex(MARKER.to_owned()),
         Step::Expect(text) | Step::ExpectRegex(text) => {
             *is_login |= asks(text);

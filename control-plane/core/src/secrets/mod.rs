@@ -5,16 +5,19 @@
 //! of headers, body fields and parameters whose names say so ([`names`]), and what a `tcp` dialogue
 //! sends after a login was asked for. People see [`MARKER`] in their place, and send it back to
 //! keep them. A stored secret is only sent where it was sent before ([`destination`]).
+//! A reference to a [`named`] secret stays readable.
 
 mod destination;
 mod dialogue;
 mod json;
 mod markup;
 mod messages;
+pub mod named;
 mod names;
 mod pairs;
 mod placeholders;
 mod places;
+pub mod source;
 mod span;
 mod text;
 
@@ -25,6 +28,7 @@ use hyperverge_protocol::problem::FieldProblem;
 pub use messages::redact_message;
 pub(crate) use names::percent_decoded;
 pub use places::Form;
+use serde_json::Value;
 use span::{Place, Span, redacted, replaced};
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -147,26 +151,28 @@ fn by_place(spans: &[Span]) -> BTreeMap<Place, Option<Range<usize>>> {
 
 /// The fields whose text contains the marker.
 fn marked(spec: &MonitorSpec) -> Vec<String> {
+    fields(&serde_json::to_value(spec).unwrap_or_default(), &|text| text.contains(MARKER))
+}
+
+/// The fields of `json` with a text that passes `test`.
+fn fields(json: &Value, test: &dyn Fn(&str) -> bool) -> Vec<String> {
     let mut found = Vec::new();
-    if let Ok(json) = serde_json::to_value(spec) {
-        look(&json, String::new(), &mut found);
-    }
+    look(json, String::new(), test, &mut found);
     found
 }
 
-fn look(json: &serde_json::Value, field: String, found: &mut Vec<String>) {
-    use serde_json::Value;
+fn look(json: &Value, field: String, test: &dyn Fn(&str) -> bool, found: &mut Vec<String>) {
     match json {
-        Value::String(text) if text.contains(MARKER) => found.push(field),
+        Value::String(text) if test(text) => found.push(field),
         Value::Array(items) => {
             for (index, item) in items.iter().enumerate() {
-                look(item, format!("{field}[{index}]"), found);
+                look(item, format!("{field}[{index}]"), test, found);
             }
         }
         Value::Object(fields) => {
             for (name, value) in fields {
                 let dot = if field.is_empty() { "" } else { "." };
-                look(value, format!("{field}{dot}{name}"), found);
+                look(value, format!("{field}{dot}{name}"), test, found);
             }
         }
         _ => {}

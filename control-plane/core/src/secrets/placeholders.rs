@@ -3,7 +3,7 @@
 //! `Bearer {{token}}` has no secret, and stays readable. Any other text beside a placeholder may be
 //! a key, so the whole value is a secret.
 
-use super::names;
+use super::{named, names};
 use hyperverge_protocol::placeholders::pieces;
 
 /// Words that say how to read the credentials after them.
@@ -43,6 +43,11 @@ pub(super) fn only_passes_on(header: &str, value: &str) -> bool {
         word => placeholder.is_some() && word.strip_suffix('=').is_some_and(is_name),
     };
     pieces(rest).any(|(_, placeholder)| placeholder.is_some()) && pieces(rest).all(is_open)
+}
+
+/// Whether `text` refers to named secrets, and has no secret of its own.
+pub(super) fn only_names_secrets(text: &str) -> bool {
+    named::names(text).next().is_some() && only_passes_on("cookie", text.trim_matches(['\'', '\\']))
 }
 
 #[cfg(test)]

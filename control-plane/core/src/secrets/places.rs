@@ -2,14 +2,14 @@
 //!
 //! If a new section has secrets, add its texts to [`visit`].
 
-use super::placeholders::only_passes_on;
+use super::placeholders::{only_names_secrets, only_passes_on};
 use super::span::{Place, Span, redacted};
-use super::{MARKER, json, names, pairs, text};
+use super::{MARKER, json, named, names, pairs, text};
 use hyperverge_protocol::monitor::{Auth, MonitorSpec};
 use hyperverge_protocol::probes::flow::FlowStep;
 
 /// A part of a path can be a key if it has at least this many bytes.
-const PATH_KEY_BYTES: usize = 16;
+pub(super) const PATH_KEY_BYTES: usize = 16;
 
 /// The format of a text, which decides what is secret in it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -69,7 +69,7 @@ fn visit_auth(auth: Option<&mut Auth>, at: &str, see: &mut impl FnMut(String, Fo
             see("digest.username", Form::Secret, &mut login.username);
             see("digest.password", Form::Secret, &mut login.password);
         }
-        Some(Auth::Bearer(token)) if only_passes_on("authorization", token) => {}
+        Some(Auth::Bearer(token)) if is_open("authorization", token) => {}
         Some(Auth::Bearer(token)) => see("bearer", Form::Secret, token),
         Some(Auth::Oauth2(client)) => {
             see("oauth2.token_url", Form::Url, &mut client.token_url);
@@ -97,7 +97,7 @@ pub(super) fn visit_steps(steps: &mut [FlowStep], mut see: impl FnMut(String, Fo
         visit_auth(step.auth.as_mut(), &format!("{at}.auth"), &mut see);
         for (name, value) in &mut step.headers {
             let form = if names::is_secret(name) { Form::Secret } else { Form::Text };
-            if !only_passes_on(name, value) {
+            if !is_open(name, value) {
                 see(format!("{at}.headers.{name}"), form, value);
             }
         }
@@ -105,6 +105,11 @@ pub(super) fn visit_steps(steps: &mut [FlowStep], mut see: impl FnMut(String, Fo
             see(format!("{at}.body"), Form::Text, body);
         }
     }
+}
+
+/// Whether a header has neither a secret nor a reference to one.
+fn is_open(header: &str, value: &str) -> bool {
+    only_passes_on(header, value) && named::names(value).next().is_none()
 }
 
 impl Form {
@@ -120,6 +125,12 @@ impl Form {
 
     /// The secrets of `text`, in order.
     pub(super) fn spans(self, text: &str) -> Vec<Span> {
+        let mut spans = self.candidates(text);
+        spans.retain(|span| !only_names_secrets(&text[span.range.clone()]));
+        spans
+    }
+
+    fn candidates(self, text: &str) -> Vec<Span> {
         match self {
             Self::Secret if text.is_empty() => Vec::new(),
             Self::Secret => vec![Span::new(0..text.len(), Place::ROOT)],

@@ -26,6 +26,7 @@ mod people;
 mod probe_metrics;
 mod regions;
 mod routes;
+mod secrets;
 mod silences;
 mod status_pages;
 mod status_posts;
@@ -67,6 +68,7 @@ pub(super) fn routes() -> OpenApiRouter<Api> {
         .merge(channels::router())
         .merge(dead_letters::router())
         .merge(routes::router())
+        .merge(secrets::router())
         .merge(silences::router())
         .merge(maintenance_windows::router())
         .merge(status_pages::router())

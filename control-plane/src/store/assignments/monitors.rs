@@ -43,8 +43,10 @@ pub async fn planned(
     organisation_id: Uuid,
     monitor_ids: Vec<Uuid>,
 ) -> Result<Vec<PlannedMonitor>, StoreError> {
-    let sql = crate::among!(tx, "SELECT id, revision, enabled, open_spec, sealed_spec FROM monitors
-        WHERE organisation_id = $1 AND id ", uuids "$2", " ORDER BY id");
+    let sql = crate::among!(tx, "SELECT m.id, m.revision, m.enabled, m.open_spec, r.sealed_spec
+        FROM monitors m JOIN monitor_revisions r ON r.organisation_id = m.organisation_id
+            AND r.monitor_id = m.id AND r.revision = m.revision
+        WHERE m.organisation_id = $1 AND m.id ", uuids "$2", " ORDER BY m.id");
     let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids]).await?;
     rows.iter()
         .map(|row| {

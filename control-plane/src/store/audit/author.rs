@@ -31,6 +31,10 @@ impl Author {
         Self::system(organisation, "sign-in provider")
     }
 
+    pub fn secret_manager(organisation: Uuid) -> Self {
+        Self::system(organisation, "secret manager")
+    }
+
     pub fn host(organisation: Uuid) -> Self {
         Self::system(organisation, "command on the host")
     }

@@ -54,7 +54,8 @@ pub async fn record(tx: &mut Tx, caller: &Caller, act: Act<'_>) -> Result<(), St
     write(tx, &caller.into(), act).await
 }
 
-async fn write(tx: &mut Tx, author: &Author, act: Act<'_>) -> Result<(), StoreError> {
+/// Records what any author does.
+pub async fn write(tx: &mut Tx, author: &Author, act: Act<'_>) -> Result<(), StoreError> {
     // Store the present name, because people leave and tokens end.
     const SQL: &str =
         "INSERT INTO audit_log (organisation_id, id, at, actor_id, actor, origin, action,
@@ -81,6 +82,11 @@ async fn write(tx: &mut Tx, author: &Author, act: Act<'_>) -> Result<(), StoreEr
         author.name.clone()
     ];
     tx.execute(SQL, values).await.map(drop)
+}
+
+/// The change of a secret's value, without the values.
+pub fn new_value() -> (String, serde_json::Value) {
+    ("value".to_owned(), serde_json::json!(["a secret", "another secret"]))
 }
 
 /// Like [`record`], if `action` alone says what changed.

@@ -75,6 +75,8 @@ fn split(
         (row.get("open_spec")?, row.get("sealed_spec")?);
     let whole = specs::whole(keys, organisation_id, monitor_id, &open, sealed.as_deref()).ok();
     let whole: Option<MonitorSpec> = whole.and_then(|json| serde_json::from_str(&json).ok());
+    // A revision has the values of named secrets, which may stand where no rule finds them.
+    let whole = whole.filter(|_| secrets::named::monitor_names(&spec).is_empty());
     let shown = secrets::redact(whole.as_ref().unwrap_or(&spec));
     if shown == spec {
         return Ok(None);

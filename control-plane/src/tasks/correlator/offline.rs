@@ -61,7 +61,11 @@ pub(super) async fn affected(
     let offline = waiting.iter().filter(|one| {
         let offline = one.scope == Scope::Global && is_absence(one.cause.as_deref());
         one.monitor_id().is_none()
-            && (offline || matches!(one.subject_kind, SubjectKind::Database | SubjectKind::Channel))
+            && (offline
+                || matches!(
+                    one.subject_kind,
+                    SubjectKind::Database | SubjectKind::Channel | SubjectKind::Secret
+                ))
     });
     let offline: Vec<&&Incident> = offline.collect();
     if offline.is_empty() {

@@ -72,6 +72,10 @@ fn silence() -> Value {
         "starts_at": "2998-12-01T00:00:00Z" })
 }
 
+fn secret() -> Value {
+    json!({ "name": unique("s"), "hosts": ["example.com"], "value": "made up" })
+}
+
 fn status_page() -> Value {
     json!({ "name": unique("status"), "title": "Acme" })
 }
@@ -207,9 +211,16 @@ fn about_outages() -> Vec<Row> {
 
 /// Resources that have the same routes, and routes that have two paths.
 fn about_resources() -> Vec<Row> {
-    use Role::{Editor, Viewer};
+    use Role::{Admin, Editor, Viewer};
     let (get, post) = (Method::GET, Method::POST);
-    let mut rows = Vec::new();
+    let mut rows = vec![
+        row(get.clone(), "/api/v1/secrets", Viewer, nothing, 200),
+        row(post.clone(), "/api/v1/secrets", Admin, secret, 201),
+        row(get.clone(), "/api/v1/secrets/{id}", Viewer, nothing, 200),
+        row(Method::PUT, "/api/v1/secrets/{id}", Admin, secret, 200),
+        row(Method::PATCH, "/api/v1/secrets/{id}", Editor, || json!({ "value": "new" }), 200),
+        row(Method::DELETE, "/api/v1/secrets/{id}", Admin, nothing, 204),
+    ];
     type Body = fn() -> Value;
     let plain: [(&str, &str, Body); 5] = [
         ("/api/v1/routes", "/api/v1/routes/{id}", route),
@@ -410,6 +421,7 @@ impl World {
             "enrollment-tokens" => ("/api/v1/enrollment-tokens", json!({ "region": unique("r") })),
             "channels" => ("/api/v1/channels", channel()),
             "routes" => ("/api/v1/routes", route()),
+            "secrets" => ("/api/v1/secrets", secret()),
             "silences" => ("/api/v1/silences", silence()),
             "maintenance-windows" => ("/api/v1/maintenance-windows", window()),
             "status-pages" => ("/api/v1/status-pages", status_page()),

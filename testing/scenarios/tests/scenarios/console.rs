@@ -6,8 +6,7 @@ use hyperverge_e2e::{Bed, OWNER, Setup};
 use std::path::Path;
 use tokio::process::Command;
 
-const WALK: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/console/walk.mjs");
-const PROVIDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/console/provider.mjs");
+const SCRIPTS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/console");
 /// Has the browser's driver among its packages.
 const MODULES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../control-plane/console");
 
@@ -16,15 +15,10 @@ async fn a_person_gets_from_nothing_to_an_alert_and_every_page_is_in_order() -> 
     let regions = vec!["eu-west", "us-east"];
     let env = vec![("HYPERVERGE_CORRELATOR__GROUP_WAIT", "1s")];
     let bed = Bed::raise(Setup { regions, control_plane_env: env, ..Setup::default() }).await?;
-    let mut walk = Command::new("node");
-    walk.arg(Path::new(WALK))
-        .env("BASE", bed.control_plane.url())
-        .env("EMAIL", OWNER.0)
-        .env("PASSWORD", OWNER.1)
-        .env("TARGET", bed.target.url())
+    let mut walk = script("walk.mjs", &bed);
+    walk.env("TARGET", bed.target.url())
         .env("WEBHOOK", bed.receiver()?.webhook_url("on-call"))
-        .env("SECRET_FILE", bed.receiver()?.secret_file("on-call"))
-        .env("MODULES", MODULES);
+        .env("SECRET_FILE", bed.receiver()?.secret_file("on-call"));
     succeed(walk).await?;
     bed.finish().await
 }
@@ -40,15 +34,45 @@ async fn people_sign_in_with_the_account_of_their_company_and_the_role_of_their_
         ("HYPERVERGE_OIDC__GROUPS", "developers=editor"),
     ];
     let bed = Bed::raise(Setup { control_plane_env: env, ..Setup::default() }).await?;
-    let mut walk = Command::new("node");
-    walk.arg(Path::new(PROVIDER))
+    let mut walk = script("provider.mjs", &bed);
+    walk.env("ISSUER", issuer);
+    succeed(walk).await?;
+    bed.finish().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn secrets_are_created_used_and_rotated() -> Result<()> {
+    let folder = tempfile::tempdir()?;
+    let allowed = format!("file:{}/", folder.path().display());
+    let env = vec![
+        ("HYPERVERGE_SECRETS__ALLOW", allowed.leak() as &str),
+        ("HYPERVERGE_SECRETS__REFRESH", "1s"),
+    ];
+    let bed =
+        Bed::raise(Setup { regions: vec!["eu-west"], control_plane_env: env, ..Setup::default() })
+            .await?;
+    let mut walk = script("secrets.mjs", &bed);
+    walk.env("SECRETS_DIR", folder.path());
+    succeed(walk).await?;
+    bed.finish().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn form_takes_curl_oauth_and_measurements() -> Result<()> {
+    let bed = Bed::raise(Setup { regions: vec!["eu-west"], ..Setup::default() }).await?;
+    succeed(script("apis.mjs", &bed)).await?;
+    bed.finish().await
+}
+
+/// Runs a script of the folder `console` as the owner.
+fn script(name: &str, bed: &Bed) -> Command {
+    let mut node = Command::new("node");
+    node.arg(Path::new(SCRIPTS).join(name))
         .env("BASE", bed.control_plane.url())
-        .env("ISSUER", issuer)
         .env("EMAIL", OWNER.0)
         .env("PASSWORD", OWNER.1)
         .env("MODULES", MODULES);
-    succeed(walk).await?;
-    bed.finish().await
+    node
 }
 
 async fn succeed(mut command: Command) -> Result<()> {

@@ -92,7 +92,13 @@ impl Believed {
             return None;
         }
         let (agents, name): (Vec<AgentIndex>, &str) = match subject {
-            (SubjectKind::Monitor | SubjectKind::Database | SubjectKind::Channel, _) => {
+            (
+                SubjectKind::Monitor
+                | SubjectKind::Database
+                | SubjectKind::Channel
+                | SubjectKind::Secret,
+                _,
+            ) => {
                 return None;
             }
             (SubjectKind::Agent, agent) => (vec![agent], &at.cast.agents[agent].name),

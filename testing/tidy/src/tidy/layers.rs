@@ -11,13 +11,14 @@ use std::collections::BTreeMap;
 type Layers = &'static [&'static [&'static str]];
 
 const CONTROL_PLANE: Layers = &[
-    &["clock", "limits", "roles"],
+    &["clock", "feasible", "limits", "roles"],
     &["settings"],
     &["keys", "telemetry"],
     &["store"],
     &["backtest", "metrics", "status"],
     &["evaluation", "shared"],
     &["ingest", "notify", "server"],
+    &["secrets"],
     &["auth", "link", "startup"],
     &["api", "recovery", "reload", "tasks", "tenants"],
     &["backup", "console", "pages"],

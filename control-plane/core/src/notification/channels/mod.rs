@@ -11,6 +11,7 @@ mod discord;
 mod email;
 mod google_chat;
 mod mattermost;
+mod named;
 mod ntfy;
 mod opsgenie;
 mod pagerduty;
@@ -32,6 +33,7 @@ pub use email::EmailConfig;
 pub(crate) use email::is_address;
 pub use google_chat::GoogleChatConfig;
 pub use mattermost::MattermostConfig;
+pub use named::{channel_secret_names, fill_channel, with_stand_ins};
 pub use ntfy::NtfyConfig;
 pub use opsgenie::OpsgenieConfig;
 pub use pagerduty::PagerDutyConfig;
@@ -336,14 +338,15 @@ impl std::str::FromStr for ChannelKind {
 }
 
 impl ChannelConfig {
-    /// Reads the `config` that somebody wrote for a channel of this kind, and checks it.
+    /// Reads the `config` that somebody wrote for a channel of this kind, and checks it. A
+    /// reference to a named secret passes, and [`fill_channel`] checks its value.
     pub fn read(kind: ChannelKind, config: Value) -> Result<Self, Vec<FieldProblem>> {
         let config = Self::stored(kind, config).map_err(|_| {
             // The error would quote the input, which may have secrets.
             let rule = format!("must be {} for a channel of kind {kind}", kind.info().example);
             vec![FieldProblem::new("config", rule)]
         })?;
-        let problems = config.check();
+        let problems = named::check(&config);
         if problems.is_empty() { Ok(config) } else { Err(problems) }
     }
 }

@@ -73,8 +73,10 @@ async fn apply(
     }
     let wanted = ApplyOptions { source, ..wanted };
     let mut answer = Answer::new(memory);
+    let sources = resources.iter().filter_map(|one| one.secret_source.clone()).collect();
+    let values = super::secrets::fetch(&api, caller, sources).await;
     let (_bulk, mut tx) = api.bulk_writes.begin(&api.shared.store).await?;
-    work::all(&mut tx, &api, caller, (&wanted, &resources), &mut answer).await?;
+    work::all(&mut tx, &api, caller, (&wanted, &resources, &values), &mut answer).await?;
     let applies = !wanted.dry_run && !answer.is_refused();
     if applies {
         tx.commit().await?;

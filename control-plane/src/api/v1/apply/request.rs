@@ -24,6 +24,8 @@ pub(super) struct Resource {
     pub(super) kind: String,
     pub(super) name: String,
     pub(super) depends_on: Vec<String>,
+    /// The `source` of a secret.
+    pub(super) secret_source: Option<String>,
     json: Bytes,
 }
 
@@ -120,12 +122,16 @@ impl Resource {
         let parents = fields.get("depends_on").map(|list| serde_json::from_str(list.get()));
         let parents: Vec<&RawValue> = parents.and_then(Result::ok).unwrap_or_default();
         let depends_on = parents.into_iter().filter_map(text).take(PARENTS).collect();
-        Ok(Self { kind: field("kind"), name: field("name"), depends_on, json: json.clone() })
+        let (kind, name) = (field("kind"), field("name"));
+        let source = fields.get("source").filter(|_| kind == Kind::Secret.as_ref());
+        let secret_source = source.and_then(|source| serde_json::from_str(source.get()).ok());
+        Ok(Self { kind, name, depends_on, secret_source, json: json.clone() })
     }
 
     /// Its memory besides the body.
     fn bytes(&self) -> usize {
-        let texts = [&self.kind, &self.name].into_iter().chain(&self.depends_on);
+        let texts =
+            [&self.kind, &self.name].into_iter().chain(&self.depends_on).chain(&self.secret_source);
         size_of::<Self>() + texts.map(|text| size_of::<String>() + text.len()).sum::<usize>()
     }
 

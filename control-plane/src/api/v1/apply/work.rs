@@ -5,7 +5,9 @@ use super::order::parents_first;
 use super::request::Resource;
 use super::{ApplyOptions, Kind, Put};
 use crate::api::v1::monitors::Referrers;
+use crate::api::v1::secrets::pass_on;
 use crate::api::{Api, Problem};
+use crate::secrets::SourceValues;
 use crate::store::{Tx, sources};
 use hyperverge_api_types::MonitorReference;
 use hyperverge_control_core::people::Caller;
@@ -18,7 +20,7 @@ pub(super) async fn all(
     tx: &mut Tx,
     api: &Api,
     caller: Caller,
-    (wanted, resources): (&ApplyOptions, &[Resource]),
+    (wanted, resources, values): (&ApplyOptions, &[Resource], &SourceValues),
     answer: &mut Answer,
 ) -> Result<(), Problem> {
     let kinds: Vec<&str> = Kind::VARIANTS.iter().map(Kind::as_ref).collect();
@@ -28,17 +30,20 @@ pub(super) async fn all(
             answer.refuse(index, resource, vec![FieldProblem::new("kind", rule)])?;
         }
     }
-    let mut seen = BTreeSet::new();
+    let (mut seen, mut secrets) = (BTreeSet::new(), Vec::new());
     for &kind in Kind::VARIANTS {
         for index in in_order(resources, kind) {
             if answer.is_full() {
                 return Ok(());
             }
             let resource = &resources[index];
-            match put(tx, api, caller, kind, resource).await {
+            match put(tx, api, caller, kind, (resource, values)).await {
                 Ok(put) if seen.insert((kind, put.id)) => {
                     let id = (kind.as_ref(), put.id);
                     sources::set(tx, caller.organisation, id, &wanted.source).await?;
+                    if kind == Kind::Secret && !put.is_new {
+                        secrets.push((index, put.id, put.changes.clone()));
+                    }
                     answer.put(index, kind, put)?;
                 }
                 Ok(_) => {
@@ -56,6 +61,12 @@ pub(super) async fn all(
     if wanted.prune && !answer.is_refused() {
         prune(tx, caller, &wanted.source, &seen, answer).await?;
     }
+    // At the end, so that a secret and its monitors can move to another host together.
+    for (index, id, changes) in secrets {
+        if let Err(problem) = pass_on(tx, api, (caller.organisation, id), &changes).await {
+            answer.refuse(index, &resources[index], problem.into_errors()?)?;
+        }
+    }
     Ok(())
 }
 
@@ -64,9 +75,9 @@ async fn put(
     api: &Api,
     caller: Caller,
     kind: Kind,
-    resource: &Resource,
+    (resource, values): (&Resource, &SourceValues),
 ) -> Result<Put, Problem> {
-    kind.put(tx, api, caller, resource.body()?).await
+    kind.put(tx, api, caller, resource.body()?, values).await
 }
 
 /// Deletes resources that the source does not have any more. If another resource still names one,
@@ -87,6 +98,7 @@ async fn prune(
         Kind::MaintenanceWindow | Kind::StatusPage => 0,
         Kind::Monitor | Kind::Route => 1,
         Kind::Channel => 2,
+        Kind::Secret => 3,
     });
     let (mut waited, mut referrers) = (0, None);
     while let Some((kind, id)) = rest.pop_front() {

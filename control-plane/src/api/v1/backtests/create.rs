@@ -118,7 +118,11 @@ fn propose(
         merge(&mut target, json!({ "regions": regions }));
     }
     let mut proposed: Draft<MonitorSpec> = JsonBody(target.to_string().into()).draft()?;
-    proposed.problems = proposed.value.check_with(proposed.problems);
+    proposed.problems = hyperverge_control_core::secrets::named::check_monitor(
+        &proposed.value,
+        Some(&proposed.value),
+        proposed.problems,
+    );
     // The other fields are unchanged, but `__redacted__` in them would break rules.
     proposed.problems.retain(|problem| {
         ["policy", "regions"].iter().any(|section| problem.field.starts_with(section))

@@ -7,7 +7,6 @@ use crate::api::{Api, Problem, input::JsonBody, returned};
 use crate::limits;
 use crate::notify::renew_keys;
 use crate::store::Tx;
-use crate::store::channel_secrets::conceal;
 use crate::store::channels::{self, Channel, DISABLED_BY_HAND, Signing};
 use axum::extract::State;
 use axum::response::Response;
@@ -69,7 +68,8 @@ pub(super) async fn insert(
     }
     let id = crate::clock::new_id();
     let is_signed = config.kind().info().is_signed;
-    let (config, sealed_config) = conceal(&api.shared.keys, organisation, id, &config)?;
+    let (config, sealed_config) =
+        super::secrets::seal(tx, &api.shared.keys, (organisation, id), &config, None).await?;
     let mut channel = Channel {
         organisation_id: organisation,
         id,

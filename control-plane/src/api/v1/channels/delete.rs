@@ -6,6 +6,7 @@ use crate::api::precondition::IfMatch;
 use crate::api::{Api, Problem, input::Id};
 use crate::evaluation::report_no_more;
 use crate::store::channels::{self, Channel};
+use crate::store::named_secrets::uses;
 use crate::store::{Tx, audit, deliveries};
 use axum::extract::State;
 use http::StatusCode;
@@ -39,6 +40,7 @@ pub(super) async fn end(tx: &mut Tx, caller: &Caller, channel: &Channel) -> Resu
     let now = tx.now().await?;
     report_no_more(tx, channel, now).await?;
     deliveries::discard_channel(tx, organisation, id, now).await?;
+    uses::set(tx, organisation, id, &[]).await?;
     channels::delete(tx, organisation, id).await?;
     audit::note(tx, caller, "deleted", ("channel", id, &channel.name)).await?;
     Ok(())

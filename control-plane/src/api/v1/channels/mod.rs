@@ -8,6 +8,7 @@ mod list;
 mod patch;
 mod preview;
 mod rotate_secret;
+mod secrets;
 mod test;
 
 pub(super) use applied::Channels;

@@ -7,7 +7,7 @@ use crate::api::{Api, Problem, input::Id, input::JsonBody, input::or_default, re
 use crate::keys::Keys;
 use crate::store::Tx;
 use crate::store::audit::{self, Act, Changes};
-use crate::store::channel_secrets::{conceal, whole_config};
+use crate::store::channel_secrets::whole_config;
 use crate::store::channels::{self, Channel, DISABLED_BY_HAND};
 use axum::Json;
 use axum::extract::State;
@@ -92,7 +92,7 @@ pub(super) async fn revise(
     if change.value.name.as_ref().is_some_and(|name| *name != present.name) {
         require_unnamed(tx, &present, "renamed").await?;
     }
-    let mut channel = apply(&api.shared.keys, present.clone(), change)?;
+    let mut channel = apply(tx, &api.shared.keys, present.clone(), change).await?;
     if channel == present {
         return Ok((channel, Changes::new()));
     }
@@ -111,7 +111,8 @@ pub(super) async fn revise(
     Ok((channel, changes))
 }
 
-fn apply(
+async fn apply(
+    tx: &mut Tx,
     keys: &Keys,
     mut channel: Channel,
     change: Draft<ChannelChange>,
@@ -134,8 +135,9 @@ fn apply(
             // Do not encrypt the same configuration again, because the bytes would differ.
             Ok(config) if stored.as_ref() == Some(&config) => {}
             Ok(config) => {
+                let key = (channel.organisation_id, channel.id);
                 (channel.config, channel.sealed_config) =
-                    conceal(keys, channel.organisation_id, channel.id, &config)?;
+                    super::secrets::seal(tx, keys, key, &config, stored.as_ref()).await?;
             }
             Err(more) => problems.extend(more),
         }

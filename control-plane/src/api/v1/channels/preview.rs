@@ -7,6 +7,7 @@ use axum::extract::State;
 use hyperverge_api_types::inputs;
 use hyperverge_control_core::notification::{
     ChannelConfig, ChannelKind, NoticeKind, Preview, Templates, UnknownChannelKind, previews,
+    with_stand_ins,
 };
 use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
@@ -63,7 +64,7 @@ pub(super) async fn preview(
     let Some(config) = config.filter(|_| problems.is_empty()) else {
         return Err(Problem::invalid(problems));
     };
-    let items = previews(&config, &templates, "preview", crate::clock::wall_ms());
+    let items = previews(&with_stand_ins(&config), &templates, "preview", crate::clock::wall_ms());
     let view = |Preview { event, title, text, body }| PreviewView { event, title, text, body };
     Ok(Json(ChannelPreview { items: items.into_iter().map(view).collect() }))
 }

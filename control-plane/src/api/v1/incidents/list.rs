@@ -28,7 +28,7 @@ pub(super) struct IncidentsQuery {
     state: Option<String>,
     /// Only incidents of this monitor, by id or name.
     monitor: Option<String>,
-    /// Only incidents about a `monitor`, `agent`, `region`, `database` or `channel`.
+    /// Only incidents about a `monitor`, `agent`, `region`, `database`, `channel` or `secret`.
     subject: Option<String>,
     /// `local`, `regional` or `global`.
     scope: Option<String>,
@@ -78,7 +78,7 @@ fn filter(query: &IncidentsQuery) -> Result<Filter, Problem> {
         subject_kind: word(
             "subject",
             query.subject.as_deref(),
-            "must be monitor, agent, region, database or channel",
+            "must be monitor, agent, region, database, channel or secret",
         )?,
         scope: word("scope", query.scope.as_deref(), "must be local, regional or global")?,
         severity: word("severity", query.severity.as_deref(), "must be critical, warning or info")?,

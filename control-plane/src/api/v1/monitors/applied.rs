@@ -22,7 +22,7 @@ impl Applied for Monitors {
         let name = draft.value.name.clone();
         let known = monitors::by_name(tx, caller.organisation, &name).await?;
         let Some(monitor) = known else {
-            let made = insert(tx, api, caller.organisation, judge(draft, None)).await?;
+            let made = insert(tx, api, caller, judge(draft, None)).await?;
             let changes = changes(&Value::Null, &json!(made.spec));
             let (id, name) = (made.id, made.spec.name.as_str());
             let act = Act {

@@ -1,18 +1,19 @@
 //! `POST /monitors`.
 
-use super::{ability, heartbeat, judge, name_taken, references, wake};
+use super::{ability, heartbeat, judge, name_taken, references, secrets, wake};
 use crate::api::caller::Editor;
 use crate::api::create::{Begun, Create, CreateRequest};
 use crate::api::{Api, Problem, input::JsonBody, returned};
 use crate::store::Tx;
 use crate::store::comparisons;
 use crate::store::monitors::{self, Monitor};
+use crate::store::named_secrets::uses;
 use axum::extract::State;
 use axum::response::Response;
 use hyperverge_api_types as types;
+use hyperverge_control_core::people::Caller;
 use hyperverge_protocol::json::Draft;
 use hyperverge_protocol::monitor::MonitorSpec;
-use uuid::Uuid;
 
 /// Creates a monitor. It needs a name and a target. Other fields have defaults.
 #[utoipa::path(post, path = "/monitors", tag = "monitors", operation_id = "create_monitor",
@@ -29,7 +30,7 @@ pub(super) async fn create(
         Begun::Fresh(create) => create,
         Begun::Replayed(response) => return Ok(response),
     };
-    let monitor = insert(&mut create.tx, &api, caller.organisation, draft).await?;
+    let monitor = insert(&mut create.tx, &api, caller, draft).await?;
     let warnings = ability::warnings(&mut create.tx, caller.organisation, &monitor.spec).await?;
     let view = types::Monitor { warnings, ..monitor.into() };
     let response = create.finish(&api, &view).await?;
@@ -41,16 +42,21 @@ pub(super) async fn create(
 pub(super) async fn insert(
     tx: &mut Tx,
     api: &Api,
-    organisation: Uuid,
+    caller: Caller,
     draft: Draft<MonitorSpec>,
 ) -> Result<Monitor, Problem> {
+    let organisation = caller.organisation;
     let spec = references::require(tx, organisation, draft, None).await?;
+    let filled = secrets::require(tx, api, caller, &spec, None).await?;
     let limit = i64::from(api.shared.settings().limits.monitors);
     if monitors::count(tx, organisation).await? >= limit {
         let detail = format!("an organisation may have at most {limit} monitors");
         return Err(Problem::conflict(detail));
     }
     let (id, now) = (crate::clock::new_id(), tx.now().await?);
+    if !filled.secrets.is_empty() {
+        uses::set(tx, organisation, id, &filled.secrets).await?;
+    }
     monitors::insert(tx, &api.shared.keys, organisation, id, &spec, now)
         .await
         .map_err(name_taken)?;

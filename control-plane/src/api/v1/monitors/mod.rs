@@ -6,7 +6,6 @@ mod asked;
 mod check;
 mod create;
 mod delete;
-mod feasible;
 mod filter;
 mod get;
 mod heartbeat;
@@ -22,18 +21,21 @@ mod regions;
 mod rename;
 mod results;
 mod seats;
+mod secrets;
 mod series;
 mod trial;
 
 use crate::api::precondition::{etag, etag_in_state};
 use crate::api::{Api, Problem, Timestamp};
+use crate::feasible;
 use crate::store::StoreError;
 use crate::store::monitors::Monitor;
 use http::HeaderValue;
 use hyperverge_api_types as types;
 use hyperverge_api_types::Word;
 use hyperverge_control_core::correlation::Verdict;
-use hyperverge_control_core::secrets;
+use hyperverge_control_core::secrets::named::check_monitor;
+use hyperverge_control_core::secrets::restore;
 use hyperverge_protocol::json::{Draft, joined};
 use hyperverge_protocol::monitor::MonitorSpec;
 use utoipa_axum::router::OpenApiRouter;
@@ -95,11 +97,11 @@ fn etag_of(monitor: &types::Monitor) -> HeaderValue {
 /// Replaces `__redacted__` by the `stored` secrets, and checks all fields.
 fn judge(draft: Draft<MonitorSpec>, stored: Option<&MonitorSpec>) -> Draft<MonitorSpec> {
     let Draft { value: spec, problems } = draft;
-    let (value, problems) = match secrets::restore(spec.clone(), stored) {
+    let (value, problems) = match restore(spec.clone(), stored) {
         Ok(whole) => (whole, problems),
         Err(broken) => (spec, joined(problems, broken)),
     };
-    let problems = value.check_with(problems);
+    let problems = check_monitor(&value, stored, problems);
     let problems = joined(problems, feasible::problems(&value, stored));
     Draft { problems, value }
 }

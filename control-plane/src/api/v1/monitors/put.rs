@@ -1,7 +1,7 @@
 //! `PUT /monitors/{id}`: replaces a monitor.
 
 use super::rename::Rename;
-use super::{ability, heartbeat, judge, name_taken, references, wake};
+use super::{ability, heartbeat, judge, name_taken, references, secrets, wake};
 use crate::api::caller::Editor;
 use crate::api::precondition::IfMatch;
 use crate::api::resource::Context;
@@ -12,6 +12,7 @@ use crate::store::Tx;
 use crate::store::audit::{self, Act};
 use crate::store::comparisons;
 use crate::store::monitors::{self, Monitor};
+use crate::store::named_secrets::uses;
 use crate::telemetry;
 use axum::Json;
 use axum::extract::State;
@@ -95,6 +96,8 @@ pub(super) async fn revise(
         return Ok(Revised { monitor, warnings: Vec::new(), is_new: false });
     }
     let spec = references::require(tx, organisation, draft, Some(&monitor.spec)).await?;
+    let stored = present.as_ref().map(|present| (id, present));
+    let filled = secrets::require(tx, api, caller, &spec, stored).await?;
     let rename = Rename::lock(tx, organisation, &monitor, &spec.name).await?;
     let now = tx.now().await?;
     if let Some(ending) = Ending::of(&monitor.spec, &spec) {
@@ -102,6 +105,7 @@ pub(super) async fn revise(
     }
     let before = serde_json::to_value(&monitor.spec).map_err(Problem::internal)?;
     monitor.revision += 1;
+    uses::set(tx, organisation, id, &filled.secrets).await?;
     monitors::replace(tx, keys, organisation, id, monitor.revision, &spec, now)
         .await
         .map_err(name_taken)?;

@@ -4,7 +4,7 @@
 //! with an API can reach every agent.
 
 use super::asked::{Asked, LINES, absent, takes_lines};
-use super::{judge, references};
+use super::{judge, references, secrets};
 use crate::api::caller::Editor;
 use crate::api::{Api, Problem, input::JsonBody, returned};
 use crate::clock;
@@ -52,6 +52,8 @@ pub(super) async fn check(
     let stored = stored.and_then(|monitor| monitor.whole_spec(keys, organisation).ok());
     let draft = judge(draft, stored.as_ref());
     let spec = references::require(&mut tx, organisation, draft, None).await?;
+    let spec =
+        secrets::require(&mut tx, &api, caller, &spec, copied.zip(stored.as_ref())).await?.spec;
     if spec.kind == Kind::Heartbeat {
         return Err(Problem::field("kind", "must not be heartbeat: agents do not check jobs"));
     }

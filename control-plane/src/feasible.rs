@@ -4,6 +4,7 @@
 //! Requests with new ones are refused. A stored value stays allowed until somebody changes it.
 
 use hyperverge_control_core::heartbeat;
+use hyperverge_control_core::secrets::named::is_reference;
 use hyperverge_protocol::expression::Expression;
 use hyperverge_protocol::limits::ASSERTIONS;
 use hyperverge_protocol::monitor::{MonitorSpec, TlsOptions};
@@ -16,11 +17,12 @@ use rustls_pki_types::PrivateKeyDer;
 use rustls_pki_types::pem::PemObject;
 
 /// Returns an error for each such value in `spec` that `stored` does not have.
-pub(super) fn problems(spec: &MonitorSpec, stored: Option<&MonitorSpec>) -> Vec<FieldProblem> {
+pub(crate) fn problems(spec: &MonitorSpec, stored: Option<&MonitorSpec>) -> Vec<FieldProblem> {
     let tls = |spec: &MonitorSpec| (spec.tls.certificate.clone(), spec.tls.key.clone());
     let mut found = heartbeat::problems(spec);
-    if stored.is_none_or(|stored| tls(stored) != tls(spec)) {
-        found.extend(own_certificate(&spec.tls));
+    let is_named = spec.tls.key.as_deref().is_some_and(is_reference);
+    if !is_named && stored.is_none_or(|stored| tls(stored) != tls(spec)) {
+        found.extend(key_problems(spec));
     }
     if stored.is_none_or(|stored| stored.tls.ca != spec.tls.ca) {
         found.extend(authorities(&spec.tls));
@@ -36,6 +38,10 @@ pub(super) fn problems(spec: &MonitorSpec, stored: Option<&MonitorSpec>) -> Vec<
 }
 
 /// Checks whether `tls.key` fits `tls.certificate`. Other rules check the rest.
+pub(crate) fn key_problems(spec: &MonitorSpec) -> Vec<FieldProblem> {
+    own_certificate(&spec.tls).into_iter().collect()
+}
+
 fn own_certificate(tls: &TlsOptions) -> Option<FieldProblem> {
     let (certificate, key) = (tls.certificate.as_ref()?, tls.key.as_ref()?);
     let chain = certificates(certificate.as_bytes())?;

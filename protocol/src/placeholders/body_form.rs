@@ -1,12 +1,12 @@
 //! Escapes a value for the body of a request.
 
-use hyperverge_protocol::monitor::HttpOptions;
-use hyperverge_protocol::placeholders::pieces;
+use super::pieces;
+use crate::monitor::HttpOptions;
 use url::form_urlencoded::byte_serialize;
 
 /// The language of a body.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum BodyForm {
+pub enum BodyForm {
     Json,
     UrlEncoded,
     Xml,
@@ -15,7 +15,7 @@ pub(super) enum BodyForm {
 
 impl BodyForm {
     /// By the request's `Content-Type`, or else by how the body begins.
-    pub(super) fn of(request: &HttpOptions) -> Self {
+    pub fn of(request: &HttpOptions) -> Self {
         let declared =
             request.headers.iter().find(|(name, _)| name.eq_ignore_ascii_case("content-type"));
         let declared = declared.map(|(_, value)| value.to_ascii_lowercase()).unwrap_or_default();
@@ -31,7 +31,8 @@ impl BodyForm {
         }
     }
 
-    pub(super) fn escape(self, value: &str) -> String {
+    /// `value` as it stands in a body of this language.
+    pub fn escape(self, value: &str) -> String {
         match self {
             Self::Json => {
                 let quoted = serde_json::Value::from(value).to_string();

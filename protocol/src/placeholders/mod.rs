@@ -1,7 +1,12 @@
 //! `{{name}}` in the text of a request, and the names that every check knows.
 
+mod body_form;
+
+pub use body_form::BodyForm;
+
 use crate::date::utc;
 use crate::duration::Span;
+use url::form_urlencoded::byte_serialize;
 
 /// The built-in id of a check. Assertions read it as `values.uuid`.
 pub const UUID: &str = "uuid";
@@ -23,9 +28,20 @@ pub fn pieces(text: &str) -> impl Iterator<Item = (&str, Option<&str>)> {
     })
 }
 
-/// The names in a text.
+/// The names in a text that an agent fills. The control plane fills those of secrets.
 pub fn names(text: &str) -> impl Iterator<Item = &str> {
-    pieces(text).filter_map(|(_, name)| name)
+    pieces(text).filter_map(|(_, name)| name).filter(|name| secret_name(name).is_none())
+}
+
+/// The `NAME` of a placeholder `secret.NAME`. GitHub's `secrets.NAME` means the same.
+pub fn secret_name(placeholder: &str) -> Option<&str> {
+    let (word, name) = placeholder.split_once('.')?;
+    ["secret", "secrets"].iter().any(|it| word.eq_ignore_ascii_case(it)).then_some(name)
+}
+
+/// `value` as it stands in the path or the query of a URL.
+pub fn in_url(value: &str) -> String {
+    byte_serialize(value.as_bytes()).collect::<String>().replace('+', "%20")
 }
 
 /// Replaces each `{{name}}` of a text by its `value`.

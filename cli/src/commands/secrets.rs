@@ -1,0 +1,152 @@
+//! `hyperverge secrets`.
+
+use super::{Named, Resource, act, find, list};
+use crate::print::{self, optional, row};
+use crate::session::{Output, client};
+use anyhow::{Context, Result};
+use clap::Subcommand;
+use hyperverge_api_types::{NewNamedSecret, Page, Secret};
+use hyperverge_control_core::secrets::named::VALUE_BYTES;
+use serde::Serialize;
+use std::io::{IsTerminal, Read};
+
+impl Resource for Secret {
+    type List = Page<Self>;
+    const PATH: &str = "secrets";
+    const NOUN: &str = "secret";
+    const HEAD: &[&str] = &["NAME", "HOSTS", "SOURCE", "USES", "CHANGED", "FAILURE"];
+
+    fn id(&self) -> String {
+        self.id.to_string()
+    }
+
+    fn name(&self) -> String {
+        self.name.clone()
+    }
+
+    fn row(&self) -> Vec<String> {
+        let (source, failure) = (optional(&self.source), optional(&self.failure));
+        row![self.name, self.hosts.join(","), source, self.uses, self.value_changed_at, failure]
+    }
+}
+
+/// Commands for named secrets. A value is never an argument, because other users can see those.
+#[derive(Debug, Subcommand)]
+pub enum SecretsCommand {
+    /// List all secrets, without their values.
+    List(Output),
+    /// Show a secret, and the monitors and channels that use it.
+    Show {
+        #[command(flatten)]
+        named: Named,
+        #[command(flatten)]
+        output: Output,
+    },
+    /// Create a secret. Without --source, its value is read from standard input.
+    Create {
+        name: String,
+        /// Host or origin that may receive it. Repeat the option, or separate hosts by commas.
+        #[arg(
+            long = "host",
+            alias = "hosts",
+            value_name = "HOST",
+            value_delimiter = ',',
+            required = true
+        )]
+        hosts: Vec<String>,
+        /// Where a secret manager keeps the value: file:/PATH, vault:PATH#KEY or aws:NAME#KEY.
+        #[arg(long)]
+        source: Option<String>,
+    },
+    /// Give a secret a new value, which is read from standard input.
+    Rotate(Named),
+    /// Change the hosts or the source of a secret.
+    #[command(group(clap::ArgGroup::new("change").required(true).multiple(true)))]
+    Set {
+        #[command(flatten)]
+        named: Named,
+        /// All hosts and origins that may receive it.
+        #[arg(
+            long = "host",
+            alias = "hosts",
+            value_name = "HOST",
+            value_delimiter = ',',
+            group = "change"
+        )]
+        hosts: Option<Vec<String>>,
+        /// Where a secret manager keeps the value.
+        #[arg(long, group = "change")]
+        source: Option<String>,
+        /// Keep the last value, and stop reading the source.
+        #[arg(long, group = "change", conflicts_with = "source")]
+        no_source: bool,
+    },
+    /// Delete a secret that nothing uses.
+    Delete(Named),
+}
+
+/// The body of `PATCH /secrets/{id}`.
+#[derive(Default, Serialize)]
+struct SecretChange {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    hosts: Option<Vec<String>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    value: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    source: Option<Option<String>>,
+}
+
+impl SecretsCommand {
+    pub(crate) async fn run(self) -> Result<()> {
+        match self {
+            Self::List(output) => list::<Secret>(output).await,
+            Self::Show { named, output } => {
+                let client = client()?;
+                let id = find::<Secret>(&client, &named.named).await?;
+                output.print(&client.get(&format!("secrets/{id}")).await?, show)
+            }
+            Self::Create { name, hosts, source } => {
+                let value = source.is_none().then(read_value).transpose()?;
+                let body = NewNamedSecret { name, hosts, value, source };
+                let Secret { name, .. } = client()?.post("secrets", &body).await?;
+                print::line(&format!("Created. Use it as {{{{secret.{name}}}}}."));
+                Ok(())
+            }
+            Self::Rotate(named) => {
+                change(&named, SecretChange { value: Some(read_value()?), ..Default::default() })
+                    .await
+            }
+            Self::Set { named, hosts, source, no_source } => {
+                let source = (no_source || source.is_some()).then_some(source);
+                change(&named, SecretChange { hosts, source, value: None }).await
+            }
+            Self::Delete(named) => act::<Secret>(&named, None, "deleted").await,
+        }
+    }
+}
+
+async fn change(named: &Named, change: SecretChange) -> Result<()> {
+    let client = client()?;
+    let id = find::<Secret>(&client, &named.named).await?;
+    let Secret { name, uses, .. } = client.patch(&format!("secrets/{id}"), &change).await?;
+    print::line(&format!("{name}: changed. Monitors and channels that use it: {uses}"));
+    Ok(())
+}
+
+fn show(secret: &Secret) {
+    print::table(Secret::HEAD, &[secret.row()]);
+    if !secret.used_by.is_empty() {
+        let rows: Vec<_> = secret.used_by.iter().map(|it| row![it.name, it.kind]).collect();
+        print::line("");
+        print::table(&["USED BY", "KIND"], &rows);
+    }
+}
+
+fn read_value() -> Result<String> {
+    let stdin = std::io::stdin();
+    if stdin.is_terminal() {
+        return crate::login::ask("Value: ");
+    }
+    // The control plane refuses what is longer than its limit.
+    std::io::read_to_string(stdin.take(2 * VALUE_BYTES as u64)).context("reading the value")
+}

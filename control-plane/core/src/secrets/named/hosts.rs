@@ -1,0 +1,125 @@
+//! The hosts that may receive a named secret.
+//!
+//! | entry | allows |
+//! |---|---|
+//! | `api.example.com` | this host, with any scheme and port |
+//! | `*.example.com` | every host below this domain |
+//! | `db.example.com:5432` | only this port |
+//! | `https://api.example.com` | only this scheme and port |
+
+use hyperverge_protocol::egress::{is_tls_host, parse_endpoint};
+use hyperverge_protocol::problem::FieldProblem;
+use url::Url;
+
+/// The most entries of one secret.
+pub const HOSTS: usize = 100;
+const RULE: &str = "must be a host such as api.example.com, *.example.com or db.example.com:5432, \
+                    or an origin such as https://api.example.com";
+
+/// An entry, or the receiver of a request.
+#[derive(Debug)]
+struct Host {
+    scheme: Option<String>,
+    name: String,
+    port: Option<u16>,
+}
+
+impl Host {
+    fn parse(text: &str) -> Option<Self> {
+        let (scheme, port, url) = if text.contains("://") {
+            let url = Url::parse(text).ok()?;
+            // A WebSocket begins as a request of HTTP.
+            let scheme = url.scheme().replace("wss", "https").replace("ws", "http");
+            (Some(scheme), url.port_or_known_default(), url)
+        } else {
+            let endpoint = parse_endpoint(text).ok()?;
+            (None, endpoint.port, endpoint.url)
+        };
+        let name = url.host_str()?.trim_end_matches('.').to_ascii_lowercase();
+        is_tls_host(&url.host()?).then_some(Self { scheme, name, port })
+    }
+
+    fn text(&self, wildcard: &str) -> String {
+        let usual = |scheme: &str| if scheme == "https" { 443 } else { 80 };
+        let port = self.port.filter(|port| self.scheme.as_deref().map(usual) != Some(*port));
+        let scheme = self.scheme.as_ref().map(|scheme| format!("{scheme}://")).unwrap_or_default();
+        let port = port.map(|port| format!(":{port}")).unwrap_or_default();
+        format!("{scheme}{wildcard}{}{port}", self.name)
+    }
+}
+
+/// An entry, and whether it stands for the hosts below it.
+fn entry(text: &str) -> Option<(Host, bool)> {
+    let text = text.trim().trim_end_matches('/');
+    let (scheme, rest) = text.split_at(text.find("://").map_or(0, |at| at + 3));
+    let domain = rest.strip_prefix("*.");
+    let host = Host::parse(&format!("{scheme}{}", domain.unwrap_or(rest)))?;
+    let is_plain = !rest.contains(['/', '?', '#', '@', '\\']);
+    let fits = domain.is_none() || psl::domain_str(&host.name).is_some();
+    (is_plain && fits).then_some((host, domain.is_some()))
+}
+
+/// The entries in their usual spelling, or the errors of the field `hosts`.
+pub fn normal_hosts(given: &[String]) -> Result<Vec<String>, Vec<FieldProblem>> {
+    if !(1..=HOSTS).contains(&given.len()) {
+        let rule = format!("must list 1 to {HOSTS} hosts that may receive the secret");
+        return Err(vec![FieldProblem::new("hosts", rule)]);
+    }
+    let (mut hosts, mut problems) = (Vec::new(), Vec::new());
+    for (index, text) in given.iter().enumerate() {
+        match entry(text).map(|(host, is_domain)| host.text(if is_domain { "*." } else { "" })) {
+            Some(host) if hosts.contains(&host) => {}
+            Some(host) => hosts.push(host),
+            None => problems.push(FieldProblem::new(format!("hosts[{index}]"), RULE)),
+        }
+    }
+    if problems.is_empty() { Ok(hosts) } else { Err(problems) }
+}
+
+/// Whether an entry allows `receiver`, a URL or `host:port`.
+pub(super) fn allow(hosts: &[String], receiver: &str) -> bool {
+    let Some(receiver) = Host::parse(receiver) else { return false };
+    hosts.iter().filter_map(|text| entry(text)).any(|(host, is_domain)| {
+        let rest = receiver.name.strip_suffix(&host.name);
+        rest.is_some_and(|rest| if is_domain { rest.ends_with('.') } else { rest.is_empty() })
+            && (host.scheme.is_none() || host.scheme == receiver.scheme)
+            && (host.port.is_none() || host.port == receiver.port)
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn entry_allows_only_its_hosts() {
+        for (entry, receiver, expected) in [
+            ("api.example.com", "https://API.example.com./x", true),
+            ("api.example.com", "api.example.com:5432", true),
+            ("api.example.com", "https://api.example.com.other.test", false),
+            ("api.example.com", "https://api.example.com@other.test", false),
+            ("api.example.com", "https://myapi.example.com", false),
+            ("*.example.com", "https://a.b.example.com", true),
+            ("*.example.com", "https://example.com", false),
+            ("*.example.com", "https://myexample.com", false),
+            ("https://api.example.com", "wss://api.example.com:443/x", true),
+            ("https://api.example.com", "http://api.example.com:443", false),
+            ("https://api.example.com", "https://api.example.com:8443", false),
+            ("db.example.com:5432", "db.example.com:5433", false),
+            ("::1", "http://[::1]:8080", true),
+        ] {
+            let hosts = normal_hosts(&[entry.to_owned()]).unwrap();
+            assert_eq!(allow(&hosts, receiver), expected, "{entry} {receiver}");
+        }
+    }
+
+    #[test]
+    fn entries_get_one_spelling() {
+        let given = [" HTTPS://Api.Example.com:443/ ", "https://api.example.com", "*.bücher.de"];
+        let hosts = normal_hosts(&given.map(str::to_owned)).unwrap();
+        assert_eq!(hosts, ["https://api.example.com", "*.xn--bcher-kva.de"]);
+        for wrong in ["*", "*.com", "", "https://a.test/v1", "a.test,b.test", "me@a.test"] {
+            assert!(normal_hosts(&[wrong.to_owned()]).is_err(), "{wrong}");
+        }
+    }
+}

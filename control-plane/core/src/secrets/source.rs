@@ -1,0 +1,179 @@
+//! Where a secret manager keeps a value, and which organisation may read it.
+
+use serde_json::Value;
+use std::fmt;
+use std::str::FromStr;
+use uuid::Uuid;
+
+/// The longest source. An ARN has up to 2,048 bytes.
+const SOURCE_BYTES: usize = 2_304;
+const RULE: &str =
+    "must be file:/PATH, vault:PATH#KEY or aws:NAME, such as vault:secret/data/shop#token";
+/// Stands for the id of the organisation in a [`Grant`].
+const ORGANISATION: &str = "{organisation}";
+
+#[derive(
+    Debug,
+    Clone,
+    Copy,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    strum::EnumString,
+    strum::IntoStaticStr,
+    strum::VariantArray,
+)]
+#[strum(serialize_all = "lowercase", ascii_case_insensitive)]
+pub enum Manager {
+    File,
+    Vault,
+    Aws,
+}
+
+impl Manager {
+    /// Its name in messages.
+    pub fn title(self) -> &'static str {
+        match self {
+            Self::File => "the control plane's files",
+            Self::Vault => "Vault",
+            Self::Aws => "AWS Secrets Manager",
+        }
+    }
+}
+
+/// `manager:path#key`.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct SecretSource {
+    pub manager: Manager,
+    pub path: String,
+    /// A field of the JSON object at `path`.
+    pub key: Option<String>,
+}
+
+impl FromStr for SecretSource {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        let (manager, rest) = text.trim().split_once(':').ok_or(RULE)?;
+        let manager: Manager = manager.parse().map_err(|_| RULE)?;
+        let (path, key) =
+            rest.split_once('#').map_or((rest, None), |(path, key)| (path, Some(key)));
+        let path = match manager {
+            Manager::File => path.strip_prefix("//").unwrap_or(path),
+            Manager::Vault => path.trim_start_matches('/'),
+            Manager::Aws => path,
+        };
+        let fits = text.len() <= SOURCE_BYTES && !text.trim().contains(char::is_control);
+        if !fits || path.is_empty() || (manager == Manager::File && !path.starts_with('/')) {
+            return Err(RULE);
+        }
+        // A path must not leave what a grant allows, also after a server has decoded it.
+        if path.contains(['%', '?', '\\']) || path.split('/').any(|part| matches!(part, "." | ".."))
+        {
+            return Err("must have a path without `..`, `%`, `?` and `\\`");
+        }
+        let key = key.filter(|key| !key.is_empty()).map(str::to_owned);
+        Ok(Self { manager, path: path.to_owned(), key })
+    }
+}
+
+impl fmt::Display for SecretSource {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}:{}", <&str>::from(self.manager), self.path)?;
+        self.key.iter().try_for_each(|key| write!(f, "#{key}"))
+    }
+}
+
+impl SecretSource {
+    /// The value in what the manager keeps at the path. Vault always keeps an object, whose only
+    /// field needs no key.
+    pub fn select(&self, text: String) -> Result<String, String> {
+        if self.key.is_none() && self.manager != Manager::Vault {
+            return Ok(text);
+        }
+        let Ok(Value::Object(fields)) = serde_json::from_str(text.trim_start_matches('\u{feff}'))
+        else {
+            return Err("it is not a JSON object; leave out #KEY".to_owned());
+        };
+        let only = fields.values().next().filter(|_| fields.len() == 1);
+        match self.key.as_ref().map_or(only, |key| fields.get(key)) {
+            Some(Value::String(text)) => Ok(text.clone()),
+            Some(Value::Number(number)) => Ok(number.to_string()),
+            Some(_) => Err("its key holds no text".to_owned()),
+            None if self.key.is_some() => Err("it has no such key".to_owned()),
+            None => Err("it has several keys; add #KEY".to_owned()),
+        }
+    }
+}
+
+/// An entry of `[secrets] allow`: `[ORGANISATION=]manager:path`. It allows the path and those below.
+#[derive(Debug, Clone)]
+pub struct Grant {
+    organisation: Option<Uuid>,
+    source: SecretSource,
+}
+
+impl FromStr for Grant {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        let owned = text.split_once('=').filter(|(owner, _)| !owner.contains(':'));
+        let (owner, source) = owned.map_or((None, text), |(owner, rest)| (Some(owner), rest));
+        let organisation = owner.map(|owner| owner.trim().parse()).transpose();
+        let organisation = organisation.map_err(|_| "must have an organisation's id before `=`")?;
+        let source: SecretSource = source.trim().trim_end_matches('*').parse()?;
+        match source.key {
+            Some(_) => Err("must be a path without #KEY"),
+            None => Ok(Self { organisation, source }),
+        }
+    }
+}
+
+impl Grant {
+    /// The path that this grant gives to an organisation, if `source` is at or below it.
+    pub fn covers(&self, organisation: Uuid, source: &SecretSource) -> Option<String> {
+        let path = self.source.path.replace(ORGANISATION, &organisation.to_string());
+        let rest = source.path.strip_prefix(&path)?;
+        let is_below = rest.is_empty() || rest.starts_with('/') || path.ends_with(['/', ':']);
+        let is_own = self.organisation.is_none_or(|owner| owner == organisation);
+        (is_below && is_own && self.source.manager == source.manager).then_some(path)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn grant_covers_only_paths_below_it() {
+        let (own, other) = (Uuid::from_u128(1), Uuid::from_u128(2));
+        for (grant, source, expected) in [
+            ("vault:secret/data/shop".to_owned(), "Vault:/secret/data/shop/a#b".to_owned(), true),
+            ("vault:secret/data/shop".into(), "vault:secret/data/shopping".into(), false),
+            ("vault:shop/*".into(), "aws:shop/a".into(), false),
+            ("file:/run/secrets/".into(), "file:///run/secrets/a".into(), true),
+            (format!("{own}=aws:shop/"), "aws:shop/a".into(), true),
+            (format!("{other}=aws:shop/"), "aws:shop/a".into(), false),
+            ("aws:{organisation}/".into(), format!("aws:{own}/a"), true),
+            ("aws:{organisation}/".into(), format!("aws:{other}/a"), false),
+        ] {
+            let found = grant.parse::<Grant>().unwrap().covers(own, &source.parse().unwrap());
+            assert_eq!(found.is_some(), expected, "{grant} {source}");
+        }
+        for wrong in ["file:/run/../etc", "vault:a/%2e%2e/b", "vault:a?b", "file:a", "gcp:a", "a"] {
+            assert!(wrong.parse::<SecretSource>().is_err(), "{wrong}");
+        }
+    }
+
+    #[test]
+    fn key_selects_a_field() {
+        let select =
+            |source: &str, text: &str| source.parse::<SecretSource>().unwrap().select(text.into());
+        assert_eq!(select("aws:a", r#"{"a":1}"#).as_deref(), Ok(r#"{"a":1}"#));
+        assert_eq!(select("aws:a#pin", r#"{"pin":1234,"b":2}"#).as_deref(), Ok("1234"));
+        assert_eq!(select("vault:a", r#"{"token":"x"}"#).as_deref(), Ok("x"));
+        assert!(select("vault:a", r#"{"a":"x","b":"y"}"#).is_err());
+        assert!(select("file:/a#b", "text").is_err());
+    }
+}

@@ -1,0 +1,42 @@
+//! `GET /secrets` and `GET /secrets/{id}`.
+
+use super::{answer, find, show};
+use crate::api::caller::Viewer;
+use crate::api::input::{Named, Params};
+use crate::api::page::{Page, PageQuery, Paged};
+use crate::api::{Api, Problem};
+use crate::store::named_secrets::SECRETS;
+use axum::extract::State;
+use axum::response::Response;
+use hyperverge_api_types as types;
+
+/// Lists named secrets without their values, the oldest first.
+#[utoipa::path(get, path = "/secrets", tag = "monitors", operation_id = "list_secrets",
+    params(PageQuery), responses((status = 200, body = Page<types::Secret>)))]
+pub(super) async fn list(
+    State(api): State<Api>,
+    Viewer(caller): Viewer,
+    Params(query): Params<PageQuery>,
+) -> Result<Paged<types::Secret>, Problem> {
+    let (after, limit) = (query.after_id()?, query.rows()?);
+    let mut tx = api.shared.store.read().await?;
+    let mut secrets = Vec::new();
+    for row in SECRETS.list(&mut tx, caller.organisation, after, limit, Vec::new()).await? {
+        secrets.push(show(&mut tx, caller.organisation, row).await?);
+    }
+    Paged::new(secrets, &query, |secret| secret.id.to_string())
+}
+
+/// Returns a named secret without its value, and what uses it.
+#[utoipa::path(get, path = "/secrets/{id}", tag = "monitors", operation_id = "get_secret",
+    params(("id" = String, Path, description = "The secret's id or name")),
+    responses((status = 200, body = types::Secret, headers(("ETag" = String, description = "For If-Match and If-None-Match")))))]
+pub(super) async fn get(
+    State(api): State<Api>,
+    Viewer(caller): Viewer,
+    Named(named): Named,
+) -> Result<Response, Problem> {
+    let mut tx = api.shared.store.read().await?;
+    let row = find(&mut tx, caller.organisation, &named).await?;
+    Ok(answer(&show(&mut tx, caller.organisation, row).await?))
+}

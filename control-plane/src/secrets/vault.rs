@@ -1,0 +1,50 @@
+//! Reads a secret from the key-value engine of Vault or OpenBao, version 1 or 2.
+
+use super::{Managers, file};
+use http::StatusCode;
+use hyperverge_protocol::placeholders::in_url;
+use serde::Deserialize;
+use serde_json::{Map, Value};
+
+#[derive(Deserialize)]
+struct Answer {
+    data: Map<String, Value>,
+}
+
+/// The fields at `path`, as a JSON object.
+pub(super) async fn read(managers: &Managers, path: &str) -> Result<String, String> {
+    let settings = &managers.settings;
+    let token = match settings.vault_token_path.as_str() {
+        "" => settings.vault_token.expose().to_owned(),
+        path => file::read(path.to_owned(), None)
+            .await
+            .map_err(|why| format!("vault_token_path: {why}"))?,
+    };
+    let path: Vec<String> = path.split('/').map(in_url).collect();
+    let url = format!("{}/v1/{}", settings.vault_url.trim_end_matches('/'), path.join("/"));
+    let mut request = http::Request::get(url).header("x-vault-token", token.trim());
+    if !settings.vault_namespace.is_empty() {
+        request = request.header("x-vault-namespace", &settings.vault_namespace);
+    }
+    let response = managers.send(request.body(Vec::new())).await?;
+    let advice = match response.status() {
+        StatusCode::OK => return fields(response.body()),
+        StatusCode::NOT_FOUND => {
+            "; a path of version 2 has `data` after its mount, as in secret/data/shop"
+        }
+        StatusCode::FORBIDDEN => "; the token has expired, or its policy lacks this path",
+        StatusCode::SERVICE_UNAVAILABLE => "; it may be sealed",
+        _ => "",
+    };
+    Err(format!("Vault answered {}{advice}", response.status()))
+}
+
+fn fields(body: &[u8]) -> Result<String, String> {
+    let Answer { data } =
+        serde_json::from_slice(body).map_err(|_| "the answer is not a secret of Vault")?;
+    let is_versioned = data.get("metadata").is_some_and(|it| it.get("version").is_some());
+    Ok(match data.get("data").filter(|_| is_versioned) {
+        Some(inner) => inner.to_string(),
+        None => Value::Object(data).to_string(),
+    })
+}

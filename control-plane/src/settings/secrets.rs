@@ -1,0 +1,97 @@
+//! `[secrets]`: the secret managers, and what organisations may read from them.
+
+use super::Secret;
+use super::check::Checker;
+use crate::limits::SECRET_GRANTS;
+use hyperverge_control_core::secrets::source::{Grant, Manager, SecretSource};
+use hyperverge_protocol::duration::Span;
+use hyperverge_protocol::egress::parse_url;
+use serde::{Deserialize, Serialize};
+use uuid::Uuid;
+
+/// `[secrets]`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct SecretsSettings {
+    /// The paths that organisations may read: `[ORGANISATION=]manager:path`. Empty: none.
+    pub allow: Vec<String>,
+    /// How often a named secret is read from its manager.
+    pub refresh: Span,
+    pub vault_url: String,
+    pub vault_token: Secret,
+    /// A file with the token, which is read for each request. Vault Agent writes such a file.
+    pub vault_token_path: String,
+    pub vault_namespace: String,
+    pub aws_region: String,
+    /// Empty: the public endpoint of the region.
+    pub aws_url: String,
+    pub aws_access_key_id: String,
+    pub aws_secret_access_key: Secret,
+    pub aws_session_token: Secret,
+}
+
+impl Default for SecretsSettings {
+    fn default() -> Self {
+        Self {
+            allow: Vec::new(),
+            refresh: Span::from_secs(60),
+            vault_url: String::new(),
+            vault_token: Secret::default(),
+            vault_token_path: String::new(),
+            vault_namespace: String::new(),
+            aws_region: String::new(),
+            aws_url: String::new(),
+            aws_access_key_id: String::new(),
+            aws_secret_access_key: Secret::default(),
+            aws_session_token: Secret::default(),
+        }
+    }
+}
+
+impl SecretsSettings {
+    /// The paths that allow an organisation to read `source`.
+    pub fn granted(&self, organisation: Uuid, source: &SecretSource) -> Vec<String> {
+        let grants = self.allow.iter().filter_map(|entry| entry.parse::<Grant>().ok());
+        grants.filter_map(|grant| grant.covers(organisation, source)).collect()
+    }
+
+    /// `refresh` in ms.
+    pub fn refresh_ms(&self) -> i64 {
+        i64::try_from(self.refresh.as_millis()).unwrap_or(i64::MAX)
+    }
+
+    /// What the operator must still set before a manager can be read.
+    pub fn missing(&self, manager: Manager) -> Option<&'static str> {
+        let has_token = !self.vault_token.is_empty() || !self.vault_token_path.is_empty();
+        let has_keys = !self.aws_access_key_id.is_empty() && !self.aws_secret_access_key.is_empty();
+        match manager {
+            Manager::Vault if self.vault_url.is_empty() || !has_token => {
+                Some("vault_url, and vault_token or vault_token_path")
+            }
+            Manager::Aws if self.aws_region.is_empty() || !has_keys => {
+                Some("aws_region, aws_access_key_id and aws_secret_access_key")
+            }
+            Manager::File | Manager::Vault | Manager::Aws => None,
+        }
+    }
+
+    pub(super) fn check(&self, checker: &mut Checker<'_>) {
+        for entry in &self.allow {
+            let judged = entry.parse::<Grant>().map_err(|rule| format!("entry {entry:?} {rule}"));
+            checker.judge(judged, "secrets.allow");
+        }
+        let rule = format!("must hold at most {SECRET_GRANTS} paths");
+        checker.require(self.allow.len() <= SECRET_GRANTS, "secrets.allow", rule);
+        let fits = (1..=86_400).contains(&self.refresh.0.as_secs());
+        checker.require(fits, "secrets.refresh", "must be between 1s and 24h");
+        for (url, key) in
+            [(&self.vault_url, "secrets.vault_url"), (&self.aws_url, "secrets.aws_url")]
+        {
+            if !url.is_empty() {
+                checker.judge(parse_url(url), key);
+            }
+        }
+        let fits = self.aws_region.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'-');
+        checker.require(fits, "secrets.aws_region", "must be a region such as eu-west-1");
+    }
+}
