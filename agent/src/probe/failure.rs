@@ -63,6 +63,12 @@ impl Failure {
         Self { before_target: self.before_target, ..named }
     }
 
+    /// Puts `text` after the message.
+    #[must_use]
+    pub fn followed_by(self, text: &str) -> Self {
+        Self { message: text.to_owned(), ..self.clone() }.named(&self.message)
+    }
+
     /// A failure of this host's operating system, if `error` is one. Missing descriptors, ports,
     /// memory or permissions say nothing about the target.
     pub fn of_this_host(error: &io::Error) -> Option<Self> {

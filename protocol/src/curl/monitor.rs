@@ -110,7 +110,11 @@ fn set_body(request: &mut Request<'_>, monitor: &mut MonitorSpec) {
     let Some(text) = body.text.take() else { return };
     if matches!(monitor.http.method, Method::Get | Method::Head) {
         let method = monitor.http.method.as_str();
-        return report(left_out, format!("its body, because a {method} request has none"));
+        monitor.enabled = false;
+        return report(
+            left_out,
+            format!("its body, because a {method} request has none. The monitor is paused"),
+        );
     }
     let subtype = if body.is_json { "json" } else { "x-www-form-urlencoded" };
     headers.set_default("Content-Type", &format!("application/{subtype}"));

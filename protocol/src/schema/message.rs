@@ -41,7 +41,7 @@ pub(super) fn of(error: &ValidationError<'_, '_>) -> String {
 /// makes the message the same for every check of the same answer.
 fn cause<'e, 's, 'v>(error: &'e ValidationError<'s, 'v>) -> &'e ValidationError<'s, 'v> {
     let depth = |error: &ValidationError<'_, '_>| error.instance_location.tokens.len();
-    let causes = error.causes.iter().map(cause);
+    let causes = error.causes.iter().filter(|one| !super::rounding::explains(one)).map(cause);
     let nearest = causes.min_by_key(|one| {
         (std::cmp::Reverse(depth(one)), matches!(one.kind, ErrorKind::Type { .. }), one.schema_url)
     });

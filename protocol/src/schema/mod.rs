@@ -4,6 +4,7 @@
 
 mod message;
 mod patterns;
+mod rounding;
 mod work;
 
 use crate::limits::{SCHEMA_BYTES, SCHEMA_STEPS};
@@ -86,8 +87,12 @@ impl Schema {
             ));
         };
         stacker::maybe_grow(depth * work::FRAME_BYTES, work::STACK_BYTES, || {
-            let judged = self.compiled.validate(answer, self.root);
-            judged.map_err(|error| format!("the answer breaks the schema: {}", message::of(&error)))
+            match self.compiled.validate(answer, self.root) {
+                Err(error) if !rounding::explains(&error) => {
+                    Err(format!("the answer breaks the schema: {}", message::of(&error)))
+                }
+                _ => Ok(()),
+            }
         })
     }
 }

@@ -144,3 +144,12 @@ fn schema_work_is_bounded() {
         Ok(())
     );
 }
+
+#[test]
+fn price_is_a_multiple_of_a_cent() {
+    let price = json!({ "anyOf": [{ "type": "null" }, { "type": "number", "multipleOf": 0.01 }] });
+    let schema = Schema::compile(&json!({ "items": price })).unwrap();
+    let cents: Vec<f64> = (0..5_000).map(|cents| f64::from(cents) / 100.0).collect();
+    assert_eq!(schema.judge(&json!(cents)), Ok(()));
+    assert!(schema.judge(&json!([19.99, 19.995])).unwrap_err().contains("$[1]"));
+}

@@ -5,6 +5,7 @@
 //! | a third of the token's life is left, or a minute | a new one is fetched, and checks go on with the old one |
 //! | the fetch fails | the next one waits 2 s, then twice as long each time, up to 30 s |
 //! | a target refuses the token | a new one is fetched, unless that has just not helped |
+//! | a target goes on refusing | a new one is fetched once the token is a minute old |
 
 use serde::Deserialize;
 
@@ -44,6 +45,7 @@ impl TokenAnswer {
 #[derive(Debug)]
 struct Token<T> {
     value: T,
+    fetched_at: i64,
     renew_at: i64,
     ends_at: i64,
     /// Until then a refusal does not replace it.
@@ -99,6 +101,7 @@ impl<T: PartialEq, E> TokenState<T, E> {
                 let end = now.saturating_add(life);
                 let token = Token {
                     value,
+                    fetched_at: now,
                     renew_at: end - EARLY_MS.min(life / 3),
                     ends_at: end - MARGIN_MS.min(life / 10),
                     kept_until: if self.follows_refusal { now + REFUSED_REST_MS } else { now },
@@ -123,6 +126,14 @@ impl<T: PartialEq, E> TokenState<T, E> {
             (token.renew_at, self.follows_refusal) = (now, true);
         }
         is_replaced
+    }
+
+    /// A target that has refused a new token before refuses `sent` too. It may have lost its keys
+    /// since, so an old token is replaced.
+    pub fn handle_lasting_refusal(&mut self, sent: &T, now: i64) {
+        if self.token.as_ref().is_some_and(|token| token.fetched_at + REFUSED_REST_MS <= now) {
+            self.handle_refusal(sent, now);
+        }
     }
 
     /// A target has accepted `sent`.

@@ -46,3 +46,20 @@ fn life_is_read_from_numbers_and_texts() {
         assert_eq!(serde_json::from_str::<TokenAnswer>(&json).expect("a token").life_ms(), life);
     }
 }
+
+#[test]
+fn lasting_refusal_replaces_a_token_each_minute() {
+    let (mut state, mut fetched) = (State::default(), Vec::new());
+    for second in 0..150 {
+        let now = second * 1_000;
+        if let Some(&sent) = state.token(now) {
+            state.handle_acceptance(&sent);
+            state.handle_lasting_refusal(&sent, now);
+        }
+        if state.begin_fetch(now) {
+            state.handle_fetched(Ok((second, 3_600_000)), now);
+            fetched.push(second);
+        }
+    }
+    assert_eq!(fetched, [0, 60, 120]);
+}

@@ -78,9 +78,12 @@ impl TokenServer {
         Box::pin(async move {
             let first = self.preferred.load(Relaxed);
             let mut answer = self.ask(context, &self.calls[first]).await?;
-            if matches!(answer.0, 400 | 401 | 403) {
+            // Some servers refuse with 200 and an `error`.
+            if matches!(answer.0, 400 | 401 | 403)
+                || error_word(&answer.1).is_some() && answer.0 == 200
+            {
                 let second = self.ask(context, &self.calls[1 - first]).await?;
-                if second.0 / 100 == 2 {
+                if read(second.0, &second.1).is_ok() {
                     self.preferred.store(1 - first, Relaxed);
                     answer = second;
                 }
@@ -118,19 +121,22 @@ async fn send(context: &ProbeContext, probe: &HttpProbe) -> Result<(u16, Vec<u8>
 
 /// Messages never quote the answer, which may repeat the secret.
 fn read(status: u16, body: &[u8]) -> Result<(HeaderValue, i64), String> {
+    let word = || error_word(body).map(|word| format!(" ({word})")).unwrap_or_default();
     if status / 100 != 2 {
-        let word = serde_json::from_slice::<ErrorAnswer>(body).ok().map(|answer| answer.error);
-        let is_word = |word: &String| {
-            word.len() <= ERROR_BYTES && word.bytes().all(|b| b.is_ascii_lowercase() || b == b'_')
-        };
-        let word = word.filter(is_word).map(|word| format!(" ({word})")).unwrap_or_default();
-        return Err(format!("it answers {status}{word}"));
+        return Err(format!("it answers {status}{}", word()));
     }
     let answer =
         serde_json::from_slice::<TokenAnswer>(body).ok().filter(|it| !it.access_token.is_empty());
-    let answer = answer.ok_or("its answer is not JSON with an `access_token`")?;
+    let answer =
+        answer.ok_or_else(|| format!("its answer is not JSON with an `access_token`{}", word()))?;
     let value = super::secret(format!("Bearer {}", answer.access_token));
     Ok((value.ok_or("its token does not fit into a header")?, answer.life_ms()))
+}
+
+fn error_word(body: &[u8]) -> Option<String> {
+    let ErrorAnswer { error } = serde_json::from_slice(body).ok()?;
+    let is_word = error.bytes().all(|b| b.is_ascii_lowercase() || b == b'_');
+    (is_word && (1..=ERROR_BYTES).contains(&error.len())).then_some(error)
 }
 
 fn request(spec: &MonitorSpec, client: &Oauth2, in_body: bool) -> MonitorSpec {

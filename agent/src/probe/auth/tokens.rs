@@ -30,7 +30,7 @@ struct Client {
 #[derive(Debug)]
 pub(in crate::probe) struct TokenClient {
     client: Arc<Client>,
-    /// Its target refuses new tokens too, so it must not make all others change theirs.
+    /// Its target refuses new tokens too, so it must not make all others change theirs at each check.
     is_refused: AtomicBool,
 }
 
@@ -75,9 +75,10 @@ impl TokenClient {
         deadline: &mut Deadline<'_>,
     ) -> Result<Option<HeaderValue>, Failure> {
         let is_first = !self.is_refused.swap(true, Relaxed);
-        if is_first {
-            self.change(|state| state.handle_refusal(sent, clock::boot_ms()));
-        }
+        self.change(|state| match is_first {
+            true => _ = state.handle_refusal(sent, clock::boot_ms()),
+            false => state.handle_lasting_refusal(sent, clock::boot_ms()),
+        });
         if let Some(other) = self.kept(context).filter(|token| token != sent) {
             return Ok(Some(other));
         }

@@ -10,7 +10,7 @@ use super::{CheckId, Ended, Probe, ProbeContext, limits};
 use hyperverge_agent_core::judge::{Answer, Judge};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::monitor::MonitorSpec;
-use hyperverge_protocol::outcome::{Observation, Reason};
+use hyperverge_protocol::outcome::{Observation, Phases, Reason};
 use hyperverge_protocol::probes::{FactValue, flow};
 use step::Step;
 
@@ -48,7 +48,7 @@ impl FlowProbe {
         deadline: &mut Deadline<'_>,
         seen: &mut Observation,
     ) -> Result<(), Failure> {
-        let (mut passed, mut times, mut ended) = (0, Vec::new(), Ok(()));
+        let (mut passed, mut times, mut ended) = (0, Vec::new(), Ok::<_, Failure>(()));
         for (number, step) in self.steps.iter().enumerate() {
             if ended.is_err() && !(step.spec.cleanup && step.has_values(session)) {
                 continue;
@@ -56,10 +56,18 @@ impl FlowProbe {
             if step.spec.cleanup {
                 deadline.reserve(limits::CLEANUP);
             }
-            let (one, went) = step.run(context, check, session, deadline).await;
+            let (mut one, went) = step.run(context, check, session, deadline).await;
             times.push(format!("{} {} ms", step.spec.name, one.phases.total().as_millis()));
+            if step.spec.cleanup {
+                // It has time of its own, so it counts for neither latency nor timeout.
+                one.phases = Phases::default();
+            }
             // The result is about the first failure, not about the clean-up after it.
-            if ended.is_ok() {
+            if let (Err(first), Err(_)) = (&mut ended, &went) {
+                *first = first
+                    .clone()
+                    .followed_by(&format!("; the clean-up {} failed too", step.spec.name));
+            } else if ended.is_ok() {
                 merge(seen, one);
                 ended = went
                     .map_err(|it| it.named(&format!("step {}, {}: ", number + 1, step.spec.name)));

@@ -6,8 +6,8 @@ use crate::probe::failure::Failure;
 use crate::probe::http::{HttpProbe, RequestText, Session, request_to};
 use crate::probe::{CheckId, Probe, ProbeContext};
 use hyperverge_protocol::monitor::{HttpOptions, MonitorSpec};
-use hyperverge_protocol::outcome::{Observation, Outcome};
-use hyperverge_protocol::placeholders::{filled, is_built_in};
+use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
+use hyperverge_protocol::placeholders::{filled, is_built_in, names};
 use hyperverge_protocol::probes::flow::FlowStep;
 
 #[derive(Debug)]
@@ -52,6 +52,15 @@ impl Step {
         self.spec.placeholders().all(|name| session.values.contains_key(name) || is_built_in(name))
     }
 
+    /// With an empty id, the clean-up `DELETE /orders/{{id}}` would delete all orders.
+    fn lost_path(&self, session: &Session) -> Option<Failure> {
+        let url = &self.text.as_ref().filter(|_| self.spec.cleanup)?.url;
+        let value = |name: &str| session.values.get(name)?.as_str();
+        let name = names(url).find(|name| matches!(value(name), Some("" | "." | "..")))?;
+        let message = format!("not sent, because `{name}` is empty or only dots");
+        Some(Failure::target(Reason::Assertion, message))
+    }
+
     /// Returns what its last try saw.
     pub(super) async fn run(
         &self,
@@ -60,7 +69,12 @@ impl Step {
         session: &mut Session,
         deadline: &mut Deadline<'_>,
     ) -> (Observation, Result<(), Failure>) {
+        if let Some(failure) = self.lost_path(session) {
+            return (Observation::bare(Outcome::Ok, None, ""), Err(failure));
+        }
         let (mut tries, mut pending) = (0, None);
+        // What a job makes may be missing or unfinished at first.
+        let is_early = |it: &Failure| self.spec.until.is_some() && it.reason == Reason::Status;
         loop {
             let mut seen = Observation::bare(Outcome::Ok, None, "");
             let asked = self
@@ -69,7 +83,7 @@ impl Step {
                 .await;
             let left = deadline.remaining(clock::monotonic());
             match asked {
-                Err(failure) if std::mem::take(&mut session.is_pending) => {
+                Err(failure) if std::mem::take(&mut session.is_pending) || is_early(&failure) => {
                     tries += 1;
                     let last = (seen, Err(failure.named(&format!("after {tries} tries, "))));
                     if left <= self.spec.pause() {

@@ -133,3 +133,38 @@ async fn step_that_expects_a_redirect_does_not_follow_it() {
         None,
     );
 }
+
+#[tokio::test]
+async fn cleanup_follows_an_unexpected_success_and_reports_its_failure() {
+    let (server, log) = counting().await;
+    let steps = json!([
+        { "name": "create", "path": "/create", "status": "201", "take": { "id": "response.json().count" } },
+        { "name": "delete", "path": "/broken/{{id}}", "cleanup": true },
+    ]);
+    let seen = flow(&server, steps, json!({})).await;
+    failed(&seen, Reason::Status);
+    assert!(seen.message.ends_with("the clean-up delete failed too"), "{seen:?}");
+    assert_eq!(paths(&log), ["/create", "/broken/1"]);
+}
+
+#[tokio::test]
+async fn cleanup_without_an_id_is_not_sent() {
+    for id in ["''", "'..'"] {
+        let (server, log) = counting().await;
+        let steps = json!([
+            { "name": "create", "path": "/create", "take": { "id": id } },
+            { "name": "delete", "method": "DELETE", "path": "/orders/{{id}}", "cleanup": true },
+        ]);
+        failed(&flow(&server, steps, json!({})).await, Reason::Assertion);
+        assert_eq!(paths(&log), ["/create"]);
+    }
+}
+
+#[tokio::test]
+async fn step_repeats_after_an_unexpected_status() {
+    let answers = Mutex::new(vec![ok("1"), answer("404 Not Found", "", "")]);
+    let server = Server::answering(move |_| answers.lock().unwrap().pop().unwrap()).await;
+    let steps =
+        json!([{ "name": "a", "path": "/", "until": "response.json() == 1", "every": "100ms" }]);
+    ended(&flow(&server, steps, json!({})).await, Outcome::Ok, None);
+}
