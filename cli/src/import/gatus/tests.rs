@@ -140,3 +140,17 @@ endpoints:
     let report = ["g a: the value of `[RANDOM_STRING_…` in its body: a check sends the name"];
     assert_gives(&convert(&yaml(file)), monitors, &report);
 }
+
+#[test]
+fn oauth2_keeps_its_client_credentials() {
+    let file = r#"
+endpoints:
+  - { name: a, url: "https://a.example/", conditions: ["[STATUS] == 200"], client: { oauth2: {
+      token-url: "https://id.example/token", client-id: probe, client-secret: $SECRET, scopes: [read, list] } } }
+"#;
+    let monitors = r#"
+- { name: a, target: "https://a.example/", expect: { status: ["200"] }, http: { auth: { oauth2: {
+    token_url: "https://id.example/token", client_id: probe, client_secret: "${SECRET}", scopes: [read, list] } } } }
+"#;
+    assert_gives(&convert(&yaml(file)), monitors, &[]);
+}

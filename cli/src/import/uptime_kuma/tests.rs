@@ -95,3 +95,19 @@ pages: [{ name: shop, title: "${shop}" }]
     assert_gives(&imported, monitors, &report);
     assert_eq!(resource::of_page(&imported.pages[0])["title"], "$${shop}");
 }
+
+#[test]
+fn oauth2_keeps_its_client_credentials_and_audience() {
+    let file = r#"
+monitorList:
+  - &a { name: a, type: http, url: "https://a.example", authMethod: oauth2-cc, oauth_token_url: "https://id.example/token",
+      oauth_client_id: probe, oauth_client_secret: made-up, oauth_auth_method: client_secret_basic, oauth_scopes: ~ }
+  - { <<: *a, name: b, oauth_scopes: "read  list", oauth_audience: orders }
+"#;
+    let monitors = r#"
+- { name: a, target: "https://a.example", http: { auth: { oauth2: &client {
+    token_url: "https://id.example/token", client_id: probe, client_secret: made-up } } } }
+- { name: b, target: "https://a.example", http: { auth: { oauth2: { <<: *client, scopes: [read, list], audience: orders } } } }
+"#;
+    assert_gives(&convert(&yaml(file)), monitors, &[]);
+}
