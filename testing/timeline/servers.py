@@ -33,8 +33,8 @@ class Servers:
             self.stalls.append(Span(previous, now))
         self.loop.call_later(TICK, self.tick, now)
 
-    def listen(self, host: str, handler: Handler) -> str:
-        """Starts a server that lives as long as the test, and returns its `host:port`."""
+    def listen(self, host: str, handler: Handler, body: bytes = b"") -> str:
+        """Starts a server that lives as long as the test, and returns its `host:port`. Every answer has `body`."""
 
         async def serve(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
             with suppress(OSError, asyncio.IncompleteReadError):
@@ -42,7 +42,8 @@ class Servers:
                 headers = {name.lower(): value.strip() for name, _, value in (line.partition(":") for line in lines)}
                 headers[PATH] = first.split(" ")[1]
                 status = await handler(headers, await reader.readexactly(int(headers.get("content-length", 0))))
-                writer.write(f"HTTP/1.1 {status} Status\r\nContent-Length: 0\r\nConnection: close\r\n\r\n".encode())
+                head = f"HTTP/1.1 {status} Status\r\nContent-Length: {len(body)}\r\nConnection: close\r\n\r\n"
+                writer.write(head.encode() + body)
             writer.close()
 
         starting = asyncio.run_coroutine_threadsafe(asyncio.start_server(serve, host, 0), self.loop)
