@@ -76,3 +76,21 @@ scrape_configs:
     assert!(limit.contains("after the first 1 MiB"), "{limit}");
     assert!(empty.contains("NOERROR without a record"), "{empty}");
 }
+
+#[test]
+fn oauth2_keeps_its_client_credentials_and_audience() {
+    let modules = r#"
+modules:
+  web: { prober: http, http: { oauth2: { token_url: "https://id.example/token", client_id: probe,
+    client_secret: made-up, scopes: [read, list], endpoint_params: { audience: orders, resource: shop } } } }
+"#;
+    let jobs = r#"
+scrape_configs: [{ job_name: web, params: { module: [web] }, static_configs: [{ targets: ["https://a.example"] }] }]
+"#;
+    let monitors = r#"
+- { name: web-a-example, target: "https://a.example", http: { auth: { oauth2: { token_url: "https://id.example/token",
+    client_id: probe, client_secret: made-up, scopes: [read, list], audience: orders } } } }
+"#;
+    let report = ["module web: the option `http.oauth2.endpoint_params.resource`"];
+    assert_gives(&convert(&yaml(modules), &yaml(jobs)), monitors, &report);
+}

@@ -28,12 +28,12 @@ fn at_most(secret: &str, length: usize) -> &str {
 
 /// Servers that repeat what they get, and a client certificate.
 pub(crate) struct Targets {
-    echo: SocketAddr,
+    pub(crate) echo: SocketAddr,
     datagrams: SocketAddr,
     redis: SocketAddr,
     /// Answers with the first part of the path as its `token`, and with the request.
     shop: SocketAddr,
-    tls: Value,
+    pub(crate) tls: Value,
     /// A line of the certificate's key.
     pub(crate) key_line: String,
 }

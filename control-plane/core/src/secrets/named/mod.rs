@@ -130,7 +130,10 @@ pub(crate) fn misplaced(field: &str) -> FieldProblem {
     FieldProblem::new(field, rule)
 }
 
-/// The error of a field that breaks a rule only with the value. That rule may quote the value.
+/// The error of a field that breaks a rule only with the value. That rule may quote the value, but
+/// the one of a bearer token does not.
 pub(crate) fn unfit(problem: &FieldProblem) -> FieldProblem {
-    FieldProblem::new(&problem.field, "cannot take the value of its secret")
+    let is_token = problem.field.ends_with("auth.bearer");
+    let why = if is_token { format!(", which {}", problem.rule) } else { String::new() };
+    FieldProblem::new(&problem.field, format!("cannot take the value of its secret{why}"))
 }

@@ -27,8 +27,8 @@ fn places() -> Vec<(Value, &'static str, &'static str)> {
     let post = |headers: &Value, body: &str| json!({ "http": { "method": "POST", "headers": headers, "body": body } });
     vec![
         (
-            json!({ "http": { "auth": { "bearer": "{{ secrets.key }}" } } }),
-            "/http/auth/bearer",
+            json!({ "http": { "auth": { "basic": { "username": "a", "password": "{{ secrets.key }}" } } } }),
+            "/http/auth/basic/password",
             "a&\"b",
         ),
         (
@@ -79,8 +79,10 @@ fn places() -> Vec<(Value, &'static str, &'static str)> {
             "/{{uuid}}?key=a%26%22b",
         ),
         (
-            flow(json!([{ "name": "a", "path": "/", "auth": { "bearer": key } }])),
-            "/flow/steps/0/auth/bearer",
+            flow(
+                json!([{ "name": "a", "path": "/", "auth": { "basic": { "username": "a", "password": key } } }]),
+            ),
+            "/flow/steps/0/auth/basic/password",
             "a&\"b",
         ),
         (
