@@ -19,7 +19,8 @@ pub struct ApplyRequest<R = Value> {
         schema(example = "monitoring", min_length = 1, max_length = 200)
     )]
     pub source: String,
-    /// Each resource has a `kind`: `Monitor`, `Channel`, `Route`, `MaintenanceWindow` or `StatusPage`.
+    /// Each resource has a `kind`: `Monitor`, `Channel`, `Route`, `MaintenanceWindow`, `StatusPage` or `Secret`.
+    /// With `renamed_from`, the resource of that name gets the new one.
     /// Its other fields are those of the `POST` request for this kind. If that has a `kind` too, such as
     /// `http` or `webhook`, it is called `type` here. A request may have as many of each kind as an organisation.
     #[cfg_attr(feature = "openapi", schema(value_type = Vec<Object>))]
@@ -27,9 +28,18 @@ pub struct ApplyRequest<R = Value> {
     /// Also deletes resources of the same source that are missing in this request.
     #[serde(default)]
     pub prune: bool,
-    /// Only returns what would change.
+    /// Only returns what would change. A viewer may ask for this, and learns nothing about secrets.
     #[serde(default)]
     pub dry_run: bool,
+    /// Whether resources of another source become this one's. `false` refuses them. Without the field
+    /// they are taken over, because older clients do not send it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub take_over: Option<bool>,
+    /// The files and folders that were read, from the root of their repository. `prune` warns before
+    /// it deletes what came from elsewhere.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(feature = "openapi", schema(required = false, max_items = 100))]
+    pub paths: Vec<String>,
 }
 
 /// The changes.
@@ -62,14 +72,15 @@ pub struct AppliedChange {
     /// `created`, `changed`, `ended` or `refused`.
     #[cfg_attr(feature = "openapi", schema(value_type = ApplyAction))]
     pub action: Word<ApplyAction>,
-    /// The fields that changed, each as `[before, after]`. Secrets are left out. Empty after the
+    /// The fields that changed, each as `[before, after]`. Secrets are left out. `applied_by`
+    /// is the change of its source. Empty after the
     /// first 32 MiB of the answer.
     #[cfg_attr(feature = "openapi", schema(value_type = Object, example = json!({"interval": ["60s", "30s"]})))]
     pub changes: Changes,
     /// Why the resource is refused.
     pub errors: Vec<FieldProblem>,
-    /// For a monitor that `prune` deletes: the status pages, maintenance windows and silences that
-    /// still name it. Absent if there are none, and after the first 32 MiB of the answer.
+    /// For a resource that `prune` deletes: what still names it, and that it came from other `paths`.
+    /// Absent if there are none, and after the first 32 MiB of the answer.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(feature = "openapi", schema(required = false))]
     pub warnings: Vec<String>,

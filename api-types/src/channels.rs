@@ -47,6 +47,9 @@ pub struct Channel {
     /// Increases with each change.
     pub revision: i64,
     pub created_at: Timestamp,
+    /// The source whose files describe it. Absent if it was made by hand.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub source: Option<String>,
 }
 
 /// A new channel.

@@ -27,6 +27,9 @@ pub struct Monitor<S = MonitorSpec> {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(feature = "openapi", schema(required = false))]
     pub warnings: Vec<String>,
+    /// The source whose files describe it. Absent if it was made by hand.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub source: Option<String>,
 }
 
 /// The fields of a [`MonitorSpec`] that clients read.

@@ -38,6 +38,9 @@ pub struct Route {
     pub revision: i64,
     pub created_at: Timestamp,
     pub updated_at: Timestamp,
+    /// The source whose files describe it. Absent if it was made by hand.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub source: Option<String>,
 }
 
 /// The incidents that a route matches. All fields must match.

@@ -30,6 +30,9 @@ pub struct StatusPage {
     pub revision: i64,
     pub created_at: Timestamp,
     pub updated_at: Timestamp,
+    /// The source whose files describe it. Absent if it was made by hand.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub source: Option<String>,
 }
 
 /// A group of parts with a heading.

@@ -99,6 +99,9 @@ pub struct Suppression {
     pub created_at: Timestamp,
     /// Increases with each change.
     pub revision: i64,
+    /// The source whose files describe it. Absent if it was made by hand.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub source: Option<String>,
 }
 
 /// The monitors whose notifications are suppressed. Set `labels`, `monitors` or both. Both must

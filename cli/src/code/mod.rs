@@ -89,7 +89,14 @@ async fn compare(files: &Files) -> Result<(ApplyRequest, ApplyResult)> {
         None => source::name(&files.file)?,
     };
     let fields = resources.iter().map(|resource| resource.fields.clone()).collect();
-    let request = ApplyRequest { source, resources: fields, prune: files.prune, dry_run: true };
+    let request = ApplyRequest {
+        source,
+        resources: fields,
+        prune: files.prune,
+        dry_run: true,
+        take_over: None,
+        paths: Vec::new(),
+    };
     let answer = client()?.post("apply", &request).await?;
     files.output.print(&answer, |result| diff::print(result, &resources))?;
     let result = typed(&answer)?;
