@@ -6,6 +6,7 @@
 mod jobs;
 mod keys;
 mod people;
+mod pipelines;
 mod requests;
 mod secrets;
 mod subscribers;
@@ -13,6 +14,7 @@ mod subscribers;
 pub use jobs::*;
 pub use keys::*;
 pub use people::*;
+pub use pipelines::*;
 pub use requests::*;
 pub use secrets::*;
 pub use subscribers::*;

@@ -10,7 +10,8 @@ use hyperverge_protocol::json::{Document, Draft};
 use hyperverge_protocol::problem::FieldProblem;
 use serde::de::DeserializeOwned;
 use url::form_urlencoded;
-use uuid::Uuid;
+
+pub use super::id::Id;
 
 /// A body whose type is JSON or a JSON merge patch. It is not parsed yet.
 #[derive(Debug, Clone)]
@@ -64,24 +65,7 @@ fn is_json(headers: &HeaderMap) -> bool {
     matches!(essence.as_str(), "application/json" | "application/merge-patch+json")
 }
 
-/// The id in a path. Text that is not an id is not found.
-#[derive(Debug, Clone, Copy)]
-pub struct Id(pub Uuid);
-
-impl FromRequestParts<Api> for Id {
-    type Rejection = Problem;
-
-    async fn from_request_parts(parts: &mut Parts, api: &Api) -> Result<Self, Problem> {
-        let Path(text) = Path::<String>::from_request_parts(parts, api)
-            .await
-            .map_err(|_| Problem::not_found("resource"))?;
-        text.parse()
-            .map(Self)
-            .map_err(|_| Problem::not_found("id: an id is a UUID, as lists show it"))
-    }
-}
-
-/// The id or the name in a path.
+/// The text of `{id}` in a path.
 #[derive(Debug, Clone)]
 pub struct Named(pub String);
 

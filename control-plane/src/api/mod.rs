@@ -39,6 +39,7 @@ pub mod create;
 mod documentation;
 mod exchange;
 mod front;
+mod id;
 pub mod input;
 pub mod page;
 mod ping;

@@ -69,6 +69,15 @@ pub fn etag_in_state(revision: i64, state: &str) -> HeaderValue {
     HeaderValue::from_str(&format!("\"{revision}-{state}\"")).unwrap_or_else(|_| etag(revision))
 }
 
+/// `tag` for a resource with a source, which changes without a new revision.
+pub fn with_source(tag: HeaderValue, source: Option<&String>) -> HeaderValue {
+    let longer = source.zip(tag.to_str().ok()).and_then(|(source, tag)| {
+        let source = digest(std::slice::from_ref(source));
+        HeaderValue::from_str(&format!("{}-{source}\"", tag.trim_end_matches('"'))).ok()
+    });
+    longer.unwrap_or(tag)
+}
+
 /// A short text for a tag that stands for these names.
 pub fn digest(names: &[String]) -> String {
     hex::encode(&Sha256::digest(names.join(","))[..8])

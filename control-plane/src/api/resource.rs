@@ -10,7 +10,7 @@ use super::returned::ClientRevision;
 use super::v1::Put;
 use super::{Api, Problem};
 use crate::store::audit::{self, Act, Changes};
-use crate::store::{Record, StoreError, Table, Tx, Value};
+use crate::store::{Record, StoreError, Table, Tx, Value, sources};
 use axum::Json;
 use axum::response::{IntoResponse, Response};
 use http::HeaderValue;
@@ -21,6 +21,7 @@ use hyperverge_protocol::json::{Draft, joined};
 use hyperverge_protocol::problem::FieldProblem;
 use serde::Serialize;
 use serde_json::Value as JsonValue;
+use std::collections::BTreeMap;
 use uuid::Uuid;
 
 /// The transaction, the caller and the time of a request.
@@ -28,6 +29,18 @@ pub(super) struct Context<'a> {
     pub tx: &'a mut Tx,
     pub caller: Caller,
     pub now: i64,
+}
+
+impl Context<'_> {
+    /// The sources of these rows. `kind` is their kind in files.
+    pub(super) async fn owners<R: Record>(
+        &mut self,
+        kind: &str,
+        rows: &[R],
+    ) -> Result<BTreeMap<Uuid, String>, StoreError> {
+        sources::owners(self.tx, self.caller.organisation, kind, rows.iter().map(R::id).collect())
+            .await
+    }
 }
 
 /// A simple resource as answers show it, with its rules.
@@ -120,7 +133,7 @@ pub(super) async fn create<V: View>(
     Ok(response)
 }
 
-/// Applies a resource of a file: creates a row, or changes the row with the same name.
+/// Applies a resource of a file: creates a row, or changes the `present` one.
 pub(super) async fn put<V: View>(
     (tx, caller): (&mut Tx, Caller),
     name: String,
@@ -137,12 +150,12 @@ pub(super) async fn put<V: View>(
         let view = serde_json::to_value(view).map_err(Problem::internal)?;
         let changes = changes(&JsonValue::Null, &view);
         record(at.tx, &caller, "created", V::NAME, &view, changes.clone()).await?;
-        let id = view["id"].as_str().and_then(|id| id.parse().ok()).unwrap_or_default();
+        let id = view["id"].as_str().and_then(|id| id.parse().ok());
         return Ok(Put { id, name, is_new: true, changes });
     };
     let id = present.id();
     let (_, changes) = revise::<V>(&mut at, present, body.1(id)?).await?;
-    Ok(Put { id, name, is_new: false, changes })
+    Ok(Put { id: Some(id), name, is_new: false, changes })
 }
 
 /// Stores a new row.

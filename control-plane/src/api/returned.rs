@@ -24,17 +24,24 @@ fn as_sent(_: &mut Document) {}
 
 pub const MONITOR: Resource = Resource {
     requests: &["MonitorSpec"],
-    fields: &["created_at", "updated_at", "state", "warnings"],
+    fields: &["source", "created_at", "updated_at", "state", "warnings"],
     sort: normalise,
 };
 pub const CHANNEL: Resource = Resource {
     requests: &["NewChannel", "ChannelChange"],
-    fields: &["created_at", "disabled_reason", "failing_since", "old_secret_until", "public_key"],
+    fields: &[
+        "source",
+        "created_at",
+        "disabled_reason",
+        "failing_since",
+        "old_secret_until",
+        "public_key",
+    ],
     sort: as_sent,
 };
 pub const ROUTE: Resource = Resource {
     requests: &["NewRoute", "RouteChange"],
-    fields: &["created_at", "updated_at"],
+    fields: &["source", "created_at", "updated_at"],
     sort: as_sent,
 };
 pub const SILENCE: Resource = Resource {
@@ -44,13 +51,13 @@ pub const SILENCE: Resource = Resource {
 };
 pub const MAINTENANCE_WINDOW: Resource = Resource {
     requests: &["NewMaintenanceWindow", "MaintenanceWindowChange"],
-    fields: &["created_at", "created_by", "state", "unknown_monitors", "next_starts_at"],
+    fields: &["source", "created_at", "created_by", "state", "unknown_monitors", "next_starts_at"],
     sort: as_sent,
 };
 
 pub const STATUS_PAGE: Resource = Resource {
     requests: &["NewStatusPage", "StatusPageChange"],
-    fields: &["created_at", "updated_at", "unknown_monitors"],
+    fields: &["source", "created_at", "updated_at", "unknown_monitors"],
     sort: as_sent,
 };
 pub const STATUS_POST: Resource = Resource {

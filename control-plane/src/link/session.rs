@@ -262,6 +262,8 @@ impl<'g> Session<'g> {
             let error = telemetry::chain(&error);
             tracing::warn!(trial = %id, error, "the answer of an agent is lost");
         }
+        // The agent has room for the next one.
+        self.gateway.shared.wake.trials.notify_one();
     }
 
     fn note(&self, note: impl FnOnce(&mut super::registry::Report)) {

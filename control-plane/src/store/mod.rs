@@ -49,6 +49,7 @@ pub mod monitor_names;
 pub mod monitors;
 pub mod monitors_found;
 pub mod named_secrets;
+pub mod names;
 pub mod notices;
 pub mod organisations;
 pub mod presence;

@@ -30,6 +30,8 @@ pub struct Monitor {
     pub verdict: String,
     /// `None` while nothing fails.
     pub scope: Option<String>,
+    /// The source whose files describe it.
+    pub source: Option<String>,
 }
 
 impl Monitor {
@@ -46,9 +48,11 @@ macro_rules! select {
     ($which:literal) => {
         concat!(
             "SELECT m.id, m.revision, m.open_spec, m.sealed_spec, m.created_at, m.updated_at,
-                s.verdict, s.scope
+                s.verdict, s.scope, o.source
             FROM monitors m JOIN monitor_states s
                 ON s.organisation_id = m.organisation_id AND s.monitor_id = m.id
+            LEFT JOIN sources o ON o.organisation_id = m.organisation_id
+                AND o.kind = 'Monitor' AND o.resource_id = m.id
             WHERE m.organisation_id = $1 AND ",
             $which
         )
@@ -137,9 +141,11 @@ pub(super) async fn these(
     ids: Vec<Uuid>,
 ) -> Result<Vec<Monitor>, StoreError> {
     let sql = crate::among!(tx, "SELECT m.id, m.revision, m.open_spec, m.sealed_spec,
-            m.created_at, m.updated_at, s.verdict, s.scope
+            m.created_at, m.updated_at, s.verdict, s.scope, o.source
         FROM monitors m JOIN monitor_states s
             ON s.organisation_id = m.organisation_id AND s.monitor_id = m.id
+        LEFT JOIN sources o ON o.organisation_id = m.organisation_id
+            AND o.kind = 'Monitor' AND o.resource_id = m.id
         WHERE m.organisation_id = $1 AND m.id ", uuids "$2", " ORDER BY m.name");
     let rows = tx.fetch_all(sql, params![organisation, ids]).await?;
     rows.iter().map(read).collect()
@@ -318,7 +324,7 @@ pub async fn enabled(
 
 fn read(row: &Row) -> Result<Monitor, StoreError> {
     Ok(from_row!(row => Monitor {
-        get: id, revision, sealed_spec, created_at, updated_at, verdict, scope;
+        get: id, revision, sealed_spec, created_at, updated_at, verdict, scope, source;
         .. spec: specs::read(row)?,
     }))
 }

@@ -1,33 +1,97 @@
-//! Monitors as code: from which source each resource was last applied.
+//! Monitors as code: which source owns each resource.
 
-use super::{StoreError, Tx};
-use crate::params;
+use super::{StoreError, Tx, json_text};
+use crate::{from_row, params};
+use std::collections::BTreeMap;
 use uuid::Uuid;
 
-/// Stores that a resource comes from `source`.
+/// A resource of a source.
+#[derive(Debug)]
+pub struct Owned {
+    pub kind: String,
+    pub resource_id: Uuid,
+    /// The files and folders from which it was applied. Older clients name none.
+    pub paths: Vec<String>,
+}
+
+/// Stores that a resource comes from these paths of `source`.
 pub async fn set(
     tx: &mut Tx,
     organisation: Uuid,
     (kind, id): (&str, Uuid),
-    source: &str,
+    (source, paths): (&str, &[String]),
 ) -> Result<(), StoreError> {
-    const SQL: &str = "INSERT INTO sources (organisation_id, kind, resource_id, source)
-        VALUES ($1, $2, $3, $4)
-        ON CONFLICT (organisation_id, kind, resource_id) DO UPDATE SET source = excluded.source
-            WHERE sources.source <> excluded.source";
-    tx.execute(SQL, params![organisation, kind, id, source]).await.map(drop)
+    const SQL: &str = "INSERT INTO sources (organisation_id, kind, resource_id, source, paths)
+        VALUES ($1, $2, $3, $4, $5)
+        ON CONFLICT (organisation_id, kind, resource_id) DO UPDATE
+            SET source = excluded.source, paths = excluded.paths
+            WHERE sources.source <> excluded.source OR sources.paths <> excluded.paths";
+    let paths = json_text("paths", &paths)?;
+    tx.execute(SQL, params![organisation, kind, id, source, paths]).await.map(drop)
 }
 
-/// The resources from `source`, as kind and id.
-pub async fn of(
+/// The sources of these resources of one kind. One that was made by hand has none.
+pub async fn owners(
     tx: &mut Tx,
     organisation: Uuid,
-    source: &str,
-) -> Result<Vec<(String, Uuid)>, StoreError> {
-    const SQL: &str = "SELECT kind, resource_id FROM sources
+    kind: &str,
+    ids: Vec<Uuid>,
+) -> Result<BTreeMap<Uuid, String>, StoreError> {
+    let sql = crate::among!(tx, "SELECT resource_id, source FROM sources
+        WHERE organisation_id = $1 AND kind = $2 AND resource_id ", uuids "$3", "");
+    let rows = tx.fetch_all(sql, params![organisation, kind, ids]).await?;
+    rows.iter().map(|row| Ok((row.get("resource_id")?, row.get("source")?))).collect()
+}
+
+/// The source of one resource.
+pub async fn owner(
+    tx: &mut Tx,
+    organisation: Uuid,
+    kind: &str,
+    id: Uuid,
+) -> Result<Option<String>, StoreError> {
+    Ok(owners(tx, organisation, kind, vec![id]).await?.remove(&id))
+}
+
+/// The resources of `source`.
+pub async fn of(tx: &mut Tx, organisation: Uuid, source: &str) -> Result<Vec<Owned>, StoreError> {
+    const SQL: &str = "SELECT kind, resource_id, paths FROM sources
         WHERE organisation_id = $1 AND source = $2 ORDER BY kind, resource_id";
     let rows = tx.fetch_all(SQL, params![organisation, source]).await?;
-    rows.iter().map(|row| Ok((row.get("kind")?, row.get("resource_id")?))).collect()
+    rows.iter()
+        .map(|row| Ok(from_row!(row => Owned { get: kind, resource_id; json: paths; })))
+        .collect()
+}
+
+/// Each source with the number of its resources. A resource that somebody deleted by hand keeps its
+/// row until the next prune, and does not count.
+pub async fn counted(
+    tx: &mut Tx,
+    organisation: Uuid,
+    now: i64,
+) -> Result<BTreeMap<String, i64>, StoreError> {
+    const SQL: &str = "SELECT source, COUNT(*) AS found FROM sources
+        WHERE organisation_id = $1 AND resource_id IN (
+            SELECT id FROM monitors WHERE organisation_id = $1
+            UNION ALL SELECT id FROM channels WHERE organisation_id = $1
+            UNION ALL SELECT id FROM routes WHERE organisation_id = $1
+            UNION ALL SELECT id FROM status_pages WHERE organisation_id = $1
+            UNION ALL SELECT id FROM secrets WHERE organisation_id = $1
+            UNION ALL SELECT id FROM suppressions WHERE organisation_id = $1 AND ends_at > $2)
+        GROUP BY source";
+    let rows = tx.fetch_all(SQL, params![organisation, now]).await?;
+    rows.iter().map(|row| Ok((row.get("source")?, row.get("found")?))).collect()
+}
+
+/// Gives the resources of a source to another name.
+pub async fn rename(
+    tx: &mut Tx,
+    organisation: Uuid,
+    from: &str,
+    to: &str,
+) -> Result<(), StoreError> {
+    const SQL: &str = "UPDATE sources SET source = $3 WHERE organisation_id = $1 AND source = $2";
+    tx.execute(SQL, params![organisation, from, to]).await.map(drop)
 }
 
 /// Deletes the entry of a deleted resource.

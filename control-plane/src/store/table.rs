@@ -62,6 +62,17 @@ impl<R: Record> Table<R> {
         row.as_ref().map(self.read).transpose()
     }
 
+    /// Like [`Self::lock`], if there is an id.
+    pub async fn lock_some(
+        &self,
+        tx: &mut Tx,
+        organisation: Uuid,
+        id: Option<Uuid>,
+    ) -> Result<Option<R>, StoreError> {
+        let Some(id) = id else { return Ok(None) };
+        self.lock(tx, organisation, id).await
+    }
+
     /// A page of at most `limit` rows, after the id `after`.
     pub async fn list(
         &self,

@@ -6,7 +6,9 @@
 use super::confirmations::{OpenOrder, OrderKind};
 use super::{StoreError, Tx};
 use crate::keys::Keys;
+use crate::limits::{AGENT_TEST_TRIALS, AGENT_TRIALS};
 use crate::{from_row, params};
+use std::collections::BTreeSet;
 use uuid::Uuid;
 
 /// A trial to store.
@@ -17,6 +19,8 @@ pub struct NewTrial<'a> {
     pub asked_by: Uuid,
     pub asked_at: i64,
     pub expires_at: i64,
+    /// The test that it belongs to, and the ms that an agent has from the signature on.
+    pub test: Option<(Uuid, i64)>,
     /// The specification as the order contains it.
     pub spec_json: &'a str,
 }
@@ -49,25 +53,55 @@ pub async fn recent(
     since: i64,
 ) -> Result<i64, StoreError> {
     const SQL: &str = "SELECT COUNT(DISTINCT id) AS n FROM trials
-        WHERE organisation_id = $1 AND asked_by = $2 AND asked_at > $3";
+        WHERE organisation_id = $1 AND asked_by = $2 AND asked_at > $3 AND test_id IS NULL";
     let row = tx.fetch_optional(SQL, params![organisation_id, asked_by, since]).await?;
     row.map_or(Ok(0), |row| row.get("n"))
 }
 
-/// Stores an order for each of `agents` (region and agent), and deletes trials from before `old`.
+/// How many monitors the tests of an organisation have checked after `since`.
+pub async fn recently_tested(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    since: i64,
+) -> Result<i64, StoreError> {
+    const SQL: &str = "SELECT COUNT(DISTINCT id) AS n FROM trials
+        WHERE organisation_id = $1 AND asked_at > $2 AND test_id IS NOT NULL";
+    let row = tx.fetch_optional(SQL, params![organisation_id, since]).await?;
+    row.map_or(Ok(0), |row| row.get("n"))
+}
+
+/// The trials of a test that may still get an answer.
+pub async fn unanswered(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    test_id: Uuid,
+    now: i64,
+) -> Result<BTreeSet<Uuid>, StoreError> {
+    const SQL: &str = "SELECT DISTINCT id FROM trials
+        WHERE organisation_id = $1 AND test_id = $2 AND answer IS NULL AND expires_at > $3";
+    let rows = tx.fetch_all(SQL, params![organisation_id, test_id, now]).await?;
+    rows.iter().map(|row| row.get("id")).collect()
+}
+
+/// Deletes trials whose orders have all expired before `old`.
+pub async fn forget(tx: &mut Tx, organisation_id: Uuid, old: i64) -> Result<(), StoreError> {
+    const SQL: &str = "DELETE FROM trials WHERE organisation_id = $1 AND id IN
+        (SELECT id FROM trials WHERE organisation_id = $1 GROUP BY id HAVING MAX(expires_at) < $2)";
+    tx.execute(SQL, params![organisation_id, old]).await.map(drop)
+}
+
+/// Stores an order for each of `agents` (region and agent).
 pub async fn ask(
     tx: &mut Tx,
     keys: &Keys,
     new: &NewTrial<'_>,
     agents: &[(String, String)],
-    old: i64,
 ) -> Result<(), StoreError> {
-    const FORGET: &str = "DELETE FROM trials WHERE organisation_id = $1 AND asked_at < $2";
     const SQL: &str =
         "INSERT INTO trials (organisation_id, id, agent_id, region, asked_by, asked_at,
-            expires_at, is_signed, sealed_order)
-        VALUES ($1, $2, $3, $4, $5, $6, $7, 0, $8)";
-    tx.execute(FORGET, params![new.organisation_id, old]).await?;
+            expires_at, is_signed, sealed_order, test_id, wait_ms)
+        VALUES ($1, $2, $3, $4, $5, $6, $7, 0, $8, $9, $10)";
+    let (test_id, wait_ms) = new.test.unzip();
     for (region, agent_id) in agents {
         let sealed = seal(keys, new.organisation_id, new.id, agent_id, new.spec_json.as_bytes());
         let values = params![
@@ -78,30 +112,40 @@ pub async fn ask(
             new.asked_by,
             new.asked_at,
             new.expires_at,
-            sealed
+            sealed,
+            test_id,
+            wait_ms
         ];
         tx.execute(SQL, values).await?;
     }
     Ok(())
 }
 
-/// Valid orders of every organisation that wait for a signature.
+/// Valid orders of every organisation that wait for a signature, as far as their agents have room.
+/// Those of people come before those of tests.
 pub async fn unsigned(
     tx: &mut Tx,
     keys: &Keys,
     now: i64,
     limit: i64,
 ) -> Result<Vec<UnsignedTrial>, StoreError> {
-    const SQL: &str = "SELECT * FROM trials WHERE is_signed = 0 AND expires_at > $1
-        ORDER BY asked_at LIMIT $2";
-    let rows = tx.fetch_all(SQL, params![now, limit]).await?;
+    const SQL: &str = "SELECT t.* FROM (
+            SELECT organisation_id, id, agent_id, ROW_NUMBER() OVER (PARTITION BY agent_id
+                ORDER BY is_signed DESC, test_id IS NOT NULL, asked_at, id) AS place
+            FROM trials WHERE answer IS NULL AND expires_at > $1) q
+        JOIN trials t ON t.organisation_id = q.organisation_id AND t.id = q.id
+            AND t.agent_id = q.agent_id
+        WHERE t.is_signed = 0 AND (q.place <= $3 OR t.test_id IS NULL AND q.place <= $4)
+        ORDER BY q.place LIMIT $2";
+    let rows = tx.fetch_all(SQL, params![now, limit, AGENT_TEST_TRIALS, AGENT_TRIALS]).await?;
     rows.iter()
         .map(|row| {
             let (organisation_id, id, agent_id): (Uuid, Uuid, String) =
                 (row.get("organisation_id")?, row.get("id")?, row.get("agent_id")?);
             let sealed: Vec<u8> = row.get("sealed_order")?;
             let spec_json = open(keys, organisation_id, id, &agent_id, &sealed)?;
-            let (region, expires_at) = (row.get("region")?, row.get("expires_at")?);
+            let (region, wait_ms) = (row.get("region")?, row.get::<Option<i64>>("wait_ms")?);
+            let expires_at = wait_ms.map_or(row.get("expires_at")?, |wait_ms| now + wait_ms);
             Ok(UnsignedTrial { organisation_id, id, agent_id, region, expires_at, spec_json })
         })
         .collect()
@@ -114,11 +158,11 @@ pub async fn put_envelope(
     trial: &UnsignedTrial,
     envelope: &[u8],
 ) -> Result<bool, StoreError> {
-    const SQL: &str = "UPDATE trials SET is_signed = 1, sealed_order = $4
+    const SQL: &str = "UPDATE trials SET is_signed = 1, sealed_order = $4, expires_at = $5
         WHERE organisation_id = $1 AND id = $2 AND agent_id = $3 AND is_signed = 0";
-    let UnsignedTrial { organisation_id, id, agent_id, .. } = trial;
+    let UnsignedTrial { organisation_id, id, agent_id, expires_at, .. } = trial;
     let sealed = seal(keys, *organisation_id, *id, agent_id, envelope);
-    Ok(tx.execute(SQL, params![*organisation_id, *id, agent_id, sealed]).await? == 1)
+    Ok(tx.execute(SQL, params![*organisation_id, *id, agent_id, sealed, *expires_at]).await? == 1)
 }
 
 /// Signed orders that these agents have not answered.

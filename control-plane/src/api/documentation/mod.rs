@@ -49,7 +49,7 @@ pub fn openapi() -> OpenApi {
     answers::add_shared(components);
     for (path, item) in &mut document.paths.paths {
         for (writes, operation) in operations(item) {
-            parameters::finish(operation);
+            parameters::finish(path, operation);
             answers::complete(path, writes, operation, components);
         }
     }

@@ -28,6 +28,7 @@ mod regions;
 mod routes;
 mod secrets;
 mod silences;
+mod sources;
 mod status_pages;
 mod status_posts;
 mod status_subscribers;
@@ -54,6 +55,7 @@ pub(super) fn routes() -> OpenApiRouter<Api> {
         .merge(api_tokens::router())
         .merge(audit_log::router())
         .merge(apply::router())
+        .merge(sources::router())
         .merge(curl::router())
         .merge(board::router())
         .merge(deliveries::router())

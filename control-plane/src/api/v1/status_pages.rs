@@ -5,7 +5,7 @@ use crate::api::caller::{Editor, Viewer};
 use crate::api::create::CreateRequest;
 use crate::api::input::{Id, JsonBody, Params};
 use crate::api::page::{Page, PageQuery, Paged};
-use crate::api::precondition::{IfMatch, digest, etag, etag_in_state};
+use crate::api::precondition::{IfMatch, digest, etag, etag_in_state, with_source};
 use crate::api::resource::{self, Context, View};
 use crate::api::returned::ClientRevision;
 use crate::api::{Api, Problem, Timestamp, returned};
@@ -222,7 +222,9 @@ impl View for types::StatusPage {
             name,
             parts: parts.into_iter().map(part).collect(),
         };
+        let owners = at.owners("StatusPage", &rows).await?;
         let show = |stored: StoredPage| Self {
+            source: owners.get(&stored.id).cloned(),
             id: stored.id,
             unknown_monitors: stored.page.monitors().into_iter().filter(is_unknown).collect(),
             name: stored.page.name,
@@ -239,10 +241,11 @@ impl View for types::StatusPage {
     }
 
     fn etag(&self) -> HeaderValue {
-        match self.unknown_monitors.as_slice() {
+        let tag = match self.unknown_monitors.as_slice() {
             [] => etag(self.revision),
             unknown => etag_in_state(self.revision, &digest(unknown)),
-        }
+        };
+        with_source(tag, self.source.as_ref())
     }
 }
 
@@ -361,11 +364,15 @@ async fn end(tx: &mut Tx, caller: Caller, row: StoredPage) -> Result<(), Problem
 pub(super) struct StatusPages;
 
 impl Applied for StatusPages {
-    async fn put(tx: &mut Tx, api: &Api, caller: Caller, body: JsonBody) -> Result<Put, Problem> {
+    async fn put(
+        tx: &mut Tx,
+        api: &Api,
+        caller: Caller,
+        body: JsonBody,
+        present: Option<Uuid>,
+    ) -> Result<Put, Problem> {
         let mut wanted: Value = body.read()?;
         let name = to_slug(wanted["name"].as_str().unwrap_or_default().to_owned());
-        let present = status_pages::by_name(tx, &name).await?;
-        let present = present.filter(|(organisation, _)| *organisation == caller.organisation);
         // A field that the file leaves out gets its default.
         let nothing = || Value::Array(Vec::new());
         for (field, usual) in [
@@ -381,10 +388,7 @@ impl Applied for StatusPages {
         let change = JsonBody(wanted.to_string().into());
         let new = || new_page(api, &body);
         let change = |id| Ok(page_change(api, &change, id)?.1);
-        let present = match present {
-            Some((organisation, page)) => STATUS_PAGES.lock(tx, organisation, page.id).await?,
-            None => None,
-        };
+        let present = STATUS_PAGES.lock_some(tx, caller.organisation, present).await?;
         resource::put::<types::StatusPage>((tx, caller), name, present, (new, change)).await
     }
 

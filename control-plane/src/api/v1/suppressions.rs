@@ -1,7 +1,7 @@
 //! The common part of silences and maintenance windows. Only the name of their text differs.
 
 use crate::api::page::{PageQuery, Paged};
-use crate::api::precondition::{IfMatch, digest, etag_in_state};
+use crate::api::precondition::{IfMatch, digest, etag_in_state, with_source};
 use crate::api::resource::{self, Context, View};
 use crate::api::{Api, Problem, Timestamp};
 use crate::store::suppressions::{MAINTENANCE_WINDOWS, SILENCES, StoredSuppression};
@@ -19,6 +19,7 @@ use hyperverge_control_core::people::Caller;
 use hyperverge_protocol::problem::FieldProblem;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
+use std::ops::Range;
 use uuid::Uuid;
 
 /// A weekly window starts again within this time, in milliseconds. It includes a day for clock
@@ -29,7 +30,7 @@ fn read_matchers(body: types::Matchers) -> Matchers {
     Matchers { labels: body.labels, monitors: body.monitors }
 }
 
-fn read_repeats(body: types::Repeats) -> Repeats {
+pub(super) fn read_repeats(body: types::Repeats) -> Repeats {
     let time_zone = body.time_zone.trim().to_owned();
     Repeats { on: body.on, time_zone, until: body.until.map_or(NEVER, |until| until.0) }
 }
@@ -37,6 +38,18 @@ fn read_repeats(body: types::Repeats) -> Repeats {
 fn show_repeats(repeats: Repeats) -> types::Repeats {
     let Repeats { on, time_zone, until } = repeats;
     types::Repeats { on, time_zone, until: (until < NEVER).then_some(Timestamp(until)) }
+}
+
+/// The first time of one that is created at `now`.
+pub(super) fn first_time(new: &New, repeats: Option<&Repeats>, now: i64) -> Range<i64> {
+    let asked = new.starts_at.map_or(now, |at| at.0)..new.ends_at.0;
+    // The first time that is not over yet, on one of its days.
+    let first = repeats.filter(|_| !asked.is_empty()).and_then(|repeats| {
+        let soon = now.max(asked.start)..now.max(asked.start) + NEXT_WITHIN_MS;
+        repeats.times(&asked, &soon).into_iter().next()
+    });
+    // A start in the past would also cover notifications that were sent already.
+    first.unwrap_or(asked.start.max(now)..asked.end)
 }
 
 /// The page and the filter of both lists.
@@ -111,6 +124,8 @@ impl<V: SuppressionView> View for V {
 
     async fn create(at: &mut Context<'_>, new: New) -> Result<StoredSuppression, Problem> {
         let (caller, now) = (at.caller, at.now);
+        let repeats = new.repeats.clone().map(read_repeats);
+        let first = first_time(&new, repeats.as_ref(), now);
         let mut matchers = read_matchers(new.matchers);
         for monitor in matchers.monitors.iter_mut().take(SUPPRESSION_MONITORS) {
             if let Ok(id) = monitor.parse()
@@ -119,15 +134,6 @@ impl<V: SuppressionView> View for V {
                 *monitor = known.spec.name;
             }
         }
-        let repeats = new.repeats.map(read_repeats);
-        let asked = new.starts_at.map_or(now, |at| at.0)..new.ends_at.0;
-        // The first time that is not over yet, on one of its days.
-        let first = repeats.as_ref().filter(|_| !asked.is_empty()).and_then(|repeats| {
-            let soon = now.max(asked.start)..now.max(asked.start) + NEXT_WITHIN_MS;
-            repeats.times(&asked, &soon).into_iter().next()
-        });
-        // A start in the past would also cover notifications that were sent already.
-        let first = first.unwrap_or(asked.start.max(now)..asked.end);
         let suppression = Suppression {
             id: crate::clock::new_id(),
             kind: V::KIND,
@@ -216,6 +222,7 @@ impl<V: SuppressionView> View for V {
         let named = rows.iter().flat_map(|row| &row.suppression.matchers.monitors);
         let named = named.collect::<BTreeSet<_>>().into_iter().cloned().collect();
         let known = monitors::ids_of(at.tx, at.caller.organisation, named).await?;
+        let owners = at.owners("MaintenanceWindow", &rows).await?;
         let is_unknown = |name: &&String| *name != ANY && !known.contains_key(*name);
         let show = |row: StoredSuppression| {
             let soon = at.now..at.now + NEXT_WITHIN_MS;
@@ -224,6 +231,7 @@ impl<V: SuppressionView> View for V {
             let Suppression { id, text, matchers, starts_at, ends_at, .. } = row.suppression;
             let shared = types::Suppression {
                 id,
+                source: owners.get(&id).cloned(),
                 unknown_monitors: matchers.monitors.iter().filter(is_unknown).cloned().collect(),
                 matchers: matchers.into(),
                 state: types::Word::Known(match next {
@@ -250,13 +258,14 @@ impl<V: SuppressionView> View for V {
     }
 
     fn etag(&self) -> HeaderValue {
-        let types::Suppression { revision, state, unknown_monitors, .. } = self.shared();
+        let types::Suppression { revision, state, unknown_monitors, source, .. } = self.shared();
         let state =
             self.next_starts_at().map_or(state.to_string(), |next| format!("{state}-{}", next.0));
-        if unknown_monitors.is_empty() {
-            return etag_in_state(*revision, &state);
-        }
-        etag_in_state(*revision, &format!("{state}-{}", digest(unknown_monitors)))
+        let tag = match unknown_monitors.is_empty() {
+            true => etag_in_state(*revision, &state),
+            false => etag_in_state(*revision, &format!("{state}-{}", digest(unknown_monitors))),
+        };
+        with_source(tag, source.as_ref())
     }
 }
 

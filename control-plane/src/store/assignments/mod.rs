@@ -23,7 +23,7 @@ pub use sets::{
     put_set, set_head, set_versions,
 };
 pub use signatures::{note_signed, signed_for_other_keys};
-pub use unplanned::{Unplanned, add_unplanned, remove_unplanned, unplanned};
+pub use unplanned::{Unplanned, add_unplanned, is_on_its_way, remove_unplanned, unplanned};
 
 /// A stored assignment.
 #[derive(Debug, Clone, PartialEq, Eq)]

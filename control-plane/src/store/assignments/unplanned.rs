@@ -73,3 +73,25 @@ pub async fn remove_unplanned(
     tx.execute(forget, values.clone()).await?;
     tx.execute(sql, values).await.map(drop)
 }
+
+/// Whether a monitor has changed after `since`, and one of its agents may not have the change yet.
+pub async fn is_on_its_way(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_id: Uuid,
+    since: i64,
+) -> Result<bool, StoreError> {
+    const SQL: &str = "SELECT m.id FROM monitors m
+        WHERE m.organisation_id = $1 AND m.id = $2 AND m.enabled AND m.updated_at > $3
+            AND EXISTS (SELECT 1 FROM agents g WHERE g.organisation_id = $1
+                AND g.session_id IS NOT NULL AND g.lost_at IS NULL)
+            AND (EXISTS (SELECT 1 FROM unplanned_monitors u
+                    WHERE u.organisation_id = $1 AND u.monitor_id = $2)
+                OR EXISTS (SELECT 1 FROM assignments a
+                    JOIN agents g ON g.organisation_id = $1 AND g.id = a.agent_id
+                    JOIN assignment_sets s ON s.organisation_id = $1 AND s.agent_id = a.agent_id
+                    WHERE a.organisation_id = $1 AND a.monitor_id = $2 AND a.ended_at IS NULL
+                        AND g.session_id IS NOT NULL AND g.lost_at IS NULL
+                        AND COALESCE(g.accepted_version, 0) < s.version))";
+    Ok(tx.fetch_optional(SQL, params![organisation_id, monitor_id, since]).await?.is_some())
+}

@@ -70,18 +70,7 @@ pub(crate) fn sealed_value_place(organisation: Uuid, secret: Uuid) -> String {
     format!("secret/{organisation}/{secret}")
 }
 
-/// The secret with this name, in any case.
-pub async fn by_name(
-    tx: &mut Tx,
-    organisation: Uuid,
-    name: &str,
-) -> Result<Option<StoredSecret>, StoreError> {
-    const SQL: &str = "SELECT * FROM secrets WHERE organisation_id = $1 AND lower_name = $2";
-    let row = tx.fetch_optional(SQL, params![organisation, name.to_ascii_lowercase()]).await?;
-    row.as_ref().map(read).transpose()
-}
-
-/// Like [`by_name`], and keeps the secret from changing until the commit, because a change cannot
+/// The secret with this name. Keeps it from changing until the commit, because a change cannot
 /// see a use that is not committed. Call it only for a new use: a change locks the owners of stored
 /// ones, and the two would wait for each other.
 pub async fn hold(

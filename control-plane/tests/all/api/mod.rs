@@ -32,6 +32,7 @@ mod named_secrets;
 mod page;
 mod paths;
 mod people;
+mod pipelines;
 mod places;
 mod probe_metrics;
 mod quoted;

@@ -214,6 +214,16 @@ fn about_resources() -> Vec<Row> {
     use Role::{Admin, Editor, Viewer};
     let (get, post) = (Method::GET, Method::POST);
     let mut rows = vec![
+        row(get.clone(), "/api/v1/sources", Viewer, nothing, 200),
+        // There is no such source and no such monitor; `pipelines.rs` has both.
+        row(
+            post.clone(),
+            "/api/v1/sources/rename",
+            Admin,
+            || json!({ "from": "a", "to": "b" }),
+            422,
+        ),
+        row(post.clone(), "/api/v1/tests", Editor, || json!({ "monitors": ["none"] }), 422),
         row(get.clone(), "/api/v1/secrets", Viewer, nothing, 200),
         row(post.clone(), "/api/v1/secrets", Admin, secret, 201),
         row(get.clone(), "/api/v1/secrets/{id}", Viewer, nothing, 200),

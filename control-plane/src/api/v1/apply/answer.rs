@@ -4,6 +4,7 @@ use super::request::Resource;
 use super::{Kind, Put};
 use crate::api::Problem;
 use crate::api::admission::Memory;
+use crate::api::problem::shortened;
 use crate::limits::{APPLY_CHANGES_BYTES, BULK_ERRORS};
 use crate::store::audit::Changes;
 use axum::response::{IntoResponse, Response};
@@ -51,7 +52,8 @@ impl Answer {
         resource: &Resource,
         errors: Vec<FieldProblem>,
     ) -> Result<(), Problem> {
-        let item = change(Some(index), &resource.kind, resource.name.clone(), ApplyAction::Refused);
+        let item =
+            change(Some(index), &resource.kind, shortened(&resource.name), ApplyAction::Refused);
         self.add(AppliedChange { errors, ..item })
     }
 

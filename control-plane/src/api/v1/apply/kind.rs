@@ -1,5 +1,6 @@
 //! The kinds of resources that files can describe.
 
+use super::one::Work;
 use super::{Applied, Put};
 use crate::api::v1::channels::Channels;
 use crate::api::v1::maintenance_windows::MaintenanceWindows;
@@ -7,11 +8,11 @@ use crate::api::v1::monitors::Monitors;
 use crate::api::v1::routes::Routes;
 use crate::api::v1::secrets::Secrets;
 use crate::api::v1::status_pages::StatusPages;
-use crate::api::{Api, Problem, input::JsonBody};
+use crate::api::{Problem, input::JsonBody};
 use crate::limits::{CHANNELS, MAINTENANCE_WINDOWS, ROUTES, SECRETS, STATUS_PAGES};
-use crate::secrets::SourceValues;
 use crate::settings::LimitsSettings;
-use crate::store::Tx;
+use crate::store::names::{self, Names};
+use crate::store::{Tx, suppressions};
 use hyperverge_control_core::people::Caller;
 use strum::{AsRefStr, EnumString, VariantArray};
 use uuid::Uuid;
@@ -44,21 +45,67 @@ impl Kind {
         usize::try_from(most).unwrap_or(0)
     }
 
+    /// The kind that a file means, whatever its case and separators.
+    pub(super) fn written(text: &str) -> Option<Self> {
+        let word = text.replace(['-', '_', ' '], "");
+        Self::VARIANTS.iter().copied().find(|kind| kind.as_ref().eq_ignore_ascii_case(&word))
+    }
+
+    pub(super) fn in_audit_log(self) -> &'static str {
+        match self {
+            Self::Secret => "secret",
+            Self::Channel => "channel",
+            Self::Monitor => "monitor",
+            Self::Route => "route",
+            Self::MaintenanceWindow => "maintenance-window",
+            Self::StatusPage => "status-page",
+        }
+    }
+
+    pub(super) fn names(self) -> &'static Names {
+        match self {
+            Self::Secret => &names::SECRETS,
+            Self::Channel => &names::CHANNELS,
+            Self::Monitor => &names::MONITORS,
+            Self::Route => &names::ROUTES,
+            Self::MaintenanceWindow => &names::MAINTENANCE_WINDOWS,
+            Self::StatusPage => &names::STATUS_PAGES,
+        }
+    }
+
+    /// The resource with this name. A maintenance window that is over has given up its name.
+    pub(super) async fn find(
+        self,
+        tx: &mut Tx,
+        organisation: Uuid,
+        name: &str,
+    ) -> Result<Option<Uuid>, Problem> {
+        let id = self.names().id(tx, organisation, name).await?;
+        if self != Self::MaintenanceWindow {
+            return Ok(id);
+        }
+        let window = suppressions::MAINTENANCE_WINDOWS.lock_some(tx, organisation, id).await?;
+        let now = tx.now().await?;
+        Ok(id.filter(|_| window.is_some_and(|window| window.over_at() > now)))
+    }
+
     pub(super) async fn put(
         self,
         tx: &mut Tx,
-        api: &Api,
-        caller: Caller,
+        work: Work<'_>,
         body: JsonBody,
-        values: &SourceValues,
+        present: Option<Uuid>,
     ) -> Result<Put, Problem> {
+        let Work { api, caller, values, .. } = work;
         match self {
-            Self::Secret => Secrets::put(tx, api, caller, body, values).await,
-            Self::Channel => Channels::put(tx, api, caller, body).await,
-            Self::Monitor => Monitors::put(tx, api, caller, body).await,
-            Self::Route => Routes::put(tx, api, caller, body).await,
-            Self::MaintenanceWindow => MaintenanceWindows::put(tx, api, caller, body).await,
-            Self::StatusPage => StatusPages::put(tx, api, caller, body).await,
+            Self::Secret => Secrets::put(tx, api, caller, body, (present, values)).await,
+            Self::Channel => Channels::put(tx, api, caller, body, present).await,
+            Self::Monitor => Monitors::put(tx, api, caller, body, present).await,
+            Self::Route => Routes::put(tx, api, caller, body, present).await,
+            Self::MaintenanceWindow => {
+                MaintenanceWindows::put(tx, api, caller, body, present).await
+            }
+            Self::StatusPage => StatusPages::put(tx, api, caller, body, present).await,
         }
     }
 

@@ -4,21 +4,23 @@
 
 mod answer;
 mod kind;
+mod one;
 mod order;
+mod prune;
 mod request;
 mod work;
 
 use crate::api::admission::Memory;
-use crate::api::caller::Editor;
+use crate::api::caller::Viewer;
 use crate::api::{Api, Problem, body, input::JsonBody};
-use crate::limits::APPLY_BYTES;
+use crate::limits::{APPLY_BYTES, SOURCE_PATHS};
 use crate::store::Tx;
 use crate::store::audit::Changes;
 use answer::Answer;
 use axum::extract::{Request, State};
 use axum::response::Response;
 use hyperverge_api_types as types;
-use hyperverge_control_core::people::Caller;
+use hyperverge_control_core::people::{Caller, Role};
 use kind::Kind;
 use serde::de::IgnoredAny;
 use utoipa_axum::router::OpenApiRouter;
@@ -34,7 +36,8 @@ type ApplyOptions = types::ApplyRequest<IgnoredAny>;
 
 /// A resource that was created, changed or left as it was.
 pub(in crate::api) struct Put {
-    pub(in crate::api) id: Uuid,
+    /// `None` for a maintenance window that is over, and is not stored.
+    pub(in crate::api) id: Option<Uuid>,
     pub(in crate::api) name: String,
     pub(in crate::api) is_new: bool,
     /// Empty if the resource needed no change.
@@ -43,8 +46,14 @@ pub(in crate::api) struct Put {
 
 /// A kind of resource that can be applied by name.
 pub(super) trait Applied {
-    /// Creates the resource, or changes the one with the same name.
-    async fn put(tx: &mut Tx, api: &Api, caller: Caller, body: JsonBody) -> Result<Put, Problem>;
+    /// Creates the resource, or changes the `present` one.
+    async fn put(
+        tx: &mut Tx,
+        api: &Api,
+        caller: Caller,
+        body: JsonBody,
+        present: Option<Uuid>,
+    ) -> Result<Put, Problem>;
 
     /// Deletes a resource. Returns its name, or `None` if it does not exist.
     async fn end(tx: &mut Tx, caller: Caller, id: Uuid) -> Result<Option<String>, Problem>;
@@ -55,7 +64,7 @@ pub(super) trait Applied {
     request_body = types::ApplyRequest, responses((status = 200, body = types::ApplyResult)))]
 async fn apply(
     State(api): State<Api>,
-    Editor(caller): Editor,
+    Viewer(caller): Viewer,
     request: Request,
 ) -> Result<Response, Problem> {
     let memory = Memory::of(&request, &api);
@@ -63,9 +72,18 @@ async fn apply(
     let (settings, reserved) = (api.shared.settings(), memory.clone());
     let read = body::scan(body, move |body| request::read(body, &settings.limits, &reserved));
     let (wanted, resources) = read.await??;
-    let source = wanted.source.trim().to_owned();
-    if source.is_empty() || source.chars().count() > 200 || source.chars().any(char::is_control) {
-        return Err(Problem::field("source", "must be 1 to 200 characters of one line"));
+    if caller.role < Role::Editor && !wanted.dry_run {
+        return Err(Problem::forbidden(
+            "this needs the role editor; a viewer can only compare, with `dry_run`",
+        ));
+    }
+    let source = super::sources::name("source", &wanted.source)?;
+    let (paths, bytes) = SOURCE_PATHS;
+    if wanted.paths.len() > paths || wanted.paths.iter().map(String::len).sum::<usize>() > bytes {
+        return Err(Problem::field(
+            "paths",
+            format!("must be at most {paths}, with {bytes} bytes together"),
+        ));
     }
     if resources.is_empty() && wanted.prune {
         let rule = "must not be empty with `prune`: that would delete everything of this source";
@@ -76,7 +94,8 @@ async fn apply(
     let sources = resources.iter().filter_map(|one| one.secret_source.clone()).collect();
     let values = super::secrets::fetch(&api, caller, sources).await;
     let (_bulk, mut tx) = api.bulk_writes.begin(&api.shared.store).await?;
-    work::all(&mut tx, &api, caller, (&wanted, &resources, &values), &mut answer).await?;
+    let work = one::Work { api: &api, caller, wanted: &wanted, values: &values };
+    work::all(&mut tx, work, &resources, &mut answer).await?;
     let applies = !wanted.dry_run && !answer.is_refused();
     if applies {
         tx.commit().await?;

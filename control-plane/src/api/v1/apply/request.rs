@@ -10,6 +10,7 @@ use crate::api::{Problem, input::JsonBody};
 use crate::limits::APPLY_RESOURCE_BYTES;
 use crate::settings::LimitsSettings;
 use bytes::Bytes;
+use hyperverge_control_core::notification::limits::SUPPRESSION_TEXT_CHARS;
 use hyperverge_protocol::limits::PARENTS;
 use serde::Deserialize;
 use serde::de::{Deserializer, Error, SeqAccess, Visitor};
@@ -23,6 +24,7 @@ use strum::VariantArray;
 pub(super) struct Resource {
     pub(super) kind: String,
     pub(super) name: String,
+    pub(super) renamed_from: Option<String>,
     pub(super) depends_on: Vec<String>,
     /// The `source` of a secret.
     pub(super) secret_source: Option<String>,
@@ -122,16 +124,26 @@ impl Resource {
         let parents = fields.get("depends_on").map(|list| serde_json::from_str(list.get()));
         let parents: Vec<&RawValue> = parents.and_then(Result::ok).unwrap_or_default();
         let depends_on = parents.into_iter().filter_map(text).take(PARENTS).collect();
-        let (kind, name) = (field("kind"), field("name"));
+        let kind = Kind::written(&field("kind"))
+            .map_or_else(|| field("kind"), |it| it.as_ref().to_owned());
+        let whole =
+            |name| fields.get(name).and_then(|it| serde_json::from_str::<String>(it.get()).ok());
+        let bounded =
+            |name: String| name.chars().take(SUPPRESSION_TEXT_CHARS + 1).collect::<String>();
+        let (name, renamed_from) =
+            (whole("name").map(bounded).unwrap_or_default(), whole("renamed_from").map(bounded));
         let source = fields.get("source").filter(|_| kind == Kind::Secret.as_ref());
         let secret_source = source.and_then(|source| serde_json::from_str(source.get()).ok());
-        Ok(Self { kind, name, depends_on, secret_source, json: json.clone() })
+        Ok(Self { kind, name, renamed_from, depends_on, secret_source, json: json.clone() })
     }
 
     /// Its memory besides the body.
     fn bytes(&self) -> usize {
-        let texts =
-            [&self.kind, &self.name].into_iter().chain(&self.depends_on).chain(&self.secret_source);
+        let texts = [&self.kind, &self.name]
+            .into_iter()
+            .chain(&self.depends_on)
+            .chain(&self.secret_source)
+            .chain(&self.renamed_from);
         size_of::<Self>() + texts.map(|text| size_of::<String>() + text.len()).sum::<usize>()
     }
 
@@ -143,7 +155,19 @@ impl Resource {
         if let Some(inner) = body.remove("type") {
             body.insert("kind".to_owned(), inner);
         }
-        Ok(JsonBody(Value::Object(body).to_string().into()))
+        if body.remove("renamed_from").is_some_and(|it| !it.is_string() && !it.is_null()) {
+            return Err(Problem::field("renamed_from", "must be the former name"));
+        }
+        let mut body = Value::Object(body);
+        // YAML reads `tier: 1` as a number.
+        for place in ["/labels", "/match/labels", "/matchers/labels"] {
+            let labels =
+                body.pointer_mut(place).and_then(Value::as_object_mut).into_iter().flatten();
+            for (_, value) in labels.filter(|(_, value)| value.is_number() || value.is_boolean()) {
+                *value = value.to_string().into();
+            }
+        }
+        Ok(JsonBody(body.to_string().into()))
     }
 }
 

@@ -1,26 +1,22 @@
 //! Applies the resources in an order in which each one finds those that it names.
 
+use super::Kind;
 use super::answer::Answer;
+use super::one::{Work, put};
 use super::order::parents_first;
+use super::prune::prune;
 use super::request::Resource;
-use super::{ApplyOptions, Kind, Put};
-use crate::api::v1::monitors::Referrers;
+use crate::api::Problem;
 use crate::api::v1::secrets::pass_on;
-use crate::api::{Api, Problem};
-use crate::secrets::SourceValues;
-use crate::store::{Tx, sources};
-use hyperverge_api_types::MonitorReference;
-use hyperverge_control_core::people::Caller;
+use crate::store::Tx;
 use hyperverge_protocol::problem::FieldProblem;
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::BTreeSet;
 use strum::VariantArray;
-use uuid::Uuid;
 
 pub(super) async fn all(
     tx: &mut Tx,
-    api: &Api,
-    caller: Caller,
-    (wanted, resources, values): (&ApplyOptions, &[Resource], &SourceValues),
+    work: Work<'_>,
+    resources: &[Resource],
     answer: &mut Answer,
 ) -> Result<(), Problem> {
     let kinds: Vec<&str> = Kind::VARIANTS.iter().map(Kind::as_ref).collect();
@@ -37,13 +33,10 @@ pub(super) async fn all(
                 return Ok(());
             }
             let resource = &resources[index];
-            match put(tx, api, caller, kind, (resource, values)).await {
-                Ok(put) if seen.insert((kind, put.id)) => {
-                    let id = (kind.as_ref(), put.id);
-                    sources::set(tx, caller.organisation, id, &wanted.source).await?;
-                    if kind == Kind::Secret && !put.is_new {
-                        secrets.push((index, put.id, put.changes.clone()));
-                    }
+            match put(tx, work, kind, resource).await {
+                Ok(put) if put.id.is_none_or(|id| seen.insert((kind, id))) => {
+                    let changed = put.id.filter(|_| kind == Kind::Secret && !put.is_new);
+                    secrets.extend(changed.map(|id| (index, id, put.changes.clone())));
                     answer.put(index, kind, put)?;
                 }
                 Ok(_) => {
@@ -58,80 +51,26 @@ pub(super) async fn all(
             }
         }
     }
-    if wanted.prune && !answer.is_refused() {
-        prune(tx, caller, &wanted.source, &seen, answer).await?;
+    if work.wanted.prune && !answer.is_refused() {
+        prune(tx, work.caller, work.wanted, &seen, answer).await?;
     }
     // At the end, so that a secret and its monitors can move to another host together.
     for (index, id, changes) in secrets {
-        if let Err(problem) = pass_on(tx, api, (caller.organisation, id), &changes).await {
+        if let Err(problem) = pass_on(tx, work.api, (work.caller.organisation, id), &changes).await
+        {
             answer.refuse(index, &resources[index], problem.into_errors()?)?;
         }
     }
     Ok(())
 }
 
-async fn put(
-    tx: &mut Tx,
-    api: &Api,
-    caller: Caller,
-    kind: Kind,
-    (resource, values): (&Resource, &SourceValues),
-) -> Result<Put, Problem> {
-    kind.put(tx, api, caller, resource.body()?, values).await
-}
-
-/// Deletes resources that the source does not have any more. If another resource still names one,
-/// it tries again after the others.
-async fn prune(
-    tx: &mut Tx,
-    caller: Caller,
-    source: &str,
-    seen: &BTreeSet<(Kind, Uuid)>,
-    answer: &mut Answer,
-) -> Result<(), Problem> {
-    let organisation = caller.organisation;
-    let known = sources::of(tx, organisation, source).await?;
-    let known = known.into_iter().filter_map(|(kind, id)| Some((kind.parse().ok()?, id)));
-    let mut rest: VecDeque<(Kind, Uuid)> = known.filter(|one| !seen.contains(one)).collect();
-    // Pages and windows name monitors, and monitors and routes name channels.
-    rest.make_contiguous().sort_by_key(|(kind, _)| match kind {
-        Kind::MaintenanceWindow | Kind::StatusPage => 0,
-        Kind::Monitor | Kind::Route => 1,
-        Kind::Channel => 2,
-        Kind::Secret => 3,
-    });
-    let (mut waited, mut referrers) = (0, None);
-    while let Some((kind, id)) = rest.pop_front() {
-        if kind == Kind::Monitor && referrers.is_none() {
-            referrers = Some(Referrers::read(tx, organisation, None).await?);
-        }
-        match kind.end(tx, caller, id).await {
-            Ok(name) => {
-                sources::forget(tx, organisation, (kind.as_ref(), id)).await?;
-                if let Some(name) = name {
-                    let referrers = referrers.iter().filter(|_| kind == Kind::Monitor);
-                    let warnings = referrers.flat_map(|all| all.of(&name));
-                    let warnings = warnings.map(MonitorReference::warning).collect();
-                    answer.prune(kind, name, warnings)?;
-                }
-                waited = 0;
-            }
-            Err(problem) if waited > rest.len() => {
-                answer.refuse_prune(kind, id.to_string(), problem.into_errors()?)?;
-            }
-            Err(_) => {
-                waited += 1;
-                rest.push_back((kind, id));
-            }
-        }
-    }
-    Ok(())
-}
-
-/// The positions of the resources of a kind, in the order in which they are applied.
+/// The positions of the resources of a kind, in the order in which they are applied. Renames come
+/// first, so that a new resource can take a name that another one gives up.
 fn in_order(resources: &[Resource], kind: Kind) -> Vec<usize> {
-    let these = resources.iter().enumerate().filter(|(_, one)| one.kind == kind.as_ref());
-    let (positions, names): (Vec<_>, Vec<_>) =
-        these.map(|(index, one)| (index, (one.name.as_str(), one.depends_on.as_slice()))).unzip();
-    parents_first(&names).into_iter().map(|index| positions[index]).collect()
+    let mut these: Vec<_> =
+        resources.iter().enumerate().filter(|(_, one)| one.kind == kind.as_ref()).collect();
+    these.sort_by_key(|(_, one)| one.renamed_from.is_none());
+    let names: Vec<_> =
+        these.iter().map(|(_, one)| (one.name.as_str(), one.depends_on.as_slice())).collect();
+    parents_first(&names).into_iter().map(|index| these[index].0).collect()
 }

@@ -16,11 +16,17 @@ use uuid::Uuid;
 pub(in crate::api::v1) struct Channels;
 
 impl Applied for Channels {
-    async fn put(tx: &mut Tx, api: &Api, caller: Caller, body: JsonBody) -> Result<Put, Problem> {
+    async fn put(
+        tx: &mut Tx,
+        api: &Api,
+        caller: Caller,
+        body: JsonBody,
+        present: Option<Uuid>,
+    ) -> Result<Put, Problem> {
         let organisation = caller.organisation;
         let mut wanted: Value = body.read()?;
         let name = to_slug(wanted["name"].as_str().unwrap_or_default().to_owned());
-        let Some(present) = channels::by_name(tx, organisation, &name).await? else {
+        let Some(id) = present else {
             let made = insert(tx, api, organisation, body.copied(&returned::CHANNEL)?).await?;
             let changes = changes(&Value::Null, &json!(made.channel));
             let (id, kind) = (made.channel.id, "channel");
@@ -32,7 +38,7 @@ impl Applied for Channels {
                 changes: changes.clone(),
             };
             audit::record(tx, &caller, act).await?;
-            return Ok(Put { id, name, is_new: true, changes });
+            return Ok(Put { id: Some(id), name, is_new: true, changes });
         };
         // Only these fields get their defaults. A channel that was disabled because its receiver is
         // gone stays disabled, unless the file has `enabled`.
@@ -43,10 +49,10 @@ impl Applied for Channels {
                 wanted[field] = default;
             }
         }
-        let id = present.id;
+        let present = super::locked(tx, organisation, id).await?;
         let (_, change) = JsonBody(wanted.to_string().into()).returned(&returned::CHANNEL, id)?;
         let (_, changes) = revise(tx, api, &caller, present, change).await?;
-        Ok(Put { id, name, is_new: false, changes })
+        Ok(Put { id: Some(id), name, is_new: false, changes })
     }
 
     async fn end(tx: &mut Tx, caller: Caller, id: Uuid) -> Result<Option<String>, Problem> {

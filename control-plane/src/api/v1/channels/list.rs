@@ -18,6 +18,6 @@ pub(super) async fn list(
     let mut tx = api.shared.store.read().await?;
     let after = query.after_id()?;
     let rows = channels::list(&mut tx, caller.organisation, after, query.rows()?).await?;
-    let page = Paged::new(rows, &query, |channel| channel.id.to_string())?;
-    Ok(page.map(types::Channel::from))
+    let channels = super::show(&mut tx, caller.organisation, rows).await?;
+    Paged::new(channels, &query, |channel| channel.id.to_string())
 }

@@ -13,10 +13,10 @@ mod test;
 
 pub(super) use applied::Channels;
 
-use crate::api::precondition::{etag, etag_in_state};
+use crate::api::precondition::{etag, etag_in_state, with_source};
 use crate::api::{Api, Problem, Timestamp};
 use crate::store::channels::{self, Channel};
-use crate::store::{StoreError, Tx, routes};
+use crate::store::{StoreError, Tx, routes, sources};
 use http::HeaderValue;
 use hyperverge_api_types as types;
 use hyperverge_control_core::notification::check_time_zone;
@@ -41,6 +41,7 @@ impl From<Channel> for types::Channel {
     fn from(channel: Channel) -> Self {
         Self {
             id: channel.id,
+            source: None,
             name: channel.name,
             kind: channel.config.kind().into(),
             config: channel.config.into(),
@@ -62,10 +63,23 @@ impl From<Channel> for types::Channel {
 /// The revision. While the channel fails, the tag also has `failing_since`, which changes
 /// without a new revision.
 fn etag_of(channel: &types::Channel) -> HeaderValue {
-    match channel.failing_since {
+    let tag = match channel.failing_since {
         None => etag(channel.revision),
         Some(since) => etag_in_state(channel.revision, &format!("failing-{}", since.0)),
-    }
+    };
+    with_source(tag, channel.source.as_ref())
+}
+
+/// The answers for these channels, with their sources.
+async fn show(
+    tx: &mut Tx,
+    organisation: Uuid,
+    rows: Vec<Channel>,
+) -> Result<Vec<types::Channel>, StoreError> {
+    let ids = rows.iter().map(|row| row.id).collect();
+    let mut owners = sources::owners(tx, organisation, "Channel", ids).await?;
+    let show = |row: Channel| types::Channel { source: owners.remove(&row.id), ..row.into() };
+    Ok(rows.into_iter().map(show).collect())
 }
 
 /// Returns an error if the name breaks a rule.

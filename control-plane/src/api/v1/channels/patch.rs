@@ -73,11 +73,11 @@ pub(super) async fn patch(
     preconditions.require(present.revision)?;
     seen.require(present.revision)?;
     let (channel, changes) = revise(&mut tx, &api, &caller, present, change).await?;
+    let view = super::show(&mut tx, caller.organisation, vec![channel]).await?.remove(0);
     if !changes.is_empty() {
         tx.commit().await?;
         api.shared.wake.delivery.notify_one();
     }
-    let view = types::Channel::from(channel);
     Ok(([(ETAG, super::etag_of(&view))], Json(view)).into_response())
 }
 

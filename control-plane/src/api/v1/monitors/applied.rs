@@ -6,10 +6,11 @@ use super::judge;
 use super::put::revise;
 use crate::api::v1::apply::{Applied, Put};
 use crate::api::{Api, Problem, input::JsonBody, returned};
-use crate::store::audit::{self, Act};
+use crate::store::audit::{self, Act, Changes};
 use crate::store::{Tx, monitors};
 use hyperverge_control_core::audit::changes;
-use hyperverge_control_core::people::Caller;
+use hyperverge_control_core::people::{Caller, Role};
+use hyperverge_control_core::secrets::redact;
 use hyperverge_protocol::monitor::MonitorSpec;
 use serde_json::{Value, json};
 use uuid::Uuid;
@@ -17,10 +18,19 @@ use uuid::Uuid;
 pub(in crate::api::v1) struct Monitors;
 
 impl Applied for Monitors {
-    async fn put(tx: &mut Tx, api: &Api, caller: Caller, body: JsonBody) -> Result<Put, Problem> {
+    async fn put(
+        tx: &mut Tx,
+        api: &Api,
+        caller: Caller,
+        body: JsonBody,
+        present: Option<Uuid>,
+    ) -> Result<Put, Problem> {
         let draft = body.copied::<MonitorSpec>(&returned::MONITOR)?;
         let name = draft.value.name.clone();
-        let known = monitors::by_name(tx, caller.organisation, &name).await?;
+        let known = match present {
+            Some(id) => monitors::get(tx, caller.organisation, id).await?,
+            None => None,
+        };
         let Some(monitor) = known else {
             let made = insert(tx, api, caller, judge(draft, None)).await?;
             let changes = changes(&Value::Null, &json!(made.spec));
@@ -33,9 +43,16 @@ impl Applied for Monitors {
                 changes: changes.clone(),
             };
             audit::record(tx, &caller, act).await?;
-            return Ok(Put { id, name: made.spec.name, is_new: true, changes });
+            return Ok(Put { id: Some(id), name: made.spec.name, is_new: true, changes });
         };
-        let (id, before) = (monitor.id, json!(monitor.spec));
+        let (id, before) = (Some(monitor.id), json!(monitor.spec));
+        // Whether the other rules are checked would tell a viewer whether a secret is right.
+        if caller.role < Role::Editor
+            && draft.problems.is_empty()
+            && redact(&draft.value) == monitor.spec
+        {
+            return Ok(Put { id, name, is_new: false, changes: Changes::new() });
+        }
         let revised = revise(tx, api, caller, monitor, |_| Ok(draft)).await?;
         let mut changes = changes(&before, &json!(revised.monitor.spec));
         if revised.is_new && changes.is_empty() {

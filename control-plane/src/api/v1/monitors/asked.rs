@@ -88,33 +88,38 @@ impl Asked {
             let is_over = answers == found.len() || self.began.elapsed() >= self.wait;
             if is_over || answers > known {
                 let progress = Progress { answers, is_over };
-                return Ok((self.view(found, is_over), progress));
+                return Ok((view(self.quorum, self.missing.clone(), found, is_over), progress));
             }
             tokio::time::sleep(TRIAL_POLL).await;
         }
     }
+}
 
-    fn view(&self, answers: Vec<TrialAnswer>, is_over: bool) -> types::Check {
-        let regions = u32::try_from(answers.len() + self.missing.len()).unwrap_or(u32::MAX);
-        let (mut outcomes, mut items) = (Vec::new(), Vec::new());
-        let mut missing = self.missing.clone();
-        for TrialAnswer { region, agent_id, answer } in answers {
-            match answer.as_deref().map(read) {
-                Some(Some((outcome, row))) => {
-                    outcomes.push(outcome);
-                    items.push(results::seen((Uuid::nil(), region), agent_id, row).into());
-                }
-                Some(None) => missing.push(absent(region, "its agent's answer cannot be read")),
-                None if is_over => {
-                    missing.push(absent(region, "its agent did not answer in time"));
-                }
-                None => {}
+/// The answers so far. `missing` are the regions that were not asked.
+pub(super) fn view(
+    quorum: Quorum,
+    mut missing: Vec<types::MissingRegion>,
+    answers: Vec<TrialAnswer>,
+    is_over: bool,
+) -> types::Check {
+    let regions = u32::try_from(answers.len() + missing.len()).unwrap_or(u32::MAX);
+    let (mut outcomes, mut items) = (Vec::new(), Vec::new());
+    for TrialAnswer { region, agent_id, answer } in answers {
+        match answer.as_deref().map(read) {
+            Some(Some((outcome, row))) => {
+                outcomes.push(outcome);
+                items.push(results::seen((Uuid::nil(), region), agent_id, row).into());
             }
+            Some(None) => missing.push(absent(region, "its agent's answer cannot be read")),
+            None if is_over => {
+                missing.push(absent(region, "its agent did not answer in time"));
+            }
+            None => {}
         }
-        missing.sort_by(|one, other| one.region.cmp(&other.region));
-        let verdict = verdict(self.quorum, regions, &outcomes).into();
-        types::Check { verdict, items, missing }
     }
+    missing.sort_by(|one, other| one.region.cmp(&other.region));
+    let verdict = verdict(quorum, regions, &outcomes).into();
+    types::Check { verdict, items, missing }
 }
 
 fn read(answer: &[u8]) -> Option<(Outcome, NewResult)> {

@@ -5,7 +5,7 @@ use super::trial::{MINUTE, millis};
 use crate::api::caller::Editor;
 use crate::api::{Api, Problem, input::Id};
 use crate::clock;
-use crate::limits::{CHECKED_RESULTS, CHECKS_A_MINUTE, TRIAL_GRACE, TRIAL_POLL};
+use crate::limits::{CHANGE_ARRIVES, CHECKED_RESULTS, CHECKS_A_MINUTE, TRIAL_GRACE, TRIAL_POLL};
 use crate::store::confirmations::{self, NewConfirmation};
 use crate::store::{assignments, history, monitors, results};
 use axum::Json;
@@ -29,6 +29,7 @@ pub(super) async fn check(
     Id(id): Id,
 ) -> Result<Json<types::Check>, Problem> {
     let organisation = caller.organisation;
+    arrived(&api, organisation, id).await?;
     let mut tx = api.shared.store.begin().await?;
     let monitor = monitors::lock(&mut tx, organisation, id)
         .await?
@@ -95,4 +96,19 @@ pub(super) async fn check(
     let count = u32::try_from(seen.len() + missing.len()).unwrap_or(u32::MAX);
     let verdict = verdict(monitor.spec.policy.quorum, count, &outcomes).into();
     Ok(Json(types::Check { verdict, items: seen.into_values().map(Into::into).collect(), missing }))
+}
+
+/// Waits until the agents have a monitor that has just changed. They check only what they have.
+async fn arrived(api: &Api, organisation: Uuid, id: Uuid) -> Result<(), Problem> {
+    let began = clock::monotonic();
+    while began.elapsed() < CHANGE_ARRIVES {
+        let mut tx = api.shared.store.read().await?;
+        let since = tx.now().await? - millis(MINUTE);
+        if !assignments::is_on_its_way(&mut tx, organisation, id, since).await? {
+            break;
+        }
+        drop(tx);
+        tokio::time::sleep(TRIAL_POLL).await;
+    }
+    Ok(())
 }

@@ -7,6 +7,7 @@ mod check;
 mod create;
 mod delete;
 mod filter;
+mod gate;
 mod get;
 mod heartbeat;
 mod list;
@@ -25,7 +26,7 @@ mod secrets;
 mod series;
 mod trial;
 
-use crate::api::precondition::{etag, etag_in_state};
+use crate::api::precondition::{etag, etag_in_state, with_source};
 use crate::api::{Api, Problem, Timestamp};
 use crate::feasible;
 use crate::store::StoreError;
@@ -61,6 +62,7 @@ pub(super) fn overview_router() -> OpenApiRouter<Api> {
         .routes(routes!(measurements::measurements))
         .routes(routes!(referrers::references))
         .routes(routes!(trial::check))
+        .routes(routes!(gate::test))
         .routes(routes!(check::check))
         .routes(routes!(heartbeat::heartbeat))
         .routes(routes!(heartbeat::rotate_key))
@@ -80,6 +82,7 @@ impl From<Monitor> for types::Monitor {
                 scope: monitor.scope.map(Word::parse),
             },
             warnings: Vec::new(),
+            source: monitor.source,
         }
     }
 }
@@ -87,11 +90,12 @@ impl From<Monitor> for types::Monitor {
 /// The revision, and the verdict if it is known, because that changes without a new revision.
 fn etag_of(monitor: &types::Monitor) -> HeaderValue {
     let types::MonitorState { verdict, scope } = &monitor.state;
-    match scope {
+    let tag = match scope {
         None if verdict.is(Verdict::Unknown) => etag(monitor.revision),
         None => etag_in_state(monitor.revision, &verdict.to_string()),
         Some(scope) => etag_in_state(monitor.revision, &format!("{verdict}-{scope}")),
-    }
+    };
+    with_source(tag, monitor.source.as_ref())
 }
 
 /// Replaces `__redacted__` by the `stored` secrets, and checks all fields.

@@ -71,9 +71,11 @@ pub(super) async fn check(
         asked_by: caller.user,
         asked_at: now,
         expires_at: now + millis(wait),
+        test: None,
         spec_json: &spec_json,
     };
-    trials::ask(&mut tx, keys, &new, &agents, now - minute).await?;
+    trials::forget(&mut tx, organisation, now - minute).await?;
+    trials::ask(&mut tx, keys, &new, &agents).await?;
     tx.commit().await?;
     api.shared.wake.trials.notify_one();
     let (quorum, began) = (spec.policy.quorum, clock::monotonic());
@@ -87,7 +89,10 @@ pub(super) async fn check(
 
 /// Chooses an agent for each region of the monitor. Also returns the regions without a suitable
 /// agent.
-fn choose(fleet: &Fleet, spec: &MonitorSpec) -> (Vec<(String, String)>, Vec<types::MissingRegion>) {
+pub(super) fn choose(
+    fleet: &Fleet,
+    spec: &MonitorSpec,
+) -> (Vec<(String, String)>, Vec<types::MissingRegion>) {
     let monitor = Monitor::of(Uuid::nil(), 0, spec);
     let (mut agents, mut missing) = (Vec::new(), Vec::new());
     let known = fleet.regions.iter().filter(|region| monitor.runs_in(region));

@@ -7,7 +7,7 @@ use crate::api::caller::{Editor, Viewer};
 use crate::api::create::CreateRequest;
 use crate::api::input::{Id, JsonBody, Params, or_default};
 use crate::api::page::{Page, PageQuery, Paged};
-use crate::api::precondition::{IfMatch, etag};
+use crate::api::precondition::{IfMatch, etag, with_source};
 use crate::api::resource::{self, Context, View};
 use crate::api::{Api, Problem, Timestamp, returned};
 use crate::limits;
@@ -141,9 +141,11 @@ impl View for types::Route {
         Ok(joined(row.route.check(), unknown))
     }
 
-    async fn show(_: &mut Context<'_>, rows: Vec<StoredRoute>) -> Result<Vec<Self>, StoreError> {
+    async fn show(at: &mut Context<'_>, rows: Vec<StoredRoute>) -> Result<Vec<Self>, StoreError> {
+        let owners = at.owners("Route", &rows).await?;
         let show = |stored: StoredRoute| Self {
             id: stored.id,
+            source: owners.get(&stored.id).cloned(),
             name: stored.route.name,
             matches: stored.route.matches.into(),
             channels: stored.route.channels,
@@ -157,7 +159,7 @@ impl View for types::Route {
     }
 
     fn etag(&self) -> HeaderValue {
-        etag(self.revision)
+        with_source(etag(self.revision), self.source.as_ref())
     }
 }
 
@@ -268,11 +270,16 @@ async fn end(tx: &mut Tx, caller: Caller, row: StoredRoute) -> Result<(), Proble
 pub(super) struct Routes;
 
 impl Applied for Routes {
-    async fn put(tx: &mut Tx, _: &Api, caller: Caller, body: JsonBody) -> Result<Put, Problem> {
+    async fn put(
+        tx: &mut Tx,
+        _: &Api,
+        caller: Caller,
+        body: JsonBody,
+        present: Option<Uuid>,
+    ) -> Result<Put, Problem> {
         let mut wanted: Value = body.read()?;
         let name = to_slug(wanted["name"].as_str().unwrap_or_default().to_owned());
-        let all = ROUTES.list(tx, caller.organisation, None, limits::ROUTES, Vec::new()).await?;
-        let present = all.into_iter().find(|row| row.route.name == name);
+        let present = ROUTES.lock_some(tx, caller.organisation, present).await?;
         // A field that the file leaves out gets its default.
         for field in ["match", "escalate", "hours"] {
             if wanted.get(field).is_none() {

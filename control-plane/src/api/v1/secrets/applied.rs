@@ -2,14 +2,13 @@
 
 use super::create::insert;
 use super::delete::end;
-use super::lock;
 use super::revision::{SecretChange, revise};
 use crate::api::resource::record;
 use crate::api::v1::apply::Put;
 use crate::api::{Api, Problem, input::JsonBody, returned};
 use crate::secrets::SourceValues;
 use crate::store::Tx;
-use crate::store::named_secrets::{self, SECRETS};
+use crate::store::named_secrets::SECRETS;
 use hyperverge_api_types as types;
 use hyperverge_control_core::audit::changes;
 use hyperverge_control_core::people::{Caller, Role};
@@ -19,23 +18,20 @@ use uuid::Uuid;
 pub(in crate::api::v1) struct Secrets;
 
 impl Secrets {
-    /// Creates the secret, or changes the one with the same name. `values` has its source.
+    /// Creates the secret, or changes the `present` one. `values` has its source.
     pub(in crate::api::v1) async fn put(
         tx: &mut Tx,
         api: &Api,
         caller: Caller,
         body: JsonBody,
-        values: &SourceValues,
+        (present, values): (Option<Uuid>, &SourceValues),
     ) -> Result<Put, Problem> {
         let (organisation, draft) =
             (caller.organisation, body.copied::<types::NewNamedSecret>(&returned::SECRET)?);
-        if let Some(known) =
-            named_secrets::by_name(tx, organisation, draft.value.name.trim()).await?
-        {
-            let before = lock(tx, organisation, &known.id.to_string()).await?;
+        if let Some(before) = SECRETS.lock_some(tx, organisation, present).await? {
             let change = (draft.map(SecretChange::from), values);
             let (secret, changes) = revise(tx, api, caller, before, change).await?;
-            return Ok(Put { id: secret.id, name: secret.name, is_new: false, changes });
+            return Ok(Put { id: Some(secret.id), name: secret.name, is_new: false, changes });
         }
         if caller.role < Role::Admin {
             return Err(Problem::forbidden("only admins create a secret"));
@@ -43,7 +39,7 @@ impl Secrets {
         let secret = insert(tx, api, organisation, draft, values).await?;
         let changes = changes(&Value::Null, &json!(secret));
         record(tx, &caller, "created", "secret", &json!(secret), changes.clone()).await?;
-        Ok(Put { id: secret.id, name: secret.name, is_new: true, changes })
+        Ok(Put { id: Some(secret.id), name: secret.name, is_new: true, changes })
     }
 
     /// Deletes a secret. Returns its name, or `None` if it does not exist.

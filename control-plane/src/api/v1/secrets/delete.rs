@@ -3,7 +3,7 @@
 use super::{lock, require_unused};
 use crate::api::caller::Admin;
 use crate::api::precondition::IfMatch;
-use crate::api::{Api, Problem, input::Named};
+use crate::api::{Api, Problem, input::Id};
 use crate::store::named_secrets::{self, StoredSecret};
 use crate::store::{Tx, audit};
 use axum::extract::State;
@@ -12,17 +12,17 @@ use hyperverge_control_core::people::Caller;
 
 /// Deletes a named secret. Refused while a monitor or channel uses it.
 #[utoipa::path(delete, path = "/secrets/{id}", tag = "monitors", operation_id = "delete_secret",
-    params(("id" = String, Path, description = "The secret's id or name"),
+    params(("id" = Uuid, Path, description = "The secret"),
         ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
     responses((status = 204), (status = 409, description = "It is in use")))]
 pub(super) async fn delete(
     State(api): State<Api>,
     Admin(caller): Admin,
-    Named(named): Named,
+    Id(id): Id,
     preconditions: IfMatch,
 ) -> Result<StatusCode, Problem> {
     let mut tx = api.shared.store.begin().await?;
-    let row = lock(&mut tx, caller.organisation, &named).await?;
+    let row = lock(&mut tx, caller.organisation, id).await?;
     preconditions.require(row.revision)?;
     end(&mut tx, &caller, &row).await?;
     tx.commit().await?;

@@ -16,7 +16,7 @@ use crate::api::precondition::{digest, etag_in_state};
 use crate::api::{Api, Problem, Timestamp};
 use crate::limits::LISTED_USES;
 use crate::secrets::{Managers, SourceValues};
-use crate::store::named_secrets::{self, SECRETS, StoredSecret, uses};
+use crate::store::named_secrets::{SECRETS, StoredSecret, uses};
 use crate::store::{StoreError, Tx};
 use axum::Json;
 use axum::response::{IntoResponse, Response};
@@ -68,24 +68,8 @@ fn answer(secret: &types::Secret) -> Response {
     ([(ETAG, tag)], Json(secret)).into_response()
 }
 
-/// The secret with this id or name.
-async fn find(tx: &mut Tx, organisation: Uuid, named: &str) -> Result<StoredSecret, Problem> {
-    let by_id = match named.parse() {
-        Ok(id) => SECRETS.get(tx, organisation, id).await?,
-        Err(_) => None,
-    };
-    let row = match by_id {
-        None if hyperverge_control_core::secrets::named::is_name(named) => {
-            named_secrets::by_name(tx, organisation, named).await?
-        }
-        row => row,
-    };
-    row.ok_or_else(|| Problem::not_found("secret"))
-}
-
-/// Like [`find`], and locks it until the commit.
-async fn lock(tx: &mut Tx, organisation: Uuid, named: &str) -> Result<StoredSecret, Problem> {
-    let id = find(tx, organisation, named).await?.id;
+/// Locks the secret until the commit, and returns it.
+async fn lock(tx: &mut Tx, organisation: Uuid, id: Uuid) -> Result<StoredSecret, Problem> {
     SECRETS.lock(tx, organisation, id).await?.ok_or_else(|| Problem::not_found("secret"))
 }
 

@@ -1,8 +1,8 @@
 //! `GET /secrets` and `GET /secrets/{id}`.
 
-use super::{answer, find, show};
+use super::{answer, show};
 use crate::api::caller::Viewer;
-use crate::api::input::{Named, Params};
+use crate::api::input::{Id, Params};
 use crate::api::page::{Page, PageQuery, Paged};
 use crate::api::{Api, Problem};
 use crate::store::named_secrets::SECRETS;
@@ -29,14 +29,17 @@ pub(super) async fn list(
 
 /// Returns a named secret without its value, and what uses it.
 #[utoipa::path(get, path = "/secrets/{id}", tag = "monitors", operation_id = "get_secret",
-    params(("id" = String, Path, description = "The secret's id or name")),
+    params(("id" = Uuid, Path, description = "The secret")),
     responses((status = 200, body = types::Secret, headers(("ETag" = String, description = "For If-Match and If-None-Match")))))]
 pub(super) async fn get(
     State(api): State<Api>,
     Viewer(caller): Viewer,
-    Named(named): Named,
+    Id(id): Id,
 ) -> Result<Response, Problem> {
     let mut tx = api.shared.store.read().await?;
-    let row = find(&mut tx, caller.organisation, &named).await?;
+    let row = SECRETS
+        .get(&mut tx, caller.organisation, id)
+        .await?
+        .ok_or_else(|| Problem::not_found("secret"))?;
     Ok(answer(&show(&mut tx, caller.organisation, row).await?))
 }

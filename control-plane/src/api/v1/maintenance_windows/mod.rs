@@ -1,6 +1,9 @@
 //! Maintenance windows: they suppress notifications about announced work.
 
-use super::apply::{Applied, Put};
+mod applied;
+
+pub(super) use applied::MaintenanceWindows;
+
 use super::suppressions::{self, Change, New, Schedule, SuppressionView, SuppressionsQuery};
 use crate::api::caller::{Editor, Viewer};
 use crate::api::create::CreateRequest;
@@ -8,24 +11,15 @@ use crate::api::input::{Id, JsonBody, Params};
 use crate::api::page::{Page, Paged};
 use crate::api::precondition::IfMatch;
 use crate::api::{Api, Problem, Timestamp, resource, returned};
-use crate::store::suppressions::{MAINTENANCE_WINDOWS, StoredSuppression};
-use crate::store::{Record, Tx, monitors};
-use crate::{limits, params};
 use axum::extract::State;
 use axum::response::Response;
 use http::StatusCode;
 use hyperverge_api_types as types;
 use hyperverge_api_types::inputs;
-use hyperverge_control_core::notification::limits::SUPPRESSION_MONITORS;
-use hyperverge_control_core::notification::name_changes::rename_in;
 use hyperverge_control_core::notification::suppression::SuppressionKind;
-use hyperverge_control_core::people::Caller;
-use hyperverge_protocol::json::Draft;
 use serde::Deserialize;
-use serde_json::Value;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
-use uuid::Uuid;
 
 pub(super) fn router() -> OpenApiRouter<Api> {
     OpenApiRouter::default().routes(routes!(list, create)).routes(routes!(get, patch, delete))
@@ -157,66 +151,4 @@ async fn delete(
     preconditions: IfMatch,
 ) -> Result<StatusCode, Problem> {
     suppressions::end::<types::MaintenanceWindow>(&api, caller, id, &preconditions).await
-}
-
-/// Applies maintenance windows that files describe.
-pub(super) struct MaintenanceWindows;
-
-impl Applied for MaintenanceWindows {
-    async fn put(tx: &mut Tx, _: &Api, caller: Caller, body: JsonBody) -> Result<Put, Problem> {
-        let wanted: Value = body.read()?;
-        let name = wanted["name"].as_str().unwrap_or_default().trim().to_owned();
-        let now = tx.now().await?;
-        let (limit, filter) = (limits::PAST_MAINTENANCE_WINDOWS, params![None::<bool>, now]);
-        let all = MAINTENANCE_WINDOWS.list(tx, caller.organisation, None, limit, filter).await?;
-        let mut present = all.into_iter().filter(|row| row.over_at() > now);
-        let present = present.find(|row| row.suppression.text == name);
-        let resource = &returned::MAINTENANCE_WINDOW;
-        let new =
-            || body.copied(resource).map(|draft| draft.map(types::NewMaintenanceWindow::into));
-        let present = match present {
-            Some(row) => MAINTENANCE_WINDOWS.lock(tx, caller.organisation, row.id()).await?,
-            None => None,
-        };
-        let change = match &present {
-            Some(row) => change_of_file(tx, caller.organisation, row, &body).await,
-            None => Err(Problem::not_found("maintenance window")),
-        };
-        resource::put::<types::MaintenanceWindow>((tx, caller), name, present, (new, |_| change))
-            .await
-    }
-
-    async fn end(tx: &mut Tx, caller: Caller, id: Uuid) -> Result<Option<String>, Problem> {
-        let window = MAINTENANCE_WINDOWS.lock(tx, caller.organisation, id).await?;
-        let Some(window) = window else { return Ok(None) };
-        let name = window.suppression.text.clone();
-        let is_over =
-            !suppressions::end_row::<types::MaintenanceWindow>(tx, caller, window).await?;
-        Ok((!is_over).then_some(name))
-    }
-}
-
-/// The change that a file asks for. The former name of a renamed monitor still means that monitor,
-/// unless another monitor has taken the name.
-async fn change_of_file(
-    tx: &mut Tx,
-    organisation: Uuid,
-    row: &StoredSuppression,
-    body: &JsonBody,
-) -> Result<Draft<Change>, Problem> {
-    let (_, draft) = body.returned(&returned::MAINTENANCE_WINDOW, row.id())?;
-    let mut draft: Draft<Change> = draft.map(MaintenanceWindowChange::into);
-    draft.value.is_from_file = true;
-    let Some(wanted) = &mut draft.value.matchers else { return Ok(draft) };
-    let present = &row.suppression.matchers.monitors;
-    let other = wanted.monitors.iter().take(SUPPRESSION_MONITORS);
-    let other: Vec<String> = other.filter(|name| !present.contains(name)).cloned().collect();
-    let known = monitors::ids_of(tx, organisation, other.clone()).await?;
-    for name in other.iter().filter(|name| !known.contains_key(*name)) {
-        let successor = row.name_changes.successor(name);
-        if present.iter().any(|one| one == successor) {
-            rename_in(&mut wanted.monitors, name, successor);
-        }
-    }
-    Ok(draft)
 }

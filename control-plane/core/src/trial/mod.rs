@@ -1,5 +1,9 @@
 //! Tries a monitor before it is saved, with one check from each region.
 
+mod base_url;
+
+pub use base_url::BaseUrl;
+
 use crate::correlation::Verdict;
 use hyperverge_protocol::monitor::Quorum;
 use hyperverge_protocol::outcome::Outcome;

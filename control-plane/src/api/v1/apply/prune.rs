@@ -1,0 +1,75 @@
+//! Deletes the resources that a source does not have any more.
+
+use super::answer::Answer;
+use super::{ApplyOptions, Kind};
+use crate::api::Problem;
+use crate::api::v1::monitors::Referrers;
+use crate::store::{Tx, sources};
+use hyperverge_api_types::MonitorReference;
+use hyperverge_control_core::people::Caller;
+use std::collections::{BTreeSet, VecDeque};
+use std::path::Path;
+use uuid::Uuid;
+
+/// Deletes all but those that were `seen`. If another resource still names one, it tries again after
+/// the others.
+pub(super) async fn prune(
+    tx: &mut Tx,
+    caller: Caller,
+    wanted: &ApplyOptions,
+    seen: &BTreeSet<(Kind, Uuid)>,
+    answer: &mut Answer,
+) -> Result<(), Problem> {
+    let organisation = caller.organisation;
+    let known = sources::of(tx, organisation, &wanted.source).await?.into_iter();
+    let known = known.filter_map(|one| Some((one.kind.parse().ok()?, one.resource_id, one.paths)));
+    let mut rest: VecDeque<(Kind, Uuid, _)> =
+        known.filter(|(kind, id, _)| !seen.contains(&(*kind, *id))).collect();
+    // Pages and windows name monitors, and monitors and routes name channels.
+    rest.make_contiguous().sort_by_key(|(kind, ..)| match kind {
+        Kind::MaintenanceWindow | Kind::StatusPage => 0,
+        Kind::Monitor | Kind::Route => 1,
+        Kind::Channel => 2,
+        Kind::Secret => 3,
+    });
+    let (mut waited, mut referrers) = (0, None);
+    while let Some((kind, id, paths)) = rest.pop_front() {
+        if kind == Kind::Monitor && referrers.is_none() {
+            referrers = Some(Referrers::read(tx, organisation, None).await?);
+        }
+        match kind.end(tx, caller, id).await {
+            Ok(name) => {
+                sources::forget(tx, organisation, (kind.as_ref(), id)).await?;
+                if let Some(name) = name {
+                    let referrers = referrers.iter().filter(|_| kind == Kind::Monitor);
+                    let warnings =
+                        referrers.flat_map(|all| all.of(&name)).map(MonitorReference::warning);
+                    let warnings = warnings.chain(from_elsewhere(&paths, &wanted.paths)).collect();
+                    answer.prune(kind, name, warnings)?;
+                }
+                waited = 0;
+            }
+            Err(problem) if waited > rest.len() => {
+                let name = kind.names().name(tx, organisation, id).await?;
+                answer.refuse_prune(kind, name.unwrap_or_default(), problem.into_errors()?)?;
+            }
+            Err(_) => {
+                waited += 1;
+                rest.push_back((kind, id, paths));
+            }
+        }
+    }
+    Ok(())
+}
+
+/// The warning for a resource that came from a path which this request has not read.
+fn from_elsewhere(before: &[String], read: &[String]) -> Option<String> {
+    let is_read =
+        |path: &String| read.iter().any(|it| it == "." || Path::new(path).starts_with(it));
+    let unread: Vec<&str> =
+        before.iter().filter(|path| !is_read(path)).map(String::as_str).collect();
+    (!read.is_empty() && !unread.is_empty()).then(|| {
+        let unread = unread.join(", ");
+        format!("it may come from {unread}, which was not read; give each folder its own --source")
+    })
+}

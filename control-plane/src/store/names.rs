@@ -1,0 +1,77 @@
+//! Finds resources by their names, for paths and for files.
+
+use super::{StoreError, Tx};
+use crate::params;
+use hyperverge_protocol::names::to_slug;
+use uuid::Uuid;
+
+/// The statements for one kind of resource. `$1` is the organisation.
+#[derive(Debug)]
+pub struct Names {
+    id: &'static str,
+    name: &'static str,
+    /// Converts a name as people write it to the stored one.
+    normal: fn(&str) -> String,
+}
+
+macro_rules! names {
+    ($table:literal, $column:literal, $normal:expr $(, $filter:literal)?) => {
+        Names {
+            id: concat!("SELECT id FROM ", $table, " WHERE organisation_id = $1 AND ", $column,
+                " = $2 ", $($filter,)? " ORDER BY id DESC LIMIT 1"),
+            name: concat!("SELECT ", $column, " AS name FROM ", $table,
+                " WHERE organisation_id = $1 AND id = $2"),
+            normal: $normal,
+        }
+    };
+}
+
+pub const MONITORS: Names = names!("monitors", "name", slug);
+pub const CHANNELS: Names = names!("channels", "name", slug);
+pub const ROUTES: Names = names!("routes", "name", slug);
+pub const STATUS_PAGES: Names = names!("status_pages", "name", slug);
+pub const REGIONS: Names = names!("regions", "name", slug);
+pub const SECRETS: Names = names!("secrets", "lower_name", lower);
+pub const PEOPLE: Names = names!("users", "email", lower);
+/// Their names may repeat. The one that ends last has the name.
+pub const MAINTENANCE_WINDOWS: Names = Names {
+    id: "SELECT id FROM suppressions WHERE organisation_id = $1 AND text = $2
+        AND kind = 'maintenance' ORDER BY ends_at DESC, id DESC LIMIT 1",
+    ..names!("suppressions", "text", |name| name.trim().to_owned())
+};
+
+fn slug(name: &str) -> String {
+    to_slug(name.to_owned())
+}
+
+fn lower(name: &str) -> String {
+    name.trim().to_lowercase()
+}
+
+impl Names {
+    /// The id of the resource with this name.
+    pub async fn id(
+        &self,
+        tx: &mut Tx,
+        organisation: Uuid,
+        name: &str,
+    ) -> Result<Option<Uuid>, StoreError> {
+        // PostgreSQL refuses a text with a zero byte.
+        if name.contains(char::is_control) {
+            return Ok(None);
+        }
+        let row = tx.fetch_optional(self.id, params![organisation, (self.normal)(name)]).await?;
+        row.map(|row| row.get("id")).transpose()
+    }
+
+    /// The name of the resource with this id.
+    pub async fn name(
+        &self,
+        tx: &mut Tx,
+        organisation: Uuid,
+        id: Uuid,
+    ) -> Result<Option<String>, StoreError> {
+        let row = tx.fetch_optional(self.name, params![organisation, id]).await?;
+        row.map(|row| row.get("name")).transpose()
+    }
+}
