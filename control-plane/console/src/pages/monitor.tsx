@@ -101,6 +101,7 @@ function Standing({ id, monitor }: { id: string; monitor: Monitor }): JSX.Elemen
         {labels.map(([name, value]) => (
           <li key={name}><a href={href(`/?text=${encodeURIComponent(`${name}:${value}`)}`)}>{name}:{value}</a></li>
         ))}
+        {monitor.source && <li>From the files of {monitor.source}, whose next apply undoes other changes</li>}
         {until && <li>Certificate valid until {full(until)}</li>}
         {monitor.runbook && <li><a href={monitor.runbook} rel="noreferrer noopener" target="_blank">Runbook</a></li>}
       </ul>
