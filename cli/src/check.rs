@@ -1,16 +1,17 @@
 //! `hyperverge check`: checks a target once from every region.
 
-use crate::print;
+use crate::client::{Client, Patience};
 use crate::session::{Output, client, typed};
-use anyhow::{Context, Result};
+use crate::{fields, print};
+use anyhow::Result;
 use hyperverge_api_types::{Check, CheckResult, MissingRegion, Phases};
 use hyperverge_control_core::correlation::Verdict;
-use serde_json::json;
+use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::process::ExitCode;
 
 /// Exit code if the target is not up.
-const NOT_WELL: u8 = 8;
+const NOT_UP: u8 = 8;
 
 /// What to check.
 #[derive(Debug, clap::Args)]
@@ -39,39 +40,39 @@ pub(crate) async fn run(options: Options) -> Result<ExitCode> {
     if !options.from.is_empty() && options.from != ["*"] {
         body["regions"] = json!(options.from);
     }
-    for set in &options.set {
-        let (field, value) = set.split_once('=').context("--set needs FIELD=VALUE")?;
-        let mut place = &mut body;
-        for name in field.split('.') {
-            anyhow::ensure!(
-                place.is_object() || place.is_null(),
-                "{field}: only objects have fields"
-            );
-            place = &mut place[name];
-        }
-        // Numbers, lists and objects are JSON. Anything else is text.
-        *place = serde_json::from_str(value).unwrap_or_else(|_| json!(value));
-    }
+    send(&client()?, "checks", &fields::set(body, &options.set)?, options.output).await
+}
+
+/// Sends a request for a check, and prints the answer of each region as it arrives.
+pub(crate) async fn send(
+    client: &Client,
+    path: &str,
+    body: &Value,
+    output: Output,
+) -> Result<ExitCode> {
     let mut lines = Lines::default();
-    let is_table = options.output.is_table();
-    let answer = client()?
-        .post_lines("checks", &body, |so_far| {
+    let answer = client
+        .post_lines(path, body, Patience::USUAL, |so_far| {
             // The last line is read again below, which reports an error.
-            if is_table && let Ok(so_far) = typed(so_far) {
+            if output.is_table()
+                && let Ok(so_far) = typed(so_far)
+            {
                 lines.add(&so_far);
             }
         })
         .await?;
-    options.output.print(&answer, |check| lines.end(check))?;
-    let is_well = typed::<Check>(&answer)?.verdict.is(Verdict::Up);
-    Ok(if is_well { ExitCode::SUCCESS } else { ExitCode::from(NOT_WELL) })
+    output.print(&answer, |check| lines.end(check))?;
+    Ok(exit_code(typed::<Check>(&answer)?.verdict.is(Verdict::Up)))
 }
 
-/// Prints the answers of all regions together.
-pub(crate) fn show(answer: &Check) {
-    let mut lines = Lines::default();
-    lines.add(answer);
-    lines.end(answer);
+/// The exit code of a command that checks targets or receivers.
+pub(crate) fn exit_code(is_up: bool) -> ExitCode {
+    if is_up { ExitCode::SUCCESS } else { ExitCode::from(NOT_UP) }
+}
+
+/// Says why a region has no result.
+pub(crate) fn not_checked(MissingRegion { region, why }: &MissingRegion) -> String {
+    format!("{region}: not checked, because {why}")
 }
 
 /// Prints a line for each region as soon as its answer arrives.
@@ -107,8 +108,8 @@ impl Lines {
     }
 
     fn end(&self, answer: &Check) {
-        for MissingRegion { region, why } in &answer.missing {
-            print::line(&format!("{region}: not checked, because {why}"));
+        for missing in &answer.missing {
+            print::line(&not_checked(missing));
         }
         print::line(&format!("Verdict: {}", answer.verdict));
     }

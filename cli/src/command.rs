@@ -10,15 +10,17 @@
 //! | 5 | refused by the control plane |
 //! | 6 | the control plane cannot be reached, failed, or is busy |
 //! | 7 | the files differ from what is there (`diff`, `apply --dry-run`) |
-//! | 8 | the target is not up (`check`) |
+//! | 8 | a target is not up (`check`, `monitors check`, `test`), or a receiver refused (`channels test`) |
 
 use crate::commands::{
-    AgentsCommand, ChannelsCommand, DeadLettersCommand, PeopleCommand, RegionsCommand,
-    RoutesCommand, SecretsCommand, StatusPagesCommand, SuppressionsCommand, TokensCommand,
+    AgentsCommand, AuditLogCommand, ChannelsCommand, DeadLettersCommand, DeliveriesCommand,
+    PeopleCommand, RegionsCommand, RoutesCommand, SecretsCommand, StatusPagesCommand,
+    SuppressionsCommand, TokensCommand,
 };
 use crate::session::Output;
 use crate::{
-    backtest, check, client, code, commands, demo, import, incidents, login, monitors, status,
+    backtest, check, client, code, commands, demo, discover, gate, import, incidents, login, monitors, print,
+    status,
 };
 use clap::{CommandFactory, Parser, Subcommand};
 use std::path::PathBuf;
@@ -49,8 +51,10 @@ enum Command {
     Status(status::Options),
     /// Check a target once from every region, without a monitor.
     Check(check::Options),
+    /// Check monitors now, as a gate of a deployment. Exits with 8 unless all are up.
+    Test(gate::Options),
     /// Show what `apply` would change. Exits with 7 if something would.
-    Diff(code::Files),
+    Diff(code::DiffOptions),
     /// Create and change monitors, channels and other resources as files describe them.
     Apply(code::ApplyOptions),
     /// Write monitors, channels and other resources as files for `apply`.
@@ -61,6 +65,14 @@ enum Command {
     Import(import::Command),
     /// Print a JSON Schema, with which editors complete and check files for `apply`.
     Schema,
+    /// Check files for `apply` without a control plane.
+    Validate(code::Paths),
+    /// List and rename sources, which own the resources that they applied.
+    #[command(subcommand)]
+    Sources(code::SourcesCommand),
+    /// Keep monitors in step with Kubernetes, or with Prometheus' `file_sd` or `http_sd`.
+    #[command(subcommand)]
+    Discover(discover::Command),
     /// List, acknowledge and explain incidents.
     #[command(subcommand)]
     Incidents(incidents::Command),
@@ -75,7 +87,7 @@ enum Command {
     /// List and retire regions, and create tokens to enrol agents.
     #[command(subcommand)]
     Regions(RegionsCommand),
-    /// List, test and delete channels, which send notifications.
+    /// List, create, change and test channels, which send notifications.
     #[command(subcommand)]
     Channels(ChannelsCommand),
     /// List, test and delete routes, which send incidents to more channels.
@@ -90,6 +102,9 @@ enum Command {
     /// Suppress notifications during announced work.
     #[command(subcommand)]
     Maintenance(SuppressionsCommand),
+    /// List the notifications that were sent.
+    #[command(subcommand)]
+    Deliveries(DeliveriesCommand),
     /// List, resend and discard notifications that could not be delivered.
     #[command(subcommand)]
     DeadLetters(DeadLettersCommand),
@@ -102,6 +117,9 @@ enum Command {
     /// Create and revoke API tokens, with which programs sign in.
     #[command(subcommand)]
     Tokens(TokensCommand),
+    /// Show who changed what.
+    #[command(subcommand)]
+    AuditLog(AuditLogCommand),
     /// Print completions for a shell.
     Completion { shell: clap_complete::Shell },
     /// Write manual pages into a folder.
@@ -123,32 +141,36 @@ impl Arguments {
             Command::Whoami(output) => login::whoami(output).await,
             Command::Status(options) => status::run(options).await,
             Command::Check(options) => return check::run(options).await,
-            Command::Diff(files) => return code::diff(files).await,
+            Command::Test(options) => return gate::run(options).await,
+            Command::Diff(options) => return code::diff(options).await,
             Command::Apply(options) => return code::apply(options).await,
             Command::Export(options) => code::export(options).await,
             Command::Import(command) => import::run(command).await,
-            Command::Schema => code::schema().await,
+            Command::Schema => code::schema(),
+            Command::Validate(paths) => code::validate(&paths),
+            Command::Sources(command) => command.run().await,
+            Command::Discover(command) => return discover::run(command).await,
             Command::Incidents(command) => incidents::run(command).await,
-            Command::Monitors(command) => monitors::run(command).await,
+            Command::Monitors(command) => return monitors::run(command).await,
             Command::Backtest(options) => backtest::run(options).await,
             Command::Agents(command) => command.run().await,
             Command::Regions(command) => command.run().await,
-            Command::Channels(command) => command.run().await,
+            Command::Channels(command) => return command.run().await,
             Command::Routes(command) => command.run().await,
             Command::Secrets(command) => command.run().await,
             Command::Silences(command) => commands::silences(command).await,
             Command::Maintenance(command) => commands::maintenance(command).await,
+            Command::Deliveries(command) => command.run().await,
             Command::DeadLetters(command) => command.run().await,
             Command::StatusPages(command) => command.run().await,
             Command::People(command) => command.run().await,
             Command::Tokens(command) => command.run().await,
+            Command::AuditLog(command) => command.run().await,
             Command::Completion { shell } => {
-                clap_complete::generate(
-                    shell,
-                    &mut Self::command(),
-                    "hyperverge",
-                    &mut std::io::stdout(),
-                );
+                // The generator panics if it cannot write, as into a closed pipe.
+                let mut script = Vec::new();
+                clap_complete::generate(shell, &mut Self::command(), "hyperverge", &mut script);
+                print::raw(&String::from_utf8_lossy(&script));
                 Ok(())
             }
             Command::Man { folder } => Ok(clap_mangen::generate_to(Self::command(), folder)?),

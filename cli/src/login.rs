@@ -1,6 +1,7 @@
 //! `hyperverge login`, `logout` and `whoami`.
 
 use crate::client::{Client, ClientError, Login, TokenFile};
+use crate::environment::{Environment, base_url};
 use crate::print;
 use crate::session::{Output, client};
 use anyhow::{Context, Result, bail};
@@ -25,10 +26,7 @@ pub struct Options {
 
 /// Signs in.
 pub async fn run(options: Options) -> Result<()> {
-    let url = options.url.trim_end_matches('/').to_owned();
-    if !url.starts_with("http://") && !url.starts_with("https://") {
-        bail!("--url must begin with http:// or https://");
-    }
+    let url = base_url("--url", &options.url)?;
     let password = password(options.password_file)?;
     let mut login = Login { email: options.email, password, code: None };
     let file = TokenFile::of_user().context("finding the folder for the tokens")?;
@@ -59,8 +57,9 @@ pub(crate) async fn logout() -> Result<()> {
         print::line("You were not signed in.");
         return Ok(());
     }
+    let client = Environment::read().session_client(file.clone())?;
     // Delete the tokens even if the session has already ended.
-    let ended = Client::signed_in(file.clone())?.post::<Value>("auth/logout", &json!({})).await;
+    let ended = client.post::<Value>("auth/logout", &json!({})).await;
     std::fs::remove_file(file.path()).context("deleting the tokens")?;
     print::line("Signed out.");
     match ended {

@@ -2,7 +2,7 @@
 
 use clap::Parser;
 use hyperverge_cli::command::Arguments;
-use hyperverge_cli::print::failure;
+use hyperverge_cli::print::{complete, failure};
 use std::process::ExitCode;
 
 #[tokio::main]
@@ -10,7 +10,7 @@ async fn main() -> ExitCode {
     let arguments = Arguments::parse();
     // This fails if a provider is installed already, which does no harm.
     rustls::crypto::ring::default_provider().install_default().ok();
-    match arguments.run().await {
+    match arguments.run().await.and_then(|code| complete().map(|()| code)) {
         Ok(code) => code,
         Err(error) => failure(&error),
     }

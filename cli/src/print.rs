@@ -5,12 +5,42 @@ use hyperverge_protocol::problem::FieldProblem;
 use reqwest::StatusCode;
 use serde_json::Value;
 use std::fmt::Display;
-use std::io::Write;
+use std::io::{self, ErrorKind, Write};
 use std::process::ExitCode;
+use std::sync::OnceLock;
+
+/// The first error of standard output. The command goes on, so that its exit code stays true.
+static OUTPUT_ERROR: OnceLock<io::Error> = OnceLock::new();
+
+/// Prints text as it is.
+pub(crate) fn raw(text: &str) {
+    let mut out = io::stdout().lock();
+    if let Err(error) = out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
+        OUTPUT_ERROR.set(error).ok();
+    }
+}
+
+/// Whether the output has no reader any more. A command that only prints can end then.
+pub(crate) fn is_closed() -> bool {
+    OUTPUT_ERROR.get().is_some()
+}
+
+/// Fails if output was lost, for example on a full disk.
+pub fn complete() -> anyhow::Result<()> {
+    match OUTPUT_ERROR.get().filter(|error| error.kind() != ErrorKind::BrokenPipe) {
+        Some(error) => anyhow::bail!("writing the output: {error}"),
+        None => Ok(()),
+    }
+}
+
+/// Prints a line to standard error.
+pub(crate) fn aside(text: &str) {
+    writeln!(io::stderr(), "{}", plain(text)).ok();
+}
 
 /// Prints a line.
 pub(crate) fn line(text: &str) {
-    writeln!(std::io::stdout(), "{}", plain(text)).ok();
+    raw(&(plain(text) + "\n"));
 }
 
 /// Prints a line whose first part has a colour, given as an ANSI number.
@@ -18,22 +48,22 @@ pub(crate) fn coloured(text: &str, rest: &str, colour: Option<&str>) {
     let (text, rest) = (plain(text), plain(rest));
     let text =
         colour.map_or_else(|| text.clone(), |colour| format!("\u{1b}[{colour}m{text}\u{1b}[0m"));
-    writeln!(std::io::stdout(), "{}", format!("{text}  {rest}").trim_end()).ok();
+    raw(&format!("{}\n", format!("{text}  {rest}").trim_end()));
 }
 
 /// Clears the terminal.
 pub(crate) fn clear() {
-    write!(std::io::stdout(), "\u{1b}[2J\u{1b}[H").ok();
+    raw("\u{1b}[2J\u{1b}[H");
 }
 
 /// Prints several lines.
 pub(crate) fn text(text: &str) {
-    writeln!(std::io::stdout(), "{}", plain_lines(text.trim_end())).ok();
+    raw(&(plain_lines(text.trim_end()) + "\n"));
 }
 
 /// Prints an answer of the API as JSON.
 pub(crate) fn json(answer: &Value) {
-    writeln!(std::io::stdout(), "{}", json_text(answer)).ok();
+    raw(&(json_text(answer) + "\n"));
 }
 
 /// JSON without control characters in its strings. serde_json escapes only those below U+0020, but
@@ -103,7 +133,7 @@ pub(crate) fn plain_lines(text: &str) -> String {
 
 /// Prints an error and returns its exit code (see [`crate::command`]).
 pub fn failure(error: &anyhow::Error) -> ExitCode {
-    let mut out = std::io::stderr();
+    let mut out = io::stderr();
     let known = error.downcast_ref::<ClientError>();
     if let Some(ClientError::Problem { title, detail, errors, .. }) = known {
         let title = title.as_deref().unwrap_or("The control plane refused");
@@ -119,8 +149,8 @@ pub fn failure(error: &anyhow::Error) -> ExitCode {
 
 fn code(error: &ClientError) -> u8 {
     match error {
-        ClientError::NotSignedIn => 3,
-        ClientError::Unreachable { .. } => 6,
+        ClientError::NotSignedIn | ClientError::OtherControlPlane { .. } => 3,
+        ClientError::Unreachable { .. } | ClientError::Incomplete => 6,
         ClientError::Tokens { .. } | ClientError::Shape { .. } => 1,
         ClientError::Problem { status, .. } => match *status {
             StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN => 3,

@@ -1,6 +1,7 @@
 //! The signed-in client, and options that several commands share.
 
 use crate::client::{Client, ClientError, Monitor, Page, Pages, TokenFile};
+use crate::environment::Environment;
 use crate::print::BIDI_CONTROLS;
 use anyhow::{Context, Result};
 use hyperverge_protocol::problem::FieldProblem;
@@ -99,14 +100,11 @@ pub(crate) fn yaml(value: &Value) -> String {
 
 /// The client with the API token in the environment, or with the stored session.
 pub(crate) fn client() -> Result<Client> {
-    let set = |name| std::env::var(name).ok().filter(|value| !value.is_empty());
-    if let Some(token) = set("HYPERVERGE_TOKEN") {
-        let url =
-            set("HYPERVERGE_URL").context("HYPERVERGE_TOKEN is set, but not HYPERVERGE_URL")?;
-        return Ok(Client::with_token(url.trim_end_matches('/'), token)?);
+    let environment = Environment::read();
+    match environment.token_client()? {
+        Some(client) => Ok(client),
+        None => environment.session_client(TokenFile::of_user().context("finding the tokens")?),
     }
-    let file = TokenFile::of_user().context("finding the tokens")?;
-    Ok(Client::signed_in(file)?)
 }
 
 /// Finds the id of a monitor by its name or id.
@@ -163,6 +161,17 @@ pub(crate) fn in_query(text: &str) -> String {
         false => format!("%{byte:02X}"),
     };
     text.bytes().map(each).collect()
+}
+
+/// Adds the parameters that have a value to `path`.
+pub(crate) fn with_query<'a>(
+    path: &str,
+    parameters: impl IntoIterator<Item = (&'a str, Option<String>)>,
+) -> String {
+    let pair =
+        |(name, value): (&str, Option<String>)| Some(format!("{name}={}", in_query(&value?)));
+    let query: Vec<_> = parameters.into_iter().filter_map(pair).collect();
+    if query.is_empty() { path.to_owned() } else { format!("{path}?{}", query.join("&")) }
 }
 
 #[cfg(test)]

@@ -40,7 +40,7 @@ pub(crate) async fn run(options: Options) -> Result<()> {
             let incidents = incidents.items.iter().map(typed).collect::<Result<Vec<_>>>()?;
             show(&typed::<Board<IgnoredAny>>(&board)?.counts, &incidents);
         }
-        if !options.watch {
+        if !options.watch || print::is_closed() {
             return Ok(());
         }
         tokio::time::sleep(EVERY).await;

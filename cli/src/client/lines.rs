@@ -1,25 +1,30 @@
 //! Answers that arrive line by line.
 
-use super::{Client, ClientError, problem, read, retry};
+use super::{Client, ClientError, Patience, problem, read, retry};
 use reqwest::header::ACCEPT;
 use reqwest::{Method, Response, StatusCode};
 use serde_json::Value;
+use std::time::Duration;
+
+/// The longest time of such a request. A single check may take more than a minute.
+const LINES_TIMEOUT: Duration = Duration::from_secs(15 * 60);
 
 impl Client {
-    /// Sends a POST below `/api/v1`. `each` gets every line of the answer as it arrives. The last line is the whole answer.
-    /// Older servers send only that line.
-    pub async fn post_lines(
+    /// Sends a POST below `/api/v1`, and returns the last line of the answer. `each` gets every line
+    /// as it arrives. Older servers send only one.
+    pub(crate) async fn post_lines(
         &self,
         path: &str,
         body: &Value,
+        patience: Patience,
         mut each: impl FnMut(&Value),
     ) -> Result<Value, ClientError> {
         let path = format!("/api/v1/{path}");
         let token = self.token(None).await?;
-        let mut response = self.begin(&path, body, &token).await?;
+        let mut response = self.begin(&path, body, &token, patience).await?;
         if response.status() == StatusCode::UNAUTHORIZED {
             let token = self.token(Some(&token)).await?;
-            response = self.begin(&path, body, &token).await?;
+            response = self.begin(&path, body, &token, patience).await?;
         }
         let status = response.status();
         let (mut rest, mut last) = (Vec::new(), Value::Null);
@@ -43,9 +48,15 @@ impl Client {
         Ok(last)
     }
 
-    async fn begin(&self, path: &str, body: &Value, token: &str) -> Result<Response, ClientError> {
+    async fn begin(
+        &self,
+        path: &str,
+        body: &Value,
+        token: &str,
+        patience: Patience,
+    ) -> Result<Response, ClientError> {
         let request = self.http.post(format!("{}{path}", self.base)).json(body).bearer_auth(token);
-        let request = request.header(ACCEPT, "application/x-ndjson");
-        retry::send(request).await.map_err(|source| self.unreachable(source))
+        let request = request.header(ACCEPT, "application/x-ndjson").timeout(LINES_TIMEOUT);
+        retry::send(request, patience).await.map_err(|source| self.unreachable(source))
     }
 }

@@ -25,12 +25,15 @@ use tokio::sync::Mutex;
 
 pub use hyperverge_api_types::{Agent, Incident, MonitorRegions, Page, RegionState};
 pub(crate) use pages::Pages;
+pub(crate) use retry::Patience;
 pub use tokens::{TokenFile, Tokens};
 
 /// The longest time of a request, from connecting to the last byte.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 /// Characters that an error message quotes of an answer that is not JSON.
 const QUOTED_CHARS: usize = 200;
+/// What released control planes say about a path that they lack.
+const UNKNOWN_PATH: &str = "there is nothing at this path";
 
 /// A monitor, with the fields of its specification that commands use.
 pub(crate) type Monitor = hyperverge_api_types::Monitor<MonitorOutline>;
@@ -55,6 +58,12 @@ pub enum ClientError {
     Shape { method: Method, path: String, detail: String },
     #[error("you are not signed in; run `hyperverge login`")]
     NotSignedIn,
+    #[error(
+        "HYPERVERGE_URL is {wanted}, but you are signed in to {signed_in}; set HYPERVERGE_TOKEN, or run `hyperverge login --url {wanted}`"
+    )]
+    OtherControlPlane { wanted: String, signed_in: String },
+    #[error("the answer of the control plane ended before all results had arrived")]
+    Incomplete,
     #[error("the tokens in {path} cannot be used")]
     Tokens { path: String, source: std::io::Error },
 }
@@ -64,12 +73,21 @@ impl ClientError {
         matches!(self, Self::Problem { status, .. } if *status == StatusCode::NOT_FOUND)
     }
 
+    /// Whether the control plane lacks the path, and not only the resource that the request names.
+    pub(crate) fn is_unknown_path(&self) -> bool {
+        self.is_not_found()
+            && matches!(self, Self::Problem { detail, .. } if detail == UNKNOWN_PATH)
+    }
+
     /// Whether a retry may succeed, for example because the server is restarting.
     pub fn may_pass(&self) -> bool {
         match self {
-            Self::Unreachable { .. } => true,
+            Self::Unreachable { .. } | Self::Incomplete => true,
             Self::Problem { status, .. } => status.is_server_error(),
-            Self::Shape { .. } | Self::NotSignedIn | Self::Tokens { .. } => false,
+            Self::Shape { .. }
+            | Self::NotSignedIn
+            | Self::OtherControlPlane { .. }
+            | Self::Tokens { .. } => false,
         }
     }
 }
@@ -131,6 +149,11 @@ impl Client {
         let http = connections(base, REQUEST_TIMEOUT)
             .map_err(|source| ClientError::Unreachable { base: base.to_owned(), source })?;
         Ok(Self { http, base: base.to_owned(), access: Access::Api(token) })
+    }
+
+    /// The address of the control plane.
+    pub(crate) fn base(&self) -> &str {
+        &self.base
     }
 
     /// Signs in and stores the tokens in `file`.
@@ -328,7 +351,9 @@ impl Client {
         if let Some(token) = token {
             request = request.bearer_auth(token);
         }
-        let response = retry::send(request).await.map_err(|source| self.unreachable(source))?;
+        let response = retry::send(request, Patience::USUAL)
+            .await
+            .map_err(|source| self.unreachable(source))?;
         let status = response.status();
         let bytes = response.bytes().await.map_err(|source| self.unreachable(source))?;
         if status.is_success() {
@@ -396,12 +421,17 @@ static TRUSTED: OnceLock<Vec<reqwest::Certificate>> = OnceLock::new();
 
 /// Trusts the authorities in a PEM file.
 pub(crate) fn trust(file: &Path) -> anyhow::Result<()> {
+    TRUSTED.set(authorities(file)?).ok();
+    Ok(())
+}
+
+/// Reads the authorities in a PEM file.
+pub(crate) fn authorities(file: &Path) -> anyhow::Result<Vec<reqwest::Certificate>> {
     let name = file.display();
     let pem = std::fs::read(file).with_context(|| format!("reading the authorities in {name}"))?;
     let authorities = reqwest::Certificate::from_pem_bundle(&pem).unwrap_or_default();
     anyhow::ensure!(!authorities.is_empty(), "{name} has no PEM certificate");
-    TRUSTED.set(authorities).ok();
-    Ok(())
+    Ok(authorities)
 }
 
 /// The problem that an answer describes. Other answers are quoted.

@@ -4,18 +4,31 @@ use reqwest::header::RETRY_AFTER;
 use reqwest::{RequestBuilder, Response, StatusCode};
 use std::time::Duration;
 
-/// A longer `Retry-After` is an error at once. It comes from another limit, such as that for wrong
-/// passwords.
-const LONGEST_WAIT: Duration = Duration::from_secs(10);
-/// All waits of one request together.
-const PATIENCE: Duration = Duration::from_secs(60);
+/// How long a request waits for a rate limit.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Patience {
+    /// A longer `Retry-After` is an error at once.
+    each: Duration,
+    /// All waits of one request together.
+    total: Duration,
+}
+
+impl Patience {
+    /// A longer wait comes from another limit, such as that for wrong passwords.
+    pub(crate) const USUAL: Self =
+        Self { each: Duration::from_secs(10), total: Duration::from_secs(60) };
+    /// Tests have a limit for each minute. A gate that gives up rolls a good version back.
+    pub(crate) const GATE: Self =
+        Self { each: Duration::from_secs(60), total: Duration::from_secs(300) };
+}
 
 /// Sends a request. After a 429 it waits as long as the answer says, and sends it again.
-pub(super) async fn send(request: RequestBuilder) -> reqwest::Result<Response> {
+pub(super) async fn send(request: RequestBuilder, patience: Patience) -> reqwest::Result<Response> {
     let mut waited = Duration::ZERO;
     while let Some(attempt) = request.try_clone() {
         let response = attempt.send().await?;
-        let Some(wait) = wait(&response).filter(|wait| waited + *wait <= PATIENCE) else {
+        let fits = |wait: &Duration| *wait <= patience.each && waited + *wait <= patience.total;
+        let Some(wait) = wait(&response).filter(fits) else {
             return Ok(response);
         };
         drop(response);
@@ -28,7 +41,7 @@ pub(super) async fn send(request: RequestBuilder) -> reqwest::Result<Response> {
 fn wait(response: &Response) -> Option<Duration> {
     let seconds: u64 = response.headers().get(RETRY_AFTER)?.to_str().ok()?.trim().parse().ok()?;
     let wait = Duration::from_secs(seconds.max(1));
-    (response.status() == StatusCode::TOO_MANY_REQUESTS && wait <= LONGEST_WAIT).then_some(wait)
+    (response.status() == StatusCode::TOO_MANY_REQUESTS).then_some(wait)
 }
 
 #[cfg(test)]
@@ -54,7 +67,7 @@ mod tests {
         tokio::spawn(axum::serve(listener, Router::new().route("/", post(answer))).into_future());
         // Without a timeout, because the paused clock would jump to it.
         let client = reqwest::Client::builder().no_proxy().tls_certs_only([]).build().unwrap();
-        let response = send(client.post(url).body("the body")).await.unwrap();
+        let response = send(client.post(url).body("the body"), Patience::USUAL).await.unwrap();
         (response.status().as_u16(), requests.load(Ordering::Relaxed))
     }
 

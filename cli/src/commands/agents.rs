@@ -3,7 +3,7 @@
 use super::resource::list_at;
 use super::{Named, Resource, act};
 use crate::print::{self, optional, row};
-use crate::session::{Output, client, in_query, typed};
+use crate::session::{Output, client, typed, with_query};
 use anyhow::Result;
 use clap::Subcommand;
 use hyperverge_api_types::{Agent, AgentState, AgentVersion, AgentVersions, Page, SomeMonitors};
@@ -74,11 +74,8 @@ impl AgentsCommand {
     pub(crate) async fn run(self) -> Result<()> {
         match self {
             Self::List { state, region, output } => {
-                let filters = [("state", state), ("region", region)].into_iter();
-                let query: Vec<String> = filters
-                    .filter_map(|(name, value)| Some(format!("{name}={}", in_query(&value?))))
-                    .collect();
-                list_at::<Agent>(&format!("agents?{}", query.join("&")), output).await
+                let path = with_query("agents", [("state", state), ("region", region)]);
+                list_at::<Agent>(&path, output).await
             }
             Self::Versions(output) => versions(output).await,
             Self::Drain(named) => act::<Agent>(&named, Some("drain"), "draining").await,

@@ -3,6 +3,10 @@
 
 mod access;
 mod agents;
+mod audit_log;
+mod channels;
+mod deliveries;
+mod newest;
 mod notifications;
 mod people;
 mod regions;
@@ -12,10 +16,13 @@ mod status_pages;
 mod suppressions;
 
 pub use agents::AgentsCommand;
-pub use notifications::{ChannelsCommand, DeadLettersCommand, RoutesCommand};
+pub use audit_log::AuditLogCommand;
+pub use channels::ChannelsCommand;
+pub use deliveries::DeliveriesCommand;
+pub use notifications::{DeadLettersCommand, RoutesCommand};
 pub use people::{PeopleCommand, TokensCommand};
 pub use regions::RegionsCommand;
-pub(crate) use resource::{Resource, table};
+pub(crate) use resource::Resource;
 pub use secrets::SecretsCommand;
 pub use status_pages::StatusPagesCommand;
 pub use suppressions::SuppressionsCommand;
@@ -23,6 +30,7 @@ pub(crate) use suppressions::{maintenance, silences};
 
 use anyhow::{Result, bail};
 use hyperverge_control_core::notification::Labels;
+use newest::Newest;
 use resource::{act, find, list};
 
 /// A resource, by name or id.

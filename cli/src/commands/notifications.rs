@@ -1,41 +1,14 @@
-//! Commands for notifications: `hyperverge channels`, `routes` and `dead-letters`.
+//! Commands for notifications: `hyperverge routes` and `dead-letters`.
 
-use super::{Named, Resource, act, find, labels, list};
+use super::{Named, Resource, act, labels, list};
 use crate::print::{self, optional, row};
 use crate::session::{Output, client, optional_argument};
 use anyhow::Result;
 use clap::Subcommand;
 use hyperverge_api_types::{
-    Channel, ChannelTest, DeadLetter, NewSecret, Page, ResendRequest, ResendResult, Route,
-    RouteTest, RouteTestResult,
+    DeadLetter, Page, ResendRequest, ResendResult, Route, RouteTest, RouteTestResult,
 };
 use serde_json::{Value, json};
-
-impl Resource for Channel {
-    type List = Page<Self>;
-    const PATH: &str = "channels";
-    const NOUN: &str = "channel";
-    const HEAD: &[&str] = &["NAME", "KIND", "DEFAULT", "ENABLED", "FAILING SINCE", "REMINDS"];
-
-    fn id(&self) -> String {
-        self.id.to_string()
-    }
-
-    fn name(&self) -> String {
-        self.name.clone()
-    }
-
-    fn row(&self) -> Vec<String> {
-        row![
-            self.name,
-            self.kind,
-            self.default,
-            self.enabled,
-            optional(&self.failing_since),
-            optional(&self.remind_every)
-        ]
-    }
-}
 
 impl Resource for Route {
     type List = Page<Self>;
@@ -87,25 +60,6 @@ fn items(list: &Value) -> String {
     list.as_array().into_iter().flatten().map(fields).collect::<Vec<_>>().join("; ")
 }
 
-/// Commands for channels.
-#[derive(Debug, Subcommand)]
-pub enum ChannelsCommand {
-    /// List all channels.
-    List(Output),
-    /// Send a test message, and print the answer of each recipient.
-    Test(Named),
-    /// Give a webhook a new signing secret, and print it.
-    NewSecret {
-        #[command(flatten)]
-        named: Named,
-        /// How long the old secret also stays valid, such as 24h.
-        #[arg(long, value_name = "TIME", value_parser = span)]
-        keep_old: Option<String>,
-    },
-    /// Delete a channel that no monitor and no route names.
-    Delete(Named),
-}
-
 /// Commands for routes.
 #[derive(Debug, Subcommand)]
 pub enum RoutesCommand {
@@ -147,42 +101,6 @@ pub enum DeadLettersCommand {
     },
     /// Discard a notification.
     Discard(Named),
-}
-
-/// Allows only letters and digits, because the text becomes part of a URL. The server checks the rest.
-fn span(text: &str) -> Result<String, String> {
-    let fits = !text.is_empty() && text.chars().all(|c| c.is_ascii_alphanumeric());
-    fits.then(|| text.to_owned()).ok_or_else(|| "must be a time such as 24h".to_owned())
-}
-
-impl ChannelsCommand {
-    pub(crate) async fn run(self) -> Result<()> {
-        match self {
-            Self::List(output) => list::<Channel>(output).await,
-            Self::Test(named) => {
-                let client = client()?;
-                let id = find::<Channel>(&client, &named.named).await?;
-                let tested: ChannelTest =
-                    client.post(&format!("channels/{id}/test"), &json!({})).await?;
-                for one in tested.results {
-                    let said =
-                        if one.accepted { "received".to_owned() } else { optional(&one.error) };
-                    print::line(format!("{} {said}", one.recipient).trim());
-                }
-                Ok(())
-            }
-            Self::NewSecret { named, keep_old } => {
-                let client = client()?;
-                let id = find::<Channel>(&client, &named.named).await?;
-                let query = keep_old.map(|time| format!("?keep_old={time}")).unwrap_or_default();
-                let path = format!("channels/{id}/rotate-secret{query}");
-                let made: NewSecret = client.post(&path, &json!({})).await?;
-                print::line(&made.secret);
-                Ok(())
-            }
-            Self::Delete(named) => act::<Channel>(&named, None, "deleted").await,
-        }
-    }
 }
 
 impl RoutesCommand {

@@ -38,13 +38,6 @@ async fn all<R: Resource>(client: &Client) -> Result<Vec<R>> {
     Ok(Pages::of(client, R::PATH).all::<R::List, R>().await?)
 }
 
-/// Prints all resources of a kind as a table.
-pub(crate) async fn table<R: Resource>(client: &Client) -> Result<()> {
-    let rows: Vec<_> = all::<R>(client).await?.iter().map(R::row).collect();
-    print::table(R::HEAD, &rows);
-    Ok(())
-}
-
 /// Prints all resources of a kind in the form that the user chose.
 pub(super) async fn list<R: Resource>(output: Output) -> Result<()> {
     list_at::<R>(R::PATH, output).await
@@ -53,7 +46,7 @@ pub(super) async fn list<R: Resource>(output: Output) -> Result<()> {
 /// The same for a path with a filter.
 pub(super) async fn list_at<R: Resource>(path: &str, output: Output) -> Result<()> {
     let client = client()?;
-    let pages = Pages::of(&client, path.trim_end_matches('?'));
+    let pages = Pages::of(&client, path);
     if output.is_table() {
         let rows: Vec<_> = pages.all::<R::List, R>().await?.iter().map(R::row).collect();
         print::table(R::HEAD, &rows);

@@ -1,13 +1,16 @@
 //! `hyperverge silences` and `hyperverge maintenance`.
 
 use super::{Named, Resource, act, labels, list};
+use crate::clock;
 use crate::print::{self, row};
 use crate::session::{Output, argument, client, optional_argument};
 use anyhow::Result;
 use clap::Subcommand;
 use hyperverge_api_types::{
     MaintenanceWindow, Matchers, NewMaintenanceWindow, NewSilence, Page, Silence, Suppression,
+    Timestamp,
 };
+use hyperverge_protocol::duration::Span;
 use serde::Serialize;
 
 impl Resource for Silence {
@@ -73,8 +76,11 @@ pub enum SuppressionsCommand {
         #[arg(long, value_name = "TIME")]
         from: Option<String>,
         /// End, RFC 3339.
-        #[arg(long, value_name = "TIME")]
-        until: String,
+        #[arg(long, value_name = "TIME", required_unless_present = "duration")]
+        until: Option<String>,
+        /// How long it lasts, such as 30m or 2h.
+        #[arg(long = "for", value_name = "TIME", conflicts_with = "until")]
+        duration: Option<Span>,
     },
     /// End one now.
     End(Named),
@@ -98,6 +104,10 @@ pub(crate) async fn maintenance(command: SuppressionsCommand) -> Result<()> {
     run(command, request, |created: MaintenanceWindow| created.shared).await
 }
 
+fn after(start: Timestamp, span: Span) -> Timestamp {
+    Timestamp(start.0.saturating_add_unsigned(span.as_millis()))
+}
+
 /// Runs a command for the kind `R`. `request` converts a new silence to a new `R`.
 async fn run<R: Resource, N: Serialize>(
     command: SuppressionsCommand,
@@ -106,12 +116,17 @@ async fn run<R: Resource, N: Serialize>(
 ) -> Result<()> {
     match command {
         SuppressionsCommand::List(output) => list::<R>(output).await,
-        SuppressionsCommand::Create { text, monitor, label, from, until } => {
+        SuppressionsCommand::Create { text, monitor, label, from, until, duration } => {
+            let starts_at = optional_argument("starts_at", from.as_deref())?;
+            let ends_at = match duration {
+                Some(span) => after(starts_at.unwrap_or_else(clock::now), span),
+                None => argument("ends_at", &until.unwrap_or_default())?,
+            };
             let new = request(NewSilence {
                 comment: text,
                 matchers: Matchers { monitors: monitor, labels: labels(&label)? },
-                starts_at: optional_argument("starts_at", from.as_deref())?,
-                ends_at: argument("ends_at", &until)?,
+                starts_at,
+                ends_at,
             });
             let created = shared(client()?.post(R::PATH, &new).await?);
             print::line(&format!("{} until {}", created.id, created.ends_at));

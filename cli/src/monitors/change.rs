@@ -1,14 +1,14 @@
 //! `hyperverge monitors create`, `edit`, `pause`, `resume`, `delete` and `check`.
 
 use crate::client::{ClientError, Monitor};
-use crate::print;
 use crate::session::{Output, client, monitor_id, yaml};
+use crate::{fields, print};
 use anyhow::{Context, Result, bail};
 use hyperverge_api_types::MonitorReferences;
 use reqwest::StatusCode;
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 use std::io::IsTerminal;
-use std::process::Command;
+use std::process::{Command, ExitCode};
 
 /// The monitor to create.
 #[derive(Debug, clap::Args)]
@@ -36,7 +36,7 @@ pub struct Edit {
 }
 
 pub(super) async fn create(options: Create) -> Result<()> {
-    let mut body = fields(&options.set)?;
+    let mut body = fields::set(json!({}), &options.set)?;
     body["name"] = json!(options.name);
     body["target"] = json!(options.target);
     let made: Value = client()?.post("monitors", &body).await?;
@@ -52,7 +52,7 @@ pub(super) async fn edit(options: Edit) -> Result<()> {
         // The body has the revision that was read, so it cannot overwrite another change.
         client.put(&path, &edited(&present)?).await?
     } else {
-        client.patch(&path, &fields(&options.set)?).await?
+        client.patch(&path, &fields::set(json!({}), &options.set)?).await?
     };
     options.output.print(&changed, show)
 }
@@ -84,11 +84,10 @@ pub(super) async fn delete(monitor: &str) -> Result<()> {
     Ok(())
 }
 
-pub(super) async fn check(monitor: &str, output: Output) -> Result<()> {
+pub(super) async fn check(monitor: &str, output: Output) -> Result<ExitCode> {
     let client = client()?;
     let id = monitor_id(&client, monitor).await?;
-    let answer: Value = client.post(&format!("monitors/{id}/check"), &json!({})).await?;
-    output.print(&answer, crate::check::show)
+    crate::check::send(&client, &format!("monitors/{id}/check"), &json!({}), output).await
 }
 
 fn show(monitor: &Monitor) {
@@ -96,31 +95,6 @@ fn show(monitor: &Monitor) {
     for warning in &monitor.warnings {
         print::line(&format!("Warning: {warning}"));
     }
-}
-
-/// Converts `a.b=value` to `{"a": {"b": value}}`. The value is YAML, but a name or a label is
-/// never a number or a boolean.
-fn fields(set: &[String]) -> Result<Value> {
-    let mut body = Value::Object(Map::new());
-    for pair in set {
-        let Some((field, value)) = pair.split_once('=') else {
-            bail!("--set {pair}: write FIELD=VALUE");
-        };
-        let is_text = field.trim() == "name" || field.trim().starts_with("labels.");
-        let value = match serde_saphyr::from_str::<Value>(value) {
-            Ok(Value::Bool(_) | Value::Number(_)) if is_text => json!(value.trim()),
-            parsed => parsed.unwrap_or_else(|_| json!(value)),
-        };
-        let mut place = &mut body;
-        for name in field.trim().split('.') {
-            if !place.is_object() {
-                *place = json!({});
-            }
-            place = &mut place[name];
-        }
-        *place = value;
-    }
-    Ok(body)
 }
 
 /// Opens the monitor in an editor, and returns the result.
@@ -146,21 +120,4 @@ fn edited(present: &Value) -> Result<Value> {
     let text = std::fs::read_to_string(&file).context("reading the edited file")?;
     serde_saphyr::from_str(&text)
         .map_err(|error| anyhow::anyhow!("the edited file is not YAML: {error}"))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn fields_are_set_where_their_names_say() {
-        let set = ["interval=30s", "policy.fail_after=3", "labels.team=payments", "runbook="]
-            .map(str::to_owned);
-        let expected = json!({ "interval": "30s", "policy": { "fail_after": 3 }, "labels": { "team": "payments" }, "runbook": null });
-        assert_eq!(fields(&set).expect("read"), expected);
-        let texts = ["name=y", "labels.country=no", "labels.tier=1.10"].map(str::to_owned);
-        let expected = json!({ "name": "y", "labels": { "country": "no", "tier": "1.10" } });
-        assert_eq!(fields(&texts).expect("read"), expected);
-        assert!(fields(&["interval".to_owned()]).is_err());
-    }
 }

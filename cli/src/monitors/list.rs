@@ -1,8 +1,9 @@
 //! `hyperverge monitors list`.
 
-use crate::client::{Monitor, Page, Pages};
-use crate::commands::{Resource, table};
-use crate::print::{optional, row};
+use super::LabelFilter;
+use crate::client::{Monitor, Page};
+use crate::commands::Resource;
+use crate::print::{self, optional, row};
 use crate::session::{Output, client};
 use anyhow::Result;
 use serde_json::json;
@@ -31,18 +32,18 @@ impl Resource for Monitor {
 /// Options of `hyperverge monitors list`.
 #[derive(Debug, clap::Args)]
 pub struct Options {
+    /// Only monitors with this label, such as team=payments, or team for any value. If it repeats, all must match.
+    #[arg(long, value_name = "NAME=VALUE")]
+    label: Vec<String>,
     #[command(flatten)]
     output: Output,
 }
 
 pub(super) async fn run(options: Options) -> Result<()> {
-    let client = client()?;
-    if options.output.is_table() {
-        return table::<Monitor>(&client).await;
-    }
-    let items = Pages::of(&client, Monitor::PATH).raw().await?;
-    options.output.printed(&json!(Page::whole(items)));
-    Ok(())
+    let items = LabelFilter::parse(&options.label)?.monitors(&client()?).await?;
+    options.output.print(&json!(Page::whole(items)), |page: &Page<Monitor>| {
+        print::table(Monitor::HEAD, &page.items.iter().map(Monitor::row).collect::<Vec<_>>());
+    })
 }
 
 #[cfg(test)]

@@ -2,6 +2,7 @@
 
 mod change;
 mod explain;
+mod labels;
 mod list;
 mod new_key;
 mod references;
@@ -11,13 +12,16 @@ mod show;
 use crate::session::Output;
 use anyhow::Result;
 use clap::Subcommand;
+use std::process::ExitCode;
+
+pub(crate) use labels::LabelFilter;
 
 /// Commands for monitors.
 #[derive(Debug, Subcommand)]
 pub enum Command {
-    /// List all monitors with their verdicts.
+    /// List monitors with their verdicts.
     List(list::Options),
-    /// Show a monitor, and its state in each region.
+    /// Show a monitor, its source, and its state in each region.
     Show(show::Options),
     /// List the newest checks of a monitor.
     Results(results::Options),
@@ -37,7 +41,7 @@ pub enum Command {
     },
     /// Delete a monitor. Its results and incidents stay.
     Delete { monitor: String },
-    /// Check a monitor now, once from each region.
+    /// Check a monitor now, once from each region. Exits with 8 unless it is up.
     Check {
         monitor: String,
         #[command(flatten)]
@@ -54,7 +58,7 @@ pub enum Command {
 }
 
 /// Runs the command that was typed.
-pub async fn run(command: Command) -> Result<()> {
+pub async fn run(command: Command) -> Result<ExitCode> {
     match command {
         Command::List(options) => list::run(options).await,
         Command::Show(options) => show::run(options).await,
@@ -65,8 +69,9 @@ pub async fn run(command: Command) -> Result<()> {
         Command::Resume { monitor } => change::enable(&monitor, true).await,
         Command::References { monitor, output } => references::run(&monitor, output).await,
         Command::Delete { monitor } => change::delete(&monitor).await,
-        Command::Check { monitor, output } => change::check(&monitor, output).await,
+        Command::Check { monitor, output } => return change::check(&monitor, output).await,
         Command::NewKey { monitor, output } => new_key::run(&monitor, output).await,
         Command::Explain(options) => explain::run(options).await,
-    }
+    }?;
+    Ok(ExitCode::SUCCESS)
 }

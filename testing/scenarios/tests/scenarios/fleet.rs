@@ -33,3 +33,18 @@ fn control_plane_works_below_a_path_and_streams_its_backup() -> Result<()> {
 fn keys_rotate_while_running_and_lost_ones_are_replaced() -> Result<()> {
     run_module(&["fleet", "keys"])
 }
+
+#[test]
+fn gate_rolls_a_canary_back_and_scripts_get_true_answers() -> Result<()> {
+    run_module(&["fleet", "pipelines"])
+}
+
+#[test]
+fn files_apply_again_and_sources_keep_their_resources() -> Result<()> {
+    run_module(&["fleet", "files"])
+}
+
+#[test]
+fn imported_monitors_agree_with_blackbox_exporter() -> Result<()> {
+    run_module(&["fleet", "imports"])
+}

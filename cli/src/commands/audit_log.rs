@@ -1,0 +1,100 @@
+//! `hyperverge audit-log`.
+
+use super::Newest;
+use crate::client::Page;
+use crate::print::{self, row};
+use crate::session::{Output, client, with_query};
+use anyhow::Result;
+use clap::Subcommand;
+use hyperverge_control_core::audit::Changes;
+use serde::Deserialize;
+
+/// Commands for the audit log.
+#[derive(Debug, Subcommand)]
+pub enum AuditLogCommand {
+    /// List the newest changes. `-o yaml` also shows the values before and after.
+    List {
+        #[command(flatten)]
+        filter: Filter,
+        #[command(flatten)]
+        newest: Newest,
+        #[command(flatten)]
+        output: Output,
+    },
+    /// Print the changes as JSON Lines or CSV.
+    Export {
+        #[command(flatten)]
+        filter: Filter,
+        #[arg(long, default_value = "jsonl", value_parser = ["jsonl", "csv"])]
+        format: String,
+    },
+}
+
+/// The changes to read.
+#[derive(Debug, clap::Args)]
+pub struct Filter {
+    /// Only changes by this e-mail address, or by `token NAME`.
+    #[arg(long)]
+    actor: Option<String>,
+    /// Only changes of this kind of resource, such as monitor.
+    #[arg(long)]
+    kind: Option<String>,
+    /// Only changes of the resource with this name or id.
+    #[arg(long, value_name = "NAME")]
+    subject: Option<String>,
+    /// Only changes from this time on, RFC 3339.
+    #[arg(long, alias = "from", value_name = "TIME")]
+    since: Option<String>,
+    /// Only changes up to this time, RFC 3339.
+    #[arg(long, alias = "to", value_name = "TIME")]
+    until: Option<String>,
+}
+
+impl Filter {
+    fn path(self, path: &str, format: Option<String>) -> String {
+        let Self { actor, kind, subject, since, until } = self;
+        let who = [("actor", actor), ("kind", kind), ("subject", subject)];
+        with_query(
+            path,
+            who.into_iter().chain([("from", since), ("to", until), ("format", format)]),
+        )
+    }
+}
+
+/// The fields of an entry that the table shows.
+#[derive(Deserialize)]
+struct AuditEntry {
+    at: String,
+    actor: String,
+    action: String,
+    kind: String,
+    subject: String,
+    changes: Changes,
+}
+
+impl AuditLogCommand {
+    pub(crate) async fn run(self) -> Result<()> {
+        let client = client()?;
+        match self {
+            Self::List { filter, newest, output } => {
+                output.print(&newest.read(&client, &filter.path("audit-log", None)).await?, table)
+            }
+            Self::Export { filter, format } => {
+                let text = client.get_text(&filter.path("audit-log/export", Some(format))).await?;
+                if !text.is_empty() {
+                    print::text(&text);
+                }
+                Ok(())
+            }
+        }
+    }
+}
+
+fn table(page: &Page<AuditEntry>) {
+    let row = |AuditEntry { at, actor, action, kind, subject, changes }: &AuditEntry| {
+        let fields: Vec<_> = changes.keys().map(String::as_str).collect();
+        row![at, actor, action, kind, subject, fields.join(", ")]
+    };
+    let rows: Vec<_> = page.items.iter().map(row).collect();
+    print::table(&["TIME", "ACTOR", "ACTION", "KIND", "SUBJECT", "FIELDS"], &rows);
+}

@@ -1,0 +1,86 @@
+//! `HYPERVERGE_URL` and `HYPERVERGE_TOKEN`, with which scripts choose a control plane.
+
+use crate::client::{Client, ClientError, TokenFile};
+use anyhow::{Context, Result, ensure};
+use url::Url;
+
+/// The two variables, without spaces and line ends around them. An empty one counts as not set.
+pub(crate) struct Environment {
+    url: Option<String>,
+    token: Option<String>,
+}
+
+impl Environment {
+    pub(crate) fn read() -> Self {
+        let variable = |name| std::env::var_os(name).unwrap_or_default();
+        let (url, token) = (variable("HYPERVERGE_URL"), variable("HYPERVERGE_TOKEN"));
+        Self::of(&url.to_string_lossy(), &token.to_string_lossy())
+    }
+
+    fn of(url: &str, token: &str) -> Self {
+        let set = |text: &str| Some(text.trim().to_owned()).filter(|text| !text.is_empty());
+        Self { url: set(url), token: set(token) }
+    }
+
+    /// The client with the API token, if there is one.
+    pub(crate) fn token_client(&self) -> Result<Option<Client>> {
+        let Some(token) = &self.token else { return Ok(None) };
+        let url = self.url.as_deref().context("HYPERVERGE_TOKEN is set, but not HYPERVERGE_URL")?;
+        ensure!(
+            token.chars().all(|c| c.is_ascii_graphic()),
+            "HYPERVERGE_TOKEN must be one token, without spaces, further lines or special characters"
+        );
+        Ok(Some(Client::with_token(&base_url("HYPERVERGE_URL", url)?, token.clone())?))
+    }
+
+    /// The client with the stored session. It fails if `HYPERVERGE_URL` alone names another
+    /// control plane, so that a command for staging cannot reach production.
+    pub(crate) fn session_client(&self, file: TokenFile) -> Result<Client> {
+        let client = Client::signed_in(file)?;
+        if let (Some(url), None) = (&self.url, &self.token) {
+            let (wanted, signed_in) = (base_url("HYPERVERGE_URL", url)?, client.base().to_owned());
+            if Url::parse(&wanted) != Url::parse(&signed_in) {
+                return Err(ClientError::OtherControlPlane { wanted, signed_in }.into());
+            }
+        }
+        Ok(client)
+    }
+}
+
+/// Reads the address of a control plane. `origin` is the option or variable that it came from.
+pub(crate) fn base_url(origin: &str, text: &str) -> Result<String> {
+    let text = text.trim().trim_end_matches('/');
+    let is_http = Url::parse(text).is_ok_and(|url| matches!(url.scheme(), "http" | "https"));
+    ensure!(is_http, "{origin} must be a URL that begins with http:// or https://");
+    Ok(text.to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::client::Tokens;
+
+    #[test]
+    fn url_without_token_allows_only_its_own_session() {
+        rustls::crypto::ring::default_provider().install_default().ok();
+        let folder = tempfile::tempdir().unwrap();
+        let file = TokenFile::at(folder.path().join("session.json"));
+        let [email, access_token, refresh_token] = ["a", "b", "c"].map(str::to_owned);
+        let url = "http://production.example".to_owned();
+        file.save(&Tokens { url, email, access_token, refresh_token }).unwrap();
+        let works = |url| Environment::of(url, "\n").session_client(file.clone()).is_ok();
+        for same in ["", "http://production.example/\n", "HTTP://Production.example:80"] {
+            assert!(works(same), "{same}");
+        }
+        for other in ["http://staging.example", "http://production.example/staging", "staging"] {
+            assert!(!works(other), "{other}");
+        }
+    }
+
+    #[test]
+    fn token_loses_its_line_end_and_must_be_one_word() {
+        assert_eq!(Environment::of("", " hv_1\r\n").token.unwrap(), "hv_1");
+        let error = Environment::of("http://a.example", "hv_1\nhv_2").token_client().unwrap_err();
+        assert!(error.to_string().starts_with("HYPERVERGE_TOKEN must be one token"));
+    }
+}

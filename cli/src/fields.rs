@@ -1,0 +1,178 @@
+//! Reads `--set FIELD=VALUE`, for monitors, checks and channels.
+
+use anyhow::{Context, Result};
+use serde_json::{Value, json};
+
+/// Fields whose value is text, even if it looks like a number, a list or a comment. An entry with
+/// a dot at its end stands for all fields below it.
+const TEXTS: &[&str] = &[
+    "name",
+    "target",
+    "runbook",
+    "labels.",
+    "measure.",
+    "login.",
+    "udp.",
+    "heartbeat.",
+    "expect.body",
+    "expect.body_regex",
+    "expect.body_without",
+    "expect.headers.",
+    "http.body",
+    "http.headers.",
+    "http.node_header",
+    "http.version",
+    "http.auth.bearer",
+    "http.auth.basic.",
+    "http.auth.digest.",
+    "http.auth.aws_sigv4.",
+    "http.auth.oauth2.",
+    "grpc.metadata.",
+    "grpc.service",
+    "websocket.send",
+    "websocket.expect",
+    "websocket.headers.",
+    "tls.ca",
+    "tls.certificate",
+    "tls.key",
+    "tls.min_version",
+    "tls.server_name",
+    "templates.",
+    "config.url",
+    "config.headers.",
+    "config.token",
+    "config.channel",
+    "config.chat_id",
+    "config.topic_id",
+    "config.routing_key",
+    "config.api_key",
+    "config.user",
+    "config.username",
+    "config.password",
+    "config.account_sid",
+    "config.from",
+];
+/// Lists of texts, such as the phone number `+4930123` or the region `no`.
+const TEXT_LISTS: &[&str] =
+    &["regions", "notify", "depends_on", "http.auth.oauth2.scopes", "config.to"];
+/// Objects whose keys users choose. Such a key may have dots.
+const MAPS: &[&str] = &["labels", "measure", "headers", "metadata"];
+
+/// Puts each `a.b=value` into `body`, as `{"a": {"b": value}}`.
+pub(crate) fn set(mut body: Value, pairs: &[String]) -> Result<Value> {
+    for pair in pairs {
+        let (field, text) =
+            pair.split_once('=').with_context(|| format!("--set {pair}: write FIELD=VALUE"))?;
+        let field = field.trim();
+        let mut place = &mut body;
+        for name in names(field) {
+            if !place.is_object() {
+                *place = json!({});
+            }
+            place = &mut place[name];
+        }
+        *place = value(field, text);
+    }
+    Ok(body)
+}
+
+fn names(field: &str) -> Vec<&str> {
+    let before_key = field.split('.').position(|name| MAPS.contains(&name));
+    field.splitn(before_key.map_or(usize::MAX, |at| at + 2), '.').collect()
+}
+
+fn value(field: &str, text: &str) -> Value {
+    let trimmed = text.trim();
+    if matches!(trimmed, "" | "null" | "~") {
+        return Value::Null;
+    }
+    if let Some(inner) = unquoted(trimmed) {
+        return json!(inner);
+    }
+    if TEXT_LISTS.contains(&field) {
+        return serde_saphyr::from_str::<Vec<String>>(text).map_or(json!(text), Value::from);
+    }
+    let covers = |entry: &&str| *entry == field || entry.ends_with('.') && field.starts_with(entry);
+    if TEXTS.iter().any(covers) || trimmed.starts_with("{{") {
+        return json!(text);
+    }
+    let parsed = serde_json::from_str(text).ok().or_else(|| serde_saphyr::from_str(text).ok());
+    match parsed {
+        Some(list_or_object @ (Value::Array(_) | Value::Object(_))) => list_or_object,
+        // YAML drops what follows a `#`.
+        Some(scalar @ (Value::Bool(_) | Value::Number(_))) if !text.contains('#') => scalar,
+        _ => json!(text),
+    }
+}
+
+/// The text between a pair of quotes, if they enclose the whole value.
+fn unquoted(text: &str) -> Option<String> {
+    match text.strip_prefix('\'').and_then(|rest| rest.strip_suffix('\'')) {
+        Some(inner) if !inner.replace("''", "").contains('\'') => Some(inner.replace("''", "'")),
+        _ => serde_json::from_str(text).ok(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn fields_are_set_where_their_names_say() {
+        let pairs = ["interval=30s", "policy.fail_after=3", "labels.k8s.io/app=a=b", "runbook="];
+        let expected = json!({ "name": "shop", "interval": "30s", "policy": { "fail_after": 3 },
+            "labels": { "k8s.io/app": "a=b" }, "runbook": null });
+        assert_eq!(set(json!({ "name": "shop" }), &pairs.map(str::to_owned)).unwrap(), expected);
+        assert!(set(json!({}), &["interval".to_owned()]).is_err());
+    }
+
+    #[test]
+    fn text_stays_as_typed() {
+        let texts = [
+            "Order #1",
+            "#1",
+            "123456",
+            "007",
+            "1.10",
+            "no",
+            "true",
+            "a: b",
+            "[ok]",
+            "*x",
+            "&x y",
+            "!x",
+            " ok ",
+            r#"{"a": 1}"#,
+            r#""status": "ok""#,
+            "'a' or 'b'",
+            "{{secret.db}}",
+        ];
+        for field in ["name", "expect.body", "login.password", "labels.tier", "config.chat_id"] {
+            for text in texts {
+                assert_eq!(value(field, text), text, "{field}");
+            }
+        }
+        for text in ["Order #1", "1 #2", "{{secret.db}}"] {
+            assert_eq!(value("field_of_newer_version", text), text);
+        }
+    }
+
+    #[test]
+    fn other_values_keep_their_types() {
+        for (field, text, expected) in [
+            ("policy.quorum", "2", json!(2)),
+            ("enabled", "no", json!(false)),
+            ("expect.status", "[200, 3xx]", json!([200, "3xx"])),
+            ("http.headers", r#"{"A": "b"}"#, json!({ "A": "b" })),
+            ("regions", "[no, se]", json!(["no", "se"])),
+            ("regions", "*", json!("*")),
+            ("config.to", "[+4930123]", json!(["+4930123"])),
+            ("config.to", "+4930123", json!("+4930123")),
+            ("labels.team", "null", Value::Null),
+            ("login.password", r#""null""#, json!("null")),
+            ("login.password", "'it''s'", json!("it's")),
+        ] {
+            assert_eq!(value(field, text), expected, "{field}={text}");
+        }
+    }
+}

@@ -1,0 +1,108 @@
+//! The results of a test, and what each means for the gate.
+
+use crate::print::optional;
+use hyperverge_api_types::{Check, TestedMonitor};
+use hyperverge_control_core::correlation::Verdict;
+use hyperverge_protocol::outcome::Outcome;
+use serde::Serialize;
+
+/// What `-o json` prints.
+#[derive(Debug, Default, Serialize)]
+pub(super) struct Report {
+    pub(super) passed: bool,
+    pub(super) rounds: u32,
+    /// The results of the last round.
+    pub(super) items: Vec<TestedMonitor>,
+}
+
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Counts {
+    pub(super) up: usize,
+    pub(super) failed: usize,
+    pub(super) skipped: usize,
+}
+
+impl Report {
+    pub(super) fn counts(&self) -> Counts {
+        let count = |state| self.items.iter().filter(|item| State::of(item) == state).count();
+        Counts {
+            up: count(State::Up),
+            failed: count(State::Failed),
+            skipped: count(State::Skipped),
+        }
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum State {
+    Up,
+    Failed,
+    Skipped,
+}
+
+impl State {
+    /// A result that this version does not understand fails.
+    pub(super) fn of(item: &TestedMonitor) -> Self {
+        match &item.check {
+            _ if !item.errors.is_empty() => Self::Failed,
+            Some(check) if check.verdict.is(Verdict::Up) => Self::Up,
+            None if item.skipped.is_some() => Self::Skipped,
+            _ => Self::Failed,
+        }
+    }
+}
+
+/// The result in one word.
+pub(super) fn word(item: &TestedMonitor) -> String {
+    match (&item.check, State::of(item)) {
+        (_, State::Skipped) => "skipped".to_owned(),
+        (Some(check), _) if item.errors.is_empty() => check.verdict.to_string(),
+        _ => "refused".to_owned(),
+    }
+}
+
+/// A line for each error, and for each region whose check is missing or not good.
+pub(super) fn reasons(item: &TestedMonitor) -> Vec<String> {
+    let mut lines: Vec<_> = item.errors.iter().map(ToString::to_string).collect();
+    lines.extend(item.skipped.clone());
+    if let Some(Check { items, missing, .. }) = &item.check {
+        for result in items.iter().filter(|result| !result.outcome.is(Outcome::Ok)) {
+            let message = optional(&result.message);
+            lines.push(format!("{}: {} {message}", result.region, result.outcome).trim().into());
+        }
+        lines.extend(missing.iter().map(crate::check::not_checked));
+    }
+    lines
+}
+
+#[cfg(test)]
+pub(super) mod tests {
+    use super::*;
+    use hyperverge_api_types::Word;
+    use hyperverge_protocol::problem::FieldProblem;
+
+    /// A monitor with a verdict, or without any result.
+    pub(in crate::gate) fn tested(name: &str, verdict: Option<&str>) -> TestedMonitor {
+        let check = verdict.map(|word| Check {
+            verdict: Word::parse(word.to_owned()),
+            items: Vec::new(),
+            missing: Vec::new(),
+        });
+        let target = "https://shop.example/?a&b".to_owned();
+        TestedMonitor { name: name.to_owned(), target, check, errors: Vec::new(), skipped: None }
+    }
+
+    #[test]
+    fn only_the_verdict_up_passes() {
+        let verdicts = ["up", "degraded", "down", "unknown", "word_of_newer_version"];
+        let mut items = Vec::from(verdicts.map(|verdict| tested("shop", Some(verdict))));
+        let errors = vec![FieldProblem::new("target", "must be a URL")];
+        items.extend([
+            tested("empty", None),
+            TestedMonitor { errors, ..tested("refused", Some("up")) },
+            TestedMonitor { skipped: Some("paused".to_owned()), ..tested("paused", None) },
+        ]);
+        let counts = Report { items, ..Report::default() }.counts();
+        assert_eq!(counts, Counts { up: 1, failed: 6, skipped: 1 });
+    }
+}

@@ -1,0 +1,115 @@
+//! Chooses the monitors of a test, and splits them into requests.
+
+use super::candidates::{self, Candidate};
+use crate::client::Client;
+use crate::monitors::LabelFilter;
+use anyhow::Result;
+use hyperverge_api_types::{NewTest, TESTED_MONITORS, TestedMonitor};
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+/// The bytes of the monitors in one request. The control plane accepts 1 MB.
+const REQUEST_BYTES: usize = 900_000;
+
+#[derive(Debug, clap::Args)]
+#[group(id = "selection", required = true, multiple = true)]
+pub(super) struct Options {
+    /// Names of monitors.
+    #[arg(value_name = "MONITOR")]
+    names: Vec<String>,
+    /// Also the monitors with this label, such as service=shop. If it repeats, all must match.
+    #[arg(long, value_name = "NAME=VALUE")]
+    label: Vec<String>,
+    /// Take the monitors from this file or folder, instead of the stored ones. `-` is standard input.
+    #[arg(short, long, value_name = "PATH")]
+    file: Vec<PathBuf>,
+}
+
+/// The monitors of a test. They stay the same in each round.
+#[derive(Debug, Default)]
+pub(super) struct Selection {
+    pub(super) requests: Vec<NewTest>,
+    pub(super) count: usize,
+    /// `file:line` by the name of a monitor.
+    places: BTreeMap<String, String>,
+}
+
+impl Selection {
+    pub(super) async fn of(
+        client: &Client,
+        options: &Options,
+        base_url: Option<&str>,
+    ) -> Result<Self> {
+        let labels = LabelFilter::parse(&options.label)?;
+        let Options { names, file, .. } = options;
+        let mut selection = if file.is_empty() {
+            let filter = if names.is_empty() { &labels } else { &LabelFilter::default() };
+            let chosen =
+                candidates::choose(candidates::stored(client, filter).await?, names, &labels)?;
+            Self::stored(chosen.into_iter().map(|one| one.name).collect())
+        } else {
+            Self::written(candidates::choose(candidates::written(file)?, names, &labels)?)
+        };
+        for request in &mut selection.requests {
+            request.base_url = base_url.map(str::to_owned);
+        }
+        Ok(selection)
+    }
+
+    fn stored(names: Vec<String>) -> Self {
+        let request = |names: &[String]| NewTest { monitors: names.to_vec(), ..NewTest::default() };
+        let requests = names.chunks(TESTED_MONITORS).map(request).collect();
+        Self { requests, count: names.len(), places: BTreeMap::new() }
+    }
+
+    fn written(monitors: Vec<Candidate>) -> Self {
+        let mut selection = Self { count: monitors.len(), ..Self::default() };
+        let mut bytes = 0;
+        for Candidate { name, place, spec } in monitors {
+            selection.places.insert(name, place);
+            let size = spec.to_string().len();
+            bytes += size;
+            match selection.requests.last_mut() {
+                Some(last) if last.specs.len() < TESTED_MONITORS && bytes <= REQUEST_BYTES => {
+                    last.specs.push(spec);
+                }
+                _ => {
+                    bytes = size;
+                    selection.requests.push(NewTest { specs: vec![spec], ..NewTest::default() });
+                }
+            }
+        }
+        selection
+    }
+
+    /// Puts the file and line of a monitor before its errors.
+    pub(super) fn locate(&self, item: &mut TestedMonitor) {
+        let Some(place) = self.places.get(&item.name) else { return };
+        for error in &mut item.errors {
+            let field = if error.field == "kind" { "type" } else { &error.field };
+            error.field = format!("{place}: {field}").trim_end().to_owned();
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn large_selection_is_split_by_count_and_size() {
+        let sizes = |selection: Selection| -> Vec<_> {
+            selection.requests.iter().map(|one| one.monitors.len() + one.specs.len()).collect()
+        };
+        let written = |count, bytes| {
+            let spec = json!({ "http": { "body": "x".repeat(bytes) } });
+            let monitor =
+                |_| Candidate { name: String::new(), place: String::new(), spec: spec.clone() };
+            Selection::written((0..count).map(monitor).collect())
+        };
+        assert_eq!(sizes(Selection::stored(vec![String::new(); 2_001])), [1_000, 1_000, 1]);
+        assert_eq!(sizes(written(1_001, 1)), [1_000, 1]);
+        assert_eq!(sizes(written(5, 400_000)), [2, 2, 1]);
+    }
+}
