@@ -1,4 +1,4 @@
-//! Prints what would change, in colour if standard output is a terminal.
+//! Describes what changes, in colour if standard output is a terminal.
 
 use super::read::Resource;
 use crate::print;
@@ -14,33 +14,64 @@ const ACTIONS: [(ApplyAction, &str, &str); 4] = [
     (ApplyAction::Refused, "!", "31"),
 ];
 
+/// A line of a diff. That of a resource has a colour and a place.
+#[derive(Default)]
+pub(super) struct Line<'a> {
+    pub(super) text: String,
+    place: &'a str,
+    colour: Option<&'static str>,
+}
+
 pub(super) fn print(result: &ApplyResult, resources: &[Resource]) {
     let colours = std::io::stdout().is_terminal() && std::env::var_os("NO_COLOR").is_none();
-    for AppliedChange { index, kind, name, action, changes, warnings, .. } in &result.items {
-        let (_, sign, colour) =
-            ACTIONS.iter().find(|(one, _, _)| action.is(*one)).unwrap_or(&ACTIONS[1]);
-        let written = index.and_then(|index| resources.get(index));
-        let place = written.map_or("", |one| &one.place);
-        print::coloured(&format!("{sign} {kind} {name}"), place, colours.then_some(*colour));
-        for (field, values) in changes {
-            let (before, after) = (said(&values[0]), said(&values[1]));
-            if !action.is(ApplyAction::Created) {
-                print::line(&format!("    {field}: {before} -> {after}"));
-            } else if written.is_some_and(|one| has(&one.fields, field)) {
-                // For a new resource, show only the fields that the file sets.
-                print::line(&format!("    {field}: {after}"));
-            }
-        }
-        for warning in warnings {
-            print::line(&format!("    Warning: {warning}"));
-        }
+    for Line { text, place, colour } in lines(result, resources) {
+        print::coloured(&text, place, colour.filter(|_| colours));
     }
-    print::line(&match counted(result) {
+}
+
+/// If a resource is refused, nothing else happens, so only the refused ones are listed.
+pub(super) fn lines<'a>(result: &ApplyResult, resources: &'a [Resource]) -> Vec<Line<'a>> {
+    let refused = count(result, ApplyAction::Refused);
+    let is_listed = |item: &&AppliedChange| refused == 0 || item.action.is(ApplyAction::Refused);
+    let plain = |text| Line { text, ..Line::default() };
+    let mut lines = Vec::new();
+    for item in result.items.iter().filter(is_listed) {
+        let (_, sign, colour) =
+            ACTIONS.iter().find(|(one, _, _)| item.action.is(*one)).unwrap_or(&ACTIONS[1]);
+        let written = item.index.and_then(|index| resources.get(index));
+        let place = written.map_or("", |one| &one.place);
+        let text = format!("{sign} {} {}", item.kind, item.name);
+        lines.push(Line { text, place, colour: Some(colour) });
+        lines.extend(details(item, written).iter().map(|text| plain(format!("    {text}"))));
+    }
+    lines.push(plain(match counted(result) {
+        _ if refused > 0 => format!("{refused} refused, so nothing changes."),
         none if none.is_empty() => {
             format!("Nothing would change. {} resources are as described.", result.unchanged)
         }
         counted => format!("{counted}; {} unchanged.", result.unchanged),
-    });
+    }));
+    lines
+}
+
+fn details(item: &AppliedChange, written: Option<&Resource>) -> Vec<String> {
+    let mut lines = Vec::new();
+    for (field, values) in &item.changes {
+        let (before, after) = (said(&values[0]), said(&values[1]));
+        if item.action.is(ApplyAction::Created) {
+            // For a new resource, show only the fields that the file sets.
+            let is_written = written.is_some_and(|one| has(&one.fields, field));
+            lines.extend(is_written.then(|| format!("{field}: {after}")));
+        } else if field != "applied_by" {
+            lines.push(format!("{field}: {before} -> {after}"));
+        } else if values[0].is_null() {
+            lines.insert(0, format!("It was made by hand. The source {after} adopts it."));
+        } else {
+            lines.insert(0, format!("The source {after} takes it over from the source {before}."));
+        }
+    }
+    lines.extend(item.warnings.iter().map(|warning| format!("Warning: {warning}")));
+    lines
 }
 
 /// Whether a file sets a field such as `http.method` of the API.
@@ -49,10 +80,13 @@ fn has(fields: &Value, field: &str) -> bool {
     name != "name" && fields.pointer(&format!("/{}", name.replace('.', "/"))).is_some()
 }
 
+fn count(result: &ApplyResult, action: ApplyAction) -> usize {
+    result.items.iter().filter(|item| item.action.is(action)).count()
+}
+
 /// `2 created, 1 changed`.
 pub(super) fn counted(result: &ApplyResult) -> String {
-    let count = |action| result.items.iter().filter(|item| item.action.is(action)).count();
-    let counts = ACTIONS.iter().map(|(action, _, _)| (count(*action), Word::Known(action)));
+    let counts = ACTIONS.iter().map(|(action, _, _)| (count(result, *action), Word::Known(action)));
     counts
         .filter(|(count, _)| *count > 0)
         .map(|(count, action)| format!("{count} {action}"))

@@ -1,37 +1,27 @@
 //! `hyperverge export`: writes resources as files for `apply`.
 
-use crate::client::{Client, ClientError, Monitor, Pages};
-use crate::commands::Resource;
+use super::kind::{Kind, rename_field};
+use super::minimal::remove_defaults;
+use super::rules::NewStatusPage;
+use super::variables::escape;
+use crate::client::{Client, ClientError, Pages};
 use crate::print;
-use crate::session::{client, typed, yaml};
+use crate::session::{client, yaml};
 use anyhow::{Context, Result};
-use hyperverge_api_types::{
-    Channel, MaintenanceWindow, Route, Secret, StatusPage, SuppressionState,
-};
-use serde_json::{Map, Value, json};
-use std::path::PathBuf;
+use hyperverge_api_types::{NewChannel, NewMaintenanceWindow, NewNamedSecret};
+use hyperverge_control_core::notification::ChannelConfig;
+use hyperverge_control_core::notification::route::Route;
+use hyperverge_protocol::monitor::MonitorSpec;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
 
-/// Fields that only the control plane sets.
-const OWN: [&str; 18] = [
-    "id",
-    "revision",
-    "created_at",
-    "created_by",
-    "updated_at",
-    "state",
-    "warnings",
-    "disabled_reason",
-    "failing_since",
-    "old_secret_until",
-    "public_key",
-    "unknown_monitors",
-    "next_starts_at",
-    "uses",
-    "used_by",
-    "value_changed_at",
-    "refreshed_at",
-    "failure",
-];
+/// The fields with which a document begins.
+const FIRST: [&str; 4] = ["kind", "name", "type", "target"];
+/// The longest name of a file without its extension, in bytes.
+const STEM_BYTES: usize = 200;
 
 /// Options of `hyperverge export`.
 #[derive(Debug, clap::Args)]
@@ -42,57 +32,81 @@ pub struct Options {
 }
 
 pub(crate) async fn run(options: Options) -> Result<()> {
-    let export = Export { client: client()?, into: options.into };
-    match export.write::<Secret>("Secret", |_| true).await {
+    let client = client()?;
+    for kind in Kind::ALL {
+        let mut items = stored(&client, kind).await?;
+        items.retain(|item| kind != Kind::MaintenanceWindow || item["state"] != "expired");
+        items.sort_by(|one, other| one["name"].as_str().cmp(&other["name"].as_str()));
+        match &options.into {
+            Some(folder) => write(&folder.join(kind.path()), kind, items)?,
+            // The YAML has no control characters, and the spaces at its end may be part of a text.
+            None => items.into_iter().for_each(|item| {
+                print::raw(&format!("---\n{}", document(kind, item)));
+            }),
+        }
+    }
+    Ok(())
+}
+
+/// All resources of a kind, as the API shows them.
+pub(super) async fn stored(client: &Client, kind: Kind) -> Result<Vec<Value>, ClientError> {
+    match Pages::of(client, kind.path()).raw().await {
         // A released control plane has no secrets.
-        Err(error) if error.downcast_ref().is_some_and(ClientError::is_not_found) => {}
-        written => written?,
+        Err(error) if kind == Kind::Secret && error.is_not_found() => Ok(Vec::new()),
+        items => items,
     }
-    export.write::<Channel>("Channel", |_| true).await?;
-    export.write::<Monitor>("Monitor", |_| true).await?;
-    export.write::<Route>("Route", |_| true).await?;
-    let lasts = |window: &MaintenanceWindow| !window.shared.state.is(SuppressionState::Expired);
-    export.write("MaintenanceWindow", lasts).await?;
-    export.write::<StatusPage>("StatusPage", |_| true).await
 }
 
-struct Export {
-    client: Client,
-    into: Option<PathBuf>,
-}
-
-impl Export {
-    /// Writes the resources of one kind. It keeps fields that this version does not know.
-    async fn write<R: Resource>(&self, kind: &str, is_wanted: fn(&R) -> bool) -> Result<()> {
-        for item in Pages::of(&self.client, R::PATH).raw().await? {
-            let known: R = typed(&item)?;
-            if !is_wanted(&known) {
-                continue;
-            }
-            let text = yaml(&Value::Object(resource(kind, &item)));
-            let Some(folder) = &self.into else {
-                print::text(&format!("---\n{text}"));
-                continue;
-            };
-            let folder = folder.join(R::PATH);
-            let file = folder.join(format!("{}.yaml", known.name().replace(['/', '\\'], "-")));
-            std::fs::create_dir_all(&folder)
-                .and_then(|()| std::fs::write(&file, text))
-                .with_context(|| format!("writing {}", file.display()))?;
+/// Resources whose names give the same file name share the file.
+fn write(folder: &Path, kind: Kind, items: Vec<Value>) -> Result<()> {
+    let mut files: BTreeMap<String, (String, Vec<String>)> = BTreeMap::new();
+    for item in items {
+        let name = item["name"].as_str().unwrap_or_default().replace(['/', '\\'], "-");
+        // `apply` skips hidden files.
+        let mut stem = name.trim_start_matches('.').to_owned();
+        while stem.len() > STEM_BYTES {
+            stem.pop();
         }
-        Ok(())
+        let stem = if stem.is_empty() { "-".to_owned() } else { stem };
+        files.entry(stem.to_lowercase()).or_insert((stem, Vec::new())).1.push(document(kind, item));
     }
+    for (stem, documents) in files.into_values() {
+        let file = folder.join(format!("{stem}.yaml"));
+        std::fs::create_dir_all(folder)
+            .and_then(|()| std::fs::write(&file, documents.join("---\n")))
+            .with_context(|| format!("writing {}", file.display()))?;
+    }
+    Ok(())
 }
 
-/// The fields that a file may set. `apply` keeps the stored secret where it finds `__redacted__`.
-fn resource(kind: &str, item: &Value) -> Map<String, Value> {
-    let mut fields = Map::new();
-    fields.insert("kind".to_owned(), json!(kind));
-    for (name, value) in item.as_object().into_iter().flatten() {
-        if !OWN.contains(&name.as_str()) && !value.is_null() {
-            let name = if name == "kind" { "type" } else { name };
-            fields.insert(name.to_owned(), value.clone());
-        }
+/// The YAML of an answer. It keeps fields that this version does not know, and `__redacted__`.
+pub(super) fn document(kind: Kind, mut item: Value) -> String {
+    if let Some(fields) = item.as_object_mut() {
+        fields.retain(|name, value| !kind.is_read_only(name) && !value.is_null());
     }
-    fields
+    match kind {
+        Kind::Secret => remove_defaults(&mut item, normal::<NewNamedSecret>),
+        Kind::Channel => remove_defaults(&mut item, normal_channel),
+        Kind::Monitor => remove_defaults(&mut item, |it| MonitorSpec::deserialize(it).ok()),
+        Kind::Route => remove_defaults(&mut item, normal::<Route>),
+        Kind::MaintenanceWindow => remove_defaults(&mut item, normal::<NewMaintenanceWindow>),
+        Kind::StatusPage => remove_defaults(&mut item, normal::<NewStatusPage>),
+    }
+    escape(&mut item);
+    rename_field(&mut item, "kind", "type");
+    item["kind"] = kind.name().into();
+    let Value::Object(mut rest) = item else { return String::new() };
+    let first: Vec<_> = FIRST.iter().filter_map(|name| rest.remove_entry(*name)).collect();
+    first.into_iter().chain(rest).map(|(name, value)| yaml(&json!({ name: value }))).collect()
+}
+
+/// The resource with all its defaults.
+fn normal<T: DeserializeOwned + Serialize>(resource: &Value) -> Option<Value> {
+    T::deserialize(resource).ok().map(|whole| json!(whole))
+}
+
+fn normal_channel(resource: &Value) -> Option<Value> {
+    let channel = NewChannel::deserialize(resource).ok()?;
+    let config = ChannelConfig::stored(channel.kind.parse().ok()?, channel.config.clone()).ok()?;
+    Some(json!(NewChannel { config: json!(config), ..channel }))
 }

@@ -1,18 +1,29 @@
-//! Monitors as code: `hyperverge diff`, `apply` and `export`.
+//! Monitors as code: `hyperverge diff`, `apply`, `export`, `validate`, `schema` and `sources`.
 
+mod defaults;
 mod diff;
 mod export;
-mod read;
+pub(crate) mod kind;
+pub(crate) mod minimal;
+mod parse;
+mod plan;
+pub(crate) mod read;
+mod rules;
 mod schema;
 mod source;
+mod sources;
+mod spellings;
+#[cfg(test)]
+mod tests;
+mod unset;
+mod validate;
+pub(crate) mod variables;
 
-use crate::client::ClientError;
 use crate::print;
-use crate::session::{Output, client, invalid, typed};
+use crate::session::{Output, client};
 use anyhow::{Result, bail};
-use hyperverge_api_types::{ApplyAction, ApplyRequest, ApplyResult};
-use hyperverge_protocol::problem::FieldProblem;
-use read::Resource;
+use hyperverge_api_types::ApplyAction;
+use plan::Plan;
 use std::io::{BufRead, IsTerminal, Write};
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -20,24 +31,46 @@ use std::process::ExitCode;
 pub use export::Options as ExportOptions;
 pub(crate) use export::run as export;
 pub(crate) use schema::run as schema;
+pub use sources::Command as SourcesCommand;
+pub(crate) use validate::run as validate;
 
 /// Exit code of `diff` and `apply --dry-run` if something would change.
 const DIFFERENT: u8 = 7;
 
-/// The files to compare or apply.
+/// The files to read.
 #[derive(Debug, clap::Args)]
-pub struct Files {
+pub struct Paths {
     /// File or folder with YAML or JSON. `-` is standard input.
     #[arg(short, long = "file", value_name = "PATH", required = true)]
     file: Vec<PathBuf>,
+}
+
+/// The files to compare or apply.
+#[derive(Debug, clap::Args)]
+struct Files {
+    #[command(flatten)]
+    paths: Paths,
     /// Name for the origin of these files. The default is the name of their Git repository.
     #[arg(long, value_name = "NAME")]
     source: Option<String>,
     /// Also delete resources that came from the same source and are missing in the files.
     #[arg(long)]
     prune: bool,
+    /// Take resources that belong to another source, instead of refusing them.
+    #[arg(long)]
+    take_over: bool,
     #[command(flatten)]
     output: Output,
+}
+
+/// Options of `hyperverge diff`.
+#[derive(Debug, clap::Args)]
+pub struct DiffOptions {
+    #[command(flatten)]
+    files: Files,
+    /// Skip fields whose variables are unset or empty, as secrets are in a pull request.
+    #[arg(long)]
+    allow_unset: bool,
 }
 
 /// Options of `hyperverge apply`.
@@ -54,83 +87,64 @@ pub struct ApplyOptions {
 }
 
 /// Shows what would change.
-pub(crate) async fn diff(files: Files) -> Result<ExitCode> {
-    let (_, result) = compare(&files).await?;
-    Ok(if result.items.is_empty() { ExitCode::SUCCESS } else { ExitCode::from(DIFFERENT) })
+pub(crate) async fn diff(DiffOptions { files, allow_unset }: DiffOptions) -> Result<ExitCode> {
+    let (plan, outcome) = if allow_unset {
+        unset::compare(&client()?, &files).await?
+    } else {
+        let plan = Plan::new(&files, read::all(&files.paths.file)?)?;
+        let outcome = plan.compare(&client()?).await?;
+        (plan, outcome)
+    };
+    plan.report(&outcome, files.output)?;
+    Ok(if outcome.result.items.is_empty() { ExitCode::SUCCESS } else { ExitCode::from(DIFFERENT) })
 }
 
-/// Shows the changes, asks, and applies them.
-pub(crate) async fn apply(options: ApplyOptions) -> Result<ExitCode> {
-    if options.dry_run {
-        return diff(options.files).await;
+/// Applies the files. Without `--yes`, it shows the changes and asks first.
+pub(crate) async fn apply(ApplyOptions { files, dry_run, yes }: ApplyOptions) -> Result<ExitCode> {
+    if dry_run {
+        return diff(DiffOptions { files, allow_unset: false }).await;
     }
-    let (mut request, result) = compare(&options.files).await?;
-    if result.items.is_empty() {
+    let plan = Plan::new(&files, read::all(&files.paths.file)?)?;
+    if !yes && !is_agreed(&plan, files.output).await? {
         return Ok(ExitCode::SUCCESS);
     }
-    if !options.yes && !agreed()? {
-        print::line("Nothing was changed.");
-        return Ok(ExitCode::SUCCESS);
+    let outcome = plan.apply(&client()?).await?;
+    let was_shown = !yes && files.output.is_table();
+    if !was_shown || !outcome.result.applied {
+        plan.report(&outcome, files.output)?;
     }
-    request.dry_run = false;
-    let result: ApplyResult = client()?.post("apply", &request).await?;
-    if !result.applied {
-        bail!("nothing was applied, because a resource changed in the meantime; try again");
+    if files.output.is_table() && !outcome.result.items.is_empty() {
+        print::line(&format!("Applied {}.", diff::counted(&outcome.result)));
     }
-    print::line(&format!("Applied {}.", diff::counted(&result)));
     Ok(ExitCode::SUCCESS)
 }
 
-/// Prints the differences. The control plane finds them, because only it knows the secrets.
-async fn compare(files: &Files) -> Result<(ApplyRequest, ApplyResult)> {
-    let resources = read::all(&files.file)?;
-    let source = match &files.source {
-        Some(source) => source.clone(),
-        None => source::name(&files.file)?,
-    };
-    let fields = resources.iter().map(|resource| resource.fields.clone()).collect();
-    let request = ApplyRequest {
-        source,
-        resources: fields,
-        prune: files.prune,
-        dry_run: true,
-        take_over: None,
-        paths: Vec::new(),
-    };
-    let answer = client()?.post("apply", &request).await?;
-    files.output.print(&answer, |result| diff::print(result, &resources))?;
-    let result = typed(&answer)?;
-    match refusals(&result, &resources) {
-        Some(refused) => Err(refused.into()),
-        None => Ok((request, result)),
-    }
-}
-
-/// The errors of refused resources, each with its file and line.
-fn refusals(result: &ApplyResult, resources: &[Resource]) -> Option<ClientError> {
-    let mut errors = Vec::new();
-    for item in result.items.iter().filter(|item| item.action.is(ApplyAction::Refused)) {
-        let written = item.index.and_then(|index| resources.get(index));
-        let place = written.map(|one| format!("{}: ", one.place)).unwrap_or_default();
-        errors.extend(item.errors.iter().map(|FieldProblem { field, rule }| FieldProblem {
-            field: format!("{place}{} {field}", item.name).trim().to_owned(),
-            rule: rule.clone(),
-        }));
-    }
-    let detail = match result.truncated {
-        true => "nothing was applied; correct these fields, and run it again to see further errors",
-        false => "nothing was applied; correct these fields",
-    };
-    (!errors.is_empty()).then(|| invalid("Refused", detail, errors))
-}
-
-fn agreed() -> Result<bool> {
+/// Shows the changes and asks. With JSON or YAML, standard output gets one document in the end.
+async fn is_agreed(plan: &Plan, output: Output) -> Result<bool> {
+    let outcome = plan.compare(&client()?).await?;
+    let items = &outcome.result.items;
     let stdin = std::io::stdin();
+    let is_refused = items.iter().any(|item| item.action.is(ApplyAction::Refused));
+    if output.is_table() || items.is_empty() || is_refused || !stdin.is_terminal() {
+        plan.report(&outcome, output)?;
+    } else {
+        for line in diff::lines(&outcome.result, &plan.resources) {
+            print::aside(&line.text);
+        }
+    }
+    if items.is_empty() {
+        return Ok(false);
+    }
     if !stdin.is_terminal() {
         bail!("without a terminal, --yes is needed to apply changes");
     }
     write!(std::io::stderr(), "Apply this? [y/N] ").ok();
     let mut typed = String::new();
     stdin.lock().read_line(&mut typed)?;
-    Ok(matches!(typed.trim().to_lowercase().as_str(), "y" | "yes"))
+    match matches!(typed.trim().to_lowercase().as_str(), "y" | "yes") {
+        true => return Ok(true),
+        false if output.is_table() => print::line("Nothing was changed."),
+        false => plan.report(&outcome, output)?,
+    }
+    Ok(false)
 }

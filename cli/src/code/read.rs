@@ -1,45 +1,84 @@
 //! Reads files of resources: YAML or JSON, with one resource or several.
 
-use anyhow::{Context, Result, bail};
-use serde_json::{Map, Value};
-use serde_saphyr::Spanned;
+use super::defaults::{self, Defaults, is_defaults};
+use super::kind::Kind;
+use super::variables::{self, Environment, Unset};
+use super::{parse, source};
+use anyhow::{Context, Result, anyhow, bail};
+use serde_json::Value;
+use std::collections::btree_map::{BTreeMap, Entry};
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
-const KINDS: [&str; 3] = ["yaml", "yml", "json"];
+const EXTENSIONS: [&str; 3] = ["yaml", "yml", "json"];
 /// The most files that it reads.
 const FILES: usize = 20_000;
 /// The largest file, in bytes.
 const BYTES: u64 = 32 * 1024 * 1024;
-/// The most keys and values of a file. Monitors with schemas exceed the parser's default.
-const NODES: usize = 4_000_000;
-/// The most documents of a file.
-const DOCUMENTS: usize = 100_000;
-/// The most nested lists and objects.
-const DEPTH: usize = 128;
 
 /// A resource, with its place in the files.
 #[derive(Debug)]
-pub(super) struct Resource {
+pub(crate) struct Resource {
     /// `file:line`.
-    pub(super) place: String,
-    pub(super) fields: Value,
+    pub(crate) place: String,
+    pub(crate) fields: Value,
 }
 
 /// Reads every resource in these files and folders, sorted by file name.
-pub(super) fn all(paths: &[PathBuf]) -> Result<Vec<Resource>> {
-    let mut files = Vec::new();
+pub(crate) fn all(paths: &[PathBuf]) -> Result<Vec<Resource>> {
+    let complete = |(resource, unset): (Resource, Vec<Unset>)| match unset.first() {
+        Some(Unset { variable, .. }) => {
+            bail!("{}: the environment has no variable {variable}", resource.place)
+        }
+        None => Ok(resource),
+    };
+    in_environment(paths, &|name| std::env::var(name).ok())?.into_iter().map(complete).collect()
+}
+
+/// The same, but a variable may lack a value. Pipelines leave a secret empty in a pull request.
+pub(super) fn with_unset(paths: &[PathBuf]) -> Result<Vec<(Resource, Vec<Unset>)>> {
+    in_environment(paths, &|name| std::env::var(name).ok().filter(|value| !value.is_empty()))
+}
+
+pub(super) fn in_environment(
+    paths: &[PathBuf],
+    environment: Environment<'_>,
+) -> Result<Vec<(Resource, Vec<Unset>)>> {
+    let (mut resources, mut folders) = (Vec::new(), BTreeMap::new());
+    let mut count = 0;
     for path in paths {
-        find(path, &mut files)?;
-    }
-    let mut resources = Vec::new();
-    for file in files {
-        resources.extend(read(&file)?);
+        let mut files = Vec::new();
+        find(path, &mut files, FILES.saturating_sub(count))?;
+        count += files.len();
+        for file in files {
+            let entries = entries(&file)?;
+            let folder = file.parent().filter(|_| file != Path::new("-"));
+            let defaults = match folders.entry(folder.map(Path::to_owned)) {
+                Entry::Occupied(known) => known.into_mut(),
+                Entry::Vacant(new) => {
+                    new.insert(folder.map_or(Ok(Defaults::default()), |it| defaults_of(it, path))?)
+                }
+            };
+            for Resource { place, mut fields } in entries {
+                if is_defaults(&fields) {
+                    if defaults::FILES.iter().any(|name| file.ends_with(name)) {
+                        continue;
+                    }
+                    bail!("{place}: defaults must be in a file named {}", defaults::FILES[0]);
+                }
+                defaults.give_to(&mut fields);
+                let unset = variables::expand(&mut fields, environment).context(place.clone())?;
+                if let Some(kind) = Kind::of(&fields) {
+                    fields["kind"] = kind.name().into();
+                }
+                resources.push((Resource { place, fields }, unset));
+            }
+        }
     }
     Ok(resources)
 }
 
-fn find(path: &Path, files: &mut Vec<PathBuf>) -> Result<()> {
+fn find(path: &Path, files: &mut Vec<PathBuf>, most: usize) -> Result<()> {
     if !path.is_dir() {
         files.push(path.to_owned());
         return Ok(());
@@ -53,142 +92,54 @@ fn find(path: &Path, files: &mut Vec<PathBuf>) -> Result<()> {
     for entry in entries {
         let name = entry.file_name().unwrap_or_default().to_string_lossy().into_owned();
         let kind = entry.extension().unwrap_or_default().to_string_lossy().to_lowercase();
-        if !name.starts_with('.') && (entry.is_dir() || KINDS.contains(&kind.as_str())) {
-            find(&entry, files)?;
+        if !name.starts_with('.') && (entry.is_dir() || EXTENSIONS.contains(&kind.as_str())) {
+            find(&entry, files, most)?;
         }
-        if files.len() > FILES {
+        if files.len() > most {
             bail!("{} has more than {FILES} files", path.display());
         }
     }
     Ok(())
 }
 
-fn read(path: &Path) -> Result<Vec<Resource>> {
-    let name = path.display().to_string();
-    let text = if name == "-" {
-        let mut text = String::new();
-        std::io::stdin().take(BYTES).read_to_string(&mut text).context("reading standard input")?;
-        text
-    } else {
-        if std::fs::metadata(path).with_context(|| format!("reading {name}"))?.len() > BYTES {
-            bail!("{name} is longer than {BYTES} bytes");
+/// The defaults of a folder in `given`, and those of the folders above it. The search ends at the
+/// root of the repository, or else at the working directory, or else at `given`.
+fn defaults_of(folder: &Path, given: &Path) -> Result<Defaults> {
+    let base = if given.is_dir() { given } else { folder };
+    let whole = Path::new(".").join(base).canonicalize().unwrap_or_else(|_| base.to_owned());
+    let working = std::env::current_dir().ok().filter(|working| whole.starts_with(working));
+    let top = source::repository(&whole).or(working).unwrap_or_else(|| whole.clone());
+    let folder = whole.join(folder.strip_prefix(base).unwrap_or(Path::new("")));
+    let above: Vec<&Path> = folder.ancestors().take_while(|one| one.starts_with(&top)).collect();
+    let files = above.iter().rev().flat_map(|folder| defaults::FILES.map(|name| folder.join(name)));
+    let mut found = Defaults::default();
+    for file in files.filter(|file| file.is_file()) {
+        for entry in entries(&file)?.into_iter().filter(|entry| is_defaults(&entry.fields)) {
+            found.add(&entry.fields).context(entry.place)?;
         }
-        let bytes = std::fs::read(path).with_context(|| format!("reading {name}"))?;
-        String::from_utf8(bytes).map_err(|_| anyhow::anyhow!("{name} must be UTF-8"))?
+    }
+    Ok(found)
+}
+
+/// The resources and defaults of a file, as they are written.
+fn entries(path: &Path) -> Result<Vec<Resource>> {
+    let (name, mut bytes) = (path.display().to_string(), Vec::new());
+    let read = match name.as_str() {
+        "-" => std::io::stdin().take(BYTES + 1).read_to_end(&mut bytes),
+        _ => std::fs::File::open(path).and_then(|it| it.take(BYTES + 1).read_to_end(&mut bytes)),
     };
+    if read.with_context(|| format!("reading {name}"))? as u64 > BYTES {
+        bail!("{name} is longer than {BYTES} bytes");
+    }
+    let text = String::from_utf8(bytes).map_err(|_| anyhow!("{name} must be UTF-8"))?;
     let text = text.strip_prefix('\u{feff}').unwrap_or(&text);
-    // YAML 1.1 reads the country code `no` as false.
-    let options = serde_saphyr::options! {
-        strict_booleans: true,
-        budget: serde_saphyr::budget! {
-            max_nodes: NODES,
-            max_events: 2 * NODES,
-            max_documents: DOCUMENTS,
-            max_depth: DEPTH,
-        },
+    let entry = |(line, fields): (u64, Value)| {
+        let place = format!("{name}:{line}");
+        if !fields.is_object() {
+            bail!("{place}: a resource must have fields and values, such as `kind: Monitor`");
+        }
+        Ok(Resource { place, fields })
     };
-    let documents: Vec<Spanned<Value>> = serde_saphyr::from_multiple_with_options(text, options)
-        .map_err(|error| anyhow::anyhow!("{name}: {error}"))?;
-    let mut resources = Vec::new();
-    for Spanned { value, referenced, .. } in documents {
-        let place = format!("{name}:{}", referenced.line());
-        // A document can be a list of resources.
-        let each = match value {
-            Value::Null => continue,
-            Value::Array(items) => items,
-            one => vec![one],
-        };
-        for fields in each {
-            if !fields.is_object() {
-                bail!("{place}: a resource must have fields and values, such as `kind: Monitor`");
-            }
-            let fields = expanded(fields, &place, &|name| std::env::var(name).ok())?;
-            resources.push(Resource { place: place.clone(), fields });
-        }
-    }
-    Ok(resources)
-}
-
-/// Replaces `${NAME}` by the environment variable, and `$${` by `${`.
-fn expanded(value: Value, place: &str, known: &dyn Fn(&str) -> Option<String>) -> Result<Value> {
-    Ok(match value {
-        Value::String(text) => Value::String(expand(&text, place, known)?),
-        Value::Array(items) => Value::Array(
-            items.into_iter().map(|one| expanded(one, place, known)).collect::<Result<_>>()?,
-        ),
-        Value::Object(fields) => {
-            let mut next = Map::new();
-            for (name, value) in fields {
-                next.insert(name, expanded(value, place, known)?);
-            }
-            Value::Object(next)
-        }
-        other => other,
-    })
-}
-
-fn expand(text: &str, place: &str, known: &dyn Fn(&str) -> Option<String>) -> Result<String> {
-    let (mut done, mut rest) = (String::new(), text);
-    while let Some(at) = rest.find("${") {
-        if rest[..at].ends_with('$') {
-            done.push_str(&rest[..at - 1]);
-            done.push_str("${");
-            rest = &rest[at + 2..];
-            continue;
-        }
-        let Some(end) = rest[at..].find('}') else {
-            bail!("{place}: `${{` has no `}}` after it; write `$${{` for a plain `${{`");
-        };
-        let name = &rest[at + 2..at + end];
-        let value = known(name)
-            .with_context(|| format!("{place}: the environment has no variable {name}"))?;
-        done.push_str(&rest[..at]);
-        done.push_str(&value);
-        rest = &rest[at + end + 1..];
-    }
-    done.push_str(rest);
-    Ok(done)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use serde_json::json;
-
-    #[test]
-    fn variables_are_put_in_and_missing_ones_named() {
-        let known = |name: &str| (name == "TOKEN").then(|| "a${B}".to_owned());
-        let value =
-            json!({ "http": { "auth": { "bearer": "x-${TOKEN}!" } }, "body": ["$${id}", 5] });
-        let expected =
-            json!({ "http": { "auth": { "bearer": "x-a${B}!" } }, "body": ["${id}", 5] });
-        assert_eq!(expanded(value, "a.yaml:1", &known).expect("expanded"), expected);
-        let error = expand("${OTHER}", "a.yaml:3", &known).expect_err("missing").to_string();
-        assert_eq!(error, "a.yaml:3: the environment has no variable OTHER");
-        assert!(expand("${OTHER", "a.yaml:3", &known).is_err());
-    }
-
-    #[test]
-    fn a_file_may_hold_thousands_of_documents() {
-        let file = tempfile::NamedTempFile::new().expect("a file");
-        std::fs::write(&file, "---\nkind: Monitor\n".repeat(2_000)).expect("written");
-        assert_eq!(read(file.path()).expect("read").len(), 2_000);
-    }
-
-    #[test]
-    fn files_may_hold_several_resources_in_either_form() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let write = |name: &str, text: &str| {
-            std::fs::write(folder.path().join(name), text).expect("written")
-        };
-        write("a.yaml", "\u{feff}kind: Monitor\r\nname: a\r\n---\r\nkind: Monitor\r\nname: no\r\n");
-        write("b.json", r#"[{"kind": "Route"}, {"kind": "Channel"}]"#);
-        write("c.txt", "not: this");
-        let found = all(&[folder.path().to_owned()]).expect("read");
-        let names: Vec<_> =
-            found.iter().map(|one| one.fields["kind"].as_str().unwrap_or("")).collect();
-        assert_eq!(names, ["Monitor", "Monitor", "Route", "Channel"]);
-        assert_eq!(found[1].fields["name"], "no", "YAML 1.2 knows no `no` for false");
-        assert!(found[1].place.ends_with("a.yaml:4"), "{}", found[1].place);
-    }
+    let entries = parse::entries(text).map_err(|error| anyhow!("{name}: {error}"))?;
+    entries.into_iter().map(entry).collect()
 }

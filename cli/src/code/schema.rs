@@ -1,73 +1,109 @@
 //! `hyperverge schema`: prints a JSON Schema, with which editors complete and check files.
 
+use super::defaults;
+use super::kind::{Kind, rename_field};
+use super::spellings::{any_spelling, choices, widen};
 use crate::print;
-use crate::session::client;
 use anyhow::{Context, Result};
 use serde_json::{Map, Value, json};
 
-/// Kinds of resources. Each has the name of the OpenAPI schema that creates one.
-const KINDS: [(&str, &str); 6] = [
-    ("Secret", "NewNamedSecret"),
-    ("Monitor", "MonitorSpec"),
-    ("Channel", "NewChannel"),
-    ("Route", "NewRoute"),
-    ("MaintenanceWindow", "NewMaintenanceWindow"),
-    ("StatusPage", "NewStatusPage"),
-];
+const OPENAPI: &str = include_str!("../../../docs/openapi.json");
 /// The path of schemas in an OpenAPI document, and in a JSON Schema.
 const PLACES: (&str, &str) = ("#/components/schemas/", "#/$defs/");
 
-pub(crate) async fn run() -> Result<()> {
-    let document: Value = client()?.get("openapi.json").await?;
-    print::json(
-        &schema(&document).context("the control plane's document has no schemas of these files")?,
-    );
+pub(crate) fn run() -> Result<()> {
+    print::json(&schema().context("the built-in OpenAPI document lacks a schema")?);
     Ok(())
 }
 
-fn schema(document: &Value) -> Option<Value> {
-    let text = document["components"]["schemas"].to_string().replace(PLACES.0, PLACES.1);
-    let known: Map<String, Value> = serde_json::from_str(&text).ok()?;
-    let mut used = Map::new();
-    let mut choices = Vec::new();
-    for (kind, name) in KINDS {
-        let mut file = known.get(name)?.clone();
-        let fields = file["properties"].as_object_mut()?;
-        // Leave out fields that only answers have.
-        fields.retain(|name, field| {
-            field["description"] != "Ignored in requests." && name != "id" && name != "revision"
-        });
-        if let Some(inner) = fields.insert("kind".to_owned(), json!({ "const": kind })) {
-            fields.insert("type".to_owned(), inner);
-        }
-        let required = file["required"].as_array_mut()?;
-        required
-            .iter_mut()
-            .filter(|field| **field == "kind")
-            .for_each(|field| *field = json!("type"));
-        required.push(json!("kind"));
-        keep(&file, &known, &mut used);
+/// The schema of the request that creates a resource, and the kind's section in a file of defaults.
+fn names(kind: Kind) -> (&'static str, &'static str) {
+    match kind {
+        Kind::Secret => ("NewNamedSecret", "secret"),
+        Kind::Channel => ("NewChannel", "channel"),
+        Kind::Monitor => ("MonitorSpec", "monitor"),
+        Kind::Route => ("NewRoute", "route"),
+        Kind::MaintenanceWindow => ("NewMaintenanceWindow", "maintenance_window"),
+        Kind::StatusPage => ("NewStatusPage", "status_page"),
+    }
+}
+
+pub(super) fn schema() -> Option<Value> {
+    let document: Value = serde_json::from_str(&OPENAPI.replace(PLACES.0, PLACES.1)).ok()?;
+    let known = document["components"]["schemas"].as_object()?;
+    let reference = |name: &str| json!({ "$ref": format!("{}{name}", PLACES.1) });
+    let of_kind = |kind: &str, then: Value| {
+        let kind = json!({ "type": "string", "pattern": any_spelling(&[kind]) });
+        json!({ "if": { "properties": { "kind": kind }, "required": ["kind"] }, "then": then })
+    };
+    let (mut used, mut cases) = (Map::new(), Vec::new());
+    let mut sections = json!({ "properties": { "kind": true }, "additionalProperties": false });
+    for kind in Kind::ALL {
+        let (request, section) = names(kind);
+        let file = file(kind, known.get(request)?.clone())?;
+        keep(&file, known, &mut used);
         // The name `Monitor` belongs to the schema of answers.
-        let name = format!("{kind}File");
-        let then = json!({ "$ref": format!("{}{name}", PLACES.1) });
+        let name = format!("{}File", kind.name());
+        let mut then = reference(&name);
+        then["required"] = json!(["name"]);
+        if kind == Kind::Monitor {
+            then["anyOf"] = json!([{ "required": ["target"] }, { "required": ["url"] }]);
+        }
+        cases.push(of_kind(kind.name(), then));
+        sections["properties"][section] = reference(&name);
+        sections["patternProperties"][any_spelling(&[section])] = reference(&name);
         used.insert(name, file);
-        choices
-            .push(json!({ "if": { "properties": { "kind": { "const": kind } } }, "then": then }));
     }
-    // Answers always have the `path` of a step, but in a file a step with a `url` needs none.
-    if let Some(step) = used.get_mut("FlowStep") {
-        step["required"].as_array_mut()?.retain(|field| field != "path");
-    }
-    let kinds = KINDS.map(|(kind, _)| kind);
+    cases.push(of_kind(defaults::KIND, sections));
+    add_other_forms(&mut used)?;
+    used.values_mut().for_each(widen);
+    let kinds = [Kind::ALL.map(Kind::name).as_slice(), &[defaults::KIND]].concat();
+    let kind = json!({ "type": "string", "anyOf": choices(&kinds) });
+    let resource = json!({
+        "type": "object", "properties": { "kind": kind }, "required": ["kind"], "allOf": cases,
+    });
+    used.insert("Resource".to_owned(), resource);
     Some(json!({
         "$schema": "https://json-schema.org/draft/2020-12/schema",
         "title": "HyperVerge: monitors as code",
-        "type": "object",
-        "properties": { "kind": { "enum": kinds } },
-        "required": ["kind", "name"],
-        "allOf": choices,
+        "if": { "type": ["array", "null"] },
+        "then": { "items": reference("Resource") },
+        "else": reference("Resource"),
         "$defs": used,
     }))
+}
+
+/// The fields of a kind in a file. It requires none, because a file of defaults may give them.
+fn file(kind: Kind, mut request: Value) -> Option<Value> {
+    request.as_object_mut()?.remove("required");
+    let fields = &mut request["properties"];
+    rename_field(fields, "kind", "type");
+    fields["kind"] = json!(true);
+    fields["renamed_from"] = json!({ "type": "string", "description": "The earlier name. The resource keeps its history." });
+    if kind == Kind::Monitor {
+        fields["url"] = json!({ "type": "string", "description": "Another name for `target`." });
+    }
+    let ignored = json!({ "description": "Ignored in files.", "doNotSuggest": true });
+    fields.as_object_mut()?.entry("source").or_insert(Value::Null);
+    for (_, field) in fields.as_object_mut()?.iter_mut().filter(|it| kind.is_read_only(it.0)) {
+        *field = ignored.clone();
+    }
+    Some(request)
+}
+
+/// Adds what single fields accept besides their usual form.
+fn add_other_forms(used: &mut Map<String, Value>) -> Option<()> {
+    // Answers always have the `path` of a step, but a step with a `url` needs none.
+    used.get_mut("FlowStep")?["required"].as_array_mut()?.retain(|field| field != "path");
+    used.get_mut("Quorum")?["oneOf"].as_array_mut()?.push(json!({ "type": "integer" }));
+    used.get_mut("Repeats")?.as_object_mut()?.remove("required");
+    for config in used.get_mut("ChannelConfig")?["anyOf"].as_array_mut()? {
+        config.as_object_mut()?.remove("required");
+        if config["title"] == "twilio" {
+            config["properties"]["auth_token"] = config["properties"]["token"].clone();
+        }
+    }
+    Some(())
 }
 
 /// Copies all schemas that `schema` refers to, directly or through others.

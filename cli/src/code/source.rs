@@ -1,23 +1,46 @@
-//! Finds the default source of files: the name of their Git repository.
+//! Finds the Git repository of files. Its name is their default source.
 
-use anyhow::{Result, bail};
+use anyhow::{Context, Result};
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
+
+/// The most paths that a request may name.
+const PATHS: usize = 100;
+/// Their bytes together.
+const PATH_BYTES: usize = 8_192;
 
 pub(super) fn name(paths: &[PathBuf]) -> Result<String> {
     let first = paths.first().map_or(Path::new("."), PathBuf::as_path);
-    let first = first.canonicalize().unwrap_or_else(|_| first.to_owned());
-    for folder in first.ancestors() {
-        if !folder.join(".git").exists() {
-            continue;
-        }
+    let name = repository(first).and_then(|folder| {
         let config = std::fs::read_to_string(folder.join(".git/config")).unwrap_or_default();
-        let name =
-            of_remote(&config).or_else(|| Some(folder.file_name()?.to_string_lossy().into_owned()));
-        if let Some(name) = name {
-            return Ok(name);
-        }
+        of_remote(&config).or_else(|| Some(folder.file_name()?.to_string_lossy().into_owned()))
+    });
+    name.context("these files are not in a Git repository; name their source with --source NAME")
+}
+
+/// The root of the Git repository that holds a file or folder.
+pub(super) fn repository(path: &Path) -> Option<PathBuf> {
+    let path = path.canonicalize().unwrap_or_else(|_| path.to_owned());
+    path.ancestors().find(|folder| folder.join(".git").exists()).map(Path::to_owned)
+}
+
+/// The paths from the root of their repository, which is `.`. Folders stand for too many files.
+/// Empty if a path is in no repository.
+pub(super) fn paths(given: &[PathBuf]) -> Vec<String> {
+    let within = |path: &PathBuf| {
+        Some(path.canonicalize().ok()?.strip_prefix(repository(path)?).ok()?.to_owned())
+    };
+    let mut paths: BTreeSet<PathBuf> =
+        given.iter().map(within).collect::<Option<_>>().unwrap_or_default();
+    let bytes = |path: &PathBuf| path.to_string_lossy().len().max(1);
+    while paths.len() > PATHS || paths.iter().map(bytes).sum::<usize>() > PATH_BYTES {
+        paths = paths.iter().map(|path| path.parent().unwrap_or(path).to_owned()).collect();
     }
-    bail!("these files are not in a Git repository; name their source with --source NAME")
+    let text = |path: PathBuf| match path.to_string_lossy() {
+        root if root.is_empty() => ".".to_owned(),
+        path => path.into_owned(),
+    };
+    paths.into_iter().map(text).collect()
 }
 
 /// The last part of the first remote's address.
@@ -40,5 +63,18 @@ mod tests {
             assert_eq!(of_remote(&config(url)).as_deref(), Some("monitoring"));
         }
         assert_eq!(of_remote("[core]"), None);
+    }
+
+    #[test]
+    fn paths_begin_at_the_root_of_the_repository() {
+        let root = tempfile::tempdir().unwrap();
+        let team = root.path().join("teams/a");
+        std::fs::create_dir_all(&team).unwrap();
+        std::fs::create_dir(root.path().join(".git")).unwrap();
+        assert_eq!(paths(&[team.join("../a/"), root.path().to_owned()]), [".", "teams/a"]);
+        let files: Vec<_> = (0..=PATHS).map(|number| team.join(number.to_string())).collect();
+        files.iter().for_each(|file| std::fs::write(file, "").unwrap());
+        assert_eq!(paths(&files), ["teams/a"]);
+        assert!(paths(&[team, "-".into()]).is_empty());
     }
 }

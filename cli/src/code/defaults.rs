@@ -1,0 +1,63 @@
+//! `kind: Defaults` in a file `_defaults.yaml`: fields for the resources in a folder and below it.
+
+use super::kind::{Kind, is_same_word};
+use super::parse::FREE_FORM;
+use anyhow::{Result, bail};
+use serde_json::{Map, Value};
+use std::collections::BTreeMap;
+
+pub(super) const KIND: &str = "Defaults";
+/// The names are fixed, so that a file that is applied alone gets the same defaults.
+pub(super) const FILES: [&str; 3] = ["_defaults.yaml", "_defaults.yml", "_defaults.json"];
+/// Fields that identify one resource.
+pub(super) const WITHOUT_DEFAULT: [&str; 5] = ["kind", "name", "renamed_from", "target", "url"];
+/// Objects that hold one of several choices, so that they cannot be merged.
+const CHOICES: [&str; 2] = ["auth", "quorum"];
+
+/// The default fields of each kind.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Defaults(BTreeMap<Kind, Map<String, Value>>);
+
+pub(super) fn is_defaults(entry: &Value) -> bool {
+    entry["kind"].as_str().is_some_and(|kind| is_same_word(kind, KIND))
+}
+
+impl Defaults {
+    /// Adds a document of defaults, which overrides those that were added before.
+    pub(super) fn add(&mut self, entry: &Value) -> Result<()> {
+        let sections = entry.as_object().into_iter().flatten();
+        for (name, section) in sections.filter(|(name, _)| *name != "kind") {
+            let Some(kind) = Kind::named(name) else { bail!("`{name}` {}", Kind::rule()) };
+            let Value::Object(mut fields) = section.clone() else {
+                bail!("`{name}` must have fields and values, such as `interval: 30s`");
+            };
+            if let Some(field) = WITHOUT_DEFAULT.iter().find(|field| fields.contains_key(**field)) {
+                bail!("`{name}.{field}` cannot have a default; set it in each resource");
+            }
+            let known = self.0.entry(kind).or_default();
+            fill(&mut fields, known);
+            *known = fields;
+        }
+        Ok(())
+    }
+
+    pub(super) fn give_to(&self, resource: &mut Value) {
+        let defaults = Kind::of(resource).and_then(|kind| self.0.get(&kind));
+        if let (Some(defaults), Value::Object(fields)) = (defaults, resource) {
+            fill(fields, defaults);
+        }
+    }
+}
+
+/// Adds the defaults that `fields` lacks. Null removes a default.
+fn fill(fields: &mut Map<String, Value>, defaults: &Map<String, Value>) {
+    for (name, default) in defaults {
+        let is_whole = CHOICES.contains(&name.as_str()) || FREE_FORM.contains(&name.as_str());
+        match (fields.get_mut(name), default) {
+            (None, _) => _ = fields.insert(name.clone(), default.clone()),
+            (Some(Value::Null), _) => _ = fields.remove(name),
+            (Some(Value::Object(own)), Value::Object(default)) if !is_whole => fill(own, default),
+            (Some(_), _) => {}
+        }
+    }
+}

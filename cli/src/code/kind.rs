@@ -1,0 +1,111 @@
+//! The kinds of resources in files, and how their fields differ from those of the API.
+
+use serde_json::Value;
+
+/// Fields that only the control plane sets.
+const READ_ONLY: [&str; 18] = [
+    "id",
+    "revision",
+    "created_at",
+    "created_by",
+    "updated_at",
+    "state",
+    "warnings",
+    "disabled_reason",
+    "failing_since",
+    "old_secret_until",
+    "public_key",
+    "unknown_monitors",
+    "next_starts_at",
+    "uses",
+    "used_by",
+    "value_changed_at",
+    "refreshed_at",
+    "failure",
+];
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Kind {
+    Secret,
+    Channel,
+    Monitor,
+    Route,
+    MaintenanceWindow,
+    StatusPage,
+}
+
+impl Kind {
+    pub(super) const ALL: [Self; 6] = [
+        Self::Secret,
+        Self::Channel,
+        Self::Monitor,
+        Self::Route,
+        Self::MaintenanceWindow,
+        Self::StatusPage,
+    ];
+
+    pub(super) fn named(word: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|kind| is_same_word(kind.name(), word))
+    }
+
+    pub(crate) fn of(resource: &Value) -> Option<Self> {
+        Self::named(resource["kind"].as_str()?)
+    }
+
+    /// The rule for a word that is no kind.
+    pub(crate) fn rule() -> String {
+        format!("must be one of {}", Self::ALL.map(Self::name).join(", "))
+    }
+
+    pub(super) fn name(self) -> &'static str {
+        match self {
+            Self::Secret => "Secret",
+            Self::Channel => "Channel",
+            Self::Monitor => "Monitor",
+            Self::Route => "Route",
+            Self::MaintenanceWindow => "MaintenanceWindow",
+            Self::StatusPage => "StatusPage",
+        }
+    }
+
+    /// The path of its list in the API.
+    pub(super) fn path(self) -> &'static str {
+        match self {
+            Self::Secret => "secrets",
+            Self::Channel => "channels",
+            Self::Monitor => "monitors",
+            Self::Route => "routes",
+            Self::MaintenanceWindow => "maintenance-windows",
+            Self::StatusPage => "status-pages",
+        }
+    }
+
+    /// The `source` of a secret is its secret manager, which a file sets.
+    pub(super) fn is_read_only(self, field: &str) -> bool {
+        READ_ONLY.contains(&field) || (field == "source" && self != Self::Secret)
+    }
+
+    /// A name as the control plane stores it.
+    pub(crate) fn stored_name(self, name: &str) -> String {
+        match self {
+            Self::Secret => name.trim().to_lowercase(),
+            Self::MaintenanceWindow => name.trim().to_owned(),
+            _ => hyperverge_protocol::names::to_slug(name.to_owned()),
+        }
+    }
+}
+
+/// Whether two words differ only in case and separators, as `StatusPage` and `status-page` do.
+pub(super) fn is_same_word(one: &str, other: &str) -> bool {
+    let plain = |word: &str| word.replace(['-', '_', ' '], "").to_ascii_lowercase();
+    plain(one) == plain(other)
+}
+
+/// Moves a field's value to another name. A file has `type` where the API has `kind`.
+pub(crate) fn rename_field(resource: &mut Value, from: &str, to: &str) {
+    if let Some(fields) = resource.as_object_mut()
+        && let Some(value) = fields.remove(from)
+    {
+        fields.insert(to.to_owned(), value);
+    }
+}

@@ -1,0 +1,138 @@
+//! Parses the YAML or JSON of one file. Where only text makes sense, `1.10` stays as it is written.
+
+use serde::de::{Deserialize, DeserializeSeed, Deserializer, MapAccess, SeqAccess, Visitor};
+use serde_json::{Map, Value};
+use serde_saphyr::Spanned;
+use std::fmt;
+
+/// The most keys and values of a file, with each use of an anchor counted in full.
+const NODES: usize = 4_000_000;
+/// The most documents of a file.
+const DOCUMENTS: usize = 100_000;
+/// The most nested lists and objects.
+const DEPTH: usize = 128;
+
+/// Fields that hold a text.
+const TEXTS: [&str; 9] = [
+    "name",
+    "renamed_from",
+    "title",
+    "username",
+    "password",
+    "bearer",
+    "database",
+    "version",
+    "min_version",
+];
+/// Fields that hold texts by name.
+const TEXT_MAPS: [&str; 3] = ["labels", "headers", "metadata"];
+/// Fields that hold the user's own JSON.
+pub(super) const FREE_FORM: [&str; 3] = ["schema", "body", "resolved_body"];
+
+/// Each document, or each item of a document that is a list, with its line.
+pub(super) fn entries(text: &str) -> Result<Vec<(u64, Value)>, serde_saphyr::Error> {
+    let options = serde_saphyr::options! {
+        // YAML 1.1 reads the country code `no` as false.
+        strict_booleans: true,
+        alias_limits: serde_saphyr::alias_limits! { max_total_replayed_events: NODES },
+        budget: serde_saphyr::budget! {
+            max_nodes: NODES,
+            max_events: 2 * NODES,
+            max_documents: DOCUMENTS,
+            max_depth: DEPTH,
+            max_aliases: NODES,
+            max_anchors: NODES,
+            max_merge_keys: NODES,
+            enforce_alias_anchor_ratio: false,
+        },
+    };
+    let documents: Vec<Spanned<Node>> = serde_saphyr::from_multiple_with_options(text, options)?;
+    let mut entries = Vec::new();
+    for Spanned { value, referenced, .. } in documents {
+        match value {
+            Node::List(items) => entries.extend(items),
+            Node::Other(Value::Null) => {}
+            Node::Other(value) => entries.push((referenced.line(), value)),
+        }
+    }
+    Ok(entries)
+}
+
+enum Node {
+    /// Each item with its line.
+    List(Vec<(u64, Value)>),
+    Other(Value),
+}
+
+impl From<Node> for Value {
+    fn from(node: Node) -> Self {
+        match node {
+            Node::List(items) => items.into_iter().map(|(_, item)| item).collect(),
+            Node::Other(value) => value,
+        }
+    }
+}
+
+impl<'de> Deserialize<'de> for Node {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        NodeReader { is_text_map: false }.deserialize(deserializer)
+    }
+}
+
+struct NodeReader {
+    is_text_map: bool,
+}
+
+impl<'de> DeserializeSeed<'de> for NodeReader {
+    type Value = Node;
+
+    fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<Node, D::Error> {
+        deserializer.deserialize_any(self)
+    }
+}
+
+macro_rules! scalars {
+    ($($method:ident: $type:ty),+) => {
+        $(fn $method<E>(self, value: $type) -> Result<Node, E> {
+            Ok(Node::Other(value.into()))
+        })+
+    };
+}
+
+impl<'de> Visitor<'de> for NodeReader {
+    type Value = Node;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a value that JSON can hold")
+    }
+
+    scalars!(visit_bool: bool, visit_i64: i64, visit_u64: u64, visit_f64: f64, visit_str: &str);
+
+    fn visit_unit<E>(self) -> Result<Node, E> {
+        Ok(Node::Other(Value::Null))
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, mut list: A) -> Result<Node, A::Error> {
+        let mut items = Vec::new();
+        while let Some(item) = list.next_element::<Spanned<Node>>()? {
+            items.push((item.referenced.line(), item.value.into()));
+        }
+        Ok(Node::List(items))
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Node, A::Error> {
+        let mut fields = Map::new();
+        while let Some(name) = map.next_key::<String>()? {
+            let value = if self.is_text_map || TEXTS.contains(&name.as_str()) {
+                map.next_value::<Option<String>>()?.into()
+            } else if FREE_FORM.contains(&name.as_str()) {
+                map.next_value()?
+            } else {
+                let is_text_map = TEXT_MAPS.contains(&name.as_str());
+                map.next_value_seed(Self { is_text_map })?.into()
+            };
+            fields.insert(name, value);
+        }
+        Ok(Node::Other(fields.into()))
+    }
+}

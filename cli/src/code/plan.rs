@@ -1,0 +1,91 @@
+//! Sends the resources of files to `POST /apply`, and prints its answer.
+
+use super::read::Resource;
+use super::{Files, diff, source};
+use crate::client::{Client, ClientError};
+use crate::session::{Output, invalid, typed};
+use anyhow::Result;
+use hyperverge_api_types::{ApplyAction, ApplyRequest, ApplyResult};
+use hyperverge_protocol::problem::FieldProblem;
+use serde_json::Value;
+
+/// Resources, and how to apply them.
+pub(super) struct Plan {
+    pub(super) resources: Vec<Resource>,
+    /// Without the resources.
+    options: ApplyRequest,
+}
+
+/// The control plane's answer. It finds the differences, because only it knows the secrets.
+pub(super) struct Outcome {
+    answer: Value,
+    pub(super) result: ApplyResult,
+}
+
+impl Plan {
+    pub(super) fn new(files: &Files, resources: Vec<Resource>) -> Result<Self> {
+        let paths = &files.paths.file;
+        let options = ApplyRequest {
+            source: files.source.clone().map_or_else(|| source::name(paths), Ok)?,
+            resources: Vec::new(),
+            prune: files.prune,
+            dry_run: true,
+            take_over: Some(files.take_over),
+            paths: source::paths(paths),
+        };
+        Ok(Self { resources, options })
+    }
+
+    pub(super) async fn compare(&self, client: &Client) -> Result<Outcome> {
+        self.send(client, true).await
+    }
+
+    pub(super) async fn apply(&self, client: &Client) -> Result<Outcome> {
+        self.send(client, false).await
+    }
+
+    async fn send(&self, client: &Client, dry_run: bool) -> Result<Outcome> {
+        let resources = self.resources.iter().map(|one| one.fields.clone()).collect();
+        let request = ApplyRequest { resources, dry_run, ..self.options.clone() };
+        let answer = match client.post("apply", &request).await {
+            Err(ClientError::Problem { errors, .. }) if errors.iter().any(is_unknown_option) => {
+                let request = ApplyRequest { take_over: None, paths: Vec::new(), ..request };
+                client.post("apply", &request).await?
+            }
+            answer => answer?,
+        };
+        Ok(Outcome { result: typed(&answer)?, answer })
+    }
+
+    /// Prints the outcome, and fails if a resource is refused.
+    pub(super) fn report(&self, outcome: &Outcome, output: Output) -> Result<()> {
+        if !output.printed(&outcome.answer) {
+            diff::print(&outcome.result, &self.resources);
+        }
+        let mut errors = Vec::new();
+        for item in outcome.result.items.iter().filter(|one| one.action.is(ApplyAction::Refused)) {
+            let written = item.index.and_then(|index| self.resources.get(index));
+            errors.extend(item.errors.iter().map(|error| placed(written, &item.name, error)));
+        }
+        let detail = match outcome.result.truncated {
+            true => {
+                "nothing was applied; correct these fields, and run it again to see further errors"
+            }
+            false => "nothing was applied; correct these fields",
+        };
+        if errors.is_empty() { Ok(()) } else { Err(invalid("Refused", detail, errors).into()) }
+    }
+}
+
+/// A released control plane knows neither `take_over` nor `paths`. No other one refuses the first.
+fn is_unknown_option(problem: &FieldProblem) -> bool {
+    problem.field == "take_over"
+}
+
+/// The error of a resource, with its file and line.
+pub(super) fn placed(written: Option<&Resource>, name: &str, error: &FieldProblem) -> FieldProblem {
+    let place = written.map(|one| format!("{}: ", one.place)).unwrap_or_default();
+    // `FieldProblem::new` would redact the place, which does not look like the name of a field.
+    let field = format!("{place}{name} {}", error.field).trim().to_owned();
+    FieldProblem { field, rule: error.rule.clone() }
+}

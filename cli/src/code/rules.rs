@@ -1,0 +1,139 @@
+//! Checks one resource with the control plane's own rules, as far as they need no database.
+
+use super::kind::{Kind, rename_field};
+use hyperverge_api_types::{
+    NewChannel, NewMaintenanceWindow, NewNamedSecret, StatusPageGroup, StatusPagePart,
+};
+use hyperverge_control_core::notification::escalation::check_reminder;
+use hyperverge_control_core::notification::route::Route;
+use hyperverge_control_core::notification::suppression::{Matchers, Suppression, SuppressionKind};
+use hyperverge_control_core::notification::{ChannelConfig, ChannelKind, check_time_zone};
+use hyperverge_control_core::secrets::named;
+use hyperverge_control_core::status_page::{Group, Part, StatusPage};
+use hyperverge_protocol::egress::Cidr;
+use hyperverge_protocol::json::{Document, Texts, joined};
+use hyperverge_protocol::monitor::{MonitorSpec, normalise};
+use hyperverge_protocol::names::{NAME_RULE, is_slug, to_slug};
+use hyperverge_protocol::problem::FieldProblem;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+/// The errors of a resource.
+#[derive(Default)]
+pub(super) struct Problems {
+    /// Fields that are unknown, missing or unreadable.
+    pub(super) form: Vec<FieldProblem>,
+    /// The same, and values that break a rule.
+    pub(super) all: Vec<FieldProblem>,
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct NewStatusPage {
+    name: String,
+    title: String,
+    #[serde(default)]
+    published: bool,
+    host: Option<String>,
+    #[serde(default)]
+    networks: Vec<Cidr>,
+    #[serde(default)]
+    groups: Vec<StatusPageGroup>,
+}
+
+pub(super) fn check(kind: Kind, resource: &Value) -> Problems {
+    let mut body = resource.clone();
+    if let Some(fields) = body.as_object_mut() {
+        fields
+            .retain(|name, _| !kind.is_read_only(name) && name != "kind" && name != "renamed_from");
+    }
+    rename_field(&mut body, "type", "kind");
+    let mut document = match Document::parse(body.to_string().as_bytes()) {
+        Ok(document) => document,
+        Err(problem) => return Problems { form: vec![problem.clone()], all: vec![problem] },
+    };
+    match kind {
+        Kind::Secret => judge(document, secret),
+        Kind::Channel => judge(document, channel),
+        Kind::Monitor => {
+            normalise(&mut document);
+            judge(document, |spec: MonitorSpec| named::check_monitor(&spec, None, Vec::new()))
+        }
+        Kind::Route => judge(document, route),
+        Kind::MaintenanceWindow => judge(document, window),
+        Kind::StatusPage => judge(document, page),
+    }
+}
+
+fn judge<T: DeserializeOwned>(document: Document, rules: fn(T) -> Vec<FieldProblem>) -> Problems {
+    let (mut form, mut broken) = match document.draft() {
+        Ok(draft) => (draft.problems, rules(draft.value)),
+        Err(problems) => (problems, Vec::new()),
+    };
+    for problem in form.iter_mut().chain(&mut broken).filter(|problem| problem.field == "kind") {
+        "type".clone_into(&mut problem.field);
+    }
+    Problems { all: joined(form.clone(), broken), form }
+}
+
+fn name(name: String) -> Vec<FieldProblem> {
+    Vec::from_iter((!is_slug(&to_slug(name))).then(|| FieldProblem::new("name", NAME_RULE)))
+}
+
+fn secret(secret: NewNamedSecret) -> Vec<FieldProblem> {
+    let mut problems = named::normal_hosts(&secret.hosts).err().unwrap_or_default();
+    if !named::is_name(secret.name.trim()) {
+        problems.push(FieldProblem::new("name", named::NAME_RULE));
+    }
+    let value = secret.value.and_then(|value| named::normal_value(&value).err());
+    problems.extend(value.map(|rule| FieldProblem::new("value", rule)));
+    problems
+}
+
+fn channel(channel: NewChannel) -> Vec<FieldProblem> {
+    let mut problems = name(channel.name);
+    problems.extend(match channel.kind.parse::<ChannelKind>() {
+        Ok(kind) => ChannelConfig::read(kind, channel.config).err().unwrap_or_default(),
+        Err(rule) => vec![FieldProblem::new("kind", rule.to_string())],
+    });
+    problems.extend(channel.templates.check());
+    problems.extend(channel.remind_every.and_then(check_reminder));
+    problems.extend(channel.time_zone.as_deref().and_then(check_time_zone));
+    problems
+}
+
+fn route(route: Route) -> Vec<FieldProblem> {
+    Route { name: to_slug(route.name), channels: route.channels.each(to_slug), ..route }.check()
+}
+
+/// Judges a window at its own beginning, so that files stay valid when it is over.
+fn window(window: NewMaintenanceWindow) -> Vec<FieldProblem> {
+    let ends_at = window.ends_at.0;
+    let starts_at = window.starts_at.map_or(ends_at - 1, |at| at.0);
+    let suppression = Suppression {
+        id: Default::default(),
+        kind: SuppressionKind::Maintenance,
+        text: window.name.trim().to_owned(),
+        matchers: Matchers { labels: window.matchers.labels, monitors: window.matchers.monitors },
+        starts_at,
+        ends_at,
+    };
+    let mut problems = suppression.check(starts_at);
+    let zone = window.repeats.and_then(|repeats| check_time_zone(&repeats.time_zone));
+    problems.extend(zone.map(|problem| FieldProblem::new("repeats.time_zone", problem.rule)));
+    problems
+}
+
+/// The control plane decides about `host`, because its settings say which ones are allowed.
+fn page(page: NewStatusPage) -> Vec<FieldProblem> {
+    let NewStatusPage { name: written, title, published, networks, groups, .. } = page;
+    let part = |StatusPagePart { name, monitors, state }| Part { name, monitors, state };
+    let group = |StatusPageGroup { name, parts }: StatusPageGroup| Group {
+        name,
+        parts: parts.into_iter().map(part).collect(),
+    };
+    let groups = groups.into_iter().map(group).collect();
+    let page = StatusPage { name: written.clone(), title, published, host: None, networks, groups };
+    joined(name(written), page.check())
+}

@@ -1,0 +1,40 @@
+//! `hyperverge sources`: the origins of resources that files describe.
+
+use crate::client::{Page, Pages};
+use crate::print::{self, row};
+use crate::session::{Output, client};
+use anyhow::Result;
+use hyperverge_api_types::{Source, SourceRename};
+use serde::de::IgnoredAny;
+use serde_json::json;
+
+#[derive(Debug, clap::Subcommand)]
+pub enum Command {
+    /// List sources, and how many resources each one owns.
+    List(Output),
+    /// Give all resources of a source to a new name, such as after renaming a repository.
+    Rename { from: String, to: String },
+}
+
+impl Command {
+    pub(crate) async fn run(self) -> Result<()> {
+        let client = client()?;
+        match self {
+            Self::List(output) => {
+                let items = Pages::of(&client, "sources").raw().await?;
+                output.print(&json!(Page::whole(items)), table)
+            }
+            Self::Rename { from, to } => {
+                let rename = SourceRename { from, to };
+                client.post::<IgnoredAny>("sources/rename", &rename).await?;
+                print::line(&format!("Renamed the source {} to {}.", rename.from, rename.to));
+                Ok(())
+            }
+        }
+    }
+}
+
+fn table(sources: &Page<Source>) {
+    let rows: Vec<_> = sources.items.iter().map(|one| row![one.name, one.resources]).collect();
+    print::table(&["NAME", "RESOURCES"], &rows);
+}

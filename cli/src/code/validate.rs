@@ -1,0 +1,76 @@
+//! `hyperverge validate`: checks files without a control plane.
+
+use super::kind::Kind;
+use super::plan::placed;
+use super::read::{self, Resource};
+use super::variables::Unset;
+use super::{Paths, rules, unset};
+use crate::print;
+use crate::session::invalid;
+use anyhow::{Result, ensure};
+use hyperverge_protocol::problem::FieldProblem;
+use std::collections::BTreeMap;
+
+/// The most errors that it prints.
+const ERRORS: usize = 1_000;
+/// Fields on which the rules of other fields depend.
+const DECISIVE: [&str; 4] = ["type", "target", "interval", "timeout"];
+
+pub(crate) fn run(paths: &Paths) -> Result<()> {
+    let found = read::with_unset(&paths.file)?;
+    ensure!(!found.is_empty(), "these files have no resource");
+    unset::warn("checked", &found);
+    let errors = errors(&found);
+    if !errors.is_empty() {
+        return Err(invalid("Invalid", "correct these fields", errors).into());
+    }
+    print::line(&match found.len() {
+        1 => "1 resource is valid.".to_owned(),
+        count => format!("{count} resources are valid."),
+    });
+    Ok(())
+}
+
+pub(super) fn errors(found: &[(Resource, Vec<Unset>)]) -> Vec<FieldProblem> {
+    let (mut errors, mut places) = (Vec::new(), BTreeMap::new());
+    for (resource, unset) in found {
+        let name = resource.fields["name"].as_str().unwrap_or_default();
+        let Some(kind) = Kind::of(&resource.fields) else {
+            errors.push(placed(Some(resource), name, &FieldProblem::new("kind", Kind::rule())));
+            continue;
+        };
+        let mut problems = problems(kind, resource, unset);
+        let is_known = !name.is_empty() && unset.iter().all(|one| one.field != "name");
+        let other = places.insert((kind, kind.stored_name(name)), &resource.place);
+        if let Some(other) = other.filter(|_| is_known) {
+            problems.push(FieldProblem::new("name", format!("is also used in {other}")));
+        }
+        errors.extend(problems.iter().map(|problem| placed(Some(resource), name, problem)));
+        if errors.len() >= ERRORS {
+            break;
+        }
+    }
+    errors.truncate(ERRORS);
+    errors
+}
+
+/// The errors that do not come from the stand-in of an unset variable.
+fn problems(kind: Kind, resource: &Resource, unset: &[Unset]) -> Vec<FieldProblem> {
+    let is_unset = |problem: &FieldProblem| unset.iter().any(|one| is_about(problem, &one.field));
+    let rules::Problems { form, all } = rules::check(kind, &resource.fields);
+    let is_open = all.iter().any(|one| is_unset(one) && DECISIVE.contains(&one.field.as_str()));
+    let mut problems = if is_open { form } else { all };
+    problems.retain(|problem| !is_unset(problem) || is_unknown_field(problem));
+    problems
+}
+
+/// Whether an error names this field, or the list of which it is the only item.
+fn is_about(problem: &FieldProblem, field: &str) -> bool {
+    let is_whole = problem.field == "policy.quorum" && field.starts_with(&problem.field);
+    is_whole || problem.field == field || problem.field.strip_suffix("[0]") == Some(field)
+}
+
+/// A misspelt field is wrong whatever its value is.
+fn is_unknown_field(problem: &FieldProblem) -> bool {
+    problem.rule.starts_with("is not a known field")
+}
