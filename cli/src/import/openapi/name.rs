@@ -3,13 +3,11 @@
 //! `apply` finds a monitor by its name, so a name must not depend on the order of operations.
 
 use super::document::Operation;
-use crate::import::imported::{NAME_CHARS, slug};
+use crate::name::{NAME_CHARS, cut, hashed, slug};
 use std::collections::BTreeMap;
 
 /// The longest prefix, in characters.
 const PREFIX_CHARS: usize = 24;
-/// The characters of a path's hash, with the hyphen before it.
-const HASH_CHARS: usize = 7;
 
 pub(super) fn prefix(title: &str) -> String {
     cut(&slug(title), PREFIX_CHARS).to_owned()
@@ -28,7 +26,7 @@ pub(super) fn all(prefix: &str, operations: &[&Operation<'_>]) -> Vec<String> {
         if name.len() <= NAME_CHARS && uses.get(name.as_str()) == Some(&1) {
             return name.clone();
         }
-        format!("{}-{:06x}", cut(name, NAME_CHARS - HASH_CHARS), hash(operation.path))
+        hashed(name, operation.path)
     };
     names.iter().zip(operations).map(distinct).collect()
 }
@@ -44,16 +42,6 @@ pub(super) fn words(text: &str) -> String {
         was_lower = c.is_lowercase() || c.is_ascii_digit();
     }
     slug(&spaced)
-}
-
-fn cut(slug: &str, chars: usize) -> &str {
-    slug.get(..chars).unwrap_or(slug).trim_end_matches('-')
-}
-
-/// 24 bits of FNV-1a, which is the same in every release.
-fn hash(text: &str) -> u32 {
-    let step = |hash: u32, byte: u8| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193);
-    text.bytes().fold(0x811c_9dc5, step) & 0x00ff_ffff
 }
 
 #[cfg(test)]

@@ -44,3 +44,8 @@ fn escalation_survives_a_kill_and_stops_at_the_acknowledgement() -> Result<()> {
 fn failing_token_server_is_one_critical_alert() -> Result<()> {
     run_module(&["timeline.tokens", &variable("HYPERVERGE_TEST_BIN_DIR")?])
 }
+
+#[test]
+fn discovery_follows_lists_of_targets() -> Result<()> {
+    run_module(&["timeline.discovery", &variable("HYPERVERGE_TEST_BIN_DIR")?])
+}

@@ -1,0 +1,84 @@
+//! Where a target listens. Each part is checked, so that none can change the meaning of another.
+
+use url::{Host, Url};
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Scheme {
+    Http,
+    Https,
+    Tcp,
+}
+
+impl Scheme {
+    pub(super) fn parse(text: &str) -> Result<Self, String> {
+        let is_named = |scheme: &Self| scheme.as_str().eq_ignore_ascii_case(text.trim());
+        let scheme = [Self::Http, Self::Https, Self::Tcp].into_iter().find(is_named);
+        scheme.ok_or_else(|| format!("the scheme `{text}` must be http, https or tcp"))
+    }
+
+    pub(super) fn as_str(self) -> &'static str {
+        match self {
+            Self::Http => "http",
+            Self::Https => "https",
+            Self::Tcp => "tcp",
+        }
+    }
+}
+
+#[derive(Debug, Clone)]
+pub(super) struct Endpoint {
+    pub(super) scheme: Scheme,
+    pub(super) host: Host,
+    pub(super) port: u16,
+    /// For [`Scheme::Tcp`], it begins with `http://`.
+    pub(super) url: Url,
+}
+
+impl Endpoint {
+    /// `path` may have a query.
+    pub(super) fn new(
+        scheme: Scheme,
+        host: &str,
+        port: Option<u16>,
+        path: &str,
+    ) -> Result<Self, String> {
+        let host = Host::parse(host).map_err(|_| format!("`{host}` is not a host"))?;
+        let (port, protocol) = match scheme {
+            Scheme::Http => (port.unwrap_or(80), "http"),
+            Scheme::Https => (port.unwrap_or(443), "https"),
+            Scheme::Tcp => (port.ok_or("a TCP target needs a port")?, "http"),
+        };
+        let path = path.trim();
+        let path = path.strip_prefix('/').unwrap_or(path);
+        let url = Url::parse(&format!("{protocol}://{host}:{port}/{path}"))
+            .map_err(|error| format!("the URL is invalid: {error}"))?;
+        Ok(Self { scheme, host, port, url })
+    }
+
+    pub(super) fn address(&self) -> String {
+        format!("{}:{}", self.host, self.port)
+    }
+
+    /// An IPv6 address has no brackets here.
+    pub(super) fn host_name(&self) -> String {
+        self.host.to_string().trim_matches(['[', ']']).to_owned()
+    }
+
+    pub(super) fn path(&self) -> &str {
+        &self.url[url::Position::BeforePath..url::Position::AfterQuery]
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn path_cannot_change_the_host() {
+        for path in ["@other.test", ".other.test", "//other.test", ":1@other.test", "\\other"] {
+            let endpoint = Endpoint::new(Scheme::Https, "shop.test", None, path).unwrap();
+            assert_eq!(endpoint.url.host_str(), Some("shop.test"), "{path}");
+        }
+        assert!(Endpoint::new(Scheme::Http, "shop.test@other.test", None, "/").is_err());
+    }
+}

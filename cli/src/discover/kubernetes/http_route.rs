@@ -1,0 +1,60 @@
+//! The hosts of an HTTPRoute of the Gateway API.
+
+use super::object::{Metadata, Site, Spec, plain_path};
+use crate::discover::endpoint::Scheme;
+use serde::Deserialize;
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub(super) struct HttpRoute {
+    hostnames: Vec<String>,
+    parent_refs: Vec<Parent>,
+    rules: Vec<Rule>,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct Parent {
+    section_name: String,
+    port: Option<u16>,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+struct Rule {
+    matches: Vec<Match>,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+struct Match {
+    path: Path,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+struct Path {
+    value: String,
+}
+
+impl Spec for HttpRoute {
+    const KIND: &str = "HTTPRoute";
+    const API: &str = "apis/gateway.networking.k8s.io/v1";
+    const PLURAL: &str = "httproutes";
+    const IS_OPTIONAL: bool = true;
+
+    fn sites(&self, metadata: &Metadata) -> Vec<Site> {
+        // Only the Gateway knows the protocol, and reading it needs rights in its namespace.
+        let is_plain = |parent: &Parent| parent.port == Some(80) || parent.section_name == "http";
+        let is_http = !self.parent_refs.is_empty() && self.parent_refs.iter().all(is_plain);
+        let matches = self.rules.iter().flat_map(|rule| &rule.matches);
+        let path = plain_path(matches.map(|one| one.path.value.as_str()));
+        let site = |host: &String| Site {
+            host: host.clone(),
+            scheme: if is_http { Scheme::Http } else { Scheme::Https },
+            port: metadata.port(None),
+            path: path.clone(),
+        };
+        self.hostnames.iter().map(site).collect()
+    }
+}

@@ -1,0 +1,173 @@
+//! Lists the objects of a cluster. It needs only the verb `list`.
+
+mod http_route;
+mod ingress;
+mod object;
+mod service;
+#[cfg(test)]
+mod tests;
+
+use super::download::{self, Downloader, Refusal};
+use super::target::Listing;
+use anyhow::{Context, Result, bail};
+use object::{Item, Spec};
+use reqwest::StatusCode;
+use serde::Deserialize;
+use std::path::{Path, PathBuf};
+use url::Url;
+
+const SERVICE_ACCOUNT: &str = "/var/run/secrets/kubernetes.io/serviceaccount";
+/// The objects of one answer.
+const PAGE_ITEMS: &str = "250";
+/// The most answers for one kind and namespace.
+const PAGES: usize = 400;
+
+/// Options of `hyperverge discover kubernetes`.
+#[derive(Debug, clap::Args)]
+pub struct Cluster {
+    /// The API server. Without it, the command uses the service account of its pod.
+    #[arg(long, value_name = "URL", value_parser = download::server_url)]
+    server: Option<Url>,
+    /// File with a bearer token for the API server.
+    #[arg(long, value_name = "FILE", requires = "server")]
+    token_file: Option<PathBuf>,
+    /// PEM file with the authority of the API server.
+    #[arg(long, value_name = "FILE", requires = "server")]
+    certificate_authority: Option<PathBuf>,
+    /// Only these namespaces.
+    #[arg(short, long = "namespace", value_name = "NAME", value_delimiter = ',', value_parser = namespace)]
+    namespaces: Vec<String>,
+    /// Only objects with these labels, such as `team=payments,tier!=test`.
+    #[arg(short = 'l', long)]
+    selector: Option<String>,
+    /// Only these kinds of objects.
+    #[arg(
+        long = "kind",
+        value_name = "KIND",
+        value_enum,
+        value_delimiter = ',',
+        ignore_case = true,
+        default_value = "ingress,httproute,service"
+    )]
+    kinds: Vec<Kind>,
+}
+
+#[derive(Debug, Clone, Copy, clap::ValueEnum)]
+#[value(rename_all = "lower")]
+enum Kind {
+    #[value(alias = "ingresses")]
+    Ingress,
+    #[value(alias = "httproutes")]
+    HttpRoute,
+    #[value(alias = "services")]
+    Service,
+}
+
+#[derive(Debug)]
+pub(super) struct Api {
+    server: Url,
+    downloader: Downloader,
+}
+
+#[derive(Deserialize)]
+struct Page<S> {
+    metadata: PageMetadata,
+    items: Vec<Item<S>>,
+}
+
+#[derive(Deserialize)]
+struct PageMetadata {
+    #[serde(default, rename = "continue")]
+    cursor: String,
+}
+
+fn namespace(text: &str) -> Result<String, &'static str> {
+    let name = text.trim().to_lowercase();
+    let is_valid = !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '-');
+    is_valid.then_some(name).ok_or("must have letters, digits and hyphens")
+}
+
+impl Cluster {
+    /// The service account's token never goes to a server that an argument names.
+    pub(super) fn api(&self) -> Result<Api> {
+        if let Some(server) = &self.server {
+            return Api::new(
+                server.clone(),
+                self.token_file.clone(),
+                self.certificate_authority.as_deref(),
+            );
+        }
+        let variable = |name| std::env::var(name).context("outside a cluster, --server is needed");
+        let host = variable("KUBERNETES_SERVICE_HOST")?;
+        let host = if host.contains(':') { format!("[{host}]") } else { host };
+        let server = format!("https://{host}:{}", variable("KUBERNETES_SERVICE_PORT")?);
+        let server = Url::parse(&server).with_context(|| format!("the API server is {server}"))?;
+        let account = Path::new(SERVICE_ACCOUNT);
+        Api::new(server, Some(account.join("token")), Some(&account.join("ca.crt")))
+    }
+
+    pub(super) async fn list(&self, api: &Api) -> Listing {
+        let mut listing = Listing::default();
+        for kind in &self.kinds {
+            match kind {
+                Kind::Ingress => self.add::<ingress::Ingress>(api, &mut listing).await,
+                Kind::HttpRoute => self.add::<http_route::HttpRoute>(api, &mut listing).await,
+                Kind::Service => self.add::<service::Service>(api, &mut listing).await,
+            }
+        }
+        listing
+    }
+
+    async fn add<S: Spec>(&self, api: &Api, listing: &mut Listing) {
+        let scopes = self.namespaces.iter().map(|name| format!("namespaces/{name}/{}", S::PLURAL));
+        for scope in scopes.chain(self.namespaces.is_empty().then(|| S::PLURAL.to_owned())) {
+            let result = api.list::<S>(&scope, self.selector.as_deref(), listing).await;
+            listing.note_failure(&format!("listing {scope}"), result);
+        }
+    }
+}
+
+impl Api {
+    fn new(server: Url, token_file: Option<PathBuf>, authority: Option<&Path>) -> Result<Self> {
+        let http = match authority {
+            None => crate::client::connections(server.as_str(), download::TIMEOUT)?,
+            Some(file) => {
+                let builder = reqwest::Client::builder().timeout(download::TIMEOUT).no_proxy();
+                builder.tls_certs_only(crate::client::authorities(file)?).build()?
+            }
+        };
+        Ok(Self { server, downloader: Downloader { http, token_file } })
+    }
+
+    async fn list<S: Spec>(
+        &self,
+        scope: &str,
+        selector: Option<&str>,
+        listing: &mut Listing,
+    ) -> Result<()> {
+        let mut url = self.server.clone();
+        url.set_path(&format!("{}/{}/{scope}", self.server.path().trim_end_matches('/'), S::API));
+        url.query_pairs_mut().append_pair("limit", PAGE_ITEMS);
+        url.query_pairs_mut().extend_pairs(selector.map(|labels| ("labelSelector", labels)));
+        let mut next = url.clone();
+        for number in 0..PAGES {
+            let page: Page<S> = match self.downloader.get(next).await {
+                Err(error) if S::IS_OPTIONAL && number == 0 && is_not_found(&error) => {
+                    return Ok(());
+                }
+                page => page?,
+            };
+            page.items.iter().try_for_each(|item| item.add_to(listing))?;
+            if page.metadata.cursor.is_empty() {
+                return Ok(());
+            }
+            next = url.clone();
+            next.query_pairs_mut().append_pair("continue", &page.metadata.cursor);
+        }
+        bail!("the list has more than {PAGES} pages")
+    }
+}
+
+fn is_not_found(error: &anyhow::Error) -> bool {
+    matches!(error.downcast_ref(), Some(Refusal { status: StatusCode::NOT_FOUND, .. }))
+}

@@ -1,0 +1,126 @@
+//! What all kinds of objects share: their annotations, and the names of their targets.
+
+use crate::discover::endpoint::{Endpoint, Scheme};
+use crate::discover::target::{Listing, Object, Target, Texts};
+use crate::name;
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
+use std::collections::{BTreeMap, BTreeSet};
+
+const DISCOVER: &str = "hyperverge/discover";
+pub(super) const PATH: &str = "hyperverge/path";
+pub(super) const PORT: &str = "hyperverge/port";
+const SCHEME: &str = "hyperverge/scheme";
+/// cert-manager labels the Ingresses and routes that it creates for a few seconds.
+const ACME_SOLVER: &str = "acme.cert-manager.io/http01-solver";
+
+/// The `spec` of one kind of object.
+pub(super) trait Spec: DeserializeOwned {
+    const KIND: &str;
+    const API: &str;
+    const PLURAL: &str;
+    /// Whether a cluster may lack the kind.
+    const IS_OPTIONAL: bool = false;
+    /// Whether objects count only with the annotation [`DISCOVER`].
+    const NEEDS_ANNOTATION: bool = false;
+
+    fn sites(&self, metadata: &Metadata) -> Vec<Site>;
+}
+
+/// A host of an object, before annotations change its defaults.
+#[derive(Debug)]
+pub(super) struct Site {
+    pub(super) host: String,
+    pub(super) scheme: Scheme,
+    pub(super) port: Result<Option<u16>, String>,
+    pub(super) path: String,
+}
+
+#[derive(Debug, Deserialize)]
+pub(super) struct Item<S> {
+    metadata: Metadata,
+    spec: Option<S>,
+}
+
+#[derive(Debug, Deserialize)]
+pub(super) struct Metadata {
+    pub(super) name: String,
+    pub(super) namespace: String,
+    #[serde(default)]
+    labels: BTreeMap<String, String>,
+    #[serde(default)]
+    annotations: BTreeMap<String, String>,
+}
+
+impl Metadata {
+    pub(super) fn annotation(&self, key: &str) -> Option<&str> {
+        self.annotations.get(key).map(|value| value.trim()).filter(|value| !value.is_empty())
+    }
+
+    /// The port of the annotation, or else `usual`.
+    pub(super) fn port(&self, usual: Option<u16>) -> Result<Option<u16>, String> {
+        let Some(text) = self.annotation(PORT) else { return Ok(usual) };
+        text.parse().map(Some).map_err(|_| format!("{PORT} is `{text}`, which is not a port"))
+    }
+
+    fn is_wanted(&self, usual: bool) -> Result<bool, String> {
+        match self.annotation(DISCOVER).map(str::to_lowercase).as_deref() {
+            None => Ok(usual),
+            Some("true" | "yes" | "on" | "1") => Ok(true),
+            Some("false" | "no" | "off" | "0") => Ok(false),
+            Some(other) => Err(format!("{DISCOVER} is `{other}`, and must be true or false")),
+        }
+    }
+
+    fn endpoint(&self, site: &Site) -> Result<Endpoint, String> {
+        self.is_wanted(true)?;
+        let scheme = self.annotation(SCHEME).map_or(Ok(site.scheme), Scheme::parse)?;
+        let path = self.annotation(PATH).unwrap_or(&site.path);
+        Endpoint::new(scheme, &site.host, site.port.clone()?, path)
+    }
+}
+
+impl<S: Spec> Item<S> {
+    /// Adds a target for each host.
+    pub(super) fn add_to(&self, listing: &mut Listing) -> anyhow::Result<()> {
+        let metadata = &self.metadata;
+        let is_usual = !S::NEEDS_ANNOTATION && !metadata.labels.contains_key(ACME_SOLVER);
+        if metadata.is_wanted(is_usual) == Ok(false) {
+            return Ok(());
+        }
+        let (namespace, name) = (metadata.namespace.clone(), metadata.name.clone());
+        let title = format!("{} {namespace}/{name}", S::KIND);
+        let sites = self.spec.as_ref().map(|spec| spec.sites(metadata)).unwrap_or_default();
+        if sites.is_empty() {
+            listing.notes.push(format!("{title}: it names no host"));
+        }
+        let monitor_labels = Texts::new([("namespace".to_owned(), namespace.clone())].into());
+        let labels = Texts::new(metadata.labels.clone());
+        let annotations = Texts::new(metadata.annotations.clone());
+        let object = Object { kind: S::KIND, namespace, name, annotations };
+        let mut hosts = BTreeSet::new();
+        for site in sites.iter().filter(|site| hosts.insert(&site.host)) {
+            let origin = format!("{title} ({})", site.host);
+            if site.host.contains('*') {
+                listing.notes.push(format!("{origin}: a wildcard has no address to check"));
+                continue;
+            }
+            let identity = [S::KIND, &object.namespace, &object.name, &site.host].join("/");
+            listing.add(Target {
+                origin,
+                name: name::hashed(&name::slug(&site.host), &identity),
+                endpoint: metadata.endpoint(site),
+                monitor_labels: monitor_labels.clone(),
+                labels: labels.clone(),
+                object: Some(object.clone()),
+            })?;
+        }
+        Ok(())
+    }
+}
+
+/// The shortest path that is no pattern, or else `/`.
+pub(super) fn plain_path<'a>(paths: impl Iterator<Item = &'a str>) -> String {
+    let plain = paths.filter(|path| !path.contains(['*', '(', '[', '{', '^', '$', '|', '?', '\\']));
+    plain.min_by_key(|path| (path.len(), *path)).unwrap_or("/").to_owned()
+}

@@ -1,0 +1,74 @@
+//! The targets of each kind of object.
+
+use super::http_route::HttpRoute;
+use super::ingress::Ingress;
+use super::object::{Item, Spec};
+use super::service::Service;
+use crate::discover::target::{Listing, Target};
+
+fn listing<S: Spec>(annotations: &str, spec: &str) -> Listing {
+    let metadata = format!("{{ name: web, namespace: shop, annotations: {{ {annotations} }} }}");
+    let text = format!("{{ metadata: {metadata}, spec: {{ {spec} }} }}");
+    let item: Item<S> = serde_saphyr::from_str(&text).expect("an object");
+    let mut listing = Listing::default();
+    item.add_to(&mut listing).expect("few targets");
+    listing
+}
+
+fn endpoints<S: Spec>(annotations: &str, spec: &str) -> Vec<String> {
+    let text = |target: Target| match target.endpoint {
+        Ok(one) => format!("{} {}{}", one.scheme.as_str(), one.address(), one.path()),
+        Err(why) => why,
+    };
+    listing::<S>(annotations, spec).targets.into_iter().map(text).collect()
+}
+
+#[test]
+fn ingress_has_one_target_for_each_host() {
+    let spec = "tls: [{ hosts: ['*.a.test'] }], rules: [{ host: b.test }, { host: '*.c.test' }, {},
+        { host: www.a.test, http: { paths: [{ path: /orders }, { path: '/(.*)' }] } },
+        { host: www.a.test, http: { paths: [{ path: /store }] } }]";
+    assert_eq!(endpoints::<Ingress>("", spec), ["http b.test:80/", "https www.a.test:443/store"]);
+    assert_eq!(listing::<Ingress>("", spec).notes.len(), 1);
+    assert!(endpoints::<Ingress>("hyperverge/discover: 'False'", spec).is_empty());
+}
+
+#[test]
+fn annotations_change_the_endpoint_and_never_the_name() {
+    let spec = "rules: [{ host: a.test }]";
+    let changed = "hyperverge/scheme: HTTPS, hyperverge/port: '8443', hyperverge/path: 'up?a=1'";
+    assert_eq!(endpoints::<Ingress>(changed, spec), ["https a.test:8443/up?a=1"]);
+    for annotations in ["", changed, "hyperverge/port: web", "hyperverge/discover: maybe"] {
+        assert_eq!(listing::<Ingress>(annotations, spec).targets[0].name, "a-test-cce02a");
+    }
+    assert_ne!(listing::<HttpRoute>("", "hostnames: [a.test]").targets[0].name, "a-test-cce02a");
+}
+
+#[test]
+fn route_uses_https_unless_all_parents_are_plain() {
+    for (parents, expected) in [
+        ("{ name: a }", "https a.test:443/api"),
+        ("{ sectionName: http }, { port: 80 }", "http a.test:80/api"),
+        ("{ sectionName: http }, { sectionName: https }", "https a.test:443/api"),
+    ] {
+        let rules = "rules: [{ matches: [{ path: { value: /api } }] }]";
+        let spec = format!("hostnames: [a.test], parentRefs: [{parents}], {rules}");
+        assert_eq!(endpoints::<HttpRoute>("", &spec), [expected]);
+    }
+}
+
+#[test]
+fn service_needs_the_annotation_and_takes_its_first_tcp_port() {
+    let spec =
+        "ports: [{ port: 53, protocol: UDP }, { port: 5432 }, { name: https-api, port: 8443 }]";
+    assert!(endpoints::<Service>("", spec).is_empty());
+    for (more, expected) in [
+        ("", "tcp web.shop.svc:5432/"),
+        ("hyperverge/port: https-api", "https web.shop.svc:8443/"),
+        ("hyperverge/path: /up", "http web.shop.svc:5432/up"),
+        ("hyperverge/port: db", "hyperverge/port is `db`, which is not a port"),
+    ] {
+        let annotations = format!("hyperverge/discover: 'true', {more}");
+        assert_eq!(endpoints::<Service>(&annotations, spec), [expected]);
+    }
+}

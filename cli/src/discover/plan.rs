@@ -1,0 +1,72 @@
+//! The monitors that a source wants.
+
+use super::target::Listing;
+use super::template::Template;
+use serde_json::Value;
+use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet};
+
+#[derive(Debug, Default, PartialEq)]
+pub(super) struct Plan {
+    pub(super) monitors: Vec<PlannedMonitor>,
+    /// Also those of skipped targets, whose monitors stay as they are.
+    pub(super) names: BTreeSet<String>,
+    pub(super) skipped: Vec<String>,
+    pub(super) notes: Vec<String>,
+    pub(super) failures: Vec<String>,
+}
+
+#[derive(Debug, PartialEq)]
+pub(super) struct PlannedMonitor {
+    pub(super) name: String,
+    pub(super) origin: String,
+    pub(super) resource: Value,
+}
+
+impl Plan {
+    pub(super) fn new(listing: Listing, template: &Template) -> Self {
+        let Listing { targets, notes, failures } = listing;
+        let mut plan = Self { notes, failures, ..Self::default() };
+        for target in &targets {
+            for monitor in &template.monitors {
+                let planned = monitor.name(target).and_then(|name| {
+                    plan.names.insert(name.clone());
+                    let resource = monitor.resource(&name, target)?;
+                    Ok(PlannedMonitor { name, origin: target.origin.clone(), resource })
+                });
+                match planned {
+                    Ok(planned) => plan.monitors.push(planned),
+                    Err(why) => plan.skipped.push(format!("{}: {why}", target.origin)),
+                }
+            }
+        }
+        plan.skipped.dedup();
+        plan.remove_collisions();
+        plan
+    }
+
+    /// Different targets with one name are all skipped, so that none gets the history of another.
+    fn remove_collisions(&mut self) {
+        let (mut positions, mut contested) = (BTreeMap::new(), BTreeSet::new());
+        let mut unique: Vec<PlannedMonitor> = Vec::new();
+        for monitor in std::mem::take(&mut self.monitors) {
+            let first = match positions.entry(monitor.name.clone()) {
+                Entry::Occupied(position) => &unique[*position.get()],
+                Entry::Vacant(position) => {
+                    position.insert(unique.len());
+                    unique.push(monitor);
+                    continue;
+                }
+            };
+            let (PlannedMonitor { name, origin, resource }, other) = (monitor, &first.origin);
+            if resource["target"] != first.resource["target"] {
+                self.skipped.push(format!("{origin} and {other}: both have the name {name}"));
+                contested.insert(name);
+            } else if resource != first.resource {
+                self.notes.push(format!("{origin}: {name} has the settings of its first entry"));
+            }
+        }
+        unique.retain(|monitor| !contested.contains(&monitor.name));
+        self.monitors = unique;
+    }
+}

@@ -1,0 +1,164 @@
+//! Prometheus' `file_sd` and `http_sd`. Both are lists of `{"targets": […], "labels": {…}}`.
+
+use super::download::{self, Downloader};
+use super::endpoint::{Endpoint, Scheme};
+use super::target::{Listing, Target, Texts};
+use crate::client::connections;
+use crate::name;
+use anyhow::{Context, Result, ensure};
+use serde::Deserialize;
+use serde_json::Value;
+use std::collections::BTreeMap;
+use std::io::Read;
+use std::net::Ipv6Addr;
+use std::path::{Path, PathBuf};
+use url::{Position, Url};
+
+/// The most files of a folder.
+const FILES: usize = 10_000;
+
+/// Options of `hyperverge discover file-sd`.
+#[derive(Debug, clap::Args)]
+pub struct Files {
+    /// File with JSON or YAML, or a folder of such files.
+    #[arg(value_name = "PATH", required = true)]
+    pub(super) paths: Vec<PathBuf>,
+}
+
+/// Options of `hyperverge discover http-sd`.
+#[derive(Debug, clap::Args)]
+pub struct Server {
+    /// Where the list is.
+    #[arg(value_parser = download::server_url)]
+    url: Url,
+    /// File with a bearer token for this server.
+    #[arg(long, value_name = "FILE")]
+    token_file: Option<PathBuf>,
+}
+
+/// Programs in Go write `null` for an empty list. A misspelt key must not look like an empty group.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Group {
+    targets: Option<Vec<String>>,
+    labels: Option<BTreeMap<String, Value>>,
+}
+
+impl Files {
+    pub(super) fn list(&self) -> Listing {
+        let mut listing = Listing::default();
+        for path in &self.paths {
+            let result = files(path).map(|files| {
+                for file in files {
+                    let result = read(&file).and_then(|groups| add(groups, &mut listing));
+                    listing.note_failure(&file.display().to_string(), result);
+                }
+            });
+            listing.note_failure(&path.display().to_string(), result);
+        }
+        listing
+    }
+}
+
+impl Server {
+    pub(super) fn downloader(&self) -> Result<Downloader> {
+        let http = connections(self.url.as_str(), download::TIMEOUT)?;
+        Ok(Downloader { http, token_file: self.token_file.clone() })
+    }
+
+    pub(super) async fn list(&self, downloader: &Downloader) -> Listing {
+        let mut listing = Listing::default();
+        let groups = downloader.get::<Option<Vec<Group>>>(self.url.clone()).await;
+        let result = groups.and_then(|groups| add(groups.unwrap_or_default(), &mut listing));
+        listing.note_failure(&self.url[Position::BeforeHost..Position::AfterPath], result);
+        listing
+    }
+}
+
+fn files(path: &Path) -> Result<Vec<PathBuf>> {
+    if !path.is_dir() {
+        return Ok(vec![path.to_owned()]);
+    }
+    let mut files = Vec::new();
+    for entry in std::fs::read_dir(path)? {
+        let entry = entry?;
+        let name = entry.file_name().to_string_lossy().to_lowercase();
+        if !name.starts_with('.')
+            && [".json", ".yaml", ".yml"].iter().any(|end| name.ends_with(end))
+        {
+            files.push(entry.path());
+        }
+        ensure!(files.len() <= FILES, "it has more than {FILES} files");
+    }
+    files.sort();
+    Ok(files)
+}
+
+fn read(file: &Path) -> Result<Vec<Group>> {
+    let mut text = String::new();
+    std::fs::File::open(file)?.take(download::BYTES as u64 + 1).read_to_string(&mut text)?;
+    ensure!(text.len() <= download::BYTES, "it is longer than {} bytes", download::BYTES);
+    let text = text.trim_start_matches('\u{feff}');
+    // A program may be writing it.
+    ensure!(!text.trim().is_empty(), "it is empty; write [] for no targets");
+    let options = serde_saphyr::options! { strict_booleans: true, with_snippet: false };
+    let groups: Option<Vec<Group>> = serde_saphyr::from_str_with_options(text, options)
+        .context("it must be a list of groups with `targets` and `labels`")?;
+    Ok(groups.unwrap_or_default())
+}
+
+fn add(groups: Vec<Group>, listing: &mut Listing) -> Result<()> {
+    let text = |value: Value| match value {
+        Value::String(text) => text,
+        Value::Null => String::new(),
+        other => other.to_string(),
+    };
+    for Group { targets, labels } in groups {
+        let labels = labels.into_iter().flatten().map(|(name, value)| (name, text(value)));
+        let labels = Texts::new(labels.collect());
+        let mut public = BTreeMap::clone(&labels);
+        public.retain(|name, _| !name.starts_with("__"));
+        let monitor_labels = Texts::new(public);
+        for written in targets.iter().flatten().map(|written| written.trim()) {
+            let shown = without_secrets(written);
+            listing.add(Target {
+                origin: format!("target {shown}"),
+                name: name::hashed(&name::slug(shown), written),
+                endpoint: endpoint(written, labels.get("__scheme__")),
+                monitor_labels: monitor_labels.clone(),
+                labels: labels.clone(),
+                object: None,
+            })?;
+        }
+    }
+    Ok(())
+}
+
+/// The host, port and path of a target.
+fn without_secrets(written: &str) -> &str {
+    let rest = written.split_once("://").map_or(written, |(_, rest)| rest);
+    let rest = rest.split(['?', '#']).next().unwrap_or(rest);
+    let authority = rest.split('/').next().unwrap_or(rest);
+    authority.rfind('@').map_or(rest, |at| &rest[at + 1..])
+}
+
+/// Reads a URL, `host:port` or a host.
+fn endpoint(written: &str, scheme_label: Option<&String>) -> Result<Endpoint, String> {
+    let (scheme, rest) = match written.split_once("://") {
+        Some((scheme, rest)) if !scheme.contains('/') => (Some(scheme), rest),
+        _ => (scheme_label.map(String::as_str), written),
+    };
+    let rest = rest.parse::<Ipv6Addr>().map_or_else(|_| rest.to_owned(), |ip| format!("[{ip}]"));
+    // With `http`, the parser would hide port 80.
+    let url = Url::parse(&format!("tcp://{rest}")).map_err(|error| error.to_string())?;
+    if !url.username().is_empty() || url.password().is_some() {
+        return Err("it has credentials; put them into the template".to_owned());
+    }
+    let path = &url[Position::BeforePath..Position::AfterQuery];
+    let scheme = match scheme {
+        Some(scheme) => Scheme::parse(scheme)?,
+        None if url.port().is_some() && path.is_empty() => Scheme::Tcp,
+        None => Scheme::Http,
+    };
+    Endpoint::new(scheme, url.host_str().unwrap_or_default(), url.port(), path)
+}

@@ -1,0 +1,86 @@
+//! What one round of discovery has done.
+
+use crate::print;
+use crate::session::Output;
+use serde::Serialize;
+use serde_json::json;
+use std::collections::BTreeSet;
+
+const FAILED: u8 = 1;
+const REFUSED: u8 = 5;
+const DIFFERENT: u8 = 7;
+
+#[derive(Debug, Default, Serialize)]
+pub(super) struct Report {
+    pub(super) dry_run: bool,
+    pub(super) created: Vec<String>,
+    pub(super) changed: Vec<String>,
+    pub(super) paused: Vec<String>,
+    pub(super) deleted: Vec<String>,
+    pub(super) unchanged: u32,
+    /// What is no error, such as a wildcard host.
+    pub(super) notes: Vec<String>,
+    /// The targets whose monitors could not be written.
+    pub(super) skipped: Vec<String>,
+    /// Why the list of targets may be incomplete.
+    pub(super) failures: Vec<String>,
+}
+
+impl Report {
+    fn changes(&self) -> [(&str, &[String]); 4] {
+        [
+            ("created", &self.created),
+            ("changed", &self.changed),
+            ("paused", &self.paused),
+            ("deleted", &self.deleted),
+        ]
+    }
+
+    pub(super) fn has_changes(&self) -> bool {
+        self.changes().iter().any(|(_, names)| !names.is_empty())
+    }
+
+    pub(super) fn messages(&self) -> BTreeSet<String> {
+        let kinds = [("note", &self.notes), ("skipped", &self.skipped), ("failed", &self.failures)];
+        let lines =
+            kinds.map(|(kind, texts)| texts.iter().map(move |text| format!("{kind}: {text}")));
+        lines.into_iter().flatten().collect()
+    }
+
+    pub(super) fn print(&self, output: Output) {
+        self.print_news(output, &BTreeSet::new());
+    }
+
+    /// Leaves out the messages that are `known`.
+    pub(super) fn print_news(&self, output: Output, known: &BTreeSet<String>) {
+        if output.printed(&json!(self)) {
+            return;
+        }
+        for message in self.messages().difference(known) {
+            print::aside(message);
+        }
+        let would = if self.dry_run { "would be " } else { "" };
+        let mut counts = String::new();
+        for (action, names) in self.changes().into_iter().filter(|(_, names)| !names.is_empty()) {
+            names.iter().for_each(|name| print::line(&format!("{would}{action}: {name}")));
+            counts += &format!("{} {would}{action}, ", names.len());
+        }
+        print::line(&format!(
+            "{counts}{} unchanged, {} skipped.",
+            self.unchanged,
+            self.skipped.len()
+        ));
+    }
+
+    pub(super) fn exit_code(&self) -> u8 {
+        if !self.failures.is_empty() {
+            FAILED
+        } else if !self.skipped.is_empty() {
+            REFUSED
+        } else if self.dry_run && self.has_changes() {
+            DIFFERENT
+        } else {
+            0
+        }
+    }
+}

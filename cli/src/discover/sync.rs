@@ -1,0 +1,153 @@
+//! Makes the monitors of the control plane match a plan.
+
+use super::Options;
+use super::plan::{Plan, PlannedMonitor};
+use super::report::Report;
+use super::vanished::Vanished;
+use crate::client::{Client, ClientError, Monitor, Page, Pages};
+use hyperverge_api_types::{ApplyAction, ApplyRequest, ApplyResult};
+use reqwest::StatusCode;
+use serde::de::IgnoredAny;
+use serde_json::json;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+/// The most monitors of one request. It keeps the control plane's transaction short.
+const BATCH: usize = 500;
+/// The most requests for one batch. Each leaves out what the one before refused.
+const ATTEMPTS: usize = 12;
+const EMPTY: &str = "the source lists no target, so its monitors stay as they are. \
+    If that is right, add --allow-empty";
+
+#[derive(Debug)]
+pub(super) struct Synchroniser<'a> {
+    client: Client,
+    options: &'a Options,
+    pub(super) vanished: Vanished,
+}
+
+impl<'a> Synchroniser<'a> {
+    pub(super) fn new(client: Client, options: &'a Options) -> Self {
+        Self { client, options, vanished: Vanished::new(options.grace.0) }
+    }
+
+    pub(super) async fn run(&mut self, plan: &Plan, now: Duration) -> Result<Report, ClientError> {
+        let Options { source, dry_run, prune, allow_empty, .. } = self.options;
+        let mut report = Report {
+            dry_run: *dry_run,
+            notes: plan.notes.clone(),
+            skipped: plan.skipped.clone(),
+            failures: plan.failures.clone(),
+            ..Report::default()
+        };
+        let stored = Pages::of(&self.client, "monitors").all::<Page<Monitor>, Monitor>().await?;
+        let (mut missing, foreign): (Vec<_>, Vec<_>) =
+            stored.iter().partition(|monitor| monitor.source.as_ref() == Some(source));
+        for batch in without_foreign(plan, &foreign, &mut report).chunks(BATCH) {
+            self.apply(batch.to_vec(), &mut report).await?;
+        }
+        missing.retain(|one| !plan.names.contains(&one.spec.name) && (one.spec.enabled || *prune));
+        if plan.names.is_empty() && plan.failures.is_empty() && !missing.is_empty() && !allow_empty
+        {
+            report.failures.push(EMPTY.to_owned());
+        }
+        if !report.failures.is_empty() {
+            missing.clear();
+        }
+        self.vanished.set(missing.iter().map(|monitor| &monitor.spec.name), now);
+        for monitor in missing {
+            let name = &monitor.spec.name;
+            match self.vanished.is_due(name, now) {
+                true => self.retire(monitor, &mut report).await?,
+                false => report.notes.push(format!("{name}: its target has vanished")),
+            }
+        }
+        Ok(report)
+    }
+
+    /// `POST /apply` changes nothing if it refuses one monitor, so the others are sent again.
+    async fn apply(
+        &self,
+        mut batch: Vec<&PlannedMonitor>,
+        report: &mut Report,
+    ) -> Result<(), ClientError> {
+        for _ in 0..ATTEMPTS {
+            let request = ApplyRequest {
+                source: self.options.source.clone(),
+                resources: batch.iter().map(|monitor| &monitor.resource).collect(),
+                // It would also delete the monitors of skipped targets and of other batches.
+                prune: false,
+                dry_run: self.options.dry_run,
+                take_over: Some(false),
+                paths: Vec::new(),
+            };
+            let result: ApplyResult = self.client.post("apply", &request).await?;
+            let mut refused = BTreeSet::new();
+            for item in result.items.iter().filter(|item| item.action.is(ApplyAction::Refused)) {
+                let monitor = item.index.and_then(|index| batch.get(index));
+                let origin = monitor.map_or(&item.name, |monitor| &monitor.origin);
+                let errors: Vec<_> = item.errors.iter().map(ToString::to_string).collect();
+                report.skipped.push(format!("{origin}: {}", errors.join("; ")));
+                refused.extend(monitor.map(|monitor| monitor.name.clone()));
+            }
+            if result.applied || (self.options.dry_run && refused.is_empty()) {
+                report.unchanged += result.unchanged;
+                for item in result.items {
+                    let is_new = item.action.is(ApplyAction::Created);
+                    if is_new { &mut report.created } else { &mut report.changed }.push(item.name);
+                }
+                return Ok(());
+            }
+            batch.retain(|monitor| !refused.contains(&monitor.name));
+            if batch.is_empty() {
+                return Ok(());
+            }
+        }
+        let unsent =
+            batch.iter().map(|one| format!("{}: too many others were refused", one.origin));
+        report.skipped.extend(unsent);
+        Ok(())
+    }
+
+    /// Pauses or deletes the monitor of a vanished target.
+    async fn retire(&self, monitor: &Monitor, report: &mut Report) -> Result<(), ClientError> {
+        let (path, name) = (format!("monitors/{}", monitor.id), monitor.spec.name.clone());
+        let pause = json!({ "enabled": false });
+        let result = match (self.options.dry_run, self.options.prune) {
+            (true, _) => Ok(()),
+            (false, true) => self.client.delete(&path).await,
+            (false, false) => self.client.patch::<IgnoredAny>(&path, &pause).await.map(drop),
+        };
+        match result {
+            Ok(()) if self.options.prune => report.deleted.push(name),
+            Ok(()) => report.paused.push(name),
+            Err(error) if error.is_not_found() => {}
+            Err(ClientError::Problem {
+                status: StatusCode::CONFLICT | StatusCode::UNPROCESSABLE_ENTITY,
+                detail,
+                ..
+            }) => report.skipped.push(format!("{name}: {detail}")),
+            Err(error) => return Err(error),
+        }
+        Ok(())
+    }
+}
+
+/// `take_over: false` is not enough, because `POST /apply` adopts a monitor that was made by hand.
+fn without_foreign<'a>(
+    plan: &'a Plan,
+    foreign: &[&Monitor],
+    report: &mut Report,
+) -> Vec<&'a PlannedMonitor> {
+    let owners: BTreeMap<_, _> = foreign.iter().map(|one| (&one.spec.name, &one.source)).collect();
+    let is_free = |PlannedMonitor { name, origin, .. }: &&PlannedMonitor| {
+        let why = match owners.get(name) {
+            None => return true,
+            Some(None) => "was made by hand".to_owned(),
+            Some(Some(source)) => format!("belongs to the source {source}"),
+        };
+        report.skipped.push(format!("{origin}: the monitor {name} {why}"));
+        false
+    };
+    plan.monitors.iter().filter(is_free).collect()
+}

@@ -1,0 +1,159 @@
+//! The monitors that each target gets.
+
+use super::endpoint::Scheme;
+use super::placeholder::{self, Place};
+use super::target::Target;
+use crate::code::read;
+use crate::name;
+use anyhow::{Context, Result, anyhow, ensure};
+use hyperverge_protocol::limits::{LABELS, NAME_BYTES};
+use serde_json::{Map, Value};
+use std::path::Path;
+
+/// The most monitors of one target.
+const MONITORS: usize = 10;
+
+#[derive(Debug)]
+pub(super) struct Template {
+    pub(super) monitors: Vec<MonitorTemplate>,
+}
+
+/// It keeps fields that this version does not know.
+#[derive(Debug)]
+pub(super) struct MonitorTemplate {
+    name: String,
+    fields: Map<String, Value>,
+}
+
+impl Template {
+    pub(super) fn read(file: Option<&Path>) -> Result<Self> {
+        let Some(file) = file else {
+            let monitor = MonitorTemplate::new(Map::new()).map_err(|error| anyhow!(error))?;
+            return Ok(Self { monitors: vec![monitor] });
+        };
+        let mut monitors: Vec<MonitorTemplate> = Vec::new();
+        let resources = read::all(&[file.to_owned()])
+            .context("reading the template, in which a value that begins with `{{` needs quotes")?;
+        for read::Resource { place, fields } in resources {
+            let fields = fields.as_object().cloned().unwrap_or_default();
+            let monitor = MonitorTemplate::new(fields).map_err(|why| anyhow!("{place}: {why}"))?;
+            let is_new = monitors.iter().all(|other| other.name != monitor.name);
+            ensure!(is_new, "{place}: needs its own `name`, such as \"{{{{target.name}}}}-tls\"");
+            monitors.push(monitor);
+        }
+        let count = monitors.len();
+        ensure!(
+            (1..=MONITORS).contains(&count),
+            "{} must have 1 to {MONITORS} monitors",
+            file.display()
+        );
+        Ok(Self { monitors })
+    }
+}
+
+impl MonitorTemplate {
+    fn new(mut fields: Map<String, Value>) -> Result<Self, String> {
+        let kind = fields.insert("kind".to_owned(), "Monitor".into());
+        if kind.is_some_and(|kind| !kind.as_str().unwrap_or("").eq_ignore_ascii_case("monitor")) {
+            return Err("`kind` must be Monitor. The kind of a check is called `type`".to_owned());
+        }
+        if let Some(url) = fields.remove("url") {
+            fields.entry("target").or_insert(url);
+        }
+        fields.values().try_for_each(check)?;
+        let name = match fields.remove("name") {
+            None => "{{target.name}}".to_owned(),
+            Some(Value::String(name)) if name.contains("{{") => name,
+            Some(_) => {
+                return Err(
+                    "`name` needs a placeholder in quotes, such as \"{{target.name}}\"".to_owned()
+                );
+            }
+        };
+        Ok(Self { name, fields })
+    }
+
+    pub(super) fn name(&self, target: &Target) -> Result<String, String> {
+        let text = placeholder::fill(&self.name, Place::Plain, target)?;
+        let slug = name::slug(&text);
+        Ok(if text.len() <= name::NAME_CHARS { slug } else { name::hashed(&slug, &text) })
+    }
+
+    /// The resource for `POST /apply`.
+    pub(super) fn resource(&self, name: &str, target: &Target) -> Result<Value, String> {
+        let endpoint = target.endpoint.as_ref()?;
+        let mut fields = Map::new();
+        for (field, value) in &self.fields {
+            let place = match field.as_str() {
+                "labels" => Place::Plain,
+                "target" | "runbook" => Place::Url,
+                _ => Place::Other,
+            };
+            fields.extend(fill(value, place, target)?.map(|value| (field.clone(), value)));
+        }
+        fields.insert("name".to_owned(), name.into());
+        if !fields.contains_key("target") {
+            let usual = if endpoint.scheme == Scheme::Tcp { "tcp" } else { "http" };
+            let kind = fields.entry("type").or_insert(usual.into()).as_str().unwrap_or(usual);
+            let checked = match kind.to_lowercase().as_str() {
+                "http" | "flow" => endpoint.url.to_string(),
+                "icmp" | "dns" | "domain" => endpoint.host_name(),
+                _ => endpoint.address(),
+            };
+            if checked.contains("{{") {
+                return Err("its URL must not contain `{{`".to_owned());
+            }
+            fields.insert("target".to_owned(), checked.into());
+        }
+        if let Value::Object(labels) = fields.entry("labels").or_insert(Map::new().into()) {
+            add_labels(labels, target);
+        }
+        Ok(fields.into())
+    }
+}
+
+/// Adds those labels of the target that a monitor can have.
+fn add_labels(labels: &mut Map<String, Value>, target: &Target) {
+    let fits = |text: &str| {
+        (1..=NAME_BYTES).contains(&text.len())
+            && !text.contains(char::is_control)
+            && !text.contains("{{")
+    };
+    for (name, value) in target.monitor_labels.iter() {
+        if labels.len() < LABELS && fits(name) && fits(value) {
+            labels.entry(name).or_insert(value.as_str().into());
+        }
+    }
+}
+
+fn check(value: &Value) -> Result<(), String> {
+    match value {
+        Value::String(text) => placeholder::check(text),
+        Value::Array(items) => items.iter().try_for_each(check),
+        Value::Object(fields) => fields.values().try_for_each(check),
+        _ => Ok(()),
+    }
+}
+
+/// `None` for a text whose placeholders leave it empty.
+fn fill(value: &Value, place: Place, target: &Target) -> Result<Option<Value>, String> {
+    Ok(match value {
+        Value::String(text) if !text.is_empty() => Some(placeholder::fill(text, place, target)?)
+            .filter(|text| !text.is_empty())
+            .map(Value::from),
+        Value::Array(items) => {
+            let items = items.iter().filter_map(|item| fill(item, place, target).transpose());
+            Some(Value::Array(items.collect::<Result<_, _>>()?))
+        }
+        Value::Object(fields) => {
+            let mut filled = Map::new();
+            for (name, value) in fields {
+                let is_url = matches!(name.as_str(), "url" | "path" | "token_url");
+                let place = if is_url && place == Place::Other { Place::Url } else { place };
+                filled.extend(fill(value, place, target)?.map(|value| (name.clone(), value)));
+            }
+            Some(filled.into())
+        }
+        other => Some(other.clone()),
+    })
+}

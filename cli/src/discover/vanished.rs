@@ -1,0 +1,49 @@
+//! Decides when the monitor of a missing target is paused or deleted.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+/// The monitors whose targets are missing. Times count from the start of the command.
+#[derive(Debug)]
+pub(super) struct Vanished {
+    grace: Duration,
+    deadlines: BTreeMap<String, Duration>,
+}
+
+impl Vanished {
+    pub(super) fn new(grace: Duration) -> Self {
+        Self { grace, deadlines: BTreeMap::new() }
+    }
+
+    /// A monitor that is not among `names` gets its whole grace the next time.
+    pub(super) fn set<'a>(&mut self, names: impl Iterator<Item = &'a String>, now: Duration) {
+        let deadline = |name| *self.deadlines.get(name).unwrap_or(&now.saturating_add(self.grace));
+        self.deadlines = names.map(|name| (name.clone(), deadline(name))).collect();
+    }
+
+    pub(super) fn is_due(&self, name: &str, now: Duration) -> bool {
+        self.deadlines.get(name).is_some_and(|deadline| *deadline <= now)
+    }
+
+    pub(super) fn next_deadline(&self, now: Duration) -> Option<Duration> {
+        self.deadlines.values().copied().filter(|deadline| *deadline > now).min()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn grace_begins_again_after_a_return() {
+        let (at, names) = (Duration::from_secs, ["shop".to_owned()]);
+        let mut vanished = Vanished::new(at(60));
+        vanished.set(names.iter(), at(10));
+        vanished.set(names.iter(), at(20));
+        assert_eq!(vanished.next_deadline(at(20)), Some(at(70)));
+        assert!(!vanished.is_due("shop", at(69)) && vanished.is_due("shop", at(70)));
+        vanished.set([].iter(), at(30));
+        vanished.set(names.iter(), at(40));
+        assert!(!vanished.is_due("shop", at(99)) && vanished.is_due("shop", at(100)));
+    }
+}

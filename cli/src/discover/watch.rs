@@ -1,0 +1,82 @@
+//! `--watch`: lists the targets again and again, until a signal ends the command.
+
+use super::Options;
+use super::plan::Plan;
+use super::sync::Synchroniser;
+use crate::client::ClientError;
+use crate::print;
+use anyhow::Result;
+use hyperverge_protocol::duration::{Span, SpanError};
+use reqwest::StatusCode;
+use std::collections::BTreeSet;
+use std::time::Duration;
+use tokio::signal::unix::{SignalKind, signal};
+use tokio::time::MissedTickBehavior;
+
+const SHORTEST_INTERVAL: Duration = Duration::from_secs(1);
+const LONGEST_INTERVAL: Duration = Duration::from_secs(24 * 3600);
+/// An unchanged plan is applied this often, to undo edits and to try refused monitors again.
+const REPEAT_EVERY: Duration = Duration::from_secs(300);
+
+pub(super) fn interval(text: &str) -> Result<Span, String> {
+    let span: Span = text.parse().map_err(|error: SpanError| error.to_string())?;
+    let is_allowed = (SHORTEST_INTERVAL..=LONGEST_INTERVAL).contains(&span.0);
+    is_allowed.then_some(span).ok_or_else(|| "must be between 1s and 24h".to_owned())
+}
+
+pub(super) async fn run(
+    options: &Options,
+    synchroniser: Synchroniser<'_>,
+    plan: impl AsyncFn() -> Plan,
+) -> Result<()> {
+    // The first process of a container ignores signals that it does not handle.
+    let mut terminate = signal(SignalKind::terminate())?;
+    let mut interrupt = signal(SignalKind::interrupt())?;
+    tokio::select! {
+        result = follow(options, synchroniser, plan) => result,
+        _ = terminate.recv() => Ok(()),
+        _ = interrupt.recv() => Ok(()),
+    }
+}
+
+async fn follow(
+    options: &Options,
+    mut synchroniser: Synchroniser<'_>,
+    plan: impl AsyncFn() -> Plan,
+) -> Result<()> {
+    let mut ticks = tokio::time::interval(options.interval.0);
+    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let start = ticks.tick().await;
+    let (mut now, mut due) = (Duration::ZERO, Duration::ZERO);
+    let (mut applied, mut known) = (None, None::<BTreeSet<String>>);
+    loop {
+        let plan = plan().await;
+        if applied.as_ref() != Some(&plan) || now >= due {
+            match synchroniser.run(&plan, now).await {
+                Ok(report) => {
+                    let messages = Some(report.messages());
+                    if report.has_changes() || messages != known {
+                        report.print_news(options.output, &known.unwrap_or_default());
+                    }
+                    let deadline = synchroniser.vanished.next_deadline(now);
+                    due = deadline.unwrap_or(Duration::MAX).min(now + REPEAT_EVERY);
+                    (applied, known) = (Some(plan), messages);
+                }
+                Err(error) if is_temporary(&error) => {
+                    print::failure(&error.into());
+                    (applied, known) = (None, None);
+                }
+                Err(error) => return Err(error.into()),
+            }
+        }
+        now = ticks.tick().await - start;
+    }
+}
+
+/// Other errors, such as a revoked token, end the command so that somebody notices.
+fn is_temporary(error: &ClientError) -> bool {
+    let passing =
+        [StatusCode::TOO_MANY_REQUESTS, StatusCode::CONFLICT, StatusCode::REQUEST_TIMEOUT];
+    error.may_pass()
+        || matches!(error, ClientError::Problem { status, .. } if passing.contains(status))
+}

@@ -1,0 +1,74 @@
+"""A real `kube-apiserver` with its `etcd`, on loopback. It runs no pods."""
+
+import json
+import secrets
+import subprocess
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+
+from .clock import Broken, wait_for
+from .limits import SETTLE_DEADLINE, STOP_DEADLINE
+from .programs import free_address
+
+
+class Cluster:
+    def __init__(self, folder: Path) -> None:
+        self.folder, self.token = folder, secrets.token_hex(16)
+        self.address, self.etcd = free_address("127.0.0.1"), f"http://{free_address('127.0.0.1')}"
+        self.authority = folder / "certificates/apiserver.crt"
+        self.processes: dict[str, subprocess.Popen[bytes]] = {}
+
+    def open(self) -> None:
+        (self.folder / "tokens.csv").write_text(f"{self.token},admin,admin,system:masters\n")
+        subprocess.run(["openssl", "genrsa", "-out", "accounts.key", "2048"], cwd=self.folder, check=True)
+        peer = f"http://{free_address('127.0.0.1')}"
+        clients = {"listen-client-urls": self.etcd, "advertise-client-urls": self.etcd}
+        self.spawn("etcd", {"data-dir": "etcd", "listen-peer-urls": peer, **clients})
+        self.start_api_server()
+
+    def close(self) -> None:
+        for program in list(self.processes):
+            self.kill(program)
+
+    def spawn(self, program: str, options: Mapping[str, str]) -> None:
+        with (self.folder / f"{program}.log").open("ab") as log:
+            command = [program, *(f"--{name}={value}" for name, value in options.items())]
+            self.processes[program] = subprocess.Popen(command, cwd=self.folder, stdout=log, stderr=log)
+
+    def kill(self, program: str) -> None:
+        process = self.processes.pop(program)
+        process.kill()
+        process.wait(STOP_DEADLINE)
+
+    def start_api_server(self) -> None:
+        host, port = self.address.split(":")
+        options = {
+            "etcd-servers": self.etcd,
+            "cert-dir": "certificates",
+            "bind-address": host,
+            "advertise-address": host,
+            "secure-port": port,
+            "token-auth-file": "tokens.csv",
+            "authorization-mode": "RBAC",
+            "service-cluster-ip-range": "10.96.0.0/24",
+            "service-account-key-file": "accounts.key",
+            "service-account-signing-key-file": "accounts.key",
+            "service-account-issuer": f"https://{self.address}",
+            "endpoint-reconciler-type": "none",
+        }
+        self.spawn("kube-apiserver", options)
+        wait_for("the API server", lambda: self.call("get", "--raw", "/readyz").returncode == 0, SETTLE_DEADLINE)
+
+    def call(self, *arguments: str, text: str = "") -> "subprocess.CompletedProcess[str]":
+        command = ["kubectl", "--kubeconfig=/dev/null", f"--cache-dir={self.folder}/cache", f"--token={self.token}"]
+        command += [f"--server=https://{self.address}", f"--certificate-authority={self.authority}", *arguments]
+        return subprocess.run(command, input=text, capture_output=True, text=True, check=False)
+
+    def kubectl(self, *arguments: str, text: str = "") -> str:
+        done = self.call(*arguments, text=text)
+        if done.returncode != 0:
+            raise Broken(f"kubectl {' '.join(arguments)}: {done.stderr}")
+        return done.stdout
+
+    def create(self, objects: Sequence[Mapping[str, object]]) -> None:
+        self.kubectl("create", "-f", "-", text=json.dumps({"apiVersion": "v1", "kind": "List", "items": objects}))
