@@ -109,6 +109,41 @@ agent:
     requests: { cpu: 50m, memory: 64Mi }
     limits: { memory: 512Mi }
 
+# Creates monitors for Ingresses, HTTPRoutes and annotated Services. docs/discovery.md explains it.
+discovery:
+  enabled: false
+  # A name that no other discovery has, such as the cluster's.
+  source: ""
+  # A secret with the key `token`: the API token of an editor.
+  tokenSecret: ""
+  # The control plane. That of this release when empty.
+  url: ""
+  # Ingress, HTTPRoute and Service when empty. The service account may list only these.
+  kinds: []
+  # The whole cluster when empty. Otherwise the service account has rights only in these.
+  namespaces: []
+  # Only objects with these labels, such as team=payments
+  selector: ""
+  # A monitor, a list of monitors, or their YAML as text.
+  template:
+  # 10s when empty.
+  interval: ""
+  # How long a vanished target is still checked, such as 15m.
+  grace: ""
+  # Deletes the monitors of vanished targets, instead of pausing them.
+  prune: false
+  # Believes a cluster that has no target.
+  allowEmpty: false
+  # Variables for ${NAME} in the template. The forms are those of controlPlane.env.
+  env: {}
+  nodeSelector: {}
+  tolerations: []
+  affinity: {}
+  podAnnotations: {}
+  resources:
+    requests: { cpu: 10m, memory: 32Mi }
+    limits: { memory: 512Mi }
+
 # Values that end in From or To list peers of a NetworkPolicy: ipBlock, namespaceSelector or podSelector.
 networkPolicy:
   # Opens only ports 4000 and 4433 of the control plane, and no port of the agents.
@@ -118,7 +153,7 @@ networkPolicy:
   # Where pods with limited egress may look up names. Port 53 of any address when empty.
   dnsTo: []
   controlPlane:
-    # Who may reach TCP port 4000, besides this chart's agents. Everyone when empty.
+    # Who may reach TCP port 4000, besides this chart's agents and discovery. Everyone when empty.
     httpFrom: []
     # Who may reach UDP port 4433, besides this chart's agents. Everyone when empty.
     linkFrom: []

@@ -26,7 +26,12 @@ spec:
   ingress:
     - ports: [{ port: http }]
       {{- with $plane.httpFrom }}
-      from: {{- concat . (list $agentPods) ($policy.prometheusFrom | default list) | toYaml | nindent 8 }}
+      {{- $clients := list $agentPods }}
+      {{- if ($.Values.discovery).enabled }}
+      {{- $labels := include "hyperverge.selector" (dict "root" $ "component" "discovery") | fromYaml }}
+      {{- $clients = append $clients (dict "podSelector" (dict "matchLabels" $labels)) }}
+      {{- end }}
+      from: {{- concat . $clients ($policy.prometheusFrom | default list) | toYaml | nindent 8 }}
       {{- end }}
     - ports: [{ port: link, protocol: UDP }]
       {{- with $plane.linkFrom }}
