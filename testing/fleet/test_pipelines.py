@@ -20,7 +20,8 @@ from .servers import listens
 
 MANUAL = Path(__file__).parents[2] / "docs/deployments.md"
 REGIONS = ("eu", "us", "asia")
-GATE_MONITORS, GATE_GOAL = 200, 15
+GATE_MONITORS = 200 if IS_CAMPAIGN else 30
+GATE_GOAL = 15
 
 
 def block(language: str) -> str:
@@ -125,7 +126,8 @@ class Pipelines(Bed):
         self.prepare(REGIONS)
         paths = [f"/{number}" for number in range(GATE_MONITORS)]
         fields = {"interval": "1h", "timeout": "10s", "labels": {"service": "shop"}}
-        ids = [self.monitor(f"shop-{path[1:]}", target=f"http://{self.target}{path}", **fields) for path in paths]
+        names = {f"shop-{path[1:]}": f"http://{self.target}{path}" for path in paths}
+        ids = {self.monitor(name, target=target, **fields): name for name, target in names.items()}
         waiting = set(ids)
 
         def all_are_checked() -> bool:
@@ -142,8 +144,9 @@ class Pipelines(Bed):
             self.assertEqual(len(json.loads(done.stdout)["items"]), GATE_MONITORS)
             self.assertEqual(Counter(version.checks), Counter((path, region) for path in paths for region in REGIONS))
         self.api.log_in()
-        stored = Counter((one, result["region"], result["outcome"]) for one in ids for result in self.results(one))
-        self.assertEqual(stored - Counter((one, region, "ok") for one, region, _ in self.checks), Counter())
+        stored = Counter((ids[one], result["region"], result["outcome"]) for one in ids for result in self.results(one))
+        regular = Counter((name, region, "ok") for name, region, _ in self.checks)
+        self.assertEqual(stored - regular, Counter())
         self.assertEqual(self.api.items("incidents"), [])
         for one in ids:
             history = self.api.call("GET", f"history?monitor={one}&days=1")["items"][0]["time"]
