@@ -127,7 +127,7 @@ class Files(Bed):
         self.use_role("viewer")
         self.assertIn("no variable KEY", self.call("diff", "-f", path, codes=[1]).stderr)
         self.assertIn("not compared: HOOK, KEY", self.call("diff", "-f", path, "--allow-unset", KEY="").stderr)
-        self.write(path, [shop | {"target": "http://127.0.0.2:9/"}, hook, hook | {"name": "new"}, secret])
+        self.write(path, [shop | {"target": "http://127.0.0.2:9/"}, hook, hook | {"name": "new", "type": "discord"}, secret])
         changes = json.loads(self.call("diff", "-f", path, "--allow-unset", "--json", codes=[7]).stdout)["items"]
         self.assertEqual({one["name"]: one["action"] for one in changes}, {"shop": "changed", "new": "created"})
 

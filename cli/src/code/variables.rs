@@ -41,8 +41,9 @@ pub(super) fn expand(resource: &mut Value, environment: Environment<'_>) -> Resu
         if let Some(Value::String(text)) = resource.pointer_mut(pointer)
             && text.starts_with(STAND_IN)
         {
-            // The URL of a channel needs a path.
-            let end = if field == "config.url" && text == STAND_IN { "/unset" } else { "" };
+            // Every kind of channel accepts this path.
+            let end =
+                if field == "config.url" && text == STAND_IN { "/webhooks/0/unset" } else { "" };
             *text = format!("{start}{text}{end}");
         }
     }
