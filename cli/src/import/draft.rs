@@ -98,6 +98,11 @@ impl Draft {
         }
     }
 
+    /// For a `heartbeat` monitor.
+    pub(super) fn note_report_address(&mut self) {
+        self.leave_out("its address for reports: the page of the new monitor shows another one");
+    }
+
     /// Adds a note if the body must not have some text, because a check reads only its beginning.
     pub(super) fn note_body_limit(&mut self) {
         let forbids = |source: &String| source.starts_with("!response.body");

@@ -8,15 +8,42 @@ use std::path::Path;
 pub(super) const BINARY: &str = "yaml-binary:";
 /// The largest file, in bytes.
 const BYTES: u64 = 512 * 1024 * 1024;
+/// The most values in a YAML file.
+const NODES: usize = 4_000_000;
 
-/// Reads a YAML or JSON file, in any of the usual encodings.
+/// Reads the one document of a YAML or JSON file, in any of the usual encodings.
 pub(super) fn document(path: &Path) -> Result<Value> {
-    let name = path.display();
+    let mut documents = documents(path)?;
+    anyhow::ensure!(documents.len() <= 1, "{} has several documents", path.display());
+    Ok(documents.pop().unwrap_or_default())
+}
+
+pub(super) fn documents(path: &Path) -> Result<Vec<Value>> {
+    parse(&text(path)?)
+        .map_err(|why| anyhow::anyhow!("{} is neither YAML nor JSON: {why}", path.display()))
+}
+
+/// The error does not quote the text, which may have secrets.
+pub(super) fn parse(text: &str) -> Result<Vec<Value>, String> {
+    if let Ok(json) = serde_json::from_str(text) {
+        return Ok(vec![json]);
+    }
+    let options = serde_saphyr::options! {
+        with_snippet: false,
+        strict_booleans: true,
+        strict_indentation: false,
+        budget: serde_saphyr::budget! {
+            enforce_alias_anchor_ratio: false,
+            max_documents: NODES,
+            max_merge_keys: NODES,
+            max_aliases: NODES,
+            max_nodes: NODES,
+            max_events: 2 * NODES,
+        },
+    };
     // A JSON value cannot hold bytes, so they stay base64 text with a mark.
-    let text = text(path)?.replace("!!binary ", BINARY);
-    let options = serde_saphyr::options! { strict_booleans: true };
-    serde_saphyr::from_str_with_options(&text, options)
-        .map_err(|error| anyhow::anyhow!("{name} is neither YAML nor JSON: {error}"))
+    serde_saphyr::from_multiple_with_options(&text.replace("!!binary ", BINARY), options)
+        .map_err(|error| error.to_string())
 }
 
 /// Reads a text file, in any of the usual encodings.

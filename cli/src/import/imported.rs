@@ -1,23 +1,24 @@
 //! The result of an import: valid monitors with names of their own, and what was left out.
 
+use super::channel::Channel;
 use super::draft::Draft;
 use super::loose::{self, IsNeutral};
 use super::resource::StatusPage;
 use super::valid;
+pub(super) use crate::name::slug;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use std::collections::BTreeSet;
-
-/// The longest name, in characters. It leaves room for a number.
-pub(super) const NAME_CHARS: usize = 58;
 
 #[derive(Debug, Default)]
 pub(super) struct Imported {
     pub(super) monitors: Vec<Draft>,
     pub(super) pages: Vec<StatusPage>,
+    pub(super) channels: Vec<Channel>,
     /// What could not be converted: the name of its monitor or section, and what it is.
     pub(super) left_out: Vec<(String, String)>,
     names: BTreeSet<String>,
+    channel_names: BTreeSet<String>,
     /// The notes that the report has already.
     notes: BTreeSet<&'static str>,
 }
@@ -48,7 +49,7 @@ impl Imported {
         title: &str,
         entry: &Value,
         is_neutral: IsNeutral,
-        convert: fn(T) -> Result<Draft, String>,
+        convert: impl FnOnce(T) -> Result<Draft, String>,
     ) -> Option<String> {
         let draft = loose::read(entry, is_neutral).and_then(|(entry, left_over)| {
             let mut draft = convert(entry)?;
@@ -84,6 +85,21 @@ impl Imported {
         self.monitors.push(draft);
         Some(name)
     }
+
+    /// Adds a channel, or reports why not. Returns its name.
+    pub(super) fn add_channel(
+        &mut self,
+        name: &str,
+        title: &str,
+        channel: Result<Channel, String>,
+    ) -> Option<String> {
+        let channel = channel.and_then(|channel| channel.check().map(|()| channel));
+        let mut channel = channel.map_err(|why| self.leave_out(title, why)).ok()?;
+        let name = unique(&slug(name), '-', &mut self.channel_names);
+        channel.name.clone_from(&name);
+        self.channels.push(channel);
+        Some(name)
+    }
 }
 
 /// Adds `name` to `taken`, with a number after `gap` if it is there already.
@@ -101,27 +117,10 @@ pub(super) fn title(entry: &Value, key: &str, fallback: &str) -> String {
     loose::plain::<Option<String>>(&entry[key]).flatten().unwrap_or_else(|| fallback.to_owned())
 }
 
-/// Converts a name to the form that the control plane accepts.
-pub(super) fn slug(text: &str) -> String {
-    let lower = any_ascii::any_ascii(text).to_lowercase();
-    let words = lower.split(|c: char| !c.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
-    let name: String = words.collect::<Vec<_>>().join("-").chars().take(NAME_CHARS).collect();
-    let name = name.trim_matches('-');
-    if name.is_empty() { "monitor".to_owned() } else { name.to_owned() }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
     use hyperverge_protocol::monitor::Kind;
-
-    #[test]
-    fn names_are_spelt_in_latin_letters() {
-        assert_eq!(slug("Käse-Shop (EU)"), "kase-shop-eu");
-        assert_eq!(slug("магазин"), "magazin");
-        assert_eq!(slug("🧀"), "cheese");
-        assert_eq!(slug("…"), "monitor");
-    }
 
     #[test]
     fn two_monitors_of_one_name_get_names_of_their_own() {

@@ -84,7 +84,7 @@ fn monitor(monitor: Monitor) -> Result<Draft, String> {
     for assertion in &monitor.assertions {
         if !is_http || assertion.add_to(&mut draft).is_none() {
             let Assertion { kind, compare, target, .. } = assertion;
-            draft.leave_out(format!("the assertion `{kind} {compare} {target}`"));
+            draft.pause(&format!("the assertion `{kind} {compare} {target}`"));
         }
     }
     if !monitor.regions.is_empty() {

@@ -1,6 +1,9 @@
-//! The form of monitors and status pages in the files for `apply`.
+//! The form of monitors, status pages and channels in the files for `apply`.
 
+use super::channel::Channel;
 use super::draft::{Draft, each_text};
+use crate::code::minimal::remove_defaults;
+use crate::code::variables::escape;
 use hyperverge_protocol::monitor::MonitorSpec;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -31,7 +34,7 @@ pub(super) struct Part {
 /// A monitor without its defaults.
 pub(super) fn of(monitor: &Draft) -> Value {
     let mut resource = json!(monitor.spec);
-    remove_defaults(&mut resource, "", &monitor.spec);
+    remove_defaults(&mut resource, |it| MonitorSpec::deserialize(it).ok());
     if let Some(schema) = &monitor.schema {
         resource["warn"]["schema"] = schema.clone();
     }
@@ -59,27 +62,10 @@ pub(super) fn of_page(page: &StatusPage) -> Value {
     resource
 }
 
-/// Keeps `apply` from reading plain text as a variable.
-fn escape(resource: &mut Value) {
-    each_text(resource, &mut |text| *text = text.replace("${", "$${"));
-}
-
-/// Removes each field of the object at `pointer` without which `resource` still reads as `spec`.
-fn remove_defaults(resource: &mut Value, pointer: &str, spec: &MonitorSpec) {
-    let fields = resource.pointer(pointer).and_then(Value::as_object).cloned();
-    for (name, value) in fields.unwrap_or_default() {
-        if let Some(Value::Object(fields)) = resource.pointer_mut(pointer) {
-            fields.remove(&name);
-        }
-        if MonitorSpec::deserialize(&*resource).is_ok_and(|read| read == *spec) {
-            continue;
-        }
-        if let Some(fields) = resource.pointer_mut(pointer) {
-            fields[&name] = value;
-        }
-        // Only the monitor and its sections have defaults.
-        if pointer.is_empty() {
-            remove_defaults(resource, &format!("/{name}"), spec);
-        }
+pub(super) fn of_channel(channel: &Channel) -> Value {
+    let mut resource = json!(channel);
+    if !channel.has_variables {
+        escape(&mut resource);
     }
+    resource
 }

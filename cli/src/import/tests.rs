@@ -1,5 +1,6 @@
 //! Whole files of each format, and the resources and the report that they give.
 
+use super::documents::Document;
 use super::{Imported, blackbox, gatus, openstatus, resource, uptime_kuma};
 use hyperverge_protocol::monitor::Kind;
 use serde_json::{Value, json};
@@ -9,6 +10,21 @@ use sqlx::{Connection, SqliteConnection};
 pub(super) fn yaml(text: &str) -> Value {
     let options = serde_saphyr::options! { strict_booleans: true };
     serde_saphyr::from_str_with_options(text, options).expect("YAML")
+}
+
+pub(super) fn import(values: &[&Value], add: fn(&[Document], &mut Imported)) -> Imported {
+    let document = |value: &&Value| Document { value: (*value).clone(), ..Document::default() };
+    let mut imported = Imported::default();
+    add(&values.iter().map(document).collect::<Vec<_>>(), &mut imported);
+    imported
+}
+
+pub(super) fn from_gatus(file: &Value) -> Imported {
+    import(&[file], gatus::add)
+}
+
+pub(super) fn from_blackbox(modules: &Value, prometheus: &Value) -> Imported {
+    import(&[modules, prometheus], blackbox::add)
 }
 
 /// Compares the written monitors, and the lines of the report.
@@ -40,11 +56,8 @@ fn import_type(word: &str) -> [Imported; 4] {
         "grpcUrl": address, "databaseConnectionString": url,
     });
     [
-        blackbox::convert(
-            &json!({ "modules": { "a": module } }),
-            &json!({ "scrape_configs": job }),
-        ),
-        gatus::convert(&json!({ "endpoints": [{ "url": url, "body": "a" }] })),
+        from_blackbox(&json!({ "modules": { "a": module } }), &json!({ "scrape_configs": job })),
+        from_gatus(&json!({ "endpoints": [{ "url": url, "body": "a" }] })),
         openstatus::convert(&json!({ "a": { "kind": word, "request": request } })),
         uptime_kuma::convert(&json!({ "monitorList": [entry] })),
     ]
@@ -116,7 +129,7 @@ endpoints:
         "404: the option `enabeld`",
         "404: the option `client.dns-resolver`",
     ];
-    assert_gives(&gatus::convert(&yaml(file)), monitors, &report);
+    assert_gives(&from_gatus(&yaml(file)), monitors, &report);
 }
 
 #[test]
@@ -134,11 +147,15 @@ endpoints:
     let monitors = r#"
 - { name: api, target: "https://${HOST}:${PORT}/", interval: "${EVERY}",
     expect: { status: [200-399], body: a }, assert: ['response.body.contains("b")'] }
-- { name: feed, type: websocket, target: "wss://a.example", websocket: { send: hi, expect: ho } }
+- { name: feed, type: websocket, target: "wss://a.example", enabled: false, websocket: { send: hi, expect: ho } }
 - { name: rpc, type: grpc, target: "a.example:443", grpc: { tls: true }, tls: { verify: false } }
 - { name: ping, type: icmp, target: a.example }
 "#;
-    assert_gives(&gatus::convert(&yaml(file)), monitors, &["feed: the condition `[IP] == 1`"]);
+    assert_gives(
+        &from_gatus(&yaml(file)),
+        monitors,
+        &["feed: the condition `[IP] == 1`. The monitor is paused"],
+    );
 }
 
 #[test]
@@ -159,11 +176,11 @@ shop:
   retry: 3
 "#;
     let monitors = r#"
-- { name: shop, target: "https://a.example", interval: 30s, timeout: 30s, policy: { fail_after: 4 },
+- { name: shop, target: "https://a.example", enabled: false, interval: 30s, timeout: 30s, policy: { fail_after: 4 },
     expect: { status: ["201"] }, assert: [response.status < 400] }
 "#;
     let report = [
-        "shop: the assertion `header empty `",
+        "shop: the assertion `header empty `. The monitor is paused",
         "shop: its regions: all your regions check it",
         "shop: `timeout` of 45s: it is 30s instead",
         "shop: the header `Connection`: it must not be a header that frames or routes the message",
@@ -200,7 +217,7 @@ scrape_configs:
 "#;
     let monitors = r#"
 - &web { name: web-a-example, target: "https://a.example", interval: 30s, timeout: 5s, labels: { tier: "1" },
-    http: { method: POST, body: "{}" } }
+    http: { method: POST, body: "{}" }, assert: ["!has(tls.version)"] }
 - { <<: *web, name: web-b-example, target: "http://b.example" }
 - { name: mail-a-example-25, type: tcp, target: "a.example:25",
     tcp: { steps: [{ expect_regex: "(?mR)^220" }, { send: "QUIT\r\n" }] } }
@@ -213,10 +230,8 @@ scrape_configs:
         "module hops: `icmp.ttl` must be a whole number from 0 to 255",
         "hops a.example: the whole monitor: the module `hops` is missing or unreadable",
         "web: the option `dns_sd_configs`",
-        "web: the option `relabel_configs[1]`",
-        "module post: the option `http.fail_if_ssl`",
     ];
-    assert_gives(&blackbox::convert(&yaml(modules), &yaml(prometheus)), monitors, &report);
+    assert_gives(&from_blackbox(&yaml(modules), &yaml(prometheus)), monitors, &report);
 }
 
 #[test]

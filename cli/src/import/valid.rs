@@ -7,12 +7,13 @@ use super::draft::{Draft, has_variable};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::expression::Expression;
 use hyperverge_protocol::limits;
-use hyperverge_protocol::monitor::{Method, MonitorSpec, TlsOptions};
+use hyperverge_protocol::monitor::{Kind, Method, MonitorSpec, TlsOptions};
 use hyperverge_protocol::problem::FieldProblem;
 use serde_json::json;
 
 /// `Err` has the rules that the monitor still breaks.
 pub(super) fn make(draft: &mut Draft) -> Result<(), String> {
+    super::host::move_to_target(draft);
     lower_to_limits(draft);
     remove_invalid_lists(draft);
     let mut problems = draft.spec.check();
@@ -33,8 +34,17 @@ fn lower_to_limits(draft: &mut Draft) {
     lower(&mut spec.interval, Span(spec.kind.longest_interval()), "interval", left_out);
     lower(&mut spec.http.redirects, limits::REDIRECTS, "http.redirects", left_out);
     lower(&mut spec.policy.fail_after, limits::STREAK_MAX, "policy.fail_after", left_out);
+    lower(&mut spec.policy.recover_after, limits::STREAK_MAX, "policy.recover_after", left_out);
     if let Some(timeout) = &mut spec.timeout {
         lower(timeout, spec.interval.min(Span(limits::TIMEOUT_MAX)), "timeout", left_out);
+    }
+    if spec.kind == Kind::Icmp {
+        spec.icmp.size = spec.icmp.size.max(limits::PAYLOAD_MIN);
+        // The other programs send one packet unless they are told otherwise.
+        if spec.icmp.spacing.0 * u32::from(spec.icmp.packets) > spec.timeout().0 {
+            spec.icmp.packets = 1;
+            spec.icmp.spacing = spec.icmp.spacing.min(spec.timeout());
+        }
     }
     if variables.is_empty() {
         // A slower check has failed already.
@@ -66,15 +76,20 @@ fn remove_invalid_lists(draft: &mut Draft) {
         let most = limits::NAME_BYTES;
         left_out.push(format!("the label `{name}`: it must have 1 to {most} bytes on one line"));
     }
+    let mut lost = Vec::new();
     spec.assert.retain(|source| {
         let rule = match Expression::parse(source, spec.kind) {
             _ if *has_variables && has_variable(source) => None,
             Ok(expression) => expression.pointless().map(|rule| rule.to_string()),
             Err(rule) => Some(rule.to_string()),
         };
-        left_out.extend(rule.iter().map(|rule| format!("the assertion `{source}`: it {rule}")));
+        lost.extend(rule.iter().map(|rule| format!("the assertion `{source}`: it {rule}")));
         rule.is_none()
     });
+    let most = limits::ASSERTIONS;
+    let beyond = spec.assert.split_off(spec.assert.len().min(most)).into_iter();
+    lost.extend(beyond.map(|source| format!("the assertion `{source}`: a monitor has {most}")));
+    lost.iter().for_each(|what| draft.pause(what));
 }
 
 /// Removes the field of a problem, if the check is still of use without it.
@@ -91,7 +106,6 @@ fn remove_refused(draft: &mut Draft, problem: &FieldProblem) {
             format!("its body, because a {} request has none", http.method.as_str())
         }
         (_, Some(header)) => match http.headers.remove(header) {
-            Some(_) if header.eq_ignore_ascii_case("host") => HOST.to_owned(),
             Some(_) => format!("the header `{header}`: it {}", problem.rule),
             None => return,
         },
@@ -99,9 +113,6 @@ fn remove_refused(draft: &mut Draft, problem: &FieldProblem) {
     };
     draft.leave_out(what);
 }
-
-const HOST: &str =
-    "the header `Host`: put its name into `target`, and the address into `network.addresses`";
 
 /// Whether only `apply` can judge a field, because it needs the value of an environment variable.
 fn waits_for_variable(draft: &Draft, field: &str) -> bool {

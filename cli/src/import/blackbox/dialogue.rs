@@ -72,11 +72,11 @@ pub(super) fn add_messages(dialogue: &[Exchange], draft: &mut Draft) {
             Exchange { expect: None, send, .. },
             Exchange { expect: Some(pattern), send: None, .. },
         ] => (send, pattern),
-        _ => return draft.leave_out("its dialogue: a check sends one text, and waits for one"),
+        _ => return draft.pause("its dialogue: a check sends one text, and waits for one"),
     };
     draft.spec.websocket.send.clone_from(send);
     if pattern.contains(|c| SPECIAL.contains(c)) {
-        draft.leave_out(format!("the pattern `{pattern}`: set a plain text in `websocket.expect`"));
+        draft.pause(&format!("the pattern `{pattern}`: set a plain text in `websocket.expect`"));
     } else {
         draft.spec.websocket.expect = Some(pattern.clone());
     }

@@ -1,139 +1,130 @@
 //! A job of Prometheus: which module it asks about which targets.
 
-use super::Modules;
-use crate::import::draft::{Draft, Period};
+use super::files;
+use super::modules::Modules;
+use super::periods::Periods;
+use super::relabel::{Labels, Rules};
+use crate::import::draft::{Draft, Period, has_variable};
 use crate::import::imported::Imported;
-use crate::import::loose;
+use hyperverge_protocol::monitor::Kind;
 use serde::Deserialize;
 use serde_json::Value;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
 
 const ADDRESS: &str = "__address__";
-const MODULE: &str = "__param_module";
 const TARGET: &str = "__param_target";
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
 pub(super) struct Job {
-    pub(super) scrape_interval: Option<Period>,
-    params: Params,
-    static_configs: Vec<Targets>,
+    scrape_interval: Option<Period>,
+    scrape_timeout: Option<Period>,
+    params: BTreeMap<String, Vec<String>>,
+    static_configs: Vec<Group>,
+    file_sd_configs: Vec<Files>,
     relabel_configs: Vec<Value>,
 }
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
-struct Params {
-    module: Vec<String>,
-    target: Vec<String>,
+struct Files {
+    files: Vec<String>,
 }
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
-struct Targets {
+struct Group {
     targets: Vec<String>,
-    labels: BTreeMap<String, String>,
-}
-
-#[derive(Default, Deserialize)]
-#[serde(default)]
-struct Relabelling {
-    action: Option<String>,
-    source_labels: Vec<String>,
-    target_label: String,
-    regex: Option<String>,
-    replacement: Option<String>,
+    labels: Labels,
 }
 
 impl Job {
-    /// Adds a monitor for each target.
-    pub(super) fn add(&self, name: &str, modules: &mut Modules, imported: &mut Imported) {
-        let read = |rule| loose::plain::<Relabelling>(rule).unwrap_or_default();
-        let rules: Vec<_> = self.relabel_configs.iter().map(read).collect();
-        let mut is_rewritten = false;
-        for (at, rule) in rules.iter().enumerate().filter(|(_, rule)| !rule.is_usual()) {
-            imported.leave_out(name, format!("the option `relabel_configs[{at}]`"));
-            is_rewritten |= [MODULE, TARGET].contains(&rule.target_label.as_str());
+    /// Adds a monitor for each target. `path` is the file that has the job.
+    pub(super) fn add(
+        mut self,
+        name: &str,
+        path: &Path,
+        global: &Periods,
+        modules: &mut Modules,
+        imported: &mut Imported,
+    ) {
+        let rules = match Rules::read(&self.relabel_configs) {
+            Ok(rules) => rules,
+            Err(why) => return imported.leave_out(name, why),
+        };
+        self.read_files(name, path, imported);
+        let (scrape_interval, scrape_timeout) =
+            (self.scrape_interval.take(), self.scrape_timeout.take());
+        let periods = Periods { scrape_interval, scrape_timeout }.or(global);
+        let mut seen = BTreeSet::new();
+        for (address, labels) in self.targets(name) {
+            let Some(labels) = rules.apply(labels) else {
+                imported.leave_out(&format!("{name} {address}"), "`relabel_configs` drops it");
+                continue;
+            };
+            if !seen.insert(labels.clone()) {
+                continue;
+            }
+            let target = labels.get(TARGET).map_or(address, String::as_str).trim();
+            let module = labels.get("__param_module").map_or("http_2xx", |name| name.trim());
+            let draft = modules.convert(module, target, imported).map(|mut draft| {
+                // No target has `${`, so a tool such as Flux fills it in.
+                draft.has_variables = has_variable(target);
+                Periods::of(&labels).or(&periods).set(&mut draft);
+                add_labels(name, &labels, &mut draft);
+                draft
+            });
+            let short = target.trim_start_matches("https://").trim_start_matches("http://");
+            imported.add(&format!("{name} {short}"), draft);
         }
-        for group in &self.static_configs {
-            for address in &group.targets {
-                let (wanted, target) = self.question(name, group, address, &rules);
-                let short = target.trim_start_matches("https://").trim_start_matches("http://");
-                let title = format!("{name} {short}");
-                let Some(module) = modules.get(wanted, imported) else {
-                    let why = match wanted {
-                        "" => "`params.module` names no module".to_owned(),
-                        _ => format!("the module `{wanted}` is missing or unreadable"),
-                    };
-                    imported.leave_out(&title, format!("the whole monitor: {why}"));
-                    continue;
-                };
-                let draft = module.convert(target).map(|mut draft| {
-                    draft.set_periods(self.scrape_interval.clone(), module.timeout.clone());
-                    group.label(&mut draft);
-                    if is_rewritten {
-                        draft.pause("the target or module that `relabel_configs` gives it");
-                    }
-                    draft
-                });
-                imported.add(&title, draft);
+    }
+
+    fn read_files(&mut self, name: &str, path: &Path, imported: &mut Imported) {
+        for pattern in self.file_sd_configs.iter().flat_map(|config| &config.files) {
+            for file in files::read(pattern, path, name, imported) {
+                let whose = file.path.display().to_string();
+                let groups: Option<Vec<Group>> = imported.read(&whose, &file.value, |_, _| false);
+                for mut group in groups.unwrap_or_default() {
+                    group.labels.insert("__meta_filepath".to_owned(), whose.clone());
+                    self.static_configs.push(group);
+                }
             }
         }
     }
 
-    /// The module and the target. A rule overrides a label, and a label overrides `params`.
-    fn question<'a>(
-        &'a self,
-        job: &'a str,
-        group: &'a Targets,
-        address: &'a str,
-        rules: &'a [Relabelling],
-    ) -> (&'a str, &'a str) {
-        let mut labels = BTreeMap::from([(ADDRESS, address), (TARGET, address), ("job", job)]);
-        labels.extend(self.params.module.first().map(|module| (MODULE, module.as_str())));
-        labels.extend(self.params.target.first().map(|target| (TARGET, target.as_str())));
-        let own = group.labels.iter().filter(|(_, value)| !value.is_empty());
-        labels.extend(own.map(|(name, value)| (name.as_str(), value.as_str())));
-        for rule in rules {
-            if let Some(value) = rule.copied().and_then(|source| labels.get(source).copied()) {
-                labels.insert(&rule.target_label, value);
-            }
-        }
-        let value = |name| labels.get(name).copied().unwrap_or_default().trim();
-        (value(MODULE), value(TARGET))
+    /// Each address, and its labels before relabelling. A label overrides `params`.
+    fn targets<'a>(&'a self, name: &'a str) -> impl Iterator<Item = (&'a str, Labels)> {
+        let param = |(key, values): (&String, &Vec<String>)| {
+            Some((format!("__param_{key}"), values.first()?.clone()))
+        };
+        self.static_configs.iter().flat_map(move |group| {
+            group.targets.iter().map(move |address| {
+                let mut labels: Labels = self.params.iter().filter_map(param).collect();
+                labels.insert("job".to_owned(), name.to_owned());
+                labels.extend(group.labels.clone().into_iter().filter(|(_, it)| !it.is_empty()));
+                labels.insert(ADDRESS.to_owned(), address.clone());
+                (address.as_str(), labels)
+            })
+        })
     }
 }
 
-impl Targets {
-    /// Labels that begin with `__` are options of Prometheus.
-    fn label(&self, draft: &mut Draft) {
-        for (name, value) in &self.labels {
-            if !name.starts_with("__") {
-                draft.spec.labels.insert(name.clone(), value.clone());
-            } else if name != MODULE && name != TARGET {
-                draft.leave_out(format!("the label `{name}`"));
+/// Labels that begin with `__` are options of Prometheus. `job` and `instance` are in the name.
+fn add_labels(job: &str, labels: &Labels, draft: &mut Draft) {
+    for (name, value) in labels {
+        let spec = &mut draft.spec;
+        match (name.as_str(), spec.kind) {
+            ("__param_hostname", Kind::Http) => {
+                spec.http.headers.insert("Host".to_owned(), value.clone());
             }
-        }
-    }
-}
-
-impl Relabelling {
-    /// The label whose value it copies unchanged, if it does so.
-    fn copied(&self) -> Option<&str> {
-        let is_copy = self.action.as_ref().is_none_or(|it| it.eq_ignore_ascii_case("replace"))
-            && self.regex.as_ref().is_none_or(|regex| regex == "(.*)")
-            && self.replacement.as_ref().is_none_or(|text| text == "$1" || text == "${1}");
-        match self.source_labels.as_slice() {
-            [source] if is_copy => Some(source),
-            _ => None,
-        }
-    }
-
-    /// Whether it is one of the rules that send a target and a module to the exporter.
-    fn is_usual(&self) -> bool {
-        match self.target_label.as_str() {
-            MODULE | TARGET => self.copied().is_some_and(|source| !source.starts_with("__meta_")),
-            label => label == "instance" || label == ADDRESS,
+            ("__param_hostname", Kind::Tcp) => {
+                spec.tls.server_name.get_or_insert_with(|| value.clone());
+            }
+            ("instance", _) if labels.get(TARGET) == Some(value) => {}
+            ("job", _) if value == job => {}
+            _ if name.starts_with("__") => {}
+            _ => drop(spec.labels.insert(name.clone(), value.clone())),
         }
     }
 }

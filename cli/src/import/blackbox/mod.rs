@@ -1,97 +1,118 @@
 //! Converts blackbox_exporter: a monitor for each target of its Prometheus jobs.
 
+mod answer;
 mod dialogue;
+mod dns;
+mod files;
 mod http;
 mod job;
+mod kubernetes;
 mod module;
+mod modules;
+mod periods;
+mod relabel;
 #[cfg(test)]
 mod tests;
 
-use super::draft::Period;
+use super::documents::{Document, Search, items};
 use super::imported::{Imported, title};
+use super::loose;
 use job::Job;
-use module::Module;
-use serde::Deserialize;
+use modules::Modules;
+use periods::Periods;
 use serde_json::Value;
-use std::collections::BTreeMap;
+use std::path::PathBuf;
 
-/// Modules and jobs are read one by one, so that a bad one does not stop the others.
-#[derive(Default, Deserialize)]
-#[serde(default)]
-struct Exporter {
-    modules: BTreeMap<String, Value>,
-}
+const MODULES: Search = Search {
+    words: &["prober:"],
+    is_wanted: |value| {
+        value["modules"]
+            .as_object()
+            .is_some_and(|all| all.values().any(|it| it["prober"].is_string()))
+    },
+};
 
-#[derive(Default, Deserialize)]
-#[serde(default)]
-struct Prometheus {
-    global: Value,
-    scrape_configs: Vec<Value>,
-}
+const JOBS: Search = Search {
+    words: &["job_name:"],
+    is_wanted: |value| {
+        let keys = ["scrape_configs", "scrape_config_files", "job_name"];
+        keys.iter().any(|key| value.get(key).is_some()) || !kubernetes::jobs(value).is_empty()
+    },
+};
 
-#[derive(Default, Deserialize)]
-#[serde(default)]
-struct Global {
-    scrape_interval: Option<Period>,
-}
-
-/// Keys that are about Prometheus itself, or about its way to the exporter.
-const SERVER: [&str; 14] = [
+/// Keys of a job that are about Prometheus itself, or about its way to the exporter.
+const SERVER: [&str; 15] = [
     "authorization",
     "basic_auth",
-    "evaluation_interval",
+    "enable_compression",
+    "enable_http2",
+    "follow_redirects",
     "honor_labels",
     "honor_timestamps",
     "job_name",
+    "metric_relabel_configs",
     "metrics_path",
-    "otlp",
-    "remote_read",
-    "remote_write",
+    "refresh_interval",
+    "sample_limit",
     "scheme",
-    "storage",
+    "scrape_protocols",
     "tls_config",
-    "tracing",
 ];
 
-fn is_neutral(key: &str, _: &Value) -> bool {
-    SERVER.contains(&key)
+/// A job as it is written, with its file and the `global` section.
+struct Entry {
+    job: Value,
+    path: PathBuf,
+    global: Periods,
 }
 
-pub(super) fn convert(exporter: &Value, prometheus: &Value) -> Imported {
-    let mut imported = Imported::default();
-    let exporter: Exporter =
-        imported.read("the file of modules", exporter, |_, _| false).unwrap_or_default();
-    let prometheus: Prometheus =
-        imported.read("Prometheus", prometheus, is_neutral).unwrap_or_default();
-    let global: Global =
-        imported.read("global", &prometheus.global, is_neutral).unwrap_or_default();
-    let mut modules = Modules { entries: exporter.modules, read: BTreeMap::new() };
-    for entry in prometheus.scrape_configs.iter().filter(|job| asks_exporter(job)) {
-        let name = title(entry, "job_name", "job");
-        let Some(mut job) = imported.read::<Job>(&name, entry, is_neutral) else { continue };
-        job.scrape_interval = job.scrape_interval.or_else(|| global.scrape_interval.clone());
-        job.add(&name, &mut modules, &mut imported);
+pub(super) fn add(documents: &[Document], imported: &mut Imported) {
+    let (mut modules, mut entries) = (Modules::default(), Vec::new());
+    for document in documents {
+        modules.is_complete |= (MODULES.is_wanted)(&document.value);
+        for section in MODULES.run(document, imported) {
+            modules.entries.extend(section["modules"].as_object().cloned().unwrap_or_default());
+        }
+        for section in JOBS.run(document, imported) {
+            entries.extend(jobs(&section, document, imported));
+        }
     }
-    imported
-}
-
-/// The modules of the exporter, by name.
-struct Modules {
-    entries: BTreeMap<String, Value>,
-    read: BTreeMap<String, Option<Module>>,
-}
-
-impl Modules {
-    /// A module is read once, so its keys are reported once.
-    fn get(&mut self, name: &str, imported: &mut Imported) -> Option<&Module> {
-        let read = || {
-            imported.read(&format!("module {name}"), self.entries.get(name)?, module::is_neutral)
-        };
-        self.read.entry(name.to_owned()).or_insert_with(read).as_ref()
+    // A file of `scrape_config_files` may also be among the documents.
+    let mut seen = std::collections::BTreeSet::new();
+    entries.sort_by_key(|entry| entry.global.is_empty());
+    entries.retain(|entry| asks_exporter(&entry.job) && seen.insert(entry.job.to_string()));
+    if entries.is_empty() {
+        imported.leave_out("Prometheus", "no job or `Probe` in these files asks the exporter");
+    }
+    for Entry { job, path, global } in entries {
+        let name = title(&job, "job_name", "job");
+        if let Some(job) = imported.read::<Job>(&name, &job, |key, _| SERVER.contains(&key)) {
+            job.add(&name, &path, &global, &mut modules, imported);
+        }
     }
 }
 
-/// Other jobs scrape metrics, and are no checks.
+fn jobs(section: &Value, document: &Document, imported: &mut Imported) -> Vec<Entry> {
+    let listed = |section: &Value| -> Vec<Value> {
+        loose::plain(&section["scrape_configs"]).unwrap_or_default()
+    };
+    let mut jobs = listed(section);
+    jobs.extend(kubernetes::jobs(section));
+    jobs.extend(section.get("job_name").map(|_| section.clone()));
+    for pattern in items(&section["scrape_config_files"]).iter().filter_map(Value::as_str) {
+        let more = files::read(pattern, &document.path, "Prometheus", imported);
+        jobs.extend(more.iter().flat_map(|file| listed(&file.value)));
+    }
+    let global: Periods =
+        imported.read("global", &section["global"], |_, _| true).unwrap_or_default();
+    let entry = |job| Entry { job, path: document.path.clone(), global: global.clone() };
+    jobs.into_iter().map(entry).collect()
+}
+
+/// Other jobs scrape metrics, or ask another exporter with modules, such as that for SNMP.
 fn asks_exporter(job: &Value) -> bool {
-    !job["params"]["module"].is_null() || job["metrics_path"] == "/probe"
+    match job["metrics_path"].as_str() {
+        Some(path) if path != "/metrics" => path.trim_end_matches('/').ends_with("/probe"),
+        _ => !job["params"]["module"].is_null() || job.to_string().contains("\"/probe\""),
+    }
 }

@@ -1,11 +1,12 @@
-//! A module of blackbox_exporter, and its probers other than `http` and `websocket`.
+//! A module of blackbox_exporter, and its probers `tcp`, `icmp` and `grpc`.
 
 use super::dialogue::{self, Exchange};
+use super::dns::Dns;
 use super::http::{Http, Websocket};
 use crate::import::draft::{Draft, Period, host_and_port, unknown_type};
 use crate::import::loose;
 use hyperverge_protocol::egress::parse_endpoint;
-use hyperverge_protocol::monitor::{DnsTransport, Family, Kind, RecordType};
+use hyperverge_protocol::monitor::{Family, Kind, TlsVersion};
 use serde::Deserialize;
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -26,7 +27,7 @@ pub(super) struct Module {
 #[derive(Default, Deserialize)]
 #[serde(default)]
 struct Tcp {
-    preferred_ip_protocol: Option<IpProtocol>,
+    preferred_ip_protocol: String,
     ip_protocol_fallback: Option<bool>,
     tls: bool,
     tls_config: TlsConfig,
@@ -36,26 +37,17 @@ struct Tcp {
 #[derive(Default, Deserialize)]
 #[serde(default)]
 struct Icmp {
-    preferred_ip_protocol: Option<IpProtocol>,
+    preferred_ip_protocol: String,
     ip_protocol_fallback: Option<bool>,
     ttl: u8,
-}
-
-#[derive(Default, Deserialize)]
-#[serde(default)]
-struct Dns {
-    preferred_ip_protocol: Option<IpProtocol>,
-    ip_protocol_fallback: Option<bool>,
-    query_name: String,
-    query_type: RecordType,
-    transport_protocol: DnsTransport,
-    valid_rcodes: Vec<String>,
+    payload_size: u32,
+    dont_fragment: bool,
 }
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
 struct Grpc {
-    preferred_ip_protocol: Option<IpProtocol>,
+    preferred_ip_protocol: String,
     ip_protocol_fallback: Option<bool>,
     service: Option<String>,
     metadata: BTreeMap<String, Vec<String>>,
@@ -68,39 +60,27 @@ struct Grpc {
 pub(super) struct TlsConfig {
     insecure_skip_verify: bool,
     server_name: Option<String>,
-}
-
-#[derive(Clone, Copy, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub(super) enum IpProtocol {
-    Ip4,
-    Ip6,
+    min_version: String,
 }
 
 /// Whether an option that is not converted has its default value.
 pub(super) fn is_neutral(key: &str, value: &Value) -> bool {
     match key {
-        "enable_http2" | "recursion_desired" | "follow_redirects" => {
-            loose::plain(value) == Some(true)
-        }
+        "enable_http2" | "follow_redirects" => loose::plain(value) == Some(true),
         "query_class" => value == "IN",
-        "dns_over_tls"
-        | "dont_fragment"
-        | "enable_http3"
-        | "fail_if_not_ssl"
-        | "fail_if_ssl"
-        | "no_follow_redirects"
-        | "proxy_from_environment"
-        | "skip_resolve_phase_with_proxy" => loose::plain(value) == Some(false),
+        "proxy_from_environment" => loose::plain(value) == Some(false),
+        // A check always lets the proxy look up the name.
+        "skip_resolve_phase_with_proxy" => true,
         _ => false,
     }
 }
 
 /// A check has no preference, so the family is set only where the exporter has no fallback.
-pub(super) fn family(preferred: Option<IpProtocol>, fallback: Option<bool>) -> Family {
+pub(super) fn family(preferred: &str, fallback: Option<bool>) -> Family {
     match (preferred, fallback) {
-        (Some(IpProtocol::Ip4), Some(false)) => Family::Ipv4,
-        (Some(IpProtocol::Ip6), Some(false)) => Family::Ipv6,
+        ("ip6" | "", Some(false)) => Family::Ipv6,
+        // The exporter reads any other word as `ip4`.
+        (_, Some(false)) => Family::Ipv4,
         _ => Family::Any,
     }
 }
@@ -124,8 +104,11 @@ impl TlsConfig {
         if self.insecure_skip_verify {
             draft.skip_verification();
         }
+        if self.min_version == "TLS13" {
+            draft.spec.tls.min_version = TlsVersion::Tls13;
+        }
         match (&self.server_name, draft.spec.kind) {
-            (Some(_), Kind::Http) => draft.leave_out("the option `http.tls_config.server_name`"),
+            (Some(_), Kind::Http) if !draft.spec.target.starts_with("https:") => {}
             (name, _) => draft.spec.tls.server_name.clone_from(name),
         }
     }
@@ -134,7 +117,7 @@ impl TlsConfig {
 impl Tcp {
     fn convert(&self, target: &str) -> Result<Draft, String> {
         let mut draft = Draft::new(Kind::Tcp, target);
-        draft.spec.network.family = family(self.preferred_ip_protocol, self.ip_protocol_fallback);
+        draft.spec.network.family = family(&self.preferred_ip_protocol, self.ip_protocol_fallback);
         draft.spec.tcp.tls = self.tls;
         draft.spec.tcp.steps = dialogue::steps(&self.query_response)?;
         self.tls_config.add_to(&mut draft);
@@ -145,23 +128,12 @@ impl Tcp {
 impl Icmp {
     fn convert(&self, target: &str) -> Draft {
         let mut draft = Draft::new(Kind::Icmp, target);
-        draft.spec.network.family = family(self.preferred_ip_protocol, self.ip_protocol_fallback);
+        draft.spec.network.family = family(&self.preferred_ip_protocol, self.ip_protocol_fallback);
         draft.spec.icmp.ttl = Some(self.ttl).filter(|ttl| *ttl > 0);
-        draft
-    }
-}
-
-impl Dns {
-    /// The target of this prober is the name server.
-    fn convert(&self, server: &str) -> Draft {
-        let mut draft = Draft::new(Kind::Dns, &self.query_name);
-        let spec = &mut draft.spec;
-        spec.network.family = family(self.preferred_ip_protocol, self.ip_protocol_fallback);
-        spec.dns.server = Some(server.to_owned());
-        spec.dns.record = self.query_type;
-        spec.dns.transport = self.transport_protocol;
-        spec.expect.rcode.clone_from(&self.valid_rcodes);
-        draft.note_empty_answer();
+        draft.spec.icmp.dont_fragment = self.dont_fragment;
+        if self.payload_size > 0 {
+            draft.spec.icmp.size = u16::try_from(self.payload_size).unwrap_or(u16::MAX);
+        }
         draft
     }
 }
@@ -176,7 +148,7 @@ impl Grpc {
             false => None,
         };
         let mut draft = Draft::new(Kind::Grpc, &host_and_port(host, port));
-        draft.spec.network.family = family(self.preferred_ip_protocol, self.ip_protocol_fallback);
+        draft.spec.network.family = family(&self.preferred_ip_protocol, self.ip_protocol_fallback);
         draft.spec.grpc.tls = self.tls;
         draft.spec.grpc.service.clone_from(&self.service);
         let metadata = self.metadata.iter().map(|(name, values)| (name.clone(), values.join(",")));

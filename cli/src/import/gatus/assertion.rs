@@ -39,6 +39,11 @@ pub(super) fn of(left: &str, sign: &str, right: &str) -> Option<String> {
     })
 }
 
+/// The expression for a placeholder such as `[BODY].id`.
+pub(super) fn value(text: &str) -> Option<String> {
+    Operand::new(text).map(|operand| operand.value)
+}
+
 /// What a comparison with `true` or `false` wants its left side to be.
 pub(super) fn truth(sign: &str, right: &str) -> Option<bool> {
     let value: bool = right.parse().ok()?;
@@ -62,7 +67,7 @@ impl Operand {
 
     /// For a path such as `[BODY].items[0].id`.
     fn in_json(text: &str) -> Option<Self> {
-        let fits = |c: char| c.is_ascii_alphanumeric() || "._[]".contains(c);
+        let fits = |c: char| c.is_ascii_alphanumeric() || "._-[]".contains(c);
         let path = text.strip_prefix("[BODY]").filter(|path| path.starts_with(['.', '[']))?;
         let mut rest = path.chars().all(fits).then_some(path)?;
         let (mut value, mut guards) = ("response.json()".to_owned(), Vec::new());
@@ -70,11 +75,20 @@ impl Operand {
             let step;
             (step, rest) =
                 rest.split_at(rest[1..].find(['.', '[']).map_or(rest.len(), |at| at + 1));
-            guards.push(match step.strip_prefix('[') {
-                Some(index) => format!("size({value}) > {}", index.strip_suffix(']')?),
-                None => format!("has({value}{step})"),
-            });
-            value.push_str(step);
+            let (guard, access) = match step.strip_prefix('[') {
+                Some(index) => {
+                    (format!("size({value}) > {}", index.strip_suffix(']')?), step.to_owned())
+                }
+                None if step.contains('-')
+                    || step[1..].starts_with(|c: char| c.is_ascii_digit()) =>
+                {
+                    let key = json!(step[1..]);
+                    (format!("{key} in {value}"), format!("[{key}]"))
+                }
+                None => (format!("has({value}{step})"), step.to_owned()),
+            };
+            guards.push(guard);
+            value.push_str(&access);
             guards.push(format!("{value} != null"));
         }
         Some(Self { value, sort: Sort::Json, guards })

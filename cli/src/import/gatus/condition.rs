@@ -5,7 +5,7 @@ use super::pattern::{argument, choices, contained, regex};
 use crate::import::draft::{ANY_STATUS, Draft, has_variable};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::expression::Expression;
-use hyperverge_protocol::monitor::{Kind, RecordType, StatusRange};
+use hyperverge_protocol::monitor::{Kind, RecordType, StatusRange, Step};
 use hyperverge_protocol::pattern::Pattern;
 
 const DAY_MS: u64 = 86_400_000;
@@ -35,17 +35,9 @@ pub(super) fn add_all(conditions: &[String], draft: &mut Draft) {
         draft.spec.invert = true;
         return;
     }
-    let lost: Vec<_> = conditions.iter().filter(|one| convert(one, draft).is_none()).collect();
-    for condition in &lost {
-        let names = |placeholder| condition.to_uppercase().contains(placeholder);
-        let advice = if names("[DOMAIN_EXPIRATION]") { ": create a `domain` monitor" } else { "" };
-        let what = format!("the condition `{condition}`{advice}");
-        // Without one of these, the check would accept what Gatus refuses in the first place.
-        let is_basic = ["[CONNECTED]", "[DNS_RCODE]", "[STATUS]"].into_iter().any(names);
-        if is_basic || lost.len() == conditions.len() {
-            draft.pause(&what);
-        } else {
-            draft.leave_out(what);
+    for condition in conditions {
+        if convert(condition, draft).is_none() {
+            draft.pause(&format!("the condition `{condition}`"));
         }
     }
     if kind == Kind::Dns && !conditions.iter().any(|one| one.to_uppercase().contains("[BODY]")) {
@@ -64,13 +56,11 @@ fn convert(condition: &str, draft: &mut Draft) -> Option<()> {
         | (Kind::Grpc, "[BODY].status", "==", "SERVING")
         | (Kind::Dns, "[BODY]", "==", "pat(*.*.*.*)") => {}
         (_, "[RESPONSE_TIME]", "<" | "<=", _) => {
-            let limit = right.parse().map(Span::from_millis).or_else(|_| right.parse()).ok()?;
+            let limit = span(right)?;
             expect.latency = Some(expect.latency.map_or(limit, |other| other.min(limit)));
         }
         (_, "[CERTIFICATE_EXPIRATION]", ">" | ">=", _) => {
-            let days = right.parse::<Span>().ok()?.as_millis().div_ceil(DAY_MS);
-            let days = u32::try_from(days).ok().filter(|days| *days > 0)?;
-            expect.certificate_days = expect.certificate_days.max(Some(days));
+            expect.certificate_days = expect.certificate_days.max(Some(days(right)?));
         }
         (Kind::Dns, "[DNS_RCODE]", "==", _) if expect.rcode.is_empty() => {
             expect.rcode = choices(right).into_iter().map(str::to_owned).collect();
@@ -78,6 +68,9 @@ fn convert(condition: &str, draft: &mut Draft) -> Option<()> {
         (Kind::Dns, "[BODY]", "==", _) if !right.ends_with(')') => expect_record(right, draft)?,
         (Kind::Websocket, "[BODY]", "==", _) if spec.websocket.expect.is_none() => {
             spec.websocket.expect = Some(contained(right)?.to_owned());
+        }
+        (Kind::Tcp, "[BODY]", "==", _) if spec.tcp.steps.len() == 1 => {
+            spec.tcp.steps.push(Step::Expect(contained(right)?.to_owned()));
         }
         (Kind::Udp, "[BODY]", "==", _) if spec.udp.expect.is_none() => {
             spec.udp.expect = Some(contained(right)?.to_owned());
@@ -97,8 +90,18 @@ fn convert(condition: &str, draft: &mut Draft) -> Option<()> {
     Some(())
 }
 
+/// A number without a unit means milliseconds.
+fn span(text: &str) -> Option<Span> {
+    text.parse().map(Span::from_millis).or_else(|_| text.parse()).ok()
+}
+
+/// The days that must be left, for a time that must be left.
+pub(super) fn days(text: &str) -> Option<u32> {
+    u32::try_from(span(text)?.as_millis().div_ceil(DAY_MS).max(1)).ok()
+}
+
 /// The side with the placeholder, the sign, and the other side, which has none.
-fn parts(condition: &str) -> Option<(String, &'static str, &str)> {
+pub(super) fn parts(condition: &str) -> Option<(String, &'static str, &str)> {
     let ((left, right), (sign, mirrored)) = SIGNS
         .into_iter()
         .find_map(|signs| Some((condition.split_once(&format!(" {} ", signs.0))?, signs)))?;

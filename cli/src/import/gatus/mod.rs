@@ -1,32 +1,44 @@
-//! Converts the `endpoints` of a Gatus configuration.
+//! Converts a Gatus configuration.
 
+mod alerting;
 mod assertion;
 mod condition;
+mod domain;
 mod endpoint;
+mod external;
 mod pattern;
+mod suite;
 #[cfg(test)]
 mod tests;
 mod variables;
 
+use super::documents::{self, Document, Search, items};
+use super::draft::Draft;
 use super::imported::{Imported, title};
 use super::loose;
+use alerting::Providers;
 use serde::Deserialize;
+use serde::de::DeserializeOwned;
 use serde_json::Value;
+use std::collections::BTreeMap;
 
+/// Entries are read one by one, so that a bad one does not stop the others.
 #[derive(Default, Deserialize)]
 #[serde(default, rename_all = "kebab-case")]
 struct Configuration {
-    /// Each is read by itself, so that a bad one does not stop the others.
     endpoints: Vec<Value>,
-    external_endpoints: Option<Value>,
-    suites: Option<Value>,
-    alerting: Option<Value>,
+    /// The name of `endpoints` before Gatus 3.3.
+    services: Vec<Value>,
+    external_endpoints: Vec<Value>,
+    suites: Vec<Value>,
+    alerting: BTreeMap<String, Value>,
     maintenance: Option<Value>,
 }
 
 /// Keys of the configuration that are about Gatus's own server.
-const SERVER: [&str; 9] = [
+const SERVER: [&str; 10] = [
     "concurrency",
+    "connectivity",
     "debug",
     "disable-monitoring-lock",
     "metrics",
@@ -37,35 +49,80 @@ const SERVER: [&str; 9] = [
     "web",
 ];
 
-pub(super) fn convert(file: &Value) -> Imported {
-    let mut imported = Imported::default();
-    let read = imported.read("the file", file, |key, _| SERVER.contains(&key));
-    let configuration: Configuration = read.unwrap_or_default();
-    for mut entry in configuration.endpoints {
-        let title = format!("{} {}", title(&entry, "group", ""), title(&entry, "name", "monitor"));
-        match variables::rewrite(&mut entry) {
-            Ok(()) => drop(imported.add_entry(title.trim(), &entry, is_neutral, endpoint::convert)),
-            Err(why) => imported.leave_out(title.trim(), why),
-        }
-    }
-    for (part, section, advice) in [
-        (
-            "external-endpoints",
-            configuration.external_endpoints,
-            "create a `heartbeat` monitor for each program that reports",
-        ),
-        ("suites", configuration.suites, "create a `flow` monitor for each suite"),
-        ("alerting", configuration.alerting, "create a channel for each provider"),
-        ("maintenance", configuration.maintenance, "create a maintenance window"),
-    ] {
-        if section.is_some() {
-            imported.leave_out(part, advice);
-        }
-    }
-    imported
+const SEARCH: Search = Search {
+    words: &["conditions:", "external-endpoints:", "alerting:"],
+    is_wanted: is_configuration,
+};
+
+/// Kubernetes also has `endpoints`, and Prometheus has `alerting`.
+fn is_configuration(value: &Value) -> bool {
+    let is_check = |entry: &Value| entry.get("url").or(entry.get("conditions")).is_some();
+    let has_providers = value["alerting"].as_object().is_some_and(|providers| {
+        providers.values().any(Value::is_object) && !providers.contains_key("alertmanagers")
+    });
+    ["endpoints", "services"].iter().any(|key| items(&value[key]).iter().any(is_check))
+        || ["external-endpoints", "suites"].iter().any(|key| value[key].is_array())
+        || has_providers
+        || value["maintenance"]["start"].is_string()
 }
 
-/// For the keys of an endpoint. `ui` says what Gatus's dashboard shows.
+/// Merges the configurations in the documents, as Gatus merges the files of a folder.
+pub(super) fn add(documents: &[Document], imported: &mut Imported) {
+    let mut file = Value::Null;
+    for document in documents {
+        for part in SEARCH.run(document, imported) {
+            documents::merge(&mut file, part);
+        }
+    }
+    // Other keys often hold anchors.
+    let read = imported.read("the file", &file, |key, _| {
+        SERVER.contains(&key) || key.starts_with("x-") || key.starts_with(['.', '_'])
+    });
+    let configuration: Configuration = read.unwrap_or_default();
+    let providers = Providers::add(configuration.alerting, imported);
+    let mut entries = Entries { providers, imported };
+    for entry in configuration.endpoints.into_iter().chain(configuration.services) {
+        entries.add(entry, endpoint::convert);
+    }
+    for entry in configuration.external_endpoints {
+        entries.add(entry, |external| Ok(external::convert(external)));
+    }
+    for entry in configuration.suites {
+        entries.add(entry, suite::convert);
+    }
+    if configuration.maintenance.is_some() {
+        imported.leave_out("maintenance", "create a maintenance window");
+    }
+}
+
+struct Entries<'a> {
+    providers: Providers,
+    imported: &'a mut Imported,
+}
+
+impl Entries<'_> {
+    fn add<T: DeserializeOwned>(&mut self, mut entry: Value, read: fn(T) -> Result<Draft, String>) {
+        let title = format!("{} {}", title(&entry, "group", ""), title(&entry, "name", "monitor"));
+        let title = title.trim();
+        if let Err(why) = variables::rewrite(&mut entry) {
+            return self.imported.leave_out(title, why);
+        }
+        let domain = domain::take(&mut entry);
+        let with_alerts = |mut draft: Draft| {
+            self.providers.connect(&entry["alerts"], &mut draft);
+            draft
+        };
+        if domain.is_none() || !loose::is_empty(&entry["conditions"]) {
+            self.imported.add_entry(title, &entry, is_neutral, |it| read(it).map(with_alerts));
+        }
+        if let Some(domain) = domain {
+            self.imported.add(&format!("{title} domain"), Ok(with_alerts(domain)));
+        }
+    }
+}
+
+/// For the keys of an entry. `ui` says what Gatus's dashboard shows. A report needs no `token`.
 fn is_neutral(key: &str, value: &Value) -> bool {
-    key == "ui" || (key == "store-cookies" && loose::plain(value) == Some(false))
+    ["alerts", "name", "token", "ui"].contains(&key)
+        || (key == "store-cookies" && loose::plain(value) == Some(false))
 }

@@ -1,8 +1,7 @@
 //! Conditions and placeholders of Gatus, and the verdicts of their monitors.
 
-use super::convert;
-use crate::import::Imported;
-use crate::import::tests::{assert_gives, yaml};
+use crate::import::tests::{assert_gives, from_gatus as convert, yaml};
+use crate::import::{Imported, resource};
 use hyperverge_protocol::expression::{Expression, Facts};
 use hyperverge_protocol::monitor::Kind;
 use hyperverge_protocol::outcome::{Observation, Outcome};
@@ -139,4 +138,65 @@ endpoints:
 "#;
     let report = ["g a: the value of `[RANDOM_STRING_…` in its body: a check sends the name"];
     assert_gives(&convert(&yaml(file)), monitors, &report);
+}
+
+#[test]
+fn oauth2_keeps_its_client_credentials() {
+    let file = r#"
+endpoints:
+  - { name: a, url: "https://a.example/", conditions: ["[STATUS] == 200"], client: { oauth2: {
+      token-url: "https://id.example/token", client-id: probe, client-secret: $SECRET, scopes: [read, list] } } }
+"#;
+    let monitors = r#"
+- { name: a, target: "https://a.example/", expect: { status: ["200"] }, http: { auth: { oauth2: {
+    token_url: "https://id.example/token", client_id: probe, client_secret: "${SECRET}", scopes: [read, list] } } } }
+"#;
+    assert_gives(&convert(&yaml(file)), monitors, &[]);
+}
+
+#[test]
+fn config_map_and_helm_values_are_merged() {
+    let file = r#"
+items:
+  - { kind: ServiceMonitor, spec: { endpoints: [{ port: http }] } }
+  - config: { alerting: { slack: { webhook-url: $HOOK, default-alert: { failure-threshold: 5 } } } }
+  - kind: ConfigMap
+    data:
+      config.yaml: |
+        endpoints:
+          - { name: a, url: $URL, conditions: ["[STATUS] == 200"], alerts: [{ type: slack, success-threshold: 4 }] }
+"#;
+    let monitors = r#"
+- { name: a, target: "${URL}", expect: { status: ["200"] }, notify: [slack], policy: { fail_after: 5, recover_after: 4 } }
+"#;
+    let imported = convert(&yaml(file));
+    assert_gives(&imported, monitors, &[]);
+    let channel = r#"
+{ kind: Channel, name: slack, type: slack_webhook, config: { url: "${HOOK}" }, default: false, enabled: true }
+"#;
+    assert_eq!(resource::of_channel(&imported.channels[0]), yaml(channel));
+}
+
+#[test]
+fn domains_jobs_and_suites_get_their_kinds() {
+    let file = r#"
+endpoints: [{ name: a, url: "https://a.example:8443/b", conditions: ["[DOMAIN_EXPIRATION] > 240h"] }]
+external-endpoints: [{ name: job, token: made-up, heartbeat: { interval: 2h } }]
+suites:
+  - name: order
+    context: { item: tea }
+    endpoints:
+      - { name: buy, url: "https://a.example/[CONTEXT].item", conditions: ["[STATUS] == 201"], store: { id: "[BODY].order-id" } }
+      - { name: undo, url: "https://a.example/[CONTEXT].id", conditions: ["[STATUS] == 204"], always-run: true }
+"#;
+    let imported = convert(&yaml(file));
+    let [domain, job, order] = imported.monitors.as_slice() else {
+        panic!("{:?}", imported.left_out)
+    };
+    assert_eq!((domain.spec.target.as_str(), domain.spec.domain.expect_days), ("a.example", 10));
+    assert_eq!((job.spec.kind, json!(job.spec.interval)), (Kind::Heartbeat, json!("2h")));
+    let steps = json!(order.spec.flow.steps);
+    assert_eq!([&steps[0]["path"], &steps[1]["path"]], ["/tea", "/{{id}}"]);
+    assert_eq!(steps[0]["take"]["id"], r#"response.json()["order-id"]"#);
+    assert!(order.spec.enabled && steps[1]["cleanup"] == true);
 }

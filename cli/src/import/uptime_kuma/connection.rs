@@ -36,7 +36,7 @@ pub(super) fn convert(kind: Kind, entry: &Entry) -> Result<Draft, String> {
     }
     let query = entry.database_query.trim().trim_end_matches(';');
     if kind != Kind::Redis && !query.is_empty() && !query.eq_ignore_ascii_case("select 1") {
-        draft.leave_out("its query: a check only logs in, and sees whether the server answers");
+        draft.pause("its query: a check only logs in, and sees whether the server answers");
     }
     Ok(draft)
 }

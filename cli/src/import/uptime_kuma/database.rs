@@ -8,6 +8,8 @@ use std::path::Path;
 
 const TAGS: &str = "(SELECT json_group_array(json_object('name', tag.name, 'value', monitor_tag.value))
     FROM monitor_tag JOIN tag ON tag.id = monitor_tag.tag_id WHERE monitor_tag.monitor_id = monitor.id)";
+const NOTIFIED: &str = "(SELECT json_group_array(notification_id) FROM monitor_notification
+    WHERE monitor_id = monitor.id)";
 /// Reads status pages with their groups, and the ids of each group's monitors.
 const PAGES: &str = "SELECT json_object('name', slug, 'title', title, 'published', published,
         'host', (SELECT domain FROM status_page_cname c WHERE c.status_page_id = p.id LIMIT 1),
@@ -34,7 +36,9 @@ pub(super) async fn read(path: &Path) -> Result<Value> {
         path.display()
     );
     let tags = if has(&["tag", "monitor_tag"]) { TAGS } else { "NULL" };
-    let monitors = rows(&format!("SELECT *, {tags} AS tags FROM monitor ORDER BY id")).await?;
+    let notified = if has(&["monitor_notification"]) { NOTIFIED } else { "NULL" };
+    let more = format!("{tags} AS tags, {notified} AS notificationIDList");
+    let monitors = rows(&format!("SELECT *, {more} FROM monitor ORDER BY id")).await?;
     let (mut pages, mut notifications) = (Vec::<Value>::new(), Vec::new());
     if has(&["status_page", "group", "monitor_group", "status_page_cname"]) {
         for row in rows(PAGES).await? {
@@ -42,7 +46,7 @@ pub(super) async fn read(path: &Path) -> Result<Value> {
         }
     }
     if has(&["notification"]) {
-        notifications = rows("SELECT name FROM notification ORDER BY id").await?;
+        notifications = rows("SELECT * FROM notification ORDER BY id").await?;
     }
     Ok(json!({ "monitorList": monitors, "notificationList": notifications, "pages": pages }))
 }

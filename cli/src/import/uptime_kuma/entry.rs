@@ -22,7 +22,10 @@ pub(super) struct Entry {
     pub(super) upside_down: bool,
     pub(super) tags: Vec<Value>,
     #[serde(rename = "notificationIDList")]
-    pub(super) notifications: Option<Value>,
+    pub(super) notifications: Value,
+    pub(super) conditions: Value,
+    #[serde(alias = "ipFamily")]
+    pub(super) ip_family: String,
     pub(super) hostname: String,
     pub(super) port: Option<u32>,
     #[serde(alias = "ignoreTls")]
@@ -56,6 +59,12 @@ pub(super) struct Entry {
     pub(super) proxy_id: Option<String>,
     #[serde(alias = "accepted_statuscodes")]
     pub(super) accepted_statuscodes_json: Vec<String>,
+    #[serde(alias = "jsonPath")]
+    pub(super) json_path: String,
+    #[serde(alias = "jsonPathOperator")]
+    pub(super) json_path_operator: Option<String>,
+    #[serde(alias = "expectedValue")]
+    pub(super) expected_value: String,
     pub(super) keyword: String,
     #[serde(alias = "invertKeyword")]
     pub(super) invert_keyword: bool,
@@ -90,13 +99,14 @@ pub(super) struct Entry {
 }
 
 /// Fields whose text is JSON.
-const JSON: [&str; 7] = [
+const JSON: [&str; 8] = [
     "accepted_statuscodes",
     "accepted_statuscodes_json",
     "conditions",
     "grpcBody",
     "grpc_body",
     "headers",
+    "notificationIDList",
     "tags",
 ];
 
@@ -104,8 +114,8 @@ const JSON: [&str; 7] = [
 const RECORDS: &str = "childrenids createddate dnslastresult forceinactive id includesensitivedata \
     maintenance parent path pathname pushtoken screenshot userid weight";
 /// Beginnings of keys that only a type or a login uses that the report names as a whole.
-const OF_OTHER_TYPES: &str = "authdomain authworkstation docker expectedvalue game grpcprotobuf \
-    jsonpath kafka location manual mqtt oauth rabbitmq radius remotebrowser snmp systemservice";
+const OF_OTHER_TYPES: &str = "authdomain authworkstation docker game grpcprotobuf \
+    kafka location manual mqtt oauth rabbitmq radius remotebrowser snmp systemservice";
 /// The defaults of options that are not converted, besides `false` and 0.
 const DEFAULTS: [(&str, &str); 11] = [
     ("expectedtlsalert", "none"),
@@ -128,6 +138,13 @@ pub(super) fn normalised(mut entry: Value) -> Value {
         && !fields.contains_key("authMethod")
     {
         fields.entry("auth_method").or_insert_with(|| "basic".into());
+    }
+    // Lists that people write leave out the usual type, and have a `url` for every type.
+    if entry.is_object() && loose::is_empty(&entry["type"]) && entry["url"].is_string() {
+        entry["type"] = "http".into();
+    }
+    if entry["type"] == "ping" && loose::is_empty(&entry["hostname"]) {
+        entry["hostname"] = entry["url"].clone();
     }
     for key in JSON {
         if let Some(value) = entry.get_mut(key)

@@ -45,11 +45,14 @@ pub(super) fn convert(entry: &Entry, word: &str) -> Result<Draft, String> {
     match word {
         // A monitor keeps its keyword when its type changes. Only `keyword` uses it.
         "keyword" => draft.expect_text(&entry.keyword, !entry.invert_keyword),
-        "json-query" => draft.leave_out("its JSON query: write it in `assert`"),
+        "json-query" => match super::assertion::json_query(entry) {
+            Some(assertion) => draft.spec.assert.push(assertion),
+            None => draft.pause("its JSON query: write it in `assert`"),
+        },
         _ => {}
     }
     if entry.proxy_id.is_some() {
-        draft.leave_out("its proxy: set `http.proxy`");
+        draft.pause("its proxy: set `http.proxy`");
     }
     Ok(draft)
 }
@@ -111,7 +114,7 @@ fn auth(entry: &Entry, draft: &mut Draft) -> Option<Auth> {
             None
         }
         other => {
-            draft.leave_out(format!("its sign-in by `{other}`"));
+            draft.pause(&format!("its sign-in by `{other}`"));
             None
         }
     }

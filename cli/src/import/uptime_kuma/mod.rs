@@ -1,10 +1,12 @@
 //! Converts a backup or a database of Uptime Kuma.
 
+mod assertion;
 mod connection;
 mod database;
 mod entry;
 mod http;
 mod monitor;
+mod notification;
 #[cfg(test)]
 mod tests;
 
@@ -13,8 +15,9 @@ use super::imported::{Imported, slug, title, unique};
 use super::loose;
 use super::resource::{Group, Part, StatusPage};
 use anyhow::{Context, Result};
+use notification::Channels;
 use serde::Deserialize;
-use serde_json::Value;
+use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Read;
 use std::path::Path;
@@ -26,7 +29,9 @@ const DATABASE: &[u8] = b"SQLite format 3";
 #[serde(default, rename_all = "camelCase")]
 struct Backup {
     /// A list, or an object with the ids as keys.
+    #[serde(alias = "monitors")]
     monitor_list: Value,
+    #[serde(alias = "notifications")]
     notification_list: Vec<Value>,
     /// Only a database has them.
     pages: Vec<Value>,
@@ -63,7 +68,7 @@ pub(super) async fn read(path: &Path) -> Result<Imported> {
 
 pub(super) fn convert(file: &Value) -> Imported {
     let mut imported = Imported::default();
-    let read = imported.read("the file", file, |key, _| key == "version");
+    let read = imported.read("the file", &as_backup(file), |key, _| key == "version");
     let backup: Backup = read.unwrap_or_default();
     let entries = match backup.monitor_list {
         Value::Null => Vec::new(),
@@ -71,6 +76,7 @@ pub(super) fn convert(file: &Value) -> Imported {
         Value::Object(by_id) => by_id.into_values().collect(),
         other => vec![other],
     };
+    let channels = Channels::add(&backup.notification_list, &mut imported);
     let mut names = Names::new();
     let paused = in_paused_groups(&entries);
     for mut entry in entries.into_iter().map(entry::normalised) {
@@ -79,20 +85,29 @@ pub(super) fn convert(file: &Value) -> Imported {
         if follows_group {
             entry["active"] = false.into();
         }
-        let name = imported.add_entry(&title, &entry, entry::is_neutral, monitor::convert);
+        let name = imported.add_entry(&title, &entry, entry::is_neutral, |entry| {
+            monitor::convert(entry, &channels)
+        });
         if follows_group && name.is_some() {
             imported.leave_out(&title, "its group, which is paused. The monitor is paused");
         }
         names.extend(name.map(|name| (id, (title, name))));
-    }
-    for channel in &backup.notification_list {
-        imported.leave_out(&title(channel, "name", ""), "a notification: create a channel for it");
     }
     for entry in &backup.pages {
         let page = imported.read(&title(entry, "name", "status page"), entry, |_, _| false);
         imported.pages.extend(page.map(|page| status_page(page, &names)));
     }
     imported
+}
+
+/// Scripts keep a bare list, the monitors by their ids, or one monitor.
+fn as_backup(file: &Value) -> Value {
+    let is_monitor = |entry: &Value| entry["type"].is_string() || entry["url"].is_string();
+    match file {
+        Value::Object(_) if is_monitor(file) => json!({ "monitorList": [file] }),
+        Value::Object(fields) if !fields.values().all(is_monitor) => file.clone(),
+        _ => json!({ "monitorList": file }),
+    }
 }
 
 fn is_paused(entry: &Value) -> bool {

@@ -1,14 +1,16 @@
 //! Converts a monitor of Uptime Kuma: what all types share, and the small types.
 
 use super::entry::Entry;
-use super::{connection, http};
+use super::notification::Channels;
+use super::{assertion, connection, http};
 use crate::import::draft::{Draft, host_and_port, unknown_type};
 use crate::import::imported::{slug, title};
+use crate::import::loose;
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::limits::TIMEOUT_MAX;
-use hyperverge_protocol::monitor::{Kind, Security, StartTls};
+use hyperverge_protocol::monitor::{Family, Kind, Security, StartTls};
 
-pub(super) fn convert(entry: Entry) -> Result<Draft, String> {
+pub(super) fn convert(entry: Entry, channels: &Channels) -> Result<Draft, String> {
     let mut draft = match entry.r#type.trim().to_lowercase().as_str() {
         word @ ("http" | "keyword" | "json-query") => http::convert(&entry, word)?,
         "websocket-upgrade" => http::websocket(&entry),
@@ -36,6 +38,11 @@ pub(super) fn convert(entry: Entry) -> Result<Draft, String> {
         // Uptime Kuma sets the timeout to 80 % of the interval, which can exceed the limit here.
         spec.timeout = span(entry.timeout).map(|timeout| timeout.min(Span(TIMEOUT_MAX)));
         spec.invert = entry.upside_down;
+        spec.network.family = match entry.ip_family.as_str() {
+            "ipv4" => Family::Ipv4,
+            "ipv6" => Family::Ipv6,
+            _ => Family::Any,
+        };
         if let Some(retries) = entry.maxretries {
             spec.policy.fail_after = retries.saturating_add(1);
         }
@@ -43,10 +50,23 @@ pub(super) fn convert(entry: Entry) -> Result<Draft, String> {
             draft.leave_out("its interval between retries");
         }
     }
-    if entry.notifications.is_some() {
-        draft.leave_out("which notifications it uses: name channels in `notify`");
-    }
+    draft.spec.notify = channels.named(&entry.notifications);
+    add_conditions(&entry, &mut draft);
     Ok(draft)
+}
+
+/// A monitor keeps its conditions when its type changes. Only these types use them.
+fn add_conditions(entry: &Entry, draft: &mut Draft) {
+    let kind = draft.spec.kind;
+    if loose::is_empty(&entry.conditions)
+        || !matches!(kind, Kind::Dns | Kind::Mysql | Kind::Postgres)
+    {
+        return;
+    }
+    match assertion::dns_conditions(entry).filter(|_| kind == Kind::Dns) {
+        Some(assertion) => draft.spec.assert.push(assertion),
+        None => draft.pause("its conditions: write them in `assert`"),
+    }
 }
 
 /// Uptime Kuma verifies the certificate of a port only if it also warns of its expiry.
@@ -69,11 +89,7 @@ fn port(entry: &Entry) -> Draft {
 }
 
 fn ntp(entry: &Entry) -> Draft {
-    let mut draft = Draft::new(Kind::Ntp, &entry.hostname);
-    if entry.port.is_some_and(|port| port != 123) {
-        draft.leave_out("the option `port`");
-    }
-    draft
+    Draft::new(Kind::Ntp, &host_and_port(&entry.hostname, entry.port.filter(|port| *port != 123)))
 }
 
 fn dns(entry: &Entry) -> Draft {
@@ -118,7 +134,7 @@ fn grpc(entry: &Entry) -> Draft {
 
 fn push(entry: &Entry) -> Draft {
     let mut draft = Draft::new(Kind::Heartbeat, &entry.name);
-    draft.leave_out("its address for reports: the page of the new monitor shows another one");
+    draft.note_report_address();
     if entry.maxretries > Some(0) {
         draft.leave_out("its retries: `heartbeat.grace` says how late a report may be");
     }

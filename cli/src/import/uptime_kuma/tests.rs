@@ -95,3 +95,55 @@ pages: [{ name: shop, title: "${shop}" }]
     assert_gives(&imported, monitors, &report);
     assert_eq!(resource::of_page(&imported.pages[0])["title"], "$${shop}");
 }
+
+#[test]
+fn oauth2_keeps_its_client_credentials_and_audience() {
+    let file = r#"
+monitorList:
+  - &a { name: a, type: http, url: "https://a.example", authMethod: oauth2-cc, oauth_token_url: "https://id.example/token",
+      oauth_client_id: probe, oauth_client_secret: made-up, oauth_auth_method: client_secret_basic, oauth_scopes: ~ }
+  - { <<: *a, name: b, oauth_scopes: "read  list", oauth_audience: orders }
+"#;
+    let monitors = r#"
+- { name: a, target: "https://a.example", http: { auth: { oauth2: &client {
+    token_url: "https://id.example/token", client_id: probe, client_secret: made-up } } } }
+- { name: b, target: "https://a.example", http: { auth: { oauth2: { <<: *client, scopes: [read, list], audience: orders } } } }
+"#;
+    assert_gives(&convert(&yaml(file)), monitors, &[]);
+}
+
+#[test]
+fn bare_list_keeps_queries_and_conditions() {
+    let file = r#"
+- &a { name: a, type: json-query, url: "https://a.example", jsonPath: "$.a[0].b", expectedValue: 5 }
+- { <<: *a, name: b, jsonPath: $count(a) }
+- { name: c, type: dns, hostname: a.example, conditions: [
+    { operator: equals, value: 192.0.2.1 }, { andOr: or, operator: not_starts_with, value: "10." }] }
+"#;
+    let monitors = r#"
+- { name: a, target: "https://a.example", assert: ['string(response.json()["a"][0]["b"]) == "5"'] }
+- { name: b, target: "https://a.example", enabled: false }
+- { name: c, type: dns, target: a.example,
+    assert: ['dns.answers.exists(record, (record == "192.0.2.1" || !(record.startsWith("10."))))'] }
+"#;
+    let report = ["b: its JSON query: write it in `assert`. The monitor is paused"];
+    assert_gives(&convert(&yaml(file)), monitors, &report);
+}
+
+#[test]
+fn monitor_names_the_channels_of_its_notifications() {
+    let file = r#"
+notificationList:
+  - { id: 1, name: Phone, config: '{"type": "ntfy", "ntfyserverurl": "https://a.example/", "ntfytopic": "b"}' }
+  - { id: 2, name: Other, config: '{"type": "gotify"}' }
+monitorList: [{ name: a, url: "https://a.example", notificationIDList: { "1": true, "2": true } }]
+"#;
+    let imported = convert(&yaml(file));
+    let report = ["Other: a notification by `gotify`: create a channel, such as a `custom` one"];
+    assert_gives(
+        &imported,
+        r#"[{ name: a, target: "https://a.example", notify: [phone] }]"#,
+        &report,
+    );
+    assert_eq!(resource::of_channel(&imported.channels[0])["config"]["url"], "https://a.example/b");
+}

@@ -9,12 +9,7 @@ const FILES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/import");
 const PROGRAMS: [(&str, &[&str], usize, &[&str]); 6] = [
     ("openapi", &["openapi.yaml"], 2, &["POST /drinks", "--value id="]),
     ("curl", &["curl.txt"], 1, &["`if-none-match`"]),
-    (
-        "gatus",
-        &["gatus.yaml"],
-        9,
-        &["[DOMAIN_EXPIRATION] > 720h", "its alerts", "the last record", "alerting"],
-    ),
+    ("gatus", &["gatus.yaml"], 10, &["the last record"]),
     (
         "openstatus",
         &["openstatus.yaml"],
@@ -26,21 +21,14 @@ const PROGRAMS: [(&str, &[&str], usize, &[&str]); 6] = [
         &["blackbox.yml", "prometheus.yml"],
         5,
         &[
-            "`http.fail_if_header_matches`",
-            "`Host`",
             "the first 1 MiB",
             "`Host`",
             "parts of what it received",
-            "`file_sd_configs`",
+            "`more.yml`",
             "NOERROR without a record",
         ],
     ),
-    (
-        "uptime-kuma",
-        &["uptime-kuma.json"],
-        6,
-        &["which notifications", "a group", "`docker`", "a notification"],
-    ),
+    ("uptime-kuma", &["uptime-kuma.json"], 6, &["a notification", "a group", "`docker`"]),
 ];
 
 /// The same text as editors of other systems save it.

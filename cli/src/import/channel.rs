@@ -1,0 +1,70 @@
+//! Converts the notification services of another program to channels.
+
+use super::draft::has_variable;
+use super::imported::title;
+use hyperverge_control_core::notification::{ChannelConfig, ChannelKind};
+use serde::Serialize;
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+
+#[derive(Debug, Serialize)]
+#[serde(tag = "kind")]
+pub(super) struct Channel {
+    /// It is set when the channel is added to the others.
+    pub(super) name: String,
+    r#type: &'static str,
+    config: BTreeMap<&'static str, String>,
+    /// Always false, so that only the monitors that name the channel notify it.
+    default: bool,
+    pub(super) enabled: bool,
+    /// Whether `${NAME}` in its texts is a variable.
+    #[serde(skip)]
+    pub(super) has_variables: bool,
+}
+
+/// The program's word for a service, the kind of channel, and each field with the program's key.
+pub(super) type Service = (&'static str, &'static str, &'static [(&'static str, &'static str)]);
+
+impl Channel {
+    pub(super) fn new(services: &[Service], word: &str, settings: &Value) -> Result<Self, String> {
+        let service = services.iter().find(|service| service.0.eq_ignore_ascii_case(word));
+        let (_, kind, fields) = service.ok_or_else(|| match word {
+            "" => "a notification without a type: create a channel for it".to_owned(),
+            _ => format!("a notification by `{word}`: create a channel, such as a `custom` one"),
+        })?;
+        let values = fields.iter().map(|(field, key)| (*field, title(settings, key, "")));
+        let mut config: BTreeMap<_, _> = values.filter(|(_, value)| !value.is_empty()).collect();
+        if let Some(topic) = config.remove("topic") {
+            let server =
+                config.get("url").map_or("https://ntfy.sh", |url| url.trim_end_matches('/'));
+            config.insert("url", format!("{server}/{topic}"));
+        }
+        if *kind == "opsgenie" {
+            let region = if config.remove("region").as_deref() == Some("eu") { ".eu" } else { "" };
+            config.insert("url", format!("https://api{region}.opsgenie.com"));
+        }
+        let name = String::new();
+        Ok(Self { name, r#type: kind, config, default: false, enabled: true, has_variables: false })
+    }
+
+    /// `Err` says why `apply` would refuse the channel.
+    pub(super) fn check(&self) -> Result<(), String> {
+        if self.config.get("url").is_some_and(|url| url.starts_with("http:")) {
+            return Err(
+                "its channel: create it yourself, because `http` needs `[egress] allow`".into()
+            );
+        }
+        let kind = self.r#type.parse::<ChannelKind>().map_err(|rule| rule.to_string())?;
+        // Only `apply` knows the value of a variable.
+        let waits = |field: &str| {
+            let has_it =
+                |(name, text): (&&str, &String)| field.contains(name) && has_variable(text);
+            self.has_variables && self.config.iter().any(has_it)
+        };
+        let problems = ChannelConfig::read(kind, json!(self.config)).err().unwrap_or_default();
+        match problems.iter().find(|problem| !waits(&problem.field)) {
+            Some(problem) => Err(format!("its channel: `{}` {}", problem.field, problem.rule)),
+            None => Ok(()),
+        }
+    }
+}
