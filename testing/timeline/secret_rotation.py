@@ -15,7 +15,7 @@ from pathlib import Path
 from .clock import sleep, wait_for
 from .installation import Installation
 from .limits import SETTLE_DEADLINE, START_DEADLINE
-from .secret_managers import Moto, Vault
+from .vault_and_moto import Moto, Vault
 from .secret_target import SecretTarget
 from .servers import Servers
 
