@@ -19,8 +19,8 @@ use crate::commands::{
 };
 use crate::session::Output;
 use crate::{
-    backtest, check, client, code, commands, demo, discover, gate, import, incidents, login, monitors, print,
-    status,
+    backtest, check, client, code, commands, demo, discover, gate, import, incidents, login,
+    monitors, print, status,
 };
 use clap::{CommandFactory, Parser, Subcommand};
 use std::path::PathBuf;

@@ -15,9 +15,9 @@ from pathlib import Path
 from .clock import sleep, wait_for
 from .installation import Installation
 from .limits import SETTLE_DEADLINE, START_DEADLINE
-from .vault_and_moto import Moto, Vault
 from .secret_target import SecretTarget
 from .servers import Servers
+from .vault_and_moto import Moto, Vault
 
 REFRESH = 2
 CHANGE_DEADLINE = 10
