@@ -32,7 +32,7 @@ pub(super) enum PeopleCommand {
 impl PeopleCommand {
     pub(super) async fn run(self) -> anyhow::Result<()> {
         let (Self::Recover { source, .. } | Self::Link { source, .. }) = &self;
-        let settings = load_settings(&source)?;
+        let settings = load_settings(source)?;
         let store = open(&settings).await?;
         let (done, warnings) = match self {
             Self::Recover { email, .. } => {

@@ -92,7 +92,8 @@ fn find(path: &Path, files: &mut Vec<PathBuf>, most: usize) -> Result<()> {
     for entry in entries {
         let name = entry.file_name().unwrap_or_default().to_string_lossy().into_owned();
         let kind = entry.extension().unwrap_or_default().to_string_lossy().to_lowercase();
-        if !name.starts_with('.') && (entry.is_dir() || EXTENSIONS.contains(&kind.as_str())) {
+        let is_left_out = name.starts_with('.') || name.ends_with(".schema.json");
+        if !is_left_out && (entry.is_dir() || EXTENSIONS.contains(&kind.as_str())) {
             find(&entry, files, most)?;
         }
         if files.len() > most {

@@ -11,6 +11,8 @@ pub(super) struct Plan {
     pub(super) monitors: Vec<PlannedMonitor>,
     /// Also those of skipped targets, whose monitors stay as they are.
     pub(super) names: BTreeSet<String>,
+    /// A target got no name, so any stored monitor may be its own.
+    pub(super) has_unnamed: bool,
     pub(super) skipped: Vec<String>,
     pub(super) notes: Vec<String>,
     pub(super) failures: Vec<String>,
@@ -29,7 +31,9 @@ impl Plan {
         let mut plan = Self { notes, failures, ..Self::default() };
         for target in &targets {
             for monitor in &template.monitors {
-                let planned = monitor.name(target).and_then(|name| {
+                let name = monitor.name(target);
+                plan.has_unnamed |= name.is_err();
+                let planned = name.and_then(|name| {
                     plan.names.insert(name.clone());
                     let resource = monitor.resource(&name, target)?;
                     Ok(PlannedMonitor { name, origin: target.origin.clone(), resource })

@@ -18,6 +18,7 @@ const BATCH: usize = 500;
 const ATTEMPTS: usize = 12;
 const EMPTY: &str = "the source lists no target, so its monitors stay as they are. \
     If that is right, add --allow-empty";
+const UNSURE: &str = "it stays, because it may belong to a skipped target";
 
 #[derive(Debug)]
 pub(super) struct Synchroniser<'a> {
@@ -43,9 +44,14 @@ impl<'a> Synchroniser<'a> {
         let stored = Pages::of(&self.client, "monitors").all::<Page<Monitor>, Monitor>().await?;
         let (mut missing, foreign): (Vec<_>, Vec<_>) =
             stored.iter().partition(|monitor| monitor.source.as_ref() == Some(source));
-        for batch in without_foreign(plan, &foreign, &mut report).chunks(BATCH) {
+        let wanted = without_foreign(plan, &foreign, &mut report);
+        for batch in wanted.chunks(BATCH) {
             self.apply(batch.to_vec(), &mut report).await?;
         }
+        // A refused monitor with a new name may be the successor of a stored one.
+        let existing: BTreeSet<_> =
+            stored.iter().map(|one| &one.spec.name).chain(&report.created).collect();
+        let is_unsure = plan.has_unnamed || wanted.iter().any(|one| !existing.contains(&one.name));
         missing.retain(|one| !plan.names.contains(&one.spec.name) && (one.spec.enabled || *prune));
         if plan.names.is_empty() && plan.failures.is_empty() && !missing.is_empty() && !allow_empty
         {
@@ -53,6 +59,11 @@ impl<'a> Synchroniser<'a> {
         }
         if !report.failures.is_empty() {
             missing.clear();
+        }
+        if is_unsure {
+            report
+                .notes
+                .extend(missing.drain(..).map(|one| format!("{}: {UNSURE}", one.spec.name)));
         }
         self.vanished.set(missing.iter().map(|monitor| &monitor.spec.name), now);
         for monitor in missing {

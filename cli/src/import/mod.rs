@@ -62,9 +62,10 @@ pub enum Command {
     },
     /// Convert the modules of blackbox_exporter, and the Prometheus configuration that uses them.
     Blackbox {
-        /// Files or folders, also with Helm values, ConfigMaps or Probe resources.
-        #[arg(required = true, value_name = "PATH")]
-        paths: Vec<PathBuf>,
+        /// A file or folder, also with Helm values, ConfigMaps or Probe resources.
+        path: PathBuf,
+        /// More of them, such as the configuration of Prometheus.
+        more: Vec<PathBuf>,
         #[command(flatten)]
         into: Into,
     },
@@ -97,7 +98,9 @@ pub(crate) async fn run(command: Command) -> Result<()> {
         Command::UptimeKuma { file, into } => (uptime_kuma::read(&file).await?, into),
         Command::Gatus { paths, into } => (convert(&paths, gatus::add)?, into),
         Command::Openstatus { file, into } => (openstatus::convert(&document(&file)?), into),
-        Command::Blackbox { paths, into } => (convert(&paths, blackbox::add)?, into),
+        Command::Blackbox { path, more, into } => {
+            (convert(&[vec![path], more].concat(), blackbox::add)?, into)
+        }
         Command::Openapi { options, into } => (openapi::read(&options)?, into),
         Command::Curl { options, into } => (curl::read(&options)?, into),
     };

@@ -100,7 +100,7 @@ pub async fn restore(args: RestoreArgs) -> anyhow::Result<String> {
 
 /// Replaces the wrapping key. Returns the text to print.
 pub async fn rotate_wrapping_key(source: &SettingsArgs) -> anyhow::Result<String> {
-    let settings = load_settings(&source)?;
+    let settings = load_settings(source)?;
     let rotated = super::rotate_wrapping_key(&settings).await?;
     let mut text = rotated.secrets.lines();
     text.push(match &rotated.to_change {

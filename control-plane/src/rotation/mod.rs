@@ -67,7 +67,7 @@ impl KeysCommand {
         | Self::Rotate { source, .. }
         | Self::Retire { source, .. }
         | Self::Reset { source, .. }) = &self;
-        let settings = load_settings(&source)?;
+        let settings = load_settings(source)?;
         let url = settings.database.url.expose();
         // Opening the store would create an empty database.
         let has_keys = !crate::backup::fingerprints::of(url).await?.is_empty();

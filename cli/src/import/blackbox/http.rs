@@ -102,6 +102,9 @@ impl Http {
             spec.http.headers.insert("Authorization".to_owned(), value.trim().to_owned());
         }
         spec.http.compression = !["", "identity"].contains(&self.compression.as_str());
+        if spec.http.compression {
+            draft.left_out.push("that an answer without compression fails".to_owned());
+        }
         if self.enable_http3 {
             spec.http.version = HttpVersion::Http3;
         } else if self.enable_http2 == Some(false) {

@@ -27,16 +27,20 @@ impl FromStr for BaseUrl {
 }
 
 impl BaseUrl {
-    /// Returns false, and changes nothing, if the monitor's target is no URL.
+    /// Returns false, and changes nothing, if no request of the monitor can move.
     pub fn move_monitor(&self, spec: &mut MonitorSpec) -> bool {
         let origin = match spec.kind {
             Kind::Http | Kind::Flow => self.origin.clone(),
             Kind::Websocket => self.origin.replacen("http", "ws", 1),
             _ => return false,
         };
-        let before = std::mem::take(&mut spec.target);
         let moved = |url: &str| format!("{origin}{}{}", self.path, split(url).1);
         let origin_of = |url: &str| parse_url(split(url).0).map(|url| url.origin()).ok();
+        let before = spec.target.clone();
+        let mut urls = spec.flow.steps.iter().map(|step| step.url.as_deref().unwrap_or(&before));
+        if spec.kind == Kind::Flow && urls.all(|url| origin_of(url) != origin_of(&before)) {
+            return false;
+        }
         spec.target = moved(&before);
         for step in &mut spec.flow.steps {
             match &mut step.url {
@@ -45,7 +49,10 @@ impl BaseUrl {
                 None => step.path.insert_str(0, &self.path),
             }
         }
-        // They would lead the check back to the old deployment.
+        // Both could lead the check back to the old deployment.
+        if spec.kind == Kind::Http {
+            spec.http.redirects = 0;
+        }
         spec.network.addresses.clear();
         true
     }
@@ -73,6 +80,7 @@ mod tests {
     fn nothing_of_the_service_stays_at_the_old_host() {
         let http = moved(json!({ "target": "https://a.test/x?q={{uuid}}", "network": { "addresses": ["192.0.2.1"] } })).unwrap();
         assert_eq!(http["target"], "http://canary.test:8080/v2/x?q={{uuid}}");
+        assert_eq!(http["http"]["redirects"], 0);
         assert!(!http.to_string().contains("192.0.2.1"));
         let socket = moved(json!({ "kind": "websocket", "target": "wss://a.test" })).unwrap();
         assert_eq!(socket["target"], "ws://canary.test:8080/v2");
@@ -88,5 +96,10 @@ mod tests {
             ["/v2/a", "http://canary.test:8080/v2/b", "https://login.test/c"]
         );
         assert_eq!(moved(json!({ "kind": "tcp", "target": "a.test:1" })), None);
+        let elsewhere = json!({ "steps": [{ "name": "a", "url": "https://b.test/" }] });
+        assert_eq!(
+            moved(json!({ "kind": "flow", "target": "https://a.test", "flow": elsewhere })),
+            None
+        );
     }
 }

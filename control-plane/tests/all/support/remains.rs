@@ -36,7 +36,7 @@ impl Remains {
         let mut remains = Self { file, connection };
         remains
             .run(
-                "CREATE TABLE secrets (id INTEGER PRIMARY KEY, text TEXT);
+                "CREATE TABLE planted (id INTEGER PRIMARY KEY, text TEXT);
                 CREATE TABLE others (key BLOB PRIMARY KEY, value TEXT)",
             )
             .await;
@@ -45,7 +45,7 @@ impl Remains {
             let repeated = (1 + round * round * 37 % 2_000) * i64::from(page_size.div_ceil(4_096));
             let insert = |id: i64, text: &str, times: i64| {
                 format!(
-                    "INSERT INTO secrets VALUES ({id}, '{text}' || replace(hex(zeroblob({times})), '00', '{text}'));"
+                    "INSERT INTO planted VALUES ({id}, '{text}' || replace(hex(zeroblob({times})), '00', '{text}'));"
                 )
             };
             let other = |count: i64, length: i64| {
@@ -59,17 +59,17 @@ impl Remains {
                 (0..9).map(|n| insert(id + n, SECRET, n * 3)).collect::<String>()
                     + &insert(id + 9, SECRET, repeated),
                 other(5, 40),
-                format!("UPDATE secrets SET text = 'sealed' WHERE id = {before};")
-                    + &format!("DELETE FROM secrets WHERE id = {before} + 9;")
+                format!("UPDATE planted SET text = 'sealed' WHERE id = {before};")
+                    + &format!("DELETE FROM planted WHERE id = {before} + 9;")
                     + &insert(before + 9, "sealed--", repeated / 3),
-                format!("DELETE FROM secrets WHERE id > {before} AND id < {before} + 8;"),
+                format!("DELETE FROM planted WHERE id > {before} AND id < {before} + 8;"),
                 other(1, 900 + round * 30),
             ];
             for step in steps {
                 remains.run(&format!("BEGIN; {step} COMMIT")).await;
             }
         }
-        remains.run("UPDATE secrets SET text = 'sealed' WHERE text LIKE 'hunter2%'").await;
+        remains.run("UPDATE planted SET text = 'sealed' WHERE text LIKE 'hunter2%'").await;
         let drop = format!(
             "CREATE TABLE dropped AS
                 WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < {dropped})
@@ -78,8 +78,8 @@ impl Remains {
         );
         remains.run(&drop).await;
         remains.run("PRAGMA wal_checkpoint(TRUNCATE)").await;
-        remains.run(&format!("INSERT INTO secrets VALUES (-99, '{SECRET}')")).await;
-        remains.run("UPDATE secrets SET text = 'sealed' WHERE id = -99").await;
+        remains.run(&format!("INSERT INTO planted VALUES (-99, '{SECRET}')")).await;
+        remains.run("UPDATE planted SET text = 'sealed' WHERE id = -99").await;
         remains
     }
 
@@ -95,7 +95,7 @@ impl Remains {
     /// Every row that was planted.
     pub(crate) async fn rows(&mut self) -> Vec<(Vec<u8>, String)> {
         let sql =
-            "SELECT CAST(id AS BLOB), text FROM secrets UNION ALL SELECT key, value FROM others";
+            "SELECT CAST(id AS BLOB), text FROM planted UNION ALL SELECT key, value FROM others";
         let rows = sqlx::query(sql).fetch_all(&mut self.connection).await.unwrap();
         let mut rows: Vec<_> = rows.iter().map(|row| (row.get(0), row.get(1))).collect();
         rows.sort();

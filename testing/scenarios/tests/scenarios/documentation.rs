@@ -60,10 +60,11 @@ async fn furnish(bed: &Bed) -> Result<()> {
     for (list, what) in furniture {
         let name = what["name"].as_str().unwrap_or_default();
         if bed.id_of(list, name).await.is_err() {
-            bed.client
-                .post::<Value>(list, &what)
-                .await
-                .with_context(|| format!("making {name}"))?;
+            let made = bed.client.post::<Value>(list, &what).await;
+            if let Some(secret) = made.with_context(|| format!("making {name}"))?["secret"].as_str()
+            {
+                bed.receiver()?.set_secret("documentation", secret)?;
+            }
         }
     }
     until("an incident of shop", WITHIN, async || {
@@ -90,6 +91,7 @@ async fn run(bed: &Bed, token: &str, commands: &str) -> Result<()> {
         .env("HOME", folder.path())
         .env("HYPERVERGE_URL", &url)
         .env("HYPERVERGE_TOKEN", token)
+        .envs([("TOKEN", "made-up-token"), ("NEW_TOKEN", "another-made-up-token")])
         .stdin(Stdio::null())
         .kill_on_drop(true)
         .output();

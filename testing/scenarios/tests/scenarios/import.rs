@@ -75,7 +75,7 @@ pub(crate) async fn all(shell: &Shell, folder: &Path) -> Result<()> {
         let file = folder.join(format!("{program}.yaml"));
         std::fs::write(&file, first.context("an import")?)?;
         let path = file.to_str().context("a path of text")?;
-        let ran = shell.run(&["diff", "-f", path, "--source", program]).await?;
+        let ran = shell.run(&["diff", "-f", path, "--source", program, "--take-over"]).await?;
         // One is there already, by the same name.
         let taken = ran.out.lines().filter(|line| line.contains(" Monitor ")).count();
         ensure!(ran.code == Some(7) && taken == monitors, "{program}: {ran:?}");

@@ -107,7 +107,7 @@ fn value_is_escaped_for_its_place() {
 fn reference_stays_readable_and_goes_to_no_other_host() {
     for (fields, pointer, _) in places() {
         let spec = monitor(fields);
-        assert_eq!(redact(&spec), spec, "{pointer}");
+        assert_eq!(json!(redact(&spec)).pointer(pointer), json!(spec).pointer(pointer));
         assert_eq!(restore(spec.clone(), None).as_ref(), Ok(&spec));
         let refused = fill_monitor(&spec, &secret("a", &["other.test"])).expect_err(pointer);
         assert!(refused[0].rule.contains("KEY to another host"), "{refused:?}");

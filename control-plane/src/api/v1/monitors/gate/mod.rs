@@ -108,7 +108,7 @@ async fn prepare(
         _ if !draft.problems.is_empty() => None,
         spec if !spec.enabled => Some("it is paused"),
         spec if spec.kind == Kind::Heartbeat => Some("it is a job, which reports itself"),
-        _ => (!is_moved).then_some("its target is no URL, so it cannot move to the base URL"),
+        _ => (!is_moved).then_some("none of its requests can move to the base URL"),
     };
     if let Some(why) = skipped {
         return Ok((TestedMonitor { skipped: Some(why.to_owned()), ..item }, None));

@@ -60,7 +60,10 @@ pub(super) async fn select(
             (whole(&monitor), Draft { value: monitor.spec, problems: Vec::new() });
         selected.push(Selected { name, draft: Ok(draft), stored });
     }
-    for spec in wanted.specs {
+    for (index, spec) in wanted.specs.into_iter().enumerate() {
+        if !spec.is_object() {
+            return Err(Problem::field(format!("specs[{index}]"), "must be an object"));
+        }
         let name = shortened(spec["name"].as_str().unwrap_or_default());
         let stored = find(tx, organisation, &name).await?.as_ref().and_then(whole);
         let draft = match JsonBody(spec.to_string().into()).copied(&returned::MONITOR) {
