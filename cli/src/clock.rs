@@ -4,6 +4,7 @@
 use hyperverge_api_types::Timestamp;
 use rand::RngExt;
 use rand::distr::Alphanumeric;
+use rand::rngs::ThreadRng;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 /// Characters of a generated password.
@@ -16,8 +17,13 @@ pub(crate) fn now() -> Timestamp {
     Timestamp(i64::try_from(elapsed.as_millis()).unwrap_or(i64::MAX))
 }
 
-/// A random password.
+/// A random generator with a seed of the system.
 #[expect(clippy::disallowed_methods, reason = "the one place")]
+pub(crate) fn rng() -> ThreadRng {
+    rand::rng()
+}
+
+/// A random password.
 pub fn password() -> String {
-    rand::rng().sample_iter(Alphanumeric).take(PASSWORD_CHARS).map(char::from).collect()
+    rng().sample_iter(Alphanumeric).take(PASSWORD_CHARS).map(char::from).collect()
 }

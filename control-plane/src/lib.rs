@@ -12,6 +12,7 @@ pub mod clock;
 mod console;
 pub mod evaluation;
 mod feasible;
+pub mod generation;
 pub mod ingest;
 pub mod keys;
 pub mod limits;

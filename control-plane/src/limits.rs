@@ -3,6 +3,7 @@
 //! A number here bounds a queue, a body, a page or a wait. What an operator may
 //! want to change is a setting instead (`[limits]`).
 
+mod generation;
 mod jobs;
 mod keys;
 mod people;
@@ -11,6 +12,7 @@ mod requests;
 mod secrets;
 mod subscribers;
 
+pub use generation::*;
 pub use jobs::*;
 pub use keys::*;
 pub use people::*;
@@ -311,6 +313,16 @@ pub const PAST_IDENTITIES: i64 = 100_000;
 pub const LISTED_DEPENDENTS: usize = 100;
 /// Results of each region that are shown beside an incident.
 pub const LANE_RESULTS: usize = 20_000;
+/// Results after which a search by outcome ends its page. It completes the packed day it has begun.
+pub const SEARCHED_RESULTS: i64 = 300_000;
+/// The same for packed days, of all regions together.
+pub const SEARCHED_DAYS: i64 = 120;
+/// Failures of each region at each end of an incident, from which its evidence is chosen.
+pub const EVIDENCE_RESULTS: usize = 10;
+/// How long before an incident's start its first failure may have been due, ms.
+pub const EVIDENCE_LEAD_MS: i64 = 60_000;
+/// How far each search for an incident's evidence reads, ms.
+pub const EVIDENCE_REACH_MS: i64 = 25 * 3_600_000;
 /// The age at which a check is packed, and the time between two compactions of a series.
 pub const COMPACTED_AFTER: Duration = Duration::from_secs(3_600);
 /// See [`COMPACTED_AFTER`].

@@ -7,10 +7,10 @@ use clap::{CommandFactory, Parser, Subcommand};
 use hyperverge_control_plane::backup::commands;
 use hyperverge_control_plane::roles::{Role, Roles};
 use hyperverge_control_plane::secrets::load_settings;
-use hyperverge_control_plane::settings::SettingsArgs;
+use hyperverge_control_plane::settings::{Settings, SettingsArgs};
 use hyperverge_control_plane::store::Store;
 use hyperverge_control_plane::{
-    api, app, clock, limits, rotation, server, startup, telemetry, tenants,
+    api, app, clock, generation, limits, rotation, server, startup, telemetry, tenants,
 };
 use rand::RngExt;
 use std::io::{BufRead, IsTerminal, Read, Write};
@@ -55,6 +55,17 @@ enum Command {
     /// Write the manual pages into a folder.
     #[command(hide = true)]
     Man { folder: PathBuf },
+    /// Give the monitors of a new installation a made-up past, for the demo and for benchmarks.
+    #[command(hide = true)]
+    GeneratePast {
+        #[command(flatten)]
+        source: SettingsArgs,
+        /// A JSON file that describes the past.
+        plan: PathBuf,
+        /// Also write each check with its exact duration into this new CSV file.
+        #[arg(long, value_name = "FILE")]
+        checks: Option<PathBuf>,
+    },
     /// Back up the database and the keys, while the control plane runs.
     Backup(commands::BackupArgs),
     /// Restore a backup. Stop the control plane first.
@@ -129,6 +140,12 @@ async fn run(command: Command) -> anyhow::Result<()> {
         Command::Openapi => openapi(),
         Command::Metrics => metrics(),
         Command::Man { folder } => Ok(clap_mangen::generate_to(Cli::command(), folder)?),
+        Command::GeneratePast { source, plan, checks } => {
+            let store = open_existing(&load_settings(&source)?).await?;
+            let count = generation::generate(&store, &plan, checks.as_deref()).await;
+            store.close().await;
+            print(&format!("generated {} checks\n", count?))
+        }
         Command::Backup(args) if args.is_to_stdout() => {
             let text = commands::backup(args).await?;
             std::io::stderr().write_all(text.as_bytes()).context("standard error")
@@ -212,6 +229,17 @@ async fn organisation(command: OrganisationCommand) -> anyhow::Result<()> {
         print(&format!("password of {owner_email}, shown only now: {password}\n"))?;
     }
     Ok(())
+}
+
+/// Without its configuration, a command would create an empty database at the default path.
+async fn open_existing(settings: &Settings) -> anyhow::Result<Store> {
+    if let Some(file) = settings.sqlite_file().filter(|file| !file.exists()) {
+        anyhow::bail!(
+            "database.url: {} does not exist; name the configuration with --config",
+            file.display()
+        );
+    }
+    Store::open(settings.database.url.expose()).await.context("database.url")
 }
 
 /// A password from standard input, or a new one; whether it was made here.

@@ -1,13 +1,10 @@
 //! The commands `people recover` and `people link`.
 
-use super::{password, print};
-use anyhow::Context;
+use super::{open_existing, password, print};
 use clap::Subcommand;
 use hyperverge_control_plane::recovery;
 use hyperverge_control_plane::secrets::load_settings;
-use hyperverge_control_plane::settings::Settings;
 use hyperverge_control_plane::settings::SettingsArgs;
-use hyperverge_control_plane::store::Store;
 
 #[derive(Debug, Subcommand)]
 pub(super) enum PeopleCommand {
@@ -33,7 +30,7 @@ impl PeopleCommand {
     pub(super) async fn run(self) -> anyhow::Result<()> {
         let (Self::Recover { source, .. } | Self::Link { source, .. }) = &self;
         let settings = load_settings(source)?;
-        let store = open(&settings).await?;
+        let store = open_existing(&settings).await?;
         let (done, warnings) = match self {
             Self::Recover { email, .. } => {
                 let (password, is_new) = password()?;
@@ -52,15 +49,4 @@ impl PeopleCommand {
         print(&format!("{done}\n"))?;
         warnings.iter().try_for_each(|warning| print(&format!("warning: {warning}\n")))
     }
-}
-
-/// Without its configuration, the command would create an empty database at the default path.
-async fn open(settings: &Settings) -> anyhow::Result<Store> {
-    if let Some(file) = settings.sqlite_file().filter(|file| !file.exists()) {
-        anyhow::bail!(
-            "database.url: {} does not exist; name the configuration with --config",
-            file.display()
-        );
-    }
-    Store::open(settings.database.url.expose()).await.context("database.url")
 }

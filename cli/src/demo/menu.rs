@@ -2,7 +2,7 @@
 
 use super::scene::Scene;
 use super::screen::{ask, heading, say};
-use super::stage::REGIONS;
+use super::services::REGIONS;
 use super::target::Switch;
 use anyhow::Result;
 use tokio::sync::mpsc;

@@ -4,6 +4,7 @@
 //! three agents in three regions. They check a target that you can break.
 //!
 //! - [`stage`] starts and stops everything.
+//! - [`past`] creates a monitor for each of the [`services`], with a generated week.
 //! - [`target`] is the monitored server. [`webhook`] and [`mail`] receive notifications, and
 //!   [`inbox`] keeps them.
 //! - [`menu`] lets a person break the target. [`story`] does it with `--script`, or without a
@@ -12,8 +13,10 @@
 mod inbox;
 mod mail;
 mod menu;
+mod past;
 mod scene;
 mod screen;
+mod services;
 mod stage;
 mod story;
 pub mod target;

@@ -11,7 +11,7 @@ pub(super) struct Scene {
     pub(super) client: Client,
     pub(super) target: Target,
     pub(super) inbox: Inbox,
-    /// The monitor's id.
+    /// The id of the monitor that people break.
     pub(super) monitor: String,
 }
 

@@ -1,11 +1,12 @@
 //! Starts the demo in the order of a real installation: control plane, owner, agents,
-//! channels, and a monitor.
+//! channels, and monitors. The agents start last, after the past is generated.
 
 use super::inbox::Inbox;
 use super::scene::Scene;
 use super::screen::{heading, say};
+use super::services::REGIONS;
 use super::target::Target;
-use super::{mail, webhook};
+use super::{mail, past, webhook};
 use crate::client::{Client, Login};
 use crate::clock;
 use crate::fleet::{Agent, Binaries, ControlPlane, Place};
@@ -16,10 +17,7 @@ use serde_json::json;
 use std::path::PathBuf;
 use std::time::Duration;
 
-/// The regions, each with one agent.
-pub(super) const REGIONS: [&str; 3] = ["eu-west", "us-east", "ap-south"];
 const EMAIL: &str = "owner@demo.example";
-const MONITOR: &str = "checkout";
 /// How often the demo checks whether all programs still run.
 const LOOK_EVERY: Duration = Duration::from_millis(500);
 
@@ -93,11 +91,15 @@ impl Stage {
         let client = Client::new(&url, login.clone())?;
         client.register().await.context("registering the owner")?;
         for region in REGIONS {
-            self.add_agent(&client, region, cast).await?;
+            cast.agents.push(self.enrol_agent(&client, region).await?);
         }
         make_channels(&client, &webhook_url).await?;
-        let monitor = make_monitor(&client, &target).await?;
-        say(&format!("The monitor `{MONITOR}` checks {} every 2 s from each region", target.url()));
+        let monitor = past::make_monitors(&client, &target).await?;
+        past::generate(control_plane, &self.place.dir).await?;
+        for agent in &mut cast.agents {
+            agent.start()?;
+            say(&format!("An agent in {} has enrolled and connects over QUIC", agent.region()));
+        }
         say("");
         say(&format!("  Console   {url}/"));
         say(&format!("  Login     {EMAIL}"));
@@ -107,13 +109,9 @@ impl Stage {
         Ok(Scene { client, target, inbox, monitor })
     }
 
-    async fn add_agent(&self, client: &Client, region: &str, cast: &mut Cast) -> Result<()> {
+    async fn enrol_agent(&self, client: &Client, region: &str) -> Result<Agent> {
         let token = client.enrollment_token(region).await.context("creating an enrolment token")?;
-        let mut agent = Agent::enrol(&self.place, region, &token).await?;
-        agent.start()?;
-        cast.agents.push(agent);
-        say(&format!("An agent in {region} has enrolled with a token and connects over QUIC"));
-        Ok(())
+        Agent::enrol(&self.place, region, &token).await
     }
 }
 
@@ -135,16 +133,4 @@ async fn make_channels(client: &Client, webhook_url: &str) -> Result<()> {
     client.create_channel(&email).await.context("creating the mail channel")?;
     say("Two channels get notifications: a webhook and an e-mail address");
     Ok(())
-}
-
-async fn make_monitor(client: &Client, target: &Target) -> Result<String> {
-    let monitor = json!({
-        "name": MONITOR,
-        "target": target.url(),
-        "interval": "2s",
-        "timeout": "1s",
-        "regions": REGIONS,
-        "notify": ["on-call-webhook", "on-call-mail"],
-    });
-    client.create_monitor(&monitor).await.context("creating the monitor")
 }

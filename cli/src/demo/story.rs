@@ -5,7 +5,7 @@
 use super::inbox::Via;
 use super::scene::Scene;
 use super::screen::{heading, say};
-use super::stage::REGIONS;
+use super::services::REGIONS;
 use super::target::Switch;
 use crate::client::{Incident, RegionState};
 use crate::wait::{Seen, until, until_answer};

@@ -3,14 +3,21 @@
 //! Agents send their region (`X-Hyperverge-Check: <monitor>/<region>/<slot>`), so the target
 //! can fail for one region only. Over HTTP, `POST /switch/good`, `/switch/all` or
 //! `/switch/<region>` sets for whom it fails, and `GET /switch` shows it.
+//!
+//! `/` answers at once. `/services/<name>` takes as long as that service of the demo's shop. Of
+//! these, the switch breaks only `checkout`.
 
+use super::services::{CHECKOUT, Service};
+use crate::clock;
 use anyhow::{Context, Result};
 use axum::Router;
 use axum::extract::{Path, State};
 use axum::http::{HeaderMap, StatusCode};
 use axum::routing::{get, post};
+use hyperverge_control_core::generated::variation;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::sync::{Arc, RwLock};
+use std::time::Duration;
 use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
 
@@ -77,6 +84,7 @@ impl Target {
         let switch = Shared::default();
         let router = Router::new()
             .route("/", get(answer))
+            .route("/services/{name}", get(serve))
             .route("/switch", get(show))
             .route("/switch/{position}", post(throw))
             .with_state(Arc::clone(&switch));
@@ -110,12 +118,30 @@ impl Drop for Target {
 }
 
 async fn answer(State(switch): State<Shared>, headers: HeaderMap) -> (StatusCode, &'static str) {
-    let asked_by = headers.get(CHECK_HEADER).and_then(|value| value.to_str().ok());
-    let region = asked_by.and_then(|check| check.rsplit('/').nth(1));
-    if read(&switch).fails(region) {
-        (StatusCode::SERVICE_UNAVAILABLE, "broken by its switch\n")
-    } else {
-        (StatusCode::OK, "ok\n")
+    reply(read(&switch).fails(region(&headers)))
+}
+
+async fn serve(
+    State(switch): State<Shared>,
+    Path(name): Path<String>,
+    headers: HeaderMap,
+) -> (StatusCode, &'static str) {
+    let Some(service) = Service::named(&name) else {
+        return (StatusCode::NOT_FOUND, "no such service\n");
+    };
+    let ms = service.usual_ms(region(&headers)) * variation(clock::now().0, &mut clock::rng());
+    tokio::time::sleep(Duration::from_secs_f64(ms / 1e3)).await;
+    reply(name == CHECKOUT && read(&switch).fails(region(&headers)))
+}
+
+fn region(headers: &HeaderMap) -> Option<&str> {
+    headers.get(CHECK_HEADER)?.to_str().ok()?.rsplit('/').nth(1)
+}
+
+fn reply(fails: bool) -> (StatusCode, &'static str) {
+    match fails {
+        true => (StatusCode::SERVICE_UNAVAILABLE, "broken by its switch\n"),
+        false => (StatusCode::OK, "ok\n"),
     }
 }
 

@@ -26,6 +26,7 @@ import { StatusPages } from "./pages/status-pages";
 import { Choose, SignIn, SignInAgain } from "./pages/sign-in";
 import { WhatIf } from "./pages/what-if";
 import { Find, finding } from "./parts/find";
+import { GeneratedNote } from "./parts/generated";
 import { KeysHelp } from "./parts/keys-help";
 import { News } from "./parts/news";
 import { Page } from "./parts/page";
@@ -118,6 +119,7 @@ function App(): JSX.Element | null {
       <Navigation />
       <main id="content" tabIndex={-1}>
         <Silence />
+        <GeneratedNote />
         <Content />
       </main>
       <Undo />

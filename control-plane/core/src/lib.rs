@@ -23,6 +23,7 @@
 //! | [`people`] | roles, callers, second factors, and whom a sign-in provider admits |
 //! | [`rate_limit`] | how much of the API one client may use |
 //! | [`trial`] | the result of a monitor that is not saved yet |
+//! | [`generated`] | a made-up past, for the demo and for benchmarks |
 //! | [`sqlite_file`] | the unused bytes of a SQLite file |
 //! | [`time_text`] | times and durations for people |
 //!
@@ -39,6 +40,7 @@ pub mod correlation;
 pub mod evaluation;
 pub mod explain;
 pub mod failure_rate;
+pub mod generated;
 pub mod heartbeat;
 pub mod history;
 pub mod incident;

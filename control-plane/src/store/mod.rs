@@ -32,6 +32,7 @@ pub mod comparisons;
 pub mod confirmations;
 pub mod deliveries;
 pub mod follow_ups;
+pub mod generated;
 pub mod groups;
 pub mod heartbeats;
 pub mod history;

@@ -20,7 +20,8 @@ async fn the_story_comes_true_and_leaves_nothing_behind() -> Result<()> {
     let status = tokio::time::timeout(STORY_WITHIN, demo.wait()).await??;
     ensure!(status.success(), "{status}; {}", demo.last_words());
     let told = std::fs::read_to_string(demo.log())?;
-    for words in ["Console   http://127.0.0.1:", ">> webhook", ">> email", "All steps succeeded"] {
+    let start = ["week is generated, not measured", "Console   http://127.0.0.1:"];
+    for words in start.into_iter().chain([">> webhook", ">> email", "All steps succeeded"]) {
         ensure!(told.contains(words), "it never said `{words}`:\n{told}");
     }
     nothing_is_left(&told)

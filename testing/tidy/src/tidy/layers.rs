@@ -21,7 +21,7 @@ const CONTROL_PLANE: Layers = &[
     &["secrets"],
     &["auth", "link", "startup"],
     &["api", "recovery", "reload", "tasks", "tenants"],
-    &["backup", "console", "pages"],
+    &["backup", "console", "generation", "pages"],
     &["app", "rotation"],
 ];
 
@@ -37,6 +37,7 @@ const CORE: Layers = &[
     &["evaluation", "paging", "post_mortem", "vantage"],
     &["explain", "history"],
     &["backtest", "record", "series"],
+    &["generated"],
 ];
 
 pub(super) fn check(tree: &Tree) -> Vec<Finding> {

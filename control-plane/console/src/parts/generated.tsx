@@ -1,0 +1,10 @@
+// Says that the past is made up. `generate-past` only fills monitors that have this label.
+import type { JSX } from "preact";
+import { live } from "../api/board";
+import { plural } from "../time";
+
+export function GeneratedNote(): JSX.Element | null {
+  const count = [...(live.value?.items.values() ?? [])].filter((item) => item.labels.past === "generated").length;
+  if (count === 0) return null;
+  return <p class="generated" role="note">The past of {plural(count, "monitor")} is generated, not measured. Checks since the start of the demo are real.</p>;
+}

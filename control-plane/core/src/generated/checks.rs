@@ -1,0 +1,132 @@
+//! Makes up the checks of one monitor in one region.
+
+use super::{MonitorPlan, PhasesMs};
+use crate::assignment::Slots;
+use crate::history::Through;
+use crate::results::NewResult;
+use crate::series::StoredCheck;
+use hyperverge_protocol::wire::Outcome;
+use rand::{Rng, RngExt};
+use std::f64::consts::TAU;
+use std::ops::Range;
+use uuid::Uuid;
+
+const DAY_MS: i64 = 86_400_000;
+/// Durations rise and fall by this share over a day.
+const DAILY_WAVE: f64 = 0.06;
+/// Single durations differ by up to this share.
+const NOISE: f64 = 0.15;
+/// The share of checks that take up to twice as long.
+const OUTLIERS: f64 = 0.02;
+/// From the end of a check until it is stored, ms.
+const DELIVERY_MS: i64 = 200;
+const GOOD_BODY: &[u8] = b"ok\n";
+const FAILED_BODY: &[u8] = b"This outage is generated. It did not happen.\n";
+
+/// A time in which a region checked one revision of a monitor.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Period {
+    pub revision: i64,
+    pub slots: Slots,
+    pub range: Range<i64>,
+}
+
+impl Period {
+    /// The slots that are due within both this period and `range`.
+    pub fn slots_within(&self, range: &Range<i64>) -> Range<i64> {
+        let first_from = |at: i64| self.slots.first_after(at - 1);
+        first_from(range.start.max(self.range.start))..first_from(range.end.min(self.range.end))
+    }
+}
+
+/// Makes up the checks of a series.
+#[derive(Debug, Clone)]
+pub struct SeriesGenerator {
+    pub monitor_id: Uuid,
+    pub region: String,
+    pub agent_id: String,
+    /// The address that the checks connect to.
+    pub address: Option<String>,
+    /// In order, and without gaps.
+    pub periods: Vec<Period>,
+    /// When the past ends, ms.
+    pub end: i64,
+}
+
+impl SeriesGenerator {
+    /// The checks that are due within `range`, in order.
+    pub fn checks(
+        &self,
+        plan: &MonitorPlan,
+        range: &Range<i64>,
+        rng: &mut impl Rng,
+    ) -> Vec<StoredCheck> {
+        let Some(usual) = plan.regions.get(&self.region) else { return Vec::new() };
+        let outage = plan.outage.map(|outage| outage.range(self.end));
+        let slowdown = plan.slowdown.as_ref().filter(|it| it.region == self.region);
+        let slowdown = slowdown.map(|it| (it.time.range(self.end), &it.phases));
+        let mut checks = Vec::new();
+        for period in &self.periods {
+            for slot in period.slots_within(range) {
+                let due = period.slots.due(slot);
+                let slow = slowdown.as_ref().filter(|(range, _)| range.contains(&due));
+                let phases = slow.map_or(usual, |(_, phases)| *phases);
+                let mut check = self.success(period, slot, phases, variation(due, rng));
+                if outage.as_ref().is_some_and(|range| range.contains(&due)) {
+                    check.row = failure(check.row);
+                }
+                checks.push(check);
+            }
+        }
+        checks
+    }
+
+    fn success(&self, period: &Period, slot: i64, phases: &PhasesMs, factor: f64) -> StoredCheck {
+        let phases = phases.map(|ms| ms.map(|ms| (ms * factor * 1e3) as i64));
+        let due_us = period.slots.due(slot) * 1_000;
+        let ended_us = due_us + phases.iter().flatten().sum::<i64>();
+        let [resolve_us, connect_us, tls_us, processing_us, transfer_us] = phases;
+        let row = NewResult {
+            monitor_id: self.monitor_id,
+            revision: period.revision,
+            slot,
+            due_us,
+            started_us: due_us,
+            ended_us,
+            outcome: Outcome::Ok as i64,
+            resolve_us,
+            connect_us,
+            tls_us,
+            processing_us,
+            transfer_us,
+            address: self.address.clone(),
+            status: Some(200),
+            body_bytes: GOOD_BODY.len() as i64,
+            ..NewResult::default()
+        };
+        let received_at = ended_us / 1_000 + DELIVERY_MS;
+        let through = Through::Said(ended_us / 1_000);
+        StoredCheck { agent_id: self.agent_id.clone(), received_at, through, row }
+    }
+}
+
+fn failure(row: NewResult) -> NewResult {
+    NewResult {
+        outcome: Outcome::Fail as i64,
+        reason: Some("status".to_owned()),
+        message: Some("answered 503, expected 2xx".to_owned()),
+        status: Some(503),
+        sample: Some(FAILED_BODY.to_vec()),
+        body_bytes: FAILED_BODY.len() as i64,
+        ..row
+    }
+}
+
+/// The factor by which a check at the time `at` differs from the usual duration. The demo's target
+/// uses it too, so that real checks continue the generated ones.
+pub fn variation(at: i64, rng: &mut impl Rng) -> f64 {
+    let wave = DAILY_WAVE * (TAU * at.rem_euclid(DAY_MS) as f64 / DAY_MS as f64).sin();
+    let (first, second): (f64, f64) = (rng.random(), rng.random());
+    let outlier = if first < OUTLIERS { second } else { 0.0 };
+    1.0 + wave + NOISE * (first + second - 1.0) + outlier
+}

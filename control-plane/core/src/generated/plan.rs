@@ -1,0 +1,158 @@
+//! What a generated past contains. `hyperverge-control-plane generate-past` reads it as JSON.
+
+use hyperverge_protocol::duration::Span;
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+
+const LONGEST_PAST: Span = Span::from_secs(90 * 86_400);
+/// Unpacked checks of one monitor are in memory together.
+const LONGEST_RECENT: Span = Span::from_secs(7 * 3_600);
+const LONGEST_PHASE_MS: f64 = 60_000.0;
+
+/// Durations in ms, in the order of `Phases`.
+pub type PhasesMs = [Option<f64>; 5];
+
+/// The past of some monitors. It ends now.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct PastPlan {
+    pub length: Span,
+    /// The checks of this last part stay rows, as those of a running installation do. An edited
+    /// monitor has its newest revision in this part, and its first one before.
+    pub recent: Span,
+    pub monitors: Vec<MonitorPlan>,
+}
+
+/// The past of one monitor.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct MonitorPlan {
+    pub name: String,
+    /// The usual durations in each of its regions.
+    pub regions: BTreeMap<String, PhasesMs>,
+    /// A time in which all regions get the status 503.
+    pub outage: Option<Episode>,
+    pub slowdown: Option<SlowdownPlan>,
+}
+
+/// A time in which one region is slow.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct SlowdownPlan {
+    pub region: String,
+    pub time: Episode,
+    /// The durations during that time.
+    pub phases: PhasesMs,
+}
+
+/// A time within the past.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Episode {
+    /// How long before the end of the past it begins.
+    pub ago: Span,
+    pub lasts: Span,
+}
+
+/// The rule that a plan breaks.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{0}")]
+pub struct InvalidPlan(String);
+
+impl Episode {
+    /// Its time in a past that ends at `end`, ms.
+    pub fn range(self, end: i64) -> Range<i64> {
+        let start = before(end, self.ago);
+        start..start.saturating_add_unsigned(self.lasts.as_millis())
+    }
+}
+
+impl PastPlan {
+    /// When a past that ends at `end` begins, ms.
+    pub fn start(&self, end: i64) -> i64 {
+        before(end, self.length)
+    }
+
+    /// When its recent part begins, ms.
+    pub fn recent_start(&self, end: i64) -> i64 {
+        before(end, self.recent)
+    }
+
+    /// Checks the limits, and that the parts of the plan fit together.
+    pub fn validate(&self) -> Result<(), InvalidPlan> {
+        let broken = |rule: String| Err(InvalidPlan(rule));
+        if self.length.0 > LONGEST_PAST.0 {
+            return broken(format!("`length` must be at most {LONGEST_PAST}"));
+        }
+        if self.recent.0.is_zero() || self.recent.0 >= self.length.0 {
+            return broken("`recent` must be above 0 and shorter than `length`".to_owned());
+        }
+        if self.recent.0 > LONGEST_RECENT.0 {
+            return broken(format!("`recent` must be at most {LONGEST_RECENT}"));
+        }
+        let mut names = BTreeSet::new();
+        for monitor in &self.monitors {
+            let repeated = (!names.insert(&monitor.name)).then_some("is listed twice");
+            if let Some(rule) = repeated.or_else(|| self.broken_rule(monitor)) {
+                return broken(format!("monitor {}: {rule}", monitor.name));
+            }
+        }
+        Ok(())
+    }
+
+    fn broken_rule(&self, monitor: &MonitorPlan) -> Option<&'static str> {
+        let slowdown = monitor.slowdown.as_ref();
+        let phases = monitor.regions.values().chain(slowdown.map(|it| &it.phases));
+        let mut durations = phases.flatten().flatten();
+        let mut episodes = monitor.outage.into_iter().chain(slowdown.map(|it| it.time));
+        let is_within = |episode: Episode| {
+            let range = episode.range(0);
+            self.start(0) < range.start && !range.is_empty() && range.end <= self.recent_start(0)
+        };
+        if !durations.all(|ms| (0.0..=LONGEST_PHASE_MS).contains(ms)) {
+            Some("a phase must take from 0 ms to a minute")
+        } else if !episodes.all(is_within) {
+            Some("an outage or slowdown must lie within the past, and end before its recent part")
+        } else if slowdown.is_some_and(|it| !monitor.regions.contains_key(&it.region)) {
+            Some("the region of `slowdown` must be one of `regions`")
+        } else {
+            None
+        }
+    }
+}
+
+fn before(end: i64, span: Span) -> i64 {
+    end.saturating_sub_unsigned(span.as_millis())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const PLAN: &str = r#"{ "length": "7d", "recent": "1h", "monitors": [{ "name": "shop",
+        "regions": { "east": [null, 1, null, 50, 1] }, "outage": { "ago": "9h", "lasts": "20m" },
+        "slowdown": { "region": "east", "time": { "ago": "2d", "lasts": "3h" },
+            "phases": [null, 1, null, 900, 1] } }] }"#;
+
+    #[test]
+    fn invalid_plan_names_the_rule() {
+        let validate = |text: &str| {
+            serde_json::from_str::<PastPlan>(text).expect("a plan").validate().map_err(|it| it.0)
+        };
+        assert_eq!(validate(PLAN), Ok(()));
+        for (valid, invalid, rule) in [
+            ("7d", "91d", "`length` must be at most"),
+            ("1h", "8d", "shorter than `length`"),
+            ("1h", "8h", "`recent` must be at most"),
+            ("900", "-1", "shop: a phase must take"),
+            ("9h", "70m", "end before its recent part"),
+            ("2d", "8d", "must lie within the past"),
+            (r#""region": "east""#, r#""region": "west""#, "must be one of `regions`"),
+            ("}] }", r#"}, { "name": "shop", "regions": {} }] }"#, "shop: is listed twice"),
+        ] {
+            let message = validate(&PLAN.replace(valid, invalid)).expect_err(invalid);
+            assert!(message.contains(rule), "{invalid}: {message}");
+        }
+    }
+}

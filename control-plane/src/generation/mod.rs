@@ -1,0 +1,69 @@
+//! `hyperverge-control-plane generate-past`: gives monitors a made-up past, for the demo and for
+//! benchmarks (`hyperverge_control_core::generated`).
+//!
+//! Made-up results must never mix with real ones. So the command refuses an installation that has
+//! results, and a monitor without the label `past: generated`.
+//!
+//! | file | does |
+//! |---|---|
+//! | `subject.rs` | finds the monitors, regions and agents of the plan |
+//! | `packing.rs` | generates and packs the checks of a monitor |
+//! | `writing.rs` | stores them, in one transaction for each monitor |
+//! | `verdicts.rs` | computes and stores verdicts and incidents from the stored checks |
+
+mod packing;
+mod subject;
+mod verdicts;
+mod writing;
+
+use crate::limits::PAST_PLAN_BYTES;
+use crate::store::{Store, generated, organisations};
+use anyhow::{Context, Result, ensure};
+use futures_util::StreamExt;
+use hyperverge_control_core::generated::PastPlan;
+use std::fs::File;
+use std::io::{Read, Write};
+use std::path::Path;
+use subject::Subject;
+
+/// Generates the past that the file `plan` describes, and returns the number of checks. Also
+/// writes each check with its exact duration to `log`, as CSV.
+pub async fn generate(store: &Store, plan: &Path, log: Option<&Path>) -> Result<usize> {
+    let plan = read_plan(plan).with_context(|| plan.display().to_string())?;
+    let mut tx = store.begin().await?;
+    ensure!(
+        !generated::has_results(&mut tx).await?,
+        "this installation has results; a past can only be generated in a new one"
+    );
+    let organisation_id = organisations::first(&mut tx).await?.context("nobody has registered")?;
+    let end = tx.now().await?;
+    let subjects = Subject::find_all(&mut tx, organisation_id, &plan, end).await?;
+    let create = |path| File::create_new(path).with_context(|| Path::display(path).to_string());
+    let mut log = log.map(create).transpose()?;
+    generated::backdate_regions(&mut tx, organisation_id, plan.start(end)).await?;
+    tx.commit().await?;
+
+    let (cores, is_logged) = (std::thread::available_parallelism()?.get(), log.is_some());
+    let pack = |subject| tokio::task::spawn_blocking(move || packing::pack(subject, is_logged));
+    let mut packed = futures_util::stream::iter(subjects).map(pack).buffered(cores);
+    let mut checks = 0;
+    while let Some(monitor) = packed.next().await {
+        let monitor = monitor?;
+        checks += monitor.checks;
+        if let Some(log) = &mut log {
+            log.write_all(monitor.log.as_bytes()).context("writing the log")?;
+        }
+        let name = monitor.subject.plan.name.clone();
+        writing::write(store, monitor).await.with_context(|| format!("monitor {name}"))?;
+    }
+    Ok(checks)
+}
+
+fn read_plan(path: &Path) -> Result<PastPlan> {
+    let mut text = Vec::new();
+    File::open(path)?.take(PAST_PLAN_BYTES + 1).read_to_end(&mut text)?;
+    ensure!(text.len() as u64 <= PAST_PLAN_BYTES, "must have at most {PAST_PLAN_BYTES} bytes");
+    let plan: PastPlan = serde_json::from_slice(&text)?;
+    plan.validate()?;
+    Ok(plan)
+}

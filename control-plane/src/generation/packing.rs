@@ -1,0 +1,58 @@
+//! Generates the checks of a monitor, and packs them day by day.
+
+use super::subject::Subject;
+use crate::store::segments::PackedDay;
+use hyperverge_control_core::results::NewResult;
+use hyperverge_control_core::series::{DAY_US, Day, StoredCheck, day_of};
+use rand::SeedableRng;
+use rand::rngs::SmallRng;
+use std::fmt::Write;
+
+const DAY_MS: i64 = DAY_US / 1_000;
+
+/// The checks of a monitor, ready to be stored.
+#[derive(Debug)]
+pub(super) struct PackedMonitor {
+    pub(super) subject: Subject,
+    /// In the order of the subject's series.
+    pub(super) series: Vec<PackedSeries>,
+    pub(super) checks: usize,
+    /// A line for each check: monitor, region, time in ms, HTTP status, duration in µs.
+    pub(super) log: String,
+}
+
+/// The checks of one region.
+#[derive(Debug)]
+pub(super) struct PackedSeries {
+    pub(super) days: Vec<PackedDay>,
+    pub(super) rows: Vec<NewResult>,
+}
+
+pub(super) fn pack(subject: Subject, is_logged: bool) -> PackedMonitor {
+    let Subject { plan, range, recent_start, .. } = &subject;
+    let mut rng = SmallRng::seed_from_u64(subject.monitor_id.as_u64_pair().1);
+    let (mut series, mut count, mut log) = (Vec::new(), 0, String::new());
+    for (_, generator) in &subject.series {
+        let mut generate = |from: i64, until: i64| {
+            let checks = generator.checks(plan, &(from..until), &mut rng);
+            count += checks.len();
+            for StoredCheck { row, .. } in checks.iter().filter(|_| is_logged) {
+                let (name, region, at) = (&plan.name, &generator.region, row.due_us / 1_000);
+                let (status, took) = (row.status.unwrap_or(0), row.ended_us - row.started_us);
+                writeln!(log, "{name},{region},{at},{status},{took}").ok();
+            }
+            checks
+        };
+        let mut days = Vec::new();
+        for number in day_of(range.start * 1_000)..=day_of(recent_start * 1_000) {
+            let mut day = Day::default();
+            day.add(generate(number * DAY_MS, ((number + 1) * DAY_MS).min(*recent_start)));
+            if !day.checks().is_empty() {
+                days.push(PackedDay::new(number, &day));
+            }
+        }
+        let rows = generate(*recent_start, range.end).into_iter().map(|check| check.row).collect();
+        series.push(PackedSeries { days, rows });
+    }
+    PackedMonitor { subject, series, checks: count, log }
+}

@@ -1,0 +1,124 @@
+//! Finds the monitors, regions and agents of a plan, before anything is written.
+
+use crate::store::agents::{self, Agent, AgentFilter, AgentState};
+use crate::store::{Tx, history, monitors, regions};
+use anyhow::{Context, Result, ensure};
+use hyperverge_control_core::assignment::{Slots, seat_names};
+use hyperverge_control_core::generated::{LABEL, MonitorPlan, PastPlan, Period, SeriesGenerator};
+use hyperverge_control_core::history::Revision;
+use hyperverge_protocol::monitor::{Kind, MonitorSpec};
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::ops::Range;
+use uuid::Uuid;
+
+/// A monitor whose past is generated.
+#[derive(Debug)]
+pub(super) struct Subject {
+    pub(super) organisation_id: Uuid,
+    pub(super) monitor_id: Uuid,
+    pub(super) plan: MonitorPlan,
+    /// The whole past, and the start of its recent part, ms.
+    pub(super) range: Range<i64>,
+    pub(super) recent_start: i64,
+    /// With the id of each one's region.
+    pub(super) series: Vec<(Uuid, SeriesGenerator)>,
+}
+
+impl Subject {
+    /// The monitors of a past that ends at `end`.
+    pub(super) async fn find_all(
+        tx: &mut Tx,
+        organisation_id: Uuid,
+        past: &PastPlan,
+        end: i64,
+    ) -> Result<Vec<Self>> {
+        let mut agents = BTreeMap::new();
+        for region in regions::names(tx, organisation_id).await? {
+            let filter = AgentFilter { states: vec![AgentState::Enrolled], region: Some(region) };
+            let first = agents::list(tx, organisation_id, &filter, None, 1).await?.pop();
+            agents.extend(filter.region.zip(first));
+        }
+        let mut subjects = Vec::new();
+        for plan in &past.monitors {
+            let found = monitors::by_name(tx, organisation_id, &plan.name).await?;
+            let monitor_id =
+                found.with_context(|| format!("there is no monitor {}", plan.name))?.id;
+            let mut subject = Self {
+                organisation_id,
+                monitor_id,
+                plan: plan.clone(),
+                range: past.start(end)..end,
+                recent_start: past.recent_start(end),
+                series: Vec::new(),
+            };
+            let revisions = history::revisions(tx, organisation_id, monitor_id, end).await?;
+            subject.add_series(&revisions, &agents).context(format!("monitor {}", plan.name))?;
+            subjects.push(subject);
+        }
+        Ok(subjects)
+    }
+
+    fn add_series(&mut self, all: &[Revision], agents: &BTreeMap<String, Agent>) -> Result<()> {
+        let (first, newest) = all.first().zip(all.last()).context("it cannot be read")?;
+        // The slot that is under way stays free, so that the agent makes its first check at once.
+        let until = self.range.end - interval_ms(&newest.spec);
+        let revisions = match first.number == newest.number {
+            true => vec![(first, self.range.start..until)],
+            false => vec![
+                (first, self.range.start..self.recent_start),
+                (newest, self.recent_start..until),
+            ],
+        };
+        for (revision, _) in &revisions {
+            self.validate(&revision.spec, agents)?;
+        }
+        let count = u32::try_from(self.plan.regions.len())?;
+        for (region, rank) in self.plan.regions.keys().zip(0..) {
+            let agent = agents.get(region).with_context(|| format!("{region} has no agent"))?;
+            let periods = revisions.iter().map(|(revision, range)| Period {
+                revision: revision.number,
+                slots: Slots::spread(self.monitor_id, interval_ms(&revision.spec), rank, count),
+                range: range.clone(),
+            });
+            let generator = SeriesGenerator {
+                monitor_id: self.monitor_id,
+                region: region.clone(),
+                agent_id: agent.id.clone(),
+                address: address(&newest.spec),
+                periods: periods.collect(),
+                end: self.range.end,
+            };
+            self.series.push((agent.region_id, generator));
+        }
+        Ok(())
+    }
+
+    fn validate(&self, spec: &MonitorSpec, agents: &BTreeMap<String, Agent>) -> Result<()> {
+        let (name, value) = LABEL;
+        let is_labelled = spec.labels.get(name).is_some_and(|it| it == value);
+        ensure!(is_labelled, "it must have the label `{name}: {value}` since its creation");
+        ensure!(spec.kind == Kind::Http && spec.enabled, "it must be an enabled `http` monitor");
+        // So the newest check stays a row, and an outage is followed by its recovery.
+        let checks = (self.range.end - self.recent_start) / interval_ms(spec);
+        ensure!(
+            checks > i64::from(spec.policy.recover_after),
+            "`recent` must last more intervals than its `recover_after`"
+        );
+        let named = spec.regions.iter().map(String::as_str);
+        let regions = Vec::from_iter(seat_names(named, agents.keys().map(String::as_str)));
+        let is_same = regions.iter().eq(self.plan.regions.keys());
+        ensure!(is_same, "`regions` must list exactly its regions: {}", regions.join(", "));
+        Ok(())
+    }
+}
+
+pub(super) fn interval_ms(spec: &MonitorSpec) -> i64 {
+    i64::try_from(spec.interval.as_millis()).unwrap_or(i64::MAX).max(1)
+}
+
+/// The address of a target that has one in its URL, with a port.
+fn address(spec: &MonitorSpec) -> Option<String> {
+    let authority = spec.target.split('/').nth(2)?;
+    authority.parse::<SocketAddr>().ok().map(|address| address.to_string())
+}

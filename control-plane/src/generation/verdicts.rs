@@ -1,0 +1,94 @@
+//! Stores the verdicts and incidents of a generated past. The record computes an outage from the
+//! stored checks, so all three agree.
+
+use super::subject::{Subject, interval_ms};
+use crate::store::incidents::{self, NewChange};
+use crate::store::record::{self, Claimed};
+use crate::store::{Tx, history, uptime};
+use anyhow::{Context, Result};
+use hyperverge_control_core::correlation::Verdict;
+use hyperverge_control_core::incident::{Change, FoundOutage, Track, found_late};
+use hyperverge_control_core::record::{Cause, Mark, Outage, Record, Window, record};
+use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_protocol::monitor::MonitorSpec;
+use serde_json::json;
+use std::ops::Range;
+
+/// Follows the summary of a generated incident.
+const NOTE: &str = " (generated)";
+/// From the start of a check until its result changes an incident, ms.
+const DELIVERY_MS: i64 = 1_000;
+
+pub(super) async fn write(tx: &mut Tx, subject: &Subject) -> Result<()> {
+    let Subject { organisation_id, monitor_id, ref range, .. } = *subject;
+    let mut changes = vec![(range.start, Some(Verdict::Up))];
+    if let Some(outage) = subject.plan.outage {
+        let (spec, record) = compute(tx, subject, outage.range(range.end)).await?;
+        // The first one only repeats the verdict before the outage.
+        changes.extend(record.changes.into_iter().skip(1));
+        for outage in &record.outages {
+            add_incident(tx, subject, &spec, outage).await?;
+        }
+    }
+    // From here on, only real results say that the monitor is up.
+    changes.push((range.end, None));
+    Ok(uptime::replace(tx, organisation_id, monitor_id, range.start..=range.end, &changes).await?)
+}
+
+/// The record around `failing`, and the specification of that time.
+async fn compute(
+    tx: &mut Tx,
+    subject: &Subject,
+    failing: Range<i64>,
+) -> Result<(MonitorSpec, Record)> {
+    let Subject { organisation_id, monitor_id, range: ref past, .. } = *subject;
+    let revisions = history::revisions(tx, organisation_id, monitor_id, past.end).await?;
+    let spec = revisions.first().context("it cannot be read")?.spec.clone();
+    let margin = history::run_up(&spec);
+    let range = failing.start - 1..(failing.end + margin).min(past.end);
+    let read = (range.start - margin).max(past.start)..range.end;
+    let mark = Mark { cause: Cause::Change, from: range.start, until: range.end, marked_at: 0 };
+    let mut window = Window { range, read, complete_through: past.end };
+    let claimed = Claimed { organisation_id, monitor_id, mark };
+    let inputs = record::inputs(tx, &claimed, revisions, &mut window).await?;
+    Ok((spec, record(inputs, &[(past.start, Some(Verdict::Up))], &window)))
+}
+
+/// Stores a resolved incident that notifies nobody.
+async fn add_incident(
+    tx: &mut Tx,
+    subject: &Subject,
+    spec: &MonitorSpec,
+    outage: &Outage,
+) -> Result<()> {
+    let organisation_id = subject.organisation_id;
+    let ended_at = outage.ended_at.context("its outage is too long")?;
+    // The live verdict changes with the last check of a streak, and the record with the first.
+    let streak_ms = |checks: u32| interval_ms(spec) * (i64::from(checks) - 1) + DELIVERY_MS;
+    let all_down_at = outage.worst.regions.iter().filter_map(|region| region.since).max();
+    let opened_at = all_down_at.unwrap_or(outage.started_at) + streak_ms(spec.policy.fail_after);
+    let resolved_at = outage.all_up_at.unwrap_or(ended_at) + streak_ms(spec.policy.recover_after);
+    let span = outage.started_at..ended_at;
+    let found = FoundOutage { spec, span, worst: &outage.worst, delay: None, ending: None };
+    let (input, mut opened, resolved) =
+        found_late(&found, 0, opened_at).context("its outage opens no incident")?;
+    opened.reasons = vec![outage.worst.arithmetic()];
+    let mut incident = None;
+    for (change, evidence, at, recovered_at) in [
+        (opened, json!(input), opened_at, None),
+        (resolved, json!({ "recorded": true }), resolved_at, Some(ended_at)),
+    ] {
+        let (kind, id) = (SubjectKind::Monitor, subject.monitor_id.to_string());
+        let new = NewChange {
+            subject: incidents::Subject { kind, id, name: spec.name.clone() },
+            track: Track::Verdict,
+            incident,
+            change: Change { summary: format!("{}{NOTE}", change.summary), ..change },
+            evidence,
+            recovered_at,
+        };
+        let id = incidents::record_one(tx, organisation_id, &new, at).await?;
+        incident = incidents::get(tx, organisation_id, id).await?;
+    }
+    Ok(())
+}

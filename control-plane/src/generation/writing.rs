@@ -1,0 +1,38 @@
+//! Stores the generated past of one monitor.
+
+use super::packing::PackedMonitor;
+use super::subject::Subject;
+use super::verdicts;
+use crate::store::results::Origin;
+use crate::store::{Store, generated, segments, series};
+use anyhow::{Result, ensure};
+
+pub(super) async fn write(store: &Store, packed: PackedMonitor) -> Result<()> {
+    let subject = &packed.subject;
+    let Subject { organisation_id, monitor_id, ref range, recent_start, .. } = *subject;
+    let mut tx = store.begin().await?;
+    let known = series::of_monitor(&mut tx, organisation_id, monitor_id, None).await?;
+    ensure!(known.is_empty(), "it got real results meanwhile; stop the agents first");
+    generated::backdate_monitor(&mut tx, (organisation_id, monitor_id), range.start, recent_start)
+        .await?;
+    for ((region_id, generator), checks) in subject.series.iter().zip(packed.series) {
+        let origin = Origin {
+            organisation_id,
+            region_id: *region_id,
+            agent_id: generator.agent_id.clone(),
+            undated: false,
+            received_at: range.end,
+            complete_through: None,
+        };
+        for period in &generator.periods {
+            generated::add_assignment(&mut tx, &origin, monitor_id, period).await?;
+        }
+        let id = series::find_or_add(&mut tx, organisation_id, monitor_id, *region_id).await?;
+        for day in checks.days {
+            segments::put(&mut tx, id, day).await?;
+        }
+        generated::add_rows(&mut tx, &origin, id, &checks.rows).await?;
+    }
+    verdicts::write(&mut tx, subject).await?;
+    Ok(tx.commit().await?)
+}

@@ -1,0 +1,84 @@
+//! Writes what only a generated past needs: rows that are dated before their creation.
+
+use super::results::{self, Origin};
+use super::{StoreError, Tx};
+use crate::params;
+use hyperverge_control_core::generated::Period;
+use hyperverge_control_core::results::NewResult;
+use uuid::Uuid;
+
+/// Whether any organisation has a result, or a report of a job.
+pub async fn has_results(tx: &mut Tx) -> Result<bool, StoreError> {
+    const SQL: &str = "SELECT 1 AS n WHERE EXISTS (SELECT 1 FROM series)
+        OR EXISTS (SELECT 1 FROM results) OR EXISTS (SELECT 1 FROM heartbeat_reports)";
+    Ok(tx.fetch_optional(SQL, params![]).await?.is_some())
+}
+
+/// Stores that the regions which have had an agent have had it since `start`.
+pub async fn backdate_regions(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    start: i64,
+) -> Result<(), StoreError> {
+    const SQL: &str = "UPDATE regions SET created_at = $2, first_agent_at = $2
+        WHERE organisation_id = $1 AND first_agent_at > $2";
+    tx.execute(SQL, params![organisation_id, start]).await.map(drop)
+}
+
+/// Stores that a monitor was created at `start`, and that its edits were made at `edited_at`.
+pub async fn backdate_monitor(
+    tx: &mut Tx,
+    (organisation_id, monitor_id): (Uuid, Uuid),
+    start: i64,
+    edited_at: i64,
+) -> Result<(), StoreError> {
+    const MONITOR: &str = "UPDATE monitors
+        SET created_at = $3, updated_at = CASE WHEN revision = 1 THEN $3 ELSE $4 END
+        WHERE organisation_id = $1 AND id = $2";
+    const REVISIONS: &str = "UPDATE monitor_revisions
+        SET created_at = CASE WHEN revision = 1 THEN $3 ELSE $4 END
+        WHERE organisation_id = $1 AND monitor_id = $2";
+    tx.execute(MONITOR, params![organisation_id, monitor_id, start, edited_at]).await?;
+    tx.execute(REVISIONS, params![organisation_id, monitor_id, start, edited_at]).await.map(drop)
+}
+
+/// Stores the ended assignment of a period.
+pub async fn add_assignment(
+    tx: &mut Tx,
+    origin: &Origin,
+    monitor_id: Uuid,
+    period: &Period,
+) -> Result<(), StoreError> {
+    const SQL: &str = "INSERT INTO assignments (organisation_id, monitor_id, region_id, agent_id,
+            revision, first_slot, last_slot, anchor_ms, interval_ms, assigned_at, ended_at, able_at)
+        VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12)";
+    let slots = period.slots_within(&period.range);
+    let values = params![
+        origin.organisation_id,
+        monitor_id,
+        origin.region_id,
+        &origin.agent_id,
+        period.revision,
+        slots.start,
+        slots.end - 1,
+        period.slots.anchor_ms,
+        period.slots.interval_ms,
+        period.range.start,
+        period.range.end,
+        period.slots.due(slots.start)
+    ];
+    tx.execute(SQL, values).await.map(drop)
+}
+
+/// Stores the rows of a series that has no others. Each one has arrived when it ended.
+pub async fn add_rows(
+    tx: &mut Tx,
+    origin: &Origin,
+    series: i64,
+    rows: &[NewResult],
+) -> Result<(), StoreError> {
+    const ARRIVALS: &str =
+        "UPDATE checks SET arrival_ms = total_us / 1000 + 1, behind_ms = 1 WHERE series = $1";
+    results::insert(tx, origin, rows).await?;
+    tx.execute(ARRIVALS, params![series]).await.map(drop)
+}
