@@ -40,6 +40,14 @@ pub struct ApplyRequest<R = Value> {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(feature = "openapi", schema(required = false, max_items = 100))]
     pub paths: Vec<String>,
+    /// The path of the Git remote. Two repositories with one `source` count as two sources. A request
+    /// without it counts as each of them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(
+        feature = "openapi",
+        schema(example = "shop/monitoring", min_length = 1, max_length = 200)
+    )]
+    pub repository: Option<String>,
 }
 
 /// The changes.

@@ -66,7 +66,7 @@ enum Command {
     /// Print a JSON Schema, with which editors complete and check files for `apply`.
     Schema,
     /// Check files for `apply` without a control plane.
-    Validate(code::Paths),
+    Validate(code::ValidateOptions),
     /// List and rename sources, which own the resources that they applied.
     #[command(subcommand)]
     Sources(code::SourcesCommand),
@@ -147,7 +147,7 @@ impl Arguments {
             Command::Export(options) => code::export(options).await,
             Command::Import(command) => import::run(command).await,
             Command::Schema => code::schema(),
-            Command::Validate(paths) => code::validate(&paths),
+            Command::Validate(options) => code::validate(&options),
             Command::Sources(command) => command.run().await,
             Command::Discover(command) => return discover::run(command).await,
             Command::Incidents(command) => incidents::run(command).await,

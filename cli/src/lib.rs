@@ -25,6 +25,7 @@ pub mod gate;
 pub mod import;
 pub mod incidents;
 pub mod login;
+mod malformed;
 pub mod monitors;
 mod name;
 pub mod print;

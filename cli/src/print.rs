@@ -144,7 +144,8 @@ pub fn failure(error: &anyhow::Error) -> ExitCode {
     } else {
         writeln!(out, "hyperverge: {}", plain_lines(&format!("{error:#}"))).ok();
     }
-    known.map_or(ExitCode::FAILURE, |known| ExitCode::from(code(known)))
+    let other = if error.is::<crate::malformed::Malformed>() { 5 } else { 1 };
+    ExitCode::from(known.map_or(other, code))
 }
 
 fn code(error: &ClientError) -> u8 {

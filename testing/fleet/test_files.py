@@ -3,6 +3,7 @@
 import json
 import os
 import random
+import re
 import subprocess
 import time
 from pathlib import Path
@@ -116,6 +117,42 @@ class Files(Bed):
         refused = self.call("apply", "-f", ".", "--source", "other", "--yes", codes=[5])
         self.assertNotIn("created", refused.stdout)
         self.assertIn("--take-over", refused.stderr)
+
+    def test_repositories_with_one_name_keep_their_own_resources(self):
+        self.open()
+
+        def apply(remote, name, **more):
+            self.write(".git/config", f'[remote "origin"]\n\turl = {remote}\n')
+            return self.apply(self.write("all.json", {"kind": "Monitor", "name": name, "target": f"http://{ADDRESS}/"}), **more)
+
+        apply("git@git.test:shop/ops/monitoring.git", "a")
+        apply("git@git.test:search/ops/monitoring.git", "b")
+        [refused] = apply("git@git.test:search/ops/monitoring.git", "a", codes=[5])["items"]
+        self.assertIn("belongs to the repository shop/ops/monitoring", refused["errors"][0]["rule"])
+        apply("https://git.test/Shop/ops/monitoring", "c")
+        self.assertEqual({one["name"]: one["source"] for one in self.api.items("monitors")}, {"b": "monitoring", "c": "monitoring"})
+
+    def test_second_export_names_the_files_of_deleted_resources(self):
+        self.open()
+        ids = [self.monitor(name) for name in "ab"]
+        self.assertEqual(self.call("export", "--into", "out").stderr, "")
+        self.write("out/monitors/_defaults.yaml", "kind: Defaults")
+        for one, named in zip(ids, (["a"], ["a", "b"]), strict=True):
+            self.api.call("DELETE", f"monitors/{one}")
+            self.assertEqual(re.findall(r"out/monitors/(\w+).yaml is not part", self.call("export", "--into", "out").stderr), named)
+
+    def test_malformed_file_is_invalid_input(self):
+        shop = f"kind: Monitor\nname: shop\ntarget: http://{ADDRESS}/\n"
+        report = json.loads(self.call("validate", "-f", self.write("a.yaml", shop), "-o", "json").stdout)
+        self.assertEqual(report, {"valid": True, "resources": 1, "errors": []})
+        for line, cause in [("name: again", "duplicate mapping key `name`"), ("notify: [a", "bracket"), ("intervall: 5", "known field")]:
+            done = self.call("validate", "-f", self.write("a.yaml", shop + line), "-o", "json", codes=[5])
+            report = json.loads(done.stdout)
+            self.assertFalse(report["valid"])
+            self.assertRegex(report["errors"][0]["field"], r"^a.yaml:\d")
+            self.assertIn(cause, report["errors"][0]["rule"])
+        refused = self.call("apply", "-f", self.write("a.yaml", shop + "name: again"), codes=[5])
+        self.assertNotIn("DuplicateKeyPolicy", refused.stderr)
 
     def test_viewer_compares_without_the_variables(self):
         self.open()

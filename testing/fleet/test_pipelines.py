@@ -3,10 +3,12 @@
 import json
 import os
 import subprocess
+import threading
 import time
 from collections import Counter
 from collections.abc import Mapping
 from http.client import HTTPConnection
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from xml.etree import ElementTree
 
@@ -44,6 +46,19 @@ class Version:
         else:
             self.visits += 1
         return 200 if len(self.checks) <= self.good else 500
+
+
+class Redirector(BaseHTTPRequestHandler):
+    """Redirects to the query of a request. Without one, it answers with 200."""
+
+    def do_GET(self) -> None:
+        location = self.path.partition("?")[2]
+        self.send_response(302 if location else 200)
+        self.send_header("Location", location)
+        self.end_headers()
+
+    def log_message(self, *_: object) -> None:
+        pass
 
 
 class Pipelines(Bed):
@@ -151,6 +166,31 @@ class Pipelines(Bed):
         for one in ids:
             history = self.api.call("GET", f"history?monitor={one}&days=1")["items"][0]["time"]
             self.assertEqual((history["down"], history["degraded"]), (0, 0))
+
+    def test_gate_follows_redirects_only_within_the_base_url(self) -> None:
+        self.prepare(("eu",))
+        production, login = Version(), ThreadingHTTPServer((self.host, 0), Redirector)
+        canary = ThreadingHTTPServer((self.host, 0), Redirector)
+        for server in (login, canary):
+            threading.Thread(target=server.serve_forever, daemon=True).start()
+        old, base = f"http://{production.address}", f"http://{self.host}:{canary.server_port}/v2"
+        monitors: list[dict[str, object]] = []
+
+        def add_flow(name: str, step: dict[str, str]) -> None:
+            steps = [{"name": "first", "path": "/"}, {"name": "second", **step}]
+            monitors.append({"kind": "Monitor", "name": name, "type": "flow", "target": old, "flow": {"steps": steps}})
+
+        places = {"relative": "/v2/new", "absolute": f"{base}/new", "production": f"{old}/", "above": "/new", "later": f"/v2/a?{old}/"}
+        for name, location in places.items():
+            monitors.append({"kind": "Monitor", "name": f"http-{name}", "target": f"{old}/a?{location}"})
+            add_flow(f"flow-{name}", {"path": f"/a?{location}"})
+            add_flow(f"login-{name}", {"url": f"http://{self.host}:{login.server_port}/a?{location}"})
+        (self.folder / "shop.json").write_text(json.dumps(monitors))
+        done = self.shell(f"hyperverge test -f shop.json --base-url {base} --junit gate.xml", 8)
+        failed = {f"{kind}-{name}" for kind in ("http", "flow", "login") for name in ("production", "above", "later")} - {"login-above"}
+        self.assertEqual(self.cases(), {one["name"]: ["failure"] * (one["name"] in failed) for one in monitors})
+        self.assertIn(f"that is outside {base}", done.stdout)
+        self.assertEqual(production.checks, [])
 
     def test_gate_of_files_names_errors_and_needs_a_monitor(self) -> None:
         self.prepare(("eu",))

@@ -74,7 +74,7 @@ class Campaign:
         return self.discoverer.wait_for_check(f"/{name}") - start
 
     def new_objects_are_checked(self, arguments: list[str]) -> None:
-        with self.discoverer.watching(*arguments):
+        with self.discoverer.watching(*arguments, "--grace=0s"):
             starts = {}
             for name in (f"new-{number}" for number in range(SAMPLES)):
                 starts[name] = time.time()
@@ -95,7 +95,7 @@ class Campaign:
         def revisions() -> set[tuple[str, int]]:
             return {(one["id"], one["revision"]) for one in self.discoverer.monitors("all")}
 
-        with self.discoverer.watching(*arguments, "--prune", "--interval=1s"):
+        with self.discoverer.watching(*arguments, "--prune", "--grace=0s", "--interval=1s"):
             self.discoverer.wait_for_line("deleted: new-0-test")
             before = revisions()
             for number in range(RESTARTS):

@@ -23,6 +23,10 @@ def follows_a_file(discoverer: Discoverer) -> None:
     for damaged in ("", "[]", one[:-3]):
         assert discover(damaged, "--prune") == 1, damaged
         assert discoverer.states("file") == {first: True, second: True}
+    file.write_text(one)
+    with discoverer.watching("file-sd", str(file), "--source", "file"):
+        discoverer.wait_for_line("its target has vanished")
+        assert discoverer.states("file") == {first: True, second: True}, "it has a grace by default"
     assert discover(one) == 0 and discoverer.states("file") == {first: True, second: False}
     assert discover(one, "--dry-run") == 0
     assert discover(both) == 0 and discoverer.states("file") == {first: True, second: True}
@@ -51,6 +55,23 @@ def skips_only_bad_targets(discoverer: Discoverer) -> None:
         assert monitors["by-hand"]["target"] == monitors["in-git"]["target"] == discoverer.url("/own")
 
 
+def retires_nothing_while_a_successor_is_unknown(discoverer: Discoverer) -> None:
+    file, template = (discoverer.installation.folder / name for name in ("moves.json", "moves.yaml"))
+    template.write_text('name: "{{target.label.id}}"\nnotify: ["{{target.label.channel|}}"]\n')
+    kept, moving = discoverer.url("/kept"), discoverer.url("/moving")
+
+    def discover(labels: dict[str, str], *options: str) -> tuple[int, list[str]]:
+        file.write_text(json.dumps([{"targets": [kept], "labels": {"id": "kept"}}, {"targets": [moving], "labels": labels}]))
+        done = discoverer.run("file-sd", str(file), "--source", "moves", "--template", str(template), *options)
+        return done.returncode, sorted(one["name"] for one in discoverer.monitors("moves") if one["enabled"])
+
+    assert discover({"id": "old"}) == (0, ["kept", "old"])
+    unsure: list[dict[str, str]] = [{}, {"id": "new", "channel": "missing"}]
+    for labels in unsure:
+        assert discover(labels) == discover(labels, "--prune") == (5, ["kept", "old"]), labels
+    assert discover({"id": "new"}) == (0, ["kept", "new"])
+
+
 class ListServer(BaseHTTPRequestHandler):
     """It fails while it has no targets."""
 
@@ -60,7 +81,7 @@ class ListServer(BaseHTTPRequestHandler):
         is_allowed = self.headers["authorization"] == "Bearer made-up"
         self.send_response(200 if is_allowed and self.targets else 503)
         self.end_headers()
-        self.wfile.write(json.dumps([{"targets": self.targets}]).encode())
+        self.wfile.write(b'[{"targets": %b, "labels": {"version": 1.10}}]' % json.dumps(self.targets).encode())
 
     def log_message(self, *_: object) -> None:
         pass
@@ -76,6 +97,7 @@ def watches_a_server(discoverer: Discoverer) -> None:
     options = ["--token-file", str(token), "--source", "server", "--interval", "1s", "--grace", "2s"]
     with discoverer.watching("http-sd", f"http://127.0.0.1:{server.server_port}/", *options):
         discoverer.wait_for_states("server", {first: True, second: True})
+        assert all(monitor["labels"]["version"] == "1.10" for monitor in discoverer.monitors("server"))
         ListServer.targets = ()
         discoverer.wait_for_line("the server answered 503")
         assert discoverer.states("server") == {first: True, second: True}
@@ -89,6 +111,7 @@ def watches_a_server(discoverer: Discoverer) -> None:
 def play(discoverer: Discoverer) -> None:
     follows_a_file(discoverer)
     skips_only_bad_targets(discoverer)
+    retires_nothing_while_a_successor_is_unknown(discoverer)
     watches_a_server(discoverer)
 
 

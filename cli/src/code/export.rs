@@ -1,5 +1,6 @@
 //! `hyperverge export`: writes resources as files for `apply`.
 
+use super::defaults;
 use super::kind::{Kind, rename_field};
 use super::minimal::remove_defaults;
 use super::rules::NewStatusPage;
@@ -15,7 +16,7 @@ use hyperverge_protocol::monitor::MonitorSpec;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 /// The fields with which a document begins.
@@ -70,13 +71,27 @@ fn write(folder: &Path, kind: Kind, items: Vec<Value>) -> Result<()> {
         let stem = if stem.is_empty() { "-".to_owned() } else { stem };
         files.entry(stem.to_lowercase()).or_insert((stem, Vec::new())).1.push(document(kind, item));
     }
+    let mut left = earlier_files(folder);
     for (stem, documents) in files.into_values() {
         let file = folder.join(format!("{stem}.yaml"));
+        left.remove(&file);
         std::fs::create_dir_all(folder)
             .and_then(|()| std::fs::write(&file, documents.join("---\n")))
             .with_context(|| format!("writing {}", file.display()))?;
     }
+    // People edit these folders, so only they can tell whether a file may be deleted.
+    for file in left {
+        let advice = "delete it, or `apply` creates its resources again";
+        print::aside(&format!("Warning: {} is not part of this export; {advice}", file.display()));
+    }
     Ok(())
+}
+
+/// The files of a folder that an earlier export may have written.
+fn earlier_files(folder: &Path) -> BTreeSet<PathBuf> {
+    let files = std::fs::read_dir(folder).into_iter().flatten().flatten().map(|it| it.path());
+    let yaml = files.filter(|file| file.extension().is_some_and(|end| end == "yaml"));
+    yaml.filter(|file| !defaults::FILES.iter().any(|name| file.ends_with(name))).collect()
 }
 
 /// The YAML of an answer. It keeps fields that this version does not know, and `__redacted__`.

@@ -8,6 +8,7 @@ pub(crate) mod minimal;
 mod parse;
 mod plan;
 pub(crate) mod read;
+mod remote;
 mod rules;
 mod schema;
 mod source;
@@ -32,6 +33,7 @@ pub use export::Options as ExportOptions;
 pub(crate) use export::run as export;
 pub(crate) use schema::run as schema;
 pub use sources::Command as SourcesCommand;
+pub use validate::Options as ValidateOptions;
 pub(crate) use validate::run as validate;
 
 /// Exit code of `diff` and `apply --dry-run` if something would change.
@@ -39,7 +41,7 @@ const DIFFERENT: u8 = 7;
 
 /// The files to read.
 #[derive(Debug, clap::Args)]
-pub struct Paths {
+struct Paths {
     /// File or folder with YAML or JSON. `-` is standard input.
     #[arg(short, long = "file", value_name = "PATH", required = true)]
     file: Vec<PathBuf>,
@@ -56,7 +58,7 @@ struct Files {
     /// Also delete resources that came from the same source and are missing in the files.
     #[arg(long)]
     prune: bool,
-    /// Take resources that belong to another source, instead of refusing them.
+    /// Take resources that belong to another source or repository, instead of refusing them.
     #[arg(long)]
     take_over: bool,
     #[command(flatten)]

@@ -34,6 +34,8 @@ pub(super) fn entries(text: &str) -> Result<Vec<(u64, Value)>, serde_saphyr::Err
     let options = serde_saphyr::options! {
         // YAML 1.1 reads the country code `no` as false.
         strict_booleans: true,
+        // The lines around an error may have secrets.
+        with_snippet: false,
         alias_limits: serde_saphyr::alias_limits! { max_total_replayed_events: NODES },
         budget: serde_saphyr::budget! {
             max_nodes: NODES,

@@ -32,6 +32,7 @@ impl Plan {
             dry_run: true,
             take_over: Some(files.take_over),
             paths: source::paths(paths),
+            repository: source::remote_path(paths),
         };
         Ok(Self { resources, options })
     }
@@ -49,7 +50,12 @@ impl Plan {
         let request = ApplyRequest { resources, dry_run, ..self.options.clone() };
         let answer = match client.post("apply", &request).await {
             Err(ClientError::Problem { errors, .. }) if errors.iter().any(is_unknown_option) => {
-                let request = ApplyRequest { take_over: None, paths: Vec::new(), ..request };
+                let request = ApplyRequest {
+                    take_over: None,
+                    paths: Vec::new(),
+                    repository: None,
+                    ..request
+                };
                 client.post("apply", &request).await?
             }
             answer => answer?,
@@ -77,7 +83,7 @@ impl Plan {
     }
 }
 
-/// A released control plane knows neither `take_over` nor `paths`. No other one refuses the first.
+/// A released control plane knows no `take_over`, `paths` or `repository`. No other one refuses the first.
 fn is_unknown_option(problem: &FieldProblem) -> bool {
     problem.field == "take_over"
 }

@@ -4,7 +4,8 @@ use super::defaults::{self, Defaults, is_defaults};
 use super::kind::Kind;
 use super::variables::{self, Environment, Unset};
 use super::{parse, source};
-use anyhow::{Context, Result, anyhow, bail};
+use crate::malformed::{Malformed, yaml_message};
+use anyhow::{Context, Result, bail};
 use serde_json::Value;
 use std::collections::btree_map::{BTreeMap, Entry};
 use std::io::Read;
@@ -64,10 +65,12 @@ pub(super) fn in_environment(
                     if defaults::FILES.iter().any(|name| file.ends_with(name)) {
                         continue;
                     }
-                    bail!("{place}: defaults must be in a file named {}", defaults::FILES[0]);
+                    let rule = format!("defaults must be in a file named {}", defaults::FILES[0]);
+                    bail!(Malformed::new(place, rule));
                 }
                 defaults.give_to(&mut fields);
-                let unset = variables::expand(&mut fields, environment).context(place.clone())?;
+                let unset = variables::expand(&mut fields, environment)
+                    .map_err(|why| Malformed::new(&place, why))?;
                 if let Some(kind) = Kind::of(&fields) {
                     fields["kind"] = kind.name().into();
                 }
@@ -116,7 +119,7 @@ fn defaults_of(folder: &Path, given: &Path) -> Result<Defaults> {
     let mut found = Defaults::default();
     for file in files.filter(|file| file.is_file()) {
         for entry in entries(&file)?.into_iter().filter(|entry| is_defaults(&entry.fields)) {
-            found.add(&entry.fields).context(entry.place)?;
+            found.add(&entry.fields).map_err(|why| Malformed::new(&entry.place, why))?;
         }
     }
     Ok(found)
@@ -130,17 +133,21 @@ fn entries(path: &Path) -> Result<Vec<Resource>> {
         _ => std::fs::File::open(path).and_then(|it| it.take(BYTES + 1).read_to_end(&mut bytes)),
     };
     if read.with_context(|| format!("reading {name}"))? as u64 > BYTES {
-        bail!("{name} is longer than {BYTES} bytes");
+        bail!(Malformed::new(name, format!("must be at most {BYTES} bytes")));
     }
-    let text = String::from_utf8(bytes).map_err(|_| anyhow!("{name} must be UTF-8"))?;
+    let text = String::from_utf8(bytes).map_err(|_| Malformed::new(&name, "must be UTF-8"))?;
     let text = text.strip_prefix('\u{feff}').unwrap_or(&text);
     let entry = |(line, fields): (u64, Value)| {
         let place = format!("{name}:{line}");
         if !fields.is_object() {
-            bail!("{place}: a resource must have fields and values, such as `kind: Monitor`");
+            let rule = "a resource must have fields and values, such as `kind: Monitor`";
+            bail!(Malformed::new(place, rule));
         }
         Ok(Resource { place, fields })
     };
-    let entries = parse::entries(text).map_err(|error| anyhow!("{name}: {error}"))?;
+    let entries = parse::entries(text).map_err(|error| {
+        let line = error.location().map(|at| format!(":{}", at.line())).unwrap_or_default();
+        Malformed::new(format!("{name}{line}"), yaml_message(&error))
+    })?;
     entries.into_iter().map(entry).collect()
 }

@@ -1,5 +1,6 @@
 //! Finds the Git repository of files. Its name is their default source.
 
+use super::remote::Remote;
 use anyhow::{Context, Result};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -10,12 +11,20 @@ const PATHS: usize = 100;
 const PATH_BYTES: usize = 8_192;
 
 pub(super) fn name(paths: &[PathBuf]) -> Result<String> {
-    let first = paths.first().map_or(Path::new("."), PathBuf::as_path);
-    let name = repository(first).and_then(|folder| {
-        of_remote(&config(&folder))
-            .or_else(|| Some(folder.file_name()?.to_string_lossy().into_owned()))
+    let name = first_repository(paths).and_then(|folder| {
+        let remote = Remote::of(&folder).and_then(|remote| remote.name().map(str::to_owned));
+        remote.or_else(|| Some(folder.file_name()?.to_string_lossy().into_owned()))
     });
     name.context("these files are not in a Git repository; name their source with --source NAME")
+}
+
+/// What tells the repository from another one with the same name.
+pub(super) fn remote_path(paths: &[PathBuf]) -> Option<String> {
+    Remote::of(&first_repository(paths)?)?.path()
+}
+
+fn first_repository(paths: &[PathBuf]) -> Option<PathBuf> {
+    repository(paths.first().map_or(Path::new("."), PathBuf::as_path))
 }
 
 /// The root of the Git repository that holds a file or folder.
@@ -24,23 +33,11 @@ pub(super) fn repository(path: &Path) -> Option<PathBuf> {
     path.ancestors().find(|folder| folder.join(".git").exists()).map(Path::to_owned)
 }
 
-/// The configuration of a repository. In a linked work tree, `.git` is a file that leads to it.
-fn config(root: &Path) -> String {
-    let read = |path: PathBuf| std::fs::read_to_string(path).unwrap_or_default();
-    let link = read(root.join(".git"));
-    let own = root.join(link.strip_prefix("gitdir:").map_or(".git", str::trim));
-    read(own.join(read(own.join("commondir")).trim()).join("config"))
-}
-
-/// The paths from the root of their repository, which is `OWNER/NAME` of its remote, or `.`. So the
-/// control plane can warn of two repositories with one name. Folders stand for too many files.
+/// The paths from the root of their repository, which is `.`. Folders stand for too many files.
 /// Empty if a path is in no repository.
 pub(super) fn paths(given: &[PathBuf]) -> Vec<String> {
     let within = |path: &PathBuf| {
-        let (root, path) = (repository(path)?, path.canonicalize().ok()?);
-        let config = config(&root);
-        let remote = remote(&config).map(|(owner, name)| Path::new(owner).join(name));
-        Some(remote.unwrap_or_default().join(path.strip_prefix(root).ok()?).components().collect())
+        Some(path.canonicalize().ok()?.strip_prefix(repository(path)?).ok()?.to_owned())
     };
     let mut paths: BTreeSet<PathBuf> =
         given.iter().map(within).collect::<Option<_>>().unwrap_or_default();
@@ -55,34 +52,9 @@ pub(super) fn paths(given: &[PathBuf]) -> Vec<String> {
     paths.into_iter().map(text).collect()
 }
 
-/// The last part of the first remote's address.
-fn of_remote(config: &str) -> Option<String> {
-    remote(config).map(|(_, name)| name.to_owned())
-}
-
-/// The last two parts of that address. A user or a password is never one of them.
-fn remote(config: &str) -> Option<(&str, &str)> {
-    let url = config.lines().find_map(|line| line.trim().strip_prefix("url = "))?;
-    let mut parts = url.trim_end_matches('/').rsplit(['/', ':']);
-    let last = parts.next()?;
-    let name = last.strip_suffix(".git").unwrap_or(last);
-    let owner = parts.next().and_then(|part| part.rsplit('@').next()).unwrap_or_default();
-    (!name.is_empty()).then_some((owner, name))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn a_repository_is_called_as_at_its_remote() {
-        let config =
-            |url: &str| format!("[core]\n\tbare = false\n[remote \"origin\"]\n\turl = {url}\n");
-        for url in ["git@example.com:ops/monitoring.git", "https://example.com/ops/monitoring/"] {
-            assert_eq!(of_remote(&config(url)).as_deref(), Some("monitoring"));
-        }
-        assert_eq!(of_remote("[core]"), None);
-    }
 
     #[test]
     fn linked_work_tree_has_the_owner_and_name_of_its_repository() {
@@ -98,7 +70,7 @@ mod tests {
         }
         let linked = [root.path().join("linked")];
         assert_eq!(name(&linked).unwrap(), "monitoring");
-        assert_eq!(paths(&linked), ["shop/monitoring"]);
+        assert_eq!(remote_path(&linked).unwrap(), "shop/monitoring");
     }
 
     #[test]

@@ -5,10 +5,13 @@ use super::plan::placed;
 use super::read::{self, Resource};
 use super::variables::Unset;
 use super::{Paths, rules, unset};
+use crate::malformed::Malformed;
 use crate::print;
-use crate::session::invalid;
-use anyhow::{Result, ensure};
+use crate::session::{Output, invalid};
+use anyhow::Result;
 use hyperverge_protocol::problem::FieldProblem;
+use serde::Serialize;
+use serde_json::json;
 use std::collections::BTreeMap;
 
 /// The most errors that it prints.
@@ -16,18 +19,48 @@ const ERRORS: usize = 1_000;
 /// Fields on which the rules of other fields depend.
 const DECISIVE: [&str; 4] = ["type", "target", "interval", "timeout"];
 
-pub(crate) fn run(paths: &Paths) -> Result<()> {
-    let found = read::with_unset(&paths.file)?;
-    ensure!(!found.is_empty(), "these files have no resource");
-    unset::warn("checked", &found);
-    let errors = errors(&found);
-    if !errors.is_empty() {
-        return Err(invalid("Invalid", "correct these fields", errors).into());
+/// Options of `hyperverge validate`.
+#[derive(Debug, clap::Args)]
+pub struct Options {
+    #[command(flatten)]
+    paths: Paths,
+    #[command(flatten)]
+    output: Output,
+}
+
+#[derive(Serialize)]
+struct Report {
+    valid: bool,
+    /// How many were read. A malformed file ends the reading, with 0.
+    resources: usize,
+    errors: Vec<FieldProblem>,
+}
+
+pub(crate) fn run(Options { paths, output }: &Options) -> Result<()> {
+    let (resources, errors) = match read::with_unset(&paths.file) {
+        Ok(found) if found.is_empty() => {
+            (0, vec![FieldProblem::new("files", "must have a resource")])
+        }
+        Ok(found) => {
+            unset::warn("checked", &found);
+            (found.len(), errors(&found))
+        }
+        Err(error) => {
+            let Malformed { place, cause } = error.downcast::<Malformed>()?;
+            (0, vec![FieldProblem { field: format!("{place}:"), rule: cause }])
+        }
+    };
+    let report = Report { valid: errors.is_empty(), resources, errors };
+    let is_printed = output.printed(&json!(report));
+    if !report.valid {
+        return Err(invalid("Invalid", "correct these errors", report.errors).into());
     }
-    print::line(&match found.len() {
-        1 => "1 resource is valid.".to_owned(),
-        count => format!("{count} resources are valid."),
-    });
+    if !is_printed {
+        print::line(&match resources {
+            1 => "1 resource is valid.".to_owned(),
+            count => format!("{count} resources are valid."),
+        });
+    }
     Ok(())
 }
 

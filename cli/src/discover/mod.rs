@@ -64,7 +64,7 @@ struct Options {
     #[arg(long, value_name = "DURATION", default_value = "10s", requires = "watch", value_parser = watch::interval)]
     interval: Span,
     /// How long a vanished target is still checked, so that it can open an incident.
-    #[arg(long, value_name = "DURATION", default_value = "0s", requires = "watch")]
+    #[arg(long, value_name = "DURATION", default_value = "15m", requires = "watch")]
     grace: Span,
     /// Delete the monitors of vanished targets, instead of pausing them.
     #[arg(long)]

@@ -4,10 +4,11 @@ use super::download::{self, Downloader};
 use super::endpoint::{Endpoint, Scheme};
 use super::target::{Listing, Target, Texts};
 use crate::client::connections;
+use crate::malformed::yaml_message;
 use crate::name;
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, anyhow, ensure};
 use serde::Deserialize;
-use serde_json::Value;
+use serde_json::value::RawValue;
 use std::collections::BTreeMap;
 use std::io::Read;
 use std::net::Ipv6Addr;
@@ -39,9 +40,20 @@ pub struct Server {
 /// Programs in Go write `null` for an empty list. A misspelt key must not look like an empty group.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Group {
+struct Group<L> {
     targets: Option<Vec<String>>,
-    labels: Option<BTreeMap<String, Value>>,
+    labels: Option<BTreeMap<String, Option<L>>>,
+}
+
+/// The value of a label in JSON. As in YAML, a number such as `1.10` stays as it is written.
+#[derive(Debug, Deserialize)]
+#[serde(transparent)]
+struct JsonLabel(Box<RawValue>);
+
+impl From<JsonLabel> for String {
+    fn from(JsonLabel(value): JsonLabel) -> Self {
+        serde_json::from_str(value.get()).unwrap_or_else(|_| value.get().to_owned())
+    }
 }
 
 impl Files {
@@ -68,7 +80,7 @@ impl Server {
 
     pub(super) async fn list(&self, downloader: &Downloader) -> Listing {
         let mut listing = Listing::default();
-        let groups = downloader.get::<Option<Vec<Group>>>(self.url.clone()).await;
+        let groups = downloader.get::<Option<Vec<Group<JsonLabel>>>>(self.url.clone()).await;
         let result = groups.and_then(|groups| add(groups.unwrap_or_default(), &mut listing));
         listing.note_failure(&self.url[Position::BeforeHost..Position::AfterPath], result);
         listing
@@ -94,7 +106,7 @@ fn files(path: &Path) -> Result<Vec<PathBuf>> {
     Ok(files)
 }
 
-fn read(file: &Path) -> Result<Vec<Group>> {
+fn read(file: &Path) -> Result<Vec<Group<String>>> {
     let mut text = String::new();
     std::fs::File::open(file)?.take(download::BYTES as u64 + 1).read_to_string(&mut text)?;
     ensure!(text.len() <= download::BYTES, "it is longer than {} bytes", download::BYTES);
@@ -102,17 +114,14 @@ fn read(file: &Path) -> Result<Vec<Group>> {
     // A program may be writing it.
     ensure!(!text.trim().is_empty(), "it is empty; write [] for no targets");
     let options = serde_saphyr::options! { strict_booleans: true, with_snippet: false };
-    let groups: Option<Vec<Group>> = serde_saphyr::from_str_with_options(text, options)
+    let groups: Option<Vec<Group<String>>> = serde_saphyr::from_str_with_options(text, options)
+        .map_err(|error| anyhow!(yaml_message(&error)))
         .context("it must be a list of groups with `targets` and `labels`")?;
     Ok(groups.unwrap_or_default())
 }
 
-fn add(groups: Vec<Group>, listing: &mut Listing) -> Result<()> {
-    let text = |value: Value| match value {
-        Value::String(text) => text,
-        Value::Null => String::new(),
-        other => other.to_string(),
-    };
+fn add<L: Into<String>>(groups: Vec<Group<L>>, listing: &mut Listing) -> Result<()> {
+    let text = |value: Option<L>| value.map(Into::<String>::into).unwrap_or_default();
     for Group { targets, labels } in groups {
         let labels = labels.into_iter().flatten().map(|(name, value)| (name, text(value)));
         let labels = Texts::new(labels.collect());

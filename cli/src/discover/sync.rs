@@ -29,7 +29,9 @@ pub(super) struct Synchroniser<'a> {
 
 impl<'a> Synchroniser<'a> {
     pub(super) fn new(client: Client, options: &'a Options) -> Self {
-        Self { client, options, vanished: Vanished::new(options.grace.0) }
+        // A single run cannot wait.
+        let grace = if options.watch { options.grace.0 } else { Duration::ZERO };
+        Self { client, options, vanished: Vanished::new(grace) }
     }
 
     pub(super) async fn run(&mut self, plan: &Plan, now: Duration) -> Result<Report, ClientError> {
@@ -91,6 +93,7 @@ impl<'a> Synchroniser<'a> {
                 dry_run: self.options.dry_run,
                 take_over: Some(false),
                 paths: Vec::new(),
+                repository: None,
             };
             let result: ApplyResult = self.client.post("apply", &request).await?;
             let mut refused = BTreeSet::new();

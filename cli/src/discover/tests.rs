@@ -44,9 +44,9 @@ fn form_of_a_target_chooses_the_check() {
 #[test]
 fn labels_of_the_template_replace_those_of_the_group() {
     let targets =
-        "- { targets: [a.test], labels: { team: a, rack: 4, land: no, __meta: b, empty: '' } }";
+        "- { targets: [a.test], labels: { team: a, rack: 1.10, land: no, __meta: b, empty: '' } }";
     let plan = plan(targets, "labels: { team: b, zone: '{{target.label.zone|}}' }");
-    assert_eq!(resource(&plan)["labels"], json!({ "team": "b", "rack": "4", "land": "no" }));
+    assert_eq!(resource(&plan)["labels"], json!({ "team": "b", "rack": "1.10", "land": "no" }));
 }
 
 #[test]

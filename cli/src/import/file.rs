@@ -43,7 +43,7 @@ pub(super) fn parse(text: &str) -> Result<Vec<Value>, String> {
     };
     // A JSON value cannot hold bytes, so they stay base64 text with a mark.
     serde_saphyr::from_multiple_with_options(&text.replace("!!binary ", BINARY), options)
-        .map_err(|error| error.to_string())
+        .map_err(|error| crate::malformed::yaml_message(&error))
 }
 
 /// Reads a text file, in any of the usual encodings.

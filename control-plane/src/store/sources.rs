@@ -10,24 +10,37 @@ use uuid::Uuid;
 pub struct Owned {
     pub kind: String,
     pub resource_id: Uuid,
+    pub repository: Option<String>,
     /// The files and folders from which it was applied. Older clients name none.
     pub paths: Vec<String>,
 }
 
-/// Stores that a resource comes from these paths of `source`.
+/// Who applies a resource.
+#[derive(Debug)]
+pub struct Owner {
+    pub source: String,
+    /// The path of the Git remote. Older clients name none.
+    pub repository: Option<String>,
+}
+
+/// Stores that a resource comes from these paths of `owner`.
 pub async fn set(
     tx: &mut Tx,
     organisation: Uuid,
     (kind, id): (&str, Uuid),
-    (source, paths): (&str, &[String]),
+    (owner, paths): (&Owner, &[String]),
 ) -> Result<(), StoreError> {
-    const SQL: &str = "INSERT INTO sources (organisation_id, kind, resource_id, source, paths)
-        VALUES ($1, $2, $3, $4, $5)
+    const SQL: &str =
+        "INSERT INTO sources (organisation_id, kind, resource_id, source, repository, paths)
+        VALUES ($1, $2, $3, $4, $5, $6)
         ON CONFLICT (organisation_id, kind, resource_id) DO UPDATE
-            SET source = excluded.source, paths = excluded.paths
-            WHERE sources.source <> excluded.source OR sources.paths <> excluded.paths";
-    let paths = json_text("paths", &paths)?;
-    tx.execute(SQL, params![organisation, kind, id, source, paths]).await.map(drop)
+            SET source = excluded.source, repository = excluded.repository, paths = excluded.paths
+            WHERE sources.source <> excluded.source OR sources.paths <> excluded.paths
+                OR sources.repository IS DISTINCT FROM excluded.repository";
+    let (repository, paths) = (owner.repository.as_deref(), json_text("paths", &paths)?);
+    tx.execute(SQL, params![organisation, kind, id, &owner.source, repository, paths])
+        .await
+        .map(drop)
 }
 
 /// The sources of these resources of one kind. One that was made by hand has none.
@@ -43,23 +56,26 @@ pub async fn owners(
     rows.iter().map(|row| Ok((row.get("resource_id")?, row.get("source")?))).collect()
 }
 
-/// The source of one resource.
+/// The owner of one resource.
 pub async fn owner(
     tx: &mut Tx,
     organisation: Uuid,
     kind: &str,
     id: Uuid,
-) -> Result<Option<String>, StoreError> {
-    Ok(owners(tx, organisation, kind, vec![id]).await?.remove(&id))
+) -> Result<Option<Owner>, StoreError> {
+    const SQL: &str = "SELECT source, repository FROM sources
+        WHERE organisation_id = $1 AND kind = $2 AND resource_id = $3";
+    let row = tx.fetch_optional(SQL, params![organisation, kind, id]).await?;
+    row.as_ref().map(|row| Ok(from_row!(row => Owner { get: source, repository; }))).transpose()
 }
 
 /// The resources of `source`.
 pub async fn of(tx: &mut Tx, organisation: Uuid, source: &str) -> Result<Vec<Owned>, StoreError> {
-    const SQL: &str = "SELECT kind, resource_id, paths FROM sources
+    const SQL: &str = "SELECT kind, resource_id, repository, paths FROM sources
         WHERE organisation_id = $1 AND source = $2 ORDER BY kind, resource_id";
     let rows = tx.fetch_all(SQL, params![organisation, source]).await?;
     rows.iter()
-        .map(|row| Ok(from_row!(row => Owned { get: kind, resource_id; json: paths; })))
+        .map(|row| Ok(from_row!(row => Owned { get: kind, resource_id, repository; json: paths; })))
         .collect()
 }
 

@@ -128,7 +128,7 @@ discovery:
   template:
   # 10s when empty.
   interval: ""
-  # How long a vanished target is still checked, such as 15m.
+  # How long a vanished target is still checked. 15m when empty.
   grace: ""
   # Deletes the monitors of vanished targets, instead of pausing them.
   prune: false

@@ -21,11 +21,13 @@ mod cidr;
 mod endpoint;
 pub mod no_proxy;
 mod policy;
+mod prefix;
 mod proxy;
 mod url_rule;
 
 pub use cidr::{Cidr, CidrError};
 pub use endpoint::{Endpoint, EndpointRule, is_tls_host, parse_endpoint};
 pub use policy::{AddressRule, Destination, EgressPolicy};
+pub use prefix::UrlPrefix;
 pub use proxy::{Proxy, ProxyRule, ProxyScheme, parse_proxy, percent_decode};
 pub use url_rule::{UrlRule, parse_url};

@@ -13,14 +13,15 @@ const DIGEST: &str = "http:digest";
 const FACTS: &str = "assert:facts-2";
 const BODY_HASH: &str = "http:body-hash";
 const NODE: &str = "http:node-header";
+const WITHIN: &str = "http:redirects-within";
 const EACH: &str = "network:each-address";
 const METADATA: &str = "grpc:metadata";
 /// Tokens, signatures, schemas, measurements, placeholders, and what flows and expressions need for them.
 const APIS: &str = "apis:1";
 
 /// All of these capabilities. An agent of this version has them all.
-pub const FEATURES: [&str; 9] =
-    [APIS, FACTS, SHARE, SERVICES, DIGEST, BODY_HASH, NODE, EACH, METADATA];
+pub const FEATURES: [&str; 10] =
+    [APIS, FACTS, SHARE, SERVICES, DIGEST, BODY_HASH, NODE, EACH, METADATA, WITHIN];
 
 impl MonitorSpec {
     /// Those of [`FEATURES`] that an agent needs for this monitor.
@@ -40,6 +41,7 @@ impl MonitorSpec {
             .into_iter()
             .chain([(NODE, self.http.node_header.is_some()), (EACH, self.network.each_address)])
             .chain([(METADATA, !self.grpc.metadata.is_empty()), (APIS, self.needs_apis())])
+            .chain([(WITHIN, self.http.redirects_within.is_some())])
             .filter_map(|(word, needed)| needed.then_some(word))
             .collect()
     }

@@ -75,7 +75,7 @@ fn a_wrong_shape_names_its_dotted_field() {
     refused(
         "http/tags",
         json!(1),
-        "http.tags is not a known field; the known ones are `method`, `headers`, `body`, `redirects`, `verify`, `version`, `auth`, `proxy`, `compression`, `body_limit`, `identify`, `node_header`, `placeholders`",
+        "http.tags is not a known field; the known ones are `method`, `headers`, `body`, `redirects`, `redirects_within`, `verify`, `version`, `auth`, `proxy`, `compression`, `body_limit`, `identify`, `node_header`, `placeholders`",
     );
     refused("http/metod", json!("GET"), "http.metod is not a known field; did you mean `method`?");
     refused(

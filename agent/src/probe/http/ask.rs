@@ -102,7 +102,7 @@ impl HttpProbe {
                 let message = format!("redirected more than {} times", self.redirects);
                 return Err(Failure::target(Reason::RedirectLimit, message));
             }
-            let next = next.judged(&context.0.egress)?;
+            let next = next.judged(self.redirects_within.as_deref(), &context.0.egress)?;
             session.jar.take(&hop.target.url, &head.headers);
             hop = next;
             seen.redirects += 1;

@@ -41,6 +41,7 @@ use decode::Intake;
 use exchange::Exchange;
 use hyperverge_agent_core::judge::{Answer, Judge};
 use hyperverge_protocol::duration::Span;
+use hyperverge_protocol::egress::UrlPrefix;
 use hyperverge_protocol::monitor::{HttpOptions, MonitorSpec};
 use hyperverge_protocol::outcome::{Observation, Reason, with_node};
 use redirect::Hop;
@@ -59,6 +60,7 @@ pub struct HttpProbe {
     judge: Judge,
     timeout: Span,
     redirects: u8,
+    redirects_within: Option<Box<UrlPrefix>>,
     body_limit: usize,
     credentials: Option<Box<Credentials>>,
     /// Whether this is a step of a flow.
@@ -85,6 +87,10 @@ impl Probe for HttpProbe {
         // Credentials have no placeholders: a password may contain `{{`.
         let options = || HttpOptions { auth: None, ..spec.http.clone() };
         let text = || Box::new(RequestText { url: spec.target.clone(), options: options() });
+        let within = spec.http.redirects_within.as_deref().map(str::parse::<UrlPrefix>);
+        let within = within.transpose().map_err(|rule| {
+            Failure::unsupported(Reason::UnsupportedSpec, format!("http.redirects_within {rule}"))
+        })?;
         Ok(Self {
             own: Aim::new(context, Target::parse(context, &spec.target, "target")?, &spec.http),
             text: spec.http.placeholders.then(text),
@@ -94,6 +100,7 @@ impl Probe for HttpProbe {
             })?,
             timeout: spec.timeout(),
             redirects: spec.http.redirects,
+            redirects_within: within.map(Box::new),
             body_limit: spec.http.body_limit as usize,
             credentials: Credentials::new(context, spec)?,
             is_step: !spec.flow.steps.is_empty(),

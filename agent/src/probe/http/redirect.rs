@@ -9,7 +9,7 @@ use crate::probe::failure::Failure;
 use ::http::header::LOCATION;
 use ::http::response::Parts;
 use ::http::{HeaderValue, Method, StatusCode};
-use hyperverge_protocol::egress::{EgressPolicy, parse_url};
+use hyperverge_protocol::egress::{EgressPolicy, UrlPrefix, parse_url};
 use hyperverge_protocol::monitor;
 use hyperverge_protocol::outcome::Reason;
 use std::borrow::Cow;
@@ -108,9 +108,21 @@ fn text_of(location: &[u8]) -> Cow<'_, str> {
 }
 
 impl Next<'_> {
-    /// The next request, if the host's policy allows its target.
-    pub(super) fn judged(self, egress: &EgressPolicy) -> Result<Hop, Failure> {
+    /// The next request, if the monitor and the host's policy allow its target.
+    pub(super) fn judged(
+        self,
+        within: Option<&UrlPrefix>,
+        egress: &EgressPolicy,
+    ) -> Result<Hop, Failure> {
         let shown = &self.from.target.shown;
+        if let Some(prefix) = within
+            && !prefix.allows_redirect(&self.from.target.url, &self.url)
+        {
+            let origin = self.url.origin().ascii_serialization();
+            let message =
+                format!("{shown} redirected to a URL at {origin} that is outside {prefix}");
+            return Err(Failure::target(Reason::RedirectInvalid, message));
+        }
         let invalid = |rule: &str| {
             let message = format!("{shown} redirected to a location that {rule}");
             Failure::target(Reason::RedirectInvalid, message)

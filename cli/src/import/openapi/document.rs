@@ -68,7 +68,8 @@ pub(super) fn read(path: &Path) -> Result<Value> {
         },
     };
     serde_saphyr::from_str_with_options(&text, options)
-        .map_err(|error| anyhow!("{} is neither YAML nor JSON: {error}", path.display()))
+        .map_err(|error| crate::malformed::yaml_message(&error))
+        .map_err(|why| anyhow!("{} is neither YAML nor JSON: {why}", path.display()))
 }
 
 /// The items of a list. Anything else has none.

@@ -1,61 +1,43 @@
 //! Moves a monitor to another deployment of its service, such as a canary.
 
-use hyperverge_protocol::egress::parse_url;
+use hyperverge_protocol::egress::{UrlPrefix, parse_url};
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
-use std::str::FromStr;
 
-/// An origin, with a path that comes before those of the monitors.
-#[derive(Debug, Clone)]
-pub struct BaseUrl {
-    origin: String,
-    path: String,
+/// Returns false, and changes nothing, if no request of the monitor can move to `base`.
+pub fn move_monitor(spec: &mut MonitorSpec, base: &UrlPrefix) -> bool {
+    let prefix = match spec.kind {
+        Kind::Http | Kind::Flow => base.to_string(),
+        Kind::Websocket => base.to_string().replacen("http", "ws", 1),
+        _ => return false,
+    };
+    let moved = |url: &str| format!("{prefix}{}", split(url).1);
+    let before = spec.target.clone();
+    let is_at_target = |url: &str| service(url) == service(&before);
+    let mut urls = spec.flow.steps.iter().map(|step| step.url.as_deref().unwrap_or(&before));
+    if spec.kind == Kind::Flow && !urls.any(is_at_target) {
+        return false;
+    }
+    spec.target = moved(&before);
+    for step in &mut spec.flow.steps {
+        match &mut step.url {
+            Some(url) if is_at_target(url) => *url = moved(url),
+            Some(_) => {}
+            None => step.path.insert_str(0, base.path()),
+        }
+    }
+    // A redirect or a fixed address could lead the check back to the old deployment.
+    if spec.kind != Kind::Websocket && spec.http.redirects > 0 {
+        let own = spec.http.redirects_within.as_deref().filter(|url| is_at_target(url));
+        spec.http.redirects_within = Some(own.map_or_else(|| base.to_string(), moved));
+    }
+    spec.network.addresses.clear();
+    true
 }
 
-impl FromStr for BaseUrl {
-    type Err = &'static str;
-
-    fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let url = parse_url(text.trim())
-            .ok()
-            .filter(|it| it.query().is_none() && it.fragment().is_none());
-        let url = url.ok_or(
-            "must be an http or https URL without a query, such as https://canary.example.com",
-        )?;
-        let path = url.path().trim_end_matches('/').to_owned();
-        Ok(Self { origin: url.origin().ascii_serialization(), path })
-    }
-}
-
-impl BaseUrl {
-    /// Returns false, and changes nothing, if no request of the monitor can move.
-    pub fn move_monitor(&self, spec: &mut MonitorSpec) -> bool {
-        let origin = match spec.kind {
-            Kind::Http | Kind::Flow => self.origin.clone(),
-            Kind::Websocket => self.origin.replacen("http", "ws", 1),
-            _ => return false,
-        };
-        let moved = |url: &str| format!("{origin}{}{}", self.path, split(url).1);
-        let origin_of = |url: &str| parse_url(split(url).0).map(|url| url.origin()).ok();
-        let before = spec.target.clone();
-        let mut urls = spec.flow.steps.iter().map(|step| step.url.as_deref().unwrap_or(&before));
-        if spec.kind == Kind::Flow && urls.all(|url| origin_of(url) != origin_of(&before)) {
-            return false;
-        }
-        spec.target = moved(&before);
-        for step in &mut spec.flow.steps {
-            match &mut step.url {
-                Some(url) if origin_of(url) == origin_of(&before) => *url = moved(url),
-                Some(_) => {}
-                None => step.path.insert_str(0, &self.path),
-            }
-        }
-        // Both could lead the check back to the old deployment.
-        if spec.kind == Kind::Http {
-            spec.http.redirects = 0;
-        }
-        spec.network.addresses.clear();
-        true
-    }
+/// Host and port of a URL. With their default ports, `http` and `https` are one service.
+fn service(url: &str) -> Option<(String, Option<u16>)> {
+    let url = parse_url(split(url).0).ok()?;
+    Some((url.host_str()?.to_owned(), url.port()))
 }
 
 /// The origin of a URL, and the rest, as they are written. The rest may have placeholders.
@@ -72,19 +54,38 @@ mod tests {
     fn moved(mut spec: Value) -> Option<Value> {
         spec["name"] = json!("a");
         let mut spec: MonitorSpec = serde_json::from_value(spec).expect("a monitor");
-        let base: BaseUrl = " http://Canary.test:8080/v2/ ".parse().expect("a URL");
-        base.move_monitor(&mut spec).then(|| json!(spec))
+        let base: UrlPrefix = " http://Canary.test:8080/v2/ ".parse().expect("a URL");
+        move_monitor(&mut spec, &base).then(|| json!(spec))
+    }
+
+    #[test]
+    fn old_agents_get_no_monitor_that_follows_redirects() {
+        let needs = |spec: Value| {
+            let spec = serde_json::from_value::<MonitorSpec>(moved(spec).unwrap()).unwrap();
+            spec.needs().contains("http:redirects-within")
+        };
+        let flow = json!({ "steps": [{ "name": "a", "path": "/a" }] });
+        assert!(needs(json!({ "kind": "flow", "target": "https://a.test", "flow": flow })));
+        assert!(needs(json!({ "target": "https://a.test" })));
+        assert!(!needs(json!({ "target": "https://a.test", "http": { "redirects": 0 } })));
+    }
+
+    #[test]
+    fn own_limit_for_redirects_moves_too() {
+        let http = json!({ "redirects_within": "https://a.test/app" });
+        let spec = moved(json!({ "target": "https://a.test/app/x", "http": http })).unwrap();
+        assert_eq!(spec["http"]["redirects_within"], "http://canary.test:8080/v2/app");
     }
 
     #[test]
     fn nothing_of_the_service_stays_at_the_old_host() {
         let http = moved(json!({ "target": "https://a.test/x?q={{uuid}}", "network": { "addresses": ["192.0.2.1"] } })).unwrap();
         assert_eq!(http["target"], "http://canary.test:8080/v2/x?q={{uuid}}");
-        assert_eq!(http["http"]["redirects"], 0);
+        assert_eq!(http["http"]["redirects_within"], "http://canary.test:8080/v2");
         assert!(!http.to_string().contains("192.0.2.1"));
         let socket = moved(json!({ "kind": "websocket", "target": "wss://a.test" })).unwrap();
         assert_eq!(socket["target"], "ws://canary.test:8080/v2");
-        let steps = json!([{ "name": "a", "path": "/a" }, { "name": "b", "url": "https://A.test:443/b" },
+        let steps = json!([{ "name": "a", "path": "/a" }, { "name": "b", "url": "http://A.test:80/b" },
             { "name": "c", "url": "https://login.test/c" }]);
         let flow = moved(
             json!({ "kind": "flow", "target": "https://a.test", "flow": { "steps": steps } }),

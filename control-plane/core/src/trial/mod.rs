@@ -2,7 +2,7 @@
 
 mod base_url;
 
-pub use base_url::BaseUrl;
+pub use base_url::move_monitor;
 
 use crate::correlation::Verdict;
 use hyperverge_protocol::monitor::Quorum;

@@ -51,6 +51,49 @@ async fn source_changes_only_its_own_resources() {
 }
 
 #[tokio::test]
+async fn repositories_with_one_name_keep_their_own_resources() {
+    on_both(async |store| {
+        let team = Team::new(store).await;
+        let send = async |repository: Option<&str>, name: &str, take_over: bool| {
+            let body = json!({ "repository": repository, "take_over": take_over, "prune": true });
+            apply(&team, "git", json!([monitor(name, "")]), body).await
+        };
+        // A repository claims what a released client made, and that client can still apply it.
+        send(None, "a", false).await;
+        for repository in [Some("shop/git"), None] {
+            assert_eq!(send(repository, "a", false).await["unchanged"], 1);
+        }
+        let refused = send(Some("search/git"), "a", false).await;
+        assert!(refused["items"][0]["errors"][0]["rule"].to_string().contains("shop/git"));
+        send(Some("search/git"), "b", false).await;
+        assert_eq!(get(&team, "sources").await["items"][0]["resources"], 2);
+
+        let taken = send(Some("search/git"), "a", true).await;
+        assert_eq!(taken["items"][0]["changes"]["applied_by"], json!(["shop/git", "search/git"]));
+        assert_eq!(taken["items"][1]["action"], "ended");
+        assert_eq!(send(None, "c", false).await["items"][1]["action"], "ended");
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn channel_loses_the_templates_that_its_file_drops() {
+    on_both(async |store| {
+        let team = Team::new(store).await;
+        let plain = json!({ "kind": "Channel", "type": "pagerduty", "name": "a", "config": { "routing_key": "k" } });
+        apply(&team, "git", json!([plain]), json!({})).await;
+        let (usual, mut own) = (get(&team, "channels/a").await["templates"].clone(), plain.clone());
+        own["templates"] = json!({ "title": "Ours: {{headline}}" });
+        for (channel, is_usual) in [(own, false), (plain.clone(), true)] {
+            apply(&team, "git", json!([channel]), json!({})).await;
+            assert_eq!(get(&team, "channels/a").await["templates"] == usual, is_usual);
+        }
+        assert_eq!(apply(&team, "git", json!([plain]), json!({})).await["unchanged"], 1);
+    })
+    .await;
+}
+
+#[tokio::test]
 async fn renamed_from_keeps_the_monitor() {
     on_both(async |store| {
         let (team, prune) = (Team::new(store).await, json!({ "prune": true }));

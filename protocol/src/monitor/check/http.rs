@@ -2,7 +2,7 @@
 
 use super::target::judge_tls_host;
 use super::{Problems, auth};
-use crate::egress::{AddressRule, EgressPolicy, ProxyScheme, parse_proxy};
+use crate::egress::{AddressRule, EgressPolicy, ProxyScheme, UrlPrefix, parse_proxy};
 use crate::limits;
 use crate::monitor::{HttpOptions, HttpVersion, Kind, Method, MonitorSpec};
 use crate::placeholders::{BUILT_IN, is_built_in};
@@ -48,6 +48,14 @@ pub(super) fn check_shared(spec: &MonitorSpec, found: &mut Problems) {
     }
     if let Some(proxy) = &spec.http.proxy {
         check_proxy(spec, proxy, found);
+    }
+    if let Some(prefix) = &spec.http.redirects_within {
+        let field = "http.redirects_within";
+        let follows = matches!(spec.kind, Kind::Http | Kind::Flow);
+        found.unless(follows, field, "must be absent unless kind is http or flow");
+        if let Err(rule) = prefix.parse::<UrlPrefix>() {
+            found.unless(false, field, rule);
+        }
     }
 }
 

@@ -16,6 +16,9 @@ pub struct HttpOptions {
     pub body: Option<String>,
     /// Redirects to follow; 0 checks the first answer.
     pub redirects: u8,
+    /// A redirect fails the check unless it leads to this URL or below its path. Also for `flow`.
+    #[serde(deserialize_with = "trimmed", skip_serializing_if = "Option::is_none")]
+    pub redirects_within: Option<String>,
     /// Whether certificates must be valid.
     pub verify: bool,
     #[serde(skip_serializing_if = "is_default")]
@@ -98,7 +101,8 @@ impl HttpOptions {
     #[must_use]
     pub fn shared(&self) -> Self {
         let (auth, proxy) = (self.auth.clone(), self.proxy.clone());
-        Self { auth, proxy, verify: self.verify, ..Self::default() }
+        let redirects_within = self.redirects_within.clone();
+        Self { auth, proxy, redirects_within, verify: self.verify, ..Self::default() }
     }
 
     /// The names between double braces in a request with these options to `url`.
@@ -115,6 +119,7 @@ impl Default for HttpOptions {
             headers: BTreeMap::new(),
             body: None,
             redirects: 5,
+            redirects_within: None,
             verify: true,
             version: HttpVersion::Auto,
             auth: None,

@@ -78,6 +78,8 @@ async fn apply(
         ));
     }
     let source = super::sources::name("source", &wanted.source)?;
+    let repository = wanted.repository.as_ref().map(|it| super::sources::name("repository", it));
+    let repository = repository.transpose()?;
     let (paths, bytes) = SOURCE_PATHS;
     if wanted.paths.len() > paths || wanted.paths.iter().map(String::len).sum::<usize>() > bytes {
         return Err(Problem::field(
@@ -89,7 +91,7 @@ async fn apply(
         let rule = "must not be empty with `prune`: that would delete everything of this source";
         return Err(Problem::field("resources", rule));
     }
-    let wanted = ApplyOptions { source, ..wanted };
+    let wanted = ApplyOptions { source, repository, ..wanted };
     let mut answer = Answer::new(memory);
     let sources = resources.iter().filter_map(|one| one.secret_source.clone()).collect();
     let values = super::secrets::fetch(&api, caller, sources).await;

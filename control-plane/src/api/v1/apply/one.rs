@@ -4,8 +4,9 @@ use super::request::Resource;
 use super::{ApplyOptions, Kind, Put};
 use crate::api::{Api, Problem};
 use crate::secrets::SourceValues;
+use crate::store::Tx;
 use crate::store::audit::{self, Act, Changes};
-use crate::store::{Tx, sources};
+use crate::store::sources::{self, Owner};
 use hyperverge_control_core::people::{Caller, Role};
 use serde_json::json;
 
@@ -35,11 +36,10 @@ pub(super) async fn put(
         Some(id) => sources::owner(tx, caller.organisation, kind.as_ref(), id).await?,
         None => None,
     };
-    if let Some(other) =
-        owner.as_ref().filter(|it| **it != wanted.source && wanted.take_over == Some(false))
-    {
+    let rival = owner.as_ref().and_then(|owner| rival(owner, wanted));
+    if let Some((noun, other, _)) = rival.filter(|_| wanted.take_over == Some(false)) {
         let rule = format!(
-            "belongs to the source {other}; choose another name, or take it with --take-over"
+            "belongs to the {noun} {other}; choose another name, or take it with --take-over"
         );
         return Err(Problem::field("name", rule));
     }
@@ -48,15 +48,38 @@ pub(super) async fn put(
         put.changes.retain(|_, change| *change != audit::new_value().1);
     }
     let Some(id) = put.id else { return Ok(put) };
-    sources::set(tx, caller.organisation, (kind.as_ref(), id), (&wanted.source, &wanted.paths))
-        .await?;
-    if present.is_some() && owner.as_ref() != Some(&wanted.source) {
-        let changes =
-            Changes::from_iter([("applied_by".to_owned(), json!([owner, wanted.source]))]);
+    // A client that names no repository leaves the resource with the one that it has.
+    let kept = owner.as_ref().filter(|_| rival.is_none()).and_then(|it| it.repository.clone());
+    let new =
+        Owner { source: wanted.source.clone(), repository: wanted.repository.clone().or(kept) };
+    sources::set(tx, caller.organisation, (kind.as_ref(), id), (&new, &wanted.paths)).await?;
+    if present.is_some() && (owner.is_none() || rival.is_some()) {
+        let change = rival.map_or(json!([null, wanted.source]), |(_, from, to)| json!([from, to]));
+        let changes = Changes::from_iter([("applied_by".to_owned(), change)]);
         put.changes.extend(changes.clone());
         let (kind, id) = (kind.in_audit_log(), id.to_string());
         audit::record(tx, &caller, Act { action: "changed", kind, id, name: &put.name, changes })
             .await?;
     }
     Ok(put)
+}
+
+/// If `owner` is somebody else: what differs, its value there, and its value in the request.
+fn rival<'a>(
+    owner: &'a Owner,
+    wanted: &'a ApplyOptions,
+) -> Option<(&'static str, &'a str, &'a str)> {
+    if owner.source != wanted.source {
+        return Some(("source", &owner.source, &wanted.source));
+    }
+    let (other, own) = other_repository(owner.repository.as_deref(), wanted)?;
+    Some(("repository", other, own))
+}
+
+/// The stored repository and that of the request, if both are known and differ.
+pub(super) fn other_repository<'a>(
+    stored: Option<&'a str>,
+    wanted: &'a ApplyOptions,
+) -> Option<(&'a str, &'a str)> {
+    stored.zip(wanted.repository.as_deref()).filter(|(other, own)| other != own)
 }

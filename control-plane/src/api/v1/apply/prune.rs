@@ -1,6 +1,7 @@
 //! Deletes the resources that a source does not have any more.
 
 use super::answer::Answer;
+use super::one::other_repository;
 use super::{ApplyOptions, Kind};
 use crate::api::Problem;
 use crate::api::v1::monitors::Referrers;
@@ -22,6 +23,7 @@ pub(super) async fn prune(
 ) -> Result<(), Problem> {
     let organisation = caller.organisation;
     let known = sources::of(tx, organisation, &wanted.source).await?.into_iter();
+    let known = known.filter(|one| other_repository(one.repository.as_deref(), wanted).is_none());
     let known = known.filter_map(|one| Some((one.kind.parse().ok()?, one.resource_id, one.paths)));
     let mut rest: VecDeque<(Kind, Uuid, _)> =
         known.filter(|(kind, id, _)| !seen.contains(&(*kind, *id))).collect();

@@ -42,10 +42,13 @@ impl Applied for Channels {
         };
         // Only these fields get their defaults. A channel that was disabled because its receiver is
         // gone stays disabled, unless the file has `enabled`.
-        for (field, default) in
-            [("default", json!(true)), ("remind_every", Value::Null), ("time_zone", Value::Null)]
-        {
-            if wanted.get(field).is_none() {
+        for (field, default) in [
+            ("default", json!(true)),
+            ("templates", json!({})),
+            ("remind_every", Value::Null),
+            ("time_zone", Value::Null),
+        ] {
+            if wanted.get(field).is_none_or(Value::is_null) {
                 wanted[field] = default;
             }
         }

@@ -1,7 +1,7 @@
 //! `POST /tests`: checks many monitors now, as the gate of a deployment. Stores nothing.
 //!
 //! Each monitor is a trial. An agent takes only a few of those at once, so they wait for their turn
-//! (`store/trials.rs`).
+//! (`store/trials/orders.rs`).
 
 mod progress;
 mod selection;
@@ -23,7 +23,8 @@ use http::header::CONTENT_TYPE;
 use hyperverge_api_types::{NewTest, TestResult, TestedMonitor};
 use hyperverge_control_core::people::Caller;
 use hyperverge_control_core::secrets::redact_target;
-use hyperverge_control_core::trial::BaseUrl;
+use hyperverge_control_core::trial::move_monitor;
+use hyperverge_protocol::egress::UrlPrefix;
 use hyperverge_protocol::monitor::{Kind, MonitorSpec, for_agents};
 use progress::{Progress, Waiting};
 use selection::{Selected, select};
@@ -42,7 +43,7 @@ pub(super) async fn test(
     body: JsonBody,
 ) -> Result<Response, Problem> {
     let wanted: NewTest = body.read()?;
-    let base = wanted.base_url.as_deref().map(str::parse::<BaseUrl>).transpose();
+    let base = wanted.base_url.as_deref().map(str::parse::<UrlPrefix>).transpose();
     let base = base.map_err(|rule| Problem::field("base_url", rule))?;
     let (organisation, test_id) = (caller.organisation, clock::new_id());
     let (_bulk, mut tx) = api.bulk_writes.begin(&api.shared.store).await?;
@@ -89,7 +90,7 @@ async fn prepare(
     api: &Api,
     caller: Caller,
     Selected { name, draft, stored }: Selected,
-    base: Option<&BaseUrl>,
+    base: Option<&UrlPrefix>,
 ) -> Result<(TestedMonitor, Option<MonitorSpec>), Problem> {
     let mut item = TestedMonitor {
         name,
@@ -102,7 +103,7 @@ async fn prepare(
         Ok(draft) => draft,
         Err(errors) => return Ok((TestedMonitor { errors, ..item }, None)),
     };
-    let is_moved = base.is_none_or(|base| base.move_monitor(&mut draft.value));
+    let is_moved = base.is_none_or(|base| move_monitor(&mut draft.value, base));
     item.target = redact_target(&draft.value.target);
     let skipped = match &draft.value {
         _ if !draft.problems.is_empty() => None,

@@ -1,0 +1,67 @@
+//! The remote of a Git repository, which gives it a name and tells it from others of that name.
+
+use std::path::{Path, PathBuf};
+
+/// The address of a remote.
+pub(super) struct Remote(String);
+
+impl Remote {
+    /// The first remote of the repository at `root`. In a linked work tree, `.git` is a file that
+    /// leads to the configuration.
+    pub(super) fn of(root: &Path) -> Option<Self> {
+        let read = |path: PathBuf| std::fs::read_to_string(path).unwrap_or_default();
+        let link = read(root.join(".git"));
+        let own = root.join(link.strip_prefix("gitdir:").map_or(".git", str::trim));
+        let config = read(own.join(read(own.join("commondir")).trim()).join("config"));
+        config.lines().find_map(|line| line.trim().strip_prefix("url = ")).map(Self::new)
+    }
+
+    fn new(url: &str) -> Self {
+        let url = url.trim_end_matches('/');
+        Self(url.strip_suffix(".git").unwrap_or(url).to_owned())
+    }
+
+    /// The last part of the address.
+    pub(super) fn name(&self) -> Option<&str> {
+        self.0.rsplit(['/', ':']).next().filter(|name| !name.is_empty())
+    }
+
+    /// The path at the host, such as `shop/monitoring`. It is the same over SSH and HTTPS, and has
+    /// no credentials. The host does not count, because mirrors and SSH aliases change it.
+    pub(super) fn path(&self) -> Option<String> {
+        let (_host, path) = match self.0.split_once("://") {
+            Some((_, rest)) => rest.rsplit('@').next()?.split_once('/')?,
+            // A relative path depends on where the clone is.
+            None if self.0.starts_with('.') => return None,
+            None => self.0.split_once(':').unwrap_or(("", &self.0)),
+        };
+        // Azure DevOps and Bitbucket Server add these parts for only one protocol.
+        let path = path.trim_start_matches('/').replace("/_git/", "/").to_lowercase();
+        let rest = ["v3/", "scm/"].iter().find_map(|part| path.strip_prefix(part));
+        let path = rest.filter(|rest| rest.contains('/')).unwrap_or(&path);
+        (!path.is_empty()).then(|| path.to_owned())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_address_of_a_repository_has_the_same_name_and_path() {
+        for url in [
+            "git@example.com:shop/ops/monitoring.git",
+            "ssh://git@example.com:7999/Shop/ops/monitoring.git",
+            "https://ci:pass/word@example.com/shop/ops/monitoring/",
+            "https://example.com/scm/shop/ops/monitoring.git",
+            "https://dev.azure.com/shop/ops/_git/monitoring",
+            "git@ssh.dev.azure.com:v3/shop/ops/monitoring",
+            "/shop/ops/monitoring.git",
+        ] {
+            let remote = Remote::new(url);
+            assert_eq!(remote.name(), Some("monitoring"), "{url}");
+            assert_eq!(remote.path().as_deref(), Some("shop/ops/monitoring"), "{url}");
+        }
+        assert_eq!(Remote::new("../monitoring").path(), None);
+    }
+}
