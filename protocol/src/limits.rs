@@ -68,6 +68,10 @@ pub const PATTERNS_BYTES: usize = 4 * 1024;
 pub const PATTERNS_COMPILED_BYTES: usize = 1024 * 1024;
 /// The sample of an answer that a failed result contains.
 pub const SAMPLE_BYTES: usize = 1_024;
+/// The headers of an answer that a failed result contains.
+pub const ANSWER_HEADERS: usize = 32;
+/// Names and values of all those headers.
+pub const ANSWER_HEADERS_BYTES: usize = 2 * 1024;
 /// The message of a result.
 pub const MESSAGE_BYTES: usize = 512;
 /// Labels of a monitor, channels that it notifies, and monitors that it depends on.

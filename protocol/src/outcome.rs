@@ -4,6 +4,7 @@
 //! `policy` and `unsupported` describe the agent, not the target, so they count as no data.
 
 mod details;
+mod headers;
 mod measurements;
 mod node;
 
@@ -12,6 +13,7 @@ use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
 pub use details::{Details, DnsFacts, FailedAddress, HttpFacts, IcmpFacts, TlsFacts};
+pub use headers::AnswerHeader;
 pub use measurements::Measurements;
 pub use node::{node_of, with_node};
 

@@ -332,6 +332,11 @@ impl Prepared {
             Ok(()) => seen.sample = Vec::new(),
             Err(failure) => failure.end(&mut seen),
         }
+        // An inverted check succeeds with the answer that made its probe fail.
+        let http = seen.details.as_mut().and_then(|details| details.http.as_mut());
+        if let Some(http) = http.filter(|_| seen.outcome != Outcome::Fail) {
+            http.headers.clear();
+        }
         self.secrets.hide(&mut seen, &received);
         seen
     }

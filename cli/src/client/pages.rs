@@ -7,6 +7,8 @@ use serde_json::Value;
 
 /// The most pages that it reads of a list.
 const PAGES: usize = 500;
+/// The most items that a page has.
+const PAGE_ITEMS: usize = 200;
 
 /// The pages of a list that are not read yet.
 pub(crate) struct Pages<'a> {
@@ -27,12 +29,31 @@ impl<'a> Pages<'a> {
     where
         L: DeserializeOwned + Into<Page<T>>,
     {
+        self.next_of::<L, T>(PAGE_ITEMS).await
+    }
+
+    /// The first `limit` items, as one page. It reads on if the control plane sends a short page.
+    pub(crate) async fn first(mut self, limit: usize) -> Result<Page<Value>, ClientError> {
+        let mut items = Vec::new();
+        while let Some(page) = self.next_of::<Page<Value>, _>(limit - items.len()).await? {
+            items.extend(page);
+            if items.len() >= limit {
+                break;
+            }
+        }
+        Ok(Page { items, next_cursor: self.cursor })
+    }
+
+    async fn next_of<L, T>(&mut self, limit: usize) -> Result<Option<Vec<T>>, ClientError>
+    where
+        L: DeserializeOwned + Into<Page<T>>,
+    {
         if self.left == 0 {
             return Ok(None);
         }
         let cursor = self.cursor.as_deref().map(|cursor| format!("&cursor={}", in_query(cursor)));
         let joint = if self.path.contains('?') { '&' } else { '?' };
-        let path = format!("{}{joint}limit=200{}", self.path, cursor.unwrap_or_default());
+        let path = format!("{}{joint}limit={limit}{}", self.path, cursor.unwrap_or_default());
         let Page { items, next_cursor } = self.client.get::<L>(&path).await?.into();
         self.left = if next_cursor.is_some() { self.left - 1 } else { 0 };
         self.cursor = next_cursor;

@@ -2,6 +2,7 @@
 
 mod ack;
 mod comment;
+mod evidence;
 mod explain;
 mod list;
 mod post_mortem;
@@ -27,6 +28,8 @@ pub enum Command {
     Comment(comment::Options),
     /// Explain why an incident opened, who was notified, and why it resolved.
     Explain(One),
+    /// Show a failed check with its answer, beside a check of a healthy region.
+    Evidence(One),
     /// Print a post-mortem as Markdown, for you to complete.
     PostMortem(One),
 }
@@ -49,6 +52,7 @@ pub async fn run(command: Command) -> Result<()> {
         Command::Ack(one) => ack::run(one).await,
         Command::Comment(options) => comment::run(options).await,
         Command::Explain(one) => explain::run(one).await,
+        Command::Evidence(one) => evidence::run(one).await,
         Command::PostMortem(one) => post_mortem::run(one).await,
     }
 }

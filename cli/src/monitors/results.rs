@@ -1,9 +1,11 @@
 //! `hyperverge monitors results`.
 
+use crate::client::Pages;
 use crate::print::{self, optional, row};
-use crate::session::{Output, client, in_query, monitor_id};
+use crate::session::{Output, client, monitor_id, with_query};
 use anyhow::Result;
 use hyperverge_api_types::{CheckResult, Page, Phases};
+use serde_json::{Value, json};
 
 /// The results to list.
 #[derive(Debug, clap::Args)]
@@ -13,9 +15,18 @@ pub struct Options {
     /// Only results from this region.
     #[arg(long)]
     region: Option<String>,
+    /// Only results with these outcomes: ok, degraded, fail, policy, unsupported.
+    #[arg(long, value_delimiter = ',')]
+    outcome: Vec<String>,
+    /// Only results from this time on, RFC 3339.
+    #[arg(long, alias = "from", value_name = "TIME")]
+    since: Option<String>,
+    /// Only results before this time, RFC 3339.
+    #[arg(long, alias = "to", value_name = "TIME")]
+    until: Option<String>,
     /// How many results to show, 1 to 200.
     #[arg(long, default_value_t = 20)]
-    limit: u32,
+    limit: usize,
     #[command(flatten)]
     output: Output,
 }
@@ -23,13 +34,18 @@ pub struct Options {
 pub(super) async fn run(options: Options) -> Result<()> {
     let client = client()?;
     let id = monitor_id(&client, &options.monitor).await?;
-    let region = options.region.map(|region| format!("&region={}", in_query(&region)));
-    let path =
-        format!("monitors/{id}/results?limit={}{}", options.limit, region.unwrap_or_default());
-    options.output.print(&client.get(&path).await?, |page: &Page<CheckResult>| {
-        let rows: Vec<_> = page.items.iter().map(cells).collect();
-        print::table(&["TIME", "REGION", "OUTCOME", "TOOK", "MESSAGE"], &rows);
-    })
+    let Options { region, outcome, since, until, limit, .. } = options;
+    let outcome = (!outcome.is_empty()).then(|| outcome.join(","));
+    let filters = [("region", region), ("outcome", outcome), ("from", since), ("to", until)];
+    let path = with_query(&format!("monitors/{id}/results"), filters);
+    let Page { items, next_cursor }: Page<Value> = Pages::of(&client, &path).first(limit).await?;
+    options.output.print(
+        &json!({ "items": items, "next_cursor": next_cursor }),
+        |page: &Page<CheckResult>| {
+            let rows: Vec<_> = page.items.iter().map(cells).collect();
+            print::table(&["TIME", "REGION", "OUTCOME", "TOOK", "MESSAGE"], &rows);
+        },
+    )
 }
 
 fn cells(item: &CheckResult) -> Vec<String> {

@@ -91,10 +91,14 @@ impl<T> Paged<T> {
         let limit = usize::try_from(query.limit()?).unwrap_or(usize::MAX);
         let more = rows.len() > limit;
         rows.truncate(limit);
-        let last = rows.last().filter(|_| more);
-        let next_cursor =
-            last.map(|item| URL_SAFE_NO_PAD.encode(format!("{CURSOR_VERSION}{}", key(item))));
-        Ok(Self(Page { items: rows, next_cursor }))
+        let next = rows.last().filter(|_| more).map(key);
+        Ok(Self::continued(rows, next))
+    }
+
+    /// A page of any length, after which the list continues at the key `next`.
+    pub fn continued(items: Vec<T>, next: Option<String>) -> Self {
+        let next_cursor = next.map(|key| URL_SAFE_NO_PAD.encode(format!("{CURSOR_VERSION}{key}")));
+        Self(Page { items, next_cursor })
     }
 
     /// The same page with converted items.

@@ -2,7 +2,7 @@
 //!
 //! The link and the database use the encoded `wire::Details`. The API shows these types as JSON.
 
-use super::{Measurements, Reason};
+use super::{AnswerHeader, Measurements, Reason};
 use crate::limits::{ADDRESSES, DETAIL_ANSWERS};
 use crate::probes::{KindFacts, cut};
 use crate::wire;
@@ -59,6 +59,10 @@ pub struct HttpFacts {
     /// SHA-256 of the body, 64 hex digits. Only for monitors that compare bodies.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub body_sha256: String,
+    /// The headers of a failed answer. Cookies are left out, and `***` replaces secrets.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(feature = "openapi", schema(required = false))]
+    pub headers: Vec<AnswerHeader>,
 }
 
 /// Facts of the handshake whose certificate expires first.
@@ -135,6 +139,7 @@ impl Details {
                 .as_ref()
                 .map(|http| bytes(&http.body_sha256))
                 .unwrap_or_default(),
+            headers: AnswerHeader::to_wire(self.http.as_ref().map_or(&[], |http| &http.headers)),
             tls: self.tls.as_ref().map(|tls| wire::TlsDetails {
                 version: cut(&tls.version),
                 cipher: cut(&tls.cipher),
@@ -174,6 +179,7 @@ impl Details {
             http: (!details.http_version.is_empty()).then(|| HttpFacts {
                 version: cut(&details.http_version),
                 body_sha256: digits(&details.body_sha256),
+                headers: AnswerHeader::from_wire(&details.headers),
             }),
             tls: details.tls.as_ref().map(|tls| TlsFacts {
                 version: cut(&tls.version),

@@ -9,6 +9,7 @@
 
 mod body;
 mod gather;
+mod headers;
 
 use hyperverge_protocol::limits::{DETAIL_TEXT_BYTES, MESSAGE_BYTES};
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -16,6 +17,8 @@ use hyperverge_protocol::outcome::{Details, Observation, Outcome};
 use hyperverge_protocol::redaction::{ELLIPSIS, LONGEST, Redactor, SHORTEST};
 use memchr::memmem;
 use std::sync::OnceLock;
+
+pub use headers::shown_headers;
 
 /// Secrets of one monitor to search for. If there are more, all texts are replaced.
 const SECRETS: usize = 256;
@@ -76,12 +79,22 @@ impl Secrets {
         }
         // A short sample may be cut too, by the limit for bodies or by the target.
         seen.sample = self.redacted(&seen.sample, &[seen.sample.len()]);
-        let marked = memmem::find_iter(seen.message.as_bytes(), ELLIPSIS);
-        let cuts: Vec<usize> = marked.chain(cut(&seen.message, MESSAGE_BYTES)).collect();
-        self.redact_text(&mut seen.message, &cuts);
+        self.redact_excerpt(&mut seen.message, MESSAGE_BYTES);
+        let http = seen.details.iter_mut().flat_map(|details| &mut details.http);
+        for header in http.flat_map(|http| &mut http.headers) {
+            self.redact_text(&mut header.name, &[]);
+            self.redact_excerpt(&mut header.value, DETAIL_TEXT_BYTES);
+        }
         for text in seen.details.as_deref_mut().into_iter().flat_map(texts) {
             self.redact_text(text, cut(text, DETAIL_TEXT_BYTES).as_slice());
         }
+    }
+
+    /// Redacts a text in which [`ELLIPSIS`] marks cuts.
+    fn redact_excerpt(&self, text: &mut String, limit: usize) {
+        let marked = memmem::find_iter(text.as_bytes(), ELLIPSIS);
+        let cuts: Vec<usize> = marked.chain(cut(text, limit)).collect();
+        self.redact_text(text, &cuts);
     }
 
     fn redact_text(&self, text: &mut String, cuts: &[usize]) {

@@ -95,8 +95,11 @@ fn merge(all: &mut Observation, one: Observation) {
     ] {
         add(phase, took);
     }
-    if let Some(tls) = one.details.and_then(|details| details.tls) {
-        all.details_mut().tls.get_or_insert(tls);
+    if let Some(details) = one.details {
+        let kept = all.details_mut();
+        kept.tls = kept.tls.take().or(details.tls);
+        // Only the step that failed has headers.
+        kept.http = details.http.filter(|http| !http.headers.is_empty());
     }
     all.status = one.status.or(all.status);
     all.address = one.address.or(all.address);

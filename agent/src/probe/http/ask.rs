@@ -2,7 +2,7 @@
 
 use super::exchange::version;
 use super::redirect::{self, Hop};
-use super::{Aim, HttpProbe, Session};
+use super::{Aim, HttpProbe, Session, listed};
 use crate::probe::auth::Login;
 use crate::probe::deadline::Deadline;
 use crate::probe::dial::add;
@@ -11,7 +11,8 @@ use crate::probe::{CheckId, ProbeContext};
 use ::http::StatusCode;
 use ::http::header::WWW_AUTHENTICATE;
 use ::http::response::Parts;
-use hyperverge_protocol::outcome::{HttpFacts, Observation, Reason};
+use hyperverge_agent_core::secrets::shown_headers;
+use hyperverge_protocol::outcome::{HttpFacts, Observation, Outcome, Reason};
 
 /// `UNAUTHENTICATED` of gRPC, which comes with the status 200.
 const GRPC_UNAUTHENTICATED: &str = "16";
@@ -89,18 +90,23 @@ impl HttpProbe {
             }
             let next = match self.redirects {
                 0 => None,
-                _ => redirect::next(&hop, &head, !template.body.is_empty())?,
+                _ => redirect::next(&hop, &head, !template.body.is_empty())
+                    .map_err(|failure| keep_headers(failure, &head, seen))?,
             };
             let Some(next) = next else {
                 if self.is_step {
                     session.jar.take(&hop.target.url, &head.headers);
                 }
                 let judged = self.finish(context, exchange, &head, session, deadline, seen).await;
-                return judged.map_err(|failure| self.with_node(failure, &head));
+                return judged.map_err(|it| keep_headers(self.with_node(it, &head), &head, seen));
             };
             if seen.redirects >= self.redirects {
                 let message = format!("redirected more than {} times", self.redirects);
-                return Err(Failure::target(Reason::RedirectLimit, message));
+                return Err(keep_headers(
+                    Failure::target(Reason::RedirectLimit, message),
+                    &head,
+                    seen,
+                ));
             }
             let next = next.judged(self.redirects_within.as_deref(), &context.0.egress)?;
             session.jar.take(&hop.target.url, &head.headers);
@@ -115,6 +121,16 @@ impl HttpProbe {
         (head.status == StatusCode::UNAUTHORIZED && is_unexpected)
             || head.headers.get("grpc-status").is_some_and(|code| code == GRPC_UNAUTHENTICATED)
     }
+}
+
+/// Keeps the headers of an answer that makes the check fail.
+fn keep_headers(failure: Failure, head: &Parts, seen: &mut Observation) -> Failure {
+    if let Some(http) =
+        seen.details_mut().http.as_mut().filter(|_| failure.outcome == Outcome::Fail)
+    {
+        http.headers = shown_headers(&listed(head));
+    }
+    failure
 }
 
 /// What a refusal asks for.

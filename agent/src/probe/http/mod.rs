@@ -218,7 +218,7 @@ impl HttpProbe {
     }
 }
 
-/// The headers of an answer, for the judge.
+/// The headers of an answer, as texts.
 fn listed(head: &Parts) -> Vec<(String, String)> {
     let text = |value: &HeaderValue| String::from_utf8_lossy(value.as_bytes()).into_owned();
     head.headers.iter().map(|(name, value)| (name.as_str().to_owned(), text(value))).collect()

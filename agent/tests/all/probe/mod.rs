@@ -14,6 +14,7 @@ mod each_address;
 mod flow;
 mod flow_steps;
 mod frames;
+mod headers;
 mod hostile;
 mod judging;
 mod mysql;

@@ -4,11 +4,13 @@ import { useState } from "preact/hooks";
 import { call, now } from "../api/client";
 import { useLoad } from "../api/load";
 import type { ExplainedDecision, IncidentExplanation, IncidentLanes, Page_Comment } from "../api/types";
+import { Evidence } from "../parts/evidence";
 import { Action, Tabs } from "../parts/form";
 import { Badge, toState } from "../parts/glyph";
 import { States } from "../parts/lanes";
 import { Notified } from "../parts/notified";
 import { Card, Nothing, Page } from "../parts/page";
+import { IncidentPaths } from "../parts/paths";
 import { Time } from "../parts/time";
 import { Votes } from "../parts/votes";
 import { href } from "../routes";
@@ -22,7 +24,8 @@ export function IncidentPage({ id }: { id: string }): JSX.Element {
   if (!data) return <Page title="Incident" under={["Incidents", "/incidents"]}><Nothing error={error} loaded={false}> </Nothing></Page>;
   const { incident, decisions } = data;
   const isOver = incident.state === "resolved";
-  const state: State = isOver ? "up" : toState(incident.verdict);
+  // Below the quorum the verdict is up, but an open incident is never green.
+  const state: State = isOver ? "up" : incident.verdict === "up" ? "degraded" : toState(incident.verdict);
   const isSecret = incident.subject.kind === "secret";
   const standing = isSecret ? "Not refreshed" : `${STATE[state]} ${SCOPE[incident.scope] ?? ""}`;
   const acknowledge = async (): Promise<void> => {
@@ -55,6 +58,8 @@ export function IncidentPage({ id }: { id: string }): JSX.Element {
       {lanes && lanes.regions.length > 0 && (
         <Lanes lanes={lanes} began={Date.parse(incident.started_at)} />
       )}
+      <Evidence id={id} isOver={isOver} />
+      <IncidentPaths id={id} />
       <div class="two">
         <Card title="Why">
           <ol class="decisions">

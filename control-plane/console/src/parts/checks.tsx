@@ -4,9 +4,12 @@ import { useState } from "preact/hooks";
 import { live } from "../api/board";
 import { now } from "../api/client";
 import { useLoad } from "../api/load";
-import type { CheckResult, Page_CheckResult } from "../api/types";
-import { bytes, full, millis } from "../time";
-import { PHASE, PHASES, reason } from "../words";
+import { firstResults, withCursor } from "../api/results";
+import type { CheckResult } from "../api/types";
+import { clock, full, millis, moment } from "../time";
+import { reason } from "../words";
+import { CheckFacts } from "./check-facts";
+import { Tabs } from "./form";
 import { Glyph, toState } from "./glyph";
 import { Card, Nothing } from "./page";
 import { PhaseBar, total } from "./phases";
@@ -14,27 +17,43 @@ import { Time } from "./time";
 
 const keyOf = (check: CheckResult): string => `${check.due_at}${check.region}${check.burst_index}`;
 
-export function Checks({ id }: { id: string }): JSX.Element {
+const OUTCOMES = [["", "All"], ["fail", "Failed"], ["degraded", "Degraded"]] as const;
+type ShownOutcome = (typeof OUTCOMES)[number][0];
+
+interface ChecksProps {
+  id: string;
+  /** The range of the list, in milliseconds since the epoch. */
+  from?: number | undefined;
+  to?: number | undefined;
+}
+
+export function Checks({ id, from, to }: ChecksProps): JSX.Element {
   const [region, setRegion] = useState("");
-  /** Cursors of the pages that were left behind, the present one last. */
-  const [pages, setPages] = useState<string[]>([]);
+  const [outcome, setOutcome] = useState<ShownOutcome>("");
+  const range = { ...(from !== undefined && { from: new Date(from).toISOString() }), ...(to !== undefined && { to: new Date(to).toISOString() }) };
+  const list = `/monitors/${id}/results?${new URLSearchParams({ limit: "20", ...(region && { region }), ...(outcome && { outcome }), ...range })}`;
+  /** Cursors of the pages that were left behind, the present one last. They belong to one list. */
+  const [visited, setVisited] = useState({ list, cursors: [] as string[] });
+  const pages = visited.list === list ? visited.cursors : [];
+  const setPages = (cursors: string[]): void => setVisited({ list, cursors });
   const [open, setOpen] = useState("");
   const cursor = pages.at(-1);
-  const asked = new URLSearchParams({ limit: "20", ...(region && { region }), ...(cursor && { cursor }) });
-  const { data, error } = useLoad<Page_CheckResult>(`/monitors/${id}/results?${asked}`, cursor ? 0 : 10);
+  const { data, error } = useLoad(cursor ? withCursor(list, cursor) : list, cursor ? 0 : outcome ? 60 : 10, firstResults);
   const scale = Math.max(1, ...(data?.items.map((check) => total(check.phases)) ?? []));
-  const choose = (name: string): void => {
-    setRegion(name);
-    setPages([]);
-  };
+  const isFiltered = Boolean(region || outcome || range.from || range.to);
+  const none = data?.next_cursor ? "None in the time searched so far." : cursor ? "There are no older ones." : isFiltered ? "No check matches." : "No check yet. The first one comes within seconds.";
   const filter = (
-    <select aria-label="Region" value={region} onChange={(event) => choose(event.currentTarget.value)}>
-      <option value="">All regions</option>
-      {live.value?.regions.map((name) => <option key={name} value={name}>{name}</option>)}
-    </select>
+    <div class="inline">
+      <Tabs label="Outcome" value={outcome} options={OUTCOMES} choose={setOutcome} />
+      <select aria-label="Region" value={region} onChange={(event) => setRegion(event.currentTarget.value)}>
+        <option value="">All regions</option>
+        {live.value?.regions.map((name) => <option key={name} value={name}>{name}</option>)}
+      </select>
+    </div>
   );
   return (
     <Card title="Checks" aside={filter}>
+      {from !== undefined && to !== undefined && <p class="hint">From {full(from)} to {full(to)}</p>}
       {data && data.items.length > 0 ? (
         <div class="scrolls" tabIndex={0} role="region" aria-label="Checks">
           <table>
@@ -47,7 +66,7 @@ export function Checks({ id }: { id: string }): JSX.Element {
             </tbody>
           </table>
         </div>
-      ) : <Nothing error={error} loaded={data !== undefined}>{cursor ? "There are no older ones." : "No check yet. The first one comes within seconds."}</Nothing>}
+      ) : <Nothing error={error} loaded={data !== undefined}>{none}</Nothing>}
       <div class="inline">
         {cursor && <button type="button" class="button small" onClick={() => setPages(pages.slice(0, -1))}>Newer</button>}
         {data?.next_cursor && <button type="button" class="button small" onClick={() => setPages([...pages, data.next_cursor ?? ""])}>Older</button>}
@@ -65,39 +84,17 @@ interface LineProps {
 
 function Line({ check, scale, isOpen, toggle }: LineProps): JSX.Element {
   const state = check.outcome === "ok" ? "up" : check.outcome === "fail" ? "down" : toState(check.outcome);
+  const day = moment(check.started_at, now());
   return (
     <>
       <tr>
-        <td><button type="button" class="link" aria-expanded={isOpen} onClick={toggle}><Time at={check.started_at} now={now()} exact /></button></td>
+        <td><button type="button" class="link" aria-expanded={isOpen} onClick={toggle}>{day !== clock(check.started_at) && `${day}, `}<Time at={check.started_at} now={now()} exact /></button></td>
         <td>{check.region}</td>
         <td><Glyph state={state} label /> {check.status ?? (reason(check.reason) || "ok")}</td>
         <td class="wide"><PhaseBar phases={check.phases} scale={scale} /></td>
         <td class="number">{millis(total(check.phases))}</td>
       </tr>
-      {isOpen && <tr><td class="told" colSpan={5}><Told check={check} /></td></tr>}
-    </>
-  );
-}
-
-function Told({ check }: { check: CheckResult }): JSX.Element {
-  const { tls, http, dns } = check.details ?? {};
-  const facts: [string, string | null | undefined][] = [
-    ["Time", full(check.started_at)],
-    ["Message", check.message],
-    ["Phases", PHASES.filter((phase) => check.phases[phase]).map((phase) => `${PHASE[phase]} ${millis(check.phases[phase])}`).join(", ")],
-    ["Address", check.address],
-    ["Failed addresses", check.details?.failed_addresses?.map((one) => `${one.address} (${reason(one.reason)})`).join(", ")],
-    ["HTTP", http && `${http.version}, ${bytes(check.body_bytes)}, ${check.redirects} redirects`],
-    ["Certificate", tls && `${tls.subject}, by ${tls.issuer}${check.certificate_expires_at ? `, until ${full(check.certificate_expires_at)}` : ""}`],
-    ["DNS", dns && JSON.stringify(dns)],
-    ["Asked", check.burst_id ? "to confirm a failure or a recovery, or by a person" : null],
-  ];
-  return (
-    <>
-      <dl class="facts-list">
-        {facts.filter(([, text]) => text).map(([name, text]) => <div key={name}><dt>{name}</dt><dd>{text}</dd></div>)}
-      </dl>
-      {check.sample && <><b>The answer began with</b><pre>{check.sample}</pre></>}
+      {isOpen && <tr><td class="told" colSpan={5}><CheckFacts check={check} /></td></tr>}
     </>
   );
 }

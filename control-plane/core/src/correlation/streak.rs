@@ -414,20 +414,25 @@ impl StreakCounter {
     }
 
     fn degraded(&self, mut row: StateRow, sight: &CheckReport) -> StateRow {
-        row.reason.clone_from(&sight.reason);
-        row.message.clone_from(&sight.message);
         let needed = match row.state {
-            RegionState::Down => self.thresholds.recover_after,
-            RegionState::Up => self.thresholds.fail_after,
+            RegionState::Down => Some(self.thresholds.recover_after),
+            RegionState::Up => Some(self.thresholds.fail_after),
             // One result is enough after a time without data.
-            RegionState::Unknown => 1,
-            RegionState::Degraded => {
-                (row.failures, row.successes, row.streak_began) = (0, 0, None);
-                return row;
-            }
+            RegionState::Unknown => Some(1),
+            RegionState::Degraded => None,
         };
-        count_success(&mut row, sight.started_at);
-        move_after(row, needed, RegionState::Degraded)
+        if let Some(needed) = needed {
+            count_success(&mut row, sight.started_at);
+            row = move_after(row, needed, RegionState::Degraded);
+        } else {
+            (row.failures, row.successes, row.streak_began) = (0, 0, None);
+        }
+        // A region that is still down keeps the reason of its failure.
+        if row.state != RegionState::Down {
+            row.reason.clone_from(&sight.reason);
+            row.message.clone_from(&sight.message);
+        }
+        row
     }
 
     fn succeeded(&self, mut row: StateRow, sight: &CheckReport) -> Option<StateRow> {

@@ -36,6 +36,10 @@ pub struct Evaluation {
     /// When a region that is down last saw it fail. Only set below the quorum.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failed_at: Option<i64>,
+    /// When a degraded region last exceeded `warn.latency`, unless it has begun to recover. Only set
+    /// while the verdict is up.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub slow_at: Option<i64>,
     /// Failures are scattered, so a recovery may be chance.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_in_doubt: bool,
@@ -56,6 +60,12 @@ impl Evaluation {
     /// When the first region went down, for an incident below the quorum.
     pub fn first_failing(&self) -> Option<i64> {
         self.of(RegionState::Down).filter_map(|region| region.since).min()
+    }
+
+    /// Whether regions are slow below the quorum, and none is down. The last region to recover from
+    /// a wider slowness does not count: it must have been slow after the others recovered.
+    pub fn is_locally_slow(&self) -> bool {
+        self.down == 0 && self.slow_at > self.end_of(Verdict::Degraded)
     }
 
     /// The regions in `state`.
@@ -141,6 +151,7 @@ pub fn evaluate(regions: Vec<RegionView>, quorum: Quorum) -> Evaluation {
         regions,
         is_prolonged: false,
         failed_at: None,
+        slow_at: None,
         is_in_doubt: false,
     }
 }

@@ -6,6 +6,7 @@ use crate::correlation::{
     last_observation, view,
 };
 use hyperverge_protocol::monitor::{Kind, MonitorSpec, Quorum};
+use hyperverge_protocol::outcome::Reason;
 
 impl WatchedMonitor {
     /// Evaluates the regions at `now`. `before` is the previous verdict.
@@ -46,7 +47,18 @@ pub fn vote(seats: &[Seat], spec: &MonitorSpec, before: Verdict, now: i64) -> Ev
     let failures = rows.filter(|row| row.failures > 0).filter_map(|row| row.observed_at);
     let failed_at = (evaluation.verdict != Verdict::Down).then(|| failures.max()).flatten();
     let is_in_doubt = seats.iter().any(|seat| seat.rate == Some(RegionRate::InDoubt));
-    Evaluation { failed_at, is_in_doubt, ..evaluation }
+    Evaluation { failed_at, slow_at: slow_at(seats, spec, &evaluation), is_in_doubt, ..evaluation }
+}
+
+fn slow_at(seats: &[Seat], spec: &MonitorSpec, evaluation: &Evaluation) -> Option<i64> {
+    let is_slow = |it: &&RegionView| it.reason == Some(Reason::Latency.as_str());
+    let slow = evaluation.of(RegionState::Degraded).filter(is_slow);
+    let rows =
+        slow.filter_map(|it| seats.iter().find(|seat| seat.region == it.region)?.row.as_ref());
+    let newest = rows.filter(|row| (row.successes, row.failures) == (0, 0));
+    // After a time without data one check decides the state, and a first check is often slow.
+    let newest = newest.filter(|row| row.observed_at > row.since || spec.policy.fail_after <= 1);
+    newest.filter_map(|row| row.observed_at).max().filter(|_| evaluation.verdict == Verdict::Up)
 }
 
 fn count(seats: &[Seat], spec: &MonitorSpec, before: Verdict, now: i64) -> Evaluation {

@@ -14,7 +14,7 @@ const NO_TOKEN_AFTER_MS: i64 = 15_000;
 /// What a monitor's incident is about, the least severe first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Finding {
-    /// It fails in fewer regions than its quorum, and the others see it healthy.
+    /// It fails or is slow in fewer regions than its quorum, and the others see it healthy.
     Local,
     /// Too few regions have data for a verdict.
     NoData,

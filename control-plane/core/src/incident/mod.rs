@@ -36,6 +36,7 @@ mod region;
 pub mod secret;
 mod sentence;
 mod severity;
+mod slow;
 mod stored;
 
 use crate::correlation::{Evaluation, RegionView, Scope, Verdict};

@@ -1,7 +1,7 @@
 //! Decides how a monitor's incident changes.
 
 use super::severity::with_cause;
-use super::{Change, EventKind, Finding, Input, Intent, Open, Plan, flap, outage, sentence};
+use super::{Change, EventKind, Finding, Input, Intent, Open, Plan, flap, outage, sentence, slow};
 use crate::correlation::{
     DISTRUSTED, Evaluation, FAILURE_RATE, RegionState, RegionView, Scope, Verdict,
 };
@@ -31,7 +31,9 @@ pub fn plan(input: &Input, now: i64) -> Plan {
 
 fn change_of(input: &Input, now: i64) -> (Option<Change>, Option<i64>) {
     let evaluation = &input.evaluation;
-    let finding = Finding::of(evaluation, input.unknown_since, now);
+    let is_slow = slow::is_incident(input.open.as_ref(), evaluation);
+    let finding =
+        Finding::of(evaluation, input.unknown_since, now).or(is_slow.then_some(Finding::Local));
     let Some(open) = &input.open else {
         let is_present = |finding: &Finding| finding.is_outage() || !evaluation.is_prolonged;
         return (finding.filter(is_present).map(|finding| opened(input, finding, now)), None);
@@ -54,7 +56,9 @@ fn change_of(input: &Input, now: i64) -> (Option<Change>, Option<i64>) {
     let Some(finding) = finding.filter(goes_on) else {
         return if is_in_doubt { (None, input.settle_until) } else { well(input, open, now) };
     };
-    if evaluation.is_prolonged && finding == before {
+    // A slow region that begins to recover or fails once is no news.
+    let is_undecided = is_slow && evaluation.slow_at.is_none();
+    if is_undecided || (evaluation.is_prolonged && finding == before) {
         return (None, None);
     }
     let kind = match (finding, finding.scope(evaluation)).cmp(&(before, open.scope)) {
@@ -154,7 +158,8 @@ pub fn recovered_at(input: &Input, now: i64) -> i64 {
     // After flapping, the target is up since its resolution was first delayed.
     let settled = input.settle_until.map(|until| until - input.flap.settle_ms);
     let is_seen = unseen(open, &input.evaluation).is_empty();
-    let seen = over_before(open, &input.evaluation).or(settled).or(input.evaluation.since);
+    let recovered = slow::ended_at(open, &input.evaluation).or(input.evaluation.since);
+    let seen = over_before(open, &input.evaluation).or(settled).or(recovered);
     let since = input.recovered_at.or(seen.filter(|_| is_seen));
     since.filter(|since| (open.started_at + 1..=now).contains(since)).unwrap_or(now)
 }
@@ -290,7 +295,9 @@ fn opened(input: &Input, finding: Finding, now: i64) -> Change {
     let intent = Some(Intent { kind: NoticeKind::Opened, due_at, quiet });
     let began = match finding {
         Finding::Down | Finding::Degraded => evaluation.since,
-        Finding::Local | Finding::Unconfirmed => evaluation.first_failing(),
+        Finding::Local | Finding::Unconfirmed => {
+            evaluation.first_failing().or(slow::since(evaluation))
+        }
         Finding::NoData => input.unknown_since,
     };
     change(input, (EventKind::Opened, finding), began.unwrap_or(now), intent, "")
@@ -428,11 +435,12 @@ fn changed(open: &Open, evaluation: &Evaluation, now: i64) -> bool {
 /// The most frequent cause. If the regions that are down give none at the moment, the cause stays.
 /// An outage never takes the cause of a warning.
 fn cause(open: Option<&Open>, evaluation: &Evaluation) -> Option<String> {
-    let before = open.filter(|_| evaluation.down > 0).and_then(|open| open.cause.clone());
-    let is_warning = evaluation.verdict == Verdict::Degraded && !evaluation.is_rate();
-    match is_warning && open.is_some_and(Open::is_outage) {
+    let before = open.and_then(|open| open.cause.clone());
+    let is_failure = evaluation.verdict != Verdict::Degraded
+        && evaluation.of(RegionState::Down).any(|region| region.reason.is_some());
+    match !is_failure && !evaluation.is_rate() && open.is_some_and(Open::is_outage) {
         true => before,
-        false => evaluation.cause.clone().or(before),
+        false => evaluation.cause.clone().or(before.filter(|_| evaluation.down > 0)),
     }
 }
 

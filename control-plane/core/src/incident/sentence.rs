@@ -37,6 +37,9 @@ pub(super) fn failure(name: &str, finding: Finding, evaluation: &Evaluation) -> 
             let affected = evaluation.down + evaluation.degraded;
             format!("is degraded in {affected} of {seats} regions")
         }
+        Finding::Local if evaluation.down == 0 => {
+            format!("is slow in {} of {seats} regions ({})", evaluation.degraded, slow(evaluation))
+        }
         Finding::Local => {
             format!("fails in {} of {seats} regions ({})", evaluation.down, failing())
         }
@@ -55,6 +58,11 @@ pub(super) fn failure(name: &str, finding: Finding, evaluation: &Evaluation) -> 
     let down = evaluation.of(RegionState::Down).filter(|_| finding == Finding::Degraded);
     let down: String = down.map(fails).collect();
     format!("{name} {what}{cause}{down}")
+}
+
+fn slow(evaluation: &Evaluation) -> String {
+    let names = evaluation.of(RegionState::Degraded).map(|region| region.region.as_str());
+    names.collect::<Vec<_>>().join(", ")
 }
 
 /// `; it fails in eu-west: answers 500`.
@@ -96,9 +104,10 @@ fn without_data(evaluation: &Evaluation) -> String {
     }
 }
 
-/// What a region with this cause saw.
+/// What a region with this cause saw. A failed check counts before a slow one with the same reason.
 fn because(cause: &str, regions: &[RegionView]) -> String {
-    let region = regions.iter().find(|region| region.reason.as_deref() == Some(cause));
+    let with_cause = regions.iter().filter(|region| region.reason.as_deref() == Some(cause));
+    let region = with_cause.min_by_key(|region| region.state != RegionState::Down);
     seen(cause, region.and_then(|region| region.message.as_deref()))
 }
 
@@ -148,6 +157,7 @@ pub(super) fn remains(evaluation: &Evaluation) -> Option<String> {
     let down: Vec<&str> = evaluation.of(RegionState::Down).map(|it| it.region.as_str()).collect();
     let what = match evaluation.verdict {
         Verdict::Degraded => "is still degraded".to_owned(),
+        _ if evaluation.is_locally_slow() => format!("is still slow in {}", slow(evaluation)),
         _ if down.is_empty() => return None,
         _ => format!("still fails in {}", down.join(", ")),
     };

@@ -136,7 +136,8 @@ pub fn seen(reason: &str, message: Option<&str>) -> String {
 /// What a region with the reason `cause` saw.
 pub fn seen_by(cause: Option<&str>, regions: &[NoticeRegion]) -> Option<String> {
     let cause = cause?;
-    let region = regions.iter().find(|region| region.reason.as_deref() == Some(cause));
+    let with_cause = regions.iter().filter(|region| region.reason.as_deref() == Some(cause));
+    let region = with_cause.min_by_key(|region| region.state != "down");
     Some(seen(cause, region.and_then(|region| region.message.as_deref())))
 }
 

@@ -5,12 +5,15 @@
 //!
 //! Texts from outside go through `markdown.rs`.
 
+mod evidence;
 mod impact;
 mod markdown;
 
 use crate::correlation::RegionView;
 use crate::time_text::{elapsed, utc};
 use markdown::{head, inline, quote, row};
+
+pub use evidence::Evidence;
 
 /// An incident with everything that is stored about it. Times are ms.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -33,6 +36,7 @@ pub struct Record {
     /// When, and by whom.
     pub acknowledged: Option<(i64, String)>,
     pub events: Vec<Event>,
+    pub evidence: Option<Evidence>,
     pub deliveries: Vec<DeliveryRecord>,
     pub comments: Vec<Comment>,
     pub group: Option<Group>,
@@ -100,6 +104,7 @@ pub fn compose(record: &Record, now: i64) -> String {
     let mut text = format!("# Post-mortem: {}\n\n", inline(&record.subject.1));
     text += &format!("{}\n\n", paragraph(record, now));
     text += &impact::section(record, now);
+    text.extend(record.evidence.as_ref().map(evidence::section));
     text += &timeline(record);
     text += &deliveries(record);
     text += &comments(record);

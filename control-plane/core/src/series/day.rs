@@ -108,13 +108,15 @@ impl Day {
         self.thin_out();
     }
 
-    /// Removes the sample of a check if the checks before and after it have the same result.
+    /// Removes the answer of a check if the checks before and after it have the same result.
     fn thin_out(&mut self) {
         for place in 1..self.checks.len().saturating_sub(1) {
             let [before, at, after] =
                 [place - 1, place, place + 1].map(|place| self.facts.get(self.checks[place].fact));
-            if at.sample.is_some() && at.says_the_same(before) && at.says_the_same(after) {
-                let bare = Fact { sample: None, ..at.clone() };
+            if let Some(bare) = at.without_answer()
+                && at.says_the_same(before)
+                && at.says_the_same(after)
+            {
                 self.checks[place].fact = self.facts.place(bare);
             }
         }

@@ -5,6 +5,7 @@ use crate::results::NewResult;
 use flate2::Compression;
 use flate2::read::DeflateDecoder;
 use flate2::write::DeflateEncoder;
+use hyperverge_protocol::wire;
 use prost::Message;
 use std::collections::BTreeMap;
 use std::io::{Read, Write};
@@ -74,6 +75,20 @@ impl Fact {
             burst_id: Uuid::from_slice(&self.burst_id).unwrap_or_default(),
             ..NewResult::default()
         }
+    }
+
+    /// The same without the headers and the beginning of the answer. `None` if it has neither.
+    pub(super) fn without_answer(&self) -> Option<Self> {
+        let failed = self.details.as_deref().filter(|_| self.reason.is_some());
+        let decoded = failed.and_then(|bytes| wire::Details::decode(bytes).ok());
+        let bare = decoded.filter(|details| !details.headers.is_empty()).map(|mut details| {
+            details.headers.clear();
+            details.encode_to_vec()
+        });
+        (self.sample.is_some() || bare.is_some()).then(|| {
+            let details = bare.or_else(|| self.details.clone());
+            Self { sample: None, details, ..self.clone() }
+        })
     }
 
     /// Whether people see the same result in both.

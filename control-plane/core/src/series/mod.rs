@@ -3,8 +3,8 @@
 //! Recent checks are rows of a table. Older ones are packed: a [`Day`] has all checks that were due
 //! on one UTC day, in a few bytes each, and a [`Summary`] has the numbers for charts of months.
 //! Packing rounds durations to 1 %, and the arrival of a check to 100 ms while nothing fails. Of
-//! equal failures in a row, only the first and the last keep the beginning of the answer.
-//! Everything else stays exact.
+//! equal failures in a row, only the first and the last keep the headers and the beginning of the
+//! answer. Everything else stays exact.
 
 mod chart;
 mod columns;

@@ -20,5 +20,6 @@ mod recorded;
 mod restart;
 mod results;
 mod series;
+mod slow;
 mod uptime;
 mod vantage;

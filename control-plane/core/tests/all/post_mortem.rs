@@ -2,7 +2,7 @@
 
 use hyperverge_control_core::correlation::{RegionState, RegionView};
 use hyperverge_control_core::post_mortem::{
-    Comment, DeliveryRecord, Event, Group, Member, Record, compose,
+    Comment, DeliveryRecord, Event, Evidence, Group, Member, Record, compose,
 };
 use proptest::prelude::*;
 use pulldown_cmark::{Event as Markdown, Options, Parser, Tag};
@@ -80,6 +80,12 @@ fn record(text: &str) -> Record {
                 vec![region("eu", Up, BEGAN + 700_000, ""), region("us", Up, BEGAN + 720_000, "")],
             ),
         ],
+        evidence: Some(Evidence {
+            is_healthy_earlier: false,
+            facts: vec![("Message", [text.into(), text.into()])],
+            headers: vec![(text.into(), text.into())],
+            sample: Some(text.into()),
+        }),
         deliveries: vec![
             deliveries("opened", 2, "delivered", Some(BEGAN + 27_000)),
             deliveries("resolved", 4, "dead", None),

@@ -5,7 +5,9 @@ use hyperverge_control_core::results::NewResult;
 use hyperverge_control_core::series::{
     Chart, DAY_US, Day, PointState, Step, StoredCheck, Summary, lane,
 };
+use hyperverge_protocol::wire;
 use proptest::prelude::*;
+use prost::Message;
 use uuid::Uuid;
 
 const OK: i64 = 1;
@@ -142,6 +144,29 @@ fn failures_that_say_the_same_keep_the_first_and_last_sample() {
     let day = Day::unpack(&day.pack()).expect("readable");
     let samples: Vec<_> = stored(&day).iter().map(|one| one.row.sample.is_some()).collect();
     assert_eq!(samples, [false, false, true, false, false, false, false, false, true]);
+}
+
+#[test]
+fn outage_keeps_the_first_and_last_headers_and_takes_a_few_bytes_a_check() {
+    let failure = |number: i64| {
+        let value = Uuid::from_u128((number as u128 + 1).wrapping_mul(u128::MAX / 1_000_003));
+        let header = wire::AnswerHeader { name: "x-request-id".into(), value: value.to_string() };
+        let details =
+            wire::Details { http_version: "2".into(), headers: vec![header], ..Default::default() };
+        let mut one = check(slot(number), FAIL, 500);
+        (one.row.sample, one.row.details) = (None, Some(details.encode_to_vec()));
+        one
+    };
+    let mut day = Day::default();
+    day.add((0..2_880).map(failure));
+    let packed = day.pack();
+    assert!(packed.len() < 2 * 2_880, "{} bytes", packed.len());
+    let found = stored(&Day::unpack(&packed).expect("readable"));
+    let details = |number: usize| {
+        wire::Details::decode(found[number].row.details.as_deref().unwrap()).unwrap()
+    };
+    assert_eq!([0, 1, 2_878, 2_879].map(|number| details(number).headers.len()), [1, 0, 0, 1]);
+    assert_eq!(details(1).http_version, "2");
 }
 
 #[test]

@@ -14,10 +14,13 @@
 //! (`sqlite/results.rs`, `postgres/results.rs`).
 
 mod current;
+mod evidence;
 mod newest;
 pub(in crate::store) mod old;
+mod outcomes;
 mod read;
 mod recent;
+mod search;
 mod span;
 
 use super::{StoreError, Tx, TxKind, series};
@@ -25,11 +28,14 @@ use crate::params;
 use uuid::Uuid;
 
 pub use current::{CurrentResult, current};
+pub use evidence::{Evidence, evidence};
 pub use hyperverge_control_core::results::{NewMissed, NewResult, missed_word};
 pub use newest::newest;
 pub(crate) use old::watched;
-pub use read::{Position, StoredResult, page, seen};
+pub use outcomes::Outcomes;
+pub use read::{Filter, Position, StoredResult, page, seen};
 pub(in crate::store) use recent::recent;
+pub use search::{Found, search};
 pub use span::{Direction, count, span};
 
 /// Where a batch came from. Everything but `complete_through` is verified, and not taken from the

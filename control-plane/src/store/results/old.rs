@@ -1,5 +1,6 @@
 //! The table `results`, which has the results of older versions until they are converted.
 
+use super::span::Selection;
 use super::{Direction, undated_index};
 use crate::params;
 use crate::store::history::DATED_FROM_US;
@@ -31,13 +32,25 @@ pub(in crate::store) async fn old(
     direction: Direction,
     most: usize,
 ) -> Result<Vec<StoredCheck>, StoreError> {
+    selected_old(tx, series, &Selection::all(range.clone(), direction, most)).await
+}
+
+/// Like [`old`], for some outcomes.
+pub(super) async fn selected_old(
+    tx: &mut Tx,
+    series: &Series,
+    selection: &Selection,
+) -> Result<Vec<StoredCheck>, StoreError> {
+    let Selection { ref range, outcomes, direction, most } = *selection;
     let sql = match direction {
-        Direction::OldestFirst => {
-            select!("AND r.due_us BETWEEN $4 AND $5 ORDER BY r.due_us LIMIT $6")
-        }
-        Direction::NewestFirst => {
-            select!("AND r.due_us BETWEEN $4 AND $5 ORDER BY r.due_us DESC LIMIT $6")
-        }
+        Direction::OldestFirst => select!(
+            "AND r.due_us BETWEEN $4 AND $5 AND (($7 >> CAST(r.outcome AS INTEGER)) & 1) = 1
+            ORDER BY r.due_us LIMIT $6"
+        ),
+        Direction::NewestFirst => select!(
+            "AND r.due_us BETWEEN $4 AND $5 AND (($7 >> CAST(r.outcome AS INTEGER)) & 1) = 1
+            ORDER BY r.due_us DESC LIMIT $6"
+        ),
     };
     let most = i64::try_from(most).unwrap_or(i64::MAX);
     let values = params![
@@ -46,7 +59,8 @@ pub(in crate::store) async fn old(
         series.region_id,
         *range.start(),
         *range.end(),
-        most
+        most,
+        outcomes.0
     ];
     tx.fetch_all(sql, values).await?.iter().map(check).collect()
 }

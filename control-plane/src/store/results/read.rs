@@ -1,12 +1,16 @@
 //! Pages of a monitor's results.
 
-use super::{Direction, span};
+use super::span::{Selection, selected};
+use super::{Direction, Outcomes};
 use crate::store::series::{self, Series};
 use crate::store::{StoreError, Tx};
 use hyperverge_control_core::results::NewResult;
 use hyperverge_control_core::series::StoredCheck;
 use hyperverge_protocol::outcome::Phases;
+use hyperverge_protocol::wire;
+use prost::Message;
 use std::cmp::Reverse;
+use std::ops::RangeInclusive;
 use std::time::Duration;
 use uuid::Uuid;
 
@@ -42,6 +46,14 @@ pub struct StoredResult {
     pub position: Position,
 }
 
+impl StoredResult {
+    /// Whether it has the headers or the beginning of an answer.
+    pub(super) fn has_answer(&self) -> bool {
+        let details = self.details.as_deref().and_then(|bytes| wire::Details::decode(bytes).ok());
+        self.sample.is_some() || details.is_some_and(|details| !details.headers.is_empty())
+    }
+}
+
 /// The position of a result in a monitor's history, newest first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Position {
@@ -49,6 +61,21 @@ pub struct Position {
     pub region_id: Uuid,
     pub burst_id: Uuid,
     pub burst_index: i64,
+}
+
+impl Position {
+    /// The position before which all results come that were due at `due_us` or earlier.
+    pub(super) fn after_all_at(due_us: i64) -> Self {
+        Self { due_us, region_id: Uuid::max(), burst_id: Uuid::max(), burst_index: i64::MAX }
+    }
+}
+
+/// Which results of a monitor to read.
+#[derive(Debug, Clone)]
+pub struct Filter<'a> {
+    pub region: Option<&'a str>,
+    pub outcomes: Outcomes,
+    pub due_us: RangeInclusive<i64>,
 }
 
 /// A page of a monitor's results before `before`, the newest first. `region` limits it to one
@@ -63,12 +90,30 @@ pub async fn page(
 ) -> Result<Vec<StoredResult>, StoreError> {
     let limit = usize::try_from(limit).unwrap_or(0);
     let newest = before.map_or(i64::MAX, |before| before.due_us);
-    let mut found = Vec::new();
-    for series in series::of_monitor(tx, organisation_id, monitor_id, region).await? {
+    let filter = Filter { region, outcomes: Outcomes::ALL, due_us: i64::MIN..=newest };
+    filtered_page(tx, organisation_id, monitor_id, &filter, before, limit).await
+}
+
+/// Like [`page`]. The range of `filter` must end at `before` at the latest.
+pub(super) async fn filtered_page(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_id: Uuid,
+    filter: &Filter<'_>,
+    before: Option<Position>,
+    limit: usize,
+) -> Result<Vec<StoredResult>, StoreError> {
+    let selection = Selection {
+        range: filter.due_us.clone(),
+        outcomes: filter.outcomes,
+        direction: Direction::NewestFirst,
         // The first results may be due at the same time as the last one of the previous page, which
         // may have them.
-        let most = limit + SAME_TIME;
-        let checks = span(tx, &series, i64::MIN..=newest, Direction::NewestFirst, most).await?;
+        most: limit + SAME_TIME,
+    };
+    let mut found = Vec::new();
+    for series in series::of_monitor(tx, organisation_id, monitor_id, filter.region).await? {
+        let checks = selected(tx, &series, &selection).await?;
         let results = checks.into_iter().map(|check| read(&series, check));
         found.extend(results.filter(|result| before.is_none_or(|before| result.position < before)));
     }
@@ -77,7 +122,7 @@ pub async fn page(
     Ok(found)
 }
 
-fn read(series: &Series, check: StoredCheck) -> StoredResult {
+pub(super) fn read(series: &Series, check: StoredCheck) -> StoredResult {
     let undated = check.is_undated();
     let region = (series.region_id, series.region.clone());
     StoredResult { undated, ..seen(region, check.agent_id, check.row) }

@@ -1,6 +1,7 @@
 //! Reads rows of the table `checks`.
 
-use super::Direction;
+use super::span::Selection;
+use super::{Direction, Outcomes};
 use crate::params;
 use crate::store::series::Series;
 use crate::store::{StoreError, Tx, gather, gathered};
@@ -43,7 +44,15 @@ struct CheckRow {
 }
 
 macro_rules! select {
-    ($tx:expr, $order:literal) => {
+    ($tx:expr, $direction:ident, $and:literal) => {
+        match $direction {
+            Direction::OldestFirst => select!($tx, $and, "due_us, revision, burst_index"),
+            Direction::NewestFirst => {
+                select!($tx, $and, "due_us DESC, revision DESC, burst_index DESC")
+            }
+        }
+    };
+    ($tx:expr, $and:literal, $order:literal) => {
         gathered!(
             $tx,
             "c.due_us, c.late_us, c.total_us, c.revision, c.burst_index, c.slot, c.outcome,
@@ -53,8 +62,8 @@ macro_rules! select {
             bytes ["c.details", "c.sample"],
             uuids ["c.burst_id"],
             concat!(
-                "FROM (SELECT * FROM checks WHERE series = $1 AND due_us BETWEEN $2 AND $3 ORDER BY ",
-                $order, " LIMIT $4) c JOIN agents a ON a.number = c.agent"
+                "FROM (SELECT * FROM checks WHERE series = $1 AND due_us BETWEEN $2 AND $3 ",
+                $and, " ORDER BY ", $order, " LIMIT $4) c JOIN agents a ON a.number = c.agent"
             )
         )
     };
@@ -68,13 +77,26 @@ pub(in crate::store) async fn recent(
     direction: Direction,
     most: usize,
 ) -> Result<Vec<StoredCheck>, StoreError> {
-    let sql = match direction {
-        Direction::OldestFirst => select!(tx, "due_us, revision, burst_index"),
-        Direction::NewestFirst => select!(tx, "due_us DESC, revision DESC, burst_index DESC"),
-    };
+    selected_recent(tx, series, &Selection::all(range.clone(), direction, most)).await
+}
+
+/// Like [`recent`], for some outcomes.
+pub(super) async fn selected_recent(
+    tx: &mut Tx,
+    series: &Series,
+    selection: &Selection,
+) -> Result<Vec<StoredCheck>, StoreError> {
+    let Selection { ref range, outcomes, direction, most } = *selection;
     let most = i64::try_from(most).unwrap_or(i64::MAX);
-    let values = params![series.id, *range.start(), *range.end(), most];
-    let rows: Vec<CheckRow> = gather(tx, sql, values).await?;
+    let (start, end) = (*range.start(), *range.end());
+    // The usual query has no condition on the outcome, which would make PostgreSQL sort the range.
+    let rows: Vec<CheckRow> = if outcomes == Outcomes::ALL {
+        let sql = select!(tx, direction, "");
+        gather(tx, sql, params![series.id, start, end, most]).await?
+    } else {
+        let sql = select!(tx, direction, "AND (($5 >> CAST(outcome AS INTEGER)) & 1) = 1");
+        gather(tx, sql, params![series.id, start, end, most, outcomes.0]).await?
+    };
     let checks = rows.into_iter().map(|row| row.check(series.monitor_id));
     let mut checks: Vec<StoredCheck> = checks.collect::<Result<_, _>>()?;
     checks.sort_by_key(StoredCheck::key);

@@ -1,7 +1,8 @@
 //! Reads all results of a time range, in whichever table they are.
 
-use super::old::old;
-use super::recent::recent;
+use super::Outcomes;
+use super::old::selected_old;
+use super::recent::selected_recent;
 use crate::params;
 use crate::store::series::{self, Series};
 use crate::store::{StoreError, Tx, segments};
@@ -16,6 +17,22 @@ pub enum Direction {
     NewestFirst,
 }
 
+/// The first `most` results with these outcomes that were due in `range` (µs).
+#[derive(Debug)]
+pub(super) struct Selection {
+    pub(super) range: RangeInclusive<i64>,
+    pub(super) outcomes: Outcomes,
+    pub(super) direction: Direction,
+    pub(super) most: usize,
+}
+
+impl Selection {
+    /// Results with any outcome.
+    pub(super) fn all(range: RangeInclusive<i64>, direction: Direction, most: usize) -> Self {
+        Self { range, outcomes: Outcomes::ALL, direction, most }
+    }
+}
+
 /// The first `most` results of a series that were due in `range` (µs).
 pub async fn span(
     tx: &mut Tx,
@@ -24,9 +41,19 @@ pub async fn span(
     direction: Direction,
     most: usize,
 ) -> Result<Vec<StoredCheck>, StoreError> {
-    let mut found = packed(tx, series, &range, direction, most).await?;
-    found.extend(old(tx, series, &range, direction, most).await?);
-    found.extend(recent(tx, series, &range, direction, most).await?);
+    selected(tx, series, &Selection::all(range, direction, most)).await
+}
+
+/// Like [`span`]. With a rare outcome it reads the whole range, so the caller must limit that.
+pub(super) async fn selected(
+    tx: &mut Tx,
+    series: &Series,
+    selection: &Selection,
+) -> Result<Vec<StoredCheck>, StoreError> {
+    let Selection { direction, most, .. } = *selection;
+    let mut found = packed(tx, series, selection).await?;
+    found.extend(selected_old(tx, series, selection).await?);
+    found.extend(selected_recent(tx, series, selection).await?);
     // A packed check may have arrived again as a row. The packed one counts, until its day is
     // packed again.
     found.sort_by_key(StoredCheck::key);
@@ -41,10 +68,9 @@ pub async fn span(
 async fn packed(
     tx: &mut Tx,
     series: &Series,
-    range: &RangeInclusive<i64>,
-    direction: Direction,
-    most: usize,
+    selection: &Selection,
 ) -> Result<Vec<StoredCheck>, StoreError> {
+    let Selection { ref range, outcomes, direction, most } = *selection;
     let (mut first, mut last) = (day_of(*range.start()), day_of(*range.end()));
     let mut found = Vec::new();
     while found.len() < most && first <= last {
@@ -55,6 +81,7 @@ async fn packed(
         let room = most - found.len();
         let stored = |check| content.stored(check, series.monitor_id);
         let within = content.checks().iter().filter(|check| range.contains(&check.due_us));
+        let within = within.filter(|check| outcomes.has(content.outcome(check)));
         match direction {
             Direction::OldestFirst => {
                 found.extend(within.take(room).map(stored));

@@ -14,6 +14,7 @@ mod compression;
 mod console;
 mod cors;
 mod document;
+mod evidence;
 mod explain;
 mod filters;
 mod fleet;

@@ -174,6 +174,7 @@ fn about_outages() -> Vec<Row> {
         row(get.clone(), "/api/v1/monitors/{id}/heartbeat", Viewer, nothing, 409),
         row(post.clone(), "/api/v1/monitors/{id}/heartbeat/rotate-key", Editor, nothing, 409),
         row(get.clone(), "/api/v1/incidents/{id}/lanes", Viewer, nothing, 200),
+        row(get.clone(), "/api/v1/incidents/{id}/evidence", Viewer, nothing, 200),
         row(get.clone(), "/api/v1/metrics/probes", Viewer, nothing, 200),
         row(get.clone(), "/api/v1/incidents", Viewer, nothing, 200),
         row(get.clone(), "/api/v1/incidents/{id}", Viewer, nothing, 200),

@@ -2,11 +2,16 @@
 
 use crate::support::back_ends::on_both;
 use crate::support::fixture::Fixture;
+use hyperverge_control_core::series::Day;
 use hyperverge_control_plane::clock;
 use hyperverge_control_plane::params;
-use hyperverge_control_plane::store::results::{self, NewResult, Origin, StoredResult};
+use hyperverge_control_plane::store::results::{
+    self, Direction, Filter, NewResult, Origin, Outcomes, StoredResult,
+};
+use hyperverge_control_plane::store::segments::{self, PackedDay};
 use hyperverge_control_plane::store::{Tx, charts, series};
 use hyperverge_control_plane::tasks::compaction::{self, Progress};
+use hyperverge_protocol::wire::Outcome;
 use std::sync::Mutex;
 use uuid::Uuid;
 
@@ -92,6 +97,24 @@ impl Watched {
         }
     }
 
+    /// The pages of a search for failures.
+    async fn failures(&self, limit: usize) -> Vec<Vec<StoredResult>> {
+        let mut tx = self.fixture.shared.store.read().await.unwrap();
+        let (organisation, outcomes) = (self.fixture.organisation, Outcomes::of([Outcome::Fail]));
+        let (mut pages, mut before) = (Vec::new(), None);
+        loop {
+            let filter = Filter { region: None, outcomes, due_us: i64::MIN..=i64::MAX };
+            let found = results::search(&mut tx, organisation, self.monitor, filter, before, limit);
+            let found = found.await.unwrap();
+            pages.push(found.results);
+            assert!(pages.len() < 100, "the search does not end");
+            before = found.next;
+            if before.is_none() {
+                return pages;
+            }
+        }
+    }
+
     async fn count(&self, table: &str) -> i64 {
         let sql = match table {
             "checks" => "SELECT COUNT(*) AS n FROM checks",
@@ -105,6 +128,39 @@ impl Watched {
 
 fn described(results: &[StoredResult]) -> Vec<(i64, i64, Option<&str>)> {
     results.iter().map(|one| (one.due_us, one.outcome, one.reason.as_deref())).collect()
+}
+
+#[tokio::test]
+async fn search_finds_every_failure_in_rows_and_packed_days_over_empty_pages() {
+    on_both(async |store| {
+        let watched = Watched::new(store, 3).await;
+        // One success a day for 250 days, and a failure before them.
+        let days: Vec<i64> = (1..=250).map(|day| day * 1_440).chain([250 * 1_440 + 7]).collect();
+        watched.arrive(&days).await;
+        let mut expected = watched.listed().await;
+        expected.retain(|result| result.reason.is_some());
+        assert_eq!(described(&watched.failures(3).await.concat()), described(&expected));
+
+        let mut tx = watched.fixture.shared.store.begin().await.unwrap();
+        let (organisation, monitor) = (watched.fixture.organisation, watched.monitor);
+        let series = series::of_monitor(&mut tx, organisation, monitor, None).await.unwrap();
+        let old = i64::MIN..=watched.now_us - DAY_US;
+        let checks = results::span(&mut tx, &series[0], old.clone(), Direction::OldestFirst, 999);
+        for checks in
+            checks.await.unwrap().chunk_by(|a, b| a.key().0 / DAY_US == b.key().0 / DAY_US)
+        {
+            let mut day = Day::default();
+            day.add(checks.to_vec());
+            let packed = PackedDay::new(checks[0].key().0 / DAY_US, &day);
+            segments::put(&mut tx, series[0].id, packed).await.unwrap();
+        }
+        tx.execute("DELETE FROM checks WHERE due_us <= $1", params![*old.end()]).await.unwrap();
+        tx.commit().await.unwrap();
+        let pages = watched.failures(3).await;
+        assert_eq!(described(&pages.concat()), described(&expected));
+        assert!(pages[..pages.len() - 1].iter().any(Vec::is_empty), "a page has limited work");
+    })
+    .await;
 }
 
 #[tokio::test]

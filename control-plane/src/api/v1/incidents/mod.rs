@@ -2,6 +2,7 @@
 
 mod acknowledge;
 mod comments;
+mod evidence;
 mod get;
 mod lanes;
 mod list;
@@ -29,6 +30,7 @@ pub(super) fn router() -> OpenApiRouter<Api> {
         .routes(routes!(get::get))
         .routes(routes!(timeline::timeline))
         .routes(routes!(lanes::lanes))
+        .routes(routes!(evidence::evidence))
         .routes(routes!(acknowledge::acknowledge))
         .routes(routes!(comments::comments, comments::comment))
         .routes(routes!(post_mortem::post_mortem))

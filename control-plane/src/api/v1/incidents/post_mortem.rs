@@ -58,6 +58,7 @@ async fn record(tx: &mut Tx, organisation: Uuid, incident: Incident) -> Result<R
         Some(group) => shared_cause(tx, organisation, group, &mut cut).await?,
         None => None,
     };
+    let evidence = super::evidence::view(tx, organisation, &incident).await?.comparison();
     Ok(Record {
         id: id.to_string(),
         subject: (incident.subject_kind.to_string(), incident.subject_name),
@@ -76,6 +77,7 @@ async fn record(tx: &mut Tx, organisation: Uuid, incident: Incident) -> Result<R
             (at, incident.acknowledged_as.clone().or(by).unwrap_or_default())
         }),
         events: events.into_iter().map(event).collect(),
+        evidence,
         deliveries,
         comments: written
             .into_iter()

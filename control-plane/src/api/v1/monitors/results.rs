@@ -5,10 +5,11 @@ use crate::api::caller::Viewer;
 use crate::api::page::{Page, PageQuery, Paged};
 use crate::api::v1::named;
 use crate::api::{Api, Problem, Timestamp, input::Id, input::Params};
-use crate::store::results::{self, Position, StoredResult};
+use crate::store::results::{self, Filter, Outcomes, Position, StoredResult};
 use crate::store::{history, monitors};
 use axum::extract::State;
 use hyperverge_api_types as types;
+use hyperverge_protocol::wire::Outcome;
 use serde::Deserialize;
 
 /// The page and the filter of the list.
@@ -23,10 +24,47 @@ pub(super) struct ResultsQuery {
     cursor: Option<String>,
     /// Only results from this region.
     region: Option<String>,
+    /// Only results with one of these outcomes, such as `fail` or `fail,degraded`.
+    outcome: Option<String>,
+    /// Only results that were due at this time or later (RFC 3339).
+    from: Option<String>,
+    /// Only results that were due before this time (RFC 3339).
+    to: Option<String>,
+}
+
+impl ResultsQuery {
+    fn filter(&self) -> Result<Filter<'_>, Problem> {
+        let time = |field, text: &Option<String>| {
+            let time = text.as_deref().map(str::parse::<Timestamp>).transpose();
+            let time = time.map_err(|rule| Problem::field(field, rule))?;
+            Ok::<_, Problem>(time.map(|time| time.0.saturating_mul(1_000)))
+        };
+        let from = time("from", &self.from)?.unwrap_or(i64::MIN);
+        let to = time("to", &self.to)?.unwrap_or(i64::MAX);
+        if from >= to {
+            return Err(Problem::field("from", "must be before to"));
+        }
+        let outcomes = self.outcome.as_deref().map_or(Ok(Outcomes::ALL), outcomes)?;
+        Ok(Filter { region: self.region.as_deref(), outcomes, due_us: from..=to - 1 })
+    }
+}
+
+fn outcomes(list: &str) -> Result<Outcomes, Problem> {
+    const RULE: &str = "must be ok, degraded, fail, policy or unsupported, or a list with commas";
+    let outcome = |word: &str| match word.trim().to_ascii_lowercase().as_str() {
+        "ok" => Ok(Outcome::Ok),
+        "degraded" => Ok(Outcome::Degraded),
+        "fail" => Ok(Outcome::Fail),
+        "policy" => Ok(Outcome::Policy),
+        "unsupported" => Ok(Outcome::Unsupported),
+        _ => Err(Problem::field("outcome", RULE)),
+    };
+    list.split(',').map(outcome).collect::<Result<Vec<_>, _>>().map(Outcomes::of)
 }
 
 /// Lists the results of a monitor, the newest first. This also works for a deleted monitor, as long
-/// as results are kept.
+/// as results are kept. With `outcome`, a page may be short or empty although older results match:
+/// follow `next_cursor` until it is null.
 #[utoipa::path(get, path = "/monitors/{id}/results", tag = "monitors", operation_id = "list_monitor_results",
     params(("id" = Uuid, Path, description = "The monitor"), ResultsQuery),
     responses((status = 200, body = Page<types::CheckResult>)))]
@@ -36,17 +74,17 @@ pub(super) async fn results(
     Id(id): Id,
     Params(query): Params<ResultsQuery>,
 ) -> Result<Paged<types::CheckResult>, Problem> {
-    let page = PageQuery { limit: query.limit, cursor: query.cursor };
+    let page = PageQuery { limit: query.limit, cursor: query.cursor.clone() };
     let before = page.after()?.map(|key| position(&key)).transpose()?;
-    let (organisation, rows) = (caller.organisation, page.rows()?);
+    let (organisation, filter) = (caller.organisation, query.filter()?);
+    let limit = usize::try_from(page.limit()?).unwrap_or(0);
     let mut tx = api.shared.store.read().await?;
     if !monitors::existed(&mut tx, organisation, id).await? {
         return Err(Problem::not_found("monitor"));
     }
-    let region = query.region.as_deref();
-    named::region(&mut tx, organisation, region).await?;
-    let found = results::page(&mut tx, organisation, id, region, before, rows).await?;
-    Ok(Paged::new(found, &page, |result| key(result.position))?.map(types::CheckResult::from))
+    named::region(&mut tx, organisation, filter.region).await?;
+    let found = results::search(&mut tx, organisation, id, filter, before, limit).await?;
+    Ok(Paged::continued(found.results, found.next.map(key)).map(types::CheckResult::from))
 }
 
 fn key(position: Position) -> String {

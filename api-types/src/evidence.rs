@@ -1,0 +1,89 @@
+//! The evidence of an incident: a failed check beside a successful one.
+
+use crate::{CheckResult, Phases};
+use hyperverge_control_core::post_mortem::Evidence;
+use serde::{Deserialize, Serialize};
+
+/// A failed check of an incident, and a successful one to compare it with.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct IncidentEvidence {
+    /// A failed or degraded check with the incident's cause. Null if the incident is not about
+    /// failed checks, or if its results are deleted.
+    pub failed: Option<CheckResult>,
+    /// The next check of a region that was healthy. Without such a region it is the last success
+    /// before the failure, which has an earlier `due_at`.
+    pub healthy: Option<CheckResult>,
+}
+
+/// The parts of a check's `details` that the comparison shows.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct ShownDetails {
+    http: Answer,
+    tls: Option<Certificate>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Answer {
+    headers: Vec<Header>,
+}
+
+#[derive(Deserialize)]
+struct Header {
+    name: String,
+    value: String,
+}
+
+#[derive(Deserialize)]
+struct Certificate {
+    subject: String,
+    issuer: String,
+    fingerprint: String,
+}
+
+impl IncidentEvidence {
+    /// Both checks as texts, for the command line and the post-mortem.
+    pub fn comparison(&self) -> Option<Evidence> {
+        let failed = self.failed.as_ref()?;
+        let healthy = self.healthy.as_ref();
+        let mut others = healthy.into_iter().flat_map(facts).map(|(_, text)| text);
+        let rows = facts(failed).into_iter().map(|(name, text)| {
+            (name, [text.unwrap_or_default(), others.next().flatten().unwrap_or_default()])
+        });
+        let headers = details(failed).http.headers.into_iter();
+        Some(Evidence {
+            is_healthy_earlier: healthy.is_some_and(|healthy| healthy.due_at < failed.due_at),
+            facts: rows.filter(|(_, texts)| texts.iter().any(|text| !text.is_empty())).collect(),
+            headers: headers.map(|header| (header.name, header.value)).collect(),
+            sample: failed.sample.clone(),
+        })
+    }
+}
+
+fn details(check: &CheckResult) -> ShownDetails {
+    serde_json::to_value(&check.details).and_then(serde_json::from_value).unwrap_or_default()
+}
+
+fn facts(check: &CheckResult) -> [(&'static str, Option<String>); 14] {
+    let Phases { resolve, connect, tls, processing, transfer } = check.phases;
+    let millis = |phase: Option<f64>| phase.map(|ms| format!("{ms:.1} ms"));
+    let certificate = details(check).tls;
+    [
+        ("Region", Some(check.region.clone())),
+        ("Time", Some(check.started_at.to_string())),
+        ("Outcome", Some(check.outcome.to_string())),
+        ("Message", check.message.clone()),
+        ("Status", check.status.map(|status| status.to_string())),
+        ("Lookup", millis(resolve)),
+        ("Connect", millis(connect)),
+        ("TLS", millis(tls)),
+        ("Waiting", millis(processing)),
+        ("Transfer", millis(transfer)),
+        ("Address", check.address.clone()),
+        ("Certificate", certificate.as_ref().map(|it| format!("{}, by {}", it.subject, it.issuer))),
+        ("Expires", check.certificate_expires_at.map(|at| at.to_string())),
+        ("Fingerprint", certificate.map(|it| it.fingerprint)),
+    ]
+}

@@ -1,0 +1,31 @@
+//! `hyperverge incidents evidence`.
+
+use super::One;
+use crate::print::{self, row};
+use crate::session::{client, in_path};
+use anyhow::Result;
+use hyperverge_api_types::IncidentEvidence;
+
+pub(super) async fn run(one: One) -> Result<()> {
+    let path = format!("incidents/{}/evidence", in_path(&one.id)?);
+    one.output.print(&client()?.get(&path).await?, show)
+}
+
+fn show(evidence: &IncidentEvidence) {
+    let Some(evidence) = evidence.comparison() else {
+        return print::line("No failed check of this incident is stored.");
+    };
+    let rows = evidence.facts.iter().map(|(name, [failed, healthy])| row![name, failed, healthy]);
+    let head = evidence.columns().map(str::to_uppercase);
+    print::table(&head.each_ref().map(String::as_str), &rows.collect::<Vec<_>>());
+    if !evidence.headers.is_empty() {
+        print::text("\nHeaders of the failed answer:");
+    }
+    for (name, value) in &evidence.headers {
+        print::line(&format!("  {name}: {value}"));
+    }
+    if let Some(sample) = &evidence.sample {
+        print::text("\nBeginning of the failed answer:");
+        sample.lines().for_each(|line| print::line(&format!("  {line}")));
+    }
+}

@@ -1,0 +1,31 @@
+// Everything that an agent reported about one check.
+import type { JSX } from "preact";
+import type { CheckResult } from "../api/types";
+import { bytes, full, millis } from "../time";
+import { PHASE, PHASES, reason } from "../words";
+
+export function CheckFacts({ check }: { check: CheckResult }): JSX.Element {
+  const { tls, http, dns } = check.details ?? {};
+  const facts: [string, string | null | undefined][] = [
+    ["Time", full(check.started_at)],
+    ["Status", check.status?.toString()],
+    ["Phases", PHASES.filter((phase) => check.phases[phase]).map((phase) => `${PHASE[phase]} ${millis(check.phases[phase])}`).join(", ")],
+    ["Address", check.address],
+    ["Failed addresses", check.details?.failed_addresses?.map((one) => `${one.address} (${reason(one.reason)})`).join(", ")],
+    ["HTTP", http && `${http.version}, ${bytes(check.body_bytes)}, ${check.redirects} redirects`],
+    ["Certificate", tls && `${tls.subject}, by ${tls.issuer}${check.certificate_expires_at ? `, until ${full(check.certificate_expires_at)}` : ""}`],
+    ["Fingerprint", tls?.fingerprint],
+    ["DNS", dns && JSON.stringify(dns)],
+    ["Message", check.message],
+    ["Asked", check.burst_id ? "to confirm a failure or a recovery, or by a person" : null],
+  ];
+  return (
+    <>
+      <dl class="facts-list">
+        {facts.filter(([, text]) => text).map(([name, text]) => <div key={name}><dt>{name}</dt><dd>{text}</dd></div>)}
+      </dl>
+      {http?.headers && <><b>Headers</b><pre>{http.headers.map(({ name, value }) => `${name}: ${value}`).join("\n")}</pre></>}
+      {check.sample && <><b>The answer began with</b><pre>{check.sample}</pre></>}
+    </>
+  );
+}

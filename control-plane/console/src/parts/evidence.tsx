@@ -1,0 +1,31 @@
+// The evidence of an incident: a failed check with its answer, beside a successful one.
+import type { JSX } from "preact";
+import { useLoad } from "../api/load";
+import type { CheckResult, IncidentEvidence } from "../api/types";
+import { CheckFacts } from "./check-facts";
+import { Card } from "./page";
+import { PhaseBar, PhaseLegend, total } from "./phases";
+
+export function Evidence({ id, isOver }: { id: string; isOver: boolean }): JSX.Element | null {
+  const { failed, healthy } = useLoad<IncidentEvidence>(`/incidents/${id}/evidence`, isOver ? 0 : 10).data ?? {};
+  if (!failed) return null;
+  const scale = Math.max(total(failed.phases), healthy ? total(healthy.phases) : 0);
+  return (
+    <Card title="Evidence" aside={<PhaseLegend />}>
+      <div class="two">
+        <Side title={`${failed.outcome === "fail" ? "Failed" : "Degraded"} in ${failed.region}`} check={failed} scale={scale} />
+        {healthy
+          ? <Side title={`${healthy.due_at < failed.due_at ? "Before the failure," : "Healthy"} in ${healthy.region}`} check={healthy} scale={scale} />
+          : <p class="hint">There is no successful check to compare it with.</p>}
+      </div>
+    </Card>
+  );
+}
+
+const Side = ({ title, check, scale }: { title: string; check: CheckResult; scale: number }): JSX.Element => (
+  <div class="told">
+    <h3>{title}</h3>
+    <PhaseBar phases={check.phases} scale={scale} />
+    <CheckFacts check={check} />
+  </div>
+);

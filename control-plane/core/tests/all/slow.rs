@@ -1,0 +1,173 @@
+//! Checks above `warn.latency`: alone in a region, and at the end of an outage.
+
+#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
+
+use hyperverge_control_core::assignment::Slots;
+use hyperverge_control_core::correlation::{
+    CheckReport, Newest, Scope, Seat, SeatAssignment, SlotReport, Verdict,
+};
+use hyperverge_control_core::evaluation::{
+    MonitorSnapshot, MonitorState, RegionReports, WatchedMonitor, evaluate,
+};
+use hyperverge_control_core::incident::{Change, EventKind};
+use hyperverge_protocol::monitor::MonitorSpec;
+use hyperverge_protocol::outcome::Outcome;
+use serde_json::json;
+use std::sync::Arc;
+use uuid::Uuid;
+
+const INTERVAL_MS: i64 = 30_000;
+
+fn seat((number, region): (u128, &str)) -> Seat {
+    let held = SeatAssignment {
+        revision: 1,
+        first_slot: 0,
+        slots: Slots::new(0, INTERVAL_MS),
+        predecessor_through: None,
+        complete_through: Some(INTERVAL_MS),
+        distrusted: false,
+    };
+    let (region, region_id, held) = (region.to_owned(), Some(Uuid::from_u128(number)), Some(held));
+    Seat { region, region_id, held, row: None, differs: None, no_vote: None, rate: None }
+}
+
+fn snapshot(recover_after: u32) -> MonitorSnapshot {
+    let spec = json!({ "name": "shop", "target": "https://example.com/", "interval": "30s",
+        "policy": { "recover_after": recover_after, "failure_rate": false } });
+    let monitor = WatchedMonitor {
+        monitor_id: Uuid::nil(),
+        revision: 1,
+        revised_at: None,
+        spec: Arc::new(MonitorSpec::from_json(spec.to_string().as_bytes()).unwrap()),
+        seats: (0..).zip(["east", "north", "west"]).map(seat).collect(),
+        recent: Default::default(),
+    };
+    let state = MonitorState {
+        monitor_id: Uuid::nil(),
+        generation: 1,
+        verdict: Verdict::Up,
+        scope: None,
+        since: 0,
+        turns: Vec::new(),
+        settle_until: None,
+        recovered_at: None,
+        recheck: None,
+    };
+    MonitorSnapshot { monitor, state, incident: None, delayed_until: None }
+}
+
+/// `.` is a success, `s` is slow, `c` warns of the certificate, `p` is no data, `x` is refused, and
+/// `l` exceeds `expect.latency`.
+fn report(letter: char, slot: i64, started_at: i64) -> SlotReport {
+    let (outcome, reason, message) = match letter {
+        's' => (Outcome::Degraded, Some("latency"), Some("took 2 s, expected at most 1 s")),
+        'c' => (Outcome::Degraded, Some("certificate_days"), None),
+        'p' => (Outcome::Policy, Some("policy_rate"), None),
+        'x' => (Outcome::Fail, Some("connect_refused"), None),
+        'l' => (Outcome::Fail, Some("latency"), Some("took 9 s, expected at most 5 s")),
+        _ => (Outcome::Ok, None, None),
+    };
+    let (reason, message) = (reason.map(str::to_owned), message.map(str::to_owned));
+    SlotReport::Check(CheckReport {
+        slot,
+        confirmation: None,
+        started_at,
+        outcome,
+        reason,
+        message,
+    })
+}
+
+/// Stores a change. People are notified of an outage at once.
+fn store(snapshot: &mut MonitorSnapshot, change: &Change, now: i64) {
+    let before = snapshot.incident.take();
+    let down = (change.verdict == Verdict::Down).then_some(change.scope);
+    let widest_down = before.as_ref().and_then(|open| open.widest_down).max(down);
+    let open = json!({ "verdict": change.verdict, "scope": change.scope, "cause": change.cause,
+        "regions": change.regions, "started_at": change.started_at, "changed_at": now,
+        "opened_at": before.map_or(now, |open| open.opened_at), "widest_down": widest_down,
+        "paged": widest_down.is_some(), "opening_waits": false, "told_quietly": true });
+    let open = serde_json::from_value(open).unwrap();
+    snapshot.incident = (change.kind != EventKind::Resolved).then_some(open);
+}
+
+/// The changes after these rounds. The three regions check in turn, one letter each.
+fn changes(recover_after: u32, rounds: &str) -> Vec<Change> {
+    let (mut snapshot, mut changes) = (snapshot(recover_after), Vec::new());
+    for (slot, round) in (1..).zip(rounds.split(' ')) {
+        for (index, letter) in round.chars().enumerate() {
+            let now = slot * INTERVAL_MS + 10_000 * index as i64;
+            let seat = &mut snapshot.monitor.seats[index];
+            seat.held.as_mut().unwrap().complete_through = Some(now);
+            let reports = RegionReports {
+                region_id: seat.region_id.unwrap(),
+                reports: vec![report(letter, slot, now)],
+                newest_before: Some(Newest { slot: slot - 1, started_at: now - INTERVAL_MS }),
+                failing_agent: None,
+            };
+            let evaluated = evaluate(&mut snapshot, &[reports], 0, now);
+            snapshot.state = evaluated.state.unwrap_or(snapshot.state);
+            evaluated.change.iter().for_each(|change| store(&mut snapshot, change, now));
+            changes.extend(evaluated.change);
+        }
+    }
+    changes
+}
+
+fn of_kind(changes: &[Change], kind: EventKind) -> Vec<&Change> {
+    changes.iter().filter(|change| change.kind == kind).collect()
+}
+
+#[test]
+fn one_slow_region_is_a_local_incident_until_it_is_up() {
+    let changes = changes(2, "s.. s.. ... s.. x.. s.. s.. ... ...");
+    let [opened, resolved] = &changes[..] else { panic!("{changes:#?}") };
+    assert_eq!(opened.summary, "shop is slow in 1 of 3 regions (east): takes 2 s");
+    assert_eq!((opened.verdict, opened.scope), (Verdict::Up, Scope::Local));
+    assert_eq!(opened.started_at, INTERVAL_MS);
+    assert!(opened.intent.is_some_and(|intent| intent.quiet));
+    assert_eq!(resolved.summary, "shop is up again after 3m 30s; it was: takes 2 s");
+}
+
+#[test]
+fn single_slow_check_and_other_warnings_open_nothing() {
+    assert_eq!(changes(2, "s.. ... s.. .s."), []);
+    assert_eq!(changes(2, "p.. p.. s.. ... ..."), []);
+    assert_eq!(changes(2, "c.. c.. c.."), []);
+}
+
+#[test]
+fn last_region_to_recover_from_slowness_gets_no_incident() {
+    for recover_after in 1..=3 {
+        let changes = changes(recover_after, "sss sss sss ... ... ... ...");
+        assert_eq!(of_kind(&changes, EventKind::Opened).len(), 1, "{changes:#?}");
+        let last = changes.last().unwrap();
+        assert_eq!((last.kind, last.verdict), (EventKind::Resolved, Verdict::Degraded));
+        assert!(!last.summary.contains("still"), "{}", last.summary);
+    }
+}
+
+#[test]
+fn region_that_stays_slow_delays_no_all_clear() {
+    for (failure, verdict) in [("sss", Verdict::Degraded), ("xxx", Verdict::Down)] {
+        let changes = changes(2, &format!("{failure} {failure} s.. s.. s.. s.."));
+        let [.., resolved, opened] = &changes[..] else { panic!("{changes:#?}") };
+        assert_eq!((resolved.kind, resolved.verdict), (EventKind::Resolved, verdict));
+        assert_eq!((opened.kind, opened.scope), (EventKind::Opened, Scope::Local));
+    }
+}
+
+#[test]
+fn all_clear_names_the_failure_and_no_slow_success() {
+    let recoveries =
+        ["sss sss sss", "sss ... ...", "s.. s.. ...", "sxx sxx sxx ..s ...", "..x ..s"];
+    for (failure, cause) in [('x', "connection refused"), ('l', "takes 9 s")] {
+        for (recovery, recover_after) in recoveries.iter().flat_map(|it| [(it, 2), (it, 4)]) {
+            let rounds = format!("xxx xxx xxx xxx xxx {recovery} ... ... ... ...");
+            let changes = changes(recover_after, &rounds.replace('x', &failure.to_string()));
+            let summary = &of_kind(&changes, EventKind::Resolved)[0].summary;
+            let case = format!("{rounds} with recover_after {recover_after}");
+            assert!(summary.contains(&format!("it was: {cause}")), "{case}: {summary}");
+        }
+    }
+}

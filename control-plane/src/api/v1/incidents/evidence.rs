@@ -1,0 +1,37 @@
+//! `GET /incidents/{id}/evidence`.
+
+use crate::api::caller::Viewer;
+use crate::api::{Api, Problem, input::Id};
+use crate::store::incidents::{self, Incident};
+use crate::store::{Tx, results};
+use axum::Json;
+use axum::extract::State;
+use hyperverge_api_types::IncidentEvidence;
+use uuid::Uuid;
+
+/// Returns a failed check of the incident with its answer, and a successful check to compare it
+/// with.
+#[utoipa::path(get, path = "/incidents/{id}/evidence", tag = "incidents", operation_id = "get_incident_evidence",
+    params(("id" = Uuid, Path, description = "The incident")),
+    responses((status = 200, body = IncidentEvidence)))]
+pub(super) async fn evidence(
+    State(api): State<Api>,
+    Viewer(caller): Viewer,
+    Id(id): Id,
+) -> Result<Json<IncidentEvidence>, Problem> {
+    let mut tx = api.shared.store.read().await?;
+    let incident = incidents::get(&mut tx, caller.organisation, id).await?;
+    let incident = incident.ok_or_else(|| Problem::not_found("incident"))?;
+    Ok(Json(view(&mut tx, caller.organisation, &incident).await?))
+}
+
+pub(super) async fn view(
+    tx: &mut Tx,
+    organisation: Uuid,
+    incident: &Incident,
+) -> Result<IncidentEvidence, Problem> {
+    let found = results::evidence(tx, organisation, incident).await?;
+    let (failed, healthy) = found.map(|found| (found.failed, found.healthy)).unzip();
+    let healthy = healthy.flatten();
+    Ok(IncidentEvidence { failed: failed.map(Into::into), healthy: healthy.map(Into::into) })
+}

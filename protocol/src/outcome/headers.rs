@@ -1,0 +1,65 @@
+//! The headers of a failed HTTP answer, within their limits.
+//!
+//! The agent removes cookies and secrets before they get here (`agent/core/src/secrets/`).
+
+use crate::limits::{ANSWER_HEADERS, ANSWER_HEADERS_BYTES};
+use crate::probes::cut;
+use crate::wire;
+use serde::Serialize;
+
+/// A header of an answer.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct AnswerHeader {
+    /// In lower case.
+    pub name: String,
+    pub value: String,
+}
+
+impl AnswerHeader {
+    /// The headers that fit into the limits, in their order. A long header is skipped if it does
+    /// not fit, so that short ones after it stay.
+    pub fn bounded(headers: &mut dyn Iterator<Item = Self>) -> Vec<Self> {
+        let (mut kept, mut room) = (Vec::new(), ANSWER_HEADERS_BYTES);
+        for header in headers {
+            if kept.len() == ANSWER_HEADERS {
+                break;
+            }
+            if let Some(left) = room.checked_sub(header.name.len() + header.value.len()) {
+                room = left;
+                kept.push(header);
+            }
+        }
+        kept
+    }
+
+    fn new(name: &str, value: &str) -> Self {
+        Self { name: cut(name), value: cut(value) }
+    }
+
+    pub(super) fn to_wire(headers: &[Self]) -> Vec<wire::AnswerHeader> {
+        let kept = Self::bounded(&mut headers.iter().map(|one| Self::new(&one.name, &one.value)));
+        kept.into_iter().map(|Self { name, value }| wire::AnswerHeader { name, value }).collect()
+    }
+
+    pub(super) fn from_wire(headers: &[wire::AnswerHeader]) -> Vec<Self> {
+        Self::bounded(&mut headers.iter().map(|one| Self::new(&one.name, &one.value)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn headers_are_cut_to_their_number_and_bytes() {
+        let short = AnswerHeader::new("via", "1.1 edge");
+        assert_eq!(AnswerHeader::to_wire(&vec![short.clone(); 100]).len(), ANSWER_HEADERS);
+
+        let long = AnswerHeader { name: "link".into(), value: "\u{e4}".repeat(5_000) };
+        let sent = AnswerHeader::to_wire(&[vec![long; 20], vec![short.clone()]].concat());
+        let bytes: usize = sent.iter().map(|one| one.name.len() + one.value.len()).sum();
+        assert!((ANSWER_HEADERS_BYTES / 2..=ANSWER_HEADERS_BYTES).contains(&bytes), "{bytes}");
+        assert_eq!(AnswerHeader::from_wire(&sent).last(), Some(&short));
+    }
+}
