@@ -114,7 +114,8 @@ class Installation:
             self.agents[region].start()
         self.note(start, f"{'killed' if kill else 'stopped'}: the agent of {', '.join(regions)}")
 
-    def enrol_agent(self, region: str, may_check: bool = True, transport: str = "") -> Program:
+    def add_agent(self, region: str, may_check: bool = True, transport: str = "") -> None:
+        start = time.time()
         config = self.folder / f"agent-{region}-{secrets.token_hex(2)}.toml"
         config.write_text(f"""
             state_dir = "{config.with_suffix("")}"
@@ -124,11 +125,7 @@ class Installation:
         """)
         agent = self.agents[region] = Program(self.programs / "hyperverge-agent", "run", config)
         agent.run("enroll", self.api.call("POST", "enrollment-tokens", {"region": region})["token"])
-        return agent
-
-    def add_agent(self, region: str, may_check: bool = True, transport: str = "") -> None:
-        start = time.time()
-        self.enrol_agent(region, may_check, transport).start()
+        agent.start()
         self.note(start, f"an agent is added in {region}{'' if may_check else ', which may not reach the targets'}")
 
     def replace_agent(self, region: str, transport: str, drains: bool) -> None:
