@@ -14,6 +14,8 @@ pub const ENGINE_QUEUE: usize = 64;
 pub const BURSTS_WAITING: usize = 256;
 /// Concurrent checks of unsaved monitors.
 pub const TRIALS: usize = 16;
+/// Concurrent route traces. Each has up to 30 sockets.
+pub const TRACES: usize = 8;
 /// Commands that wait for the spool's thread.
 pub const SPOOL_QUEUE: usize = 256;
 /// Sealed batches that stay in memory until they are acknowledged, so that they are seldom read

@@ -1,11 +1,13 @@
 //! Lets the runner make checks with `crate::probe`.
 
 use crate::config::{Config, ConfigError};
-use crate::probe::{CheckId, Prepared, ProbeContext, ProbeSettings, ProbeSetupError};
+use crate::probe::{CheckId, Prepared, ProbeContext, ProbeSettings, ProbeSetupError, trace};
 use crate::runner::Prober;
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::Observation;
+use hyperverge_protocol::wire::TraceAnswer;
 use hyperverge_trust::{CaFileError, Roots};
+use std::net::SocketAddr;
 
 /// Why checks cannot be set up.
 #[derive(Debug, thiserror::Error)]
@@ -52,5 +54,9 @@ impl Prober for RealProber {
 
     async fn run(&self, prepared: &Prepared, check: CheckId<'_>) -> Observation {
         prepared.run(&self.context, &check).await
+    }
+
+    async fn trace(&self, target: SocketAddr) -> Result<TraceAnswer, String> {
+        trace::run(&self.context, target).await
     }
 }

@@ -15,8 +15,9 @@ use futures_util::FutureExt;
 use hyperverge_agent_core::schedule::{Due, Ticket};
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
-use hyperverge_protocol::wire::ResultRow;
+use hyperverge_protocol::wire::{ResultRow, TraceAnswer};
 use prost::Message;
+use std::net::SocketAddr;
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 use std::time::Duration;
@@ -41,6 +42,14 @@ pub trait Prober: Send + Sync + 'static {
         prepared: &Self::Prepared,
         check: CheckId<'_>,
     ) -> impl Future<Output = Observation> + Send;
+
+    /// Traces the route to `target`, or says why not.
+    fn trace(
+        &self,
+        target: SocketAddr,
+    ) -> impl Future<Output = Result<TraceAnswer, String>> + Send {
+        std::future::ready(Err(format!("this agent cannot trace {target}")))
+    }
 }
 
 /// A monitor that is ready for checks.

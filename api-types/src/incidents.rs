@@ -1,6 +1,6 @@
 //! Incidents, with their groups, timelines and comments.
 
-use crate::{Timestamp, Word};
+use crate::{RegionPath, Timestamp, Word};
 use hyperverge_control_core::correlation::{Scope, Verdict};
 use hyperverge_control_core::incident::IncidentState;
 use hyperverge_control_core::paging::GroupState;
@@ -50,6 +50,9 @@ pub struct Incident {
     /// Whether people were notified that the incident began, also as a warning.
     #[serde(default)]
     pub notified: bool,
+    /// The routes from the regions, if connecting failed. Only `GET /incidents/{id}` has them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub paths: Vec<RegionPath>,
 }
 
 /// What an incident is about.

@@ -28,6 +28,7 @@ pub mod login;
 mod malformed;
 pub mod monitors;
 mod name;
+mod paths;
 pub mod print;
 pub mod session;
 pub mod status;

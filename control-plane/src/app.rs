@@ -28,7 +28,7 @@ use crate::startup::{self, Configured, known_keys};
 use crate::store::{Store, StoreError, leases, sealing};
 use crate::tasks::{
     capacity, census, certificates, channels, compaction, confirmations, correlator, liveness,
-    planner, presence, provider, record, retention, secrets, status_pages, trials, upkeep,
+    planner, presence, provider, record, retention, secrets, status_pages, traces, trials, upkeep,
 };
 use anyhow::{Context, bail};
 use futures_util::FutureExt;
@@ -201,6 +201,7 @@ impl App {
             tasks.spawn("planner", planner::run(shared.clone(), stop.clone()));
             tasks.spawn("bursts", confirmations::run(shared.clone(), stop.clone()));
             tasks.spawn("trials", trials::run(shared.clone(), stop.clone()));
+            tasks.spawn("traces", traces::run(shared.clone(), stop.clone()));
             tasks.spawn("liveness", liveness::run(shared.clone(), stop.clone()));
             tasks.spawn("correlator", correlator::run(shared.clone(), stop.clone()));
             tasks.spawn("follow_ups", correlator::follow_ups::run(shared.clone(), stop.clone()));

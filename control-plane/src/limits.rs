@@ -11,6 +11,7 @@ mod pipelines;
 mod requests;
 mod secrets;
 mod subscribers;
+mod traces;
 
 pub use generation::*;
 pub use jobs::*;
@@ -20,6 +21,7 @@ pub use pipelines::*;
 pub use requests::*;
 pub use secrets::*;
 pub use subscribers::*;
+pub use traces::*;
 
 use std::time::Duration;
 

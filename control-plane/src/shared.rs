@@ -81,6 +81,8 @@ pub struct Wake {
     pub confirmations: Notify,
     /// Somebody waits for a trial check.
     pub trials: Notify,
+    /// Somebody waits for a route trace, or an agent has room for the next one.
+    pub traces: Notify,
     /// There are deliveries in the outbox.
     pub delivery: Notify,
     /// There are messages for subscribers of status pages, with one signal for each queue.

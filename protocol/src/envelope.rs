@@ -18,6 +18,7 @@ pub enum Purpose {
     AssignmentSet,
     BurstOrder,
     TrialOrder,
+    TraceOrder,
     Addresses,
     NextKey,
 }
@@ -29,6 +30,7 @@ impl Purpose {
             Self::AssignmentSet => b"hyperverge/1/assignment-set\0",
             Self::BurstOrder => b"hyperverge/1/burst-order\0",
             Self::TrialOrder => b"hyperverge/1/trial-order\0",
+            Self::TraceOrder => b"hyperverge/1/trace-order\0",
             Self::Addresses => b"hyperverge/1/addresses\0",
             Self::NextKey => b"hyperverge/1/next-key\0",
         }

@@ -60,5 +60,7 @@ pub const BURST_CAPABILITY: &str = "burst:1";
 pub const FIRST_CHECK_CAPABILITY: &str = "first-check:1";
 /// The capability of an agent that checks monitors that nobody has saved ([`wire::TrialOrder`]).
 pub const TRIAL_CAPABILITY: &str = "trial:1";
+/// The capability of an agent that answers a [`wire::TraceOrder`].
+pub const TRACE_CAPABILITY: &str = "trace:1";
 /// The capability of an agent that also redacts secrets in the parts of a message that it cuts.
 pub const REDACTION_CAPABILITY: &str = "redaction:1";

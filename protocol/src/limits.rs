@@ -90,6 +90,10 @@ pub const BURST_SPACING: Duration = Duration::from_secs(1);
 /// The longest life of an order for confirmation checks. Results older than ten minutes change no
 /// incident, so a later answer is useless.
 pub const BURST_LIFE: Duration = Duration::from_secs(600);
+/// Hops of a route trace.
+pub const TRACE_HOPS: u8 = 30;
+/// How long a trace waits for its hops. Notifications wait 5 s for related failures, so they have it.
+pub const TRACE_WAIT: Duration = Duration::from_secs(2);
 /// Ranges in a list of expected statuses.
 pub const STATUS_RANGES: usize = 32;
 /// Answers of a name server that a result stores.

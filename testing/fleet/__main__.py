@@ -13,7 +13,8 @@ NAMESPACE = ["unshare", "--user", "--map-root-user", "--net"]
 
 
 def run(case):
-    command = [*(NAMESPACE if ".test_networks." in case else []), sys.executable, "-m", "unittest", case]
+    is_apart = ".test_networks." in case or ".test_paths." in case
+    command = [*(NAMESPACE if is_apart else []), sys.executable, "-m", "unittest", case]
     done = subprocess.run(command, check=False, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     print(f"==== {case}\n{done.stdout}", flush=True)
     return done.returncode == 0

@@ -11,6 +11,7 @@ The test runs in an empty network namespace (`unshare --user --map-root-user --n
 import os
 import subprocess
 from contextlib import ExitStack
+from ipaddress import ip_address
 
 from timeline.clock import wait_for
 
@@ -51,7 +52,7 @@ class Router(Namespace):
 
     def __init__(self, stack: ExitStack, address: str, address_v6: str) -> None:
         super().__init__(stack)
-        self.address, self.address_v6 = address, address_v6
+        self.address, self.address_v6 = address, str(ip_address(address_v6))
         # Without duplicate address detection, IPv6 works at once.
         script = "cd /proc/sys/net; echo 1 >ipv4/ip_forward; cd ipv6/conf; echo 1 >all/forwarding; echo 0 >default/accept_dad"
         subprocess.run([*self.prefix, "sh", "-ec", script], check=True)

@@ -9,6 +9,7 @@
 //! | 3 check | [`schedule`] | when each slot starts, and which slots are missed |
 //! | 3 check | [`family`] | whether IPv6 or IPv4 is tried first |
 //! | 3 check | [`judge`], [`secrets`] | whether an answer is a success, and what results may show |
+//! | 3 check | [`trace`] | where a route ends, and which hops it may show |
 //! | 4 result | [`batch`], [`missed`] | what goes into a batch, and when it is sealed |
 //! | 4 result | [`spool`] | the number and lane of a batch, and what a full spool drops |
 //! | 4 result | [`session`] | what is sent next, and what an answer means |
@@ -29,6 +30,7 @@ pub mod secrets;
 pub mod session;
 pub mod spool;
 pub mod token;
+pub mod trace;
 
 use hyperverge_protocol::wire;
 

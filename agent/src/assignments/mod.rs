@@ -19,7 +19,7 @@ use hyperverge_protocol::identity::AgentId;
 use hyperverge_protocol::limits::{INTERVAL_MAX, INTERVAL_MIN, SET_PART_BYTES, SET_PARTS};
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::wire::{
-    Assignment, AssignmentPart, AssignmentSet, Envelope, SetManifest, SetPart,
+    Assignment, AssignmentPart, AssignmentSet, Envelope, SetManifest, SetPart, TraceOrder,
 };
 use prost::Message;
 use sha2::{Digest, Sha256};
@@ -150,6 +150,11 @@ impl Assembler {
     /// Verifies an order to check a monitor that nobody has saved.
     pub fn open_trial(&self, envelope: &Envelope) -> Result<Trial, OrderError> {
         order::open_trial(envelope, &self.keys, &self.agent_id)
+    }
+
+    /// Verifies and reads an order for a trace.
+    pub fn open_trace(&self, envelope: &Envelope) -> Result<TraceOrder, OrderError> {
+        order::open_trace(envelope, &self.keys, &self.agent_id)
     }
 
     /// Takes a part. Returns `Ok(None)` while others are missing.

@@ -1,13 +1,13 @@
-//! Orders for confirmation checks, and for checks of monitors that nobody has saved. As for sets,
-//! the enrolment's assignment key must have signed them for this agent. The engine decides whether
-//! it carries them out.
+//! Orders for confirmation checks, for checks of monitors that nobody has saved, and for traces. As
+//! for sets, the enrolment's assignment key must have signed them for this agent. The engine decides
+//! whether it carries them out.
 
 use bytes::Bytes;
 use ed25519_dalek::VerifyingKey;
 use hyperverge_agent_core::schedule::Burst;
 use hyperverge_protocol::envelope::{self, EnvelopeError, Purpose};
 use hyperverge_protocol::identity::AgentId;
-use hyperverge_protocol::wire::{BurstOrder, Envelope, TrialOrder};
+use hyperverge_protocol::wire::{BurstOrder, Envelope, TraceOrder, TrialOrder};
 use prost::Message;
 use uuid::Uuid;
 
@@ -59,6 +59,16 @@ pub(super) fn open_trial(
     addressed(&order.agent_id, agent)?;
     let TrialOrder { trial_id, region, spec_json, expires_ms, .. } = order;
     Ok(Trial { id: id(&trial_id)?, region, spec_json, expires_ms })
+}
+
+/// Reads the order for a trace in `envelope`, if one of `keys` has signed it for `agent`.
+pub(super) fn open_trace(
+    envelope: &Envelope,
+    keys: &[VerifyingKey],
+    agent: &AgentId,
+) -> Result<TraceOrder, OrderError> {
+    let order: TraceOrder = believed(Purpose::TraceOrder, envelope, keys)?;
+    addressed(&order.agent_id, agent).map(|()| order)
 }
 
 fn believed<M: Message + Default>(

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use std::ops::RangeInclusive;
 
 /// The rules of this host for checks. No assignment can widen them.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Egress {
     /// Networks besides the public internet, such as `10.0.0.0/8`.
@@ -20,6 +20,21 @@ pub struct Egress {
     pub proxy: String,
     /// Domains, addresses and networks that are checked without that proxy.
     pub no_proxy: Vec<String>,
+    /// Whether the control plane may have routes traced.
+    pub trace: bool,
+}
+
+impl Default for Egress {
+    fn default() -> Self {
+        Self {
+            allow: Vec::new(),
+            ports: Vec::new(),
+            max_checks_per_minute: 0,
+            proxy: String::new(),
+            no_proxy: Vec::new(),
+            trace: true,
+        }
+    }
 }
 
 /// A port, or a range such as `"8000-8999"`.
@@ -66,6 +81,7 @@ impl Egress {
             checks_per_minute: self.max_checks_per_minute,
             proxy: proxy.transpose().map_err(|error| rule("egress.proxy", error.to_string()))?,
             no_proxy: self.no_proxy.clone(),
+            forbids_traces: !self.trace,
         })
     }
 }

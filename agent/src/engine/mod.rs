@@ -14,6 +14,7 @@
 mod set;
 #[cfg(test)]
 mod tests;
+mod trace;
 mod trial;
 pub(crate) mod turn;
 
@@ -29,7 +30,7 @@ use hyperverge_agent_core::clock::{ControlClock, SavedOffset};
 use hyperverge_agent_core::limits::JUMP_MS;
 use hyperverge_agent_core::missed::{Missed, MissedReason};
 use hyperverge_agent_core::schedule::{Burst, BurstRefusal, Caps, Effect, Now, Resume, Schedule};
-use hyperverge_protocol::wire::TrialAnswer;
+use hyperverge_protocol::wire::{TraceOrder, agent_frame};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
@@ -46,7 +47,9 @@ pub enum Input {
     /// An order for confirmation checks with a valid signature.
     Burst(Burst),
     /// An order to check an unsaved monitor, and where to send the answer.
-    Trial(Trial, mpsc::Sender<TrialAnswer>),
+    Trial(Trial, mpsc::Sender<agent_frame::Body>),
+    /// An order to trace a route with a valid signature, and where to send the answer.
+    Trace(TraceOrder, mpsc::Sender<agent_frame::Body>),
     /// An answered request. Both times are those of the boot clock.
     Sample { sent_us: i64, received_us: i64, control_ms: i64 },
     /// The control plane has revoked this agent, so checks end.
@@ -86,6 +89,8 @@ pub struct Engine<P: Prober> {
     bursts_waiting: Vec<Burst>,
     /// Places for checks of unsaved monitors.
     trials: Arc<Semaphore>,
+    /// Places for route traces.
+    traces: Arc<Semaphore>,
     sealing: Option<oneshot::Receiver<SealReport>>,
     stopping: Option<(oneshot::Sender<()>, i64)>,
     persisted_ms: i64,
@@ -131,6 +136,7 @@ impl<P: Prober> Engine<P> {
             next_set: None,
             bursts_waiting: Vec::new(),
             trials: Arc::new(Semaphore::new(limits::TRIALS)),
+            traces: Arc::new(Semaphore::new(limits::TRACES)),
             sealing: None,
             stopping: None,
             persisted_ms: boot_ms,
@@ -301,6 +307,7 @@ impl<P: Prober> Engine<P> {
             Input::Set(set, life) => self.take_set(set, life),
             Input::Burst(burst) => self.take_burst(burst),
             Input::Trial(trial, answers) => self.take_trial(trial, answers),
+            Input::Trace(order, answers) => self.take_trace(order, answers),
             Input::Sample { sent_us, received_us, control_ms } => {
                 self.sample(sent_us, received_us, control_ms);
             }

@@ -6,7 +6,7 @@ use crate::clock::Moment;
 use crate::rows::{self, Timing};
 use crate::runner::{self, Prober};
 use bytes::Bytes;
-use hyperverge_protocol::wire::TrialAnswer;
+use hyperverge_protocol::wire::{TrialAnswer, agent_frame::Body};
 use prost::Message;
 use std::sync::Arc;
 use tokio::sync::mpsc;
@@ -16,7 +16,7 @@ use tracing::warn;
 impl<P: Prober> Engine<P> {
     /// Makes the check. If too many are running, it is dropped, and the control plane reports a
     /// missing answer.
-    pub(super) fn take_trial(&mut self, trial: Trial, answers: mpsc::Sender<TrialAnswer>) {
+    pub(super) fn take_trial(&mut self, trial: Trial, answers: mpsc::Sender<Body>) {
         let Trial { id, region, spec_json, expires_ms } = trial;
         if self.clock.is_dated() && self.now().control_ms >= expires_ms {
             return;
@@ -52,7 +52,7 @@ impl<P: Prober> Engine<P> {
             let row = rows::row(timing, seen).encode_to_vec().into();
             let answer = TrialAnswer { trial_id, row };
             // The link is gone only when the agent stops.
-            let _gone = answers.send(answer).await;
+            let _gone = answers.send(Body::Trial(answer)).await;
         });
     }
 }

@@ -16,12 +16,10 @@ use bytes::Bytes;
 use hyperverge_agent_core::Lane;
 use hyperverge_agent_core::routes::Stall;
 use hyperverge_agent_core::session::{Disconnect, Effect};
-use hyperverge_protocol::wire::{
-    Goodbye, Heartbeat, Hello, LaneState, Leaving, TrialAnswer, agent_frame,
-};
+use hyperverge_protocol::wire::{Goodbye, Heartbeat, Hello, LaneState, Leaving, agent_frame};
 use hyperverge_protocol::{
     ADDRESSES_CAPABILITY, BURST_CAPABILITY, FIRST_CHECK_CAPABILITY, REDACTION_CAPABILITY,
-    TRIAL_CAPABILITY,
+    TRACE_CAPABILITY, TRIAL_CAPABILITY,
 };
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
@@ -50,7 +48,7 @@ pub(super) enum Ended {
 enum Woken {
     Frame(Option<Received>),
     Sealed,
-    Tried(TrialAnswer),
+    Answer(agent_frame::Body),
     Found(Box<Link>, Option<Stall>),
     Leaving(oneshot::Sender<bool>),
     Stop,
@@ -100,7 +98,7 @@ impl LinkTask {
                     self.handle_frame(frame?, wires).await?;
                 }
                 Woken::Sealed => self.note_sealed(),
-                Woken::Tried(answer) => wires.post(agent_frame::Body::Trial(answer))?,
+                Woken::Answer(answer) => wires.post(answer)?,
                 Woken::Found(link, stall) => return Err(Ended::Moved(link, stall)),
                 Woken::Leaving(asker) if self.may_leave && self.session.is_established() => {
                     self.leaving = Some(asker);
@@ -135,8 +133,8 @@ impl LinkTask {
             changed = self.numbers.changed() => {
                 if changed.is_err() { Woken::Time } else { Woken::Sealed }
             }
-            Some(answer) = self.trials.1.recv(), if self.session.is_established() => {
-                Woken::Tried(answer)
+            Some(answer) = self.answers.1.recv(), if self.session.is_established() => {
+                Woken::Answer(answer)
             }
             _ = wires.outgoing.reserve_many(limits::FRAMES_RESERVED + 1), if blocked => Woken::Time,
             found = search::found(search) => {
@@ -293,6 +291,7 @@ fn offered() -> Vec<String> {
         BURST_CAPABILITY,
         FIRST_CHECK_CAPABILITY,
         REDACTION_CAPABILITY,
+        TRACE_CAPABILITY,
         TRIAL_CAPABILITY,
     ];
     words.extend(link.map(ToOwned::to_owned));

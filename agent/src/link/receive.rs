@@ -56,8 +56,14 @@ impl LinkTask {
             Some(control_frame::Body::Burst(envelope)) => self.handle_burst(&envelope).await?,
             Some(control_frame::Body::Trial(envelope)) => {
                 match self.assembler.open_trial(&envelope) {
-                    Ok(trial) => self.tell(Input::Trial(trial, self.trials.0.clone())).await?,
+                    Ok(trial) => self.tell(Input::Trial(trial, self.answers.0.clone())).await?,
                     Err(error) => warn!(%error, "refused an order for a trial check"),
+                }
+            }
+            Some(control_frame::Body::Trace(envelope)) => {
+                match self.assembler.open_trace(&envelope) {
+                    Ok(order) => self.tell(Input::Trace(order, self.answers.0.clone())).await?,
+                    Err(error) => warn!(%error, "refused an order for a trace"),
                 }
             }
             // A newer control plane may send messages that this version does not know.

@@ -14,7 +14,7 @@ use crate::{clock, limits};
 use hyperverge_agent_core::routes::{Routes, Stall};
 use hyperverge_agent_core::session::{Disconnect, Session};
 use hyperverge_protocol::backoff::Backoff;
-use hyperverge_protocol::wire::{RefusalCode, TrialAnswer};
+use hyperverge_protocol::wire::{RefusalCode, agent_frame};
 use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -56,8 +56,8 @@ pub struct LinkTask {
     pub(super) host_name: String,
     pub(super) spool: Spool,
     pub(super) numbers: watch::Receiver<Numbers>,
-    /// The queue for the engine's answers about monitors that nobody has saved.
-    pub(super) trials: (mpsc::Sender<TrialAnswer>, mpsc::Receiver<TrialAnswer>),
+    /// The queue for the engine's answers to orders for trials and traces.
+    pub(super) answers: (mpsc::Sender<agent_frame::Body>, mpsc::Receiver<agent_frame::Body>),
     /// The session knows all batches below these numbers.
     pub(super) seen: Numbers,
     pub(super) session: Session,
@@ -96,7 +96,7 @@ impl LinkTask {
             host_name: around.host_name,
             numbers: around.spool.numbers(),
             spool: around.spool,
-            trials: mpsc::channel(limits::TRIALS),
+            answers: mpsc::channel(limits::TRIALS + limits::TRACES),
             seen: found.numbers,
             session: Session::new(found.live, found.backlog),
             assembler,

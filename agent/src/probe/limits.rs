@@ -136,3 +136,5 @@ pub const DNS_ALIASES: usize = 16;
 pub const UDP_ANSWER_BYTES: usize = 4 * 1024;
 /// The longest DNS message.
 pub const DNS_MESSAGE_BYTES: usize = 65_535;
+/// How long a trace waits for a hop before it also tries the next one.
+pub const HOP_SPACING: Duration = Duration::from_millis(30);

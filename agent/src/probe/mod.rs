@@ -45,6 +45,7 @@ pub mod route;
 pub mod starttls;
 pub mod tcp;
 pub mod tls;
+pub mod trace;
 pub mod udp;
 pub mod wire;
 

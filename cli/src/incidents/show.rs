@@ -34,4 +34,5 @@ pub(super) fn show(incident: &Incident) {
     for IncidentRegion { region, state, reason, .. } in &incident.regions {
         print::line(&format!("  {region:<13}{state} {}", optional(reason)));
     }
+    incident.paths.iter().for_each(crate::paths::show);
 }

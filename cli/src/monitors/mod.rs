@@ -47,6 +47,12 @@ pub enum Command {
         #[command(flatten)]
         output: Output,
     },
+    /// Trace the route to the target by TCP, from each region.
+    Trace {
+        monitor: String,
+        #[command(flatten)]
+        output: Output,
+    },
     /// Give a heartbeat monitor a new address, and print it. The old one stops working at once.
     NewKey {
         monitor: String,
@@ -70,6 +76,7 @@ pub async fn run(command: Command) -> Result<ExitCode> {
         Command::References { monitor, output } => references::run(&monitor, output).await,
         Command::Delete { monitor } => change::delete(&monitor).await,
         Command::Check { monitor, output } => return change::check(&monitor, output).await,
+        Command::Trace { monitor, output } => crate::paths::trace(&monitor, output).await,
         Command::NewKey { monitor, output } => new_key::run(&monitor, output).await,
         Command::Explain(options) => explain::run(options).await,
     }?;

@@ -22,6 +22,7 @@
 //! | [`secrets`], [`audit`], [`client_address`] | secrets, the audit log, clients behind proxies |
 //! | [`people`] | roles, callers, second factors, and whom a sign-in provider admits |
 //! | [`rate_limit`] | how much of the API one client may use |
+//! | [`trace`] | routes to a target, and when they are traced |
 //! | [`trial`] | the result of a monitor that is not saved yet |
 //! | [`generated`] | a made-up past, for the demo and for benchmarks |
 //! | [`sqlite_file`] | the unused bytes of a SQLite file |
@@ -60,6 +61,7 @@ pub mod sqlite_file;
 pub mod status_page;
 pub mod subject;
 pub mod time_text;
+pub mod trace;
 pub mod trial;
 pub mod uptime;
 pub mod vantage;

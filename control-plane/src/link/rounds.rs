@@ -9,7 +9,7 @@ use super::registry::{Ending, Reporter};
 use crate::limits::{ABSENCE_MS, CONFIRMATION_ORDERS_READ, GATEWAY_POLL};
 use crate::roles::Role;
 use crate::store::confirmations::{self, OpenOrder};
-use crate::store::{StoreError, Tx, agents, assignments, presence, record, trials};
+use crate::store::{StoreError, Tx, agents, assignments, presence, record, traces, trials};
 use crate::{clock, telemetry};
 use std::collections::BTreeMap;
 use std::time::Instant;
@@ -145,8 +145,9 @@ async fn look(gateway: &Gateway) -> Result<(), StoreError> {
     let mut orders: BTreeMap<String, Vec<OpenOrder>> = BTreeMap::new();
     let open =
         confirmations::open_orders(&mut tx, ids.clone(), now, CONFIRMATION_ORDERS_READ).await?;
+    let traces = traces::open_orders(&mut tx, ids.clone(), now).await?;
     let trials = trials::open_orders(&mut tx, &gateway.shared.keys, ids, now).await?;
-    for order in open.into_iter().chain(trials) {
+    for order in open.into_iter().chain(trials).chain(traces) {
         orders.entry(order.agent_id.clone()).or_default().push(order);
     }
     gateway.registry.announce_orders(orders);

@@ -5,6 +5,7 @@
 //! When too many are under way, the session stops reading, and flow control slows the agent
 //! down.
 
+mod answers;
 mod end;
 mod keys;
 mod work;
@@ -22,8 +23,7 @@ use crate::clock;
 use crate::keys::{Fingerprints, KeyChanges};
 use crate::limits::{BACKLOG_CREDIT, FAREWELL, SESSION_BATCHES, SESSION_SILENCE};
 use crate::settings::Settings;
-use crate::store::{agents, trials};
-use crate::telemetry;
+use crate::store::agents;
 use ed25519_dalek::VerifyingKey;
 use futures_util::StreamExt;
 use futures_util::future::BoxFuture;
@@ -31,8 +31,7 @@ use futures_util::stream::FuturesOrdered;
 use hyperverge_protocol::ADDRESSES_CAPABILITY;
 use hyperverge_protocol::problem::FieldProblem;
 use hyperverge_protocol::wire::{
-    Envelope, Heartbeat, HeartbeatReply, Hello, LeavingReply, TrialAnswer, agent_frame,
-    control_frame::Body,
+    Envelope, Heartbeat, HeartbeatReply, Hello, LeavingReply, agent_frame, control_frame::Body,
 };
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -167,6 +166,10 @@ impl<'g> Session<'g> {
                 self.tried(answer).await;
                 Ok(())
             }
+            agent_frame::Body::Trace(answer) => {
+                self.traced(answer).await;
+                Ok(())
+            }
             agent_frame::Body::TrustedKeys(keys) => self.trusts(&keys),
             agent_frame::Body::Leaving(_) => {
                 let has_successor = self.leave().await;
@@ -245,25 +248,6 @@ impl<'g> Session<'g> {
         };
         self.note(|report| report.accepted_set = Some(version));
         Ok(())
-    }
-
-    /// Stores the answer for the API request that waits for it. If that fails, the request reports
-    /// it missing.
-    async fn tried(&mut self, answer: TrialAnswer) {
-        let agent = &self.admitted.agent;
-        let Ok(id) = Uuid::from_slice(&answer.trial_id) else { return };
-        let store = &self.gateway.shared.store;
-        let kept = async {
-            let mut tx = store.begin().await?;
-            trials::answer(&mut tx, agent.organisation_id, &agent.id, id, &answer.row).await?;
-            tx.commit().await
-        };
-        if let Err(error) = kept.await {
-            let error = telemetry::chain(&error);
-            tracing::warn!(trial = %id, error, "the answer of an agent is lost");
-        }
-        // The agent has room for the next one.
-        self.gateway.shared.wake.trials.notify_one();
     }
 
     fn note(&self, note: impl FnOnce(&mut super::registry::Report)) {

@@ -75,6 +75,7 @@ pub mod status_pages;
 pub mod status_subscribers;
 pub mod suppressions;
 pub mod tokens;
+pub mod traces;
 pub mod trials;
 pub mod upgrades;
 pub mod uptime;

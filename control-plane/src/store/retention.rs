@@ -24,7 +24,7 @@ pub enum RetentionPeriod {
 
 /// All such tables. Incidents and their timelines are kept for ever, and `compaction.rs` deletes
 /// old results.
-pub const TABLES: [&RetentionRule; 16] = [
+pub const TABLES: [&RetentionRule; 18] = [
     &RetentionRule {
         name: "missed_slots",
         kept: RetentionPeriod::AsResults,
@@ -74,6 +74,19 @@ pub const TABLES: [&RetentionRule; 16] = [
         kept: RetentionPeriod::Days(1),
         sql: "DELETE FROM trials WHERE (organisation_id, id, agent_id) IN
             (SELECT organisation_id, id, agent_id FROM trials WHERE asked_at < $1 LIMIT $2)",
+    },
+    &RetentionRule {
+        name: "traces",
+        kept: RetentionPeriod::AsResults,
+        sql: "DELETE FROM traces WHERE (organisation_id, id) IN
+            (SELECT organisation_id, id FROM traces WHERE asked_at < $1 LIMIT $2)",
+    },
+    &RetentionRule {
+        name: "incident_traces",
+        kept: RetentionPeriod::AsResults,
+        sql: "DELETE FROM incident_traces WHERE (organisation_id, incident_id, region, number) IN
+            (SELECT organisation_id, incident_id, region, number
+             FROM incident_traces WHERE asked_at < $1 LIMIT $2)",
     },
     &RetentionRule {
         name: "burst_orders",

@@ -24,6 +24,7 @@ pub mod record;
 pub mod retention;
 pub mod secrets;
 pub mod status_pages;
+pub mod traces;
 pub mod trials;
 pub mod upkeep;
 

@@ -276,6 +276,21 @@ fn what_is_signed() {
 }
 
 #[test]
+fn traces_keep_their_bytes() {
+    let order = TraceOrder {
+        agent_id: bytes(0, 2),
+        trace_id: bytes(64, 2),
+        address: "[::1]:1".into(),
+        expires_ms: 5,
+    };
+    check("trace_order", &order);
+    let hops = vec![Hop::default(), Hop { address: "::1".into(), round_trip_us: Some(7) }];
+    let (end, message) = (TraceEnd::Refused.into(), "a".into());
+    let answer = TraceAnswer { trace_id: bytes(64, 2), hops, end, message };
+    agent("agent_trace", agent_frame::Body::Trace(answer));
+}
+
+#[test]
 fn a_frame_has_four_bytes_of_length_in_front() {
     let goodbye = agent_frame::Body::Goodbye(Goodbye { reason: "stopped".into() });
     let framed = frame::encode(&AgentFrame { body: Some(goodbye) }).unwrap();

@@ -180,6 +180,7 @@ impl Plane {
             }
             agent_frame::Body::Goodbye(_)
             | agent_frame::Body::Trial(_)
+            | agent_frame::Body::Trace(_)
             | agent_frame::Body::TrustedKeys(_)
             | agent_frame::Body::NextKey(_)
             | agent_frame::Body::Leaving(_) => Ok(vec![]),

@@ -15,7 +15,7 @@ pub mod fault;
 pub mod packet;
 mod round;
 mod shared;
-mod socket;
+pub(super) mod socket;
 mod stamps;
 
 use super::deadline::{Deadline, Phase, timed};

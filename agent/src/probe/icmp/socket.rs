@@ -133,13 +133,13 @@ fn filter(version: Version, id: u16) -> Vec<SockFilter> {
 
 /// The buffer for one datagram and its control messages.
 #[derive(Debug)]
-pub(super) struct Inbox {
+pub(crate) struct Inbox {
     bytes: Vec<u8>,
     beside: Vec<u8>,
 }
 
 #[derive(Debug)]
-pub(super) struct Datagram<'a> {
+pub(crate) struct Datagram<'a> {
     pub(super) bytes: &'a [u8],
     /// The sender. For a message of the error queue, the destination.
     pub(super) address: Option<IpAddr>,
@@ -148,11 +148,11 @@ pub(super) struct Datagram<'a> {
     /// Number of datagrams that the socket has dropped so far.
     pub(super) dropped: Option<u32>,
     /// From the error queue: type, code and sender.
-    pub(super) error: Option<(u8, u8, Option<IpAddr>)>,
+    pub(crate) error: Option<(u8, u8, Option<IpAddr>)>,
 }
 
 impl Inbox {
-    pub(super) fn new() -> Self {
+    pub(crate) fn new() -> Self {
         // Room for an IPv4 header with options, and some more.
         let bytes = vec![0; REQUEST_BYTES + HEADER_BYTES + 60 + 512];
         let beside = cmsg_space!(TimeSpec, u32, [libc::sock_extended_err; 2], libc::sockaddr_in6);
@@ -160,7 +160,7 @@ impl Inbox {
     }
 
     /// Reads the next datagram, or with `errors` the next error.
-    pub(super) fn receive(&mut self, socket: &Socket, errors: bool) -> Result<Datagram<'_>, Errno> {
+    pub(crate) fn receive(&mut self, socket: &Socket, errors: bool) -> Result<Datagram<'_>, Errno> {
         let fd: RawFd = socket.as_raw_fd();
         let mut flags = MsgFlags::MSG_DONTWAIT;
         flags.set(MsgFlags::MSG_ERRQUEUE, errors);

@@ -10,6 +10,7 @@ mod plane;
 mod restart;
 mod session;
 mod time;
+mod traces;
 mod trials;
 mod trust;
 mod world;

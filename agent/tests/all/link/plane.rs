@@ -25,6 +25,7 @@ pub(crate) struct State {
     pub(crate) heartbeats: usize,
     pub(crate) goodbyes: usize,
     pub(crate) tried: Vec<TrialAnswer>,
+    pub(crate) traced: Vec<TraceAnswer>,
     pub(crate) accepted: Vec<u64>,
     /// Payloads by lane and number, as first received.
     pub(crate) batches: BTreeMap<(i32, u64), Bytes>,
@@ -254,6 +255,10 @@ impl Plane {
                 state.tried.push(answer);
                 vec![]
             }
+            agent_frame::Body::Trace(answer) => {
+                state.traced.push(answer);
+                vec![]
+            }
         }
     }
 
@@ -318,6 +323,13 @@ pub(crate) fn trial(signer: &SigningKey, agent: &SigningKey, order: TrialOrder) 
     let agent_id = Sha256::digest(agent.verifying_key().as_bytes()).to_vec().into();
     let order = TrialOrder { agent_id, ..order };
     encode(control_frame::Body::Trial(sealed(signer, "trial-order", order.encode_to_vec())))
+}
+
+/// The frame of an order to trace a route.
+pub(crate) fn trace(signer: &SigningKey, agent: &SigningKey, order: TraceOrder) -> Vec<u8> {
+    let agent_id = Sha256::digest(agent.verifying_key().as_bytes()).to_vec().into();
+    let order = TraceOrder { agent_id, ..order };
+    encode(control_frame::Body::Trace(sealed(signer, "trace-order", order.encode_to_vec())))
 }
 
 fn sealed(signer: &SigningKey, kind: &str, payload: Vec<u8>) -> Envelope {

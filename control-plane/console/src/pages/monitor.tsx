@@ -13,6 +13,7 @@ import { Job } from "../parts/job";
 import { LatencyCard } from "../parts/latency";
 import { MeasurementsCard } from "../parts/measurements";
 import { Card, Nothing, Page } from "../parts/page";
+import { Trace } from "../parts/paths";
 import { useNarrow } from "../parts/rows";
 import { DayStrip } from "../parts/strip";
 import { Time } from "../parts/time";
@@ -70,6 +71,7 @@ export function MonitorPage({ id }: { id: string }): JSX.Element {
         <div>
           <Incidents id={id} />
           {monitor.enabled && !isJob && <Try saved={id} />}
+          {monitor.enabled && !isJob && <Trace id={id} />}
         </div>
       </div>
     </Page>

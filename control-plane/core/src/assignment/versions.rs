@@ -3,7 +3,8 @@
 use super::{Agent, Current, Health, Monitor, Region};
 use hyperverge_protocol::monitor::{FEATURES, Kind};
 use hyperverge_protocol::{
-    ADDRESSES_CAPABILITY, BURST_CAPABILITY, FIRST_CHECK_CAPABILITY, TRIAL_CAPABILITY,
+    ADDRESSES_CAPABILITY, BURST_CAPABILITY, FIRST_CHECK_CAPABILITY, TRACE_CAPABILITY,
+    TRIAL_CAPABILITY,
 };
 use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
@@ -58,7 +59,7 @@ pub fn compare_versions(input: &VersionInput<'_>) -> Vec<VersionGroup> {
 fn lacks(agent: &Agent) -> Vec<&'static str> {
     let kinds = Kind::ALL.into_iter().filter(|kind| !matches!(kind, Kind::Heartbeat | Kind::Icmp));
     let link = [ADDRESSES_CAPABILITY, BURST_CAPABILITY, FIRST_CHECK_CAPABILITY, TRIAL_CAPABILITY];
-    let all = kinds.map(Kind::capability).chain(FEATURES).chain(link);
+    let all = kinds.map(Kind::capability).chain(FEATURES).chain(link).chain([TRACE_CAPABILITY]);
     all.filter(|word| !agent.capabilities.contains(*word)).collect()
 }
 

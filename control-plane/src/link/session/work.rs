@@ -42,6 +42,7 @@ impl Session<'_> {
             self.sent_orders.insert(order.id);
             match order.kind {
                 OrderKind::Trial => self.send.write(Body::Trial(envelope)).await?,
+                OrderKind::Trace => self.send.write(Body::Trace(envelope)).await?,
                 OrderKind::Confirmation => {
                     self.send.write(Body::Burst(envelope)).await?;
                     self.note(|report| report.sent_confirmations.push(order.id));

@@ -25,6 +25,8 @@ pub enum OrderKind {
     Confirmation,
     /// A trial check of a monitor that is not saved (`store::trials`).
     Trial,
+    /// A route trace (`store::traces`).
+    Trace,
 }
 
 /// A signed order that its agent has not answered completely.

@@ -12,9 +12,12 @@ use uuid::Uuid;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CurrentResult {
     pub region: String,
+    /// The agent that has the monitor at present. Its predecessor may have made the check.
+    pub assigned_agent: String,
     pub started_us: i64,
     pub ended_us: i64,
     pub outcome: Outcome,
+    pub reason: Option<String>,
     pub phases: Phases,
     pub address: Option<String>,
     pub status: Option<i64>,
@@ -31,6 +34,7 @@ pub async fn current(
 ) -> Result<BTreeMap<(Uuid, Uuid), CurrentResult>, StoreError> {
     // Take the result that was due last. Of confirmation checks, that is the last one to start.
     let sql = crate::among!(tx, "SELECT s.monitor_id, s.region_id, g.name AS region,
+            a.agent_id AS assigned_agent, c.reason,
             c.due_us + c.late_us AS started_us, c.due_us + c.late_us + c.total_us AS ended_us,
             c.outcome, c.resolve_us, c.connect_us, c.tls_us, c.processing_us,
             c.transfer_us, c.address, c.status, c.certificate_expires_s, c.details
@@ -52,7 +56,8 @@ pub async fn current(
 
 fn read(row: &Row) -> Result<CurrentResult, StoreError> {
     Ok(from_row!(row => CurrentResult {
-        get: region, started_us, ended_us, address, status, certificate_expires_s, details;
+        get: region, assigned_agent, started_us, ended_us, reason, address, status,
+            certificate_expires_s, details;
         .. outcome: outcome(row.get("outcome")?),
         phases: phases(row)?,
     }))

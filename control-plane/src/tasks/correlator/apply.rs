@@ -1,5 +1,6 @@
 //! Writes the decisions about notifications.
 
+use super::routers::Routers;
 use crate::clock;
 use crate::store::channels::{self, Channel};
 use crate::store::deliveries::{self, NewDelivery};
@@ -59,9 +60,11 @@ async fn deliver(
     let channels = channels::all(tx, organisation_id).await?;
     let channels: BTreeMap<Uuid, Channel> =
         channels.into_iter().map(|channel| (channel.id, channel)).collect();
+    let routers = Routers::load(tx, organisation_id, notices, now).await?;
     let mut outgoing = Vec::with_capacity(notices.len());
     for new in notices {
         let mut notice = new.notice.clone();
+        routers.name_in(&mut notice);
         if let Some(event) = &new.event {
             groups::note(tx, organisation_id, std::slice::from_ref(event), now).await?;
             let stored = incidents::get(tx, organisation_id, event.incident_id).await?;

@@ -16,6 +16,7 @@ mod covered;
 pub mod follow_ups;
 mod load;
 mod offline;
+mod routers;
 mod surroundings;
 mod trust;
 

@@ -170,6 +170,8 @@ fn about_outages() -> Vec<Row> {
         row(post.clone(), "/api/v1/imports/curl", Editor, || json!({ "command": "curl a" }), 200),
         row(get.clone(), "/api/v1/monitors/{id}/references", Viewer, nothing, 200),
         row(post.clone(), "/api/v1/monitors/{id}/check", Editor, nothing, 200),
+        // No agent has checked it, so its address is unknown.
+        row(post.clone(), "/api/v1/monitors/{id}/trace", Editor, nothing, 409),
         // The monitor is of another kind; `heartbeats.rs` tells of jobs.
         row(get.clone(), "/api/v1/monitors/{id}/heartbeat", Viewer, nothing, 409),
         row(post.clone(), "/api/v1/monitors/{id}/heartbeat/rotate-key", Editor, nothing, 409),

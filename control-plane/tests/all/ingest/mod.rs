@@ -10,6 +10,7 @@ mod fleet;
 mod numbers;
 mod record;
 mod secrets;
+mod traces;
 mod trouble;
 mod vantage_faults;
 mod votes;

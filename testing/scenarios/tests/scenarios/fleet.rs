@@ -10,6 +10,11 @@ fn link_works_without_udp() -> Result<()> {
 }
 
 #[test]
+fn traces_name_the_last_router() -> Result<()> {
+    run_module(&["fleet", "paths"])
+}
+
+#[test]
 fn agent_leaves_a_replica_that_fails() -> Result<()> {
     run_module(&["fleet", "replicas"])
 }

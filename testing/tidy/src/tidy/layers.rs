@@ -31,7 +31,7 @@ const CORE: Layers = &[
     &["liveness", "secrets", "severity", "subject", "watchdog"],
     &["agreement", "assignment", "people"],
     &["correlation"],
-    &["heartbeat", "results", "trial", "uptime"],
+    &["heartbeat", "results", "trace", "trial", "uptime"],
     &["notification"],
     &["failure_rate", "incident", "status_page"],
     &["evaluation", "paging", "post_mortem", "vantage"],

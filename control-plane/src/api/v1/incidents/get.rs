@@ -3,12 +3,12 @@
 use super::view;
 use crate::api::caller::Viewer;
 use crate::api::{Api, Problem, input::Id};
-use crate::store::incidents;
+use crate::store::{incidents, traces};
 use axum::Json;
 use axum::extract::State;
 use hyperverge_api_types as types;
 
-/// Returns an incident.
+/// Returns an incident, with the routes that its regions have traced.
 #[utoipa::path(get, path = "/incidents/{id}", tag = "incidents", operation_id = "get_incident",
     params(("id" = Uuid, Path, description = "The incident")),
     responses((status = 200, body = types::Incident)))]
@@ -21,5 +21,8 @@ pub(super) async fn get(
     let incident = incidents::get(&mut tx, caller.organisation, id)
         .await?
         .ok_or_else(|| Problem::not_found("incident"))?;
-    Ok(Json(view(&mut tx, caller.organisation, incident).await?))
+    let now = tx.now().await?;
+    let traced = traces::of_incidents(&mut tx, caller.organisation, vec![id], now).await?;
+    let paths = traced.into_values().flatten().map(Into::into).collect();
+    Ok(Json(types::Incident { paths, ..view(&mut tx, caller.organisation, incident).await? }))
 }

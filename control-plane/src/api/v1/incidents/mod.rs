@@ -110,6 +110,7 @@ fn incident_view(
         group,
         paged: incident.paged,
         notified: incident.paged || incident.notified_quietly,
+        paths: Vec::new(),
     }
 }
 

@@ -24,6 +24,7 @@ mod results;
 mod seats;
 mod secrets;
 mod series;
+mod trace;
 mod trial;
 
 use crate::api::precondition::{etag, etag_in_state, with_source};
@@ -64,6 +65,7 @@ pub(super) fn overview_router() -> OpenApiRouter<Api> {
         .routes(routes!(trial::check))
         .routes(routes!(gate::test))
         .routes(routes!(check::check))
+        .routes(routes!(trace::trace))
         .routes(routes!(heartbeat::heartbeat))
         .routes(routes!(heartbeat::rotate_key))
         .routes(routes!(patch_many::patch_many))

@@ -1,0 +1,31 @@
+//! Carries out an order to trace a route, outside of the schedule. Nothing is stored.
+
+use super::Engine;
+use crate::runner::Prober;
+use hyperverge_protocol::wire::{TraceAnswer, TraceEnd, TraceOrder, agent_frame::Body};
+use tokio::sync::mpsc;
+
+impl<P: Prober> Engine<P> {
+    /// Answers every order that has not expired, also if it makes no trace.
+    pub(super) fn take_trace(&mut self, order: TraceOrder, answers: mpsc::Sender<Body>) {
+        if self.clock.is_dated() && self.now().control_ms >= order.expires_ms {
+            return;
+        }
+        let place = self.traces.clone().try_acquire_owned();
+        let prober = self.prober.clone();
+        tokio::spawn(async move {
+            let traced = match (&place, order.address.parse()) {
+                (Ok(_), Ok(address)) => prober.trace(address).await,
+                (Err(_), _) => Err("the agent is busy with other traces".to_owned()),
+                (_, Err(_)) => Err("the agent cannot read the address".to_owned()),
+            };
+            drop(place);
+            let end = TraceEnd::NotTraced.into();
+            let mut answer =
+                traced.unwrap_or_else(|message| TraceAnswer { end, message, ..Default::default() });
+            answer.trace_id = order.trace_id;
+            // The link is gone only when the agent stops.
+            let _gone = answers.send(Body::Trace(answer)).await;
+        });
+    }
+}

@@ -1,0 +1,104 @@
+//! Traces the route to an address by TCP, without privileges.
+//!
+//! Each hop gets a connection attempt with its own time to live. With `IP_RECVERR`, the kernel puts
+//! the router's ICMP message into the error queue of that socket. The packets go to the monitor's
+//! port, so they meet the same filters as its checks.
+
+use super::ProbeContext;
+use super::connect::judge_error;
+use super::dial::since;
+use super::icmp::socket::Inbox;
+use super::limits::HOP_SPACING;
+use crate::clock;
+use futures_util::StreamExt;
+use futures_util::stream::FuturesUnordered;
+use hyperverge_agent_core::trace::{self, Reply};
+use hyperverge_protocol::limits::{TRACE_HOPS, TRACE_WAIT};
+use hyperverge_protocol::wire::{TraceAnswer, TraceEnd};
+use nix::sys::socket::{setsockopt, sockopt};
+use socket2::{Domain, Socket, Type};
+use std::io;
+use std::net::SocketAddr;
+use std::time::{Duration, Instant};
+use tokio::io::Interest;
+use tokio::io::unix::AsyncFd;
+
+/// ICMP's "time exceeded" for IPv4 and IPv6.
+const TIME_EXCEEDED: (u8, u8) = (11, 3);
+
+/// Traces the route to `target`, or says why this host does not.
+pub async fn run(context: &ProbeContext, target: SocketAddr) -> Result<TraceAnswer, String> {
+    if context.0.rules.forbids_traces {
+        return Err("this agent's host does not allow traces ([egress] trace)".to_owned());
+    }
+    let target = SocketAddr::new(target.ip().to_canonical(), target.port());
+    context.0.egress.judge(target.ip()).map_err(|rule| rule.to_string())?;
+    context.judge_port(target.port()).map_err(|failure| failure.message)?;
+    if context.0.rules.checks_per_minute > 0 {
+        context.judge_rate(&target.ip().to_string()).map_err(|failure| failure.message)?;
+    }
+    let replies = replies(target).await.map_err(|error| judge_error(target, &error).message)?;
+    Ok(trace::answer(&replies, &context.0.egress))
+}
+
+/// Tries one hop after another, without waiting long for each. So few packets reach the target.
+async fn replies(target: SocketAddr) -> io::Result<Vec<Option<Reply>>> {
+    let began = clock::monotonic();
+    let (mut replies, mut waiting) = (Vec::<Option<Reply>>::new(), FuturesUnordered::new());
+    while !trace::is_complete(&replies) && since(began) < TRACE_WAIT {
+        let mut wait = TRACE_WAIT.saturating_sub(since(began));
+        let has_end = replies.iter().flatten().any(|reply| reply.end.is_some());
+        let next = u8::try_from(replies.len()).unwrap_or(u8::MAX);
+        if !has_end && next < TRACE_HOPS {
+            let sent = clock::monotonic();
+            let socket = attempt(target, next + 1)?;
+            waiting.push(async move { (next, reply(socket, target, sent).await) });
+            replies.push(None);
+            wait = HOP_SPACING;
+        }
+        match tokio::time::timeout(wait, waiting.next()).await {
+            Ok(Some((hop, reply))) => replies[usize::from(hop)] = reply,
+            Ok(None) => break,
+            Err(_) => {}
+        }
+    }
+    Ok(replies)
+}
+
+#[expect(deprecated, reason = "a Socket keeps its one descriptor, as the unsafe successor asks")]
+fn attempt(target: SocketAddr, time_to_live: u8) -> io::Result<AsyncFd<Socket>> {
+    let socket = Socket::new(Domain::for_address(target), Type::STREAM.nonblocking(), None)?;
+    if target.is_ipv4() {
+        socket.set_ttl_v4(time_to_live.into())?;
+        setsockopt(&socket, sockopt::Ipv4RecvErr, &true)?;
+    } else {
+        socket.set_unicast_hops_v6(time_to_live.into())?;
+        setsockopt(&socket, sockopt::Ipv6RecvErr, &true)?;
+    }
+    // A reset replaces the last packet of the handshake, so the server's program sees no
+    // connection. MySQL blocks a host after too many that do not log in.
+    socket.set_tcp_quickack(false)?;
+    socket.set_linger(Some(Duration::ZERO))?;
+    match socket.connect(&target.into()) {
+        Err(error) if error.raw_os_error() != Some(libc::EINPROGRESS) => Err(error),
+        _ => AsyncFd::new(socket),
+    }
+}
+
+async fn reply(socket: AsyncFd<Socket>, target: SocketAddr, sent: Instant) -> Option<Reply> {
+    let _ready = socket.ready(Interest::WRITABLE | Interest::ERROR).await.ok()?;
+    let round_trip_us = u64::try_from(since(sent).as_micros()).ok()?;
+    let socket = socket.get_ref();
+    if let Some((kind, _, from)) = Inbox::new().receive(socket, true).ok().and_then(|it| it.error) {
+        let exceeded = if target.is_ipv4() { TIME_EXCEEDED.0 } else { TIME_EXCEEDED.1 };
+        let end = (kind != exceeded).then_some(TraceEnd::Unreachable);
+        return Some(Reply { from: from?, round_trip_us, end });
+    }
+    let end = match socket.take_error().ok()?.map(|error| error.kind()) {
+        None if socket.peer_addr().is_ok() => TraceEnd::Connected,
+        Some(io::ErrorKind::ConnectionRefused) => TraceEnd::Refused,
+        // Old kernels do not name the sender.
+        _ => return None,
+    };
+    Some(Reply { from: target.ip(), round_trip_us, end: Some(end) })
+}

@@ -1,0 +1,75 @@
+// The routes from the regions to a target, side by side.
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import { call } from "../api/client";
+import { useLoad } from "../api/load";
+import type { Hop, Incident, Paths, RegionPath } from "../api/types";
+import { full, millis } from "../time";
+import type { State } from "../words";
+import { Action } from "./form";
+import { Glyph } from "./glyph";
+import { Card } from "./page";
+
+const STATES: Record<string, State> = { connected: "up", refused: "down", unreachable: "down", no_answer: "down" };
+const COLUMNS = { display: "grid", gridTemplateColumns: "repeat(auto-fit, minmax(min(16rem, 100%), 1fr))", columnGap: "var(--s3)" };
+const STEP = { display: "grid", gridTemplateColumns: "2ch 1fr auto", gap: "var(--s2)", alignItems: "baseline", overflowWrap: "anywhere" };
+const stateOf = (path: RegionPath): State => STATES[path.end] ?? "unknown";
+const fails = (path: RegionPath): number => Number(stateOf(path) === "down");
+
+/** Shows nothing unless connecting has failed. */
+export function IncidentPaths({ id }: { id: string }): JSX.Element | null {
+  const paths = useLoad<Incident>(`/incidents/${id}`, 5).data?.paths;
+  return paths?.length ? (
+    <Card title="Paths">
+      <SideBySide paths={paths} />
+    </Card>
+  ) : null;
+}
+
+export function Trace({ id }: { id: string }): JSX.Element {
+  const [traced, setTraced] = useState<{ id: string; paths: RegionPath[] }>();
+  const ask = async (): Promise<void> => {
+    setTraced({ id, paths: (await call<Paths>("POST", `/monitors/${id}/trace`)).body.items });
+  };
+  return (
+    <Card title="Paths" aside={<Action act={ask}>Trace from every region</Action>}>
+      <div role="status">
+        {traced?.id === id ? <SideBySide paths={traced.paths} /> : <p class="hint">Each region traces its route to the target's TCP port.</p>}
+      </div>
+    </Card>
+  );
+}
+
+const SideBySide = ({ paths }: { paths: RegionPath[] }): JSX.Element => (
+  <>
+    <div style={COLUMNS}>
+      {[...paths]
+        .sort((a, b) => fails(b) - fails(a))
+        .map((path) => (
+          <div key={`${path.region} ${path.address} ${path.at}`} class="sunken">
+            <p>
+              <Glyph state={stateOf(path)} /> <b>{path.region}</b> {path.address && <code>{path.address}</code>}
+            </p>
+            <p>{path.summary}.</p>
+            <ol>
+              {path.hops.map((hop) => (
+                <Step key={hop.number} hop={hop} />
+              ))}
+            </ol>
+            <small>{full(path.at)}</small>
+          </div>
+        ))}
+    </div>
+    {paths.some((path) => path.end === "no_answer" || path.hops.some((hop) => hop.round_trip_ms === null)) && (
+      <p class="hint">Many routers forward packets and never answer a trace.</p>
+    )}
+  </>
+);
+
+const Step = ({ hop }: { hop: Hop }): JSX.Element => (
+  <li style={STEP}>
+    <small>{hop.number}</small>
+    {hop.address ? <code>{hop.address}</code> : <span class="hint">{hop.round_trip_ms === null ? "no answer" : "hidden"}</span>}
+    <small>{millis(hop.round_trip_ms)}</small>
+  </li>
+);

@@ -1,0 +1,156 @@
+//! Route traces, and the incidents that they belong to. `orders.rs` has their way to the agents.
+
+mod orders;
+mod sources;
+
+pub use orders::{UnsignedTrace, answer, open_orders, put_envelope, unsigned};
+pub use sources::{FailingMonitor, TraceSource, failing, open_incidents, sources};
+
+use super::{Row, StoreError, Tx};
+use crate::limits::{TRACE_QUEUE_MS, TRACE_SHARED_MS};
+use crate::{from_row, params};
+use hyperverge_control_core::trace::{Path, PathEnd};
+use hyperverge_protocol::wire::TraceAnswer;
+use prost::Message;
+use std::collections::BTreeMap;
+use uuid::Uuid;
+
+/// A trace from one region.
+#[derive(Debug, Clone)]
+pub struct Trace {
+    pub id: Uuid,
+    pub agent_id: String,
+    pub region: String,
+    pub address: Option<String>,
+    pub asked_at: i64,
+    pub answered_at: Option<i64>,
+    pub path: Path,
+}
+
+impl Trace {
+    /// A new trace from `source`. If its agent cannot be asked, it has ended already.
+    pub fn new(id: Uuid, source: &TraceSource, now: i64) -> Self {
+        Self {
+            id,
+            agent_id: source.agent_id.clone(),
+            region: source.region.clone(),
+            address: source.address.clone(),
+            asked_at: now,
+            answered_at: source.obstacle().map(|_| now),
+            path: source.obstacle().map_or_else(Path::pending, Path::not_traced),
+        }
+    }
+}
+
+/// Stores a new trace. `request_id` is set if a person has asked for it.
+pub async fn insert(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    trace: &Trace,
+    request_id: Option<Uuid>,
+    expires_at: i64,
+) -> Result<(), StoreError> {
+    const SQL: &str = "INSERT INTO traces (organisation_id, id, agent_id, region, address,
+            request_id, asked_at, expires_at, answer, answered_at)
+        VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)";
+    let Trace { id, agent_id, region, address, asked_at, answered_at, path } = trace.clone();
+    let answer = answered_at.map(|_| path.to_wire().encode_to_vec());
+    let values = params![
+        organisation_id,
+        id,
+        agent_id,
+        region,
+        address,
+        request_id,
+        asked_at,
+        expires_at,
+        answer,
+        answered_at
+    ];
+    tx.execute(SQL, values).await.map(drop)
+}
+
+/// Makes `trace` the `number`th of its region in an incident. False if another scheduler was first.
+pub async fn attach(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    incident_id: Uuid,
+    number: i64,
+    trace: &Trace,
+) -> Result<bool, StoreError> {
+    const SQL: &str = "INSERT INTO incident_traces
+            (organisation_id, incident_id, region, number, trace_id, asked_at)
+        VALUES ($1, $2, $3, $4, $5, $6) ON CONFLICT DO NOTHING";
+    let values =
+        params![organisation_id, incident_id, &trace.region, number, trace.id, trace.asked_at];
+    Ok(tx.execute(SQL, values).await? == 1)
+}
+
+/// The traces of these incidents, by region and then the oldest first.
+pub async fn of_incidents(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    incident_ids: Vec<Uuid>,
+    now: i64,
+) -> Result<BTreeMap<Uuid, Vec<Trace>>, StoreError> {
+    let sql = crate::among!(tx, "SELECT i.incident_id, t.* FROM incident_traces i
+        JOIN traces t ON t.organisation_id = i.organisation_id AND t.id = i.trace_id
+        WHERE i.organisation_id = $1 AND i.incident_id ", uuids "$2", " ORDER BY i.region, i.number");
+    let mut found: BTreeMap<Uuid, Vec<Trace>> = BTreeMap::new();
+    for row in &tx.fetch_all(sql, params![organisation_id, incident_ids]).await? {
+        found.entry(row.get("incident_id")?).or_default().push(read(row, now)?);
+    }
+    Ok(found)
+}
+
+/// The traces of a person's request, by region.
+pub async fn of_request(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    (request_id, asked_at): (Uuid, i64),
+    now: i64,
+) -> Result<Vec<Trace>, StoreError> {
+    const SQL: &str = "SELECT * FROM traces
+        WHERE organisation_id = $1 AND asked_at = $2 AND request_id = $3 ORDER BY region";
+    let rows = tx.fetch_all(SQL, params![organisation_id, asked_at, request_id]).await?;
+    rows.iter().map(|row| read(row, now)).collect()
+}
+
+/// How often people have asked after `since`.
+pub async fn requests(tx: &mut Tx, organisation_id: Uuid, since: i64) -> Result<i64, StoreError> {
+    const SQL: &str = "SELECT COUNT(DISTINCT request_id) AS n FROM traces
+        WHERE organisation_id = $1 AND asked_at > $2";
+    let row = tx.fetch_optional(SQL, params![organisation_id, since]).await?;
+    row.map_or(Ok(0), |row| row.get("n"))
+}
+
+/// Traces that are under way or have just ended.
+pub async fn recent(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    now: i64,
+) -> Result<Vec<Trace>, StoreError> {
+    const SQL: &str = "SELECT * FROM traces WHERE organisation_id = $1 AND asked_at > $2
+        AND (answered_at > $3 OR answer IS NULL AND expires_at > $4)";
+    let values = params![organisation_id, now - TRACE_QUEUE_MS, now - TRACE_SHARED_MS, now];
+    tx.fetch_all(SQL, values).await?.iter().map(|row| read(row, now)).collect()
+}
+
+/// Whether all of them have ended.
+pub fn have_ended(traces: &[Trace]) -> bool {
+    traces.iter().all(|trace| trace.path.end != PathEnd::Pending)
+}
+
+fn read(row: &Row, now: i64) -> Result<Trace, StoreError> {
+    let is_signed = row.get::<Option<Vec<u8>>>("envelope")?.is_some();
+    let path = match row.get::<Option<Vec<u8>>>("answer")? {
+        Some(bytes) => Path::from_wire(&TraceAnswer::decode(bytes.as_slice()).unwrap_or_default()),
+        None if row.get::<i64>("expires_at")? > now => Path::pending(),
+        None if is_signed => Path::not_traced("the agent did not answer in time"),
+        None => Path::not_traced("its turn did not come in time"),
+    };
+    Ok(from_row!(row => Trace {
+        get: id, agent_id, region, address, asked_at, answered_at;
+        .. path: path,
+    }))
+}
