@@ -19,7 +19,8 @@ struct Tally {
     ok: u32,
     degraded: u32,
     failed: u32,
-    totals: Spread,
+    /// In µs, because checks and summaries have different steps.
+    totals: Spread<Option<i64>>,
     phases: [Spread; 5],
 }
 
@@ -44,6 +45,7 @@ pub struct ChartPoint {
     pub failed: u32,
     pub p50: Option<i64>,
     pub p95: Option<i64>,
+    pub p99: Option<i64>,
     /// Medians, in the order of `Phases`.
     pub phases: [Option<i64>; 5],
 }
@@ -72,7 +74,7 @@ impl Chart {
             // What the agent could not or may not do says nothing about the target.
             _ => return,
         }
-        point.totals.add(total, 1);
+        point.totals.add(total.us(), 1);
         point.phases.iter_mut().zip(phases).for_each(|(spread, phase)| spread.add(phase, 1));
     }
 
@@ -82,7 +84,7 @@ impl Chart {
         point.ok += quarter.ok;
         point.degraded += quarter.degraded;
         point.failed += quarter.failed;
-        quarter.totals.0.iter().for_each(|(step, count)| point.totals.add(*step, *count));
+        quarter.totals.0.iter().for_each(|(step, count)| point.totals.add(step.pair_us(), *count));
         let count = quarter.ok + quarter.degraded;
         let phases = point.phases.iter_mut().zip(quarter.phases);
         phases.for_each(|(spread, phase)| spread.add(phase, count));
@@ -93,7 +95,7 @@ impl Chart {
         let count = (quarter.ok + quarter.degraded).div_ceil(quarter.half_hours.len() as u32);
         for (place, median) in quarter.half_hours.iter().enumerate() {
             if let Some(point) = self.at(begins_us + place as i64 * HALF_HOUR_US) {
-                point.totals.add(*median, count);
+                point.totals.add(median.us(), count);
             }
         }
     }
@@ -113,8 +115,9 @@ impl Chart {
             state: tally.state(),
             checks: tally.ok + tally.degraded + tally.failed,
             failed: tally.failed,
-            p50: tally.totals.median().us(),
-            p95: tally.totals.quantile(0.95).us(),
+            p50: tally.totals.median(),
+            p95: tally.totals.quantile(0.95),
+            p99: tally.totals.quantile(0.99),
             phases: tally.phases.each_mut().map(|phase| phase.median().us()),
         };
         self.points.into_iter().enumerate().map(point).collect()

@@ -35,22 +35,28 @@ impl Step {
     pub fn us(self) -> Option<i64> {
         (self.0 > 0).then(|| MICROSECONDS[usize::from(self.0.min(STEPS - 1))])
     }
+
+    /// The duration in µs of a summary's step, which stands for itself and the step below.
+    pub(super) fn pair_us(self) -> Option<i64> {
+        let below = Self(self.0.saturating_sub(1)).us().unwrap_or(0);
+        self.us().map(|us| us.midpoint(below))
+    }
 }
 
-/// Durations with how often each occurred.
+/// Durations with how often each occurred. The default of `T` means no duration.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Spread(pub(super) Vec<(Step, u32)>);
+pub struct Spread<T = Step>(pub(super) Vec<(T, u32)>);
 
-impl Spread {
+impl<T: Copy + Default + Ord> Spread<T> {
     /// Adds a duration, if there is one.
-    pub fn add(&mut self, step: Step, count: u32) {
-        if step != Step::NONE && count > 0 {
+    pub fn add(&mut self, step: T, count: u32) {
+        if step != T::default() && count > 0 {
             self.0.push((step, count));
         }
     }
 
-    /// The duration that this `share` of all does not exceed. [`Step::NONE`] if there are none.
-    pub fn quantile(&mut self, share: f64) -> Step {
+    /// The duration that this `share` of all does not exceed.
+    pub fn quantile(&mut self, share: f64) -> T {
         self.0.sort_unstable();
         let all: u64 = self.0.iter().map(|(_, count)| u64::from(*count)).sum();
         let wanted = (all as f64 * share).ceil() as u64;
@@ -59,10 +65,10 @@ impl Spread {
             seen += u64::from(*count);
             seen >= wanted
         });
-        found.map_or(Step::NONE, |(step, _)| *step)
+        found.map_or_else(T::default, |(step, _)| *step)
     }
 
-    pub fn median(&mut self) -> Step {
+    pub fn median(&mut self) -> T {
         self.quantile(0.5)
     }
 }
@@ -80,6 +86,12 @@ mod tests {
     }
 
     proptest! {
+        #[test]
+        fn summarised_duration_is_off_by_two_percent(us in 1_000i64..=86_400_000_000) {
+            let back = Step(Step::of(Some(us)).0 | 1).pair_us().expect("a duration");
+            prop_assert!((back - us).abs() as f64 <= 1.5 + us as f64 * 0.0201, "{us} became {back}");
+        }
+
         #[test]
         fn a_duration_is_off_by_at_most_one_percent(us in 1i64..=86_400_000_000) {
             let back = Step::of(Some(us)).us().expect("a duration");

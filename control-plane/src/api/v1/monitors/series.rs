@@ -95,6 +95,8 @@ struct PointView {
     p50: Option<f64>,
     /// The 95th percentile of the duration of successful checks, in milliseconds.
     p95: Option<f64>,
+    /// The 99th percentile of the duration of successful checks, in milliseconds.
+    p99: Option<f64>,
     /// The median duration of each phase of successful checks.
     phases: types::Phases,
 }
@@ -183,6 +185,7 @@ impl From<ChartPoint> for PointView {
             failed: point.failed,
             p50: millis(point.p50),
             p95: millis(point.p95),
+            p99: millis(point.p99),
             phases: phases(Phases { resolve, connect, tls, processing, transfer }),
         }
     }
