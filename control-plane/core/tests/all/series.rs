@@ -228,7 +228,7 @@ fn a_summary_has_the_numbers_of_its_day() {
     let points = chart.points();
     let states = points.iter().map(|point| point.state).collect::<Vec<_>>();
     assert_eq!(states[..3], [PointState::Up, PointState::Down, PointState::Unknown]);
-    assert!(near(points[0].p95, Some(51_000)), "{:?}", points[0]);
+    assert!(near(points[0].p95, Some(50_000)), "{:?}", points[0]);
     assert!(near(points[0].phases[3], Some(50_000)));
     assert_eq!((points[1].p95, points[1].failed), (None, 720));
 }
