@@ -10,29 +10,30 @@ import { useEffect, useState } from "preact/hooks";
 import { live, silentSince } from "./api/board";
 import { expired, resume, signedIn } from "./api/client";
 import { useLoad } from "./api/load";
-import type { Page_Incident } from "./api/types";
-import { EditPage } from "./pages/edit";
-import { IncidentPage } from "./pages/incident";
-import { Incidents } from "./pages/incidents";
-import { Maintenance } from "./pages/maintenance";
-import { MomentPage } from "./pages/moment";
-import { MonitorPage } from "./pages/monitor";
 import { Monitors } from "./pages/monitors";
-import { Notifications } from "./pages/notifications";
-import { Regions } from "./pages/regions";
-import { Secrets } from "./pages/secrets";
-import { Settings } from "./pages/settings";
-import { StatusPages } from "./pages/status-pages";
 import { Choose, SignIn, SignInAgain } from "./pages/sign-in";
-import { WhatIf } from "./pages/what-if";
 import { Find, finding } from "./parts/find";
 import { GeneratedNote } from "./parts/generated";
 import { KeysHelp } from "./parts/keys-help";
+import { lazy } from "./parts/lazy";
 import { News } from "./parts/news";
 import { Page } from "./parts/page";
 import { Undo } from "./parts/undo";
 import { go, href, path } from "./routes";
 import { clock, plural, showUtc, utc } from "./time";
+
+const EditPage = lazy(async () => (await import("./pages/edit")).EditPage);
+const IncidentPage = lazy(async () => (await import("./pages/incident")).IncidentPage);
+const Incidents = lazy(async () => (await import("./pages/incidents")).Incidents);
+const Maintenance = lazy(async () => (await import("./pages/maintenance")).Maintenance);
+const MomentPage = lazy(async () => (await import("./pages/moment")).MomentPage);
+const MonitorPage = lazy(async () => (await import("./pages/monitor")).MonitorPage);
+const Notifications = lazy(async () => (await import("./pages/notifications")).Notifications);
+const Regions = lazy(async () => (await import("./pages/regions")).Regions);
+const Secrets = lazy(async () => (await import("./pages/secrets")).Secrets);
+const Settings = lazy(async () => (await import("./pages/settings")).Settings);
+const StatusPages = lazy(async () => (await import("./pages/status-pages")).StatusPages);
+const WhatIf = lazy(async () => (await import("./pages/what-if")).WhatIf);
 
 const NAVIGATION = [
   ["Monitors", "/", LayoutGrid],
@@ -71,7 +72,7 @@ function Content(): JSX.Element {
 }
 
 function Navigation(): JSX.Element {
-  const open = useLoad<Page_Incident>("/incidents?state=unresolved&limit=100", 5).data?.items;
+  const open = useLoad("/incidents", { query: { state: "unresolved", limit: 100 } }, 5).data?.items;
   const count = open?.length ?? 0;
   const here = `/${path.value.split("/")[1]?.replace("monitors", "") ?? ""}`;
   const regions = live.value?.regions.length ?? 0;

@@ -1,5 +1,5 @@
 // Named secrets: their references, and the requests that their forms send.
-import type { Secret } from "./api/types";
+import type { NewNamedSecret, Secret, SecretChange } from "./api/types";
 
 /** What a monitor or channel writes instead of the value. */
 export const reference = (name: string): string => `{{secret.${name}}}`;
@@ -23,11 +23,11 @@ export const draftOf = ({ name, hosts, source }: Stored): SecretDraft =>
 const hostsOf = (text: string): string[] => text.split(/[\s,]+/).filter(Boolean);
 
 /** The body that creates a secret. The value is not trimmed, because spaces may belong to it. */
-export const newSecret = ({ name, hosts, isManaged, value, source }: SecretDraft): object =>
+export const newSecret = ({ name, hosts, isManaged, value, source }: SecretDraft): NewNamedSecret =>
   ({ name, hosts: hostsOf(hosts), ...(isManaged ? { source } : { value }) });
 
 /** The body that changes a secret. Without a new value, a secret that loses its source keeps the last one. */
-export const secretChange = ({ hosts, isManaged, value, source }: SecretDraft): object =>
+export const secretChange = ({ hosts, isManaged, value, source }: SecretDraft): SecretChange =>
   ({ hosts: hostsOf(hosts), source: isManaged ? source : null, ...(!isManaged && value ? { value } : {}) });
 
 /** Whether the name, hosts or source of a secret contain every word of `text`. */

@@ -1,6 +1,6 @@
 // All monitors, live: asked for at once, then only what changed.
 import { signal } from "@preact/signals";
-import { Refused, get, signedIn } from "./client";
+import { Refused, answer, api, signedIn } from "./client";
 import type { Board, BoardItem } from "./types";
 
 const EVERY_MS = 2000;
@@ -26,8 +26,7 @@ let failures = 0;
 let timer = 0;
 
 async function ask(): Promise<void> {
-  const since = next === null ? "" : `?since=${next}`;
-  const board = await get<Board>(`/board${since}`);
+  const board = await answer(api.GET("/board", { params: { query: { since: next ?? undefined } } }));
   const items = new Map(next === null ? [] : live.value?.items);
   for (const id of board.gone) items.delete(id);
   for (const item of board.items) items.set(item.id, item);

@@ -3,12 +3,14 @@
 // The access token lives in this tab alone. The refresh token is a cookie that no script can read, so a new
 // tab is signed in too.
 import { signal } from "@preact/signals";
-import type { FieldProblem, Problem, TokenPair } from "./types";
+import createClient from "openapi-fetch";
+import type { FieldProblem, Problem, TokenPair, paths } from "./types";
 import { BASE_PATH } from "../base";
 
 const TIMEOUT_MS = 15_000;
 /** A check may take a minute. */
 const LONG_TIMEOUT_MS = 75_000;
+const SLOW_PATHS = /\/(checks?|trace|test|apply|imports|backtests)$/;
 const BASE = `${BASE_PATH}/api/v1`;
 
 /** Null until it is known. */
@@ -33,21 +35,13 @@ export class Refused extends Error {
   }
 }
 
-export interface Answer<T> {
-  body: T;
-  etag: string | null;
-}
+export type ApiPaths = { [P in keyof paths as P extends `/api/v1${infer Rest}` ? Rest : never]: paths[P] };
 
-async function send(method: string, path: string, body?: unknown, more: Record<string, string> = {}, timeout = TIMEOUT_MS): Promise<Response> {
-  const headers: Record<string, string> = { ...more };
-  if (body !== undefined) headers["Content-Type"] = method === "PATCH" ? "application/merge-patch+json" : "application/json";
-  if (access) headers.Authorization = `Bearer ${access}`;
-  const response = await fetch(BASE + path, {
-    method,
-    headers,
-    body: body === undefined ? undefined : JSON.stringify(body),
-    signal: AbortSignal.timeout(timeout),
-  });
+async function send(original: Request): Promise<Response> {
+  const request = original.clone();
+  if (request.method === "PATCH") request.headers.set("Content-Type", "application/merge-patch+json");
+  if (access) request.headers.set("Authorization", `Bearer ${access}`);
+  const response = await fetch(request, { signal: AbortSignal.timeout(SLOW_PATHS.test(request.url) ? LONG_TIMEOUT_MS : TIMEOUT_MS) });
   const date = Date.parse(response.headers.get("Date") ?? "");
   if (!Number.isNaN(date) && Math.abs(date - now()) > 2000) ahead = date - Date.now();
   return response;
@@ -58,6 +52,26 @@ async function refused(response: Response): Promise<Refused> {
   return new Refused(response.status, problem.detail ?? `the server answered ${response.status}`, problem.errors ?? []);
 }
 
+async function exchange(request: Request): Promise<Response> {
+  let response = await send(request);
+  const needsSession = !new URL(request.url).pathname.startsWith(`${BASE}/auth/`);
+  if (response.status === 401 && needsSession && (await resume())) response = await send(request);
+  if (!response.ok) throw await refused(response);
+  return response;
+}
+
+/** Each request throws `Refused` unless it succeeds. */
+export const api = createClient<ApiPaths>({ baseUrl: BASE, fetch: exchange });
+
+/** The body of the answer to a request of `api`. */
+export const answer = async <T>(request: Promise<{ data?: T }>): Promise<T> => (await request).data as T;
+
+/** Addresses a resource. With a revision, the API refuses to overwrite a newer one. */
+export const byId = (id: string, revision?: number): { params: { path: { id: string } }; headers: Record<string, string> } => ({
+  params: { path: { id } },
+  headers: revision === undefined ? {} : { "If-Match": `"${revision}"` },
+});
+
 function keep(pair: TokenPair): void {
   access = pair.access_token;
   expired.value = false;
@@ -67,12 +81,12 @@ function keep(pair: TokenPair): void {
 /** Gets the next access token; false if nobody is signed in any more. */
 export function resume(): Promise<boolean> {
   refreshing ??= (async () => {
-    const response = await send("POST", "/auth/refresh", {});
-    if (response.ok) {
-      keep((await response.json()) as TokenPair);
+    try {
+      keep(await answer(api.POST("/auth/refresh", { body: {} })));
       return true;
+    } catch (error) {
+      if (!(error instanceof Refused) || error.status !== 401) throw error;
     }
-    if (response.status !== 401) throw await refused(response);
     access = null;
     if (signedIn.value) expired.value = true;
     else signedIn.value = false;
@@ -83,21 +97,13 @@ export function resume(): Promise<boolean> {
   return refreshing;
 }
 
-export async function call<T>(method: string, path: string, body?: unknown, headers?: Record<string, string>): Promise<Answer<T>> {
-  let response = await send(method, path, body, headers);
-  if (response.status === 401 && (await resume())) response = await send(method, path, body, headers);
-  if (!response.ok) throw await refused(response);
-  const text = response.status === 204 ? "" : await response.text();
-  const isJson = response.headers.get("Content-Type")?.includes("json");
-  return { body: (isJson ? JSON.parse(text) : text) as T, etag: response.headers.get("ETag") };
-}
+/** Options of a request for `lines`. */
+export const STREAMED = { parseAs: "stream", headers: { Accept: "application/x-ndjson" } } as const;
 
-/** A POST whose answer grows: `each` gets every line of it, and the last one is the whole. */
-export async function lines<T>(path: string, body: unknown, each: (soFar: T) => void): Promise<void> {
-  const ask = (): Promise<Response> => send("POST", path, body, { Accept: "application/x-ndjson" }, LONG_TIMEOUT_MS);
-  let response = await ask();
-  if (response.status === 401 && (await resume())) response = await ask();
-  if (!response.ok || !response.body) throw await refused(response);
+/** Reads an answer that grows: `each` gets every line of it, and the last one is the whole. */
+export async function lines<T>(request: Promise<{ response: Response }>, each: (soFar: T) => void): Promise<void> {
+  const { response } = await request;
+  if (!response.body) throw await refused(response);
   let rest = "";
   for (let reader = response.body.pipeThrough(new TextDecoderStream()).getReader(), next = await reader.read(); !next.done; next = await reader.read()) {
     const whole = (rest + next.value).split("\n");
@@ -106,28 +112,19 @@ export async function lines<T>(path: string, body: unknown, each: (soFar: T) => 
   }
 }
 
-export const get = async <T>(path: string): Promise<T> => (await call<T>("GET", path)).body;
-
 export async function signIn(email: string, password: string, isNew: boolean, code: string): Promise<void> {
   access = null;
-  if (isNew) {
-    const made = await send("POST", "/auth/register", { email, password });
-    if (!made.ok) throw await refused(made);
-  }
-  const response = await send("POST", "/auth/login", { email, password, code, cookie: true });
-  if (!response.ok) throw await refused(response);
-  keep((await response.json()) as TokenPair);
+  if (isNew) await api.POST("/auth/register", { body: { email, password } });
+  keep(await answer(api.POST("/auth/login", { body: { email, password, code, cookie: true } })));
 }
 
 /** Follows an invitation, and signs in. */
 export async function join(token: string, password: string): Promise<void> {
-  const response = await send("POST", "/auth/join", { token, password, cookie: true });
-  if (!response.ok) throw await refused(response);
-  keep((await response.json()) as TokenPair);
+  keep(await answer(api.POST("/auth/join", { body: { token, password, cookie: true } })));
 }
 
 export async function signOut(): Promise<void> {
-  await send("POST", "/auth/logout").catch(() => undefined);
+  await api.POST("/auth/logout").catch(() => undefined);
   access = null;
   expired.value = false;
   signedIn.value = false;

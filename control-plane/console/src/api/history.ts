@@ -1,8 +1,8 @@
 // Uptime of the monitors that are in sight. It is asked for again when it is old, or when a verdict changes.
 import { signal } from "@preact/signals";
 import { type Asked, isDue } from "../uptime";
-import { get } from "./client";
-import type { BoardItem, History, MonitorHistory } from "./types";
+import { answer, api } from "./client";
+import type { BoardItem, MonitorHistory } from "./types";
 
 const MOST = 50;
 
@@ -21,7 +21,7 @@ export async function wantHistory(monitors: BoardItem[]): Promise<void> {
   const wanted = new Map(due.map(({ id, verdict, since }) => [id, { at, verdict, since }]));
   for (const [id, asked] of wanted) newest.set(id, asked);
   try {
-    const { items } = await get<History>(`/history?latency=true&checks=true&monitor=${[...wanted.keys()].join(",")}`);
+    const { items } = await answer(api.GET("/history", { params: { query: { latency: true, checks: true, monitor: [...wanted.keys()].join(",") } } }));
     const next = new Map(histories.value);
     for (const history of items) {
       const asked = wanted.get(history.monitor);

@@ -1,6 +1,16 @@
 // Data of a page: loaded when it opens, and again now and then.
-import { useCallback, useEffect, useRef, useState } from "preact/hooks";
-import { get } from "./client";
+import type { ClientPathsWithMethod, MethodResponse } from "openapi-fetch";
+import { useEffect, useRef, useState } from "preact/hooks";
+import { type ApiPaths, answer, api } from "./client";
+
+/** The most that the API lists at once. */
+const PAGE_SIZE = 200;
+const MAX_PAGES = 50;
+
+type Path = ClientPathsWithMethod<typeof api, "get">;
+export type Params<P extends Path> = ApiPaths[P]["get"]["parameters"];
+type Data<P extends Path> = MethodResponse<typeof api, "get", P>;
+type Item<P extends Path> = Data<P> extends { items: (infer T)[] } ? T : never;
 
 export interface Loaded<T> {
   data: T | undefined;
@@ -8,27 +18,52 @@ export interface Loaded<T> {
   reload: () => void;
 }
 
-/** Loads `path`, and again every `seconds`. Without a path it waits. `read` must be the same function in each render. */
-export function useLoad<T>(path: string | null, seconds = 0, read: (path: string) => Promise<T> = get): Loaded<T> {
-  const [state, setState] = useState<{ path: string | null; data?: T; error: string }>({ path: null, error: "" });
+/** Calls `read` when `key` changes, and again every `seconds`. Without a key it waits. */
+export function useRead<T>(key: string | null, read: () => Promise<T>, seconds = 0): Loaded<T> {
+  const [state, setState] = useState<{ key: string | null; data?: T; error: string }>({ key: null, error: "" });
   const asked = useRef(0);
-  const load = useCallback(async () => {
-    if (path === null) return;
+  const load = useRef(async () => {});
+  load.current = async () => {
+    if (key === null) return;
     asked.current += 1;
     const mine = asked.current;
     try {
-      const data = await read(path);
-      if (mine === asked.current) setState({ path, data, error: "" });
+      const data = await read();
+      if (mine === asked.current) setState({ key, data, error: "" });
     } catch (error) {
-      if (mine === asked.current) setState((before) => ({ ...before, path, error: (error as Error).message }));
+      if (mine === asked.current) setState((before) => ({ key, data: before.key === key ? before.data : undefined, error: (error as Error).message }));
     }
-  }, [path, read]);
+  };
   useEffect(() => {
-    void load();
+    if (key === null) return undefined;
+    void load.current();
     if (seconds === 0) return undefined;
-    const timer = window.setInterval(() => document.hidden || void load(), seconds * 1000);
+    const timer = window.setInterval(() => document.hidden || void load.current(), seconds * 1000);
     return () => window.clearInterval(timer);
-  }, [load, seconds]);
-  // What belongs to another path is not shown.
-  return { data: state.path === path ? state.data : undefined, error: state.path === path ? state.error : "", reload: () => void load() };
+  }, [key, seconds]);
+  // What belongs to another key is not shown.
+  return { data: state.key === key ? state.data : undefined, error: state.key === key ? state.error : "", reload: () => void load.current() };
 }
+
+// The compiler cannot match parameters to a path that is still generic. The callers' signatures do that.
+const get = <T>(path: Path, params: unknown): Promise<T> => answer(api.GET(path as never, { params } as never)) as Promise<T>;
+
+/** Loads `path`, and again every `seconds`. It waits while `params` is null. */
+export function useLoad<P extends Path>(path: P, params?: Params<P> | null, seconds = 0): Loaded<Data<P>> {
+  return useRead(params === null ? null : JSON.stringify([path, params]), () => get<Data<P>>(path, params), seconds);
+}
+
+async function all<T>(path: Path): Promise<T[]> {
+  const items: T[] = [];
+  let cursor: string | undefined;
+  for (let count = 0; count < MAX_PAGES; count += 1) {
+    const page = await get<{ items: T[]; next_cursor?: string | null }>(path, { query: { limit: PAGE_SIZE, cursor } });
+    items.push(...page.items);
+    if (!page.next_cursor) return items;
+    cursor = page.next_cursor;
+  }
+  throw new Error(`The list has more than ${items.length} entries. Use the command line.`);
+}
+
+/** The items of all pages of a list. */
+export const useAll = <P extends Path>(path: P, seconds = 0): Loaded<Item<P>[]> => useRead(path, () => all<Item<P>>(path), seconds);

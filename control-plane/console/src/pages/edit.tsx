@@ -2,8 +2,8 @@
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { askNow } from "../api/board";
-import { Refused, call } from "../api/client";
-import type { Monitor } from "../api/types";
+import { Refused, answer, api, byId } from "../api/client";
+import type { MonitorSpec } from "../api/types";
 import { Both, type Change, changes } from "../parts/both";
 import { FromCurl } from "../parts/curl";
 import { Action, Field, type Problems, Rest, Tabs, problemsOf } from "../parts/form";
@@ -22,8 +22,8 @@ interface Known {
 }
 
 async function load(id: string): Promise<Known> {
-  const { body, etag } = await call<Monitor>("GET", `/monitors/${id}`);
-  return { spec: Object.fromEntries(Object.entries(body).filter(([name]) => !OWN.includes(name))), etag };
+  const body = await answer(api.GET("/monitors/{id}", byId(id)));
+  return { spec: Object.fromEntries(Object.entries(body).filter(([name]) => !OWN.includes(name))), etag: `"${body.revision}"` };
 }
 
 export function EditPage({ id }: { id: string | null }): JSX.Element {
@@ -50,11 +50,11 @@ function Editor({ id, title, first }: { id: string | null; title: string; first:
   const written = (): Spec => (text === null ? spec : (JSON.parse(text) as Spec));
   const save = async (): Promise<void> => {
     try {
-      const body = written();
+      const body = written() as MonitorSpec;
       const headers: Record<string, string> = base.etag ? { "If-Match": base.etag } : {};
-      const saved = id ? await call<Monitor>("PUT", `/monitors/${id}`, body, headers) : await call<Monitor>("POST", "/monitors", body);
+      const saved = id ? await answer(api.PUT("/monitors/{id}", { ...byId(id), body, headers })) : await answer(api.POST("/monitors", { body }));
       askNow();
-      go(`/monitors/${saved.body.id}`);
+      go(`/monitors/${saved.id}`);
     } catch (refused) {
       if (id && refused instanceof Refused && refused.status === 412) setClash({ theirs: await load(id), mine: changes(base.spec, written()) });
       else setProblems(problemsOf(refused));
@@ -71,7 +71,7 @@ function Editor({ id, title, first }: { id: string | null; title: string; first:
   };
   // The id lets the server fill in secrets that it does not show. A name can wait.
   const tried = (): object => {
-    const body = written();
+    const body = written() as MonitorSpec;
     return { ...body, name: body.name || "unnamed", ...(id ? { id } : {}) };
   };
   const view = (json: boolean): void => {

@@ -1,13 +1,12 @@
 // Three steps to the first notification. Each ticks itself off.
 import type { ComponentChildren, JSX } from "preact";
 import { useLoad } from "../api/load";
-import type { Page_Agent, Page_Channel } from "../api/types";
 import { Page } from "../parts/page";
 import { href } from "../routes";
 
 export function FirstRun(): JSX.Element {
-  const agents = useLoad<Page_Agent>("/agents?limit=1", 3).data?.items ?? [];
-  const channels = useLoad<Page_Channel>("/channels?limit=1", 3).data?.items ?? [];
+  const agents = useLoad("/agents", { query: { limit: 1 } }, 3).data?.items ?? [];
+  const channels = useLoad("/channels", { query: { limit: 1 } }, 3).data?.items ?? [];
   return (
     <Page title="Welcome">
       <ol class="card first-run">

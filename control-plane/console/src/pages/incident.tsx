@@ -1,9 +1,9 @@
 // One incident: what each region saw, why it was decided so, and who was notified.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { call, now } from "../api/client";
+import { answer, api, byId, now } from "../api/client";
 import { useLoad } from "../api/load";
-import type { ExplainedDecision, IncidentExplanation, IncidentLanes, Page_Comment } from "../api/types";
+import type { ExplainedDecision, IncidentLanes } from "../api/types";
 import { Evidence } from "../parts/evidence";
 import { Action, Tabs } from "../parts/form";
 import { Badge, toState } from "../parts/glyph";
@@ -19,8 +19,8 @@ import { clock, full } from "../time";
 import { EVENT, SCOPE, STATE, type State, subjectName } from "../words";
 
 export function IncidentPage({ id }: { id: string }): JSX.Element {
-  const { data, error, reload } = useLoad<IncidentExplanation>(`/incidents/${id}/explain`, 5);
-  const lanes = useLoad<IncidentLanes>(`/incidents/${id}/lanes`, 5).data;
+  const { data, error, reload } = useLoad("/incidents/{id}/explain", { path: { id } }, 5);
+  const lanes = useLoad("/incidents/{id}/lanes", { path: { id } }, 5).data;
   if (!data) return <Page title="Incident" under={["Incidents", "/incidents"]}><Nothing error={error} loaded={false}> </Nothing></Page>;
   const { incident, decisions } = data;
   const isOver = incident.state === "resolved";
@@ -29,11 +29,11 @@ export function IncidentPage({ id }: { id: string }): JSX.Element {
   const isSecret = incident.subject.kind === "secret";
   const standing = isSecret ? "Not refreshed" : `${STATE[state]} ${SCOPE[incident.scope] ?? ""}`;
   const acknowledge = async (): Promise<void> => {
-    await call("POST", `/incidents/${id}/acknowledge`);
+    await api.POST("/incidents/{id}/acknowledge", byId(id));
     reload();
   };
   const postMortem = async (): Promise<void> => {
-    const { body } = await call<string>("GET", `/incidents/${id}/post-mortem`, undefined, { Accept: "text/markdown" });
+    const body = await answer(api.GET("/incidents/{id}/post-mortem", { ...byId(id), parseAs: "text", headers: { Accept: "text/markdown" } }));
     save(`post-mortem-${incident.subject.name}.md`, body);
   };
   return (
@@ -104,10 +104,10 @@ const Decision = ({ decision }: { decision: ExplainedDecision }): JSX.Element =>
 );
 
 function Notes({ id }: { id: string }): JSX.Element {
-  const { data, reload } = useLoad<Page_Comment>(`/incidents/${id}/comments`, 10);
+  const { data, reload } = useLoad("/incidents/{id}/comments", { path: { id } }, 10);
   const [text, setText] = useState("");
   const add = async (): Promise<void> => {
-    await call("POST", `/incidents/${id}/comments`, { text });
+    await api.POST("/incidents/{id}/comments", { ...byId(id), body: { text } });
     setText("");
     reload();
   };

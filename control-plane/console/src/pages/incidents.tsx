@@ -2,7 +2,7 @@
 import type { JSX } from "preact";
 import { now } from "../api/client";
 import { useLoad } from "../api/load";
-import type { Incident, Page_Incident } from "../api/types";
+import type { Incident } from "../api/types";
 import { Tabs } from "../parts/form";
 import { Glyph, toState } from "../parts/glyph";
 import { Card, Nothing, Page } from "../parts/page";
@@ -21,8 +21,8 @@ export function Incidents(): JSX.Element {
   const subject = query.value.get("subject") ?? "";
   const monitor = query.value.get("monitor") ?? "";
   const cursor = query.value.get("cursor") ?? "";
-  const asked = new URLSearchParams(Object.entries({ state, subject, monitor, cursor, limit: "60" }).filter(([, value]) => value));
-  const { data, error } = useLoad<Page_Incident>(`/incidents?${asked}`, 5);
+  const asked = Object.fromEntries(Object.entries({ state, subject, monitor, cursor }).filter(([, value]) => value));
+  const { data, error } = useLoad("/incidents", { query: { ...asked, limit: 60 } }, 5);
   const days = Map.groupBy(data?.items ?? [], dayOf);
   const open = days.get("Open");
   days.delete("Open");
@@ -35,7 +35,7 @@ export function Incidents(): JSX.Element {
       {open && <Day title="Open" incidents={open} />}
       {[...days].map(([day, incidents]) => <Day key={day} title={day} incidents={incidents} />)}
       {(!data || data.items.length === 0) && <Nothing error={error} loaded={data !== undefined}>Nothing was wrong.</Nothing>}
-      {data?.next_cursor && <p><a class="button" href={href(`/incidents?${new URLSearchParams({ ...Object.fromEntries(asked), cursor: data.next_cursor })}`)}>Older</a></p>}
+      {data?.next_cursor && <p><a class="button" href={href(`/incidents?${new URLSearchParams({ ...asked, cursor: data.next_cursor })}`)}>Older</a></p>}
     </Page>
   );
 }

@@ -1,9 +1,9 @@
 // Silences and maintenance windows: what suppresses notifications, now, later and before.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { call, now } from "../api/client";
+import { api, byId, now } from "../api/client";
 import { useLoad } from "../api/load";
-import type { MaintenanceWindow, Page_MaintenanceWindow, Page_Silence, Silence } from "../api/types";
+import type { Day, MaintenanceWindow, Silence } from "../api/types";
 import { Action, Field, type Problems, Rest, Tabs, problemsOf } from "../parts/form";
 import { Glyph } from "../parts/glyph";
 import { Card, Nothing, Page } from "../parts/page";
@@ -41,8 +41,8 @@ function times(one: Silence | MaintenanceWindow, state: string): string {
 }
 
 export function Maintenance(): JSX.Element {
-  const silences = useLoad<Page_Silence>("/silences?limit=100", 10);
-  const windows = useLoad<Page_MaintenanceWindow>("/maintenance-windows?limit=100", 10);
+  const silences = useLoad("/silences", { query: { limit: 100 } }, 10);
+  const windows = useLoad("/maintenance-windows", { query: { limit: 100 } }, 10);
   const reload = (): void => {
     silences.reload();
     windows.reload();
@@ -75,7 +75,7 @@ function Line({ held, reload }: { held: Held; reload: () => void }): JSX.Element
         {state !== "over" && one.unknown_monitors.length > 0 && <span class="rule">no monitor is called {one.unknown_monitors.join(", ")}</span>}
       </span>
       <span>{times(one, state)}</span>
-      {state !== "over" && <Action class="button small" act={async () => { await call("DELETE", `/${kind}/${one.id}`); reload(); }}>End</Action>}
+      {state !== "over" && <Action class="button small" act={async () => { await (kind === "silences" ? api.DELETE("/silences/{id}", byId(one.id)) : api.DELETE("/maintenance-windows/{id}", byId(one.id))); reload(); }}>End</Action>}
     </li>
   );
 }
@@ -92,17 +92,16 @@ function NewHold({ reload }: { reload: () => void }): JSX.Element {
     const words = what.split(",").map((word) => word.trim()).filter(Boolean);
     const labels = pairs(words.filter((word) => /[:=]/.test(word)));
     const monitors = words.filter((word) => !/[:=]/.test(word));
-    const on = again === "week" ? [DAYS[new Date(from).getDay()]] : [];
+    const on = again === "week" ? [DAYS[new Date(from).getDay()] as Day] : [];
     const repeats = again !== "" && kind !== "silences" ? { repeats: { on, time_zone: ZONE } } : {};
     const body = {
       ...repeats,
-      [kind === "silences" ? "comment" : "name"]: text,
       starts_at: new Date(from).toISOString(),
       ends_at: new Date(to).toISOString(),
       matchers: { labels, monitors },
     };
     try {
-      await call("POST", `/${kind}`, body);
+      await (kind === "silences" ? api.POST("/silences", { body: { ...body, comment: text } }) : api.POST("/maintenance-windows", { body: { ...body, name: text } }));
       setProblems({});
       setText("");
       reload();

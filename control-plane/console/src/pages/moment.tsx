@@ -19,7 +19,7 @@ export const momentOf = (id: string, at: number): string => `/monitors/${id}/at/
 export function MomentPage({ id, time }: { id: string; time: string }): JSX.Element {
   const at = Date.parse(decodeURIComponent(time));
   const isTime = !Number.isNaN(at);
-  const { data, error } = useLoad<MomentExplanation>(isTime ? `/monitors/${id}/explain?at=${encodeURIComponent(new Date(at).toISOString())}` : null);
+  const { data, error } = useLoad("/monitors/{id}/explain", isTime ? { path: { id }, query: { at: new Date(at).toISOString() } } : null);
   const name = data?.monitor.name ?? "Monitor";
   const steps = STEPS.filter(([, by]) => at + by <= now());
   return (

@@ -2,10 +2,10 @@
 import type { JSX } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import { askNow, live } from "../api/board";
-import { call, get, now } from "../api/client";
+import { answer, api, byId, now } from "../api/client";
 import { useLoad } from "../api/load";
 import { silence } from "../api/silence";
-import type { History, Monitor, MonitorReferences, MonitorRegions, Page_CheckResult, Page_Incident } from "../api/types";
+import type { Monitor } from "../api/types";
 import { Checks } from "../parts/checks";
 import { Action } from "../parts/form";
 import { Badge, Glyph, toState } from "../parts/glyph";
@@ -26,12 +26,12 @@ import { KIND, type State, deletionQuestion, reason } from "../words";
 import { momentOf } from "./moment";
 
 export function MonitorPage({ id }: { id: string }): JSX.Element {
-  const { data: monitor, error, reload } = useLoad<Monitor>(`/monitors/${id}`, 15);
+  const { data: monitor, error, reload } = useLoad("/monitors/{id}", { path: { id } }, 15);
   if (!monitor) return <Page title="Monitor"><Nothing error={error} loaded={false}> </Nothing></Page>;
   const state = toState(monitor.state.verdict, monitor.enabled);
   const isJob = monitor.kind === "heartbeat";
-  const change = async (body: object): Promise<void> => {
-    await call("PATCH", `/monitors/${id}`, body);
+  const change = async (body: Record<string, unknown>): Promise<void> => {
+    await api.PATCH("/monitors/{id}", { ...byId(id), body });
     reload();
     askNow();
   };
@@ -45,9 +45,9 @@ export function MonitorPage({ id }: { id: string }): JSX.Element {
     did(`${monitor.name} is ${enabled ? "paused" : "checked again"}.`, () => change({ enabled }));
   };
   const remove = async (): Promise<void> => {
-    const references = await get<MonitorReferences>(`/monitors/${id}/references`);
+    const references = await answer(api.GET("/monitors/{id}/references", byId(id)));
     if (!window.confirm(deletionQuestion(monitor.name, references.items))) return;
-    await call("DELETE", `/monitors/${id}`);
+    await api.DELETE("/monitors/{id}", byId(id));
     askNow();
     go("/");
   };
@@ -81,7 +81,7 @@ export function MonitorPage({ id }: { id: string }): JSX.Element {
 /** How it stands, in a sentence. */
 function Standing({ id, monitor }: { id: string; monitor: Monitor }): JSX.Element {
   const item = live.value?.items.get(id);
-  const { data: checks } = useLoad<Page_CheckResult>(`/monitors/${id}/results?limit=1`, 60);
+  const { data: checks } = useLoad("/monitors/{id}/results", { path: { id }, query: { limit: 1 } }, 60);
   const until = checks?.items[0]?.certificate_expires_at;
   const seats = item?.seats.filter((seat) => seat !== null) ?? [];
   const wrong = seats.filter((seat) => seat.state === "down" || seat.state === "degraded");
@@ -113,13 +113,13 @@ function Standing({ id, monitor }: { id: string; monitor: Monitor }): JSX.Elemen
 
 /** The regions that do not count for the quorum, and why. */
 function WithoutVote({ id }: { id: string }): JSX.Element {
-  const { data } = useLoad<MonitorRegions>(`/monitors/${id}/regions`, 15);
+  const { data } = useLoad("/monitors/{id}/regions", { path: { id } }, 15);
   const regions = data?.items.filter((item) => item.no_vote) ?? [];
   return <>{regions.map((item) => <p key={item.region} class="hint"><b>{item.region}</b> has no vote: {item.no_vote}</p>)}</>;
 }
 
 function Uptime({ id, state }: { id: string; state: State }): JSX.Element {
-  const { data, error, reload } = useLoad<History>(`/history?monitor=${id}`, 60);
+  const { data, error, reload } = useLoad("/history", { query: { monitor: id } }, 60);
   const loadedIn = useRef(state);
   useEffect(() => {
     if (loadedIn.current !== state) reload();
@@ -149,7 +149,7 @@ function Uptime({ id, state }: { id: string; state: State }): JSX.Element {
 }
 
 function Incidents({ id }: { id: string }): JSX.Element {
-  const { data, error } = useLoad<Page_Incident>(`/incidents?monitor=${id}&limit=10`, 10);
+  const { data, error } = useLoad("/incidents", { query: { monitor: id, limit: 10 } }, 10);
   return (
     <Card title="Incidents" aside={<a href={href(`/incidents?monitor=${id}`)}>All</a>}>
       {data && data.items.length > 0 ? (

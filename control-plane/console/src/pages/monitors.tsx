@@ -4,7 +4,7 @@ import { useMemo, useState } from "preact/hooks";
 import { live } from "../api/board";
 import { now } from "../api/client";
 import { useLoad } from "../api/load";
-import type { Incident, Page_Incident } from "../api/types";
+import type { Incident } from "../api/types";
 import { grouped, matches, order, stateOf, useCalm } from "../parts/arrange";
 import { BulkBar, chosen } from "../parts/bulk";
 import { Tabs } from "../parts/form";
@@ -72,7 +72,7 @@ export function Monitors(): JSX.Element {
 }
 
 function OpenIncidents(): JSX.Element | null {
-  const { data } = useLoad<Page_Incident>("/incidents?state=unresolved&limit=8", 5);
+  const { data } = useLoad("/incidents", { query: { state: "unresolved", limit: 8 } }, 5);
   if (!data || data.items.length === 0) return null;
   const gravity = (incident: Incident): number => ORDER.indexOf(toState(incident.verdict));
   const worstFirst = [...data.items].sort((a, b) => gravity(a) - gravity(b));

@@ -1,9 +1,9 @@
 // Where notifications go, and what became of them.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { call, now } from "../api/client";
+import { answer, api, now } from "../api/client";
 import { useLoad } from "../api/load";
-import type { Channel, Page_Channel, Page_Delivery, Page_Route, RouteTested } from "../api/types";
+import type { Channel } from "../api/types";
 import { ChannelLine } from "../parts/channel-line";
 import { DeadLetters } from "../parts/dead-letters";
 import { Action } from "../parts/form";
@@ -15,7 +15,7 @@ import { read } from "../parts/typed";
 import { href } from "../routes";
 
 export function Notifications(): JSX.Element {
-  const { data, error, reload } = useLoad<Page_Channel>("/channels?limit=200", 5);
+  const { data, error, reload } = useLoad("/channels", { query: { limit: 200 } }, 5);
   return (
     <Page title="Notifications">
       <Card title="Channels">
@@ -34,11 +34,11 @@ export function Notifications(): JSX.Element {
 }
 
 function Routes(): JSX.Element {
-  const { data, error } = useLoad<Page_Route>("/routes?limit=200", 10);
+  const { data, error } = useLoad("/routes", { query: { limit: 200 } }, 10);
   const [labels, setLabels] = useState("");
   const [told, setTold] = useState("");
   const ask = async (): Promise<void> => {
-    setTold((await call<RouteTested>("POST", "/routes/test", { labels: read(labels, "labels") ?? {} })).body.told);
+    setTold((await answer(api.POST("/routes/test", { body: { labels: (read(labels, "labels") ?? {}) as Record<string, string> } }))).told);
   };
   return (
     <Card title="Routes">
@@ -73,7 +73,7 @@ function Routes(): JSX.Element {
 }
 
 function Deliveries({ channels }: { channels: Channel[] }): JSX.Element {
-  const { data, error } = useLoad<Page_Delivery>("/deliveries?limit=20", 5);
+  const { data, error } = useLoad("/deliveries", { query: { limit: 20 } }, 5);
   const name = new Map(channels.map((channel) => [channel.id, channel.name]));
   return (
     <Card title="Last notifications">

@@ -1,9 +1,9 @@
 // Regions and their agents.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { call, now } from "../api/client";
+import { api, byId, now } from "../api/client";
 import { useLoad } from "../api/load";
-import type { Agent, Page_Agent, Page_Region, Region } from "../api/types";
+import type { Agent, Region } from "../api/types";
 import { Enrol } from "../parts/enrol";
 import { Action, Field, type Problems, Rest, problemsOf } from "../parts/form";
 import { Glyph } from "../parts/glyph";
@@ -21,8 +21,14 @@ function standing(agent: Agent): [State, string] {
   return agent.lost_at ? ["down", `offline for ${silent}`] : ["up", `last seen ${silent} ago`];
 }
 
+const AGENT_ACTIONS = {
+  drain: (id: string) => api.POST("/agents/{id}/drain", byId(id)),
+  resume: (id: string) => api.POST("/agents/{id}/resume", byId(id)),
+  revoke: (id: string) => api.POST("/agents/{id}/revoke", byId(id)),
+};
+
 export function Regions(): JSX.Element {
-  const regions = useLoad<Page_Region>("/regions?limit=200", 5);
+  const regions = useLoad("/regions", { query: { limit: 200 } }, 5);
   return (
     <Page title="Regions">
       <Enrol regions={regions.data?.items.map((region) => region.name) ?? []} />
@@ -39,12 +45,12 @@ export function Regions(): JSX.Element {
 }
 
 function Agents({ region }: { region: string }): JSX.Element {
-  const { data, error, reload } = useLoad<Page_Agent>(`/agents?limit=200&state=enrolled,quarantined&region=${region}`, 5);
+  const { data, error, reload } = useLoad("/agents", { query: { limit: 200, state: "enrolled,quarantined", region } }, 5);
   // An ephemeral agent that is offline has left, unless it still has monitors.
   const agents = data?.items.filter((agent) => !(agent.ephemeral && agent.lost_at && !agent.monitors)) ?? [];
   if (agents.length === 0) return <Nothing error={error} loaded={data !== undefined}>No agent. Its monitors have no data from here.</Nothing>;
-  const post = (agent: Agent, verb: string) => async (): Promise<void> => {
-    await call("POST", `/agents/${agent.id}/${verb}`);
+  const post = (agent: Agent, verb: keyof typeof AGENT_ACTIONS) => async (): Promise<void> => {
+    await AGENT_ACTIONS[verb](agent.id);
     reload();
   };
   return (
@@ -82,7 +88,7 @@ function Change({ region, reload }: { region: Region; reload: () => void }): JSX
   const [problems, setProblems] = useState<Problems>({});
   const save = async (): Promise<void> => {
     try {
-      await call("PATCH", `/regions/${region.id}`, { name, private: isPrivate });
+      await api.PATCH("/regions/{id}", { ...byId(region.id), body: { name, private: isPrivate } });
       setProblems({});
       reload();
     } catch (refused) {

@@ -3,7 +3,6 @@ import type { JSX } from "preact";
 import { isAdmin } from "../access";
 import { useLoad } from "../api/load";
 import { useSecrets } from "../api/secrets";
-import type { Me } from "../api/types";
 import { Card, Nothing, Page } from "../parts/page";
 import { NewSecret } from "../parts/secret-forms";
 import { SecretLine } from "../parts/secret-line";
@@ -12,7 +11,7 @@ import { matches, reference } from "../secrets";
 
 export function Secrets(): JSX.Element {
   const { data, error, reload } = useSecrets(15);
-  const me = useLoad<Me>("/me").data;
+  const me = useLoad("/me").data;
   const text = query.value.get("text") ?? "";
   const shown = data?.filter((secret) => matches(secret, text)) ?? [];
   const none = isAdmin(me) ? "No secret yet." : "No secret yet. An admin can add one.";

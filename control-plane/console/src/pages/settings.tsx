@@ -4,7 +4,6 @@ import type { JSX } from "preact";
 import { isAdmin } from "../access";
 import { signOut } from "../api/client";
 import { useLoad } from "../api/load";
-import type { Capacity, Me } from "../api/types";
 import { letters } from "../keys";
 import { Account } from "../parts/account";
 import { AuditLog } from "../parts/audit-log";
@@ -30,7 +29,7 @@ const PARTS = [["", "Account"], ["people", "People"], ["tokens", "API tokens"], 
 type Part = (typeof PARTS)[number][0];
 
 export function Settings(): JSX.Element {
-  const { data: me, reload } = useLoad<Me>("/me");
+  const { data: me, reload } = useLoad("/me");
   const part = (isAdmin(me) ? (query.value.get("part") ?? "") : "") as Part;
   return (
     <Page title="Settings" actions={<Action act={signOut}>Sign out</Action>}>
@@ -55,7 +54,7 @@ const Display = (): JSX.Element => (
 );
 
 function Disk(): JSX.Element | null {
-  const { data } = useLoad<Capacity>("/capacity");
+  const { data } = useLoad("/capacity");
   if (!data) return null;
   const { retention } = data;
   const full = retention.days_until_full;

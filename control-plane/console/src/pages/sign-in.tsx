@@ -1,7 +1,7 @@
 import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { asksForPassword } from "../access";
-import { call, join, signIn } from "../api/client";
+import { api, join, signIn } from "../api/client";
 import { useLoad } from "../api/load";
 import type { SignInMethods } from "../api/types";
 import { Action, Field, type Problems, Rest, problemsOf } from "../parts/form";
@@ -30,11 +30,11 @@ function Entrance(): JSX.Element {
   const [problems, setProblems] = useState<Problems>({});
   const [busy, setBusy] = useState(false);
   const [needsCode, setNeedsCode] = useState(false);
-  const methods = useLoad<SignInMethods>("/auth/methods").data;
+  const methods = useLoad("/auth/methods").data;
   const refusal = query.value.get("refused");
   const [email, setEmail] = useState("");
   const forgot = async (): Promise<void> => {
-    await call("POST", "/auth/forgot", { email });
+    await api.POST("/auth/forgot", { body: { email } });
     did("If there is such an account, a mail with a link is on its way.");
   };
   const enter = async (event: SubmitEvent): Promise<void> => {
@@ -93,14 +93,14 @@ function Entrance(): JSX.Element {
 export function Choose({ isNew }: { isNew: boolean }): JSX.Element {
   const [password, setPassword] = useState("");
   const [problems, setProblems] = useState<Problems>({});
-  const methods = useLoad<SignInMethods>("/auth/methods").data;
+  const methods = useLoad("/auth/methods").data;
   const choose = async (event: SubmitEvent): Promise<void> => {
     event.preventDefault();
     const token = location.hash.slice(1);
     try {
       if (isNew) await join(token, password);
       else {
-        await call("POST", "/auth/reset", { token, password });
+        await api.POST("/auth/reset", { body: { token, password } });
         did("Your password is changed. Sign in with it.");
       }
       go("/");

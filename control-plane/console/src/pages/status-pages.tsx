@@ -1,9 +1,9 @@
 // Status pages: what customers see, and what people write there.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { call } from "../api/client";
+import { api, byId } from "../api/client";
 import { useLoad } from "../api/load";
-import type { Page_StatusPage, Page_StatusSubscriber, StatusPage } from "../api/types";
+import type { StatusPage } from "../api/types";
 import { Action } from "../parts/form";
 import { Glyph } from "../parts/glyph";
 import { Card, Nothing, Page } from "../parts/page";
@@ -12,7 +12,7 @@ import { StatusPosts } from "../parts/status-posts";
 import { BASE_PATH } from "../base";
 
 export function StatusPages(): JSX.Element {
-  const { data, error, reload } = useLoad<Page_StatusPage>("/status-pages?limit=100", 10);
+  const { data, error, reload } = useLoad("/status-pages", { query: { limit: 100 } }, 10);
   const [edited, setEdited] = useState<string | null>(null);
   const pages = data?.items ?? [];
   const done = (): void => {
@@ -46,14 +46,14 @@ function PageLine({ page, edit, reload }: { page: StatusPage; edit: () => void; 
       </span>
       {page.published && <a class="button small" href={`${BASE_PATH}/status/${page.name}`} target="_blank" rel="noreferrer">Open</a>}
       <button type="button" class="button small" onClick={edit}>Edit</button>
-      <Action class="button small" sure={`Delete ${page.title} with its posts?`} act={async () => { await call("DELETE", `/status-pages/${page.id}`); reload(); }}>Delete</Action>
+      <Action class="button small" sure={`Delete ${page.title} with its posts?`} act={async () => { await api.DELETE("/status-pages/{id}", byId(page.id)); reload(); }}>Delete</Action>
     </li>
   );
 }
 
 /** Visible to those who may write posts. */
 function Subscribers(): JSX.Element | null {
-  const { data, reload } = useLoad<Page_StatusSubscriber>("/status-subscribers?limit=200", 30);
+  const { data, reload } = useLoad("/status-subscribers", { query: { limit: 200 } }, 30);
   if (!data) {
     return null;
   }
@@ -64,7 +64,7 @@ function Subscribers(): JSX.Element | null {
           {data.items.map((one) => (
             <li class="channel" key={one.id}>
               <span class="grow">{one.address} <small>{one.page}</small></span>
-              <Action class="button small" sure={`Unsubscribe ${one.address}?`} act={async () => { await call("DELETE", `/status-subscribers/${one.id}`); reload(); }}>Remove</Action>
+              <Action class="button small" sure={`Unsubscribe ${one.address}?`} act={async () => { await api.DELETE("/status-subscribers/{id}", byId(one.id)); reload(); }}>Remove</Action>
             </li>
           ))}
         </ul>

@@ -2,7 +2,7 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { askNow } from "../api/board";
-import { call, now } from "../api/client";
+import { answer, api, byId, now } from "../api/client";
 import { useLoad } from "../api/load";
 import type { Backtest, Monitor } from "../api/types";
 import { Action, type Problems, Rest, Tabs, problemsOf } from "../parts/form";
@@ -25,7 +25,7 @@ const DIFFERENCE: Record<string, [string, string]> = {
 };
 
 export function WhatIf({ id }: { id: string }): JSX.Element {
-  const { data: monitor, error } = useLoad<Monitor>(`/monitors/${id}`);
+  const { data: monitor, error } = useLoad("/monitors/{id}", { path: { id } });
   return (
     <Page title="What if" under={[monitor?.name ?? "Monitor", `/monitors/${id}`]}>
       {monitor ? <Trial monitor={monitor} /> : <Nothing error={error} loaded={false}> </Nothing>}
@@ -42,7 +42,7 @@ function Trial({ monitor }: { monitor: Monitor }): JSX.Element {
     const to = now() - 1000;
     const body = { monitor: monitor.id, policy: spec.policy, regions: spec.regions, to: new Date(to).toISOString(), from: new Date(to - Number(days) * DAY_MS).toISOString() };
     try {
-      setSeen((await call<Backtest>("POST", "/backtests", body)).body);
+      setSeen(await answer(api.POST("/backtests", { body })));
       setProblems({});
     } catch (refused) {
       setSeen(null);
@@ -50,7 +50,7 @@ function Trial({ monitor }: { monitor: Monitor }): JSX.Element {
     }
   };
   const use = async (): Promise<void> => {
-    await call("PATCH", `/monitors/${monitor.id}`, { policy: spec.policy, regions: spec.regions });
+    await api.PATCH("/monitors/{id}", { ...byId(monitor.id), body: { policy: spec.policy, regions: spec.regions } });
     askNow();
     go(`/monitors/${monitor.id}`);
   };

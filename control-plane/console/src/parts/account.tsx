@@ -1,9 +1,9 @@
 // The own account: password, second factor, sessions.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { call, now, signOut } from "../api/client";
+import { answer, api, byId, now, signOut } from "../api/client";
 import { useLoad } from "../api/load";
-import type { Me, NewSecondFactor, RecoveryCodes, Sessions } from "../api/types";
+import type { Me, NewSecondFactor } from "../api/types";
 import { Action, Field, type Problems, Rest, problemsOf } from "./form";
 import { Card, Nothing } from "./page";
 import { ProviderLink } from "./provider-link";
@@ -35,7 +35,7 @@ function Password(): JSX.Element {
   const [problems, setProblems] = useState<Problems>({});
   const change = async (): Promise<void> => {
     try {
-      await call("POST", "/me/password", { old, new: next });
+      await api.POST("/me/password", { body: { old, new: next } });
       setOld("");
       setNext("");
       setProblems({});
@@ -63,15 +63,15 @@ function SecondFactor({ me, reload }: AccountProps): JSX.Element {
   const [code, setCode] = useState("");
   const [made, setMade] = useState<NewSecondFactor | null>(null);
   const [recovery, setRecovery] = useState<string[]>([]);
-  const begin = async (): Promise<void> => setMade((await call<NewSecondFactor>("POST", "/me/second-factor", { password })).body);
+  const begin = async (): Promise<void> => setMade(await answer(api.POST("/me/second-factor", { body: { password } })));
   const confirm = async (): Promise<void> => {
-    setRecovery((await call<RecoveryCodes>("POST", "/me/second-factor/confirm", { code })).body.recovery_codes);
+    setRecovery((await answer(api.POST("/me/second-factor/confirm", { body: { code } }))).recovery_codes);
     setMade(null);
     setCode("");
     reload();
   };
   const remove = async (): Promise<void> => {
-    await call("POST", "/me/second-factor/remove", { password, code });
+    await api.POST("/me/second-factor/remove", { body: { password, code } });
     setCode("");
     setRecovery([]);
     reload();
@@ -118,13 +118,13 @@ function Qr({ rows }: { rows: string[] }): JSX.Element {
 }
 
 function SignedIn(): JSX.Element {
-  const { data, error, reload } = useLoad<Sessions>("/me/sessions");
+  const { data, error, reload } = useLoad("/me/sessions");
   const end = (id: string) => async (): Promise<void> => {
-    await call("DELETE", `/me/sessions/${id}`);
+    await api.DELETE("/me/sessions/{id}", byId(id));
     reload();
   };
   const everywhere = async (): Promise<void> => {
-    await call("DELETE", "/me/sessions");
+    await api.DELETE("/me/sessions");
     await signOut();
   };
   return (

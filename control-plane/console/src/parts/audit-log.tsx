@@ -1,9 +1,9 @@
 // Who changed what.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { call, now } from "../api/client";
+import { answer, api, now } from "../api/client";
 import { useLoad } from "../api/load";
-import type { AuditEntry, Page_AuditEntry } from "../api/types";
+import type { AuditEntry } from "../api/types";
 import { save } from "../save";
 import { Action } from "./form";
 import { Card, Nothing } from "./page";
@@ -12,10 +12,10 @@ import { Time } from "./time";
 export function AuditLog(): JSX.Element {
   const [subject, setSubject] = useState("");
   const [cursor, setCursor] = useState("");
-  const filter = new URLSearchParams({ ...(subject && { subject }), ...(cursor && { cursor }) });
-  const { data, error } = useLoad<Page_AuditEntry>(`/audit-log?${filter}`, cursor ? 0 : 15);
+  const filter = { subject: subject || undefined };
+  const { data, error } = useLoad("/audit-log", { query: { ...filter, cursor: cursor || undefined } }, cursor ? 0 : 15);
   const download = (format: string) => async (): Promise<void> => {
-    const { body } = await call<string>("GET", `/audit-log/export?${new URLSearchParams({ format, ...(subject && { subject }) })}`);
+    const body = await answer(api.GET("/audit-log/export", { params: { query: { ...filter, format } }, parseAs: "text" }));
     save(`audit-log.${format}`, body);
   };
   const actions = <span class="inline"><Action act={download("csv")}>CSV</Action><Action act={download("jsonl")}>JSON Lines</Action></span>;

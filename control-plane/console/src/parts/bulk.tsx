@@ -3,9 +3,9 @@ import { signal } from "@preact/signals";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { askNow, live } from "../api/board";
-import { call } from "../api/client";
+import { answer, api, byId } from "../api/client";
 import { silence } from "../api/silence";
-import type { BoardItem, Check, ManyMonitorsChanged } from "../api/types";
+import type { BoardItem } from "../api/types";
 import { plural } from "../time";
 import { STATE } from "../words";
 import { Action } from "./form";
@@ -39,8 +39,8 @@ export const chooseNone = (): void => {
 
 const item = (id: string): BoardItem | undefined => live.value?.items.get(id);
 
-async function change(ids: string[], changes: object): Promise<string> {
-  const { body } = await call<ManyMonitorsChanged>("PATCH", "/monitors", { select: { ids }, change: changes });
+async function change(ids: string[], changes: Record<string, unknown>): Promise<string> {
+  const body = await answer(api.PATCH("/monitors", { body: { select: { ids }, change: changes } }));
   askNow();
   const refused = body.refused.map(({ name, errors }) => `${name}: ${errors.map(({ field, rule }) => `${field} ${rule}`.trim()).join(", ")}`);
   return [`${plural(body.changed, "monitor")} changed.`, ...refused].join(" ");
@@ -61,7 +61,7 @@ async function label(ids: string[], text: string): Promise<void> {
 }
 
 async function check(ids: string[]): Promise<void> {
-  const seen = await Promise.all(ids.map(async (id) => (await call<Check>("POST", `/monitors/${id}/check`)).body.verdict));
+  const seen = await Promise.all(ids.map(async (id) => (await answer(api.POST("/monitors/{id}/check", byId(id)))).verdict));
   const counts = [...Map.groupBy(seen, (verdict) => toState(verdict))].map(([state, these]) => `${these.length} ${STATE[state].toLowerCase()}`);
   did(`Checked now: ${counts.join(", ")}.`);
   askNow();

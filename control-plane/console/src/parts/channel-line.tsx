@@ -1,8 +1,8 @@
 // One channel: whether it works, and what can be done with it.
 import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import { call, now } from "../api/client";
-import type { Channel, ChannelTest } from "../api/types";
+import { answer, api, byId, now } from "../api/client";
+import type { Channel } from "../api/types";
 import { query } from "../routes";
 import { span } from "../time";
 import { NAMES } from "./channel-kinds";
@@ -26,15 +26,15 @@ export function ChannelLine({ channel, reload }: { channel: Channel; reload: () 
   }, [isLinked]);
   const test = async (): Promise<void> => {
     setSaid("");
-    const { body } = await call<ChannelTest>("POST", `/channels/${channel.id}/test`);
+    const body = await answer(api.POST("/channels/{id}/test", byId(channel.id)));
     setSaid(body.results.map((one) => `${one.recipient || channel.name}: ${one.accepted ? "received" : (one.error ?? "refused")}`).join("; "));
   };
   const change = async (body: object): Promise<void> => {
-    await call("PATCH", `/channels/${channel.id}`, body);
+    await api.PATCH("/channels/{id}", { ...byId(channel.id), body });
     reload();
   };
   const renew = async (): Promise<void> => {
-    const { body } = await call<{ secret: string }>("POST", `/channels/${channel.id}/rotate-secret?keep_old=24h`);
+    const body = await answer(api.POST("/channels/{id}/rotate-secret", { params: { path: { id: channel.id }, query: { keep_old: "24h" } } }));
     setSaid(`The new secret, which is shown only now: ${body.secret} The old one signs too for 24 hours.`);
     reload();
   };
@@ -53,7 +53,7 @@ export function ChannelLine({ channel, reload }: { channel: Channel; reload: () 
       <Action class="button small" act={test}>Send a test</Action>
       {channel.public_key && <Action class="button small" act={renew}>New secret</Action>}
       <Action class="button small" act={() => change({ enabled: !channel.enabled })}>{channel.enabled ? "Disable" : "Enable"}</Action>
-      <Action class="button small" sure={`Delete ${channel.name}?`} act={async () => { await call("DELETE", `/channels/${channel.id}`); reload(); }}>Delete</Action>
+      <Action class="button small" sure={`Delete ${channel.name}?`} act={async () => { await api.DELETE("/channels/{id}", byId(channel.id)); reload(); }}>Delete</Action>
     </li>
   );
 }

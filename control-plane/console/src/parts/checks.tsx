@@ -3,8 +3,8 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { live } from "../api/board";
 import { now } from "../api/client";
-import { useLoad } from "../api/load";
-import { firstResults, withCursor } from "../api/results";
+import { useRead } from "../api/load";
+import { firstResults } from "../api/results";
 import type { CheckResult } from "../api/types";
 import { clock, full, millis, moment } from "../time";
 import { reason } from "../words";
@@ -31,14 +31,15 @@ export function Checks({ id, from, to }: ChecksProps): JSX.Element {
   const [region, setRegion] = useState("");
   const [outcome, setOutcome] = useState<ShownOutcome>("");
   const range = { ...(from !== undefined && { from: new Date(from).toISOString() }), ...(to !== undefined && { to: new Date(to).toISOString() }) };
-  const list = `/monitors/${id}/results?${new URLSearchParams({ limit: "20", ...(region && { region }), ...(outcome && { outcome }), ...range })}`;
+  const asked = { limit: 20, ...(region && { region }), ...(outcome && { outcome }), ...range };
+  const list = JSON.stringify([id, asked]);
   /** Cursors of the pages that were left behind, the present one last. They belong to one list. */
   const [visited, setVisited] = useState({ list, cursors: [] as string[] });
   const pages = visited.list === list ? visited.cursors : [];
   const setPages = (cursors: string[]): void => setVisited({ list, cursors });
   const [open, setOpen] = useState("");
   const cursor = pages.at(-1);
-  const { data, error } = useLoad(cursor ? withCursor(list, cursor) : list, cursor ? 0 : outcome ? 60 : 10, firstResults);
+  const { data, error } = useRead(`${list}${cursor}`, () => firstResults({ path: { id }, query: { ...asked, cursor } }), cursor ? 0 : outcome ? 60 : 10);
   const scale = Math.max(1, ...(data?.items.map((check) => total(check.phases)) ?? []));
   const isFiltered = Boolean(region || outcome || range.from || range.to);
   const none = data?.next_cursor ? "None in the time searched so far." : cursor ? "There are no older ones." : isFiltered ? "No check matches." : "No check yet. The first one comes within seconds.";

@@ -1,14 +1,9 @@
 // Fills the form of a new monitor from a pasted curl command. The control plane reads the command.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { call } from "../api/client";
+import { answer, api } from "../api/client";
 import { Action, Field } from "./form";
 import type { Spec } from "./monitor-fields";
-
-interface Conversion {
-  monitor: Spec;
-  left_out: string[];
-}
 
 interface FromCurlProps {
   spec: Spec;
@@ -20,9 +15,9 @@ export function FromCurl({ spec, change }: FromCurlProps): JSX.Element {
   const [leftOut, setLeftOut] = useState<string[] | null>(null);
   const fill = async (): Promise<void> => {
     setLeftOut(null);
-    const { monitor, left_out } = (await call<Conversion>("POST", "/imports/curl", { command })).body;
+    const { monitor, left_out } = await answer(api.POST("/imports/curl", { body: { command } }));
     // Only the request changes. Labels, regions and channels stay as they were typed.
-    const { target, http, network, timeout, enabled } = monitor;
+    const { target, http, network, timeout, enabled } = monitor as Spec;
     change({ name: spec.name || monitor.name, target, http, network, timeout: timeout ?? spec.timeout, enabled });
     setLeftOut(left_out);
   };

@@ -1,9 +1,9 @@
 // What could not be delivered, until somebody decides.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { call } from "../api/client";
+import { answer, api, byId } from "../api/client";
 import { useLoad } from "../api/load";
-import type { DeadLetter, Page_DeadLetter, Replayed } from "../api/types";
+import type { DeadLetter } from "../api/types";
 import { href } from "../routes";
 import { plural } from "../time";
 import { Action } from "./form";
@@ -11,15 +11,15 @@ import { Glyph } from "./glyph";
 import { Card } from "./page";
 
 export function DeadLetters(): JSX.Element | null {
-  const { data, reload } = useLoad<Page_DeadLetter>("/dead-letters?limit=50", 10);
+  const { data, reload } = useLoad("/dead-letters", { query: { limit: 50 } }, 10);
   const [said, setSaid] = useState("");
   if (!data || (data.items.length === 0 && !said)) return null;
-  const act = (letter: DeadLetter, what: string) => async (): Promise<void> => {
-    await call("POST", `/dead-letters/${letter.id}/${what}`);
+  const act = (letter: DeadLetter, what: "replay" | "discard") => async (): Promise<void> => {
+    await (what === "replay" ? api.POST("/dead-letters/{id}/replay", byId(letter.id)) : api.POST("/dead-letters/{id}/discard", byId(letter.id)));
     reload();
   };
   const all = async (): Promise<void> => {
-    const { body } = await call<Replayed>("POST", "/dead-letters/replay", {});
+    const body = await answer(api.POST("/dead-letters/replay", { body: {} }));
     setSaid(`${plural(body.replayed, "notification")} sent again.${body.disabled_channels.length > 0 ? ` Disabled, so theirs wait: ${body.disabled_channels.join(", ")}.` : ""}`);
     reload();
   };

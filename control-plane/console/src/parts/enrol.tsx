@@ -1,7 +1,7 @@
 // Creates an enrolment token, and shows the commands that place an agent with it.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { call } from "../api/client";
+import { answer, api } from "../api/client";
 import type { MadeEnrollmentToken } from "../api/types";
 import { Action, Field, type Problems, Rest, Tabs, problemsOf } from "./form";
 import { Card } from "./page";
@@ -42,7 +42,7 @@ export function Enrol({ regions }: { regions: string[] }): JSX.Element {
   const make = async (): Promise<void> => {
     try {
       const wanted = { region, ...(isPrivate ? { private: true } : {}), ...(isScaled ? AUTOSCALING : {}) };
-      setMade((await call<MadeEnrollmentToken>("POST", "/enrollment-tokens", wanted)).body);
+      setMade(await answer(api.POST("/enrollment-tokens", { body: wanted })));
       setProblems({});
     } catch (refused) {
       setProblems(problemsOf(refused));

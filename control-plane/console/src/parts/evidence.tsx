@@ -1,13 +1,13 @@
 // The evidence of an incident: a failed check with its answer, beside a successful one.
 import type { JSX } from "preact";
 import { useLoad } from "../api/load";
-import type { CheckResult, IncidentEvidence } from "../api/types";
+import type { CheckResult } from "../api/types";
 import { CheckFacts } from "./check-facts";
 import { Card } from "./page";
 import { PhaseBar, PhaseLegend, total } from "./phases";
 
 export function Evidence({ id, isOver }: { id: string; isOver: boolean }): JSX.Element | null {
-  const { failed, healthy } = useLoad<IncidentEvidence>(`/incidents/${id}/evidence`, isOver ? 0 : 10).data ?? {};
+  const { failed, healthy } = useLoad("/incidents/{id}/evidence", { path: { id } }, isOver ? 0 : 10).data ?? {};
   if (!failed) return null;
   const scale = Math.max(total(failed.phases), healthy ? total(healthy.phases) : 0);
   return (

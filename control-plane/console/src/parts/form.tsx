@@ -2,6 +2,8 @@
 import type { ComponentChildren, JSX } from "preact";
 import { useState } from "preact/hooks";
 import { Refused } from "../api/client";
+import { may } from "../api/me";
+import type { Role } from "../api/types";
 
 /** Rules that were broken, by field. */
 export type Problems = Record<string, string>;
@@ -55,10 +57,12 @@ interface ActionProps {
   by?: string;
   /** With "submit", Enter in a field of the enclosing form presses it. */
   type?: "button" | "submit";
+  /** People below this role do not see it. */
+  needs?: Role;
 }
 
 /** A button that shows that it works, and why it did not. */
-export function Action({ act, children, class: kind, sure, disabled, by, type = "button" }: ActionProps): JSX.Element {
+export function Action({ act, children, class: kind, sure, disabled, by, type = "button", needs }: ActionProps): JSX.Element | null {
   const [busy, setBusy] = useState(false);
   const [error, setError] = useState("");
   const press = async (): Promise<void> => {
@@ -73,6 +77,7 @@ export function Action({ act, children, class: kind, sure, disabled, by, type = 
       setBusy(false);
     }
   };
+  if (needs && !may(needs)) return null;
   return (
     <span class="action">
       <button type={type} class={kind ?? "button"} disabled={busy || disabled} aria-busy={busy} data-key={by} onClick={press}>

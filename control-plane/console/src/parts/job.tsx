@@ -1,8 +1,8 @@
 // A job that reports by itself: how it does that, and what it said.
 import type { JSX } from "preact";
-import { call, now } from "../api/client";
+import { api, byId, now } from "../api/client";
 import { useLoad } from "../api/load";
-import type { Heartbeat, Monitor, MonitorRegions } from "../api/types";
+import type { Monitor } from "../api/types";
 import { full } from "../time";
 import { Action } from "./form";
 import { Glyph } from "./glyph";
@@ -20,14 +20,14 @@ function fields(interval: string): string {
 }
 
 export function Job({ id, monitor }: { id: string; monitor: Monitor }): JSX.Element {
-  const { data, error, reload } = useLoad<Heartbeat>(`/monitors/${id}/heartbeat`, 10);
-  const { data: seen } = useLoad<MonitorRegions>(`/monitors/${id}/regions`, 10);
+  const { data, error, reload } = useLoad("/monitors/{id}/heartbeat", { path: { id } }, 10);
+  const { data: seen } = useLoad("/monitors/{id}/regions", { path: { id } }, 10);
   const curl = "curl -fsS -m 10 -o /dev/null";
   // The job does not wait for us, and its end is reported for as long as we may be away.
   const jobEnds = `${curl} --retry 10 --retry-connrefused ${data?.url}/$?`;
   const line = `${monitor.heartbeat?.cron ?? fields(monitor.interval ?? "")} ${curl} ${data?.url}/start; your-command; ${jobEnds}`;
   const renew = async (): Promise<void> => {
-    await call("POST", `/monitors/${id}/heartbeat/rotate-key`);
+    await api.POST("/monitors/{id}/heartbeat/rotate-key", byId(id));
     reload();
   };
   const job = seen?.items[0];

@@ -3,7 +3,7 @@ import type { JSX } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import { now } from "../api/client";
 import { useLoad } from "../api/load";
-import type { MonitorSeries, RegionSeries, SeriesPoint } from "../api/types";
+import type { RegionSeries, SeriesPoint } from "../api/types";
 import { narrow, query } from "../routes";
 import { full, milliseconds, millis, percent } from "../time";
 import { Areas, HEIGHT, WIDTH } from "./areas";
@@ -34,10 +34,10 @@ export function LatencyCard({ id, interval, createdAt }: LatencyProps): JSX.Elem
   const [zoomed, until] = [Number(query.value.get("from")), Number(query.value.get("to"))];
   // To the minute, so that the same chart is not asked for again and again.
   const begin = useMemo(() => Math.floor((now() - RANGES[range] * DAY_MS) / 60_000) * 60_000, [range]);
-  const span = zoomed && until ? `from=${zoomed}&to=${until}` : `from=${begin}`;
+  const span = zoomed && until ? { from: String(zoomed), to: String(until) } : { from: String(begin) };
   const length = zoomed && until ? until - zoomed : RANGES[range] * DAY_MS;
   const points = Math.max(1, Math.min(MOST_POINTS, Math.floor(length / milliseconds(interval))));
-  const { data, error } = useLoad<MonitorSeries>(`/monitors/${id}/series?points=${points}&${span}`, 30);
+  const { data, error } = useLoad("/monitors/{id}/series", { path: { id }, query: { points, ...span } }, 30);
   const step = data ? milliseconds(data.step) : 1;
   const seen = data?.regions.filter((region) => region.points.some((point) => point.checks > 0)) ?? [];
   const tabs = (Object.keys(RANGES) as Range[]).map((word) => [word, word] as const);

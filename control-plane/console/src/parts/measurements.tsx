@@ -3,7 +3,7 @@ import type { JSX } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import { now } from "../api/client";
 import { useLoad } from "../api/load";
-import type { MeasurementSeries, MonitorMeasurements } from "../api/types";
+import type { MeasurementSeries } from "../api/types";
 import { full, milliseconds } from "../time";
 import { HEIGHT, WIDTH } from "./areas";
 import { Axis } from "./axis";
@@ -24,7 +24,7 @@ export function MeasurementsCard({ id, names, interval }: { id: string; names: s
   const length = HOURS[range] * HOUR_MS;
   const from = useMemo(() => Math.floor((now() - length) / 60_000) * 60_000, [length]);
   const points = Math.max(1, Math.min(MOST_POINTS, Math.floor(length / milliseconds(interval))));
-  const { data, error } = useLoad<MonitorMeasurements>(`/monitors/${id}/measurements?points=${points}&from=${from}`, 30);
+  const { data, error } = useLoad("/monitors/{id}/measurements", { path: { id }, query: { points, from: String(from) } }, 30);
   const tabs = (Object.keys(HOURS) as Range[]).map((word) => [word, word] as const);
   return (
     <Card title="Measurements" aside={<Tabs label="Time of the measurements" value={range} options={tabs} choose={choose} />}>

@@ -2,7 +2,6 @@
 import type { JSX } from "preact";
 import { useRef } from "preact/hooks";
 import { useLoad } from "../api/load";
-import type { Page_Channel } from "../api/types";
 import { KIND } from "../words";
 import { Field, type Problems } from "./form";
 import { SECTIONS, type Section, isOf, valueAt, withValue } from "./options";
@@ -44,7 +43,7 @@ export interface FieldsProps {
 }
 
 export function Fields({ spec, problems, change }: FieldsProps): JSX.Element {
-  const channels = useLoad<Page_Channel>("/channels?limit=200").data?.items ?? [];
+  const channels = useLoad("/channels", { query: { limit: 200 } }).data?.items ?? [];
   const { kind = "http", labels } = spec;
   /** What another kind does not read would be refused. */
   const turn = (next: string): void => {

@@ -1,7 +1,8 @@
 // A new place for notifications.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { call } from "../api/client";
+import { answer, api } from "../api/client";
+import type { Draft } from "../api/types";
 import { ENTRIES, KINDS, type Kind, configOf } from "./channel-kinds";
 import { Action, Field, type Problems, Rest, Tabs, problemsOf } from "./form";
 import { SecretHint, SecretInput } from "./secret-hint";
@@ -13,9 +14,9 @@ export function NewChannel({ reload }: { reload: () => void }): JSX.Element {
   const [problems, setProblems] = useState<Problems>({});
   const [secret, setSecret] = useState("");
   const add = async (): Promise<void> => {
-    const config = configOf(kind, typed);
+    const config = configOf(kind, typed) as Draft["config"];
     try {
-      const { body } = await call<{ secret?: string | null }>("POST", "/channels", { name, kind, config });
+      const body = await answer(api.POST("/channels", { body: { name, kind, config } }));
       setSecret(body.secret ?? "");
       setName("");
       setTyped({});

@@ -1,4 +1,5 @@
 // What a form offers of each kind of check. Everything else is in the JSON view.
+import { methodValues, recordTypeValues } from "../api/types";
 
 export type Shape = "text" | "number" | "yes" | "list" | "labels" | "pairs" | "lines" | "long" | "json" | readonly string[];
 
@@ -92,7 +93,7 @@ export const SECTIONS: Section[] = [
     title: "Request and more",
     more: true,
     options: [
-      { at: "http.method", label: "Method", kinds: ["http"], as: ["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"] },
+      { at: "http.method", label: "Method", kinds: ["http"], as: [...methodValues] },
       { at: "http.redirects", label: "Redirects at most", kinds: ["http"], as: "number" },
       { at: "http.headers", label: "Headers, one a line", kinds: ["http"], as: "pairs", placeholder: "Accept: application/json" },
       { at: "http.body", label: "Body", kinds: ["http"], as: "long" },
@@ -101,7 +102,7 @@ export const SECTIONS: Section[] = [
       { at: "measure", label: "Numbers to keep, one a line", kinds: ["http", "flow"], as: "pairs", placeholder: "queue: response.json().waiting" },
       { at: "tcp.tls", label: "Speak TLS", kinds: ["tcp"], as: "yes" },
       { at: "icmp.packets", label: "Packets", kinds: ["icmp"], as: "number" },
-      { at: "dns.record", label: "Record", kinds: ["dns"], as: ["A", "AAAA", "CAA", "CNAME", "MX", "NS", "PTR", "SOA", "SRV", "TXT"] },
+      { at: "dns.record", label: "Record", kinds: ["dns"], as: [...recordTypeValues] },
       { at: "dns.server", label: "Ask this server", kinds: ["dns"], placeholder: "the host's own" },
       { at: "tls.starttls", label: "Begin without TLS, as", kinds: ["tls"], as: ["", "smtp", "imap", "pop3", "ftp", "ldap", "postgres", "mysql"] },
       { at: "network.family", label: "Addresses", kinds: [], as: ["any", "ipv4", "ipv6"] },

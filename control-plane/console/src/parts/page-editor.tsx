@@ -1,8 +1,8 @@
 // A status page's groups and parts, beside how it will look.
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { call } from "../api/client";
-import type { StatusPage, StatusPagePreview } from "../api/types";
+import { answer, api, byId } from "../api/client";
+import type { StatusPage } from "../api/types";
 import { Action, Field, type Problems, Rest, problemsOf } from "./form";
 import { Card } from "./page";
 import { BASE_PATH } from "../base";
@@ -30,7 +30,7 @@ export function PageEditor({ page, done }: EditorProps): JSX.Element {
   const text = JSON.stringify(body);
   useEffect(() => {
     const look = async (): Promise<void> => {
-      const { html } = (await call<StatusPagePreview>("POST", "/status-pages/preview", JSON.parse(text))).body;
+      const { html } = await answer(api.POST("/status-pages/preview", { body: JSON.parse(text) }));
       setShown(html.replace(/<script.*?<\/script>/, "").replaceAll('"status.', `"${BASE_PATH}/status/status.`));
     };
     // What is not complete yet has no preview, and that is no fault.
@@ -39,7 +39,7 @@ export function PageEditor({ page, done }: EditorProps): JSX.Element {
   }, [text]);
   const save = async (): Promise<void> => {
     try {
-      await (page ? call("PATCH", `/status-pages/${page.id}`, body) : call("POST", "/status-pages", body));
+      await (page ? api.PATCH("/status-pages/{id}", { ...byId(page.id), body }) : api.POST("/status-pages", { body }));
       done();
     } catch (refused) {
       setProblems(problemsOf(refused));

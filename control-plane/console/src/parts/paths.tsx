@@ -1,9 +1,9 @@
 // The routes from the regions to a target, side by side.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { call } from "../api/client";
+import { answer, api, byId } from "../api/client";
 import { useLoad } from "../api/load";
-import type { Hop, Incident, Paths, RegionPath } from "../api/types";
+import type { Hop, RegionPath } from "../api/types";
 import { full, millis } from "../time";
 import type { State } from "../words";
 import { Action } from "./form";
@@ -18,7 +18,7 @@ const fails = (path: RegionPath): number => Number(stateOf(path) === "down");
 
 /** Shows nothing unless connecting has failed. */
 export function IncidentPaths({ id }: { id: string }): JSX.Element | null {
-  const paths = useLoad<Incident>(`/incidents/${id}`, 5).data?.paths;
+  const paths = useLoad("/incidents/{id}", { path: { id } }, 5).data?.paths;
   return paths?.length ? (
     <Card title="Paths">
       <SideBySide paths={paths} />
@@ -29,7 +29,7 @@ export function IncidentPaths({ id }: { id: string }): JSX.Element | null {
 export function Trace({ id }: { id: string }): JSX.Element {
   const [traced, setTraced] = useState<{ id: string; paths: RegionPath[] }>();
   const ask = async (): Promise<void> => {
-    setTraced({ id, paths: (await call<Paths>("POST", `/monitors/${id}/trace`)).body.items });
+    setTraced({ id, paths: (await answer(api.POST("/monitors/{id}/trace", byId(id)))).items });
   };
   return (
     <Card title="Paths" aside={<Action act={ask}>Trace from every region</Action>}>

@@ -2,9 +2,9 @@
 import { Fragment, type JSX } from "preact";
 import { useState } from "preact/hooks";
 import { mayChange } from "../access";
-import { call, now } from "../api/client";
+import { answer, api, byId, now } from "../api/client";
 import { useLoad } from "../api/load";
-import type { Invitation, Me, People as Everybody } from "../api/types";
+import type { Invitation, Me, Role } from "../api/types";
 import { Action, Field, type Problems, Rest, problemsOf } from "./form";
 import { Card, Nothing } from "./page";
 import { PersonDetails, Standing } from "./person";
@@ -13,21 +13,21 @@ import { Time } from "./time";
 /** In rising order; each may do all that the ones before it may. */
 export const ROLES = [["viewer", "sees everything"], ["editor", "changes monitors and channels"], ["admin", "also regions, agents, people"], ["owner", "also owners"]] as const;
 
-export const RoleChoice = ({ value, most, choose, label }: { value: string; most: string; choose: (role: string) => void; label: string }): JSX.Element => (
-  <select aria-label={label} value={value} onChange={(event) => choose(event.currentTarget.value)}>
+export const RoleChoice = ({ value, most, choose, label }: { value: string; most: string; choose: (role: Role) => void; label: string }): JSX.Element => (
+  <select aria-label={label} value={value} onChange={(event) => choose(event.currentTarget.value as Role)}>
     {ROLES.slice(0, ROLES.findIndex(([role]) => role === most) + 1).map(([role, may]) => <option key={role} value={role}>{role}: {may}</option>)}
   </select>
 );
 
 export function People({ me }: { me: Me }): JSX.Element {
-  const { data, error, reload } = useLoad<Everybody>("/people", 15);
+  const { data, error, reload } = useLoad("/people", {}, 15);
   const [open, setOpen] = useState("");
-  const change = async (id: string, role: string): Promise<void> => {
-    await call("PATCH", `/people/${id}`, { role });
+  const change = async (id: string, role: Role): Promise<void> => {
+    await api.PATCH("/people/{id}", { ...byId(id), body: { role } });
     reload();
   };
-  const remove = (path: string) => async (): Promise<void> => {
-    await call("DELETE", path);
+  const withdraw = (email: string) => async (): Promise<void> => {
+    await api.DELETE("/people/invitations/{email}", { params: { path: { email } } });
     reload();
   };
   return (
@@ -52,7 +52,7 @@ export function People({ me }: { me: Me }): JSX.Element {
           {data.invited.map((one) => (
             <li key={one.email} class="channel">
               <span class="grow"><b>{one.email}</b> <small>invited as {one.role}, until <Time at={one.expires_at} now={now()} /></small></span>
-              <Action class="button small" act={remove(`/people/invitations/${encodeURIComponent(one.email)}`)}>Withdraw</Action>
+              <Action class="button small" act={withdraw(one.email)}>Withdraw</Action>
             </li>
           ))}
         </ul>
@@ -64,12 +64,12 @@ export function People({ me }: { me: Me }): JSX.Element {
 
 function Invite({ me, reload }: { me: Me; reload: () => void }): JSX.Element {
   const [email, setEmail] = useState("");
-  const [role, setRole] = useState("editor");
+  const [role, setRole] = useState<Role>("editor");
   const [made, setMade] = useState<Invitation | null>(null);
   const [problems, setProblems] = useState<Problems>({});
   const invite = async (): Promise<void> => {
     try {
-      setMade((await call<Invitation>("POST", "/people", { email, role })).body);
+      setMade(await answer(api.POST("/people", { body: { email, role } })));
       setProblems({});
       setEmail("");
       reload();

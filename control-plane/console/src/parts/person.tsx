@@ -1,9 +1,9 @@
 // What an admin can do with one person's account, and what ends with its removal.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { call, now } from "../api/client";
+import { api, byId, now } from "../api/client";
 import { useLoad } from "../api/load";
-import type { Me, Member, PersonAccess } from "../api/types";
+import type { Me, Member } from "../api/types";
 import { Action, Field } from "./form";
 import { Nothing } from "./page";
 import { Time } from "./time";
@@ -24,21 +24,21 @@ export function Standing({ person }: { person: Member }): JSX.Element | null {
 
 export function PersonDetails({ me, person, reload }: PersonProps): JSX.Element {
   const [subject, setSubject] = useState("");
-  const change = (method: string, part: string, body?: unknown) => async (): Promise<void> => {
-    await call(method, `/people/${person.id}${part}`, body);
+  const change = (request: () => Promise<unknown>) => async (): Promise<void> => {
+    await request();
     reload();
   };
   return (
     <div class="sunken">
       {person.second_factor && (
         <p><Action class="button small" sure={`Remove the second factor of ${person.email}? Make sure that they asked for it themselves.`}
-          act={change("DELETE", "/second-factor")}>Reset the second factor</Action></p>
+          act={change(() => api.DELETE("/people/{id}/second-factor", byId(person.id)))}>Reset the second factor</Action></p>
       )}
       {person.subject && (
         <p>
           Linked to <code>{person.subject}</code>{" "}
           <Action class="button small" sure={`Unlink ${person.email}? The provider can then no longer end their access.`}
-            act={change("DELETE", "/provider")}>Unlink</Action>
+            act={change(() => api.DELETE("/people/{id}/provider", byId(person.id)))}>Unlink</Action>
         </p>
       )}
       {!person.subject && me.provider && (
@@ -46,17 +46,17 @@ export function PersonDetails({ me, person, reload }: PersonProps): JSX.Element 
           <Field label="Subject at the provider (a refused sign-in shows it)" name="subject">
             <input value={subject} onInput={(event) => setSubject(event.currentTarget.value)} />
           </Field>
-          <Action act={change("PUT", "/provider", { subject })} disabled={subject === ""}>Link</Action>
+          <Action act={change(() => api.PUT("/people/{id}/provider", { ...byId(person.id), body: { subject } }))} disabled={subject === ""}>Link</Action>
         </div>
       )}
       <Access person={person} />
-      <Action sure={`Remove ${person.email}? All that is listed ends at once.`} act={change("DELETE", "")}>Remove {person.email}</Action>
+      <Action sure={`Remove ${person.email}? All that is listed ends at once.`} act={change(() => api.DELETE("/people/{id}", byId(person.id)))}>Remove {person.email}</Action>
     </div>
   );
 }
 
 function Access({ person }: { person: Member }): JSX.Element {
-  const { data, error, reload } = useLoad<PersonAccess>(`/people/${person.id}/access`);
+  const { data, error, reload } = useLoad("/people/{id}/access", { path: { id: person.id } });
   if (!data) return <Nothing error={error} loaded={false}> </Nothing>;
   return (
     <>
@@ -78,5 +78,5 @@ function Access({ person }: { person: Member }): JSX.Element {
 
 export const TakeOver = ({ id, name, reload }: { id: string; name: string; reload: () => void }): JSX.Element => (
   <Action class="button small" sure={`Take over ${name}? It goes on as your token. Anybody who has a copy can still use it.`}
-    act={async () => { await call("POST", `/api-tokens/${id}/take-over`); reload(); }}>Take over</Action>
+    act={async () => { await api.POST("/api-tokens/{id}/take-over", byId(id)); reload(); }}>Take over</Action>
 );

@@ -3,7 +3,6 @@ import type { JSX } from "preact";
 import { live } from "../api/board";
 import { href } from "../routes";
 import { useLoad } from "../api/load";
-import type { Page_Region } from "../api/types";
 import { plural } from "../time";
 import { FailureRate } from "./failure-rate";
 import { Field } from "./form";
@@ -16,7 +15,7 @@ export function Policy({ spec, problems, change }: FieldsProps): JSX.Element {
   const { policy = {} } = spec;
   const chosen = spec.regions ?? ["*"];
   const isAll = chosen.includes("*");
-  const known = useLoad<Page_Region>("/regions?limit=200").data?.items ?? [];
+  const known = useLoad("/regions", { query: { limit: 200 } }).data?.items ?? [];
   const isPublic = (region: string): boolean => !known.some((one) => one.name === region && one.private);
   const isChosen = (region: string): boolean => (isAll ? isPublic(region) : chosen.includes(region));
   const toggle = (region: string): void => {

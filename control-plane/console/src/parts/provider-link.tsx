@@ -1,8 +1,8 @@
 // Links the own account to the sign-in provider.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { call } from "../api/client";
-import type { BegunLink, Me } from "../api/types";
+import { answer, api } from "../api/client";
+import type { Me } from "../api/types";
 import { query } from "../routes";
 import { Action, Field } from "./form";
 import { Card } from "./page";
@@ -12,7 +12,7 @@ export function ProviderLink({ me, provider }: { me: Me; provider: string }): JS
   const [code, setCode] = useState("");
   const refusal = query.value.get("refused");
   const link = async (): Promise<void> => {
-    location.assign((await call<BegunLink>("POST", "/me/provider", { password, code })).body.url);
+    location.assign((await answer(api.POST("/me/provider", { body: { password, code } }))).url);
   };
   if (me.linked) return <Card title={provider}><p>Your account is linked. You sign in with the account of your company.</p></Card>;
   return (

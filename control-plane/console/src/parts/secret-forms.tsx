@@ -1,7 +1,7 @@
 // The forms that create, rotate and change a named secret.
 import type { ComponentChildren, JSX } from "preact";
 import { useState } from "preact/hooks";
-import { Refused, call } from "../api/client";
+import { Refused, api, byId } from "../api/client";
 import type { Secret } from "../api/types";
 import { EMPTY_DRAFT, type SecretDraft, draftOf, newSecret, secretChange } from "../secrets";
 import { Action, Field, type Problems, Rest, problemsOf } from "./form";
@@ -50,7 +50,7 @@ export function NewSecret({ added }: { added: () => void }): JSX.Element {
     <details class="sunken">
       <summary>Add a secret</summary>
       <SecretForm key={count} first={EMPTY_DRAFT} button="Add" shown={["name", "hosts"]}
-        send={(draft) => call("POST", "/secrets", newSecret(draft))} saved={() => { setCount(count + 1); added(); }}>
+        send={(draft) => api.POST("/secrets", { body: newSecret(draft) })} saved={() => { setCount(count + 1); added(); }}>
         {(fields) => (
           <>
             <Field label="Name" name="name" problems={fields.problems}>
@@ -73,7 +73,7 @@ interface EditProps {
 export const RotateSecret = ({ secret, saved, cancel }: EditProps): JSX.Element => (
   <div class="sunken">
     <SecretForm first={EMPTY_DRAFT} button="Save" shown={[]} saved={saved} cancel={cancel}
-      send={({ value }) => call("PATCH", `/secrets/${secret.id}`, { value })}>
+      send={({ value }) => api.PATCH("/secrets/{id}", { ...byId(secret.id), body: { value } })}>
       {(fields) => <ValueField {...fields} hint="Its monitors and channels use the new value within seconds." />}
     </SecretForm>
   </div>
@@ -85,7 +85,7 @@ export function ChangeSecret({ secret, saved, cancel }: EditProps): JSX.Element 
   return (
     <div class="sunken">
       <SecretForm first={draftOf(secret)} button="Save" shown={["hosts"]} saved={saved} cancel={cancel}
-        send={(draft) => call("PATCH", `/secrets/${secret.id}`, secretChange(draft), { "If-Match": `"${revision}"` })}>
+        send={(draft) => api.PATCH("/secrets/{id}", { ...byId(secret.id), body: secretChange(draft), headers: { "If-Match": `"${revision}"` } })}>
         {(fields) => <SecretFields {...fields} valueHint="Leave it empty to keep the present value." />}
       </SecretForm>
     </div>

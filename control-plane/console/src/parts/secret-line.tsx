@@ -2,7 +2,7 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { isAdmin, mayRotate } from "../access";
-import { call, now } from "../api/client";
+import { api, byId, now } from "../api/client";
 import type { Me, Secret, SecretUse } from "../api/types";
 import { href } from "../routes";
 import { reference } from "../secrets";
@@ -39,7 +39,7 @@ export function SecretLine({ secret, me, reload }: SecretLineProps): JSX.Element
     setStatus(`Copied ${reference(secret.name)}`);
   };
   const remove = async (): Promise<void> => {
-    await call("DELETE", `/secrets/${secret.id}`);
+    await api.DELETE("/secrets/{id}", byId(secret.id));
     reload();
   };
   return (

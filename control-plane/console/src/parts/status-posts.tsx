@@ -1,9 +1,9 @@
 // What people write on status pages.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { call, now } from "../api/client";
+import { api, byId, now } from "../api/client";
 import { useLoad } from "../api/load";
-import type { Page_StatusPost, StatusPage, StatusPost } from "../api/types";
+import type { NewStatusUpdate, PostState, StatusPage, StatusPost } from "../api/types";
 import { full } from "../time";
 import { Action, Field, type Problems, Rest, Tabs, problemsOf } from "./form";
 import { Card, Nothing } from "./page";
@@ -20,7 +20,7 @@ const isOver = (post: StatusPost): boolean =>
   post.updates.some((update) => update.state === "over") || (post.kind === "maintenance" && Date.parse(post.ends_at ?? "") < now());
 
 export function StatusPosts({ pages }: { pages: StatusPage[] }): JSX.Element {
-  const { data, error, reload } = useLoad<Page_StatusPost>("/status-posts?limit=50", 10);
+  const { data, error, reload } = useLoad("/status-posts", { query: { limit: 50 } }, 10);
   return (
     <Card title="Posts">
       <NewPost pages={pages} reload={reload} />
@@ -36,7 +36,7 @@ function Post({ post, reload }: { post: StatusPost; reload: () => void }): JSX.E
   const [state, setState] = useState(states[0]?.[0] ?? "over");
   const [text, setText] = useState("");
   const write = async (): Promise<void> => {
-    await call("POST", `/status-posts/${post.id}/updates`, { state, text });
+    await api.POST("/status-posts/{id}/updates", { ...byId(post.id), body: { state: state as PostState, text } });
     setText("");
     reload();
   };
@@ -56,7 +56,7 @@ function Post({ post, reload }: { post: StatusPost; reload: () => void }): JSX.E
           <Action class="button small" act={write} disabled={text === ""}>Post</Action>
         </>
       )}
-      <Action class="button small" sure={`Delete ${post.title}?`} act={async () => { await call("DELETE", `/status-posts/${post.id}`); reload(); }}>Delete</Action>
+      <Action class="button small" sure={`Delete ${post.title}?`} act={async () => { await api.DELETE("/status-posts/{id}", byId(post.id)); reload(); }}>Delete</Action>
     </li>
   );
 }
@@ -73,9 +73,9 @@ function NewPost({ pages, reload }: { pages: StatusPage[]; reload: () => void })
   const all = pages.find((one) => one.name === page)?.groups.flatMap((group) => group.parts.map((part) => part.name)) ?? [];
   const add = async (): Promise<void> => {
     const planned = kind === "maintenance" ? { starts_at: new Date(from).toISOString(), ends_at: new Date(to).toISOString() } : {};
-    const updates = [{ state: kind === "maintenance" ? "planned" : "looking", text }];
+    const updates: NewStatusUpdate[] = [{ state: kind === "maintenance" ? "planned" : "looking", text }];
     try {
-      await call("POST", "/status-posts", { page, kind, title, parts, updates, ...planned });
+      await api.POST("/status-posts", { body: { page, kind, title, parts, updates, ...planned } });
       setProblems({});
       setTitle("");
       setText("");

@@ -1,7 +1,7 @@
 // A channel's own title and text, with what they become.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { call } from "../api/client";
+import { answer, api } from "../api/client";
 import type { Channel, ChannelPreview } from "../api/types";
 import { Action, Field, type Problems, Rest, problemsOf } from "./form";
 
@@ -25,8 +25,8 @@ export function Words({ channel, save }: WordsProps): JSX.Element {
   };
   // Its words do not depend on where they go.
   const preview = async (): Promise<void> => {
-    const draft = { kind: "email", config: { to: ["somebody@example.com"] }, templates: given };
-    setShown((await call<ChannelPreview>("POST", "/channels/preview", draft)).body.items);
+    const draft = { kind: "email" as const, config: { to: ["somebody@example.com"] }, templates: given };
+    setShown((await answer(api.POST("/channels/preview", { body: draft }))).items);
   };
   return (
     <details>

@@ -2,9 +2,9 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { mayTakeOver } from "../access";
-import { call, now } from "../api/client";
+import { answer, api, byId, now } from "../api/client";
 import { useLoad } from "../api/load";
-import type { ApiTokens as Tokens, MadeApiToken, Me } from "../api/types";
+import type { MadeApiToken, Me, Role } from "../api/types";
 import { Action, Field, type Problems, Rest, problemsOf } from "./form";
 import { Card, Nothing } from "./page";
 import { RoleChoice } from "./people";
@@ -15,8 +15,8 @@ const DAY_MS = 86_400_000;
 const LIVES = [["90", "90 days"], ["365", "a year"], ["", "until it is revoked"]] as const;
 
 export function ApiTokens(): JSX.Element {
-  const { data, error, reload } = useLoad<Tokens>("/api-tokens", 15);
-  const me = useLoad<Me>("/me").data;
+  const { data, error, reload } = useLoad("/api-tokens", {}, 15);
+  const me = useLoad("/me").data;
   return (
     <Card title="API tokens">
       {data && data.items.length > 0 ? (
@@ -28,7 +28,7 @@ export function ApiTokens(): JSX.Element {
               <small>{token.expires_at ? <>until <Time at={token.expires_at} now={now()} /></> : "no end"}</small>
               {mayTakeOver(me, token.person) && <TakeOver id={token.id} name={token.name} reload={reload} />}
               <Action class="button small" sure={`Revoke ${token.name}? Programs that use it are refused at once.`}
-                act={async () => { await call("DELETE", `/api-tokens/${token.id}`); reload(); }}>Revoke</Action>
+                act={async () => { await api.DELETE("/api-tokens/{id}", byId(token.id)); reload(); }}>Revoke</Action>
             </li>
           ))}
         </ul>
@@ -40,14 +40,14 @@ export function ApiTokens(): JSX.Element {
 
 function NewToken({ me, reload }: { me: Me | undefined; reload: () => void }): JSX.Element {
   const [name, setName] = useState("");
-  const [role, setRole] = useState("editor");
+  const [role, setRole] = useState<Role>("editor");
   const [days, setDays] = useState<string>("90");
   const [made, setMade] = useState<MadeApiToken | null>(null);
   const [problems, setProblems] = useState<Problems>({});
   const make = async (): Promise<void> => {
     const expires_at = days ? new Date(now() + Number(days) * DAY_MS).toISOString() : null;
     try {
-      setMade((await call<MadeApiToken>("POST", "/api-tokens", { name, role, expires_at })).body);
+      setMade(await answer(api.POST("/api-tokens", { body: { name, role, expires_at } })));
       setProblems({});
       setName("");
       reload();

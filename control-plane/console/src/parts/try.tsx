@@ -1,8 +1,8 @@
 // One check from each region, now, of a monitor that need not be saved.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { call, lines } from "../api/client";
-import type { Check, CheckResult } from "../api/types";
+import { STREAMED, answer, api, byId, lines } from "../api/client";
+import type { Check, CheckResult, MonitorSpec } from "../api/types";
 import { millis } from "../time";
 import { reason } from "../words";
 import { Action, type Problems, problemsOf } from "./form";
@@ -33,8 +33,8 @@ export function Try({ saved, monitor, refuse }: TryProps): JSX.Element {
   const ask = async (): Promise<void> => {
     setDone(false);
     try {
-      if (saved) setSeen((await call<Check>("POST", `/monitors/${saved}/check`)).body);
-      else await lines<Check>("/checks", monitor?.(), setSeen);
+      if (saved) setSeen(await answer(api.POST("/monitors/{id}/check", byId(saved))));
+      else await lines<Check>(api.POST("/checks", { ...STREAMED, body: monitor?.() as MonitorSpec }), setSeen);
       setDone(true);
       refuse?.({});
     } catch (refused) {

@@ -1,7 +1,7 @@
 // The versions of the agents, compared. It appears while they differ or one is too old.
 import type { JSX } from "preact";
 import { useLoad } from "../api/load";
-import type { AgentVersions, SomeMonitors } from "../api/types";
+import type { SomeMonitors } from "../api/types";
 import { plural } from "../time";
 import { Glyph } from "./glyph";
 import { Card } from "./page";
@@ -12,7 +12,7 @@ function some({ count, monitors }: SomeMonitors): string {
 }
 
 export function Versions(): JSX.Element | null {
-  const { data } = useLoad<AgentVersions>("/agents/versions", 30);
+  const { data } = useLoad("/agents/versions", {}, 30);
   if (!data || (data.items.length < 2 && data.items.every((item) => item.lacks.length === 0))) return null;
   return (
     <Card title="Versions">

@@ -1,0 +1,23 @@
+// Components whose script is loaded when they are first shown.
+import { signal } from "@preact/signals";
+import type { ComponentType, JSX } from "preact";
+import { useEffect } from "preact/hooks";
+
+export function lazy<Props extends object>(load: () => Promise<ComponentType<Props>>): (props: Props) => JSX.Element | null {
+  const loaded = signal<ComponentType<Props> | null>(null);
+  const failed = signal(false);
+  return function Lazy(props) {
+    useEffect(() => {
+      load().then((component) => { loaded.value = component; }, () => { failed.value = true; });
+    }, []);
+    const Component = loaded.value;
+    if (Component) return <Component {...props} />;
+    // An upgrade removes the scripts that an open tab knows.
+    return failed.value ? (
+      <p class="nothing refused" role="alert">
+        This part could not be loaded. The control plane may have been upgraded.{" "}
+        <button type="button" class="button" onClick={() => location.reload()}>Reload</button>
+      </p>
+    ) : null;
+  };
+}
