@@ -3,6 +3,8 @@ import "./styles/tokens.css";
 import "./styles/base.css";
 import "./styles/parts.css";
 import "./styles/pages.css";
+import "./styles/controls.css";
+import "./colours";
 import "./keys";
 import { Activity, Bell, Globe, KeyRound, LayoutGrid, Megaphone, Search, Settings as Gear, TriangleAlert, Wrench } from "lucide-preact";
 import { type JSX, render } from "preact";

@@ -1,9 +1,9 @@
 // The own account, people and their programs, who changed what, and the installation's disk.
-import { signal } from "@preact/signals";
 import type { JSX } from "preact";
 import { isAdmin } from "../access";
 import { signOut } from "../api/client";
 import { useLoad } from "../api/load";
+import { colours } from "../colours";
 import { letters } from "../keys";
 import { Account } from "../parts/account";
 import { AuditLog } from "../parts/audit-log";
@@ -14,16 +14,7 @@ import { ApiTokens } from "../parts/tokens";
 import { narrow, query } from "../routes";
 import { bytes, showUtc, utc } from "../time";
 
-const STORE = "hyperverge-colours";
 const COLOURS = [["", "System theme"], ["light", "Light"], ["dark", "Dark"]] as const;
-type Colours = (typeof COLOURS)[number][0];
-
-export const colours = signal((localStorage.getItem(STORE) ?? "") as Colours);
-colours.subscribe((word) => {
-  localStorage.setItem(STORE, word);
-  if (word) document.documentElement.dataset.colours = word;
-  else delete document.documentElement.dataset.colours;
-});
 
 const PARTS = [["", "Account"], ["people", "People"], ["tokens", "API tokens"], ["audit", "Audit log"], ["disk", "Database"]] as const;
 type Part = (typeof PARTS)[number][0];

@@ -1,9 +1,12 @@
 // Fields, buttons and what a form says when it is refused.
 import type { ComponentChildren, JSX } from "preact";
-import { useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import { Refused } from "../api/client";
 import { may } from "../api/me";
 import type { Role } from "../api/types";
+import { reveal, useReveal } from "./reveal";
+
+const CHANGED_MEANWHILE = "This changed while you edited it. Cancel, and open the form again.";
 
 /** Rules that were broken, by field. */
 export type Problems = Record<string, string>;
@@ -12,6 +15,12 @@ export function problemsOf(error: unknown): Problems {
   if (!(error instanceof Refused) || error.fields.length === 0) return { "": (error as Error).message };
   return Object.fromEntries(error.fields.map(({ field, rule }) => [field, rule]));
 }
+
+const isWithin = (field: string, own: string): boolean => field === own || field.startsWith(`${own}.`) || field.startsWith(`${own}[`);
+
+/** The first broken rule of these fields, or of their parts. */
+export const ruleOf = (problems: Problems, names: string[]): string | undefined =>
+  Object.entries(problems).find(([field]) => names.some((own) => isWithin(field, own)))?.[1];
 
 interface FieldProps {
   label: string;
@@ -25,15 +34,15 @@ interface FieldProps {
 }
 
 export function Field({ label, name, problems = {}, also = [], hint, unit, children }: FieldProps): JSX.Element {
-  const broken = Object.keys(problems).find((field) => [name, ...also].some((own) => field === own || field.startsWith(`${own}.`) || field.startsWith(`${own}[`)));
+  const broken = ruleOf(problems, [name, ...also]);
   return (
-    <label class={broken ? "field refused" : "field"}>
+    <label ref={useReveal<HTMLLabelElement>(broken)} class={broken ? "field refused" : "field"}>
       <span class="label">{label}</span>
       <span class="control">
         {children}
         {unit && <span class="unit">{unit}</span>}
       </span>
-      {broken !== undefined && <span class="rule" role="alert">{problems[broken]}</span>}
+      {broken !== undefined && <span class="rule" role="alert">{broken}</span>}
       {hint && broken === undefined && <span class="hint">{hint}</span>}
     </label>
   );
@@ -41,9 +50,42 @@ export function Field({ label, name, problems = {}, also = [], hint, unit, child
 
 /** What no field shows. */
 export function Rest({ problems, shown }: { problems: Problems; shown: string[] }): JSX.Element | null {
-  const rest = Object.entries(problems).filter(([field]) => !shown.some((own) => own !== "" && field.startsWith(own)));
-  if (rest.length === 0) return null;
-  return <p class="refusal" role="alert">{rest.map(([field, rule]) => `${field} ${rule}`.trim()).join("; ")}</p>;
+  const rest = Object.entries(problems).filter(([field]) => !shown.some((own) => own !== "" && isWithin(field, own)));
+  const text = rest.map(([field, rule]) => `${field} ${rule}`.trim()).join("; ");
+  const element = useReveal<HTMLParagraphElement>(text);
+  return text ? <p ref={element} class="refusal" role="alert">{text}</p> : null;
+}
+
+interface FormProps {
+  send: () => Promise<unknown>;
+  submit: string;
+  cancel?: () => void;
+  /** The fields that show their own errors. */
+  shown: string[];
+  children: (problems: Problems) => ComponentChildren;
+}
+
+/** Sends on Enter, and keeps what was typed when the API refuses it. */
+export function Form({ send, submit, cancel, shown, children }: FormProps): JSX.Element {
+  const [problems, setProblems] = useState<Problems>({});
+  const attempt = async (): Promise<void> => {
+    try {
+      await send();
+      setProblems({});
+    } catch (refused) {
+      setProblems(refused instanceof Refused && refused.status === 412 ? { "": CHANGED_MEANWHILE } : problemsOf(refused));
+    }
+  };
+  return (
+    <form onSubmit={(event) => event.preventDefault()}>
+      {children(problems)}
+      <Rest problems={problems} shown={shown} />
+      <div class="inline form-buttons">
+        <Action type="submit" class="button main" act={attempt}>{submit}</Action>
+        {cancel && <button type="button" class="button" onClick={cancel}>Cancel</button>}
+      </div>
+    </form>
+  );
 }
 
 interface ActionProps {
@@ -65,7 +107,12 @@ interface ActionProps {
 export function Action({ act, children, class: kind, sure, disabled, by, type = "button", needs }: ActionProps): JSX.Element | null {
   const [busy, setBusy] = useState(false);
   const [error, setError] = useState("");
+  const button = useRef<HTMLButtonElement>(null);
+  useEffect(() => {
+    if (error) button.current?.nextElementSibling?.scrollIntoView({ block: "nearest" });
+  }, [error]);
   const press = async (): Promise<void> => {
+    if (type === "submit" && button.current?.form?.checkValidity() === false) return reveal(button.current);
     if (sure && !window.confirm(sure)) return;
     setBusy(true);
     setError("");
@@ -75,12 +122,14 @@ export function Action({ act, children, class: kind, sure, disabled, by, type = 
       setError(Object.entries(problemsOf(refused)).map((pair) => pair.join(" ").trim()).join("; "));
     } finally {
       setBusy(false);
+      // Also when the same error comes a second time.
+      if (type === "submit") requestAnimationFrame(() => reveal(button.current));
     }
   };
   if (needs && !may(needs)) return null;
   return (
     <span class="action">
-      <button type={type} class={kind ?? "button"} disabled={busy || disabled} aria-busy={busy} data-key={by} onClick={press}>
+      <button ref={button} type={type} class={kind ?? "button"} disabled={busy || disabled} aria-busy={busy} data-key={by} onClick={press}>
         {children}
       </button>
       {error && <span class="rule" role="alert">{error}</span>}

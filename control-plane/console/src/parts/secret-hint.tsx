@@ -1,5 +1,7 @@
 // Points the forms of monitors and channels to named secrets.
+import { Eye, EyeOff } from "lucide-preact";
 import type { JSX } from "preact";
+import { useState } from "preact/hooks";
 import { useSecrets } from "../api/secrets";
 import { href } from "../routes";
 import { reference } from "../secrets";
@@ -12,10 +14,21 @@ interface SecretInputProps {
   placeholder?: string;
 }
 
-/** Takes a secret or a reference, and suggests the references that `SecretHint` lists. The browser keeps no copy. */
-export const SecretInput = ({ value, change, placeholder }: SecretInputProps): JSX.Element => (
-  <input type="text" list={LIST} autocomplete="off" spellcheck={false} placeholder={placeholder} value={value} onInput={(event) => change(event.currentTarget.value)} />
-);
+/** Masks a secret. After `{{` it shows the text, and suggests the references that `SecretHint` lists. */
+export function SecretInput({ value, change, placeholder }: SecretInputProps): JSX.Element {
+  const [isShown, setShown] = useState(false);
+  const isReference = /^\{\{[\w.-]*\}{0,2}$/.test(value);
+  const kind = isShown || isReference ? ({ type: "text", list: LIST, autocomplete: "off" } as const) : ({ type: "password", autocomplete: "new-password" } as const);
+  // Typing replaces the marker of a stored secret.
+  const select = (input: HTMLInputElement): void => (value.includes("__redacted__") ? input.select() : undefined);
+  return (
+    <span class="secret-input">
+      <input {...kind} spellcheck={false} onFocus={(event) => select(event.currentTarget)}
+        placeholder={placeholder} value={value} onInput={(event) => change(event.currentTarget.value)} />
+      <button type="button" title={isShown ? "Hide" : "Show"} onClick={() => setShown(!isShown)}>{isShown ? <EyeOff aria-hidden="true" /> : <Eye aria-hidden="true" />}</button>
+    </span>
+  );
+}
 
 /** One for each page. Its link opens a new tab, so that the form keeps what was typed. */
 export function SecretHint({ fields }: { fields: string }): JSX.Element {

@@ -1,0 +1,42 @@
+// What typed text means in a picker.
+
+export interface Option {
+  value: string;
+  /** Shown beside the value, and searched too. */
+  note?: string;
+}
+
+/** The API reads `My Website` as `my-website`. */
+export const slug = (text: string): string => text.toLowerCase().split(/[\s._-]+/).filter(Boolean).join("-");
+
+/** The option that `text` names, in whatever case. */
+export const named = (options: readonly Option[], text: string): Option | undefined =>
+  options.find(({ value }) => value === text) ?? options.find(({ value }) => value.toLowerCase() === text.toLowerCase());
+
+/** The options that contain every word of `text`. The one that it names comes first. */
+export function matching(options: readonly Option[], text: string): Option[] {
+  const words = text.toLowerCase().split(/[\s=-]+/);
+  const exact = named(options, text);
+  const others = options.filter((option) => option !== exact && words.every((word) => `${option.value} ${option.note ?? ""}`.toLowerCase().includes(word)));
+  return exact ? [exact, ...others] : others;
+}
+
+export const labelTexts = (labels: Record<string, string>): string[] => Object.entries(labels).map((pair) => pair.join(":"));
+
+/** Reads `name:value` or `name=value`. */
+export function labelPair(text: string): [string, string] {
+  const [name = "", value = ""] = text.split(/[:=](.*)/s).map((word) => word.trim());
+  return [name, value];
+}
+
+/** Why `text` cannot join the labels in `chosen`. */
+export function labelProblem(text: string, chosen: string[]): string | undefined {
+  const [name, value] = labelPair(text);
+  if (!name || !value) return `Write "${text}" with a name and a value, such as team:payments.`;
+  const other = chosen.find((label) => labelPair(label)[0] === name);
+  return other && `A monitor has one value for "${name}". Remove ${other} first.`;
+}
+
+/** Whether `labels` has all of `wanted`, in which `*` stands for any value. */
+export const hasLabels = (labels: Record<string, string>, wanted: Record<string, string>): boolean =>
+  Object.entries(wanted).every(([name, value]) => Object.hasOwn(labels, name) && (value === "*" || labels[name] === value));

@@ -1,0 +1,79 @@
+// Pickers of monitors, labels, channels and regions, and the monitors that a choice matches.
+import { computed } from "@preact/signals";
+import type { JSX } from "preact";
+import { live } from "../api/board";
+import { useAll } from "../api/load";
+import { type Option, hasLabels, labelPair, labelProblem, labelTexts, slug } from "../choices";
+import { plural } from "../time";
+import { Picker, type PickerProps } from "./picker";
+
+const MAX_NAMED = 8;
+const RELOAD_SECONDS = 15;
+
+const allMonitors = computed(() => [...(live.value?.items.values() ?? [])].sort((a, b) => (a.name < b.name ? -1 : 1)));
+const allLabels = computed(() => [...Map.groupBy(allMonitors.value.flatMap(({ labels }) => labelTexts(labels)), String)]
+  .map(([value, uses]) => ({ value, note: plural(uses.length, "monitor") }))
+  .sort((a, b) => a.value.localeCompare(b.value)));
+
+const nameProblem = (name: string): string | undefined => (/^([a-z0-9-]+|\*)$/.test(name) ? undefined : `"${name}" is not a name. Names have letters, digits and hyphens.`);
+
+interface NamesProps extends PickerProps {
+  noun: string;
+  /** Absent until they are loaded. Any name is taken meanwhile. */
+  options: Option[] | undefined;
+  free?: boolean;
+}
+
+function NamePicker({ noun, options, free, ...props }: NamesProps): JSX.Element {
+  const missing = props.value.filter((name) => name !== "*" && options?.every(({ value }) => value !== name));
+  const warning = missing.length > 0 ? `No ${noun} is called ${missing.join(" or ")}.` : undefined;
+  return <Picker {...props} options={options ?? []} free={free || !options} normalise={slug} refuse={nameProblem} warning={warning} />;
+}
+
+export function MonitorPicker({ without = [], ...props }: PickerProps & { free?: boolean; without?: string[] }): JSX.Element {
+  const options = allMonitors.value.filter(({ name }) => !without.includes(name)).map(({ name, target }) => ({ value: name, note: target }));
+  return <NamePicker {...props} noun="monitor" options={live.value ? options : undefined} />;
+}
+
+export function ChannelPicker(props: PickerProps): JSX.Element {
+  const options = useAll("/channels", RELOAD_SECONDS).data?.map(({ name, kind, enabled }) => ({ value: name, note: enabled ? kind.replace("_", " ") : "disabled" }));
+  return <NamePicker {...props} noun="channel" options={options} />;
+}
+
+export function RegionPicker(props: PickerProps): JSX.Element {
+  const options = useAll("/regions", RELOAD_SECONDS).data?.map((region) => ({ value: region.name, note: `${region.private ? "private, " : ""}${plural(region.agents, "agent")}` }));
+  return <NamePicker {...props} noun="region" options={options} />;
+}
+
+export function LabelPicker({ value, change, ...props }: PickerProps<Record<string, string>>): JSX.Element {
+  // The name of a stored label may contain a colon, so its text is not read again.
+  const pairOf = (text: string): [string, string] =>
+    [value, ...allMonitors.value.map(({ labels }) => labels)].flatMap((labels) => Object.entries(labels)).find((pair) => pair.join(":") === text) ?? labelPair(text);
+  return (
+    <Picker {...props} free options={allLabels.value} normalise={(text) => text.replace(/\s*[:=]\s*/, ":")} refuse={labelProblem}
+      value={labelTexts(value)} change={(texts) => change(Object.fromEntries(texts.map(pairOf)))} />
+  );
+}
+
+interface MatchesProps {
+  monitors?: string[];
+  labels?: Record<string, string>;
+  /** A monitor needs the name or the labels, not both. */
+  either?: boolean;
+}
+
+export function Matches({ monitors = [], labels = {}, either }: MatchesProps): JSX.Element | null {
+  if (!live.value) return null;
+  const [byName, byLabel] = [monitors.length > 0, Object.keys(labels).length > 0];
+  const names = allMonitors.value.filter((monitor) => {
+    const [isNamed, isLabelled] = [monitors.includes(monitor.name), hasLabels(monitor.labels, labels)];
+    return either ? isNamed || (byLabel && isLabelled) : (isNamed || !byName) && isLabelled;
+  }).map(({ name }) => name);
+  const more = names.length > MAX_NAMED ? ` and ${names.length - MAX_NAMED} more` : "";
+  const both = byName && byLabel && !either ? " A monitor needs one of the names and all of the labels." : "";
+  return (
+    <p class={names.length > 0 ? "hint matches" : "hint matches caution"} aria-live="polite">
+      {names.length > 0 ? `Matches ${plural(names.length, "monitor")}: ${names.slice(0, MAX_NAMED).join(", ")}${more}.` : "Matches no monitor."}{both}
+    </p>
+  );
+}
