@@ -59,7 +59,7 @@ pub struct Incident {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct IncidentSubject {
-    /// `monitor`, `agent`, `region`, `database` or `channel`.
+    /// `monitor`, `agent`, `region`, `database`, `channel`, `secret` or `latency`.
     pub kind: String,
     pub id: String,
     pub name: String,

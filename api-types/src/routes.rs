@@ -55,7 +55,8 @@ pub struct RouteMatch {
     pub severity: Vec<Severity>,
     /// `local`, `regional` or `global`. Empty matches `regional` and `global`.
     pub scope: Vec<Scope>,
-    /// `monitor`, `agent`, `region`, `database`, `channel` or `secret`. Empty matches `monitor`.
+    /// `monitor`, `agent`, `region`, `database`, `channel`, `secret` or `latency`. Empty matches
+    /// `monitor`.
     pub subject: Vec<SubjectKind>,
 }
 
@@ -82,7 +83,7 @@ pub struct RouteTest {
     /// `local`, `regional` or `global` (the default).
     #[serde(skip_serializing_if = "Option::is_none")]
     pub scope: Option<Scope>,
-    /// `monitor` (the default), `agent`, `region`, `database` or `channel`.
+    /// `monitor` (the default), `agent`, `region`, `database`, `channel`, `secret` or `latency`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub subject: Option<SubjectKind>,
     /// When the incident begins, for routes with `hours`. The default is now.

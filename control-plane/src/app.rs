@@ -27,8 +27,9 @@ use crate::shared::Shared;
 use crate::startup::{self, Configured, known_keys};
 use crate::store::{Store, StoreError, leases, sealing};
 use crate::tasks::{
-    capacity, census, certificates, channels, compaction, confirmations, correlator, liveness,
-    planner, presence, provider, record, retention, secrets, status_pages, traces, trials, upkeep,
+    capacity, census, certificates, channels, compaction, confirmations, correlator, latency,
+    liveness, planner, presence, provider, record, retention, secrets, status_pages, traces,
+    trials, upkeep,
 };
 use anyhow::{Context, bail};
 use futures_util::FutureExt;
@@ -206,6 +207,7 @@ impl App {
             tasks.spawn("correlator", correlator::run(shared.clone(), stop.clone()));
             tasks.spawn("follow_ups", correlator::follow_ups::run(shared.clone(), stop.clone()));
             tasks.spawn("certificates", certificates::run(shared.clone(), stop.clone()));
+            tasks.spawn("latency", latency::run(shared.clone(), stop.clone()));
             tasks.spawn("record", record::run(shared.clone(), stop.clone()));
             tasks.spawn("capacity", capacity::run(shared.clone(), stop.clone()));
             tasks.spawn("channels", channels::run(shared.clone(), stop.clone()));

@@ -3,6 +3,7 @@
 //! A number here bounds a queue, a body, a page or a wait. What an operator may
 //! want to change is a setting instead (`[limits]`).
 
+mod comparison;
 mod generation;
 mod jobs;
 mod keys;
@@ -13,6 +14,7 @@ mod secrets;
 mod subscribers;
 mod traces;
 
+pub use comparison::*;
 pub use generation::*;
 pub use jobs::*;
 pub use keys::*;

@@ -57,6 +57,7 @@ pub struct Settings {
     pub retention: RetentionSettings,
     pub correlator: CorrelatorSettings,
     pub certificates: CertificateSettings,
+    pub latency: LatencySettings,
     pub liveness: LivenessSettings,
     pub watchdog: WatchdogSettings,
     pub limits: LimitsSettings,
@@ -160,6 +161,20 @@ pub struct RetentionSettings {
 pub struct CorrelatorSettings {
     /// How long a notification waits for others with the same cause. 0s is allowed.
     pub group_wait: Span,
+}
+
+/// `[latency]`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct LatencySettings {
+    /// Whether to learn the usual durations of checks, and to find slowdowns.
+    pub learn: bool,
+}
+
+impl Default for LatencySettings {
+    fn default() -> Self {
+        Self { learn: true }
+    }
 }
 
 /// `[certificates]`.

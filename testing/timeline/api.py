@@ -12,6 +12,7 @@ from .limits import REQUEST_DEADLINE
 from .spans import Span
 
 OWNER = {"email": "owner@example.com", "password": "correct horse 9 battery"}
+STORED = 'hyperverge_ingest_rows_total{outcome="stored"}'
 
 
 class Api:
@@ -43,6 +44,11 @@ class Api:
         if status >= 300:
             raise Broken(f"{method} {path} {body or ''} answers {status}: {text.decode()}")
         return json.loads(text) if text else None
+
+    def metric(self, series: str) -> float:
+        """The value of a metric with its labels, or 0 before its first sample."""
+        lines = self.exchange("GET", "/metrics")[1].decode().splitlines()
+        return next((float(line.split()[-1]) for line in lines if line.startswith(series)), 0.0)
 
     def register(self) -> None:
         self.call("POST", "auth/register", OWNER)

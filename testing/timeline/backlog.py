@@ -5,7 +5,6 @@ A shorter `--interval` makes the wait shorter, and the live load afterwards high
 """
 
 import argparse
-import os
 import selectors
 import socket
 import sys
@@ -16,6 +15,7 @@ from contextlib import closing, suppress
 from datetime import datetime
 from pathlib import Path
 
+from .api import STORED
 from .clock import sleep, wait_for
 from .installation import Installation
 from .limits import REGIONS
@@ -28,7 +28,6 @@ APPLIED_AT_ONCE = 1_000
 # One of these monitors fails after the other.
 WITNESSES = 100
 DEADLINE = 900.0
-STORED = 'hyperverge_ingest_rows_total{outcome="stored"}'
 
 
 def listen(installation: Installation) -> list[str]:
@@ -77,23 +76,17 @@ class Witness:
 
 
 def stored(installation: Installation) -> float:
-    lines = installation.api.exchange("GET", "/metrics")[1].decode().splitlines()
-    return next((float(line.split()[-1]) for line in lines if line.startswith(STORED)), 0.0)
+    return installation.api.metric(STORED)
 
 
 def oldest_heartbeat(installation: Installation) -> float:
     return min(datetime.fromisoformat(one["last_heartbeat_at"]).timestamp() for one in installation.api.items("agents"))
 
 
-def processor_time(installation: Installation) -> float:
-    assert installation.control_plane.process is not None
-    fields = Path(f"/proc/{installation.control_plane.process.pid}/stat").read_text().rpartition(")")[2].split()
-    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
-
-
 def measure(installation: Installation, monitors: int, interval: int) -> bool:
     installation.open()
     installation.begin_round()
+    cpu_seconds = installation.control_plane.cpu_seconds
     targets, rate = listen(installation), monitors * len(REGIONS) / interval
     witnesses = [Witness(installation, number) for number in range(WITNESSES)]
     shared = {"kind": "Monitor", "type": "tcp", "interval": f"{interval}s", "timeout": "1s"}
@@ -101,9 +94,9 @@ def measure(installation: Installation, monitors: int, interval: int) -> bool:
     for first in range(0, monitors, APPLIED_AT_ONCE):
         installation.api.call("POST", "apply", {"source": "load", "resources": resources[first:][:APPLIED_AT_ONCE]})
     sleep(2 * interval + 20)
-    before = processor_time(installation), stored(installation)
+    before = cpu_seconds(), stored(installation)
     usual = min(witnesses.pop().delay() for _ in range(3))
-    cost = (processor_time(installation) - before[0]) / (stored(installation) - before[1])
+    cost = (cpu_seconds() - before[0]) / (stored(installation) - before[1])
     print(f"at rest: {cost * 1e6:.0f} µs of processor time for a result, an alert after {usual:.1f} s", flush=True)
 
     with installation.control_plane_absent(kill=False):
@@ -118,7 +111,7 @@ def measure(installation: Installation, monitors: int, interval: int) -> bool:
         delays.append(witnesses.pop().delay())
         print(f"an alert after {delays[-1]:.1f} s, at {stored(installation):.0f} stored results", flush=True)
     took, results = time.time() - connected, stored(installation)
-    print(f"{results:.0f} results in {took:.0f} s, {processor_time(installation) / results * 1e6:.0f} µs for each")
+    print(f"{results:.0f} results in {took:.0f} s, {cpu_seconds() / results * 1e6:.0f} µs for each")
     delays += [witnesses.pop().delay() for _ in range(min(3, len(witnesses)))]
     print(f"{len(delays)} alerts; the slowest came {max(delays) - usual:.1f} s later than at rest")
     return max(delays) - usual <= LONGEST_DELAY

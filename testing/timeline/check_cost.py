@@ -5,7 +5,6 @@ The exit code is 1 if a check takes more CPU time than its goal, or if a check f
 
 import argparse
 import json
-import os
 import sys
 import tempfile
 from collections import Counter
@@ -17,7 +16,6 @@ from .api import Api
 from .clock import sleep, wait_for
 from .installation import Installation
 from .limits import START_DEADLINE
-from .programs import Program
 from .servers import PATH, Servers
 
 # Each form of the check has a region of its name. A goal is a multiple of the CPU time of `plain`.
@@ -56,13 +54,6 @@ ORDERS = [
     for number in range(ORDER_COUNT)
 ]
 ANSWER = json.dumps({"orders": ORDERS}, separators=(",", ":")).encode()
-
-
-def cpu_seconds(program: Program) -> float:
-    """The time of all threads, in user space and in the kernel."""
-    assert program.process is not None
-    fields = Path(f"/proc/{program.process.pid}/stat").read_text().rpartition(")")[2].split()
-    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
 class Target:
@@ -127,7 +118,7 @@ def measure(installation: Installation, monitors: int, seconds: int) -> bool:
     target = Target(installation.servers, next(installation.target_hosts))
 
     def sample() -> dict[str, tuple[float, int]]:
-        return {form: (cpu_seconds(agent), target.checks[form]) for form, agent in installation.agents.items()}
+        return {form: (agent.cpu_seconds(), target.checks[form]) for form, agent in installation.agents.items()}
 
     start_checks(installation, target, monitors)
     sleep(WARM_UP)

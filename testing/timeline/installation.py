@@ -114,8 +114,7 @@ class Installation:
             self.agents[region].start()
         self.note(start, f"{'killed' if kill else 'stopped'}: the agent of {', '.join(regions)}")
 
-    def add_agent(self, region: str, may_check: bool = True, transport: str = "") -> None:
-        start = time.time()
+    def enrol_agent(self, region: str, may_check: bool = True, transport: str = "") -> Program:
         config = self.folder / f"agent-{region}-{secrets.token_hex(2)}.toml"
         config.write_text(f"""
             state_dir = "{config.with_suffix("")}"
@@ -125,7 +124,11 @@ class Installation:
         """)
         agent = self.agents[region] = Program(self.programs / "hyperverge-agent", "run", config)
         agent.run("enroll", self.api.call("POST", "enrollment-tokens", {"region": region})["token"])
-        agent.start()
+        return agent
+
+    def add_agent(self, region: str, may_check: bool = True, transport: str = "") -> None:
+        start = time.time()
+        self.enrol_agent(region, may_check, transport).start()
         self.note(start, f"an agent is added in {region}{'' if may_check else ', which may not reach the targets'}")
 
     def replace_agent(self, region: str, transport: str, drains: bool) -> None:

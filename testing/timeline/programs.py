@@ -43,6 +43,12 @@ class Program:
             self.process.wait(STOP_DEADLINE)
             self.process = None
 
+    def cpu_seconds(self) -> float:
+        """The time of all threads, in user space and in the kernel."""
+        assert self.process is not None
+        fields = Path(f"/proc/{self.process.pid}/stat").read_text().rpartition(")")[2].split()
+        return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+
     def require_alive(self) -> None:
         if self.process is not None and self.process.poll() is not None:
             raise Broken(f"{self.path.name} ended by itself: see {self.config.with_suffix('.log')}")

@@ -5,6 +5,7 @@ mod access;
 mod agents;
 mod audit_log;
 mod channels;
+mod comparison;
 mod deliveries;
 mod newest;
 mod notifications;

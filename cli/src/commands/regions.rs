@@ -1,6 +1,6 @@
 //! `hyperverge regions`.
 
-use super::{Named, Resource, act, find, list};
+use super::{Named, Resource, act, comparison, find, list};
 use crate::print::{self, optional, row};
 use crate::session::{Output, argument, client};
 use anyhow::Result;
@@ -52,6 +52,8 @@ impl Resource for EnrollmentToken {
 pub enum RegionsCommand {
     /// List all regions.
     List(Output),
+    /// Say what differs between regions now, and compare them over a range.
+    Compare(comparison::Options),
     /// Print a token that enrols agents in a region. If the region is new, it is created.
     Enrol {
         /// The region's name.
@@ -91,6 +93,7 @@ impl RegionsCommand {
     pub(crate) async fn run(self) -> Result<()> {
         match self {
             Self::List(output) => list::<Region>(output).await,
+            Self::Compare(options) => comparison::run(options).await,
             Self::Enrol { region, expires_in, uses, ephemeral, private } => {
                 let body = NewEnrollmentToken {
                     region,

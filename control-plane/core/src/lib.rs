@@ -22,6 +22,7 @@
 //! | [`secrets`], [`audit`], [`client_address`] | secrets, the audit log, clients behind proxies |
 //! | [`people`] | roles, callers, second factors, and whom a sign-in provider admits |
 //! | [`rate_limit`] | how much of the API one client may use |
+//! | [`latency`], [`differences`] | usual durations, and what differs between regions |
 //! | [`trace`] | routes to a target, and when they are traced |
 //! | [`trial`] | the result of a monitor that is not saved yet |
 //! | [`generated`] | a made-up past, for the demo and for benchmarks |
@@ -38,6 +39,7 @@ pub mod backtest;
 pub mod capacity;
 pub mod client_address;
 pub mod correlation;
+pub mod differences;
 pub mod evaluation;
 pub mod explain;
 pub mod failure_rate;
@@ -45,6 +47,7 @@ pub mod generated;
 pub mod heartbeat;
 pub mod history;
 pub mod incident;
+pub mod latency;
 pub mod liveness;
 pub mod notification;
 pub mod paging;

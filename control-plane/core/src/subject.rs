@@ -12,6 +12,8 @@ pub enum SubjectKind {
     Channel,
     /// The manager of named secrets.
     Secret,
+    /// Checks in a region take longer than usual.
+    Latency,
 }
 words!(
     /// What an incident is about.
@@ -22,5 +24,6 @@ words!(
     Region = "region",
     Database = "database",
     Channel = "channel",
-    Secret = "secret"
+    Secret = "secret",
+    Latency = "latency"
 );

@@ -24,6 +24,15 @@ pub fn elapsed(ms: i64) -> String {
     words.join(" ")
 }
 
+/// `0.4 ms`, `80 ms`, `2.6 s`.
+pub fn latency(us: i64) -> String {
+    match us {
+        ..9_950 => format!("{:.1} ms", us as f64 / 1e3),
+        9_950..999_500 => format!("{:.0} ms", us as f64 / 1e3),
+        _ => format!("{:.1} s", us as f64 / 1e6),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

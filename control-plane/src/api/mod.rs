@@ -87,6 +87,7 @@ pub struct Api {
     pub(crate) mails: Arc<Throttle>,
     pub(crate) recent_passwords: Arc<RecentPasswords>,
     boards: Arc<v1::Boards>,
+    differences: Arc<v1::DifferenceCache>,
     admission: Arc<admission::Admission>,
     bulk_writes: Arc<BulkWrites>,
 }
@@ -103,6 +104,7 @@ impl Api {
             mails: Arc::default(),
             recent_passwords: Arc::default(),
             boards: Arc::default(),
+            differences: Arc::default(),
             admission: Arc::default(),
             bulk_writes: Arc::default(),
         }

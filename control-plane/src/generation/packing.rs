@@ -2,8 +2,10 @@
 
 use super::subject::Subject;
 use crate::store::segments::PackedDay;
+use hyperverge_control_core::latency::{Baseline, Rule, Slowdown};
 use hyperverge_control_core::results::NewResult;
 use hyperverge_control_core::series::{DAY_US, Day, StoredCheck, day_of};
+use hyperverge_protocol::monitor::Kind;
 use rand::SeedableRng;
 use rand::rngs::SmallRng;
 use std::fmt::Write;
@@ -26,6 +28,8 @@ pub(super) struct PackedMonitor {
 pub(super) struct PackedSeries {
     pub(super) days: Vec<PackedDay>,
     pub(super) rows: Vec<NewResult>,
+    pub(super) baseline: Baseline,
+    pub(super) slowdowns: Vec<Slowdown>,
 }
 
 pub(super) fn pack(subject: Subject, is_logged: bool) -> PackedMonitor {
@@ -33,9 +37,13 @@ pub(super) fn pack(subject: Subject, is_logged: bool) -> PackedMonitor {
     let mut rng = SmallRng::seed_from_u64(subject.monitor_id.as_u64_pair().1);
     let (mut series, mut count, mut log) = (Vec::new(), 0, String::new());
     for (_, generator) in &subject.series {
+        let interval_ms = generator.periods.first().map_or(0, |period| period.slots.interval_ms);
+        let rule = Rule::of(Kind::Http, interval_ms);
+        let (mut baseline, mut slowdowns) = (Baseline::default(), Vec::new());
         let mut generate = |from: i64, until: i64| {
             let checks = generator.checks(plan, &(from..until), &mut rng);
             count += checks.len();
+            slowdowns.extend(checks.iter().filter_map(|it| baseline.observe(&it.row, Some(&rule))));
             for StoredCheck { row, .. } in checks.iter().filter(|_| is_logged) {
                 let (name, region, at) = (&plan.name, &generator.region, row.due_us / 1_000);
                 let (status, took) = (row.status.unwrap_or(0), row.ended_us - row.started_us);
@@ -52,7 +60,7 @@ pub(super) fn pack(subject: Subject, is_logged: bool) -> PackedMonitor {
             }
         }
         let rows = generate(*recent_start, range.end).into_iter().map(|check| check.row).collect();
-        series.push(PackedSeries { days, rows });
+        series.push(PackedSeries { days, rows, baseline, slowdowns });
     }
     PackedMonitor { subject, series, checks: count, log }
 }

@@ -3,6 +3,7 @@
 use super::packing::PackedMonitor;
 use super::subject::Subject;
 use super::verdicts;
+use crate::store::latency::{bands, slowdowns};
 use crate::store::results::Origin;
 use crate::store::{Store, generated, segments, series};
 use anyhow::{Result, ensure};
@@ -32,6 +33,12 @@ pub(super) async fn write(store: &Store, packed: PackedMonitor) -> Result<()> {
             segments::put(&mut tx, id, day).await?;
         }
         generated::add_rows(&mut tx, &origin, id, &checks.rows).await?;
+        bands::save(&mut tx, id, &checks.baseline, range.end).await?;
+        let (region_id, region) = (*region_id, generator.region.clone());
+        let series = series::Series { id, organisation_id, monitor_id, region_id, region };
+        for slowdown in &checks.slowdowns {
+            slowdowns::put(&mut tx, &series, slowdown, range.end).await?;
+        }
     }
     verdicts::write(&mut tx, subject).await?;
     Ok(tx.commit().await?)

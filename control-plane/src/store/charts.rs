@@ -1,10 +1,10 @@
 //! Reads the data of a chart.
 
-use super::results::{Direction, old};
+use super::results::{self, Direction, NewResult, old};
 use super::series::{self, Series};
-use super::{StoreError, Tx, gather, gathered, segments};
-use crate::params;
-use hyperverge_control_core::series::{Chart, DAY_US, QUARTERS, Step, Summary, day_of};
+use super::{StoreError, Tx, segments};
+use hyperverge_control_core::latency::duration_us;
+use hyperverge_control_core::series::{Chart, ChartPoint, DAY_US, QUARTERS, Step, Summary, day_of};
 use std::ops::Range;
 use uuid::Uuid;
 
@@ -23,44 +23,23 @@ pub async fn chart(
     points: usize,
 ) -> Result<Chart, StoreError> {
     let mut chart = Chart::new(from_us, step_us, points);
-    let until_us = from_us + step_us * points as i64 - 1;
-    let range = from_us..=until_us;
-    let days = day_of(from_us)..=day_of(until_us);
-    if step_us >= SUMMARISED_FROM_US {
-        for (day, summary) in segments::summaries(tx, series.id, days).await? {
-            for (place, quarter) in summary.quarters.iter().enumerate() {
-                chart.add_quarter(Summary::begins_us(day, place), quarter);
-            }
-        }
-    } else {
-        for day in segments::span(tx, series.id, days).await? {
-            let within = day.checks().iter().filter(|check| range.contains(&check.due_us));
-            for check in within.filter(|check| check.burst_index == 0) {
-                chart.add_check(check.due_us, day.outcome(check), check.total, check.phases);
-            }
-        }
+    let range = from_us..from_us + step_us * points as i64;
+    match step_us >= SUMMARISED_FROM_US {
+        true => add_summaries(tx, series, &mut chart, &range).await?,
+        false => add_segments(tx, series, &mut chart, &range).await?,
     }
-    add_rows(tx, series, &mut chart, (from_us, until_us)).await?;
-    for check in old::old(tx, series, &range, Direction::NewestFirst, OLD_RESULTS).await? {
-        let row = check.row;
-        if row.burst_index == 0 {
-            let phases =
-                [row.resolve_us, row.connect_us, row.tls_us, row.processing_us, row.transfer_us];
-            let total = Step::of(Some(row.ended_us - row.started_us));
-            chart.add_check(row.due_us, row.outcome, total, phases.map(Step::of));
-        }
-    }
+    add_rows(tx, series, &mut chart, &range).await?;
+    add_old(tx, series, &mut chart, &range).await?;
     Ok(chart)
 }
 
-/// How many scheduled checks of a monitor succeeded or failed within `range`, and how many failed.
-/// Whole quarters of days are read from their summaries.
-pub async fn counts(
+/// All of `range` (ms) as one point. Whole quarters of days are read from their summaries.
+pub async fn totals(
     tx: &mut Tx,
-    (organisation_id, monitor_id): (Uuid, Uuid),
+    series: &Series,
     range: &Range<i64>,
     now: i64,
-) -> Result<(u64, u64), StoreError> {
+) -> Result<ChartPoint, StoreError> {
     const QUARTER: i64 = SUMMARISED_FROM_US;
     let floor = |us: i64| us.div_euclid(QUARTER) * QUARTER;
     let from = range.start.max(0) * 1_000;
@@ -68,14 +47,26 @@ pub async fn counts(
     let until = if range.end < now { range.end * 1_000 } else { floor(now * 1_000) + QUARTER };
     let first = floor(from + QUARTER - 1).min(until);
     let last = floor(until).max(first);
+    let mut chart = Chart::new(from, until - from, 1);
+    add_segments(tx, series, &mut chart, &(from..first)).await?;
+    add_summaries(tx, series, &mut chart, &(first..last)).await?;
+    add_segments(tx, series, &mut chart, &(last..until)).await?;
+    add_rows(tx, series, &mut chart, &(from..until)).await?;
+    add_old(tx, series, &mut chart, &(from..until)).await?;
+    Ok(chart.points().pop().unwrap_or_default())
+}
+
+/// How many scheduled checks of a monitor succeeded or failed within `range`, and how many failed.
+pub async fn counts(
+    tx: &mut Tx,
+    (organisation_id, monitor_id): (Uuid, Uuid),
+    range: &Range<i64>,
+    now: i64,
+) -> Result<(u64, u64), StoreError> {
     let (mut all, mut failed) = (0, 0);
     for series in series::of_monitor(tx, organisation_id, monitor_id, None).await? {
-        for part in [from..first, first..last, last..until].into_iter().filter(|it| !it.is_empty())
-        {
-            for point in chart(tx, &series, part.start, part.end - part.start, 1).await?.points() {
-                (all, failed) = (all + u64::from(point.checks), failed + u64::from(point.failed));
-            }
-        }
+        let point = totals(tx, &series, range, now).await?;
+        (all, failed) = (all + u64::from(point.checks), failed + u64::from(point.failed));
     }
     Ok((all, failed))
 }
@@ -98,9 +89,45 @@ pub async fn last_day(
                 chart.add_half_hours(Summary::begins_us(day, place), quarter);
             }
         }
-        add_rows(tx, &series, &mut chart, (from_us, until_us)).await?;
+        add_rows(tx, &series, &mut chart, &(from_us..until_us)).await?;
     }
     Ok(chart.points().into_iter().map(|point| point.p50).collect())
+}
+
+async fn add_summaries(
+    tx: &mut Tx,
+    series: &Series,
+    chart: &mut Chart,
+    range: &Range<i64>,
+) -> Result<(), StoreError> {
+    let days = day_of(range.start)..=day_of(range.end - 1);
+    for (day, summary) in segments::summaries(tx, series.id, days).await? {
+        for (place, quarter) in summary.quarters.iter().enumerate() {
+            let begins_us = Summary::begins_us(day, place);
+            if range.contains(&begins_us) {
+                chart.add_quarter(begins_us, quarter);
+            }
+        }
+    }
+    Ok(())
+}
+
+async fn add_segments(
+    tx: &mut Tx,
+    series: &Series,
+    chart: &mut Chart,
+    range: &Range<i64>,
+) -> Result<(), StoreError> {
+    if range.is_empty() {
+        return Ok(());
+    }
+    for day in segments::span(tx, series.id, day_of(range.start)..=day_of(range.end - 1)).await? {
+        let within = day.checks().iter().filter(|check| range.contains(&check.due_us));
+        for check in within.filter(|check| check.burst_index == 0) {
+            chart.add_check(check.due_us, day.outcome(check), day.duration(check), check.phases);
+        }
+    }
+    Ok(())
 }
 
 /// Adds checks that are not packed yet.
@@ -108,20 +135,26 @@ async fn add_rows(
     tx: &mut Tx,
     series: &Series,
     chart: &mut Chart,
-    (from_us, until_us): (i64, i64),
+    range: &Range<i64>,
 ) -> Result<(), StoreError> {
-    let sql = gathered!(
-        tx,
-        "due_us, outcome, total_us, resolve_us, connect_us, tls_us, processing_us, transfer_us",
-        bytes [],
-        uuids [],
-        "FROM checks WHERE series = $1 AND due_us BETWEEN $2 AND $3 AND burst_index = 0"
-    );
-    type Row = (i64, i64, i64, Option<i64>, Option<i64>, Option<i64>, Option<i64>, Option<i64>);
-    let rows: Vec<Row> = gather(tx, sql, params![series.id, from_us, until_us]).await?;
-    for (due_us, outcome, total_us, resolve, connect, tls, processing, transfer) in rows {
-        let phases = [resolve, connect, tls, processing, transfer].map(Step::of);
-        chart.add_check(due_us, outcome, Step::of(Some(total_us)), phases);
-    }
+    let rows = results::timings(tx, series.id, &(range.start..=range.end - 1)).await?;
+    rows.iter().for_each(|row| add_result(chart, row));
     Ok(())
+}
+
+async fn add_old(
+    tx: &mut Tx,
+    series: &Series,
+    chart: &mut Chart,
+    range: &Range<i64>,
+) -> Result<(), StoreError> {
+    let range = range.start..=range.end - 1;
+    let checks = old::old(tx, series, &range, Direction::NewestFirst, OLD_RESULTS).await?;
+    checks.iter().filter(|it| it.row.burst_index == 0).for_each(|it| add_result(chart, &it.row));
+    Ok(())
+}
+
+fn add_result(chart: &mut Chart, row: &NewResult) {
+    let (total, phases) = (Step::of(Some(duration_us(row))), row.phases_us().map(Step::of));
+    chart.add_check(row.due_us, row.outcome, total, phases);
 }

@@ -2,6 +2,7 @@
 //! come first and lock nothing, writing comes second. Only one process may do this at a time, which
 //! the caller ensures.
 
+use super::latency::bands;
 use super::results::{self, Direction, NewResult, Origin, old, recent};
 use super::segments::{self, PackedDay};
 use super::series::{self, Series};
@@ -148,7 +149,9 @@ pub async fn forget(
     let (organisation_id, monitor_id) = (series.organisation_id, series.monitor_id);
     tx.execute(VERDICTS, params![organisation_id, monitor_id, summaries_before]).await?;
     let values = params![series.id, organisation_id, monitor_id, series.region_id];
-    tx.execute(SERIES, values).await?;
+    if tx.execute(SERIES, values).await? > 0 {
+        bands::forget(tx, series.id).await?;
+    }
     Ok(forgotten)
 }
 

@@ -43,6 +43,7 @@ pub mod intents;
 pub mod key_fingerprints;
 pub mod key_holders;
 pub mod known_addresses;
+pub mod latency;
 pub mod leases;
 pub mod links;
 pub mod login_sessions;

@@ -215,6 +215,8 @@ pub async fn replace(
     let shown = hyperverge_control_core::secrets::redact(spec);
     if get(tx, organisation, id).await?.is_some_and(|old| !old.spec.has_target_of(&shown)) {
         tx.execute(RETARGET, params![organisation, id, revision]).await?;
+        let series = super::series::of_monitor(tx, organisation, id, None).await?;
+        super::latency::bands::mark(tx, series.iter().map(|it| it.id).collect()).await?;
     }
     let Stored { open, sealed, filled } = specs::store(tx, keys, (organisation, id), spec).await?;
     let (name, enabled) = (&spec.name, spec.enabled);

@@ -72,6 +72,18 @@ pub async fn page(
     after: &str,
     limit: i64,
 ) -> Result<Vec<Monitor>, StoreError> {
+    let found = names(tx, organisation, filter, after, usize::try_from(limit).unwrap_or(0)).await?;
+    monitors::these(tx, organisation, found.into_iter().map(|(id, _)| id).collect()).await
+}
+
+/// Like [`page`], with only the id and the name of each monitor.
+pub async fn names(
+    tx: &mut Tx,
+    organisation: Uuid,
+    filter: &Filter,
+    after: &str,
+    wanted: usize,
+) -> Result<Vec<(Uuid, String)>, StoreError> {
     const SQL: &str = "SELECT m.id, m.name, m.open_spec
         FROM monitors m JOIN monitor_states s
             ON s.organisation_id = m.organisation_id AND s.monitor_id = m.id
@@ -80,7 +92,6 @@ pub async fn page(
         ORDER BY m.name LIMIT $4";
     let state = filter.state.map_or("", State::as_str);
     let text = filter.text.as_ref().map(|text| text.to_lowercase());
-    let wanted = usize::try_from(limit).unwrap_or(0);
     let (mut after, mut found) = (after.to_owned(), Vec::new());
     loop {
         let values = params![organisation, &after, state, MONITORS_SEARCHED];
@@ -88,14 +99,21 @@ pub async fn page(
         for row in &rows {
             after = row.get("name")?;
             if found.len() < wanted && filter.matches(row, &after, text.as_deref())? {
-                found.push(row.get("id")?);
+                found.push((row.get("id")?, after.clone()));
             }
         }
         let read = i64::try_from(rows.len()).unwrap_or(i64::MAX);
         if found.len() == wanted || read < MONITORS_SEARCHED {
-            return monitors::these(tx, organisation, found).await;
+            return Ok(found);
         }
     }
+}
+
+/// Whether `labels` match [`Filter::labels`].
+pub fn has_labels(labels: &BTreeMap<String, String>, wanted: &[(String, Option<String>)]) -> bool {
+    wanted.iter().all(|(label, value)| {
+        labels.get(label).is_some_and(|given| value.as_ref().is_none_or(|value| value == given))
+    })
 }
 
 impl Filter {
@@ -117,12 +135,8 @@ impl Filter {
         }
         let spec: Searched = row.json("open_spec")?;
         let holds = |part: &str| text.is_none_or(|text| part.to_lowercase().contains(text));
-        let has = |(label, value): &(String, Option<String>)| {
-            let given = spec.labels.get(label);
-            given.is_some_and(|given| value.as_ref().is_none_or(|value| value == given))
-        };
         Ok(self.kind.is_none_or(|kind| kind == spec.kind)
-            && self.labels.iter().all(has)
+            && has_labels(&spec.labels, &self.labels)
             && self.region.as_ref().is_none_or(|region| spec.is_checked_from(region))
             && (holds(name)
                 || holds(&spec.target)

@@ -24,7 +24,14 @@ pub enum RetentionPeriod {
 
 /// All such tables. Incidents and their timelines are kept for ever, and `compaction.rs` deletes
 /// old results.
-pub const TABLES: [&RetentionRule; 18] = [
+pub const TABLES: [&RetentionRule; 19] = [
+    &RetentionRule {
+        name: "slowdowns",
+        kept: RetentionPeriod::AsUptime,
+        sql: "DELETE FROM slowdowns WHERE (organisation_id, monitor_id, region_id, started_at) IN
+            (SELECT organisation_id, monitor_id, region_id, started_at
+             FROM slowdowns WHERE resolved_at < $1 LIMIT $2)",
+    },
     &RetentionRule {
         name: "missed_slots",
         kept: RetentionPeriod::AsResults,

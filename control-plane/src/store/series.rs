@@ -2,7 +2,7 @@
 //! number.
 
 use super::results::Origin;
-use super::{StoreError, Tx};
+use super::{Row, StoreError, Tx};
 use crate::{from_row, params};
 use std::collections::{BTreeSet, HashMap};
 use uuid::Uuid;
@@ -46,7 +46,7 @@ pub async fn find(
     region_id: Uuid,
 ) -> Result<Option<i64>, StoreError> {
     let found = known(tx, organisation_id, region_id, &BTreeSet::from([monitor_id])).await?;
-    Ok(found.get(&monitor_id).copied())
+    Ok(found.get(&monitor_id).map(|known| known.id))
 }
 
 /// The number of a series. Adds the series if it does not exist.
@@ -65,7 +65,15 @@ pub async fn find_or_add(
 #[derive(Debug)]
 pub(super) struct Numbers {
     pub(super) agent: i64,
-    pub(super) series: HashMap<Uuid, i64>,
+    pub(super) series: HashMap<Uuid, KnownSeries>,
+}
+
+/// The number of a series, with what is usual for it.
+#[derive(Debug)]
+pub(super) struct KnownSeries {
+    pub(super) id: i64,
+    pub(super) limit_us: Option<i64>,
+    pub(super) certificate_expires_s: Option<i64>,
 }
 
 /// The numbers for rows of these monitors. Adds missing series.
@@ -93,12 +101,17 @@ async fn known(
     organisation_id: Uuid,
     region_id: Uuid,
     monitor_ids: &BTreeSet<Uuid>,
-) -> Result<HashMap<Uuid, i64>, StoreError> {
-    let sql = crate::among!(tx, "SELECT id, monitor_id FROM series
+) -> Result<HashMap<Uuid, KnownSeries>, StoreError> {
+    let sql = crate::among!(tx, "SELECT id, monitor_id, limit_us, certificate_expires_s
+        FROM series s LEFT JOIN bands b ON b.series = s.id
         WHERE organisation_id = $1 AND region_id = $2 AND monitor_id ", uuids "$3", "");
     let ids: Vec<Uuid> = monitor_ids.iter().copied().collect();
     let rows = tx.fetch_all(sql, params![organisation_id, region_id, ids]).await?;
-    rows.iter().map(|row| Ok((row.get("monitor_id")?, row.get("id")?))).collect()
+    let read = |row: &Row| {
+        let known = from_row!(row => KnownSeries { get: id, limit_us, certificate_expires_s; });
+        Ok((row.get("monitor_id")?, known))
+    };
+    rows.iter().map(read).collect()
 }
 
 async fn add(
@@ -114,5 +127,9 @@ async fn add(
     for id in monitor_ids {
         tx.execute(SQL, params![organisation_id, *id, region_id, now]).await?;
     }
-    Ok(())
+    let bands = crate::among!(tx, "INSERT INTO bands (series) SELECT id FROM series
+        WHERE organisation_id = $1 AND region_id = $2 AND monitor_id ", uuids "$3",
+        " ON CONFLICT DO NOTHING");
+    let ids: Vec<Uuid> = monitor_ids.iter().copied().collect();
+    tx.execute(bands, params![organisation_id, region_id, ids]).await.map(drop)
 }

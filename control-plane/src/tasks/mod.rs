@@ -16,6 +16,7 @@ pub mod compaction;
 pub mod confirmations;
 pub mod correlator;
 pub mod keys;
+pub mod latency;
 pub mod liveness;
 pub mod planner;
 pub mod presence;

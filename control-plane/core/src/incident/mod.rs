@@ -30,6 +30,7 @@ mod disk;
 mod finding;
 pub mod flap;
 mod late;
+mod latency;
 mod outage;
 mod plan;
 mod region;
@@ -51,6 +52,7 @@ pub use correction::{CorrectedSpan, corrected};
 pub use disk::{DISK, fills_up, has_room};
 pub use finding::{Finding, NO_DATA_AFTER_MS, UNCONFIRMED_AFTER_MS};
 pub use late::{Delay, FoundOutage, ended_late, found_late, opened_late};
+pub use latency::LatencySubject;
 pub use outage::{Track, recheck_ms};
 pub use plan::{Ending, end, plan, recovered_at};
 pub use region::{

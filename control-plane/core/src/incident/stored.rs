@@ -1,6 +1,6 @@
 //! An incident as it is stored.
 
-use super::{Finding, IncidentState, Track};
+use super::{Finding, IncidentState, LatencySubject, Track};
 use crate::correlation::{Scope, Verdict};
 use crate::notification::route::Facts;
 use crate::notification::{NoticeRegion, seen_by};
@@ -85,7 +85,10 @@ impl Incident {
         Facts {
             subject: self.subject_kind,
             name: self.subject_name.clone(),
-            labels: labels.cloned().unwrap_or_default(),
+            labels: match self.subject_kind {
+                SubjectKind::Latency => LatencySubject::parse(&self.subject_id).labels,
+                _ => labels.cloned().unwrap_or_default(),
+            },
             severity: self.severity,
             verdict: self.verdict,
             scope: self.scope,

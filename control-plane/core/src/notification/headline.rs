@@ -31,6 +31,7 @@ fn tag(notice: &Notice) -> String {
         (NoticeKind::Resolved, ..) => "RESOLVED".to_owned(),
         (_, "monitor", "unknown") => "NO DATA".to_owned(),
         (_, "monitor", verdict) => clean(verdict).to_uppercase(),
+        (_, "latency", _) => "SLOW".to_owned(),
         _ if notice.cause.as_deref() == Some(SILENT) => "OFFLINE".to_owned(),
         _ => "WARNING".to_owned(),
     }
@@ -42,12 +43,21 @@ fn topic(notice: &Notice) -> String {
     }
     let name = clean(&notice.subject.name);
     if notice.subject.kind != "monitor" {
-        return format!("{} {name}", clean(&notice.subject.kind));
+        return subject(notice);
     }
     let parts: Vec<String> = [why(notice), extent(notice)].into_iter().flatten().collect();
     match parts.is_empty() {
         true => clean(&notice.summary),
         false => format!("{name}: {}", parts.join(", ")),
+    }
+}
+
+/// `region eu-west`.
+pub(super) fn subject(notice: &Notice) -> String {
+    let name = clean(&notice.subject.name);
+    match notice.subject.kind.as_str() {
+        "latency" => format!("checks from {name}"),
+        kind => format!("{} {name}", clean(kind)),
     }
 }
 

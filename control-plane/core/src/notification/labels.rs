@@ -56,3 +56,8 @@ pub fn check(wanted: &Labels, field: &str) -> Vec<FieldProblem> {
         })
         .collect()
 }
+
+/// Whether `labels` have all that are `wanted`.
+pub fn has_labels(labels: &Labels, wanted: &Labels) -> bool {
+    mismatches(wanted, labels).next().is_none()
+}

@@ -4,7 +4,7 @@
 //! Every channel uses these words. Texts from outside, such as a region's message that quotes a
 //! target's answer, are cleaned and shortened here for all channels.
 
-use super::headline::{extent, headline, lasted, why};
+use super::headline::{extent, headline, lasted, subject, why};
 use super::limits::{LATE_AFTER_MS, MESSAGE_TEXT_CHARS};
 use super::reasons::remedy;
 use super::{
@@ -285,7 +285,7 @@ fn what(notice: &Notice) -> String {
     let name = clean(&notice.subject.name);
     match &notice.target {
         Some(target) => format!("{name}, {}", clean(target)),
-        None => format!("{} {name}", clean(&notice.subject.kind)),
+        None => subject(notice),
     }
 }
 

@@ -35,7 +35,7 @@ mod template;
 
 pub use attempt::{AfterAttempt, AttemptResult, Next, after_attempt};
 pub use channels::*;
-pub use labels::{ANY, LabelMismatch, Labels, check as check_labels};
+pub use labels::{ANY, LabelMismatch, Labels, check as check_labels, has_labels};
 pub use lane::{DeliveryState, LanePlan, LaneRow, UnknownDeliveryState, plan_lane};
 pub use local_time::{check_time_zone, in_time_zone};
 pub(crate) use message::clean;

@@ -81,7 +81,7 @@ impl std::str::FromStr for NoticeKind {
 /// What the incident is about.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NoticeSubject {
-    /// `monitor`, `agent`, `region`, `database` or `channel`.
+    /// `monitor`, `agent`, `region`, `database`, `channel`, `secret` or `latency`.
     pub kind: String,
     pub id: String,
     pub name: String,

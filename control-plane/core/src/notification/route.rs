@@ -47,6 +47,7 @@ impl Facts {
             | SubjectKind::Database
             | SubjectKind::Channel
             | SubjectKind::Secret => self.scope != Scope::Global,
+            SubjectKind::Latency => true,
         }
     }
 
@@ -97,6 +98,8 @@ pub enum Mismatch {
     Scope(Scope),
     #[error("its subject is a {0}, which the route must name")]
     Subject(SubjectKind),
+    #[error("the route gets an incident of its own, for exactly its labels")]
+    OwnIncident,
 }
 
 impl Match {
@@ -104,6 +107,11 @@ impl Match {
     pub fn mismatches(&self, facts: &Facts) -> Vec<Mismatch> {
         let mut found: Vec<Mismatch> =
             labels::mismatches(&self.labels, &facts.labels).map(Mismatch::from).collect();
+        let is_asked =
+            facts.subject == SubjectKind::Latency && self.subject.contains(&facts.subject);
+        if is_asked && found.is_empty() && self.labels != facts.labels {
+            found.push(Mismatch::OwnIncident);
+        }
         if !self.severity.is_empty() && !self.severity.contains(&facts.severity) {
             found.push(Mismatch::Severity(facts.severity));
         }

@@ -38,7 +38,7 @@ impl Matchers {
         let is_given = !self.labels.is_empty() || !self.monitors.is_empty();
         is_given
             && (self.monitors.is_empty() || self.monitors.iter().any(is_named))
-            && labels::mismatches(&self.labels, labels).next().is_none()
+            && labels::has_labels(labels, &self.labels)
     }
 
     fn check(&self, problems: &mut Vec<FieldProblem>) {

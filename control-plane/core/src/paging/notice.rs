@@ -24,7 +24,7 @@ impl PagingSnapshot {
                 id: incident.subject_id.clone(),
                 name: incident.subject_name.clone(),
             },
-            labels: monitor.map(|monitor| monitor.spec.labels.clone()).unwrap_or_default(),
+            labels: incident.facts(monitor.map(|monitor| &monitor.spec.labels)).labels,
             target: monitor.map(|monitor| monitor.spec.target.clone()),
             verdict: incident.notice_verdict().to_owned(),
             scope: incident.scope.as_str().to_owned(),

@@ -98,6 +98,13 @@ pub struct NewResult {
     pub details: Option<Vec<u8>>,
 }
 
+impl NewResult {
+    /// In the order of `Phases`.
+    pub fn phases_us(&self) -> [Option<i64>; 5] {
+        [self.resolve_us, self.connect_us, self.tls_us, self.processing_us, self.transfer_us]
+    }
+}
+
 /// The columns of a range of slots that were due but not checked.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NewMissed {

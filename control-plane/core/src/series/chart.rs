@@ -25,7 +25,7 @@ struct Tally {
 }
 
 /// The state of a point.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum PointState {
     /// At least half of the checks failed.
     Down,
@@ -33,11 +33,12 @@ pub enum PointState {
     Degraded,
     Up,
     /// There were no checks.
+    #[default]
     Unknown,
 }
 
 /// A point. Durations are those of successful checks, µs.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ChartPoint {
     pub at_us: i64,
     pub state: PointState,

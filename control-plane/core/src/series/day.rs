@@ -4,6 +4,7 @@ use super::columns::{Column, Unreadable};
 use super::facts::{Fact, Facts};
 use super::{Step, StoredCheck};
 use crate::history::Through;
+use crate::latency::{Phase, is_ping};
 use crate::results::NewResult;
 use hyperverge_protocol::wire::Outcome;
 use prost::Message;
@@ -86,8 +87,6 @@ impl Day {
     pub fn add(&mut self, checks: impl IntoIterator<Item = StoredCheck>) {
         for check in checks {
             let StoredCheck { agent_id, received_at, through, row } = check;
-            let phases =
-                [row.resolve_us, row.connect_us, row.tls_us, row.processing_us, row.transfer_us];
             self.checks.push(PackedCheck {
                 due_us: row.due_us,
                 revision: row.revision,
@@ -95,7 +94,7 @@ impl Day {
                 slot: row.slot,
                 late_ms: (row.started_us - row.due_us).div_euclid(1_000),
                 total: Step::of(Some(row.ended_us - row.started_us)),
-                phases: phases.map(Step::of),
+                phases: row.phases_us().map(Step::of),
                 body_bytes: row.body_bytes,
                 arrived_ms: received_at - row.due_us.div_euclid(1_000),
                 behind: behind(received_at, through),
@@ -135,6 +134,14 @@ impl Day {
     /// The wire `Outcome` of a check of this day.
     pub fn outcome(&self, check: &PackedCheck) -> i64 {
         self.facts.get(check.fact).outcome
+    }
+
+    /// The [`duration_us`](crate::latency::duration_us) of a check of this day.
+    pub fn duration(&self, check: &PackedCheck) -> Step {
+        match is_ping(self.facts.get(check.fact).address.as_deref()) {
+            true => check.phases[Phase::Processing as usize],
+            false => check.total,
+        }
     }
 
     /// A check of this day with all its columns.

@@ -39,7 +39,8 @@ impl Step {
     /// The duration in µs of a summary's step, which stands for itself and the step below.
     pub(super) fn pair_us(self) -> Option<i64> {
         let below = Self(self.0.saturating_sub(1)).us().unwrap_or(0);
-        self.us().map(|us| us.midpoint(below))
+        // Slightly below the middle, the relative errors to both sides are equal.
+        self.us().map(|us| below + ((us - below) * 49 + 50) / 100)
     }
 }
 
@@ -89,7 +90,7 @@ mod tests {
         #[test]
         fn summarised_duration_is_off_by_two_percent(us in 1_000i64..=86_400_000_000) {
             let back = Step(Step::of(Some(us)).0 | 1).pair_us().expect("a duration");
-            prop_assert!((back - us).abs() as f64 <= 1.5 + us as f64 * 0.0201, "{us} became {back}");
+            prop_assert!((back - us).abs() as f64 <= 1.5 + us as f64 * 0.0199, "{us} became {back}");
         }
 
         #[test]

@@ -74,9 +74,9 @@ impl Summary {
                 _ => continue,
             }
             // Here, two steps count as one.
-            quarter.totals.add(Step(check.total.0 | 1), 1);
+            quarter.totals.add(Step(day.duration(check).0 | 1), 1);
             let half_hour = time % QUARTER_US * HALF_HOURS as i64 / QUARTER_US;
-            half_hours[place][half_hour as usize].add(check.total, 1);
+            half_hours[place][half_hour as usize].add(day.duration(check), 1);
             for (spread, phase) in phases[place].iter_mut().zip(check.phases) {
                 spread.add(phase, 1);
             }

@@ -10,6 +10,7 @@ mod explain;
 mod failure_rate;
 mod hours;
 mod incident;
+mod latency;
 mod overlap;
 mod paging;
 mod placement;

@@ -9,6 +9,7 @@ mod backtests;
 mod board;
 mod capacity;
 mod channels;
+mod comparison;
 mod curl;
 mod dead_letters;
 mod deliveries;
@@ -36,6 +37,7 @@ mod suppressions;
 
 pub(super) use apply::Put;
 pub(super) use board::Boards;
+pub(super) use comparison::DifferenceCache;
 
 use super::Api;
 use utoipa_axum::router::OpenApiRouter;
@@ -65,6 +67,7 @@ pub(super) fn routes() -> OpenApiRouter<Api> {
         .merge(explain::router())
         .merge(probe_metrics::router())
         .merge(regions::router())
+        .merge(comparison::router())
         .merge(agents::router())
         .merge(enrollment_tokens::router())
         .merge(channels::router())

@@ -14,7 +14,7 @@ use uuid::Uuid;
 
 /// The earliest time of a dated row, µs. Undated rows count from the boot of their host, so their
 /// times are lower.
-pub(in crate::store) const DATED_FROM_US: i64 = 1_000_000_000_000_000;
+pub(crate) const DATED_FROM_US: i64 = 1_000_000_000_000_000;
 
 /// Which results to read: the monitor, due from `from` (ms), and arrived by `until` (ms).
 #[derive(Debug, Clone, Copy)]

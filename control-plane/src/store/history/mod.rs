@@ -14,8 +14,9 @@ use crate::{from_row, params};
 use hyperverge_control_core::history::{DistrustPeriod, Mark, Place, Revision, Tenure};
 use uuid::Uuid;
 
+pub(crate) use arrivals::DATED_FROM_US;
+pub(in crate::store) use arrivals::arrival;
 pub(crate) use arrivals::outcome;
-pub(in crate::store) use arrivals::{DATED_FROM_US, arrival};
 pub use arrivals::{Span, arrivals, count, missed, undated};
 pub use checks::{Check, checks};
 pub use company::{

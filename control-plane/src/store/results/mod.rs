@@ -22,9 +22,12 @@ mod read;
 mod recent;
 mod search;
 mod span;
+mod timings;
 
+use super::latency::bands;
 use super::{StoreError, Tx, TxKind, series};
 use crate::params;
+use hyperverge_control_core::latency::is_unusual;
 use uuid::Uuid;
 
 pub use current::{CurrentResult, current};
@@ -37,6 +40,7 @@ pub use read::{Filter, Position, StoredResult, page, seen};
 pub(in crate::store) use recent::recent;
 pub use search::{Found, search};
 pub use span::{Direction, count, span};
+pub use timings::timings;
 
 /// Where a batch came from. Everything but `complete_through` is verified, and not taken from the
 /// batch.
@@ -70,10 +74,15 @@ pub async fn insert(tx: &mut Tx, origin: &Origin, rows: &[NewResult]) -> Result<
     }
     let monitor_ids = rows.iter().map(|row| row.monitor_id).collect();
     let numbers = series::numbers(tx, origin, monitor_ids).await?;
+    let unusual = rows.iter().filter_map(|row| {
+        let known = numbers.series.get(&row.monitor_id)?;
+        is_unusual(row, known.limit_us, known.certificate_expires_s).then_some(known.id)
+    });
+    bands::mark(tx, unusual.collect()).await?;
     let behind_ms = origin.complete_through.map(|through| origin.received_at - through);
     let checks = rows.iter().map(|row| {
         Ok(NewCheck {
-            series: *numbers.series.get(&row.monitor_id).ok_or(StoreError::Conflict)?,
+            series: numbers.series.get(&row.monitor_id).ok_or(StoreError::Conflict)?.id,
             agent: numbers.agent,
             burst_index: match origin.undated {
                 true => undated_index(row.burst_id),

@@ -10,6 +10,7 @@ mod backtests;
 mod bad_input;
 mod caching;
 mod channels;
+mod comparison;
 mod compression;
 mod console;
 mod cors;

@@ -160,6 +160,8 @@ fn about_outages() -> Vec<Row> {
     vec![
         row(get.clone(), "/api/v1/overview", Viewer, nothing, 200),
         row(get.clone(), "/api/v1/me", Viewer, nothing, 200),
+        row(get.clone(), "/api/v1/region-comparison", Viewer, nothing, 200),
+        row(get.clone(), "/api/v1/region-differences", Viewer, nothing, 200),
         row(get.clone(), "/api/v1/board", Viewer, nothing, 200),
         row(get.clone(), "/api/v1/deliveries", Viewer, nothing, 200),
         row(get.clone(), "/api/v1/capacity", Admin, nothing, 200),

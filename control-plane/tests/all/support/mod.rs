@@ -2,6 +2,7 @@
 
 pub(crate) mod app;
 pub(crate) mod back_ends;
+pub(crate) mod checked;
 pub(crate) mod editor;
 pub(crate) mod fixture;
 pub(crate) mod python;

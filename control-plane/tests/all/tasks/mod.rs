@@ -9,6 +9,7 @@ mod channels;
 mod compaction;
 mod correlator;
 mod follow_ups;
+mod latency;
 mod liveness;
 mod one_change;
 mod outages;

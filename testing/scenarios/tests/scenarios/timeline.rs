@@ -49,3 +49,8 @@ fn failing_token_server_is_one_critical_alert() -> Result<()> {
 fn discovery_follows_lists_of_targets() -> Result<()> {
     run_module(&["timeline.discovery", &variable("HYPERVERGE_TEST_BIN_DIR")?])
 }
+
+#[test]
+fn quantiles_and_events_match_the_generated_checks() -> Result<()> {
+    run_module(&["timeline.regions", &variable("HYPERVERGE_TEST_BIN_DIR")?, "--small"])
+}

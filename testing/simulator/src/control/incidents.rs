@@ -26,7 +26,10 @@ pub(super) fn subject_id(cast: &Cast, (kind, index): Subject) -> String {
         SubjectKind::Agent => cast.agents[index].name.clone(),
         SubjectKind::Region => cast.regions[index].id.to_string(),
         // Its disk has no end here, and every receiver answers.
-        SubjectKind::Database | SubjectKind::Channel | SubjectKind::Secret => String::new(),
+        SubjectKind::Database
+        | SubjectKind::Channel
+        | SubjectKind::Secret
+        | SubjectKind::Latency => String::new(),
     }
 }
 
@@ -36,7 +39,10 @@ pub(super) fn subject_of(cast: &Cast, kind: SubjectKind, id: &str) -> Option<Sub
         SubjectKind::Monitor => *cast.monitor_by_id.get(&id.parse().ok()?)?,
         SubjectKind::Agent => cast.agents.iter().position(|agent| agent.name == id)?,
         SubjectKind::Region => *cast.region_by_id.get(&id.parse().ok()?)?,
-        SubjectKind::Database | SubjectKind::Channel | SubjectKind::Secret => return None,
+        SubjectKind::Database
+        | SubjectKind::Channel
+        | SubjectKind::Secret
+        | SubjectKind::Latency => return None,
     };
     Some((kind, index))
 }

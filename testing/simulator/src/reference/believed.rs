@@ -96,7 +96,8 @@ impl Believed {
                 SubjectKind::Monitor
                 | SubjectKind::Database
                 | SubjectKind::Channel
-                | SubjectKind::Secret,
+                | SubjectKind::Secret
+                | SubjectKind::Latency,
                 _,
             ) => {
                 return None;

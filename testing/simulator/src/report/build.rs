@@ -76,7 +76,10 @@ pub(crate) fn subject_name(cast: &Cast, (kind, index): Subject) -> String {
         SubjectKind::Monitor => cast.monitors[index].name().to_owned(),
         SubjectKind::Agent => cast.agents[index].name.clone(),
         SubjectKind::Region => cast.regions[index].name.clone(),
-        SubjectKind::Database | SubjectKind::Channel | SubjectKind::Secret => String::new(),
+        SubjectKind::Database
+        | SubjectKind::Channel
+        | SubjectKind::Secret
+        | SubjectKind::Latency => String::new(),
     }
 }
 

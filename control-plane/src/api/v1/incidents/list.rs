@@ -28,7 +28,8 @@ pub(super) struct IncidentsQuery {
     state: Option<String>,
     /// Only incidents of this monitor, by id or name.
     monitor: Option<String>,
-    /// Only incidents about a `monitor`, `agent`, `region`, `database`, `channel` or `secret`.
+    /// Only incidents about a `monitor`, `agent`, `region`, `database`, `channel`, `secret` or
+    /// `latency`.
     subject: Option<String>,
     /// `local`, `regional` or `global`.
     scope: Option<String>,

@@ -46,13 +46,8 @@ impl MonitorsQuery {
         let page = PageQuery { limit: self.limit, cursor: self.cursor };
         let (after, rows) = (page.after()?.unwrap_or_default(), page.rows()?);
         let kinds = Kind::ALL.map(|kind| (kind.as_str(), kind));
-        let text = self.text.filter(|text| !text.is_empty());
-        if text.as_ref().is_some_and(|text| text.chars().count() > SEARCH_CHARS) {
-            let rule = format!("must have at most {SEARCH_CHARS} characters");
-            return Err(Problem::field("text", rule));
-        }
         let filter = Filter {
-            text,
+            text: search_text(self.text)?,
             labels: self.label.as_deref().map(labels).transpose()?.unwrap_or_default(),
             kind: named::word("kind", self.kind.as_deref(), &kinds)?,
             state: named::word("state", self.state.as_deref(), &State::ALL)?,
@@ -66,7 +61,14 @@ impl MonitorsQuery {
     }
 }
 
-fn labels(text: &str) -> Result<Vec<(String, Option<String>)>, Problem> {
+pub(in crate::api::v1) fn search_text(text: Option<String>) -> Result<Option<String>, Problem> {
+    if text.as_ref().is_some_and(|text| text.chars().count() > SEARCH_CHARS) {
+        return Err(Problem::field("text", format!("must have at most {SEARCH_CHARS} characters")));
+    }
+    Ok(text.filter(|text| !text.is_empty()))
+}
+
+pub(in crate::api::v1) fn labels(text: &str) -> Result<Vec<(String, Option<String>)>, Problem> {
     let labels: Vec<_> = text
         .split(',')
         .map(|label| match label.split_once([':', '=']) {

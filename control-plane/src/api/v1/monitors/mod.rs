@@ -6,7 +6,7 @@ mod asked;
 mod check;
 mod create;
 mod delete;
-mod filter;
+pub(super) mod filter;
 mod gate;
 mod get;
 mod heartbeat;

@@ -79,7 +79,11 @@ async fn facts(
     if is_named && subject != SubjectKind::Monitor {
         broken.push(FieldProblem::new("subject", "must be monitor if `monitor` is set"));
     }
-    let verdict = asked.value.verdict.unwrap_or(Verdict::Down);
+    let verdict = asked.value.verdict.unwrap_or(if subject == SubjectKind::Latency {
+        Verdict::Degraded
+    } else {
+        Verdict::Down
+    });
     if !matches!(verdict, Verdict::Down | Verdict::Degraded) {
         broken.push(FieldProblem::new("verdict", "must be down or degraded"));
     }

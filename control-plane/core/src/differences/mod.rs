@@ -1,0 +1,111 @@
+//! Says what differs between the regions of monitors now: where, since when, and why.
+//!
+//! `finding.rs` compares the regions of one monitor. [`differences`] joins the monitors that have
+//! one region and cause. [`incident`] turns slow regions into incidents, for routes that ask.
+
+mod finding;
+pub mod incident;
+
+use crate::correlation::RegionState;
+use crate::latency::{CertificateSighting, Slowdown};
+use crate::notification::Labels;
+use crate::time_text::utc;
+use crate::words::words;
+use std::collections::BTreeMap;
+use uuid::Uuid;
+
+pub use finding::{Elsewhere, Finding};
+
+/// A monitor with what each of its regions sees now.
+#[derive(Debug, Clone)]
+pub struct ComparedMonitor {
+    pub id: Uuid,
+    pub name: String,
+    pub labels: Labels,
+    pub interval_ms: i64,
+    pub regions: Vec<ComparedRegion>,
+}
+
+/// What a region sees of a monitor.
+#[derive(Debug, Clone)]
+pub struct ComparedRegion {
+    pub id: Uuid,
+    pub name: String,
+    pub state: RegionState,
+    pub since: i64,
+    pub reason: Option<String>,
+    pub message: Option<String>,
+    /// Of the newest check.
+    pub checked_at: i64,
+    pub address: Option<String>,
+    pub slowdown: Option<Slowdown>,
+    /// Whether the newest check is above the band. `None` without a band.
+    pub is_above_band: Option<bool>,
+    pub certificate: Option<CertificateSighting>,
+}
+
+/// What differs, the worst first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum DifferenceKind {
+    Failing,
+    Slow,
+    Certificate,
+}
+words!(
+    DifferenceKind,
+    "kind of difference",
+    Failing = "failing",
+    Slow = "slow",
+    Certificate = "certificate"
+);
+
+/// Findings with one region and cause.
+#[derive(Debug, Clone)]
+pub struct Difference<'a> {
+    /// The finding of median size, with the earliest start and the worst news of other regions.
+    pub typical: Finding<'a>,
+    /// By the names of the monitors.
+    pub findings: Vec<Finding<'a>>,
+}
+
+impl Difference<'_> {
+    /// `ap-south: TLS takes 2.6 s instead of 80 ms since …, for 5 monitors. Other regions are as usual.`
+    pub fn summary(&self) -> String {
+        let Finding { region, what, since, elsewhere, .. } = &self.typical;
+        let place = region.map_or("All regions", |region| &region.name);
+        let monitors = match &self.findings[..] {
+            [only] => only.monitor.name.clone(),
+            all => format!("{} monitors", all.len()),
+        };
+        let (since, elsewhere) = (utc(*since), elsewhere.sentence());
+        format!("{place}: {what} since {since}, for {monitors}. {elsewhere}").trim_end().to_owned()
+    }
+}
+
+/// The differences of these monitors: by kind, and those with the most monitors first.
+pub fn differences<'a>(
+    monitors: impl IntoIterator<Item = &'a ComparedMonitor>,
+) -> Vec<Difference<'a>> {
+    group(monitors.into_iter().flat_map(finding::findings))
+}
+
+fn group<'a>(findings: impl IntoIterator<Item = Finding<'a>>) -> Vec<Difference<'a>> {
+    let mut groups: BTreeMap<_, Vec<Finding<'a>>> = BTreeMap::new();
+    for finding in findings {
+        let key = (finding.kind, finding.region.map(|region| &region.name), finding.cause);
+        groups.entry(key).or_default().push(finding);
+    }
+    let join = |mut findings: Vec<Finding<'a>>| {
+        findings.sort_by_key(|finding| finding.size);
+        let mut typical = findings[findings.len() / 2].clone();
+        for finding in &findings {
+            typical.since = typical.since.min(finding.since);
+            typical.elsewhere = typical.elsewhere.max(finding.elsewhere);
+        }
+        findings.sort_by_key(|finding| &finding.monitor.name);
+        Difference { typical, findings }
+    };
+    let mut all: Vec<Difference<'a>> = groups.into_values().map(join).collect();
+    all.sort_by_key(|one| (one.typical.kind, std::cmp::Reverse(one.findings.len())));
+    all
+}

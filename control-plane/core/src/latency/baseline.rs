@@ -1,0 +1,77 @@
+//! What one reading of a series' new checks changes, and when the next one is due.
+//!
+//! Ingest asks for a visit when a check is unusual. So a series that is as usual needs few.
+
+use super::{Detector, Rule, Sample, Slowdown};
+use crate::results::NewResult;
+
+/// The time between two visits of a series that is as usual. Its checks are still rows then.
+const VISIT_MS: i64 = 30 * 60_000;
+/// The least time between two visits of any other series.
+const SHORTEST_WAIT_MS: i64 = 2_000;
+
+/// The certificate that a region sees.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct CertificateSighting {
+    pub expires_s: i64,
+    /// When the first check with it was due, ms.
+    pub since: i64,
+}
+
+/// What was learned of a series.
+#[derive(Debug, Clone, Default)]
+pub struct Baseline {
+    pub detector: Detector,
+    pub certificate: Option<CertificateSighting>,
+    /// When the newest check that was read was due. Older ones that arrive later are left out.
+    pub read_until_us: Option<i64>,
+    /// Checks of earlier revisions had another target.
+    pub target_revision: i64,
+}
+
+impl Baseline {
+    /// Starts anew if the monitor has another target. Returns the slowdown that this ends.
+    pub fn retarget(&mut self, target_revision: i64, rule: &Rule) -> Option<Slowdown> {
+        if self.target_revision == target_revision {
+            return None;
+        }
+        (self.target_revision, self.certificate) = (target_revision, None);
+        std::mem::take(&mut self.detector).interrupt(rule)
+    }
+
+    /// Takes the next check. Without a rule, it only notes the certificate.
+    pub fn observe(&mut self, row: &NewResult, rule: Option<&Rule>) -> Option<Slowdown> {
+        if row.burst_index != 0 {
+            return None;
+        }
+        self.read_until_us = Some(row.due_us);
+        if row.revision < self.target_revision {
+            return None;
+        }
+        if let Some(expires_s) = row.certificate_expires_s
+            && self.certificate.is_none_or(|known| known.expires_s != expires_s)
+        {
+            self.certificate = Some(CertificateSighting { expires_s, since: row.due_us / 1_000 });
+        }
+        self.detector.observe(Sample::of(row)?, rule?)
+    }
+
+    /// When to read again. The number of the series spreads the visits over time.
+    pub fn next_visit(&self, series: i64, rule: &Rule, now: i64) -> i64 {
+        let regular = VISIT_MS - (now + series % VISIT_MS * 1_112_461).rem_euclid(VISIT_MS);
+        let checks = match self.detector.missing_samples() {
+            0 if self.detector.slowdown(rule).is_none() => return now + regular,
+            missing => missing.max(1) as i64,
+        };
+        // A series without checks, such as that of a deleted monitor, is visited less and less.
+        let idle_ms = now - self.read_until_us.unwrap_or(0) / 1_000;
+        now + (checks * rule.interval_ms).max(idle_ms / 2).min(regular).max(SHORTEST_WAIT_MS)
+    }
+}
+
+/// Whether a new check is above the limit of its series, or has another certificate.
+pub fn is_unusual(row: &NewResult, limit_us: Option<i64>, expires_s: Option<i64>) -> bool {
+    let is_slow =
+        limit_us.is_some_and(|limit| super::duration_us(row) > limit) && Sample::of(row).is_some();
+    is_slow || (row.certificate_expires_s.is_some() && row.certificate_expires_s != expires_s)
+}

@@ -1,0 +1,122 @@
+//! Follows the successful checks of one series, in order.
+
+use super::rule::LONGEST_SLOWDOWN_MS;
+use super::{Band, Ending, FIRST_SAMPLES, Rule, Sample, Slowdown};
+use prost::Message;
+
+/// What is known of a series' durations. It is stored in this encoding.
+///
+/// The checks of a slowdown teach nothing. Otherwise it would end by itself, and hide the next one.
+#[derive(Clone, PartialEq, Eq, Message)]
+pub struct Detector {
+    #[prost(message, repeated, tag = "1")]
+    window: Vec<Sample>,
+    #[prost(message, optional, tag = "2")]
+    band: Option<Band>,
+    /// The newest checks of the slowdown, or the slow checks in a row that may begin one.
+    #[prost(message, repeated, tag = "3")]
+    slow: Vec<Sample>,
+    #[prost(int64, optional, tag = "4")]
+    slow_since: Option<i64>,
+    /// The good checks in a row that may end the slowdown, and when the first was due.
+    #[prost(uint32, tag = "5")]
+    good_checks: u32,
+    #[prost(int64, tag = "6")]
+    good_since: i64,
+    #[prost(int64, tag = "7")]
+    newest_at: i64,
+}
+
+impl Detector {
+    /// `None` until there are [`FIRST_SAMPLES`].
+    pub fn band(&self) -> Option<&Band> {
+        self.band.as_ref()
+    }
+
+    /// How many checks are missing for the first band.
+    pub fn missing_samples(&self) -> usize {
+        FIRST_SAMPLES.saturating_sub(self.window.len())
+    }
+
+    /// The slowdown that goes on.
+    pub fn slowdown(&self, rule: &Rule) -> Option<Slowdown> {
+        Some(Slowdown::new(self.slow_since?, self.band()?, &Band::of(&self.slow, rule)))
+    }
+
+    /// Takes the next check. Returns the slowdown that it ends.
+    pub fn observe(&mut self, sample: Sample, rule: &Rule) -> Option<Slowdown> {
+        let expired = self.expire(sample.at, rule);
+        self.newest_at = sample.at;
+        let is_slow = self.band().is_some_and(|band| sample.total > band.limit);
+        match (self.slow_since.is_some(), is_slow) {
+            (true, true) => return self.stay_slow(sample, rule),
+            (true, false) => return self.recover(sample.at, rule),
+            (false, true) => {
+                self.slow.push(sample);
+                self.slow_since = (self.slow.len() >= rule.slow_checks).then(|| self.slow[0].at);
+            }
+            // Outliers are part of the usual.
+            (false, false) => {
+                for sample in std::mem::take(&mut self.slow).into_iter().chain([sample]) {
+                    self.learn(sample, rule);
+                }
+            }
+        }
+        expired
+    }
+
+    /// Ends the slowdown if no check has succeeded for a long time.
+    pub fn expire(&mut self, now: i64, rule: &Rule) -> Option<Slowdown> {
+        (now - self.newest_at > rule.gap_ms()).then(|| self.interrupt(rule)).flatten()
+    }
+
+    /// Ends the slowdown with its newest check.
+    pub fn interrupt(&mut self, rule: &Rule) -> Option<Slowdown> {
+        self.end(self.newest_at, Ending::Interrupted, rule)
+    }
+
+    fn learn(&mut self, sample: Sample, rule: &Rule) {
+        if self.window.len() >= rule.window {
+            if self.window.last().is_some_and(|last| sample.at - last.at < rule.spacing_ms) {
+                return;
+            }
+            self.window.drain(..=self.window.len() - rule.window);
+        }
+        self.window.push(sample);
+        if self.missing_samples() == 0 {
+            self.band = Some(Band::of(&self.window, rule));
+        }
+    }
+
+    fn stay_slow(&mut self, sample: Sample, rule: &Rule) -> Option<Slowdown> {
+        let (at, lasted) = (sample.at, sample.at - self.slow_since?);
+        self.good_checks = 0;
+        self.slow.push(sample);
+        self.slow.drain(..self.slow.len().saturating_sub(FIRST_SAMPLES));
+        let is_usual = self.slow.len() == FIRST_SAMPLES
+            && lasted >= rule.adoption_ms
+            && (lasted >= LONGEST_SLOWDOWN_MS || self.slowdown(rule)?.factor < 2.0);
+        if !is_usual {
+            return None;
+        }
+        self.window.clone_from(&self.slow);
+        let adopted = self.end(at, Ending::Adopted, rule);
+        self.band = Some(Band::of(&self.window, rule));
+        adopted
+    }
+
+    fn recover(&mut self, at: i64, rule: &Rule) -> Option<Slowdown> {
+        if self.good_checks == 0 {
+            self.good_since = at;
+        }
+        self.good_checks += 1;
+        let is_over = self.good_checks >= rule.good_checks;
+        is_over.then(|| self.end(self.good_since, Ending::Recovered, rule)).flatten()
+    }
+
+    fn end(&mut self, at: i64, ending: Ending, rule: &Rule) -> Option<Slowdown> {
+        let slowdown = self.slowdown(rule);
+        (self.slow, self.slow_since, self.good_checks) = (Vec::new(), None, 0);
+        slowdown.map(|slowdown| Slowdown { end: Some((at, ending)), ..slowdown })
+    }
+}

@@ -1,0 +1,98 @@
+//! The detector of unusual latency.
+
+use hyperverge_control_core::latency::{Detector, Ending, Rule, Sample, Slowdown};
+use hyperverge_protocol::monitor::Kind;
+use proptest::prelude::*;
+use prost::Message;
+
+const MINUTE: i64 = 60_000;
+
+/// A check a minute whose TLS takes these ms, beside 20 ms of waiting.
+fn sample(minute: i64, tls_ms: i64) -> Sample {
+    let phases = vec![0, 0, tls_ms * 1_000, 20_000, 0];
+    Sample { at: minute * MINUTE, total: phases.iter().sum(), phases }
+}
+
+fn slowdowns(kind: Kind, runs: &[(usize, i64)]) -> Vec<Slowdown> {
+    let (rule, mut detector) = (Rule::of(kind, MINUTE), Detector::default());
+    let checks = (0..).zip(runs.iter().flat_map(|(count, ms)| vec![*ms; *count]));
+    let mut found: Vec<_> =
+        checks.filter_map(|(at, ms)| detector.observe(sample(at, ms), &rule)).collect();
+    found.extend(detector.slowdown(&rule));
+    found
+}
+
+fn minutes(kind: Kind, runs: &[(usize, i64)]) -> Vec<(i64, Option<(i64, Ending)>)> {
+    let span = |it: Slowdown| (it.started_at / MINUTE, it.end.map(|(at, why)| (at / MINUTE, why)));
+    slowdowns(kind, runs).into_iter().map(span).collect()
+}
+
+#[test]
+fn slowdown_names_its_phase() {
+    let found = slowdowns(Kind::Http, &[(20, 80), (5, 2_600)]);
+    assert_eq!(found[0].summary(), "TLS takes 2.6 s instead of 80 ms");
+}
+
+#[test]
+fn long_slowdown_does_not_hide_the_next_one() {
+    let found = minutes(Kind::Http, &[(30, 80), (600, 900), (3, 80), (5, 900)]);
+    assert_eq!(found, [(30, Some((630, Ending::Recovered))), (633, None)]);
+}
+
+#[test]
+fn outliers_neither_begin_nor_end_a_slowdown() {
+    assert_eq!(minutes(Kind::Http, &[(200, 80), (4, 900), (1, 80), (4, 900)]), []);
+    assert_eq!(
+        minutes(Kind::Http, &[(30, 80), (9, 900), (2, 80), (1, 900), (2, 80)]),
+        [(30, None)]
+    );
+}
+
+#[test]
+fn target_with_two_speeds_is_as_usual() {
+    let runs = [[(3, 80), (1, 900)].repeat(20), vec![(8, 900)]].concat();
+    assert_eq!(minutes(Kind::Http, &runs), []);
+}
+
+#[test]
+fn rise_over_hours_is_found() {
+    let runs: Vec<_> = [(1_500, 80)].into_iter().chain((80..260).map(|ms| (2, ms))).collect();
+    assert_eq!(minutes(Kind::Http, &runs).len(), 1);
+}
+
+#[test]
+fn lasting_slowdown_becomes_usual() {
+    let adopted = |minute| [(30, Some((minute, Ending::Adopted)))];
+    assert_eq!(minutes(Kind::Http, &[(30, 80), (2_000, 900)]), adopted(30 + 24 * 60));
+    assert_eq!(minutes(Kind::Icmp, &[(30, 80), (2_000, 900)]), adopted(30 + 24 * 60));
+    assert_eq!(minutes(Kind::Icmp, &[(30, 80), (2_000, 90)]), adopted(120));
+}
+
+#[test]
+fn time_without_checks_is_no_part_of_a_slowdown() {
+    let (rule, mut detector) = (Rule::of(Kind::Http, MINUTE), Detector::default());
+    for minute in 0..30 {
+        detector.observe(sample(minute, if minute < 20 { 80 } else { 900 }), &rule);
+    }
+    assert_eq!(detector.expire(45 * MINUTE, &rule), None);
+    let ended = detector.observe(sample(300, 900), &rule).unwrap();
+    assert_eq!(ended.end, Some((29 * MINUTE, Ending::Interrupted)));
+}
+
+proptest! {
+    #[test]
+    fn slowdowns_never_overlap_and_the_state_stays_small(
+        runs in prop::collection::vec((1usize..25, 1i64..3_000), 1..20),
+    ) {
+        let (rule, mut detector, mut free_from) = (Rule::of(Kind::Icmp, MINUTE), Detector::default(), 0);
+        for (minute, ms) in (0..).zip(runs.iter().flat_map(|(count, ms)| vec![*ms; *count])) {
+            if let Some(ended) = detector.observe(sample(minute, ms), &rule) {
+                let (end, _) = ended.end.unwrap();
+                prop_assert!(free_from <= ended.started_at && ended.started_at < end);
+                prop_assert!(ended.observed > ended.usual);
+                free_from = end;
+            }
+        }
+        prop_assert!(detector.encoded_len() < 2_000);
+    }
+}

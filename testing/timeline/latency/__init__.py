@@ -1,0 +1,1 @@
+"""The campaign `latency`: does the detector find the labelled events of real series?"""
