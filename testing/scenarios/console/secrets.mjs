@@ -128,7 +128,7 @@ async function changeAndDelete(page) {
   await save(page, `${shop}, *.example.com`);
   await line(page, "SHOP").locator("dd", { hasText: "*.example.com" }).waitFor(WITHIN);
   await save(other, shop);
-  await other.getByText("This secret changed while you edited it.").waitFor(WITHIN);
+  await other.getByText("It changed while you edited it.").waitFor(WITHIN);
   await other.close();
   page.on("dialog", (dialog) => dialog.accept());
   await press(line(page, "SHOP"), "Delete");

@@ -37,11 +37,10 @@ export class Refused extends Error {
 
 export type ApiPaths = { [P in keyof paths as P extends `/api/v1${infer Rest}` ? Rest : never]: paths[P] };
 
-async function send(original: Request): Promise<Response> {
-  const request = original.clone();
-  if (request.method === "PATCH") request.headers.set("Content-Type", "application/merge-patch+json");
-  if (access) request.headers.set("Authorization", `Bearer ${access}`);
-  const response = await fetch(request, { signal: AbortSignal.timeout(SLOW_PATHS.test(request.url) ? LONG_TIMEOUT_MS : TIMEOUT_MS) });
+async function send({ url, method, headers }: Request, body: string | undefined): Promise<Response> {
+  if (method === "PATCH") headers.set("Content-Type", "application/merge-patch+json");
+  if (access) headers.set("Authorization", `Bearer ${access}`);
+  const response = await fetch(url, { method, headers, body, signal: AbortSignal.timeout(SLOW_PATHS.test(url) ? LONG_TIMEOUT_MS : TIMEOUT_MS) });
   const date = Date.parse(response.headers.get("Date") ?? "");
   if (!Number.isNaN(date) && Math.abs(date - now()) > 2000) ahead = date - Date.now();
   return response;
@@ -53,9 +52,10 @@ async function refused(response: Response): Promise<Refused> {
 }
 
 async function exchange(request: Request): Promise<Response> {
-  let response = await send(request);
+  const body = (await request.text()) || undefined;
+  let response = await send(request, body);
   const needsSession = !new URL(request.url).pathname.startsWith(`${BASE}/auth/`);
-  if (response.status === 401 && needsSession && (await resume())) response = await send(request);
+  if (response.status === 401 && needsSession && (await resume())) response = await send(request, body);
   if (!response.ok) throw await refused(response);
   return response;
 }

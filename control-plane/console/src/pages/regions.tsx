@@ -1,13 +1,13 @@
 // Regions and their agents.
 import type { JSX } from "preact";
-import { useState } from "preact/hooks";
 import { api, byId, now } from "../api/client";
 import { useLoad } from "../api/load";
-import type { Agent, Region } from "../api/types";
+import type { Agent } from "../api/types";
 import { Enrol } from "../parts/enrol";
-import { Action, Field, type Problems, Rest, problemsOf } from "../parts/form";
+import { Action } from "../parts/form";
 import { Glyph } from "../parts/glyph";
 import { Card, Nothing, Page } from "../parts/page";
+import { RegionForm } from "../parts/region-form";
 import { Versions } from "../parts/versions";
 import { span } from "../time";
 import type { State } from "../words";
@@ -31,12 +31,12 @@ export function Regions(): JSX.Element {
   const regions = useLoad("/regions", { query: { limit: 200 } }, 5);
   return (
     <Page title="Regions">
-      <Enrol regions={regions.data?.items.map((region) => region.name) ?? []} />
+      <Enrol reload={regions.reload} regions={regions.data?.items.map((region) => region.name) ?? []} />
       <Versions />
       {regions.data?.items.map((region) => (
         <Card key={region.id} title={region.private ? `${region.name} (private)` : region.name}>
           <Agents region={region.name} />
-          <Change region={region} reload={regions.reload} />
+          <RegionForm region={region} reload={regions.reload} />
         </Card>
       ))}
       {(!regions.data || regions.data.items.length === 0) && <Nothing error={regions.error} loaded={regions.data !== undefined}>No region yet.</Nothing>}
@@ -79,34 +79,5 @@ function Agents({ region }: { region: string }): JSX.Element {
       </table>
       {data?.next_cursor && <p class="hint">These are the first 200. <code>hyperverge agents list</code> shows all.</p>}
     </div>
-  );
-}
-
-function Change({ region, reload }: { region: Region; reload: () => void }): JSX.Element {
-  const [name, setName] = useState(region.name);
-  const [isPrivate, setPrivate] = useState(region.private ?? false);
-  const [problems, setProblems] = useState<Problems>({});
-  const save = async (): Promise<void> => {
-    try {
-      await api.PATCH("/regions/{id}", { ...byId(region.id), body: { name, private: isPrivate } });
-      setProblems({});
-      reload();
-    } catch (refused) {
-      setProblems(problemsOf(refused));
-    }
-  };
-  return (
-    <details>
-      <summary>Change {region.name}</summary>
-      <div class="inline">
-        <Field label="Name" name="name" problems={problems}>
-          <input value={name} onInput={(event) => setName(event.currentTarget.value)} />
-        </Field>
-        <label><input type="checkbox" checked={isPrivate} onChange={() => setPrivate(!isPrivate)} /> Private</label>
-        <Action act={save}>Save</Action>
-      </div>
-      <Rest problems={problems} shown={["name"]} />
-      <p class="hint">A private region checks only monitors that name it. After a rename, also change the name in your files of monitors.</p>
-    </details>
   );
 }

@@ -3,18 +3,23 @@ import { signal } from "@preact/signals";
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { askNow, live } from "../api/board";
-import { answer, api, byId } from "../api/client";
+import { changeMonitors } from "../api/bulk";
+import { Refused, answer, api, byId } from "../api/client";
 import { silence } from "../api/silence";
 import type { BoardItem } from "../api/types";
 import { plural } from "../time";
 import { STATE } from "../words";
 import { Action } from "./form";
 import { toState } from "./glyph";
-import { pairs } from "./typed";
+import { lazy } from "./lazy";
 import { did } from "./undo";
 
 /** As many monitors can be checked at once. */
 const CHECKED = 20;
+/** The question before deleting names as many monitors, and what refers to them. */
+const NAMED = 20;
+
+const BulkForm = lazy(async () => (await import("./bulk-form")).BulkForm);
 
 export const chosen = signal<ReadonlySet<string>>(new Set());
 let last: string | null = null;
@@ -39,25 +44,33 @@ export const chooseNone = (): void => {
 
 const item = (id: string): BoardItem | undefined => live.value?.items.get(id);
 
-async function change(ids: string[], changes: Record<string, unknown>): Promise<string> {
-  const body = await answer(api.PATCH("/monitors", { body: { select: { ids }, change: changes } }));
-  askNow();
-  const refused = body.refused.map(({ name, errors }) => `${name}: ${errors.map(({ field, rule }) => `${field} ${rule}`.trim()).join(", ")}`);
-  return [`${plural(body.changed, "monitor")} changed.`, ...refused].join(" ");
-}
-
 async function enable(ids: string[], enabled: boolean): Promise<void> {
   const others = ids.filter((id) => item(id)?.enabled === !enabled);
-  did(await change(ids, { enabled }), others.length > 0 ? () => change(others, { enabled: !enabled }) : undefined);
+  did(await changeMonitors(ids, { enabled }), others.length > 0 ? () => changeMonitors(others, { enabled: !enabled }) : undefined);
 }
 
-async function label(ids: string[], text: string): Promise<void> {
-  const [[name, value] = ["", ""]] = Object.entries(pairs([text]));
-  const before = Map.groupBy(ids, (id) => item(id)?.labels[name] ?? null);
-  const undo = async (): Promise<void> => {
-    for (const [old, these] of before) await change(these, { labels: { [name]: old } });
-  };
-  did(await change(ids, { labels: { [name]: value } }), undo);
+async function deletionQuestion(ids: string[]): Promise<string> {
+  const question = `Delete ${plural(ids.length, "monitor")}? This cannot be undone.`;
+  if (ids.length > NAMED) return `${question}\nStatus pages, maintenance windows and other monitors may refer to them.`;
+  const lines = await Promise.all(ids.map(async (id) => {
+    const { items } = await answer(api.GET("/monitors/{id}/references", byId(id)));
+    return [item(id)?.name, ...items.map(({ kind, name }) => `used by the ${kind.replace("-", " ")} ${name}`)].join(", ");
+  }));
+  return [question, ...lines].join("\n");
+}
+
+/** Stops at the first refusal. What is left stays chosen. */
+async function remove(ids: string[]): Promise<void> {
+  if (!window.confirm(await deletionQuestion(ids))) return;
+  for (const [count, id] of ids.entries()) {
+    await api.DELETE("/monitors/{id}", byId(id)).catch((error: Error) => {
+      if (error instanceof Refused && error.status === 404) return;
+      throw new Error(`${plural(count, "monitor")} deleted. ${item(id)?.name}: ${error.message}`);
+    });
+  }
+  chooseNone();
+  did(`${plural(ids.length, "monitor")} deleted.`);
+  askNow();
 }
 
 async function check(ids: string[]): Promise<void> {
@@ -68,9 +81,8 @@ async function check(ids: string[]): Promise<void> {
 }
 
 export function BulkBar(): JSX.Element {
-  const ids = [...chosen.value];
-  const [text, setText] = useState("");
-  const [interval, setInterval] = useState("");
+  const ids = [...chosen.value].filter(item);
+  const [isChanging, setChanging] = useState(false);
   const hush = async (): Promise<void> => {
     const monitors = ids.flatMap((id) => item(id)?.name ?? []);
     const what = `${plural(monitors.length, "monitor")} silenced for an hour.`;
@@ -83,15 +95,10 @@ export function BulkBar(): JSX.Element {
       <Action act={() => enable(ids, true)}>Resume</Action>
       <Action act={hush}>Silence for 1 h</Action>
       {ids.length <= CHECKED && <Action act={() => check(ids)}>Check now</Action>}
-      <span class="inline">
-        <input aria-label="Interval" placeholder="60s" size={5} value={interval} onInput={(event) => setInterval(event.currentTarget.value)} />
-        <Action act={async () => did(await change(ids, { interval }))} disabled={interval === ""}>Set interval</Action>
-      </span>
-      <span class="inline">
-        <input aria-label="Label" placeholder="team:payments" size={14} value={text} onInput={(event) => setText(event.currentTarget.value)} />
-        <Action act={() => label(ids, text)} disabled={!/[:=]./.test(text)}>Add label</Action>
-      </span>
+      <button type="button" class="button" aria-expanded={isChanging} onClick={() => setChanging(!isChanging)}>Change…</button>
+      <Action act={() => remove(ids)}>Delete</Action>
       <button type="button" class="button" onClick={chooseNone}>Clear selection</button>
+      {isChanging && <BulkForm ids={ids} close={() => setChanging(false)} />}
     </div>
   );
 }

@@ -3,10 +3,11 @@ import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { answer, api, byId, now } from "../api/client";
 import type { Channel } from "../api/types";
+import { may } from "../api/me";
 import { query } from "../routes";
 import { span } from "../time";
 import { NAMES } from "./channel-kinds";
-import { ChannelTimes } from "./channel-times";
+import { ChannelForm } from "./channel-form";
 import { Action } from "./form";
 import { Glyph } from "./glyph";
 import { Words } from "./templates";
@@ -19,6 +20,7 @@ const shown = (value: unknown): string => String(value).replace(/^__redacted__$/
 
 export function ChannelLine({ channel, reload }: { channel: Channel; reload: () => void }): JSX.Element {
   const [said, setSaid] = useState("");
+  const [isOpen, setOpen] = useState(false);
   const line = useRef<HTMLLIElement>(null);
   const isLinked = query.value.get("channel") === channel.id;
   useEffect(() => {
@@ -46,14 +48,23 @@ export function ChannelLine({ channel, reload }: { channel: Channel; reload: () 
         <b>{channel.name}</b> {NAMES[channel.kind] ?? channel.kind} <small>{valuesOf(channel).map(shown).filter(Boolean).join(", ")}</small>
         {trouble && <span class="rule">{trouble}</span>}
         {said && <span role="status">{said}</span>}
-        <Words channel={channel} save={change} />
-        <ChannelTimes channel={channel} save={change} />
       </span>
-      <label><input type="checkbox" checked={channel.default} onChange={() => void change({ default: !channel.default })} /> default</label>
-      <Action class="button small" act={test}>Send a test</Action>
-      {channel.public_key && <Action class="button small" act={renew}>New secret</Action>}
-      <Action class="button small" act={() => change({ enabled: !channel.enabled })}>{channel.enabled ? "Disable" : "Enable"}</Action>
-      <Action class="button small" sure={`Delete ${channel.name}?`} act={async () => { await api.DELETE("/channels/{id}", byId(channel.id)); reload(); }}>Delete</Action>
+      {channel.default && <span class="badge">default</span>}
+      {may("editor") && (
+        <span class="inline">
+          {channel.public_key && <Action class="button small" act={renew}>New secret</Action>}
+          <Action class="button small" act={test}>Send a test</Action>
+          <Action class="button small" act={() => change({ enabled: !channel.enabled })}>{channel.enabled ? "Disable" : "Enable"}</Action>
+          <button type="button" class="button small" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>Edit</button>
+          <Action class="button small" sure={`Delete ${channel.name}?`} act={async () => { await api.DELETE("/channels/{id}", byId(channel.id)); reload(); }}>Delete</Action>
+        </span>
+      )}
+      {isOpen && (
+        <div class="sunken whole">
+          <ChannelForm channel={channel} close={() => { setOpen(false); reload(); }} />
+          <Words channel={channel} save={change} />
+        </div>
+      )}
     </li>
   );
 }

@@ -24,7 +24,7 @@ export function DeadLetters(): JSX.Element | null {
     reload();
   };
   return (
-    <Card title="Could not be delivered" aside={<Action class="button small" act={all}>Resend all</Action>}>
+    <Card title="Could not be delivered" aside={<Action needs="editor" class="button small" act={all}>Resend all</Action>}>
       {said && <p role="status">{said}</p>}
       <ul class="lines">
         {data.items.map((letter) => (
@@ -34,8 +34,8 @@ export function DeadLetters(): JSX.Element | null {
               <a href={href(`/incidents/${letter.incident_id}`)}>{letter.summary}</a> <small>to {letter.channel} {letter.recipient}</small>
               <span class="rule">{letter.last_error}</span>
             </span>
-            <Action class="button small" act={act(letter, "replay")}>Resend</Action>
-            <Action class="button small" act={act(letter, "discard")}>Discard</Action>
+            <Action needs="editor" class="button small" act={act(letter, "replay")}>Resend</Action>
+            <Action needs="editor" class="button small" act={act(letter, "discard")}>Discard</Action>
           </li>
         ))}
       </ul>

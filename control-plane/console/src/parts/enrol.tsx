@@ -3,13 +3,17 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { answer, api } from "../api/client";
 import type { MadeEnrollmentToken } from "../api/types";
+import { may } from "../api/me";
+import { EnrolmentTokens } from "./enrolment-tokens";
 import { Action, Field, type Problems, Rest, Tabs, problemsOf } from "./form";
+import { TextField } from "./inputs";
 import { Card } from "./page";
 
 const WAYS = [["deb", "Debian, Ubuntu"], ["rpm", "Fedora, RHEL"], ["container", "Container"], ["kubernetes", "Kubernetes"]] as const;
 type Way = (typeof WAYS)[number][0];
 
-const AUTOSCALING = { uses: 10_000, ephemeral: true, expires_in: "365d" };
+const ONE_AGENT = { uses: "1", expires_in: "1h", ephemeral: false };
+const AUTOSCALING = { uses: "10000", expires_in: "365d", ephemeral: true };
 
 function commands(way: Way, token: string, region: string): string {
   const enrol = `hyperverge-agent enroll ${token} --config /etc/hyperverge/agent.toml`;
@@ -32,22 +36,28 @@ function commands(way: Way, token: string, region: string): string {
   return [install, `runuser -u hyperverge-agent -- ${enrol}`, "systemctl enable --now hyperverge-agent"].join("\n");
 }
 
-export function Enrol({ regions }: { regions: string[] }): JSX.Element {
+export function Enrol({ regions, reload }: { regions: string[]; reload: () => void }): JSX.Element | null {
   const [region, setRegion] = useState("");
   const [isPrivate, setPrivate] = useState(false);
-  const [isScaled, setScaled] = useState(false);
+  const [terms, setTerms] = useState(ONE_AGENT);
   const [made, setMade] = useState<MadeEnrollmentToken | null>(null);
   const [way, setWay] = useState<Way>("deb");
   const [problems, setProblems] = useState<Problems>({});
   const make = async (): Promise<void> => {
     try {
-      const wanted = { region, ...(isPrivate ? { private: true } : {}), ...(isScaled ? AUTOSCALING : {}) };
+      const wanted = { region, ...(isPrivate ? { private: true } : {}), ...terms, uses: Number(terms.uses) || 0 };
       setMade(await answer(api.POST("/enrollment-tokens", { body: wanted })));
       setProblems({});
+      reload();
     } catch (refused) {
       setProblems(problemsOf(refused));
     }
   };
+  const add = async (): Promise<void> => {
+    await api.POST("/regions", { body: { name: region, private: isPrivate } });
+    reload();
+  };
+  if (!may("admin")) return null;
   const text = made ? commands(way, made.token, made.region) : "";
   return (
     <Card title="Place an agent">
@@ -57,13 +67,21 @@ export function Enrol({ regions }: { regions: string[] }): JSX.Element {
           <datalist id="regions">{regions.map((name) => <option key={name} value={name} />)}</datalist>
         </Field>
         <Action class="button main" act={make} disabled={region === ""}>Show the commands</Action>
+        {region !== "" && !regions.includes(region) && <Action act={add}>Only add the region</Action>}
       </div>
       <p class="hint">A new name makes a new region.</p>
-      <div class="checks">
-        <label><input type="checkbox" checked={isPrivate} onChange={() => setPrivate(!isPrivate)} /> Private: it checks only monitors that choose it</label>
-        <label><input type="checkbox" checked={isScaled} onChange={() => setScaled(!isScaled)} /> Autoscaling: one token for many agents, which leave without an alert</label>
+      <div class="columns">
+        <label class="check-field"><input type="checkbox" checked={isPrivate} onChange={() => setPrivate(!isPrivate)} /> Private: it checks only monitors that choose it</label>
+        <label class="check-field"><input type="checkbox" checked={terms.ephemeral} onChange={() => setTerms(terms.ephemeral ? ONE_AGENT : AUTOSCALING)} /> Autoscaling: one token for many agents, which leave without an alert</label>
       </div>
-      <Rest problems={problems} shown={["region"]} />
+      <details>
+        <summary>Limits of the token</summary>
+        <div class="inline">
+          <TextField label="Number of agents" name="uses" problems={problems} value={terms.uses} change={(uses) => setTerms({ ...terms, uses })} />
+          <TextField label="Valid for" name="expires_in" problems={problems} value={terms.expires_in} change={(expires_in) => setTerms({ ...terms, expires_in })} />
+        </div>
+      </details>
+      <Rest problems={problems} shown={["region", "uses", "expires_in"]} />
       {made && (
         <>
           <Tabs label="Way" value={way} options={WAYS} choose={setWay} />
@@ -72,6 +90,7 @@ export function Enrol({ regions }: { regions: string[] }): JSX.Element {
           <p class="hint">Run them {way === "kubernetes" ? "where you manage the cluster" : "as root on the agent's host"}. The token is good for {made.uses === 1 ? "one agent" : `${made.uses} agents`}, until {new Date(made.expires_at).toLocaleString()}.</p>
         </>
       )}
+      <EnrolmentTokens key={made?.token} />
     </Card>
   );
 }

@@ -6,7 +6,7 @@ import { may } from "../api/me";
 import type { Role } from "../api/types";
 import { reveal, useReveal } from "./reveal";
 
-const CHANGED_MEANWHILE = "This changed while you edited it. Cancel, and open the form again.";
+const CHANGED_MEANWHILE = "It changed while you edited it. Cancel, and open the form again.";
 
 /** Rules that were broken, by field. */
 export type Problems = Record<string, string>;

@@ -1,13 +1,11 @@
 // The forms that create, rotate and change a named secret.
 import type { ComponentChildren, JSX } from "preact";
 import { useState } from "preact/hooks";
-import { Refused, api, byId } from "../api/client";
+import { api, byId } from "../api/client";
 import type { Secret } from "../api/types";
 import { EMPTY_DRAFT, type SecretDraft, draftOf, newSecret, secretChange } from "../secrets";
-import { Action, Field, type Problems, Rest, problemsOf } from "./form";
+import { Field, Form } from "./form";
 import { type DraftProps, SecretFields, ValueField } from "./secret-fields";
-
-const CHANGED_MEANWHILE = "This secret changed while you edited it. Cancel, and open the form again.";
 
 interface SecretFormProps {
   first: SecretDraft;
@@ -22,24 +20,10 @@ interface SecretFormProps {
 
 function SecretForm({ first, button, shown, send, saved, cancel, children }: SecretFormProps): JSX.Element {
   const [draft, setDraft] = useState(first);
-  const [problems, setProblems] = useState<Problems>({});
-  const submit = async (): Promise<void> => {
-    try {
-      await send(draft);
-      saved();
-    } catch (refused) {
-      setProblems(refused instanceof Refused && refused.status === 412 ? { "": CHANGED_MEANWHILE } : problemsOf(refused));
-    }
-  };
   return (
-    <form onSubmit={(event) => event.preventDefault()}>
-      {children({ draft, problems, change: (part) => setDraft((before) => ({ ...before, ...part })) })}
-      <Rest problems={problems} shown={[...shown, draft.isManaged ? "source" : "value"]} />
-      <div class="inline">
-        <Action type="submit" class="button main" act={submit}>{button}</Action>
-        {cancel && <button type="button" class="button" onClick={cancel}>Cancel</button>}
-      </div>
-    </form>
+    <Form send={() => send(draft).then(saved)} submit={button} cancel={cancel} shown={[...shown, draft.isManaged ? "source" : "value"]}>
+      {(problems) => children({ draft, problems, change: (part) => setDraft((before) => ({ ...before, ...part })) })}
+    </Form>
   );
 }
 

@@ -1,0 +1,56 @@
+// Sets the interval, labels, regions or channels of the chosen monitors.
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import { live } from "../api/board";
+import { changeMonitors } from "../api/bulk";
+import { plural } from "../time";
+import { Form, Tabs } from "./form";
+import { TextField } from "./inputs";
+import { Picker } from "./picker";
+import { ChannelPicker, LabelPicker, RegionPicker } from "./pickers";
+import { did } from "./undo";
+
+const PARTS = [["labels", "Labels"], ["interval", "Interval"], ["regions", "Regions"], ["notify", "Channels"]] as const;
+
+const labelsOf = (id: string): Record<string, string> => live.value?.items.get(id)?.labels ?? {};
+
+/** Remembers these labels, and answers how to restore them. */
+function remember(ids: string[], names: string[]): () => Promise<void> {
+  const before = Map.groupBy(ids, (id) => JSON.stringify(names.map((name) => [name, labelsOf(id)[name] ?? null])));
+  return async () => {
+    for (const [labels, these] of before) await changeMonitors(these, { labels: Object.fromEntries(JSON.parse(labels)) });
+  };
+}
+
+export function BulkForm({ ids, close }: { ids: string[]; close: () => void }): JSX.Element {
+  const [part, setPart] = useState<(typeof PARTS)[number][0]>("labels");
+  const [added, setAdded] = useState<Record<string, string>>({});
+  const [removed, setRemoved] = useState<string[]>([]);
+  const [interval, setEvery] = useState("");
+  const [regions, setRegions] = useState<string[]>([]);
+  const [notify, setNotify] = useState<string[]>([]);
+  const send = async (): Promise<void> => {
+    const labels = { ...Object.fromEntries(removed.map((name) => [name, null])), ...added };
+    const values = { labels, interval, regions: regions.length > 0 ? regions : ["*"], notify };
+    const undo = part === "labels" ? remember(ids, Object.keys(labels)) : undefined;
+    did(await changeMonitors(ids, { [part]: values[part] }), undo);
+    close();
+  };
+  const present = [...new Set(ids.flatMap((id) => Object.keys(labelsOf(id))))].sort().map((value) => ({ value }));
+  return (
+    <div class="sunken whole">
+      <Tabs label="What to change" value={part} options={PARTS} choose={setPart} />
+      <Form key={part} send={send} submit={`Change ${plural(ids.length, "monitor")}`} cancel={close} shown={[]}>
+        {() => (
+          <div class="columns">
+            {part === "labels" && <LabelPicker label="Add labels" name="labels" value={added} change={setAdded} />}
+            {part === "labels" && <Picker label="Remove labels" name="labels" options={present} value={removed} change={setRemoved} />}
+            {part === "interval" && <TextField label="Check every" name="interval" example="60s" value={interval} change={setEvery} />}
+            {part === "regions" && <RegionPicker label="Check from" name="regions" hint="Replaces their regions. Empty is every region that is not private." value={regions} change={setRegions} />}
+            {part === "notify" && <ChannelPicker label="Notify" name="notify" hint="Replaces their channels. Empty leaves it to routes and default channels." value={notify} change={setNotify} />}
+          </div>
+        )}
+      </Form>
+    </div>
+  );
+}

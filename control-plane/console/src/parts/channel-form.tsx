@@ -1,0 +1,69 @@
+// Creates a channel, or changes its name, destination and reminders.
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import { answer, api, byId } from "../api/client";
+import { type Channel, type ChannelKind, channelKindValues } from "../api/types";
+import { ENTRIES, type Entry, KINDS, configOf, textsOf } from "./channel-kinds";
+import { Field, Form, Tabs } from "./form";
+import { CheckField, TextField, ZoneField } from "./inputs";
+import { SecretHint, SecretInput } from "./secret-hint";
+import { SourceNote } from "./sources";
+
+function Setting({ entry, value, change }: { entry: Entry; value: string; change: (text: string) => void }): JSX.Element {
+  if (entry.isFlag) return <input type="checkbox" checked={value !== ""} onChange={() => change(value ? "" : "on")} />;
+  if (entry.isSecret) return <SecretInput placeholder={entry.example} value={value} change={change} />;
+  if (entry.isLong) return <textarea rows={4} spellcheck={false} placeholder={entry.example} value={value} onInput={(event) => change(event.currentTarget.value)} />;
+  return <input spellcheck={false} placeholder={entry.example} value={value} onInput={(event) => change(event.currentTarget.value)} />;
+}
+
+interface ChannelFormProps {
+  channel?: Channel;
+  /** Gets the signing secret of a new webhook. */
+  close: (secret?: string | null) => void;
+}
+
+export function ChannelForm({ channel, close }: ChannelFormProps): JSX.Element {
+  const [opened, setOpened] = useState(channel);
+  const [kind, setKind] = useState<ChannelKind>(channelKindValues.find((one) => one === channel?.kind) ?? "email");
+  const [name, setName] = useState(channel?.name ?? "");
+  const [typed, setTyped] = useState(() => textsOf(channel?.config ?? {}));
+  const [every, setEvery] = useState(channel?.remind_every ?? "");
+  const [zone, setZone] = useState(channel?.time_zone ?? "");
+  const [isDefault, setDefault] = useState(channel?.default ?? true);
+  // A change of other fields, such as the templates, is no conflict.
+  const edited = (one?: Channel): string => JSON.stringify([one?.name, one?.config, one?.remind_every, one?.time_zone, one?.default]);
+  if (channel?.revision !== opened?.revision && edited(channel) === edited(opened)) setOpened(channel);
+  const send = async (): Promise<void> => {
+    const body = { name, config: configOf(kind, typed), remind_every: every.trim() || null, time_zone: zone.trim() || null, default: isDefault };
+    if (!opened) return close((await answer(api.POST("/channels", { body: { ...body, kind } }))).secret);
+    await api.PATCH("/channels/{id}", { ...byId(opened.id, opened.revision), body });
+    close();
+  };
+  const entries = ENTRIES[kind];
+  return (
+    <Form send={send} submit={channel ? "Save" : "Add"} cancel={() => close()} shown={["name", "remind_every", "time_zone", ...entries.map((entry) => `config.${entry.name}`)]}>
+      {(problems) => (
+        <>
+          <SourceNote source={channel?.source} />
+          {/* One kind's token or address must not go to another kind's service. */}
+          {!channel && <Tabs label="Kind" value={kind} options={KINDS} choose={(next) => { if (next !== kind) setTyped({}); setKind(next); }} />}
+          <div class="columns">
+            <TextField label="Name" name="name" problems={problems} example="on-call" value={name} change={setName} />
+            {entries.map((entry) => (
+              <Field key={`${kind} ${entry.name}`} label={entry.label} name={`config.${entry.name}`} problems={problems}
+                hint={typed[entry.name]?.includes("__redacted__") ? "The stored secret stays, unless you replace it." : entry.hint}>
+                <Setting entry={entry} value={typed[entry.name] ?? ""} change={(text) => setTyped({ ...typed, [entry.name]: text })} />
+              </Field>
+            ))}
+          </div>
+          {entries.some((entry) => entry.isSecret) && <SecretHint fields="Tokens, keys and the URL of a webhook" />}
+          <div class="columns">
+            <TextField label="Remind every" name="remind_every" problems={problems} example="15m" hint="While nobody acknowledges an outage. Empty is never." value={every} change={setEvery} />
+            <ZoneField label="Time zone" name="time_zone" problems={problems} hint="Of the times in its messages. Empty is UTC." value={zone} change={setZone} />
+          </div>
+          <CheckField label="Default: notify it when no monitor or route chooses a channel" value={isDefault} change={setDefault} />
+        </>
+      )}
+    </Form>
+  );
+}

@@ -1,0 +1,100 @@
+// Creates or changes a route.
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import { api, byId } from "../api/client";
+import { type EscalationStep, type NewRoute, type Route, type RouteHours, type RouteMatch, type Scope, dayValues, scopeValues, severityValues, subjectKindValues } from "../api/types";
+import { Form, type Problems } from "./form";
+import { CheckGroup, LOCAL_ZONE, TextField, ZoneField } from "./inputs";
+import { ChannelPicker, LabelPicker, Matches } from "./pickers";
+import { Repeated } from "./repeated";
+import { SourceNote } from "./sources";
+
+export const SCOPES: Record<Scope, string> = { local: "below the quorum", regional: "by quorum", global: "everywhere" };
+export const DAYS = Object.fromEntries(dayValues.map((day) => [day, day.charAt(0).toUpperCase() + day.slice(1, 3)]));
+const OFFICE_HOURS: RouteHours = { on: dayValues.slice(0, 5), from: "09:00", until: "17:00", time_zone: LOCAL_ZONE };
+
+interface SectionProps<T> {
+  value: T;
+  change: (value: T) => void;
+  problems: Problems;
+}
+
+const Match = ({ value, change, problems }: SectionProps<RouteMatch>): JSX.Element => (
+  <fieldset>
+    <legend>Incidents</legend>
+    <LabelPicker label="Labels" name="match.labels" problems={problems} hint="A monitor needs all of them. team:* matches any team."
+      value={value.labels ?? {}} change={(labels) => change({ ...value, labels })} />
+    {(!value.subject?.length || value.subject.includes("monitor")) && <Matches labels={value.labels} />}
+    <div class="columns">
+      <CheckGroup label="Severity" hint="None chosen: every severity." options={severityValues} value={value.severity ?? []} change={(severity) => change({ ...value, severity })} />
+      <CheckGroup label="Failing" hint="None chosen: by quorum and everywhere." options={scopeValues} words={SCOPES} value={value.scope ?? []} change={(scope) => change({ ...value, scope })} />
+      <CheckGroup label="About" hint="None chosen: monitors." options={subjectKindValues} value={value.subject ?? []} change={(subject) => change({ ...value, subject })} />
+    </div>
+  </fieldset>
+);
+
+const Escalation = ({ problems, ...list }: SectionProps<EscalationStep[]>): JSX.Element => (
+  <fieldset>
+    <legend>Escalation <small>while nobody acknowledges the incident</small></legend>
+    <Repeated<EscalationStep> {...list} noun="Step" add="Add a step" blank={{ after: "", channels: [] }}>
+      {(step, change, index) => (
+        <div class="columns">
+          <TextField label="After" name={`escalate[${index}].after`} problems={problems} example="15m" hint="Counted from the first notification." value={step.after} change={(after) => change({ after })} />
+          <ChannelPicker label="Also notify" name={`escalate[${index}].channels`} problems={problems} value={step.channels} change={(channels) => change({ channels })} />
+        </div>
+      )}
+    </Repeated>
+  </fieldset>
+);
+
+const Hours = ({ problems, ...list }: SectionProps<RouteHours[]>): JSX.Element => (
+  <fieldset>
+    <legend>Hours <small>without them, the route always applies</small></legend>
+    <Repeated {...list} noun="Period" add="Add a period" blank={OFFICE_HOURS}>
+      {(hours, change, index) => (
+        <>
+          <CheckGroup label="Days" hint="None chosen: every day." options={dayValues} words={DAYS} value={hours.on ?? []} change={(on) => change({ on })} />
+          <div class="grid">
+            <TextField label="From" name={`hours[${index}].from`} problems={problems} example="09:00" value={hours.from ?? ""} change={(from) => change({ from: from || undefined })} />
+            <TextField label="Until" name={`hours[${index}].until`} problems={problems} example="17:00" value={hours.until ?? ""} change={(until) => change({ until: until || undefined })} />
+            <ZoneField label="Time zone" name={`hours[${index}].time_zone`} problems={problems} value={hours.time_zone} change={(time_zone) => change({ time_zone })} />
+          </div>
+        </>
+      )}
+    </Repeated>
+  </fieldset>
+);
+
+export function RouteForm({ route, close }: { route?: Route; close: () => void }): JSX.Element {
+  // The draft keeps the revision that was opened, so the API refuses to overwrite a newer one.
+  const [draft, setDraft] = useState<NewRoute>(route ?? { name: "", channels: [] });
+  const change = (part: Partial<NewRoute>): void => setDraft((before) => ({ ...before, ...part }));
+  const { escalate = [], hours = [] } = draft;
+  const send = async (): Promise<void> => {
+    await (route ? api.PUT("/routes/{id}", { ...byId(route.id), body: draft }) : api.POST("/routes", { body: draft }));
+    close();
+  };
+  const shown = [
+    "name", "channels", "match.labels",
+    ...escalate.flatMap((_, index) => ["after", "channels"].map((field) => `escalate[${index}].${field}`)),
+    ...hours.flatMap((_, index) => ["from", "until", "time_zone"].map((field) => `hours[${index}].${field}`)),
+  ];
+  return (
+    <div class="sunken whole">
+      <SourceNote source={route?.source} />
+      <Form send={send} submit={route ? "Save" : "Create route"} cancel={close} shown={shown}>
+        {(problems) => (
+          <>
+            <div class="columns">
+              <TextField label="Name" name="name" problems={problems} example="payments" value={draft.name} change={(name) => change({ name })} />
+              <ChannelPicker label="Notify" name="channels" problems={problems} value={draft.channels} change={(channels) => change({ channels })} />
+            </div>
+            <Match problems={problems} value={draft.match ?? {}} change={(match) => change({ match })} />
+            <Escalation problems={problems} value={escalate} change={(steps) => change({ escalate: steps })} />
+            <Hours problems={problems} value={hours} change={(periods) => change({ hours: periods })} />
+          </>
+        )}
+      </Form>
+    </div>
+  );
+}

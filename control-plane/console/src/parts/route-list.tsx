@@ -1,0 +1,55 @@
+// The routes: which incidents go to which channels.
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import { api, byId } from "../api/client";
+import { useAll } from "../api/load";
+import { may } from "../api/me";
+import type { Route, RouteHours, RouteMatch } from "../api/types";
+import { labelTexts } from "../choices";
+import { Action } from "./form";
+import { Card, Nothing } from "./page";
+import { DAYS, RouteForm, SCOPES } from "./route-form";
+import { RouteTester, stepText } from "./route-test";
+
+function matchText({ labels = {}, severity = [], scope = [], subject = [] }: RouteMatch): string {
+  const choices = [severity, scope.map((word) => SCOPES[word]), subject].map((words) => words.join(" or "));
+  return [...labelTexts(labels), ...choices].filter(Boolean).join(", ") || "every monitor";
+}
+
+const hoursText = ({ on = [], from, until, time_zone }: RouteHours): string =>
+  `${on.map((day) => DAYS[day]).join(", ") || "Every day"}, ${from} to ${until} (${time_zone})`;
+
+function RouteLine({ route, reload }: { route: Route; reload: () => void }): JSX.Element {
+  const [isOpen, setOpen] = useState(false);
+  const remove = async (): Promise<void> => {
+    await api.DELETE("/routes/{id}", byId(route.id));
+    reload();
+  };
+  const details = [...(route.escalate ?? []).map(stepText), ...(route.hours ?? []).map(hoursText)];
+  return (
+    <li class="channel">
+      <span class="grow"><b>{route.name}</b> <small class="message">{matchText(route.match)}</small></span>
+      <span class="grow">Notifies {route.channels.join(", ")} {details.map((text) => <small key={text} class="message">{text}</small>)}</span>
+      <span class="inline">
+        {may("editor") && <button type="button" class="button small" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>Edit</button>}
+        <Action needs="editor" class="button small" sure={`Delete the route ${route.name}?`} act={remove}>Delete</Action>
+      </span>
+      {isOpen && <RouteForm route={route} close={() => { setOpen(false); reload(); }} />}
+    </li>
+  );
+}
+
+export function Routes(): JSX.Element {
+  const { data, error, reload } = useAll("/routes", 10);
+  const [isAdding, setAdding] = useState(false);
+  const add = may("editor") && !isAdding && <button type="button" class="button" onClick={() => setAdding(true)}>Add a route</button>;
+  return (
+    <Card title="Routes" aside={add}>
+      {isAdding && <RouteForm close={() => { setAdding(false); reload(); }} />}
+      {data?.length ? (
+        <ul class="lines">{data.map((route) => <RouteLine key={route.id} route={route} reload={reload} />)}</ul>
+      ) : <Nothing error={error} loaded={data !== undefined}>Without routes, everything goes to the channels that a monitor names, or to the default ones.</Nothing>}
+      <RouteTester routes={data} />
+    </Card>
+  );
+}
