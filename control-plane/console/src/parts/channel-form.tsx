@@ -11,7 +11,7 @@ import { SourceNote } from "./sources";
 
 function Setting({ entry, value, change }: { entry: Entry; value: string; change: (text: string) => void }): JSX.Element {
   if (entry.isFlag) return <input type="checkbox" checked={value !== ""} onChange={() => change(value ? "" : "on")} />;
-  if (entry.isSecret) return <SecretInput placeholder={entry.example} value={value} change={change} />;
+  if (entry.isSecret) return <SecretInput isLong={entry.isLong} placeholder={entry.example} value={value} change={change} />;
   if (entry.isLong) return <textarea rows={4} spellcheck={false} placeholder={entry.example} value={value} onInput={(event) => change(event.currentTarget.value)} />;
   return <input spellcheck={false} placeholder={entry.example} value={value} onInput={(event) => change(event.currentTarget.value)} />;
 }

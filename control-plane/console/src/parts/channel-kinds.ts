@@ -93,7 +93,7 @@ export const ENTRIES: Record<ChannelKind, Entry[]> = {
   custom: [
     ADDRESS,
     { name: "method", label: "Method", example: "POST" },
-    { name: "headers", label: "Headers", example: "X-Api-Key: abc123", hint: "One a line. Their values are encrypted.", isLong: true },
+    { name: "headers", label: "Headers", example: "X-Api-Key: abc123", hint: "One a line. Their values are encrypted.", isLong: true, isSecret: true },
     { name: "body", label: "JSON", example: '{"text": "{{headline}}"}', hint: "With placeholders, which the manual lists.", isLong: true },
     { name: "resolved_body", label: "JSON when it is over", example: "", hint: "The same, if it is empty.", isLong: true },
   ],

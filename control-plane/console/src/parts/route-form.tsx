@@ -26,9 +26,9 @@ const Match = ({ value, change, problems }: SectionProps<RouteMatch>): JSX.Eleme
       value={value.labels ?? {}} change={(labels) => change({ ...value, labels })} />
     {(!value.subject?.length || value.subject.includes("monitor")) && <Matches labels={value.labels} />}
     <div class="columns">
-      <CheckGroup label="Severity" hint="None chosen: every severity." options={severityValues} value={value.severity ?? []} change={(severity) => change({ ...value, severity })} />
-      <CheckGroup label="Failing" hint="None chosen: by quorum and everywhere." options={scopeValues} words={SCOPES} value={value.scope ?? []} change={(scope) => change({ ...value, scope })} />
-      <CheckGroup label="About" hint="None chosen: monitors." options={subjectKindValues} value={value.subject ?? []} change={(subject) => change({ ...value, subject })} />
+      <CheckGroup label="Severity" hint="Empty means every severity." options={severityValues} value={value.severity ?? []} change={(severity) => change({ ...value, severity })} />
+      <CheckGroup label="Failing" hint="Empty means by quorum and everywhere." options={scopeValues} words={SCOPES} value={value.scope ?? []} change={(scope) => change({ ...value, scope })} />
+      <CheckGroup label="About" hint="Empty means monitors." options={subjectKindValues} value={value.subject ?? []} change={(subject) => change({ ...value, subject })} />
     </div>
   </fieldset>
 );
@@ -53,7 +53,7 @@ const Hours = ({ problems, ...list }: SectionProps<RouteHours[]>): JSX.Element =
     <Repeated {...list} noun="Period" add="Add a period" blank={OFFICE_HOURS}>
       {(hours, change, index) => (
         <>
-          <CheckGroup label="Days" hint="None chosen: every day." options={dayValues} words={DAYS} value={hours.on ?? []} change={(on) => change({ on })} />
+          <CheckGroup label="Days" hint="Empty means every day." options={dayValues} words={DAYS} value={hours.on ?? []} change={(on) => change({ on })} />
           <div class="grid">
             <TextField label="From" name={`hours[${index}].from`} problems={problems} example="09:00" value={hours.from ?? ""} change={(from) => change({ from: from || undefined })} />
             <TextField label="Until" name={`hours[${index}].until`} problems={problems} example="17:00" value={hours.until ?? ""} change={(until) => change({ until: until || undefined })} />

@@ -43,7 +43,7 @@ function Question({ routes }: { routes?: Route[] }): JSX.Element {
               <MonitorPicker label="Monitor" name="monitor" problems={problems} value={asked.monitor ? [asked.monitor] : []} change={(names) => change({ monitor: names.at(-1) })} />
               <LabelPicker label="Or its labels" name="labels" problems={problems} value={asked.labels ?? {}} change={(labels) => change({ labels: Object.keys(labels).length > 0 ? labels : null })} />
             </div>
-            <div class="grid">
+            <div class="columns">
               <SelectField label="About" name="subject" options={subjectKindValues} value={asked.subject ?? "monitor"} change={(subject) => change({ subject })} />
               <SelectField label="State" name="verdict" options={failingVerdictValues} value={asked.verdict ?? "down"} change={(verdict) => change({ verdict })} />
               <SelectField label="Failing" name="scope" options={scopeValues} words={SCOPES} value={asked.scope ?? "global"} change={(scope) => change({ scope })} />

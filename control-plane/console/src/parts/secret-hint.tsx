@@ -12,19 +12,23 @@ interface SecretInputProps {
   value: string;
   change: (text: string) => void;
   placeholder?: string;
+  /** It has several lines. */
+  isLong?: boolean;
 }
 
 /** Masks a secret. After `{{` it shows the text, and suggests the references that `SecretHint` lists. */
-export function SecretInput({ value, change, placeholder }: SecretInputProps): JSX.Element {
+export function SecretInput({ value, change, placeholder, isLong }: SecretInputProps): JSX.Element {
   const [isShown, setShown] = useState(false);
   const isReference = /^\{\{[\w.-]*\}{0,2}$/.test(value);
   const kind = isShown || isReference ? ({ type: "text", list: LIST, autocomplete: "off" } as const) : ({ type: "password", autocomplete: "new-password" } as const);
+  const common = { value, placeholder, spellcheck: false };
   // Typing replaces the marker of a stored secret.
   const select = (input: HTMLInputElement): void => (value.includes("__redacted__") ? input.select() : undefined);
   return (
     <span class="secret-input">
-      <input {...kind} spellcheck={false} onFocus={(event) => select(event.currentTarget)}
-        placeholder={placeholder} value={value} onInput={(event) => change(event.currentTarget.value)} />
+      {isLong ? (
+        <textarea {...common} class={isShown || !value ? "" : "masked"} rows={4} autocomplete="off" onInput={(event) => change(event.currentTarget.value)} />
+      ) : <input {...common} {...kind} onFocus={(event) => select(event.currentTarget)} onInput={(event) => change(event.currentTarget.value)} />}
       <button type="button" title={isShown ? "Hide" : "Show"} onClick={() => setShown(!isShown)}>{isShown ? <EyeOff aria-hidden="true" /> : <Eye aria-hidden="true" />}</button>
     </span>
   );
