@@ -8,12 +8,13 @@ from concurrent.futures import ThreadPoolExecutor
 from .bed import IS_CAMPAIGN
 
 # They take long, and mostly repeat what a short case or a unit test holds.
-LONG = ("test_small_packets", "test_killed_replica", "test_watchdog")
+LONG: tuple[str, ...] = ("test_small_packets", "test_killed_replica", "test_watchdog")
+LONG += ("test_slow_dns", "test_slow_target", "test_wrong_address", "test_old_certificate", "test_router_drops")
 NAMESPACE = ["unshare", "--user", "--map-root-user", "--net"]
 
 
 def run(case):
-    is_apart = ".test_networks." in case or ".test_paths." in case
+    is_apart = ".test_networks." in case or ".test_paths." in case or ".test_region_faults." in case
     command = [*(NAMESPACE if is_apart else []), sys.executable, "-m", "unittest", case]
     done = subprocess.run(command, check=False, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     print(f"==== {case}\n{done.stdout}", flush=True)

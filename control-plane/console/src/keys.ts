@@ -1,5 +1,6 @@
 // One listener for every key. Letters do nothing while a field has the focus.
 import { signal } from "@preact/signals";
+import { may } from "./api/me";
 import { chooseNone } from "./parts/bulk";
 import { PLACES, finding } from "./parts/find";
 import { helping } from "./parts/keys-help";
@@ -31,7 +32,7 @@ const KEYS: Record<string, () => void> = {
   Escape: chooseNone,
   "?": () => { helping.value = true; },
   "/": () => document.getElementById("filter")?.focus(),
-  c: () => go("/monitors/new"),
+  c: () => may("editor") && go("/monitors/new"),
   j: () => step(1),
   k: () => step(-1),
   g: () => {

@@ -4,9 +4,10 @@ import "./styles/base.css";
 import "./styles/parts.css";
 import "./styles/pages.css";
 import "./styles/controls.css";
+import "./styles/regions.css";
 import "./colours";
 import "./keys";
-import { Activity, Bell, Globe, KeyRound, LayoutGrid, Megaphone, Search, Settings as Gear, TriangleAlert, Wrench } from "lucide-preact";
+import { Activity, Bell, Columns3, Globe, KeyRound, LayoutGrid, Megaphone, Search, Settings as Gear, TriangleAlert, Wrench } from "lucide-preact";
 import { type JSX, render } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { live, silentSince } from "./api/board";
@@ -24,6 +25,7 @@ import { Undo } from "./parts/undo";
 import { go, href, path } from "./routes";
 import { clock, plural, showUtc, utc } from "./time";
 
+const Compare = lazy(async () => (await import("./pages/compare")).Compare);
 const EditPage = lazy(async () => (await import("./pages/edit")).EditPage);
 const IncidentPage = lazy(async () => (await import("./pages/incident")).IncidentPage);
 const Incidents = lazy(async () => (await import("./pages/incidents")).Incidents);
@@ -31,6 +33,7 @@ const Maintenance = lazy(async () => (await import("./pages/maintenance")).Maint
 const MomentPage = lazy(async () => (await import("./pages/moment")).MomentPage);
 const MonitorPage = lazy(async () => (await import("./pages/monitor")).MonitorPage);
 const Notifications = lazy(async () => (await import("./pages/notifications")).Notifications);
+const RegionPage = lazy(async () => (await import("./pages/region")).RegionPage);
 const Regions = lazy(async () => (await import("./pages/regions")).Regions);
 const Secrets = lazy(async () => (await import("./pages/secrets")).Secrets);
 const Settings = lazy(async () => (await import("./pages/settings")).Settings);
@@ -40,6 +43,7 @@ const WhatIf = lazy(async () => (await import("./pages/what-if")).WhatIf);
 const NAVIGATION = [
   ["Monitors", "/", LayoutGrid],
   ["Incidents", "/incidents", TriangleAlert],
+  ["Compare", "/compare", Columns3],
   ["Regions", "/regions", Globe],
   ["Notifications", "/notifications", Bell],
   ["Maintenance", "/maintenance", Wrench],
@@ -49,7 +53,7 @@ const NAVIGATION = [
 ] as const;
 
 /** Phones have room for these; Find leads to the others. */
-const PHONE: string[] = ["/", "/incidents"];
+const PHONE: string[] = ["/", "/incidents", "/compare"];
 
 function Content(): JSX.Element {
   const [, place = "", id, act, time = ""] = path.value.split("/");
@@ -63,7 +67,8 @@ function Content(): JSX.Element {
       if (act === "at") return <MomentPage key={time} id={id} time={time} />;
       return <MonitorPage key={id} id={id} />;
     case "incidents": return id ? <IncidentPage key={id} id={id} /> : <Incidents />;
-    case "regions": return <Regions />;
+    case "compare": return <Compare />;
+    case "regions": return id ? <RegionPage key={id} name={id} /> : <Regions />;
     case "notifications": return <Notifications />;
     case "maintenance": return <Maintenance />;
     case "status-pages": return <StatusPages />;

@@ -11,6 +11,19 @@ export const query = signal(new URLSearchParams(location.search));
 
 export const href = (to: string): string => `${ROOT}${to}`;
 
+type Query = Record<string, string | null | undefined>;
+
+function search(values: Query): string {
+  const text = new URLSearchParams(Object.entries(values).filter((pair): pair is [string, string] => Boolean(pair[1]))).toString();
+  return text && `?${text}`;
+}
+
+export const monitorHref = (id: string, values: Query = {}): string => href(`/monitors/${id}${search(values)}`);
+export const regionHref = (name: string, values: Query = {}): string => href(`/regions/${encodeURIComponent(name)}${search(values)}`);
+
+/** The present page with a changed query. */
+export const changedHref = (changes: Query): string => href(path.value + search({ ...Object.fromEntries(query.value), ...changes }));
+
 function read(): void {
   path.value = present();
   query.value = new URLSearchParams(location.search);
@@ -25,13 +38,7 @@ export function go(to: string): void {
 
 /** Changes the query of the present page, without a step in the browser's history. */
 export function narrow(changes: Record<string, string | null>): void {
-  const next = new URLSearchParams(location.search);
-  for (const [name, value] of Object.entries(changes)) {
-    if (value) next.set(name, value);
-    else next.delete(name);
-  }
-  const text = next.toString();
-  history.replaceState(null, "", location.pathname + (text ? `?${text}` : ""));
+  history.replaceState(null, "", changedHref(changes));
   read();
 }
 

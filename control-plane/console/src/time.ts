@@ -36,13 +36,20 @@ export function lasted(incident: IncidentTimes, now: number): string {
 
 /** The time of a moment that is near, or its day. */
 export function moment(at: string | number, now: number): string {
-  const date = new Date(at);
-  const near = Math.abs(now - date.getTime()) < 20 * 3600_000;
-  return near ? clock(date) : date.toLocaleDateString(undefined, { day: "numeric", month: "short", ...zone() });
+  return isNear(at, now) ? clock(at) : day(at);
 }
 
+/** The time of a moment, with its day unless it is near. */
+export const stamp = (at: string | number, now: number): string => `${isNear(at, now) ? "" : `${day(at)} `}${clock(at)}${utc.value ? " UTC" : ""}`;
+
+const isNear = (at: string | number, now: number): boolean => Math.abs(now - new Date(at).getTime()) < 20 * 3600_000;
+
+export const day = (at: string | number | Date): string => new Date(at).toLocaleDateString(undefined, { day: "numeric", month: "short", ...zone() });
+
+export const date = (at: string | number): string => new Date(at).toLocaleDateString(undefined, { dateStyle: "medium", ...zone() });
+
 export function clock(at: string | number | Date): string {
-  return new Date(at).toLocaleTimeString(undefined, { hour: "2-digit", minute: "2-digit", second: "2-digit", hour12: false, ...zone() });
+  return new Date(at).toLocaleTimeString(undefined, { hour: "2-digit", minute: "2-digit", second: "2-digit", hourCycle: "h23", ...zone() });
 }
 
 export function full(at: string | number): string {
@@ -61,6 +68,13 @@ export function millis(ms: number | null | undefined): string {
   if (ms >= 10_000) return `${(ms / 1000).toFixed(0)} s`;
   if (ms >= 1000) return `${(ms / 1000).toFixed(1)} s`;
   return `${ms >= 10 ? Math.round(ms) : ms.toFixed(1)} ms`;
+}
+
+/** Milliseconds with at least three digits, so that rounding changes a quantile by at most 0.5 %. */
+export function exactMillis(ms: number | null | undefined): string {
+  if (ms === null || ms === undefined) return "";
+  const [value, unit] = ms >= 999.5 ? [ms / 1000, "s"] : [ms, "ms"];
+  return `${value >= 99.95 ? Math.round(value) : value.toPrecision(3)} ${unit}`;
 }
 
 /** A share as a percentage, rounded down: only what was never down is 100 %. */

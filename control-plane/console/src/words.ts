@@ -1,4 +1,6 @@
 // Words for what the API calls by one.
+export { reason } from "./reasons";
+
 export type State = "up" | "degraded" | "down" | "unknown" | "paused";
 
 export const STATE: Record<State, string> = {
@@ -15,32 +17,13 @@ export const ORDER: State[] = ["down", "degraded", "unknown", "up", "paused"];
 /** What became of an incident. */
 export const EVENT: Record<string, string> = { opened: "Opened", widened: "Widened", narrowed: "Narrowed", changed: "Changed", resolved: "Resolved", paged: "Notified", held: "Suppressed", grouped: "Grouped" };
 
-export const SCOPE: Record<string, string> = { global: "everywhere", regional: "in some regions", local: "in few regions" };
-
 const MANAGER: Record<string, string> = { vault: "Vault", aws: "AWS Secrets Manager", file: "files" };
 
-/** What an incident is about. The subject of the kind `secret` is a secret manager. */
-export const subjectName = ({ kind, name }: { kind: string; name: string }): string =>
-  kind === "secret" ? `Secrets from ${MANAGER[name] ?? name}` : name;
-
-const REASON: Record<string, string> = {
-  status: "wrong status",
-  latency: "too slow",
-  failure_rate: "some checks fail",
-  some_addresses: "some addresses fail",
-  silent: "no agent online",
-  unassigned: "no agent",
-  pending: "first check is due",
-  missed: "checks missed",
-  certificate_differs: "certificate differs by region",
-  answers_differ: "DNS answers differ by region",
-  body_differs: "answer differs by region",
-  http_version_differs: "HTTP version differs by region",
-};
-
-/** `connect_refused` as people say it. */
-export const reason = (word: string | null | undefined): string =>
-  word ? (REASON[word] ?? word.replaceAll("_", " ")) : "";
+/** What an incident is about. The subject of the kind `secret` is a secret manager, and that of `latency` a region. */
+export function subjectName({ kind, name }: { kind: string; name: string }): string {
+  if (kind === "latency") return `Latency in ${name}`;
+  return kind === "secret" ? `Secrets from ${MANAGER[name] ?? name}` : name;
+}
 
 export const KIND: Record<string, string> = { http: "HTTP", tcp: "TCP", icmp: "Ping", dns: "DNS", tls: "TLS", ntp: "NTP", smtp: "SMTP", imap: "IMAP", ssh: "SSH", postgres: "PostgreSQL", mysql: "MySQL", redis: "Redis", websocket: "WebSocket", grpc: "gRPC", udp: "UDP", flow: "Flow of requests", domain: "Domain registration", heartbeat: "Job that reports" };
 

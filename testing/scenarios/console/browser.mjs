@@ -10,7 +10,7 @@ const RULES = ["wcag2a", "wcag2aa", "wcag21aa", "wcag22aa"];
 /** A browser logs each refused request. The tests cause these on purpose. */
 const REFUSALS = ["401", "409", "412", "422"];
 const WIDE = { width: 1440, height: 900 };
-const NARROW = { width: 390, height: 844 };
+export const NARROW = { width: 390, height: 844 };
 const problems = [];
 
 export const { BASE } = process.env;

@@ -35,7 +35,7 @@ await page.locator("td", { hasText: "delivered" }).first().waitFor(WITHIN);
 await picture(page, "incident");
 await page.getByRole("link", { name: "Monitor", exact: true }).click();
 await page.getByRole("heading", { name: "checkout" }).waitFor(WITHIN);
-await page.locator(".lane").first().waitFor(WITHIN);
+await page.locator(".plot").first().waitFor(WITHIN);
 await picture(page, "monitor");
 const phone = await open({ viewport: { width: 390, height: 720 }, colorScheme: "dark" });
 await phone.locator(".matrix .name a").first().waitFor(WITHIN);

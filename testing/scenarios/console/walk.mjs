@@ -153,7 +153,7 @@ await changeFleet(first);
 const pages = {
   monitors: "/ui/", monitor, edit: `${monitor}/edit`, "what-if": `${monitor}/what-if`,
   moment: `${monitor}/at/${new Date().toISOString()}`, new: "/ui/monitors/new", incidents: "/ui/incidents", incident,
-  regions: "/ui/regions", notifications: "/ui/notifications", maintenance: "/ui/maintenance", "status-pages": "/ui/status-pages", status: "/status/acme", subscribe: "/status/acme/subscribe", settings: "/ui/settings",
+  compare: "/ui/compare", region: "/ui/regions/eu-west", regions: "/ui/regions", notifications: "/ui/notifications", maintenance: "/ui/maintenance", "status-pages": "/ui/status-pages", status: "/status/acme", subscribe: "/status/acme/subscribe", settings: "/ui/settings",
   secrets: "/ui/secrets", people: "/ui/settings?part=people", tokens: "/ui/settings?part=tokens", audit: "/ui/settings?part=audit", join: "/ui/join#x",
 };
 for (const [size, width, height] of [["wide", 1440, 900], ["narrow", 390, 844]]) {

@@ -3,20 +3,23 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { answer, api, byId, now } from "../api/client";
 import { useLoad } from "../api/load";
+import { may } from "../api/me";
 import type { ExplainedDecision, IncidentLanes } from "../api/types";
+import { incidentBadge, incidentState } from "../incident";
 import { Evidence } from "../parts/evidence";
 import { Action, Tabs } from "../parts/form";
-import { Badge, toState } from "../parts/glyph";
+import { Badge } from "../parts/glyph";
 import { States } from "../parts/lanes";
 import { Notified } from "../parts/notified";
 import { Card, Nothing, Page } from "../parts/page";
 import { IncidentPaths } from "../parts/paths";
+import { RegionLink } from "../parts/region-link";
 import { Time } from "../parts/time";
 import { Votes } from "../parts/votes";
 import { href } from "../routes";
 import { save } from "../save";
 import { clock, full } from "../time";
-import { EVENT, SCOPE, STATE, type State, subjectName } from "../words";
+import { EVENT, subjectName } from "../words";
 
 export function IncidentPage({ id }: { id: string }): JSX.Element {
   const { data, error, reload } = useLoad("/incidents/{id}/explain", { path: { id } }, 5);
@@ -24,10 +27,7 @@ export function IncidentPage({ id }: { id: string }): JSX.Element {
   if (!data) return <Page title="Incident" under={["Incidents", "/incidents"]}><Nothing error={error} loaded={false}> </Nothing></Page>;
   const { incident, decisions } = data;
   const isOver = incident.state === "resolved";
-  // Below the quorum the verdict is up, but an open incident is never green.
-  const state: State = isOver ? "up" : incident.verdict === "up" ? "degraded" : toState(incident.verdict);
   const isSecret = incident.subject.kind === "secret";
-  const standing = isSecret ? "Not refreshed" : `${STATE[state]} ${SCOPE[incident.scope] ?? ""}`;
   const acknowledge = async (): Promise<void> => {
     await api.POST("/incidents/{id}/acknowledge", byId(id));
     reload();
@@ -38,18 +38,19 @@ export function IncidentPage({ id }: { id: string }): JSX.Element {
   };
   return (
     <Page title={subjectName(incident.subject)} under={["Incidents", "/incidents"]}
-      badge={<Badge state={state}>{isOver ? "Resolved" : standing}</Badge>}
+      badge={<Badge state={incidentState(incident)}>{incidentBadge(incident)}</Badge>}
       actions={
         <>
-          {incident.state === "open" && <Action by="a" class="button main" act={acknowledge}>Acknowledge</Action>}
+          {incident.state === "open" && <Action needs="editor" by="a" class="button main" act={acknowledge}>Acknowledge</Action>}
           <Action act={postMortem}>Post-mortem</Action>
         </>
       }>
       <div class="standing">
-        <p>{incident.summary}.</p>
+        <p>{incident.summary.replace(/\.$/, "")}.</p>
         <ul class="facts">
           <li>began {full(incident.started_at)}</li>
           {incident.subject.kind === "monitor" && <li><a href={href(`/monitors/${incident.subject.id}`)}>Monitor</a></li>}
+          {incident.subject.kind === "latency" && <li><RegionLink incident={incident} /></li>}
           {isSecret && <li><a href={href(`/secrets?text=${encodeURIComponent(`${incident.subject.name}:`)}`)}>Its secrets</a></li>}
           {incident.acknowledged_by && <li>acknowledged by {incident.acknowledged_by.name ?? incident.acknowledged_by.email ?? "somebody"}</li>}
           {incident.group && <li>one of several: {incident.group.summary}</li>}
@@ -118,10 +119,12 @@ function Notes({ id }: { id: string }): JSX.Element {
           <li key={note.number}><small>{note.author.email ?? "somebody"} <Time at={note.at} now={now()} /></small><p>{note.text}</p></li>
         ))}
       </ul>
-      <div class="inline">
-        <textarea rows={2} aria-label="Note" placeholder="Write what you know" value={text} onInput={(event) => setText(event.currentTarget.value)} />
-        <Action act={add} disabled={text.trim() === ""}>Add</Action>
-      </div>
+      {may("editor") ? (
+        <div class="inline">
+          <textarea rows={2} aria-label="Note" placeholder="Write what you know" value={text} onInput={(event) => setText(event.currentTarget.value)} />
+          <Action act={add} disabled={text.trim() === ""}>Add</Action>
+        </div>
+      ) : data?.items.length === 0 && <p class="hint">There are no notes.</p>}
     </Card>
   );
 }

@@ -4,32 +4,41 @@ import { useEffect, useRef } from "preact/hooks";
 import { askNow, live } from "../api/board";
 import { answer, api, byId, now } from "../api/client";
 import { useLoad } from "../api/load";
+import { may } from "../api/me";
 import { silence } from "../api/silence";
 import type { Monitor } from "../api/types";
+import { incidentState } from "../incident";
 import { Checks } from "../parts/checks";
 import { Action } from "../parts/form";
-import { Badge, Glyph, toState } from "../parts/glyph";
+import { Glyph, toState } from "../parts/glyph";
 import { Job } from "../parts/job";
-import { LatencyCard } from "../parts/latency";
+import { Latency } from "../parts/latency";
 import { MeasurementsCard } from "../parts/measurements";
 import { Card, Nothing, Page } from "../parts/page";
 import { Trace } from "../parts/paths";
 import { useNarrow } from "../parts/rows";
+import { Badges, Standing } from "../parts/standing";
 import { DayStrip } from "../parts/strip";
 import { Time } from "../parts/time";
 import { Try } from "../parts/try";
 import { did } from "../parts/undo";
 import { When } from "../parts/when";
-import { go, href } from "../routes";
-import { full, lasted, percent, plural, span } from "../time";
-import { KIND, type State, deletionQuestion, reason } from "../words";
+import { type Preset, rangeOf } from "../range";
+import { go, href, query } from "../routes";
+import { lasted, milliseconds, percent } from "../time";
+import { type State, deletionQuestion } from "../words";
 import { momentOf } from "./moment";
+
+/** A young monitor would fill only a corner of a day's chart. */
+const usualRange = ({ created_at }: Monitor): Preset => (["15m", "1h"] as const).find((preset) => now() - Date.parse(created_at) < milliseconds(preset)) ?? "24h";
 
 export function MonitorPage({ id }: { id: string }): JSX.Element {
   const { data: monitor, error, reload } = useLoad("/monitors/{id}", { path: { id } }, 15);
   if (!monitor) return <Page title="Monitor"><Nothing error={error} loaded={false}> </Nothing></Page>;
-  const state = toState(monitor.state.verdict, monitor.enabled);
+  const state = toState(live.value?.items.get(monitor.id)?.verdict ?? monitor.state.verdict, monitor.enabled);
   const isJob = monitor.kind === "heartbeat";
+  const mayAsk = monitor.enabled && !isJob && may("editor");
+  const range = rangeOf(query.value, usualRange(monitor));
   const change = async (body: Record<string, unknown>): Promise<void> => {
     await api.PATCH("/monitors/{id}", { ...byId(id), body });
     reload();
@@ -38,6 +47,7 @@ export function MonitorPage({ id }: { id: string }): JSX.Element {
   const hush = async (): Promise<void> => {
     const text = `${monitor.name} is silenced for an hour.`;
     did(text, await silence([monitor.name], text));
+    askNow();
   };
   const pause = async (): Promise<void> => {
     const { enabled = true } = monitor;
@@ -52,70 +62,30 @@ export function MonitorPage({ id }: { id: string }): JSX.Element {
     go("/");
   };
   return (
-    <Page title={monitor.name} under={["Monitors", "/"]} badge={<Badge state={state} />}
+    <Page title={monitor.name} under={["Monitors", "/"]} badge={<Badges id={monitor.id} state={state} />}
       actions={
         <>
-          <Action by="s" act={hush}>Silence for 1 h</Action>
-          <Action act={pause}>{monitor.enabled ? "Pause" : "Resume"}</Action>
+          <Action needs="editor" by="s" act={hush}>Silence for 1 h</Action>
+          <Action needs="editor" act={pause}>{monitor.enabled ? "Pause" : "Resume"}</Action>
           {!isJob && <a class="button" href={href(`/monitors/${id}/what-if`)}>What if</a>}
-          <a class="button" data-key="e" href={href(`/monitors/${id}/edit`)}>Edit</a>
-          <Action act={remove}>Delete</Action>
+          {may("editor") && <a class="button" data-key="e" href={href(`/monitors/${id}/edit`)}>Edit</a>}
+          <Action needs="editor" act={remove}>Delete</Action>
         </>
       }>
       <Standing id={id} monitor={monitor} />
       <Uptime id={id} state={state} />
-      {!isJob && <LatencyCard id={id} interval={monitor.interval ?? "30s"} createdAt={monitor.created_at} />}
+      {!isJob && <Latency id={id} interval={monitor.interval ?? "30s"} range={range} />}
       {monitor.measure && <MeasurementsCard id={id} names={Object.keys(monitor.measure)} interval={monitor.interval ?? "30s"} />}
       <div class="two">
-        {isJob ? <div><Job id={id} monitor={monitor} /></div> : <Checks id={id} />}
+        {isJob ? <div><Job id={id} monitor={monitor} /></div> : <Checks id={id} {...(typeof range === "string" ? {} : range)} />}
         <div>
           <Incidents id={id} />
-          {monitor.enabled && !isJob && <Try saved={id} />}
-          {monitor.enabled && !isJob && <Trace id={id} />}
+          {mayAsk && <Try saved={id} />}
+          {mayAsk && <Trace id={id} />}
         </div>
       </div>
     </Page>
   );
-}
-
-/** How it stands, in a sentence. */
-function Standing({ id, monitor }: { id: string; monitor: Monitor }): JSX.Element {
-  const item = live.value?.items.get(id);
-  const { data: checks } = useLoad("/monitors/{id}/results", { path: { id }, query: { limit: 1 } }, 60);
-  const until = checks?.items[0]?.certificate_expires_at;
-  const seats = item?.seats.filter((seat) => seat !== null) ?? [];
-  const wrong = seats.filter((seat) => seat.state === "down" || seat.state === "degraded");
-  const why = reason(wrong[0]?.reason);
-  const labels = Object.entries(monitor.labels ?? {}) as [string, string][];
-  const sentence = !monitor.enabled
-    ? "Nobody checks it while it is paused."
-    : monitor.kind === "heartbeat"
-    ? `A job that reports by itself, ${monitor.heartbeat?.cron ? `at ${monitor.heartbeat.cron} (${monitor.heartbeat.time_zone ?? "UTC"})` : `every ${monitor.interval}`}.`
-    : wrong.length === 0
-      ? `${plural(seats.length, "region")} ${seats.length === 1 ? "checks" : "check"} it every ${monitor.interval}.`
-      : `${wrong[0]?.state === "down" ? "Down" : "Degraded"} in ${wrong.length} of ${plural(seats.length, "region")}${why ? `: ${why}` : ""}, for ${span(now() - Date.parse(item?.since ?? ""))}.`;
-  return (
-    <div class="standing">
-      <p>{sentence}</p>
-      {monitor.enabled && monitor.kind !== "heartbeat" && <WithoutVote id={id} />}
-      <ul class="facts">
-        <li><code>{KIND[monitor.kind ?? "http"] ?? monitor.kind} {monitor.target}</code></li>
-        {labels.map(([name, value]) => (
-          <li key={name}><a href={href(`/?text=${encodeURIComponent(`${name}:${value}`)}`)}>{name}:{value}</a></li>
-        ))}
-        {monitor.source && <li>From the files of {monitor.source}, whose next apply undoes other changes</li>}
-        {until && <li>Certificate valid until {full(until)}</li>}
-        {monitor.runbook && <li><a href={monitor.runbook} rel="noreferrer noopener" target="_blank">Runbook</a></li>}
-      </ul>
-    </div>
-  );
-}
-
-/** The regions that do not count for the quorum, and why. */
-function WithoutVote({ id }: { id: string }): JSX.Element {
-  const { data } = useLoad("/monitors/{id}/regions", { path: { id } }, 15);
-  const regions = data?.items.filter((item) => item.no_vote) ?? [];
-  return <>{regions.map((item) => <p key={item.region} class="hint"><b>{item.region}</b> has no vote: {item.no_vote}</p>)}</>;
 }
 
 function Uptime({ id, state }: { id: string; state: State }): JSX.Element {
@@ -158,7 +128,7 @@ function Incidents({ id }: { id: string }): JSX.Element {
             <li key={incident.id}>
               <a href={href(`/incidents/${incident.id}`)}>
                 <Time at={incident.started_at} now={now()} />
-                <Glyph state={incident.resolved_at ? "up" : toState(incident.verdict)} label />
+                <Glyph state={incidentState(incident)} label />
                 <span class="grow">{incident.summary}</span>
                 <span>{lasted(incident, now())}</span>
               </a>

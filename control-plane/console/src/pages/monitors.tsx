@@ -4,9 +4,12 @@ import { useMemo, useState } from "preact/hooks";
 import { live } from "../api/board";
 import { now } from "../api/client";
 import { useLoad } from "../api/load";
+import { may } from "../api/me";
 import type { Incident } from "../api/types";
+import { incidentState } from "../incident";
 import { grouped, matches, order, stateOf, useCalm } from "../parts/arrange";
 import { BulkBar, chosen } from "../parts/bulk";
+import { Differences, useDifferences } from "../parts/differences";
 import { Tabs } from "../parts/form";
 import { Glyph, toState } from "../parts/glyph";
 import { Matrix } from "../parts/matrix";
@@ -32,6 +35,7 @@ export function Monitors(): JSX.Element {
   const [items, touch] = useCalm(sorted, [text, only, group].join(" "));
   const lines = useMemo(() => (group ? grouped(items, group, folded) : items), [items, group, folded]);
   const labels = useMemo(() => [...new Set([...(board?.items.values() ?? [])].flatMap((item) => Object.keys(item.labels)))].sort().slice(0, LABELS), [board]);
+  const differences = useDifferences();
   const fold = (value: string): void => setFolded(new Set(folded.has(value) ? [...folded].filter((one) => one !== value) : [...folded, value]));
   if (board && board.items.size === 0) return <FirstRun />;
   const counts = board?.counts;
@@ -45,7 +49,8 @@ export function Monitors(): JSX.Element {
     ]),
   ] as [State | "", JSX.Element][];
   return (
-    <Page title="Monitors" actions={<a class="button main" href={href("/monitors/new")}>New monitor</a>}>
+    <Page title="Monitors" actions={may("editor") && <><a class="button" href={href("/import")}>Import</a><a class="button main" href={href("/monitors/new")}>New monitor</a></>}>
+      <Differences loaded={differences} />
       <OpenIncidents />
       {chosen.value.size > 0 ? <BulkBar /> : <div class="filter">
         <input id="filter" type="search" aria-label="Filter monitors" placeholder="Name, target or label:value" value={text}
@@ -60,7 +65,7 @@ export function Monitors(): JSX.Element {
       </div>}
       {items.length > 0 && board ? (
         <div onPointerMove={touch} onFocusIn={touch}>
-          <Matrix lines={lines} regions={board.regions} fold={fold} />
+          <Matrix lines={lines} regions={board.regions} differences={differences.data?.items ?? []} fold={fold} />
         </div>
       ) : (
         <Nothing loaded={board !== null}>
@@ -73,15 +78,17 @@ export function Monitors(): JSX.Element {
 
 function OpenIncidents(): JSX.Element | null {
   const { data } = useLoad("/incidents", { query: { state: "unresolved", limit: 8 } }, 5);
-  if (!data || data.items.length === 0) return null;
+  // The differences between regions already say what an incident of latency says.
+  const incidents = data?.items.filter((incident) => incident.subject.kind !== "latency") ?? [];
+  if (!data || (incidents.length === 0 && !data.next_cursor)) return null;
   const gravity = (incident: Incident): number => ORDER.indexOf(toState(incident.verdict));
-  const worstFirst = [...data.items].sort((a, b) => gravity(a) - gravity(b));
+  const worstFirst = incidents.sort((a, b) => gravity(a) - gravity(b));
   return (
     <ul class="card open-incidents" aria-label="Open incidents">
       {worstFirst.map((incident) => (
         <li key={incident.id}>
           <a href={href(`/incidents/${incident.id}`)}>
-            <Glyph state={toState(incident.verdict === "up" ? "degraded" : incident.verdict)} label />
+            <Glyph state={incidentState(incident)} label />
             <span class="grow">{incident.summary}</span>
             <small>{incident.acknowledged_by ? `${incident.acknowledged_by.name ?? incident.acknowledged_by.email ?? "somebody"} has it` : incident.notified ? "nobody has it yet" : "nobody was notified"}</small>
             <b>{lasted(incident, now())}</b>

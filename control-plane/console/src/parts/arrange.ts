@@ -13,12 +13,14 @@ export function matches(item: BoardItem, words: string[]): boolean {
   return words.every((word) => text.includes(word));
 }
 
+const failsSomewhere = ({ seats }: BoardItem): boolean => seats.some((seat) => seat?.state === "down" || seat?.state === "degraded");
+
 /** The worst first, of those the newest, then by name. */
 export function order(a: BoardItem, b: BoardItem): number {
   const place = ORDER.indexOf(stateOf(a)) - ORDER.indexOf(stateOf(b));
   if (place !== 0) return place;
   const isWrong = stateOf(a) === "down" || stateOf(a) === "degraded";
-  return (isWrong ? Date.parse(b.since) - Date.parse(a.since) : 0) || compare(a.name, b.name);
+  return (isWrong ? Date.parse(b.since) - Date.parse(a.since) : Number(failsSomewhere(b)) - Number(failsSomewhere(a))) || compare(a.name, b.name);
 }
 
 /** Names are ASCII, so this is as good as a collation and far quicker. */

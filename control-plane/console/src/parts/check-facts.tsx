@@ -5,7 +5,7 @@ import { bytes, full, millis } from "../time";
 import { PHASE, PHASES, reason } from "../words";
 
 export function CheckFacts({ check }: { check: CheckResult }): JSX.Element {
-  const { tls, http, dns } = check.details ?? {};
+  const { tls, http, dns, icmp } = check.details ?? {};
   const facts: [string, string | null | undefined][] = [
     ["Time", full(check.started_at)],
     ["Status", check.status?.toString()],
@@ -15,7 +15,9 @@ export function CheckFacts({ check }: { check: CheckResult }): JSX.Element {
     ["HTTP", http && `${http.version}, ${bytes(check.body_bytes)}, ${check.redirects} redirects`],
     ["Certificate", tls && `${tls.subject}, by ${tls.issuer}${check.certificate_expires_at ? `, until ${full(check.certificate_expires_at)}` : ""}`],
     ["Fingerprint", tls?.fingerprint],
-    ["DNS", dns && JSON.stringify(dns)],
+    ["DNS answer", dns && [dns.rcode, dns.authoritative && "authoritative", typeof dns.ttl_s === "number" && `TTL ${dns.ttl_s} s`, dns.truncated && "repeated over TCP"].filter(Boolean).join(", ")],
+    ["Records", dns && (dns.answers.join("\n") || "none")],
+    ["Ping", icmp && `${icmp.received} of ${icmp.sent} answered`],
     ["Message", check.message],
     ["Asked", check.burst_id ? "to confirm a failure or a recovery, or by a person" : null],
   ];

@@ -10,7 +10,7 @@ import { clock, full, millis, moment } from "../time";
 import { reason } from "../words";
 import { CheckFacts } from "./check-facts";
 import { Tabs } from "./form";
-import { Glyph, toState } from "./glyph";
+import { Glyph, outcomeState } from "./glyph";
 import { Card, Nothing } from "./page";
 import { PhaseBar, total } from "./phases";
 import { Time } from "./time";
@@ -84,14 +84,14 @@ interface LineProps {
 }
 
 function Line({ check, scale, isOpen, toggle }: LineProps): JSX.Element {
-  const state = check.outcome === "ok" ? "up" : check.outcome === "fail" ? "down" : toState(check.outcome);
+  const state = outcomeState(check.outcome);
   const day = moment(check.started_at, now());
   return (
     <>
       <tr>
         <td><button type="button" class="link" aria-expanded={isOpen} onClick={toggle}>{day !== clock(check.started_at) && `${day}, `}<Time at={check.started_at} now={now()} exact /></button></td>
         <td>{check.region}</td>
-        <td><Glyph state={state} label /> {check.status ?? (reason(check.reason) || "ok")}</td>
+        <td class="answered"><Glyph state={state} label /> {[check.status, reason(check.reason)].filter(Boolean).join(", ") || "ok"}</td>
         <td class="wide"><PhaseBar phases={check.phases} scale={scale} /></td>
         <td class="number">{millis(total(check.phases))}</td>
       </tr>

@@ -3,6 +3,7 @@ import type { JSX } from "preact";
 import { useLoad } from "../api/load";
 import type { CheckResult } from "../api/types";
 import { CheckFacts } from "./check-facts";
+import { Glyph, outcomeState } from "./glyph";
 import { Card } from "./page";
 import { PhaseBar, PhaseLegend, total } from "./phases";
 
@@ -11,7 +12,7 @@ export function Evidence({ id, isOver }: { id: string; isOver: boolean }): JSX.E
   if (!failed) return null;
   const scale = Math.max(total(failed.phases), healthy ? total(healthy.phases) : 0);
   return (
-    <Card title="Evidence" aside={<PhaseLegend />}>
+    <Card title="Evidence" class="evidence" aside={<PhaseLegend />}>
       <div class="two">
         <Side title={`${failed.outcome === "fail" ? "Failed" : "Degraded"} in ${failed.region}`} check={failed} scale={scale} />
         {healthy
@@ -23,8 +24,8 @@ export function Evidence({ id, isOver }: { id: string; isOver: boolean }): JSX.E
 }
 
 const Side = ({ title, check, scale }: { title: string; check: CheckResult; scale: number }): JSX.Element => (
-  <div class="told">
-    <h3>{title}</h3>
+  <div class="told sunken">
+    <h3><Glyph state={outcomeState(check.outcome)} /> {title}</h3>
     <PhaseBar phases={check.phases} scale={scale} />
     <CheckFacts check={check} />
   </div>

@@ -12,6 +12,7 @@ export const finding = signal(false);
 export const PLACES = [
   ["m", "Monitors", "/"],
   ["i", "Incidents", "/incidents"],
+  ["o", "Compare regions", "/compare"],
   ["r", "Regions", "/regions"],
   ["n", "Notifications", "/notifications"],
   ["t", "Maintenance", "/maintenance"],
@@ -35,7 +36,8 @@ function find(text: string): Found[] {
     .filter((item) => words.length > 0 || (item.state !== "up" && item.state !== "paused"))
     .sort((a, b) => ORDER.indexOf(a.state ?? "up") - ORDER.indexOf(b.state ?? "up") || a.text.localeCompare(b.text));
   const places = [...PLACES.map(([, name, to]): Found => ({ text: name, to })), { text: "New monitor", to: "/monitors/new" }];
-  return [...places, ...monitors].filter((one) => words.every((word) => one.text.toLowerCase().includes(word))).slice(0, MOST);
+  const regions = words.length > 0 ? (live.value?.regions ?? []).map((name): Found => ({ text: `Region ${name}`, to: `/regions/${name}` })) : [];
+  return [...places, ...monitors, ...regions].filter((one) => words.every((word) => one.text.toLowerCase().includes(word))).slice(0, MOST);
 }
 
 export function Find(): JSX.Element {

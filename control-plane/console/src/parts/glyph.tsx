@@ -33,3 +33,5 @@ export const Badge = ({ state, children }: { state: State; children?: string }):
 
 export const toState = (word: string, enabled = true): State =>
   !enabled ? "paused" : word === "up" || word === "degraded" || word === "down" ? word : "unknown";
+
+export const outcomeState = (outcome: string): State => (outcome === "ok" ? "up" : outcome === "fail" ? "down" : toState(outcome));

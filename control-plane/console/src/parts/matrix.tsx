@@ -4,30 +4,37 @@ import type { JSX } from "preact";
 import { useCallback, useEffect, useRef } from "preact/hooks";
 import { now } from "../api/client";
 import { type LoadedHistory, histories, wantHistory } from "../api/history";
-import type { BoardItem, BoardSeat } from "../api/types";
-import { href } from "../routes";
-import { full, millis, percent, span } from "../time";
+import { may } from "../api/me";
+import type { BoardItem, RegionDifference } from "../api/types";
+import { href, regionHref } from "../routes";
+import { full, percent, span } from "../time";
 import { fits } from "../uptime";
-import { reason } from "../words";
 import { type Head, type Line, stateOf } from "./arrange";
 import { choose, chosen } from "./bulk";
-import { Badge, Glyph, toState } from "./glyph";
+import { Glyph } from "./glyph";
 import { useNarrow, useRows } from "./rows";
+import { RegionLine, Seats } from "./seats";
 import { DayStrip, Spark } from "./strip";
 
 /** How often the list looks for uptime that is too old. */
 const AGAIN_MS = 10_000;
 
+/** With more, a failing region could be scrolled out of sight. Each row then names those that are not well. */
+const MOST_COLUMNS = 8;
+
 interface MatrixProps {
   lines: Line[];
   regions: string[];
+  differences: RegionDifference[];
   /** Folds a group, or opens it. */
   fold: (group: string) => void;
 }
 
-export function Matrix({ lines, regions, fold }: MatrixProps): JSX.Element {
+export function Matrix({ lines, regions, differences, fold }: MatrixProps): JSX.Element {
   const isNarrow = useNarrow();
-  const height = isNarrow ? 64 : 36;
+  const hasColumns = !isNarrow && regions.length <= MOST_COLUMNS;
+  const mayChoose = !isNarrow && may("editor");
+  const height = isNarrow ? 84 : 36;
   const { list, first, last } = useRows(lines.length, height);
   const seen = lines.slice(first, last);
   const monitors = useRef<BoardItem[]>([]);
@@ -44,13 +51,17 @@ export function Matrix({ lines, regions, fold }: MatrixProps): JSX.Element {
   }, [verdicts]);
   const known = histories.value;
   const pick = useCallback((id: string, range: boolean) => choose(id, lines.flatMap((line) => ("id" in line ? line.id : [])), range), [lines]);
+  const slowIn = (id: string): string =>
+    differences.filter(({ kind, monitors }) => kind === "slow" && monitors.some((one) => one.id === id)).flatMap(({ region }) => region ?? regions).join();
   return (
     <div class="card matrix" role="table" aria-label="Monitors by regions" aria-rowcount={lines.length + 1}
-      style={{ "--regions": regions.length > 0 ? `repeat(${regions.length}, minmax(72px, 112px))` : "" }}>
+      style={{ "--regions": !hasColumns ? "400px" : regions.length > 0 ? `repeat(${regions.length}, minmax(96px, 1fr))` : "" }}>
       <div class="row top" role="row">
-        <span role="columnheader" class="name">Monitor</span>
+        <span role="columnheader" class="name">{mayChoose && <ChooseAll lines={lines} />}Monitor</span>
         <span role="columnheader" class="for">For</span>
-        {regions.map((region) => <span role="columnheader" class="seat" key={region}>{region}</span>)}
+        {hasColumns
+          ? regions.map((region) => <span role="columnheader" class="seat" key={region}><a href={regionHref(region)}>{region}</a></span>)
+          : <span role="columnheader" class="regions"><a href={href("/compare")}>Compare {regions.length} regions</a></span>}
         <span role="columnheader" class="day">24 h</span>
         <span role="columnheader" class="days">90 days</span>
         <span role="columnheader" class="uptime">Uptime</span>
@@ -61,13 +72,22 @@ export function Matrix({ lines, regions, fold }: MatrixProps): JSX.Element {
           {seen.map((line, place) => ("group" in line ? (
             <GroupRow key={`group ${line.group}`} head={line} place={first + place + 2} fold={fold} />
           ) : (
-            <Row key={line.id} item={line} loaded={known.get(line.id)} place={first + place + 2} isNarrow={isNarrow}
-              isChosen={chosen.value.has(line.id)} pick={pick} />
+            <Row key={line.id} item={line} loaded={known.get(line.id)} place={first + place + 2} isNarrow={isNarrow} hasColumns={hasColumns} lasted={lasted(line)}
+              regions={regions} slow={slowIn(line.id)} isChosen={chosen.value.has(line.id)} pick={mayChoose ? pick : null} />
           )))}
         </div>
       </div>
     </div>
   );
+}
+
+const lasted = (item: BoardItem): string => (["up", "paused"].includes(stateOf(item)) ? "" : span(now() - Date.parse(item.since)));
+
+/** Chooses all that the filter shows, also the rows out of sight. */
+function ChooseAll({ lines }: { lines: Line[] }): JSX.Element {
+  const ids = lines.flatMap((line) => ("id" in line ? line.id : []));
+  const isAll = ids.length > 0 && ids.every((id) => chosen.value.has(id));
+  return <input type="checkbox" aria-label="Choose all" checked={isAll} indeterminate={!isAll && chosen.value.size > 0} onChange={() => { chosen.value = new Set(isAll ? [] : ids); }} />;
 }
 
 const GroupRow = ({ head, place, fold }: { head: Head; place: number; fold: (group: string) => void }): JSX.Element => (
@@ -84,25 +104,31 @@ interface RowProps {
   loaded: LoadedHistory | undefined;
   place: number;
   isNarrow: boolean;
+  hasColumns: boolean;
+  /** It changes while `item` stays the same. */
+  lasted: string;
+  regions: string[];
+  /** The regions that are slower than usual, with commas. As text, it keeps `memo` working. */
+  slow: string;
   isChosen: boolean;
-  pick: (id: string, range: boolean) => void;
+  pick: ((id: string, range: boolean) => void) | null;
 }
 
-const Row = memo(({ item, loaded, place, isNarrow, isChosen, pick }: RowProps): JSX.Element => {
+const Row = memo(({ item, loaded, place, isNarrow, hasColumns, lasted, regions, slow, isChosen, pick }: RowProps): JSX.Element => {
   const history = loaded?.history;
   const state = stateOf(item);
-  const isWrong = state !== "up" && state !== "paused";
+  const Regions = hasColumns ? Seats : RegionLine;
   return (
     <div class={`row ${state}`} role="row" aria-rowindex={place}>
       <span role="cell" class="name">
-        {!isNarrow && <input type="checkbox" checked={isChosen} aria-label={`Choose ${item.name}`} onClick={(event) => pick(item.id, event.shiftKey)} />}
+        {pick && <input type="checkbox" checked={isChosen} aria-label={`Choose ${item.name}`} onClick={(event) => pick(item.id, event.shiftKey)} />}
         <Glyph state={state} label />
         <a href={href(`/monitors/${item.id}`)}>{item.name}</a>
         {item.held_until && <small class="held" title={`Until ${full(item.held_until)}`}>silenced</small>}
-        <small>{item.target.replace(/^https?:\/\//, "")}</small>
+        <small class="target" title={item.target}>{item.target.replace(/^https?:\/\//, "")}</small>
       </span>
-      <span role="cell" class="for">{isWrong ? span(now() - Date.parse(item.since)) : ""}</span>
-      <Seats seats={item.seats} enabled={item.enabled} />
+      <span role="cell" class="for">{lasted}</span>
+      <Regions item={item} regions={regions} slow={slow.split(",")} />
       <span role="cell" class="day">{history && <Spark values={history.latency} />}</span>
       <span role="cell" class="days">
         {history && <DayStrip days={history.days} watchedSince={history.watched_since} now={now()} count={isNarrow ? 45 : 90} thin />}
@@ -112,30 +138,3 @@ const Row = memo(({ item, loaded, place, isNarrow, isChosen, pick }: RowProps): 
     </div>
   );
 });
-
-/** If all regions fail alike, one cell says so. */
-function Seats({ seats, enabled }: { seats: (BoardSeat | null)[]; enabled: boolean }): JSX.Element {
-  const cast = seats.filter((seat): seat is BoardSeat => seat !== null);
-  const alike = cast.length > 1 && cast.every((seat) => seat.state === "down" && seat.reason === cast[0]?.reason);
-  if (alike && enabled) {
-    return (
-      <span role="cell" class="seat all down" style={{ gridColumn: `span ${seats.length}` }}>
-        <Badge state="down">{`${reason(cast[0]?.reason)} everywhere`}</Badge>
-      </span>
-    );
-  }
-  return (
-    <>
-      {seats.map((seat, place) => {
-        if (!seat || !enabled) return <span role="cell" class="seat none" key={place}>{seat ? "" : "–"}</span>;
-        const state = toState(seat.state);
-        return (
-          <span role="cell" class={`seat ${state}`} key={place} title={reason(seat.reason)}>
-            {state !== "up" && <Glyph state={state} label />}
-            <span>{state === "up" || state === "degraded" ? millis(seat.duration) : reason(seat.reason)}</span>
-          </span>
-        );
-      })}
-    </>
-  );
-}

@@ -5,7 +5,6 @@ import { now } from "../api/client";
 import { useLoad } from "../api/load";
 import type { MeasurementSeries } from "../api/types";
 import { full, milliseconds } from "../time";
-import { HEIGHT, WIDTH } from "./areas";
 import { Axis } from "./axis";
 import { Tabs } from "./form";
 import { Card, Nothing } from "./page";
@@ -14,6 +13,9 @@ const HOURS = { "1h": 1, "24h": 24, "7d": 168 } as const;
 type Range = keyof typeof HOURS;
 const HOUR_MS = 3_600_000;
 const MOST_POINTS = 240;
+/** The size of the drawing. The page stretches it. */
+const WIDTH = 1000;
+const HEIGHT = 36;
 /** Keeps the lines off the edges. */
 const MARGIN = 3;
 

@@ -54,6 +54,11 @@ export const Card = ({ title, aside, children, class: more }: CardProps): JSX.El
   </section>
 );
 
+/** Scrolls a wide table sideways, also with the keyboard. */
+export const Scrolls = ({ label, children }: { label: string; children: ComponentChildren }): JSX.Element => (
+  <div class="scrolls" tabIndex={0} role="region" aria-label={label}>{children}</div>
+);
+
 /** Why a part of a page has nothing to show: not yet, not at all, or not now. */
 export const Nothing = ({ error, loaded, children }: { error?: string; loaded: boolean; children: ComponentChildren }): JSX.Element => (
   <p class={error ? "nothing refused" : loaded ? "nothing" : "nothing waits"} role={error ? "alert" : undefined}>

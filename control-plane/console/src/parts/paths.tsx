@@ -11,8 +11,6 @@ import { Glyph } from "./glyph";
 import { Card } from "./page";
 
 const STATES: Record<string, State> = { connected: "up", refused: "down", unreachable: "down", no_answer: "down" };
-const COLUMNS = { display: "grid", gridTemplateColumns: "repeat(auto-fit, minmax(min(16rem, 100%), 1fr))", columnGap: "var(--s3)" };
-const STEP = { display: "grid", gridTemplateColumns: "2ch 1fr auto", gap: "var(--s2)", alignItems: "baseline", overflowWrap: "anywhere" };
 const stateOf = (path: RegionPath): State => STATES[path.end] ?? "unknown";
 const fails = (path: RegionPath): number => Number(stateOf(path) === "down");
 
@@ -42,7 +40,7 @@ export function Trace({ id }: { id: string }): JSX.Element {
 
 const SideBySide = ({ paths }: { paths: RegionPath[] }): JSX.Element => (
   <>
-    <div style={COLUMNS}>
+    <div class="paths">
       {[...paths]
         .sort((a, b) => fails(b) - fails(a))
         .map((path) => (
@@ -67,7 +65,7 @@ const SideBySide = ({ paths }: { paths: RegionPath[] }): JSX.Element => (
 );
 
 const Step = ({ hop }: { hop: Hop }): JSX.Element => (
-  <li style={STEP}>
+  <li>
     <small>{hop.number}</small>
     {hop.address ? <code>{hop.address}</code> : <span class="hint">{hop.round_trip_ms === null ? "no answer" : "hidden"}</span>}
     <small>{millis(hop.round_trip_ms)}</small>

@@ -64,6 +64,17 @@ async fn form_takes_curl_oauth_and_measurements() -> Result<()> {
     bed.finish().await
 }
 
+/// `make campaign NAME=region-faults` runs all six faults.
+#[test]
+fn start_page_names_slow_tls() -> Result<()> {
+    crate::timeline::run_module(&["fleet", "region_faults"])
+}
+
+#[test]
+fn lists_name_the_trouble_and_follow_the_zoom() -> Result<()> {
+    crate::timeline::run_module(&["fleet", "lists"])
+}
+
 /// Runs a script of the folder `console` as the owner.
 fn script(name: &str, bed: &Bed) -> Command {
     let mut node = Command::new("node");

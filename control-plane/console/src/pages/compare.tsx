@@ -1,0 +1,131 @@
+// Monitors by regions over a time range.
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import { now } from "../api/client";
+import type { MonitorComparison, RegionFigures } from "../api/types";
+import { MEASURES, type Measure, cellOf, changeNote, standsOut } from "../comparison";
+import { Comparison, Figure, GradeLegend } from "../parts/comparison";
+import { Differences, useDifferences } from "../parts/differences";
+import { Glyph, toState } from "../parts/glyph";
+import { Card, Page, Scrolls } from "../parts/page";
+import { useNarrow } from "../parts/rows";
+import { type Range, rangeQuery } from "../range";
+import { monitorHref, regionHref } from "../routes";
+import { plural } from "../time";
+
+/** With more, a table has narrow columns, and a phone first shows only the regions that stand out. */
+const FEW_REGIONS = 9;
+
+interface View {
+  measure: Measure;
+  range: Range;
+}
+
+interface GridProps extends View {
+  monitors: MonitorComparison[];
+}
+
+export function Compare(): JSX.Element {
+  const Grid = useNarrow() ? Tiles : Table;
+  return (
+    <Page title="Compare regions">
+      <Differences loaded={useDifferences()} />
+      <Comparison measures={MEASURES}>
+        {(monitors, measure, range) => (
+          <Card>
+            <GradeLegend measure={measure} />
+            <Grid monitors={monitors} measure={measure} range={range} />
+          </Card>
+        )}
+      </Comparison>
+    </Page>
+  );
+}
+
+function Table({ monitors, measure, range }: GridProps): JSX.Element {
+  const regions = [...new Set(monitors.flatMap((monitor) => monitor.regions.map(({ region }) => region)))].sort();
+  const look = regions.length > FEW_REGIONS ? "dense" : "roomy";
+  return (
+    <Scrolls label="Monitors by regions">
+      {look === "dense" && <DenseLegend />}
+      <table class={`compared ${look}`}>
+        <thead>
+          <tr><th>Monitor</th>{regions.map((region) => <th key={region}><a href={regionHref(region, rangeQuery(range))}>{region}</a></th>)}</tr>
+        </thead>
+        <tbody>
+          {monitors.map((monitor) => (
+            <tr key={monitor.monitor_id}>
+              <th scope="row">
+                <a href={monitorHref(monitor.monitor_id, rangeQuery(range))}>{monitor.monitor}</a>
+              </th>
+              {regions.map((name) => {
+                const figures = monitor.regions.find(({ region }) => region === name);
+                return <td key={name}>{figures ? <Tile monitor={monitor} figures={figures} measure={measure} range={range} look={look} /> : <small>–</small>}</td>;
+              })}
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </Scrolls>
+  );
+}
+
+/** On a phone the regions wrap, so that none is out of sight. */
+const Tiles = ({ monitors, ...view }: GridProps): JSX.Element => (
+  <ul class="lines tiles" aria-label="Monitors by regions">
+    {monitors.map((monitor) => <MonitorTiles key={monitor.monitor_id} monitor={monitor} {...view} />)}
+  </ul>
+);
+
+function MonitorTiles({ monitor, measure, range }: View & { monitor: MonitorComparison }): JSX.Element {
+  const { regions } = monitor;
+  const [isWhole, setWhole] = useState(regions.length <= FEW_REGIONS);
+  const shown = regions.filter((one) => isWhole || standsOut(one, regions, measure));
+  return (
+    <li>
+      <a href={monitorHref(monitor.monitor_id, rangeQuery(range))}><b>{monitor.monitor}</b></a>
+      <div>
+        {shown.map((figures) => <Tile key={figures.region} monitor={monitor} figures={figures} measure={measure} range={range} look="named" />)}
+        {shown.length < regions.length && (
+          <button type="button" class="button small" onClick={() => setWhole(true)}>Show {plural(regions.length - shown.length, shown.length > 0 ? "more region" : "region")}</button>
+        )}
+      </div>
+    </li>
+  );
+}
+
+interface TileProps extends View {
+  monitor: MonitorComparison;
+  figures: RegionFigures;
+  look: "named" | "roomy" | "dense";
+}
+
+/** Good figures must not hide that checks failed, or that the region has no data now. */
+function Tile({ monitor, figures, measure, range, look }: TileProps): JSX.Element {
+  const state = toState(figures.state);
+  const cell = cellOf(figures, monitor.regions, measure);
+  const quantile = measure.startsWith("p") ? measure : null;
+  const failures = figures.failed > 0 && figures.failed < figures.checks && `${figures.failed.toLocaleString()} failed`;
+  const present = state !== "up" && `${state === "unknown" ? "no data" : state} now`;
+  const note = [measure === "change" && changeNote(figures, now()), failures].filter(Boolean).join(", ");
+  const whole = [`${figures.region}: ${cell.text}`, note, present].filter(Boolean).join(", ");
+  const isDense = look === "dense";
+  return (
+    <a class={`tile ${cell.grade}`} href={monitorHref(monitor.monitor_id, { ...rangeQuery(range), focus: figures.region, quantile })} title={whole} aria-label={isDense ? whole : undefined}>
+      {look === "named" && <small>{figures.region}</small>}
+      <Figure cell={isDense && cell.grade === "none" ? { ...cell, text: "–" } : cell} measure={measure} />
+      {isDense ? failures && <i class="dot failure-marks" /> : note && <small>{note}</small>}
+      {present && <small><Glyph state={state} /> {!isDense && present}</small>}
+    </a>
+  );
+}
+
+const DenseLegend = (): JSX.Element => (
+  <p class="legend">
+    <span><i class="dot failure-marks" /> some checks failed</span>
+    <span><Glyph state="down" /> down now</span>
+    <span><Glyph state="degraded" /> degraded now</span>
+    <span><Glyph state="unknown" /> no data now</span>
+    <span>– no checks, or still learning</span>
+  </p>
+);

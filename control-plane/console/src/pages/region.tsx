@@ -1,0 +1,91 @@
+// One region: what differs there, its agents, and its monitors beside the other regions.
+import type { JSX } from "preact";
+import { live } from "../api/board";
+import { useAll } from "../api/load";
+import type { MonitorComparison } from "../api/types";
+import { QUANTILES, type Quantile, cellOf, elsewhere } from "../comparison";
+import { Agents } from "../parts/agents";
+import { Comparison, Figure } from "../parts/comparison";
+import { Differences, useDifferences } from "../parts/differences";
+import { Glyph } from "../parts/glyph";
+import { Card, Nothing, Page, Scrolls } from "../parts/page";
+import { Now } from "../parts/region-table";
+import { slowTime } from "../parts/slowdowns";
+import { type Range, rangeQuery } from "../range";
+import { href, monitorHref } from "../routes";
+import { exactMillis, percent, plural } from "../time";
+
+const UNDER = ["Regions", "/regions"] as const;
+
+/** `name` can also be the region's id, which stays when the region is renamed. */
+export function RegionPage({ name }: { name: string }): JSX.Element {
+  const { data, error } = useAll("/regions", 15);
+  const region = data?.find((one) => one.name === name.toLowerCase() || one.id === name);
+  if (!region) {
+    return <Page title={name} under={UNDER}><Nothing error={error} loaded={data !== undefined}>No region has this name. It may have been renamed. <a href={href("/regions")}>Regions</a></Nothing></Page>;
+  }
+  return (
+    <Page title={region.name} under={UNDER} badge={region.private && <span class="badge">Private</span>} actions={<a class="button" href={href("/compare")}>Compare regions</a>}>
+      <RegionDifferences region={region.name} />
+      <Card title="Agents"><Agents region={region.name} /></Card>
+      <Comparison measures={QUANTILES} region={region.name}>
+        {(monitors, quantile, range) => <Card title="Monitors"><Monitors region={region.name} monitors={monitors} quantile={quantile} range={range} /></Card>}
+      </Comparison>
+    </Page>
+  );
+}
+
+function RegionDifferences({ region }: { region: string }): JSX.Element {
+  const loaded = useDifferences({ region });
+  const place = live.value?.regions.indexOf(region) ?? -1;
+  const seats = [...(live.value?.items.values() ?? [])].flatMap((item) => (item.enabled && item.seats[place]) || []);
+  const unknown = seats.filter((seat) => seat.state === "unknown").length;
+  // A region without data has no differences either.
+  const isCalm = seats.length > 0 && unknown === 0 && !loaded.error && loaded.data?.items.length === 0;
+  return (
+    <>
+      {unknown > 0 && <div class="standing"><p><Glyph state="unknown" /> No data from here for {unknown.toLocaleString()} of {plural(seats.length, "monitor")}.</p></div>}
+      {isCalm && <div class="standing"><p>Nothing differs from the other regions now.</p></div>}
+      <Differences loaded={loaded} isDetailed />
+    </>
+  );
+}
+
+interface MonitorsProps {
+  region: string;
+  monitors: MonitorComparison[];
+  quantile: Quantile;
+  range: Range;
+}
+
+const Monitors = ({ region, monitors, quantile, range }: MonitorsProps): JSX.Element => (
+  <Scrolls label={`Monitors in ${region}`}>
+    <table class="figures">
+      <thead>
+        <tr>
+          <th>Monitor</th><th>Now</th><th class="number">Availability</th><th class="number">Elsewhere</th>
+          <th class="number">{quantile}</th><th class="number">Elsewhere</th><th class="number">Change</th><th>Last slowdown</th>
+        </tr>
+      </thead>
+      <tbody>
+        {monitors.map(({ monitor_id, monitor, regions }) => {
+          const here = regions.find((one) => one.region === region);
+          const slowdown = here?.slowdowns[0];
+          return here && (
+            <tr key={monitor_id}>
+              <th scope="row"><a href={monitorHref(monitor_id, { ...rangeQuery(range), focus: region, quantile })}>{monitor}</a></th>
+              <td class="now"><Now figures={here} /></td>
+              <td class="number" data-label="Availability"><Figure cell={cellOf(here, regions, "availability")} measure="availability" /></td>
+              <td class="number other" data-label="Elsewhere">{percent(elsewhere(regions, region, "availability"))}</td>
+              <td class="number" data-label={quantile}><Figure cell={cellOf(here, regions, quantile)} measure={quantile} /></td>
+              <td class="number other" data-label="Elsewhere">{exactMillis(elsewhere(regions, region, quantile)) || "–"}</td>
+              <td class="number" data-label="Change"><Figure cell={cellOf(here, regions, "change")} measure="change" /></td>
+              <td class="rest wraps">{slowdown && <>{slowdown.summary} <small>{slowTime(slowdown)}</small></>}</td>
+            </tr>
+          );
+        })}
+      </tbody>
+    </table>
+    <p class="hint">Elsewhere is the median of the other regions. Change is a multiple of this region's usual duration.</p>
+  </Scrolls>
+);

@@ -1,0 +1,63 @@
+// The agents of a region.
+import type { JSX } from "preact";
+import { api, byId, now } from "../api/client";
+import { useLoad } from "../api/load";
+import type { Agent } from "../api/types";
+import { span } from "../time";
+import type { State } from "../words";
+import { Action } from "./form";
+import { Glyph } from "./glyph";
+import { Nothing, Scrolls } from "./page";
+
+const AGENT_ACTIONS = {
+  drain: (id: string) => api.POST("/agents/{id}/drain", byId(id)),
+  resume: (id: string) => api.POST("/agents/{id}/resume", byId(id)),
+  revoke: (id: string) => api.POST("/agents/{id}/revoke", byId(id)),
+};
+
+function standing(agent: Agent): [State, string] {
+  if (agent.state !== "enrolled") return ["down", `${agent.state}: ${agent.state_reason ?? ""}`];
+  if (!agent.last_heartbeat_at) return ["unknown", "never connected"];
+  const silent = span(now() - Date.parse(agent.last_heartbeat_at));
+  if (agent.draining) return ["paused", `draining, last seen ${silent} ago`];
+  if (agent.old_keys) return ["degraded", `knows only old keys of the control plane, last seen ${silent} ago. Upgrade it, or enrol it again`];
+  return agent.lost_at ? ["down", `offline for ${silent}`] : ["up", `last seen ${silent} ago`];
+}
+
+export function Agents({ region }: { region: string }): JSX.Element {
+  const { data, error, reload } = useLoad("/agents", { query: { limit: 200, state: "enrolled,quarantined", region } }, 5);
+  // An ephemeral agent that is offline has left, unless it still has monitors.
+  const agents = data?.items.filter((agent) => !(agent.ephemeral && agent.lost_at && !agent.monitors)) ?? [];
+  if (agents.length === 0) return <Nothing error={error} loaded={data !== undefined}>No agent. Its monitors have no data from here.</Nothing>;
+  const post = (agent: Agent, verb: keyof typeof AGENT_ACTIONS) => async (): Promise<void> => {
+    await AGENT_ACTIONS[verb](agent.id);
+    reload();
+  };
+  return (
+    <Scrolls label={`Agents of ${region}`}>
+      <table>
+        <thead><tr><th>Host</th><th>State</th><th>Version</th><th class="number">Monitors</th><th class="number">Clock</th><th><span class="unseen">Actions</span></th></tr></thead>
+        <tbody>
+          {agents.map((agent) => {
+            const [state, words] = standing(agent);
+            return (
+              <tr key={agent.id}>
+                <td title={agent.id}><b>{agent.host_name}</b>{agent.ephemeral && " (ephemeral)"}</td>
+                <td><Glyph state={state} /> {words}</td>
+                <td>{agent.version}</td>
+                <td class="number">{agent.monitors}</td>
+                <td class="number">{agent.wall_skew_ms === null || agent.wall_skew_ms === undefined ? "" : `${agent.wall_skew_ms} ms`}</td>
+                <td class="number">
+                  {agent.state === "enrolled" && <Action needs="admin" class="button small" act={post(agent, agent.draining ? "resume" : "drain")}>{agent.draining ? "Resume" : "Drain"}</Action>}
+                  {" "}
+                  <Action needs="admin" class="button small" sure={`Revoke ${agent.host_name}? It can never come back with its present key.`} act={post(agent, "revoke")}>Revoke</Action>
+                </td>
+              </tr>
+            );
+          })}
+        </tbody>
+      </table>
+      {data?.next_cursor && <p class="hint">These are the first 200. <code>hyperverge agents list</code> shows all.</p>}
+    </Scrolls>
+  );
+}

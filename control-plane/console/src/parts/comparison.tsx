@@ -1,0 +1,86 @@
+// What the pages that compare regions share: filters, paging, and a graded figure.
+import type { ComponentChildren, JSX } from "preact";
+import { useEffect, useMemo, useState } from "preact/hooks";
+import { live } from "../api/board";
+import { useComparison } from "../api/ranged";
+import type { MonitorComparison } from "../api/types";
+import { type Cell, type Grade, LEGEND, type Measure } from "../comparison";
+import { type Range, rangeOf } from "../range";
+import { changedHref, href, narrow, path, query } from "../routes";
+import { Tabs } from "./form";
+import { Nothing } from "./page";
+import { RangePicker } from "./range-picker";
+
+/** The filter offers this many labels. The address takes any. */
+const LABELS = 500;
+/** Typing pauses this long before the page asks. */
+const TYPING_MS = 250;
+
+const NAME: Partial<Record<Measure, string>> = { change: "Change", availability: "Availability" };
+
+interface ComparisonProps<M extends Measure> {
+  /** The first one is the default. */
+  measures: readonly [M, ...M[]];
+  /** Only the monitors of this region. */
+  region?: string;
+  children: (monitors: MonitorComparison[], measure: M, range: Range) => ComponentChildren;
+}
+
+export function Comparison<M extends Measure>({ measures, region, children }: ComparisonProps<M>): JSX.Element {
+  const [text = "", label = "", cursor = ""] = ["text", "label", "cursor"].map((name) => query.value.get(name) ?? "");
+  const measure = measures.find((word) => word === query.value.get("by")) ?? measures[0];
+  const range = rangeOf(query.value, "24h");
+  const { data, error, isBusy } = useComparison(range, { region, label: label || undefined, cursor: cursor || undefined, text: useSettled(text.trim()) || undefined });
+  const board = live.value;
+  const labels = useMemo(() => {
+    const all = [...(board?.items.values() ?? [])].flatMap((item) => Object.entries(item.labels).map((pair) => pair.join(":")));
+    return [...new Set([label, ...[...new Set(all)].sort().slice(0, LABELS)])].filter(Boolean).sort();
+  }, [board, label]);
+  return (
+    <>
+      <div class="filter comparing">
+        <input id="filter" type="search" aria-label="Filter monitors" placeholder="Name or target" value={text} onInput={(event) => narrow({ text: event.currentTarget.value, cursor: null })} />
+        {labels.length > 0 && (
+          <select aria-label="Label" value={label} onChange={(event) => narrow({ label: event.currentTarget.value, cursor: null })}>
+            <option value="">All labels</option>
+            {labels.map((one) => <option key={one} value={one}>{one}</option>)}
+          </select>
+        )}
+        <Tabs label="Compare by" value={measure} options={measures.map((word) => [word, NAME[word] ?? word] as const)} choose={(by) => narrow({ by })} />
+        <RangePicker range={range} />
+      </div>
+      <div aria-busy={isBusy}>
+        {data && data.items.length > 0 ? children(data.items, measure, range)
+          : <Nothing error={error} loaded={data !== undefined}>{text || label ? <>No monitor matches. <a href={href(path.value)}>Show all</a></> : "There is no monitor to compare."}</Nothing>}
+      </div>
+      <p class="inline paging">
+        {cursor && <a class="button" href={changedHref({ cursor: null })}>First page</a>}
+        {!isBusy && data?.next_cursor && <a class="button" href={changedHref({ cursor: data.next_cursor })}>Next page</a>}
+      </p>
+    </>
+  );
+}
+
+function useSettled(text: string): string {
+  const [settled, settle] = useState(text);
+  useEffect(() => {
+    const timer = window.setTimeout(() => settle(text), TYPING_MS);
+    return () => window.clearTimeout(timer);
+  }, [text]);
+  return settled;
+}
+
+/** Arrows show the grade without colour. */
+const marks = (grade: Grade, measure: Measure): string => (measure === "availability" ? "↓" : "↑").repeat(grade === "severe" ? 2 : grade === "notable" ? 1 : 0);
+
+export const Figure = ({ cell: { grade, text }, measure }: { cell: Cell; measure: Measure }): JSX.Element => (
+  <span class={`figure ${grade}`}>{marks(grade, measure)} {text}</span>
+);
+
+export const GradeLegend = ({ measure }: { measure: Measure }): JSX.Element => (
+  <p class="legend">
+    {measure === "change" && <span>The duration as a multiple of the region's usual one, in its worst slowdown if it had any.</span>}
+    <Figure cell={{ grade: "notable", text: LEGEND[measure][0] }} measure={measure} />
+    <Figure cell={{ grade: "severe", text: LEGEND[measure][1] }} measure={measure} />
+  </p>
+);

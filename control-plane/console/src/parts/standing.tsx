@@ -1,0 +1,63 @@
+// The head of a monitor's page: its state in sentences, and its facts.
+import type { JSX } from "preact";
+import { live } from "../api/board";
+import { now } from "../api/client";
+import { useLoad } from "../api/load";
+import type { Monitor } from "../api/types";
+import { worstRegions } from "../incident";
+import { href } from "../routes";
+import { standing } from "../standing";
+import { full, stamp } from "../time";
+import { KIND, type State } from "../words";
+import { MonitorDifferences } from "./differences";
+import { Badge } from "./glyph";
+
+const REFRESH_SECONDS = 3;
+
+/** The verdict, and what it would hide: failures below the quorum, and that nobody is notified. */
+export function Badges({ id, state }: { id: string; state: State }): JSX.Element {
+  const item = live.value?.items.get(id);
+  const regions = live.value?.regions.flatMap((region, place) => (item?.seats[place] ? { region, state: item.seats[place].state } : [])) ?? [];
+  const belowQuorum = state === "up" && worstRegions(regions);
+  return (
+    <>
+      <Badge state={state} />
+      {belowQuorum && <Badge state="degraded">{belowQuorum}</Badge>}
+      {item?.held_until && <a class="badge" href={href("/maintenance")}>Silenced until {stamp(item.held_until, now())}</a>}
+    </>
+  );
+}
+
+export function Standing({ id, monitor }: { id: string; monitor: Monitor }): JSX.Element {
+  const { data: checks } = useLoad("/monitors/{id}/results", { path: { id }, query: { limit: 1 } }, 60);
+  const until = checks?.items[0]?.certificate_expires_at;
+  const labels = Object.entries(monitor.labels ?? {}) as [string, string][];
+  const schedule = monitor.heartbeat?.cron ? `at ${monitor.heartbeat.cron} (${monitor.heartbeat.time_zone ?? "UTC"})` : `every ${monitor.interval}`;
+  return (
+    <div class="standing">
+      {!monitor.enabled ? <p>Nobody checks it while it is paused.</p>
+        : monitor.kind === "heartbeat" ? <p>A job that reports by itself, {schedule}.</p>
+        : <RegionStates id={id} interval={monitor.interval ?? "30s"} />}
+      <ul class="facts">
+        <li><code>{KIND[monitor.kind ?? "http"] ?? monitor.kind} {monitor.target}</code></li>
+        {labels.map(([name, value]) => (
+          <li key={name}><a href={href(`/?text=${encodeURIComponent(`${name}:${value}`)}`)}>{name}:{value}</a></li>
+        ))}
+        {monitor.source && <li>From the files of {monitor.source}, whose next apply undoes other changes</li>}
+        {until && <li>Certificate valid until {full(until)}</li>}
+        {monitor.runbook && <li><a href={monitor.runbook} rel="noreferrer noopener" target="_blank">Runbook</a></li>}
+      </ul>
+    </div>
+  );
+}
+
+function RegionStates({ id, interval }: { id: string; interval: string }): JSX.Element {
+  const { data, error } = useLoad("/monitors/{id}/regions", { path: { id } }, REFRESH_SECONDS);
+  return (
+    <>
+      <p>{error ? `The state of the regions could not be loaded: ${error}.` : data ? standing(data.items, interval, now()).join(" ") : "\u00a0"}</p>
+      <MonitorDifferences id={id} />
+      {data?.items.filter((item) => item.no_vote).map((item) => <p key={item.region} class="hint"><b>{item.region}</b> has no vote: {item.no_vote}</p>)}
+    </>
+  );
+}

@@ -1,0 +1,36 @@
+"""What the console's lists say about monitors that are not simply up or down."""
+
+import time
+from contextlib import ExitStack
+
+from timeline.programs import free_address
+
+from .bed import IS_CAMPAIGN, Bed
+from .browser import Browser
+from .edge import DOMAIN, Authority, Edge, Treatment
+
+# Six columns are the most that fit beside the uptime.
+REGIONS = ("ap-south", "eu-west", "eu-north", "sa-east", "us-east", "us-west")[: 6 if IS_CAMPAIGN else 2]
+RECORD = "192.0.2.7"
+
+
+class Lists(Bed):
+    async def answer(self, headers, _body):
+        monitor, region, _ = headers["x-hyperverge-check"].split("/")
+        return 503 if (monitor, region) == ("partly", REGIONS[0]) else 200
+
+    def test_cells_and_badges_name_the_trouble(self):
+        # No mail server listens, so an invitation shows its link at once.
+        self.open({"mail.smtp_url": f"smtp://{free_address(self.host)}"})
+        browser = Browser(self, "lists.mjs")
+        authority, edge = Authority(self.folder), Edge(self.enterContext(ExitStack()), self.host, dns_port=0)
+        edge.clients[self.host] = Treatment(RECORD, authority.issue("soon", 5))
+        for region in REGIONS:
+            self.join(self.token(region), {"tls.ca_file": str(authority.pem)})
+        begin = time.time()
+        self.monitor("partly")
+        secure = {"kind": "tls", "target": f"{self.host}:{edge.port}", "tls": {"server_name": f"www.{DOMAIN}"}}
+        self.monitor("expiring", **secure, warn={"certificate_days": 14})
+        self.monitor("records", kind="dns", target=DOMAIN, dns={"server": f"{self.host}:{edge.names.getsockname()[1]}"})
+        self.monitor("quiet")
+        browser.expect({"failing": REGIONS[0], "record": RECORD, "begin": int(begin * 1000)})
