@@ -92,3 +92,15 @@ pub struct Organisation {
     pub id: Uuid,
     pub name: String,
 }
+
+/// The new name of an organisation.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[serde(deny_unknown_fields)]
+pub struct OrganisationChange {
+    #[cfg_attr(
+        feature = "openapi",
+        schema(example = "Example Store", min_length = 1, max_length = 100)
+    )]
+    pub name: String,
+}

@@ -61,6 +61,8 @@ inputs! {
     /// A host name, or an empty text.
     HostName = ObjectBuilder::new().schema_type(Type::String).max_length(Some(253))
         .pattern(Some("^(([a-z0-9]([a-z0-9-]{0,20}[a-z0-9])?\\.){1,5}[a-z]{2,20})?$"));
+    /// A day of each month, such as `first sunday`, `last friday`, `15` or `last day`.
+    MonthDay = ObjectBuilder::new().schema_type(SchemaType::from_iter([Type::String, Type::Integer]));
     /// A network or an address, such as `192.0.2.0/24`.
     Network = ObjectBuilder::new().schema_type(Type::String).pattern(Some(NETWORK));
     /// Names with values, such as `{"team": "payments"}`.

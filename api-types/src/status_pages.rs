@@ -3,7 +3,7 @@
 #[cfg(feature = "openapi")]
 use crate::inputs;
 use crate::{Embedded, Timestamp, Word};
-use hyperverge_control_core::status_page::{PartWord, SubscriberKind};
+use hyperverge_control_core::status_page::{PageLink, PartWord, SubscriberKind};
 use hyperverge_protocol::egress::Cidr;
 use hyperverge_protocol::names::slugs;
 use serde::{Deserialize, Serialize};
@@ -22,6 +22,16 @@ pub struct StatusPage {
     pub networks: Embedded<Vec<Cidr>>,
     #[cfg_attr(feature = "openapi", schema(value_type = Vec<StatusPageGroup>))]
     pub groups: Embedded<Vec<StatusPageGroup>>,
+    /// The image, as a `data:` URL.
+    pub logo: Option<String>,
+    pub colour: Option<String>,
+    #[serde(default)]
+    #[cfg_attr(feature = "openapi", schema(value_type = Vec<PageLink>, required = true))]
+    pub links: Embedded<Vec<PageLink>>,
+    /// The sites that may show the page in a frame.
+    #[serde(default)]
+    #[cfg_attr(feature = "openapi", schema(required = true))]
+    pub embed_in: Vec<String>,
     /// Names in the parts for which there is no monitor now. Such a part shows no data.
     #[serde(default)]
     #[cfg_attr(feature = "openapi", schema(required = true))]

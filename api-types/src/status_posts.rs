@@ -20,6 +20,10 @@ pub struct StatusPost {
     pub parts: Vec<String>,
     pub starts_at: Timestamp,
     pub ends_at: Option<Timestamp>,
+    /// The incident that it was written from. Visitors do not see it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(required = false))]
+    pub incident_id: Option<Uuid>,
     /// The updates, the oldest first.
     pub updates: Vec<StatusUpdate>,
     /// Increases with each change.
@@ -53,9 +57,12 @@ pub struct NewStatusPost {
     pub title: String,
     /// The names of the affected parts. The page shows them as disrupted, or with planned work, until
     /// the post is `over`.
-    #[serde(default)]
+    #[serde(skip_serializing_if = "Option::is_none")]
     #[cfg_attr(feature = "openapi", schema(max_items = 200, example = json!([])))]
-    pub parts: Vec<String>,
+    pub parts: Option<Vec<String>>,
+    /// The incident that it is about. It gives the defaults: its start, and the parts with its monitor.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub incident_id: Option<Uuid>,
     /// When the incident or the work starts. The default is now.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub starts_at: Option<Timestamp>,
@@ -79,7 +86,7 @@ pub struct NewStatusUpdate {
     /// `under_way` or `over`.
     #[cfg_attr(feature = "openapi", schema(example = "over"))]
     pub state: PostState,
-    /// Plain text.
+    /// Simple Markdown: emphasis, code, lists, quotes and links. HTML is shown as text.
     #[cfg_attr(feature = "openapi", schema(value_type = inputs::Text, example = "Card payments work again."))]
     pub text: String,
 }

@@ -3,7 +3,8 @@
 #[cfg(feature = "openapi")]
 use crate::inputs;
 use crate::{Embedded, Timestamp, Word};
-use hyperverge_control_core::notification::repeat::Day;
+use hyperverge_control_core::notification::month_day::MonthDay;
+use hyperverge_control_core::notification::repeat::{self, Day, NEVER};
 use hyperverge_control_core::notification::{Labels, suppression};
 use hyperverge_protocol::names::slugs;
 use serde::{Deserialize, Serialize};
@@ -128,12 +129,24 @@ pub struct Repeats {
     #[serde(default)]
     #[cfg_attr(feature = "openapi", schema(example = json!(["sunday"])))]
     pub on: Vec<Day>,
+    /// The days of each month on which it starts, instead of `on`: `first sunday` to `fourth sunday`,
+    /// `last friday`, `15` or `last day`. A month that is too short uses its last day.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(feature = "openapi", schema(value_type = Vec<inputs::MonthDay>, required = false, max_items = 31, example = json!([])))]
+    pub monthly: Vec<MonthDay>,
     /// The time zone of the local time. Changes to daylight saving time are followed.
     #[cfg_attr(feature = "openapi", schema(example = "Europe/Berlin"))]
     pub time_zone: String,
     /// When the window stops repeating. Null means never.
     #[serde(default)]
     pub until: Option<Timestamp>,
+}
+
+impl From<Repeats> for repeat::Repeats {
+    fn from(Repeats { on, monthly, time_zone, until }: Repeats) -> Self {
+        let time_zone = time_zone.trim().to_owned();
+        Self { on, monthly, time_zone, until: until.map_or(NEVER, |until| until.0) }
+    }
 }
 
 /// Whether a silence or maintenance window suppresses notifications now.

@@ -14,8 +14,8 @@
 
 use crate::commands::{
     AgentsCommand, AuditLogCommand, ChannelsCommand, DeadLettersCommand, DeliveriesCommand,
-    PeopleCommand, RegionsCommand, RoutesCommand, SecretsCommand, StatusPagesCommand,
-    SuppressionsCommand, TokensCommand,
+    OrganisationCommand, PeopleCommand, RegionsCommand, RoutesCommand, SecretsCommand,
+    StatusPagesCommand, SuppressionsCommand, TokensCommand,
 };
 use crate::session::Output;
 use crate::{
@@ -98,10 +98,10 @@ enum Command {
     Secrets(SecretsCommand),
     /// Suppress notifications of a known problem.
     #[command(subcommand)]
-    Silences(SuppressionsCommand),
+    Silences(SuppressionsCommand<commands::Once>),
     /// Suppress notifications during announced work.
     #[command(subcommand)]
-    Maintenance(SuppressionsCommand),
+    Maintenance(SuppressionsCommand<commands::RepeatOptions>),
     /// List the notifications that were sent.
     #[command(subcommand)]
     Deliveries(DeliveriesCommand),
@@ -111,6 +111,9 @@ enum Command {
     /// Write on status pages for customers, and export them.
     #[command(subcommand)]
     StatusPages(StatusPagesCommand),
+    /// Rename your organisation.
+    #[command(subcommand)]
+    Organisation(OrganisationCommand),
     /// Invite and remove people, and change their roles.
     #[command(subcommand)]
     People(PeopleCommand),
@@ -163,6 +166,7 @@ impl Arguments {
             Command::Deliveries(command) => command.run().await,
             Command::DeadLetters(command) => command.run().await,
             Command::StatusPages(command) => command.run().await,
+            Command::Organisation(command) => command.run().await,
             Command::People(command) => command.run().await,
             Command::Tokens(command) => command.run().await,
             Command::AuditLog(command) => command.run().await,

@@ -27,7 +27,6 @@ pub mod incidents;
 pub mod login;
 mod malformed;
 pub mod monitors;
-mod name;
 mod paths;
 pub mod print;
 pub mod session;

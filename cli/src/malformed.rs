@@ -1,6 +1,5 @@
 //! The error for a file whose content cannot be read. Its exit code is that of invalid input.
 
-use serde_saphyr::UserMessageFormatter;
 use std::fmt::Display;
 
 #[derive(Debug, thiserror::Error)]
@@ -15,9 +14,4 @@ impl Malformed {
     pub(crate) fn new(place: impl Display, cause: impl Display) -> Self {
         Self { place: place.to_string(), cause: format!("{cause:#}") }
     }
-}
-
-/// The message of a YAML error. The library's default one has advice for programmers.
-pub(crate) fn yaml_message(error: &serde_saphyr::Error) -> String {
-    error.render_with_formatter(&UserMessageFormatter)
 }

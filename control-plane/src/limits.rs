@@ -254,6 +254,8 @@ pub const PAGE_HOSTS: usize = 1_000;
 pub const STATUS_POSTS: i64 = 10_000;
 /// Posts that a status page shows.
 pub const SHOWN_POSTS: i64 = 100;
+/// How far back an incident sets the start of its post, ms. A page shows no post of 90 days ago.
+pub const POST_BACKDATED_MS: i64 = 30 * 86_400_000;
 /// How long a status page is cached.
 pub const STATUS_PAGE_AGE: Duration = Duration::from_secs(15);
 /// The timeout for building a status page. The page then shows older data.

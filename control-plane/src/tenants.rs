@@ -8,11 +8,9 @@ use crate::auth::password::{self, PasswordError, Passwords};
 use crate::clock;
 use crate::store::users::{self, User};
 use crate::store::{Store, StoreError, organisations};
-use hyperverge_control_core::people::{Role, email};
+use hyperverge_control_core::people::{Role, email, organisation_name};
 use hyperverge_protocol::problem::FieldProblem;
 use uuid::Uuid;
-
-const NAME_CHARS: usize = 100;
 
 /// Why there is no new organisation.
 #[derive(Debug, thiserror::Error)]
@@ -34,11 +32,7 @@ pub async fn create(
     owner_email: &str,
     password: String,
 ) -> Result<Uuid, CreateError> {
-    let name = name.trim();
-    if name.is_empty() || name.chars().count() > NAME_CHARS {
-        let rule = format!("must be 1 to {NAME_CHARS} characters");
-        return Err(CreateError::Input(FieldProblem::new("name", rule)));
-    }
+    let name = organisation_name(name).map_err(CreateError::Input)?;
     let email = email::normalise(owner_email).map_err(CreateError::Input)?;
     password::check(&password).map_err(CreateError::Input)?;
     let password_hash = Passwords::default().hash(password).await?;

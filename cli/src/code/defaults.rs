@@ -1,8 +1,8 @@
 //! `kind: Defaults` in a file `_defaults.yaml`: fields for the resources in a folder and below it.
 
 use super::kind::{Kind, is_same_word};
-use super::parse::FREE_FORM;
 use anyhow::{Result, bail};
+use hyperverge_import::minimal::FREE_FORM;
 use serde_json::{Map, Value};
 use std::collections::BTreeMap;
 

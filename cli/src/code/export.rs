@@ -2,9 +2,7 @@
 
 use super::defaults;
 use super::kind::{Kind, rename_field};
-use super::minimal::remove_defaults;
 use super::rules::NewStatusPage;
-use super::variables::escape;
 use crate::client::{Client, ClientError, Pages};
 use crate::print;
 use crate::session::{client, yaml};
@@ -12,6 +10,8 @@ use anyhow::{Context, Result};
 use hyperverge_api_types::{NewChannel, NewMaintenanceWindow, NewNamedSecret};
 use hyperverge_control_core::notification::ChannelConfig;
 use hyperverge_control_core::notification::route::Route;
+use hyperverge_import::minimal::remove_defaults;
+use hyperverge_import::variables::escape;
 use hyperverge_protocol::monitor::MonitorSpec;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};

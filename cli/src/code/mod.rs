@@ -4,7 +4,6 @@ mod defaults;
 mod diff;
 mod export;
 pub(crate) mod kind;
-pub(crate) mod minimal;
 mod parse;
 mod plan;
 pub(crate) mod read;
@@ -18,7 +17,6 @@ mod spellings;
 mod tests;
 mod unset;
 mod validate;
-pub(crate) mod variables;
 
 use crate::print;
 use crate::session::{Output, client};

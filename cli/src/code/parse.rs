@@ -1,5 +1,6 @@
 //! Parses the YAML or JSON of one file. Where only text makes sense, `1.10` stays as it is written.
 
+use hyperverge_import::minimal::FREE_FORM;
 use serde::de::{Deserialize, DeserializeSeed, Deserializer, MapAccess, SeqAccess, Visitor};
 use serde_json::{Map, Value};
 use serde_saphyr::Spanned;
@@ -13,10 +14,11 @@ const DOCUMENTS: usize = 100_000;
 const DEPTH: usize = 128;
 
 /// Fields that hold a text.
-const TEXTS: [&str; 9] = [
+const TEXTS: [&str; 10] = [
     "name",
     "renamed_from",
     "title",
+    "colour",
     "username",
     "password",
     "bearer",
@@ -26,8 +28,6 @@ const TEXTS: [&str; 9] = [
 ];
 /// Fields that hold texts by name.
 const TEXT_MAPS: [&str; 3] = ["labels", "headers", "metadata"];
-/// Fields that hold the user's own JSON.
-pub(super) const FREE_FORM: [&str; 3] = ["schema", "body", "resolved_body"];
 
 /// Each document, or each item of a document that is a list, with its line.
 pub(super) fn entries(text: &str) -> Result<Vec<(u64, Value)>, serde_saphyr::Error> {

@@ -2,10 +2,11 @@
 
 use super::defaults::{self, Defaults, is_defaults};
 use super::kind::Kind;
-use super::variables::{self, Environment, Unset};
 use super::{parse, source};
-use crate::malformed::{Malformed, yaml_message};
+use crate::malformed::Malformed;
 use anyhow::{Context, Result, bail};
+use hyperverge_import::variables::{self, Environment, Unset};
+use hyperverge_import::yaml_message;
 use serde_json::Value;
 use std::collections::btree_map::{BTreeMap, Entry};
 use std::io::Read;

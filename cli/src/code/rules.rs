@@ -5,11 +5,12 @@ use hyperverge_api_types::{
     NewChannel, NewMaintenanceWindow, NewNamedSecret, StatusPageGroup, StatusPagePart,
 };
 use hyperverge_control_core::notification::escalation::check_reminder;
+use hyperverge_control_core::notification::repeat::Repeats;
 use hyperverge_control_core::notification::route::Route;
 use hyperverge_control_core::notification::suppression::{Matchers, Suppression, SuppressionKind};
 use hyperverge_control_core::notification::{ChannelConfig, ChannelKind, check_time_zone};
 use hyperverge_control_core::secrets::named;
-use hyperverge_control_core::status_page::{Group, Part, StatusPage};
+use hyperverge_control_core::status_page::{Appearance, Group, PageLink, Part, StatusPage};
 use hyperverge_protocol::egress::Cidr;
 use hyperverge_protocol::json::{Document, Texts, joined};
 use hyperverge_protocol::monitor::{MonitorSpec, normalise};
@@ -40,6 +41,12 @@ pub(super) struct NewStatusPage {
     networks: Vec<Cidr>,
     #[serde(default)]
     groups: Vec<StatusPageGroup>,
+    logo: Option<String>,
+    colour: Option<String>,
+    #[serde(default)]
+    links: Vec<PageLink>,
+    #[serde(default)]
+    embed_in: Vec<String>,
 }
 
 pub(super) fn check(kind: Kind, resource: &Value) -> Problems {
@@ -120,20 +127,32 @@ fn window(window: NewMaintenanceWindow) -> Vec<FieldProblem> {
         ends_at,
     };
     let mut problems = suppression.check(starts_at);
-    let zone = window.repeats.and_then(|repeats| check_time_zone(&repeats.time_zone));
-    problems.extend(zone.map(|problem| FieldProblem::new("repeats.time_zone", problem.rule)));
+    if let Some(mut repeats) = window.repeats {
+        repeats.until = None;
+        problems.extend(Repeats::from(repeats).check(&(starts_at..ends_at)));
+    }
     problems
 }
 
 /// The control plane decides about `host`, because its settings say which ones are allowed.
 fn page(page: NewStatusPage) -> Vec<FieldProblem> {
     let NewStatusPage { name: written, title, published, networks, groups, .. } = page;
+    let NewStatusPage { logo, colour, links, embed_in, .. } = page;
+    let appearance = Appearance { logo, colour, links, embed_in }.normalised();
     let part = |StatusPagePart { name, monitors, state }| Part { name, monitors, state };
     let group = |StatusPageGroup { name, parts }: StatusPageGroup| Group {
         name,
         parts: parts.into_iter().map(part).collect(),
     };
     let groups = groups.into_iter().map(group).collect();
-    let page = StatusPage { name: written.clone(), title, published, host: None, networks, groups };
+    let page = StatusPage {
+        name: written.clone(),
+        title,
+        published,
+        host: None,
+        networks,
+        groups,
+        appearance,
+    };
     joined(name(written), page.check())
 }

@@ -1,8 +1,8 @@
 use super::kind::Kind;
 use super::read::{Resource, in_environment};
-use super::variables::{Unset, escape, expand};
 use super::{diff, export, parse, schema, validate};
 use anyhow::Result;
+use hyperverge_import::variables::{Unset, escape, expand};
 use hyperverge_protocol::monitor::MonitorSpec;
 use serde_json::{Value, json};
 

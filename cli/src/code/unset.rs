@@ -5,11 +5,11 @@ use super::export::stored;
 use super::kind::{Kind, rename_field};
 use super::plan::{Outcome, Plan};
 use super::read::{self, Resource};
-use super::variables::Unset;
 use crate::client::Client;
 use crate::print;
 use anyhow::Result;
 use hyperverge_api_types::ApplyAction;
+use hyperverge_import::variables::Unset;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -3,12 +3,12 @@
 use super::kind::Kind;
 use super::plan::placed;
 use super::read::{self, Resource};
-use super::variables::Unset;
 use super::{Paths, rules, unset};
 use crate::malformed::Malformed;
 use crate::print;
 use crate::session::{Output, invalid};
 use anyhow::Result;
+use hyperverge_import::variables::Unset;
 use hyperverge_protocol::problem::FieldProblem;
 use serde::Serialize;
 use serde_json::json;

@@ -1,6 +1,6 @@
 //! `hyperverge status-pages`: status pages for customers, and their posts.
 
-use super::{Named, Resource, act, find, list};
+use super::{AppearanceOptions, Named, Resource, act, find, list};
 use crate::client::Client;
 use crate::print::{self, row};
 use crate::session::{Output, argument, client, optional_argument};
@@ -81,6 +81,13 @@ const EVERY: Duration = Duration::from_secs(15);
 pub enum StatusPagesCommand {
     /// List all status pages.
     List(Output),
+    /// Change the logo, the colour, the links or the framing sites. An empty value removes them.
+    Edit {
+        #[command(flatten)]
+        named: Named,
+        #[command(flatten)]
+        appearance: AppearanceOptions,
+    },
     /// List the posts of all status pages.
     Posts(Output),
     /// List the subscribers of all status pages.
@@ -95,7 +102,10 @@ pub enum StatusPagesCommand {
         text: String,
         /// Affected part of the page.
         #[arg(long)]
-        part: Vec<String>,
+        part: Option<Vec<String>>,
+        /// Take the start and the affected parts from this incident.
+        #[arg(long, value_name = "ID", conflicts_with = "from")]
+        incident: Option<String>,
         /// When planned work begins, RFC 3339. Without it, the post is about an incident.
         #[arg(long, value_name = "TIME", requires = "until")]
         from: Option<String>,
@@ -128,10 +138,17 @@ impl StatusPagesCommand {
     pub(crate) async fn run(self) -> Result<()> {
         match self {
             Self::List(output) => list::<StatusPage>(output).await,
+            Self::Edit { named, appearance } => {
+                let (change, client) = (appearance.change()?, client()?);
+                let id = find::<StatusPage>(&client, &named.named).await?;
+                client.patch::<IgnoredAny>(&format!("{}/{id}", StatusPage::PATH), &change).await?;
+                print::line(&format!("{}: changed", named.named));
+                Ok(())
+            }
             Self::Posts(output) => list::<StatusPost>(output).await,
             Self::Subscribers(output) => list::<StatusSubscriber>(output).await,
             Self::Unsubscribe(named) => act::<StatusSubscriber>(&named, None, "unsubscribed").await,
-            Self::Post { page, title, text, part, from, until } => {
+            Self::Post { page, title, text, part, incident, from, until } => {
                 let (kind, state) = match from {
                     Some(_) => (PostKind::Maintenance, PostState::Planned),
                     None => (PostKind::Incident, PostState::Looking),
@@ -141,6 +158,7 @@ impl StatusPagesCommand {
                     kind,
                     title,
                     parts: part,
+                    incident_id: optional_argument("incident", incident.as_deref())?,
                     starts_at: optional_argument("starts_at", from.as_deref())?,
                     ends_at: optional_argument("ends_at", until.as_deref())?,
                     updates: vec![NewStatusUpdate { at: None, state, text }],

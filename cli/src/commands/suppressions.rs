@@ -1,6 +1,6 @@
 //! `hyperverge silences` and `hyperverge maintenance`.
 
-use super::{Named, Resource, act, labels, list};
+use super::{Named, Once, RepeatOptions, Resource, act, labels, list};
 use crate::clock;
 use crate::print::{self, row};
 use crate::session::{Output, argument, client, optional_argument};
@@ -59,7 +59,7 @@ impl Resource for MaintenanceWindow {
 
 /// Commands for silences and for maintenance windows.
 #[derive(Debug, Subcommand)]
-pub enum SuppressionsCommand {
+pub enum SuppressionsCommand<O: clap::Args> {
     /// List active, future and ended ones.
     List(Output),
     /// Suppress notifications for a time.
@@ -81,25 +81,29 @@ pub enum SuppressionsCommand {
         /// How long it lasts, such as 30m or 2h.
         #[arg(long = "for", value_name = "TIME", conflicts_with = "until")]
         duration: Option<Span>,
+        #[command(flatten)]
+        repeats: O,
     },
     /// End one now.
     End(Named),
 }
 
 /// Runs `hyperverge silences …`.
-pub(crate) async fn silences(command: SuppressionsCommand) -> Result<()> {
-    let request = |new| new;
+pub(crate) async fn silences(command: SuppressionsCommand<Once>) -> Result<()> {
+    let request = |new, _| Ok(new);
     run(command, request, |created: Silence| created.shared).await
 }
 
 /// Runs `hyperverge maintenance …`.
-pub(crate) async fn maintenance(command: SuppressionsCommand) -> Result<()> {
-    let request = |NewSilence { comment, matchers, starts_at, ends_at }| NewMaintenanceWindow {
-        name: comment,
-        matchers,
-        starts_at,
-        ends_at,
-        repeats: None,
+pub(crate) async fn maintenance(command: SuppressionsCommand<RepeatOptions>) -> Result<()> {
+    let request = |NewSilence { comment, matchers, starts_at, ends_at }, repeats: RepeatOptions| {
+        Ok(NewMaintenanceWindow {
+            name: comment,
+            matchers,
+            starts_at,
+            ends_at,
+            repeats: repeats.read()?,
+        })
     };
     run(command, request, |created: MaintenanceWindow| created.shared).await
 }
@@ -109,25 +113,26 @@ fn after(start: Timestamp, span: Span) -> Timestamp {
 }
 
 /// Runs a command for the kind `R`. `request` converts a new silence to a new `R`.
-async fn run<R: Resource, N: Serialize>(
-    command: SuppressionsCommand,
-    request: fn(NewSilence) -> N,
+async fn run<R: Resource, N: Serialize, O: clap::Args>(
+    command: SuppressionsCommand<O>,
+    request: fn(NewSilence, O) -> Result<N>,
     shared: fn(R) -> Suppression,
 ) -> Result<()> {
     match command {
         SuppressionsCommand::List(output) => list::<R>(output).await,
-        SuppressionsCommand::Create { text, monitor, label, from, until, duration } => {
+        SuppressionsCommand::Create { text, monitor, label, from, until, duration, repeats } => {
             let starts_at = optional_argument("starts_at", from.as_deref())?;
             let ends_at = match duration {
                 Some(span) => after(starts_at.unwrap_or_else(clock::now), span),
                 None => argument("ends_at", &until.unwrap_or_default())?,
             };
-            let new = request(NewSilence {
+            let new = NewSilence {
                 comment: text,
                 matchers: Matchers { monitors: monitor, labels: labels(&label)? },
                 starts_at,
                 ends_at,
-            });
+            };
+            let new = request(new, repeats)?;
             let created = shared(client()?.post(R::PATH, &new).await?);
             print::line(&format!("{} until {}", created.id, created.ends_at));
             for name in created.unknown_monitors {

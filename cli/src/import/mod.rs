@@ -1,40 +1,10 @@
 //! `hyperverge import`: converts monitors of other programs, OpenAPI documents and curl commands to
 //! files for `apply`.
-//!
-//! | step | module |
-//! |---|---|
-//! | read files, and find the configuration in them | `file`, `documents` |
-//! | read one entry into a struct, and list the keys that are left over | `loose` |
-//! | build its `MonitorSpec` | the module of its format, with `draft` |
-//! | make it valid | `valid` |
-//! | name it, and write it without defaults | `imported`, `resource`, `output` |
-//!
-//! To convert one more option, add its field to the format's struct, and use it.
 
-mod blackbox;
-mod channel;
-mod curl;
-mod documents;
-mod draft;
-mod file;
-mod gatus;
-mod host;
-mod imported;
-mod loose;
-mod oauth2;
-mod openapi;
-mod openstatus;
 mod output;
-mod resource;
-#[cfg(test)]
-mod tests;
-mod uptime_kuma;
-mod valid;
 
 use anyhow::Result;
-use documents::Document;
-use file::document;
-use imported::Imported;
+use hyperverge_import::{curl, disk, openapi};
 use std::path::PathBuf;
 
 /// What to import from.
@@ -95,21 +65,14 @@ pub struct Into {
 
 pub(crate) async fn run(command: Command) -> Result<()> {
     let (imported, into) = match command {
-        Command::UptimeKuma { file, into } => (uptime_kuma::read(&file).await?, into),
-        Command::Gatus { paths, into } => (convert(&paths, gatus::add)?, into),
-        Command::Openstatus { file, into } => (openstatus::convert(&document(&file)?), into),
+        Command::UptimeKuma { file, into } => (disk::uptime_kuma(&file).await?, into),
+        Command::Gatus { paths, into } => (disk::gatus(&paths)?, into),
+        Command::Openstatus { file, into } => (disk::openstatus(&file)?, into),
         Command::Blackbox { path, more, into } => {
-            (convert(&[vec![path], more].concat(), blackbox::add)?, into)
+            (disk::blackbox(&[vec![path], more].concat())?, into)
         }
         Command::Openapi { options, into } => (openapi::read(&options)?, into),
         Command::Curl { options, into } => (curl::read(&options)?, into),
     };
     output::write(&imported, into.into.as_deref())
-}
-
-fn convert(paths: &[PathBuf], add: fn(&[Document], &mut Imported)) -> Result<Imported> {
-    let mut imported = Imported::default();
-    let documents = documents::read(paths, &mut imported)?;
-    add(&documents, &mut imported);
-    Ok(imported)
 }

@@ -4,7 +4,7 @@ use super::caching::ClientTags;
 use super::cors::Origins;
 use super::page::NextCursor;
 use super::{Api, Problem, client};
-use crate::status::BADGE_TYPE;
+use crate::status::{BADGE_TYPE, PagePolicy};
 use axum::body::Body;
 use axum::extract::{MatchedPath, Request, State};
 use axum::middleware::Next;
@@ -60,6 +60,9 @@ pub(super) async fn exchange(State(api): State<Api>, request: Request, next: Nex
         response = write_problem(response, &id);
         response = kept.answer(response).await;
         add_headers(response.headers_mut(), &id, api.is_https());
+        if let Some(policy) = response.extensions_mut().remove::<PagePolicy>() {
+            policy.apply(CONTENT_SECURITY_POLICY, response.headers_mut());
+        }
         // Other sites may show a badge.
         let kind = response.headers().get(CONTENT_TYPE);
         if allowed || kind.is_some_and(|kind| kind == BADGE_TYPE) {

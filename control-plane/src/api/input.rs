@@ -45,12 +45,20 @@ impl FromRequest<Api> for JsonBody {
     type Rejection = Problem;
 
     async fn from_request(request: Request, api: &Api) -> Result<Self, Problem> {
+        let limit = api.shared.settings().limits.body_bytes;
+        Self::receive(request, api, limit).await
+    }
+}
+
+impl JsonBody {
+    /// Receives a body of at most `limit` bytes.
+    pub(super) async fn receive(request: Request, api: &Api, limit: u32) -> Result<Self, Problem> {
         if !is_json(request.headers()) {
             return Err(Problem::unsupported_media_type(
                 "Content-Type must be application/json (curl sets it with --json)",
             ));
         }
-        let (memory, limit) = (Memory::of(&request, api), api.shared.settings().limits.body_bytes);
+        let memory = Memory::of(&request, api);
         let json = body::read(request, limit, |bytes| memory.reserve(bytes)).await?;
         let too_large = |rule| Problem::too_large(format!("the body {rule}"));
         let weight = body::scan(json.clone(), |json| weight::of(json)).await?;

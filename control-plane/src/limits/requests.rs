@@ -52,3 +52,9 @@ pub const APPLY_CHANGES_BYTES: usize = 32 * MIB;
 pub const CHANGED_MONITORS: usize = 1_000;
 /// How many of them change in one transaction.
 pub const CHANGED_AT_ONCE: usize = 25;
+/// The largest body of `POST /imports`, bytes. Base64 makes files a third larger.
+pub const IMPORT_BYTES: u32 = 32 * 1024 * 1024;
+/// Files of one import.
+pub const IMPORT_FILES: usize = 200;
+/// The name of such a file, bytes.
+pub const IMPORT_NAME_BYTES: usize = 255;

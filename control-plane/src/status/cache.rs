@@ -2,7 +2,7 @@
 //! many visitors it has.
 
 use super::own_host::Hosts;
-use super::{Form, facts, feed, html};
+use super::{Form, PagePolicy, facts, feed, html};
 use crate::clock;
 use crate::limits::{STATUS_PAGE_AGE, STATUS_PAGE_MAKING, STATUS_PAGES_KEPT};
 use crate::settings::ServerSettings;
@@ -21,6 +21,7 @@ use std::time::Instant;
 #[derive(Debug)]
 pub(crate) struct Made {
     pub(crate) page: StatusPage,
+    pub(crate) policy: PagePolicy,
     /// Changes whenever the content does.
     pub(crate) tag: String,
     /// In the order of [`Form::ALL`], each plain and compressed.
@@ -38,6 +39,7 @@ impl Made {
         });
         let tag = format!("\"{}\"", hex::encode(&Sha256::digest(&forms[0])[..8]));
         Self {
+            policy: PagePolicy::of(&page.appearance),
             page,
             tag,
             forms: forms.into_iter().map(|text| (text.clone().into(), packed(&text))).collect(),

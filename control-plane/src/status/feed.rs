@@ -1,8 +1,8 @@
 //! The page for programs: JSON, Atom, and badges.
 
 use super::html::rfc3339;
-use hyperverge_control_core::status_page::{PartState, Post, Standing};
-use maud::html;
+use hyperverge_control_core::status_page::{PartState, Post, Standing, markdown};
+use maud::{PreEscaped, html};
 use serde_json::{Value, json};
 
 pub(super) fn json(standing: &Standing) -> String {
@@ -59,12 +59,8 @@ pub(super) fn atom(url: &str, standing: &Standing) -> String {
                     title { (post.title) }
                     published { (rfc3339(post.starts_at)) }
                     updated { (rfc3339(post.changed_at())) }
-                    link href=(url) {}
-                    content type="text" {
-                        @for update in post.updates.iter().rev() {
-                            (rfc3339(update.at)) " " (update.state.label()) ". " (update.text) "\n"
-                        }
-                    }
+                    link href={ (url) "#post-" (post.id) } {}
+                    content type="html" { (content(post)) }
                 }
             }
         }
@@ -72,6 +68,18 @@ pub(super) fn atom(url: &str, standing: &Standing) -> String {
     let text = format!(r#"<?xml version="1.0" encoding="utf-8"?>{}"#, feed.into_string());
     // XML does not allow these two characters, even escaped.
     text.replace(['\u{fffe}', '\u{ffff}'], " ")
+}
+
+/// The updates of a post as HTML, the newest first.
+fn content(post: &Post) -> String {
+    let content = html! {
+        @for update in post.updates.iter().rev() {
+            p { (rfc3339(update.at)) " " b { (update.state.label()) "." } }
+            (PreEscaped(markdown::html(&update.text)))
+        }
+    };
+    // Markdown can write control characters as entities, and XML does not allow them.
+    content.into_string().replace(|c: char| c.is_control() && c != '\n', " ")
 }
 
 /// The text of a state, and its colour.

@@ -1,7 +1,8 @@
 //! The HTML page. It is complete without scripts.
 
+use super::{policy, post_marks};
 use hyperverge_control_core::status_page::{
-    DAYS, Day, PartStanding, PartState, Post, PostKind, Standing, StatusPage,
+    DAYS, Day, PartStanding, PartState, Post, PostKind, Standing, StatusPage, Update, markdown,
 };
 use hyperverge_protocol::date::utc;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
@@ -27,18 +28,19 @@ pub(super) fn page(page: &StatusPage, standing: &Standing, public_url: &str) -> 
                 title { (headline) " · " (title) }
                 link rel="icon" href="data:,";
                 link rel="stylesheet" href="status.css";
+                @if let Some(rules) = policy::style(&page.appearance) { style { (PreEscaped(rules)) } }
                 link rel="alternate" type="application/atom+xml" title=(title) href=(format!("{name}.atom"));
                 script src="status.js" defer {}
             }
             body {
                 (grid())
-                header { span { (title) } a href=(format!("{}/subscribe", page.url(public_url))) { "Get updates" } }
+                (header(page, public_url))
                 main {
                     h1 class=(state) { (mark(*state)) (headline) }
                     p class="quiet" { "As of " (moment(*at, "%-d %b %Y, %H:%M UTC")) }
                     @for post in under_way { (full(post)) }
                     @for (name, parts) in groups {
-                        section { h2 { (name) } ul { @for one in parts { li { (part(one)) } } } }
+                        section { h2 { (name) } ul { @for one in parts { li { (part(standing, one)) } } } }
                     }
                     @if !planned.is_empty() {
                         section { h2 { "Planned" } ul { @for post in planned { li { (brief(post, *at)) } } } }
@@ -48,13 +50,27 @@ pub(super) fn page(page: &StatusPage, standing: &Standing, public_url: &str) -> 
                     }
                 }
                 footer {
-                    a href=(format!("{name}.atom")) { "Atom feed" } a href=(format!("{name}.json")) { "JSON" }
+                    a target="_top" href=(format!("{name}.atom")) { "Atom feed" }
+                    a target="_top" href=(format!("{name}.json")) { "JSON" }
                     span { "Watched by HyperVerge" }
                 }
             }
         }
     };
     page.into_string()
+}
+
+/// Links leave the frame of an embedded page.
+fn header(page: &StatusPage, public_url: &str) -> Markup {
+    html! {
+        header {
+            span { @if let Some(logo) = &page.appearance.logo { img src=(logo) alt=""; } (page.title) }
+            nav {
+                @for link in &page.appearance.links { a target="_top" href=(link.url) { (link.title) } }
+                a class="subscribe" target="_top" href={ (page.url(public_url)) "/subscribe" } { "Get updates" }
+            }
+        }
+    }
 }
 
 /// The background of the days, which every part uses.
@@ -74,13 +90,14 @@ fn mark(state: PartState) -> Markup {
     html! { svg class={ "mark " (state) } viewBox="0 0 24 24" aria-hidden="true" { circle cx="12" cy="12" r="11" {} path d=(shape) {} } }
 }
 
-fn part(one: &PartStanding) -> Markup {
+fn part(standing: &Standing, one: &PartStanding) -> Markup {
     let uptime = one.uptime.map(percent);
     html! {
         div class="part" { (mark(one.state)) b { (one.name) } span class=(one.state) { (one.state.label()) } }
         @if let Some(uptime) = uptime {
             svg class="days" viewBox="0 0 359 20" preserveAspectRatio="none" role="img"
                 aria-label=(format!("{uptime} up in {DAYS} days")) { use href="#days" {} (strip(&one.days)) }
+            (post_marks::marks(standing, one))
             div class="legend" { span { (DAYS) " days ago" } span { (uptime) } span { "today" } }
         }
     }
@@ -128,16 +145,14 @@ pub(super) fn percent(share: f64) -> String {
 fn full(post: &Post) -> Markup {
     let kind = post.kind.as_str();
     html! {
-        article class=(kind) {
+        article class=(kind) id={ "post-" (post.id) } {
             h2 { (post.title) }
             p class="quiet" {
                 "Since " (moment(post.starts_at, "%-d %b, %H:%M UTC"))
                 @if let (PostKind::Maintenance, Some(end)) = (post.kind, post.ends_at) { ", until " (moment(end, "%-d %b, %H:%M UTC")) }
                 @if !post.parts.is_empty() { ". " (post.parts.join(", ")) }
             }
-            @for update in post.updates.iter().rev() {
-                p { (moment(update.at, "%-d %b, %H:%M UTC")) " " b { (update.state.label()) "." } " " (update.text) }
-            }
+            @for update in post.updates.iter().rev() { (news(update)) }
         }
     }
 }
@@ -151,10 +166,22 @@ fn brief(post: &Post, now: i64) -> Markup {
                 (moment(post.starts_at, "%-d %b")) b { (post.title) }
                 @if let Some(lasted) = lasted { span class="quiet" { (lasted) } }
             }
-            p { (moment(post.starts_at, "%-d %b, %H:%M UTC")) @if let Some(end) = end { " to " (moment(end, "%-d %b, %H:%M UTC")) } }
-            @for update in &post.updates {
-                p { (moment(update.at, "%-d %b, %H:%M UTC")) " " b { (update.state.label()) "." } " " (update.text) }
+            // Browsers open the details for a link to something within them.
+            p class="quiet" id={ "post-" (post.id) } {
+                (moment(post.starts_at, "%-d %b, %H:%M UTC"))
+                @if let Some(end) = end { " to " (moment(end, "%-d %b, %H:%M UTC")) }
+                @if !post.parts.is_empty() { ". " (post.parts.join(", ")) }
             }
+            @for update in &post.updates { (news(update)) }
+        }
+    }
+}
+
+fn news(update: &Update) -> Markup {
+    html! {
+        div class="update" {
+            p { b { (update.state.label()) "." } " " (moment(update.at, "%-d %b, %H:%M UTC")) }
+            (PreEscaped(markdown::html(&update.text)))
         }
     }
 }

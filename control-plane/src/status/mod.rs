@@ -6,10 +6,13 @@ mod facts;
 mod feed;
 mod html;
 mod own_host;
+mod policy;
+mod post_marks;
 
 pub(crate) use cache::PageCache;
 pub(crate) use feed::post as post_for_programs;
 pub(crate) use own_host::at_own_host;
+pub(crate) use policy::PagePolicy;
 
 use crate::store::{StoreError, Tx, status_pages};
 use hyperverge_control_core::status_page::StatusPage;

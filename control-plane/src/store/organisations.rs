@@ -17,6 +17,11 @@ pub async fn name(tx: &mut Tx, id: Uuid) -> Result<Option<String>, StoreError> {
     tx.fetch_optional(SQL, params![id]).await?.map(|row| row.get("name")).transpose()
 }
 
+pub async fn rename(tx: &mut Tx, id: Uuid, name: &str) -> Result<(), StoreError> {
+    const SQL: &str = "UPDATE organisations SET name = $2 WHERE organisation_id = $1";
+    tx.execute(SQL, params![id, name]).await.map(drop)
+}
+
 /// Whether somebody has registered.
 pub async fn is_installed(tx: &mut Tx) -> Result<bool, StoreError> {
     const SQL: &str = "SELECT singleton FROM installation";

@@ -120,3 +120,15 @@ pub async fn forget(
         "DELETE FROM sources WHERE organisation_id = $1 AND kind = $2 AND resource_id = $3";
     tx.execute(SQL, params![organisation, kind, id]).await.map(drop)
 }
+
+/// Gives a resource the source of the one that it replaces.
+pub async fn pass_on(
+    tx: &mut Tx,
+    organisation: Uuid,
+    from: Uuid,
+    to: Uuid,
+) -> Result<(), StoreError> {
+    const SQL: &str =
+        "UPDATE sources SET resource_id = $3 WHERE organisation_id = $1 AND resource_id = $2";
+    tx.execute(SQL, params![organisation, from, to]).await.map(drop)
+}

@@ -21,6 +21,7 @@ pub struct StoredPage {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StoredPost {
     pub page_id: Uuid,
+    pub incident_id: Option<Uuid>,
     pub post: Post,
     /// Starts at 1. It is also the ETag.
     pub revision: i64,
@@ -36,11 +37,11 @@ pub const STATUS_PAGES: Table<StoredPage> = Table {
     count: "SELECT COUNT(*) AS found FROM status_pages WHERE organisation_id = $1",
     insert:
         "INSERT INTO status_pages (organisation_id, id, name, title, published, parts, revision,
-            created_at, updated_at, host, networks)
-        VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)",
+            created_at, updated_at, host, networks, appearance)
+        VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12)",
     update:
         "UPDATE status_pages SET name = $3, title = $4, published = $5, parts = $6, revision = $7,
-            created_at = $8, updated_at = $9, host = $10, networks = $11
+            created_at = $8, updated_at = $9, host = $10, networks = $11, appearance = $12
         WHERE organisation_id = $1 AND id = $2",
     read: read_page,
 };
@@ -48,15 +49,17 @@ pub const STATUS_PAGES: Table<StoredPage> = Table {
 pub const STATUS_POSTS: Table<StoredPost> = Table {
     get: "SELECT * FROM status_posts WHERE organisation_id = $1 AND id = $2",
     lock: "SELECT * FROM status_posts WHERE organisation_id = $1 AND id = $2 FOR UPDATE",
-    list: "SELECT * FROM status_posts WHERE organisation_id = $1 AND id < $2 ORDER BY id DESC LIMIT $3",
+    list: "SELECT * FROM status_posts WHERE organisation_id = $1 AND id < $2
+        AND ($4 IS NULL OR incident_id = $4) ORDER BY id DESC LIMIT $3",
     newest_first: true,
     count: "SELECT COUNT(*) AS found FROM status_posts WHERE organisation_id = $1",
     insert: "INSERT INTO status_posts (organisation_id, id, page_id, kind, title, parts, starts_at,
-            ends_at, updates, revision, created_at, updated_at)
-        VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12)",
+            ends_at, updates, revision, created_at, updated_at, incident_id)
+        VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13)",
     update:
         "UPDATE status_posts SET page_id = $3, kind = $4, title = $5, parts = $6, starts_at = $7,
-            ends_at = $8, updates = $9, revision = $10, created_at = $11, updated_at = $12
+            ends_at = $8, updates = $9, revision = $10, created_at = $11, updated_at = $12,
+            incident_id = $13
         WHERE organisation_id = $1 AND id = $2",
     read: read_post,
 };
@@ -139,6 +142,7 @@ fn read_page(row: &Row) -> Result<StoredPage, StoreError> {
             host: row.get("host")?,
             networks: row.json("networks")?,
             groups: row.json("parts")?,
+            appearance: row.json("appearance")?,
         },
         revision: row.get("revision")?,
         created_at: row.get("created_at")?,
@@ -149,6 +153,7 @@ fn read_page(row: &Row) -> Result<StoredPage, StoreError> {
 fn read_post(row: &Row) -> Result<StoredPost, StoreError> {
     Ok(StoredPost {
         page_id: row.get("page_id")?,
+        incident_id: row.get("incident_id")?,
         post: Post {
             id: row.get("id")?,
             kind: row.word("kind")?,
@@ -179,7 +184,7 @@ impl Record for StoredPage {
     }
 
     fn values(&self) -> Result<Vec<Value>, StoreError> {
-        let StatusPage { name, title, published, host, networks, groups } = &self.page;
+        let StatusPage { name, title, published, host, networks, groups, appearance } = &self.page;
         Ok(params![
             self.id,
             name,
@@ -190,7 +195,8 @@ impl Record for StoredPage {
             self.created_at,
             self.updated_at,
             host.clone(),
-            json_text("networks", networks)?
+            json_text("networks", networks)?,
+            json_text("appearance", appearance)?
         ])
     }
 }
@@ -222,7 +228,8 @@ impl Record for StoredPost {
             json_text("updates", &post.updates)?,
             self.revision,
             self.created_at,
-            self.updated_at
+            self.updated_at,
+            self.incident_id
         ])
     }
 }

@@ -2,7 +2,7 @@
 
 use crate::discover::endpoint::{Endpoint, Scheme};
 use crate::discover::target::{Listing, Object, Target, Texts};
-use crate::name;
+use hyperverge_import::name;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use std::collections::{BTreeMap, BTreeSet};

@@ -94,3 +94,5 @@ pub const SUPPRESSION_TEXT_CHARS: usize = 500;
 pub const SUPPRESSION_LONGEST_MS: i64 = 400 * 86_400_000;
 /// How long one occurrence of a repeated maintenance window may last: 7 days, in ms.
 pub const REPEATED_LONGEST_MS: i64 = 7 * 86_400_000;
+/// Days of a month on which one maintenance window begins.
+pub const MONTH_DAYS: usize = 31;

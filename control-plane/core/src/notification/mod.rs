@@ -14,6 +14,7 @@ pub mod coverage;
 pub mod escalation;
 pub mod hours;
 pub mod limits;
+pub mod month_day;
 pub mod name_changes;
 pub mod repeat;
 pub mod route;

@@ -34,6 +34,10 @@ pub struct Subscription {
     pub why: String,
     /// A single request to this URL ends the subscription (RFC 8058).
     pub unsubscribe_url: Option<String>,
+    /// The text of the update. The HTML form of a mail shows it instead of the notes.
+    pub markdown: Option<String>,
+    /// The colour of the page.
+    pub colour: Option<String>,
 }
 
 /// What a message is about.

@@ -1,6 +1,7 @@
-//! Repeated maintenance windows: at the same local time, on some days of the week.
+//! Repeated maintenance windows: at the same local time, on some days of the week or the month.
 
-use super::limits::REPEATED_LONGEST_MS;
+use super::limits::{MONTH_DAYS, REPEATED_LONGEST_MS};
+use super::month_day::MonthDay;
 use crate::words::words;
 use hyperverge_protocol::problem::FieldProblem;
 use jiff::Timestamp;
@@ -12,6 +13,9 @@ use std::sync::LazyLock;
 
 /// The end of a window that never ends, ms: the last moment of the year 9999.
 pub const NEVER: i64 = 253_402_300_799_999;
+
+/// A window begins again within this time, ms: five weeks, and a day for clock changes.
+pub const NEXT_WITHIN_MS: i64 = 36 * 86_400_000;
 
 /// Part of the program, so that every host knows the same zones.
 static ZONES: LazyLock<TimeZoneDatabase> = LazyLock::new(TimeZoneDatabase::bundled);
@@ -68,6 +72,9 @@ impl Day {
 pub struct Repeats {
     /// The days on which it begins. Empty: every day.
     pub on: Vec<Day>,
+    /// The days of each month on which it begins, instead of `on`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub monthly: Vec<MonthDay>,
     /// Such as `Europe/Berlin`. The window keeps its local time when the clocks change.
     pub time_zone: String,
     /// The first ms at which it is over for good.
@@ -86,6 +93,16 @@ impl Repeats {
         if zone(&self.time_zone).is_none() {
             problems.push(FieldProblem::new("repeats.time_zone", ZONE_RULE));
         }
+        if !self.monthly.is_empty() && !self.on.is_empty() {
+            problems
+                .push(FieldProblem::new("repeats.monthly", "cannot be used together with `on`"));
+        }
+        if self.monthly.len() > MONTH_DAYS {
+            problems.push(FieldProblem::new(
+                "repeats.monthly",
+                format!("must be at most {MONTH_DAYS} days"),
+            ));
+        }
         if first.end.saturating_sub(first.start) > REPEATED_LONGEST_MS {
             let rule = "must be within 7 days of starts_at if it repeats";
             problems.push(FieldProblem::new("ends_at", rule));
@@ -99,6 +116,24 @@ impl Repeats {
     /// Its occurrences that touch `range`, in order and in full. `first` gives the local times.
     pub fn times(&self, first: &Range<i64>, range: &Range<i64>) -> Vec<Range<i64>> {
         self.all(first, range).unwrap_or_default()
+    }
+
+    /// The time to store for a window that is created at `now`: its first occurrence that is not
+    /// over. If a clock change moves that one, `asked` stays, because it gives all later local times.
+    pub fn first(&self, asked: &Range<i64>, now: i64) -> Option<Range<i64>> {
+        let (from, zone) = (now.max(asked.start), zone(&self.time_zone)?);
+        let endless = Self { until: NEVER, ..self.clone() };
+        let first = endless.times(asked, &(from..from + NEXT_WITHIN_MS)).into_iter().next();
+        let first = first.filter(|first| first.start < self.until)?;
+        let clock = |at: i64| Some(zone.to_datetime(Timestamp::from_millisecond(at).ok()?).time());
+        let is_moved =
+            clock(first.start) != clock(asked.start) || clock(first.end) != clock(asked.end);
+        Some(if is_moved { asked.clone() } else { first })
+    }
+
+    fn begins_on(&self, day: Date) -> bool {
+        (self.on.is_empty() || self.on.contains(&Day::of(day)))
+            && (self.monthly.is_empty() || self.monthly.iter().any(|one| one.is(day)))
     }
 
     /// `None` for what [`Self::check`] refuses.
@@ -115,8 +150,12 @@ impl Repeats {
         let mut day = local(from)?.date();
         let mut times = Vec::new();
         while day <= last_day {
-            if self.on.is_empty() || self.on.contains(&Day::of(day)) {
-                let begin = day.to_datetime(begins.time());
+            if self.begins_on(day) {
+                let mut begin = day.to_datetime(begins.time());
+                if !self.monthly.is_empty() {
+                    // If the clocks skip its start, the whole window moves, so no month is without one.
+                    begin = local(absolute(begin)?)?;
+                }
                 let end = absolute(begin.checked_add(lasts).ok()?)?.min(self.until);
                 let start = absolute(begin)?;
                 if start >= first.start && start < over && end > range.start.max(start) {
@@ -138,7 +177,12 @@ mod tests {
     }
 
     fn sundays() -> Repeats {
-        Repeats { on: vec![Day::Sunday], time_zone: "Europe/Berlin".into(), until: NEVER }
+        Repeats {
+            on: vec![Day::Sunday],
+            monthly: Vec::new(),
+            time_zone: "Europe/Berlin".into(),
+            until: NEVER,
+        }
     }
 
     #[test]

@@ -1,20 +1,26 @@
 //! Status pages: what customers see when something is wrong.
 //!
 //! A page has groups of *parts*, which customers know by name. A part stands for monitors, but
-//! nothing of a monitor appears on the page. *Posts* are what people write there. They are
-//! independent of incidents.
+//! nothing of a monitor appears on the page. *Posts* are what people write there. They do
+//! not change with incidents.
 //!
 //! `page.rs` and `post.rs` have what people write, `standing.rs` what the page shows at one moment,
 //! `combined.rs` the past of a part, `subscriber.rs` what subscribers get, and `places.rs` whose
 //! turn it is. The control plane's `pages/status` shows the page in each format.
 
+mod appearance;
+mod colour;
 mod combined;
+pub mod logo;
+pub mod markdown;
 mod page;
 mod places;
 mod post;
 mod standing;
 mod subscriber;
 
+pub use appearance::{Appearance, PageLink};
+pub use colour::Colour;
 pub use page::{
     GROUPS, Group, NETWORKS, PART_MONITORS, PARTS, Part, PartWord, StatusPage, TITLE_CHARS,
 };

@@ -1,6 +1,6 @@
 //! The configuration of a status page.
 
-use super::check_line;
+use super::{Appearance, check_line};
 use crate::words::words;
 use hyperverge_protocol::egress::Cidr;
 use hyperverge_protocol::problem::FieldProblem;
@@ -32,6 +32,7 @@ pub struct StatusPage {
     /// The networks that can see it. Empty: everybody can.
     pub networks: Vec<Cidr>,
     pub groups: Vec<Group>,
+    pub appearance: Appearance,
 }
 
 /// Parts under one heading.
@@ -97,7 +98,7 @@ impl StatusPage {
 
     /// Every rule that it breaks.
     pub fn check(&self) -> Vec<FieldProblem> {
-        let mut problems = Vec::new();
+        let mut problems = self.appearance.check();
         check_line("title", &self.title, &mut problems);
         if self.host.as_ref().is_some_and(|host| !is_host(host)) {
             let rule = "must be a host name, such as status.example.com";

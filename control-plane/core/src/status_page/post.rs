@@ -93,6 +93,12 @@ impl PostState {
 }
 
 impl Post {
+    /// When it began, ms. Work can begin earlier than planned.
+    pub fn began_at(&self) -> i64 {
+        let early = self.updates.iter().filter(|update| update.state == PostState::UnderWay);
+        early.map(|update| update.at).fold(self.starts_at, i64::min)
+    }
+
     /// When it was over, ms.
     pub fn over_at(&self, now: i64) -> Option<i64> {
         let said = self.updates.iter().find(|update| update.state == PostState::Over);

@@ -101,6 +101,24 @@ pub struct Standing {
     pub at: i64,
 }
 
+impl Standing {
+    /// The posts that name a part, each with the days of the bar that it touches.
+    pub fn posts_of<'a>(
+        &'a self,
+        part: &'a PartStanding,
+    ) -> impl Iterator<Item = (&'a Post, Range<i64>)> {
+        let first = part.days.first().map_or(self.at, |day| day.begins_at);
+        let posts = self.under_way.iter().chain(&self.past);
+        posts.filter(|post| post.parts.contains(&part.name)).filter_map(move |post| {
+            let start = post.began_at();
+            // Work that was called off ended before it began.
+            let end = Some(post.over_at(self.at).unwrap_or(self.at)).filter(|end| *end >= start)?;
+            let day = |at: i64| (at - first).div_euclid(DAY_MS);
+            Some((post, day(start)..day((end - 1).max(start)) + 1))
+        })
+    }
+}
+
 /// What the page shows at `now`. `monitors` are by name, and a missing one is lost.
 pub fn standing(
     page: &StatusPage,
@@ -262,6 +280,7 @@ mod tests {
             published: true,
             host: None,
             networks: Vec::new(),
+            appearance: Default::default(),
             groups,
         }
     }

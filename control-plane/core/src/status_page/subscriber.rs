@@ -1,6 +1,6 @@
 //! Subscribers to posts, and what they get.
 
-use super::{Post, PostKind, StatusPage, Update};
+use super::{Post, PostKind, StatusPage, Update, markdown};
 use crate::notification::{Fact, Message, check_webhook_url, is_address};
 use crate::time_text::utc;
 use crate::words::words;
@@ -57,7 +57,7 @@ pub fn letter(page: &StatusPage, post: &Post, said_at: i64, public_url: &str) ->
     Message {
         headline: format!("{}: {}. {state}", page.title, post.title),
         lead: format!("{}. {state}.", post.title),
-        notes: update.map(|update| update.text.clone()).into_iter().collect(),
+        notes: update.map(|update| markdown::plain(&update.text)).into_iter().collect(),
         facts,
         regions: Vec::new(),
         members: Vec::new(),

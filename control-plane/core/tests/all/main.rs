@@ -11,6 +11,8 @@ mod failure_rate;
 mod hours;
 mod incident;
 mod latency;
+mod markdown;
+mod monthly;
 mod overlap;
 mod paging;
 mod placement;

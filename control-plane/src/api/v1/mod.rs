@@ -17,12 +17,14 @@ mod enrollment_tokens;
 mod explain;
 mod groups;
 mod history;
+mod imports;
 mod incidents;
 mod maintenance_windows;
 mod me;
 mod monitors;
 mod named;
 mod openapi;
+mod organisation;
 mod people;
 mod probe_metrics;
 mod regions;
@@ -59,6 +61,8 @@ pub(super) fn routes() -> OpenApiRouter<Api> {
         .merge(apply::router())
         .merge(sources::router())
         .merge(curl::router())
+        .merge(imports::router())
+        .merge(organisation::router())
         .merge(board::router())
         .merge(deliveries::router())
         .merge(history::router())

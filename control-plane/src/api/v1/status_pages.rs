@@ -3,7 +3,7 @@
 use super::apply::{Applied, Put};
 use crate::api::caller::{Editor, Viewer};
 use crate::api::create::CreateRequest;
-use crate::api::input::{Id, JsonBody, Params};
+use crate::api::input::{Id, JsonBody, Params, or_default};
 use crate::api::page::{Page, PageQuery, Paged};
 use crate::api::precondition::{IfMatch, digest, etag, etag_in_state, with_source};
 use crate::api::resource::{self, Context, View};
@@ -19,7 +19,7 @@ use http::{HeaderValue, StatusCode};
 use hyperverge_api_types as types;
 use hyperverge_api_types::inputs;
 use hyperverge_control_core::people::Caller;
-use hyperverge_control_core::status_page::{Group, Part, StatusPage};
+use hyperverge_control_core::status_page::{Appearance, Group, PageLink, Part, StatusPage};
 use hyperverge_protocol::egress::Cidr;
 use hyperverge_protocol::json::Draft;
 use hyperverge_protocol::names::{slugs, to_slug};
@@ -63,6 +63,20 @@ pub(in crate::api) struct PageBody {
     #[serde(default)]
     #[schema(max_items = 50)]
     groups: Vec<types::StatusPageGroup>,
+    /// A PNG, JPEG, GIF, WebP or SVG image of at most 64 KiB, in Base64 or as a `data:` URL.
+    #[schema(example = "")]
+    logo: Option<String>,
+    /// The colour of the top edge and of links. Links get a shade of it that is readable.
+    #[schema(example = "#0a7c5a")]
+    colour: Option<String>,
+    /// Links at the top of the page.
+    #[serde(default)]
+    #[schema(max_items = 10)]
+    links: Vec<PageLink>,
+    /// The sites that may show the page in a frame. `https://*.example.com` means its subdomains.
+    #[serde(default)]
+    #[schema(max_items = 20, example = json!(["https://example.com"]))]
+    embed_in: Vec<String>,
 }
 
 /// The fields to change. Others keep their values.
@@ -84,6 +98,20 @@ pub(in crate::api) struct StatusPageChange {
     /// Replaces the whole list.
     #[schema(max_items = 50)]
     groups: Option<Vec<types::StatusPageGroup>>,
+    /// The new image. Null or an empty text removes it.
+    #[serde(default, deserialize_with = "or_default")]
+    #[schema(example = "")]
+    logo: Option<String>,
+    /// The new colour. Null or an empty text removes it.
+    #[serde(default, deserialize_with = "or_default")]
+    #[schema(example = "#0a7c5a")]
+    colour: Option<String>,
+    /// Replaces the whole list.
+    #[schema(max_items = 10)]
+    links: Option<Vec<PageLink>>,
+    /// Replaces the whole list.
+    #[schema(max_items = 20, example = json!(["https://example.com"]))]
+    embed_in: Option<Vec<String>>,
 }
 
 fn groups(bodies: Vec<types::StatusPageGroup>) -> Vec<Group> {
@@ -137,6 +165,7 @@ fn page_change(
 
 impl From<PageBody> for StatusPage {
     fn from(body: PageBody) -> Self {
+        let PageBody { logo, colour, links, embed_in, .. } = body;
         Self {
             name: body.name,
             title: body.title,
@@ -144,6 +173,7 @@ impl From<PageBody> for StatusPage {
             host: body.host.and_then(host_name),
             networks: body.networks,
             groups: groups(body.groups),
+            appearance: Appearance { logo, colour, links, embed_in }.normalised(),
         }
     }
 }
@@ -168,6 +198,12 @@ impl View for types::StatusPage {
         _: i64,
     ) -> Result<Vec<FieldProblem>, Problem> {
         let page = row.page.clone();
+        let appearance = Appearance {
+            logo: change.logo.or(page.appearance.logo),
+            colour: change.colour.or(page.appearance.colour),
+            links: change.links.unwrap_or(page.appearance.links),
+            embed_in: change.embed_in.unwrap_or(page.appearance.embed_in),
+        };
         row.page = StatusPage {
             name: change.name.unwrap_or(page.name),
             title: change.title.unwrap_or(page.title),
@@ -175,6 +211,7 @@ impl View for types::StatusPage {
             host: change.host.map_or(page.host, host_name),
             networks: change.networks.unwrap_or(page.networks),
             groups: change.groups.map_or(page.groups, groups),
+            appearance: appearance.normalised(),
         };
         Ok(Vec::new())
     }
@@ -233,6 +270,10 @@ impl View for types::StatusPage {
             host: stored.page.host,
             networks: stored.page.networks.into(),
             groups: Vec::from_iter(stored.page.groups.into_iter().map(group)).into(),
+            logo: stored.page.appearance.logo,
+            colour: stored.page.appearance.colour,
+            links: stored.page.appearance.links.into(),
+            embed_in: stored.page.appearance.embed_in,
             revision: stored.revision,
             created_at: Timestamp(stored.created_at),
             updated_at: Timestamp(stored.updated_at),
@@ -380,6 +421,10 @@ impl Applied for StatusPages {
             ("host", "".into()),
             ("networks", nothing()),
             ("groups", nothing()),
+            ("logo", "".into()),
+            ("colour", "".into()),
+            ("links", nothing()),
+            ("embed_in", nothing()),
         ] {
             if wanted.get(field).is_none_or(Value::is_null) {
                 wanted[field] = usual;

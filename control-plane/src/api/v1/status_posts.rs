@@ -7,15 +7,15 @@ use crate::api::page::{Page, PageQuery, Paged};
 use crate::api::precondition::{IfMatch, etag};
 use crate::api::resource::{self, Context, View};
 use crate::api::{Api, Problem, Timestamp, returned};
-use crate::limits;
 use crate::store::status_pages::{self, STATUS_PAGES, STATUS_POSTS, StoredPost};
-use crate::store::{StoreError, Table, status_subscribers};
+use crate::store::{StoreError, Table, incidents, monitors, status_subscribers};
+use crate::{limits, params};
 use axum::extract::State;
 use axum::response::Response;
 use http::{HeaderValue, StatusCode};
 use hyperverge_api_types as types;
 use hyperverge_api_types::inputs;
-use hyperverge_control_core::status_page::{Post, Update};
+use hyperverge_control_core::status_page::{Post, StatusPage, Update};
 use hyperverge_protocol::json::Draft;
 use hyperverge_protocol::problem::FieldProblem;
 use serde::Deserialize;
@@ -44,6 +44,39 @@ pub(in crate::api) struct StatusPostChange {
     /// Replaces the whole list.
     #[schema(max_items = 200)]
     updates: Option<Vec<types::NewStatusUpdate>>,
+}
+
+/// The page and the filter of the list.
+#[derive(Deserialize, utoipa::IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+struct PostsQuery {
+    /// The number of items on a page, 1 to 200.
+    #[param(default = 50, minimum = 1, maximum = 200)]
+    limit: Option<i64>,
+    /// The `next_cursor` of the previous page. Leave it out to get the first page.
+    cursor: Option<String>,
+    /// Lists only the posts that were written from this incident.
+    incident_id: Option<Uuid>,
+}
+
+/// The start and the parts of a post that names neither.
+async fn defaults(
+    at: &mut Context<'_>,
+    page: &StatusPage,
+    incident: Option<Uuid>,
+) -> Result<(i64, Vec<String>), Problem> {
+    let Some(id) = incident else { return Ok((at.now, Vec::new())) };
+    let Some(incident) = incidents::get(at.tx, at.caller.organisation, id).await? else {
+        return Err(Problem::field("incident_id", "names an incident that does not exist"));
+    };
+    let mut named =
+        monitors::ids_of(at.tx, at.caller.organisation, Vec::from_iter(page.monitors())).await?;
+    named.retain(|_, id| id.to_string() == incident.subject_id);
+    let parts =
+        page.parts().filter(|part| part.monitors.iter().any(|name| named.contains_key(name)));
+    let start = incident.started_at.clamp(at.now - limits::POST_BACKDATED_MS, at.now);
+    Ok((start, parts.map(|part| part.name.clone()).collect()))
 }
 
 fn updates(bodies: Vec<types::NewStatusUpdate>, now: i64) -> Vec<Update> {
@@ -88,18 +121,25 @@ impl View for types::StatusPost {
             return Err(Problem::field("page", "names a status page that does not exist"));
         };
         let now = at.now;
+        let (starts_at, parts) = defaults(at, &page.page, new.incident_id).await?;
         let post = Post {
             id: crate::clock::new_id(),
             kind: new.kind,
             title: new.title,
-            parts: new.parts,
-            starts_at: new.starts_at.map_or(now, |at| at.0),
+            parts: new.parts.unwrap_or(parts),
+            starts_at: new.starts_at.map_or(starts_at, |at| at.0),
             ends_at: new.ends_at.map(|at| at.0),
             updates: updates(new.updates, now),
         };
         let said_at = post.changed_at();
-        let row =
-            StoredPost { page_id: page.id, post, revision: 1, created_at: now, updated_at: now };
+        let row = StoredPost {
+            page_id: page.id,
+            incident_id: new.incident_id,
+            post,
+            revision: 1,
+            created_at: now,
+            updated_at: now,
+        };
         tell_subscribers(at, &row, said_at).await?;
         Ok(row)
     }
@@ -130,8 +170,11 @@ impl View for types::StatusPost {
         let is_there = |name: &String| {
             page.as_ref().is_some_and(|page| page.page.parts().any(|part| part.name == *name))
         };
+        // A post can be ended after its part was renamed or removed.
+        let stored = STATUS_POSTS.get(at.tx, at.caller.organisation, row.post.id).await?;
+        let kept = stored.map(|stored| stored.post.parts).unwrap_or_default();
         for (place, name) in row.post.parts.iter().enumerate() {
-            if !is_there(name) {
+            if !is_there(name) && !kept.contains(name) {
                 let rule = "names a part that the page does not have";
                 problems.push(FieldProblem::new(format!("parts[{place}]"), rule));
             }
@@ -151,6 +194,7 @@ impl View for types::StatusPost {
         };
         let show = |stored: StoredPost| Self {
             id: stored.post.id,
+            incident_id: stored.incident_id,
             page: names.get(&stored.page_id).cloned().unwrap_or_default(),
             kind: stored.post.kind.into(),
             title: stored.post.title,
@@ -172,16 +216,17 @@ impl View for types::StatusPost {
 
 /// Lists posts of all status pages, the newest first.
 #[utoipa::path(get, path = "/status-posts", tag = "status pages", operation_id = "list_status_posts",
-    params(PageQuery), responses((status = 200, body = Page<types::StatusPost>)))]
+    params(PostsQuery), responses((status = 200, body = Page<types::StatusPost>)))]
 async fn list(
     State(api): State<Api>,
     Viewer(caller): Viewer,
-    Params(query): Params<PageQuery>,
+    Params(query): Params<PostsQuery>,
 ) -> Result<Paged<types::StatusPost>, Problem> {
-    resource::list(&api, caller, &query, |_| Vec::new()).await
+    let page = PageQuery { limit: query.limit, cursor: query.cursor };
+    resource::list(&api, caller, &page, |_| params![query.incident_id]).await
 }
 
-/// Creates a post on a status page. It is independent of incidents in HyperVerge.
+/// Creates a post on a status page. It does not change when an incident does.
 #[utoipa::path(post, path = "/status-posts", tag = "status pages", operation_id = "create_status_post",
     params(("Idempotency-Key" = Option<String>, Header, description = "The same key and body get the same answer for a day")),
     request_body = types::NewStatusPost, responses((status = 201, body = types::StatusPost)))]

@@ -13,7 +13,7 @@ use hyperverge_api_types::SuppressionState;
 use hyperverge_control_core::notification::ANY;
 use hyperverge_control_core::notification::limits::SUPPRESSION_MONITORS;
 use hyperverge_control_core::notification::name_changes::NameChanges;
-use hyperverge_control_core::notification::repeat::{NEVER, Repeats};
+use hyperverge_control_core::notification::repeat::{NEVER, NEXT_WITHIN_MS, Repeats};
 use hyperverge_control_core::notification::suppression::{Matchers, Suppression, SuppressionKind};
 use hyperverge_control_core::people::Caller;
 use hyperverge_protocol::problem::FieldProblem;
@@ -22,32 +22,19 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 use uuid::Uuid;
 
-/// A weekly window starts again within this time, in milliseconds. It includes a day for clock
-/// changes.
-const NEXT_WITHIN_MS: i64 = 8 * 86_400_000;
-
 fn read_matchers(body: types::Matchers) -> Matchers {
     Matchers { labels: body.labels, monitors: body.monitors }
 }
 
-pub(super) fn read_repeats(body: types::Repeats) -> Repeats {
-    let time_zone = body.time_zone.trim().to_owned();
-    Repeats { on: body.on, time_zone, until: body.until.map_or(NEVER, |until| until.0) }
-}
-
 fn show_repeats(repeats: Repeats) -> types::Repeats {
-    let Repeats { on, time_zone, until } = repeats;
-    types::Repeats { on, time_zone, until: (until < NEVER).then_some(Timestamp(until)) }
+    let Repeats { on, monthly, time_zone, until } = repeats;
+    types::Repeats { on, monthly, time_zone, until: (until < NEVER).then_some(Timestamp(until)) }
 }
 
 /// The first time of one that is created at `now`.
 pub(super) fn first_time(new: &New, repeats: Option<&Repeats>, now: i64) -> Range<i64> {
     let asked = new.starts_at.map_or(now, |at| at.0)..new.ends_at.0;
-    // The first time that is not over yet, on one of its days.
-    let first = repeats.filter(|_| !asked.is_empty()).and_then(|repeats| {
-        let soon = now.max(asked.start)..now.max(asked.start) + NEXT_WITHIN_MS;
-        repeats.times(&asked, &soon).into_iter().next()
-    });
+    let first = repeats.filter(|_| !asked.is_empty()).and_then(|it| it.first(&asked, now));
     // A start in the past would also cover notifications that were sent already.
     first.unwrap_or(asked.start.max(now)..asked.end)
 }
@@ -124,7 +111,7 @@ impl<V: SuppressionView> View for V {
 
     async fn create(at: &mut Context<'_>, new: New) -> Result<StoredSuppression, Problem> {
         let (caller, now) = (at.caller, at.now);
-        let repeats = new.repeats.clone().map(read_repeats);
+        let repeats = new.repeats.clone().map(Repeats::from);
         let first = first_time(&new, repeats.as_ref(), now);
         let mut matchers = read_matchers(new.matchers);
         for monitor in matchers.monitors.iter_mut().take(SUPPRESSION_MONITORS) {
@@ -172,10 +159,10 @@ impl<V: SuppressionView> View for V {
             present.text = text;
         }
         let (mut ends_at, mut repeats) = (false, false);
-        match (&mut row.repeats, change.repeats.map(read_repeats)) {
+        match (&mut row.repeats, change.repeats.map(Repeats::from)) {
             (Some(present), Some(sent)) => {
-                repeats = (&sent.on, &sent.time_zone) != (&present.on, &present.time_zone);
                 present.until = sent.until;
+                repeats = sent != *present;
             }
             (None, Some(_)) => repeats = true,
             (_, None) => {}

@@ -1,7 +1,8 @@
 //! The HTML form of a mail: one narrow column with inline styles, and nothing to download.
 
 use hyperverge_control_core::notification::{Outgoing, colour, links};
-use maud::{DOCTYPE, Markup, html};
+use hyperverge_control_core::status_page::markdown;
+use maud::{DOCTYPE, Markup, PreEscaped, html};
 
 const BODY: &str =
     "margin:0;padding:16px;font:15px/1.5 -apple-system,'Segoe UI',Helvetica,Arial,sans-serif";
@@ -12,10 +13,10 @@ const LABEL: &str = "padding:2px 16px 2px 0;color:#777;font-weight:normal;white-
 /// The message as a page. `why_you`: why the reader gets it.
 pub(super) fn html(outgoing: &Outgoing, why_you: &str) -> String {
     let words = &outgoing.message;
-    let column = format!(
-        "max-width:600px;padding-left:16px;border-left:4px solid #{:06x}",
-        colour(outgoing)
-    );
+    let subscription = outgoing.subscription.as_ref();
+    let edge = subscription.and_then(|one| one.colour.clone());
+    let edge = edge.unwrap_or_else(|| format!("#{:06x}", colour(outgoing)));
+    let column = format!("max-width:600px;padding-left:16px;border-left:4px solid {edge}");
     let page = html! {
         (DOCTYPE)
         html lang="en" {
@@ -26,7 +27,11 @@ pub(super) fn html(outgoing: &Outgoing, why_you: &str) -> String {
             body style=(BODY) {
                 div style=(column) {
                     p style="margin-top:0;font-size:18px" { strong { (lines(&words.lead)) } }
-                    @for note in &words.notes { p { (lines(note)) } }
+                    @if let Some(text) = subscription.and_then(|one| one.markdown.as_deref()) {
+                        (PreEscaped(markdown::html(text)))
+                    } @else {
+                        @for note in &words.notes { p { (lines(note)) } }
+                    }
                     table role="presentation" style="border-collapse:collapse" {
                         @for fact in &words.facts {
                             tr {

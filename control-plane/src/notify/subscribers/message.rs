@@ -67,6 +67,8 @@ impl ToSubscriber {
                     subscriber.address, page.title
                 ),
                 unsubscribe_url: Some(unsubscribe_url),
+                markdown: update.map(|update| update.text.clone()),
+                colour: page.appearance.colour.clone(),
             },
         }
     }
@@ -105,7 +107,7 @@ impl ToSubscriber {
             }),
             subscription: Subscription {
                 why: format!("Somebody entered {} on the status page of {title}.", asked.address),
-                unsubscribe_url: None,
+                unsubscribe_url: None, markdown: None, colour: page.appearance.colour.clone(),
             },
         }
     }

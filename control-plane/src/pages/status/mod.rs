@@ -8,7 +8,7 @@ use crate::api::{Api, Problem};
 use crate::status::Form;
 use axum::extract::{Path, State};
 use axum::response::{IntoResponse, Response};
-use axum::{Router, routing::get};
+use axum::{Extension, Router, routing::get};
 use http::header::{
     ACCEPT_ENCODING, CACHE_CONTROL, CONTENT_ENCODING, CONTENT_TYPE, ETAG, IF_NONE_MATCH, VARY,
 };
@@ -62,8 +62,9 @@ async fn show(
         false => "private, max-age=15",
     };
     let common = [(ETAG, page.tag.as_str()), (CACHE_CONTROL, caching), (VARY, "accept-encoding")];
+    let common = (common, (form == Form::Html).then(|| Extension(page.policy.clone())));
     if accepts(IF_NONE_MATCH, &page.tag) {
-        return Ok((StatusCode::NOT_MODIFIED, common).into_response());
+        return Ok((StatusCode::NOT_MODIFIED, common, ()).into_response());
     }
     let (plain, packed) = page.form(form);
     let kind = [(CONTENT_TYPE, kind)];

@@ -8,16 +8,23 @@ const local = () => {
     time.title = at.toLocaleString([], { dateStyle: "full", timeStyle: "long" });
   }
 };
+const reveal = (id) => document.getElementById(id)?.closest("details")?.setAttribute("open", "");
 const refresh = async () => {
-  if (document.hidden || document.querySelector("details[open]")) return;
+  if (document.hidden) return;
   const answer = await fetch(location.href).catch(() => undefined);
   if (!answer?.ok) return;
   const page = new DOMParser().parseFromString(await answer.text(), "text/html");
   const main = page.querySelector("main");
   if (!main) return;
   document.title = page.title;
+  const open = document.querySelectorAll("details[open] > [id]");
   document.querySelector("main").replaceWith(main);
+  for (const { id } of open) reveal(id);
   local();
 };
 local();
+reveal(location.hash.slice(1));
+addEventListener("hashchange", () => reveal(location.hash.slice(1)));
+const logo = document.querySelector("header img");
+if (logo) document.querySelector("link[rel=icon]").href = logo.src;
 setInterval(refresh, 30_000);

@@ -98,10 +98,16 @@ async fn a_visitor_confirms_hears_of_posts_and_leaves_with_one_request() {
     assert!(notified.html.contains("&lt;it&gt;"), "{}", notified.html);
     assert_eq!(header(&notified, "list-unsubscribe-post"), "List-Unsubscribe=One-Click");
     let updates = format!("/api/v1/status-posts/{}/updates", post["id"].as_str().unwrap());
-    let over = json!({ "state": "over", "text": "It is fast again." });
+    let over =
+        json!({ "state": "over", "text": "It is **fast** again. [Why](https://a.example/why)" });
     app.post(&updates, &owner, over).await.expect(200);
     let notified = server.next().await;
-    assert!(notified.text.contains("It is fast again."), "{}", notified.text);
+    assert!(
+        notified.text.contains("It is fast again. Why (https://a.example/why)"),
+        "{}",
+        notified.text
+    );
+    assert!(notified.html.contains(r#"href="https://a.example/why">Why</a>"#), "{}", notified.html);
 
     // As a mail program does it for its user.
     let leave = link(header(&notified, "list-unsubscribe"), "/unsubscribe/");

@@ -84,6 +84,10 @@ fn status_post() -> Value {
     json!({ "page": STATUS_PAGE, "kind": "incident", "title": "slow" })
 }
 
+fn upload() -> Value {
+    json!({ "format": "gatus", "files": [{ "name": "a.yaml", "content": "e30=" }] })
+}
+
 fn window() -> Value {
     json!({ "name": "move", "matchers": { "monitors": ["*"] }, "ends_at": "2998-12-31T00:00:00Z",
         "starts_at": "2998-12-01T00:00:00Z" })
@@ -169,6 +173,9 @@ fn about_outages() -> Vec<Row> {
         row(get.clone(), "/api/v1/history", Viewer, nothing, 422),
         row(get.clone(), "/api/v1/monitors/{id}/series", Viewer, nothing, 200),
         row(get.clone(), "/api/v1/monitors/{id}/measurements", Viewer, nothing, 200),
+        row(post.clone(), "/api/v1/imports", Editor, upload, 200),
+        row(Method::PATCH, "/api/v1/organisation", Admin, || json!({ "name": "Shop" }), 200),
+        row(post.clone(), "/api/v1/maintenance-windows/{id}/replace", Editor, window, 200),
         row(post.clone(), "/api/v1/imports/curl", Editor, || json!({ "command": "curl a" }), 200),
         row(get.clone(), "/api/v1/monitors/{id}/references", Viewer, nothing, 200),
         row(post.clone(), "/api/v1/monitors/{id}/check", Editor, nothing, 200),

@@ -8,7 +8,7 @@
 
 use super::MaintenanceWindowChange;
 use crate::api::v1::apply::{Applied, Put};
-use crate::api::v1::suppressions::{self, Change, New, first_time, read_repeats};
+use crate::api::v1::suppressions::{self, Change, New, first_time};
 use crate::api::{Api, Problem, input::JsonBody, resource, returned};
 use crate::store::suppressions::{MAINTENANCE_WINDOWS, StoredSuppression};
 use crate::store::{Record, Tx, monitors};
@@ -79,7 +79,7 @@ impl Applied for MaintenanceWindows {
 }
 
 /// A window that ends before it begins is a mistake, and is refused later.
-fn is_over(new: &New, now: i64) -> bool {
+pub(super) fn is_over(new: &New, now: i64) -> bool {
     let last = new.repeats.as_ref().map_or(Some(new.ends_at), |repeats| repeats.until);
     last.is_some_and(|last| last.0 <= now)
         && new.starts_at.is_none_or(|start| start.0 < new.ends_at.0)
@@ -88,7 +88,7 @@ fn is_over(new: &New, now: i64) -> bool {
 /// Whether the file would have made this window, at the time at which it was made.
 fn has_schedule(row: &StoredSuppression, new: &New) -> bool {
     let endless = |repeats: Repeats| Repeats { until: NEVER, ..repeats };
-    let (repeats, stored) = (new.repeats.clone().map(read_repeats).map(endless), &row.suppression);
+    let (repeats, stored) = (new.repeats.clone().map(Repeats::from).map(endless), &row.suppression);
     let first = first_time(new, repeats.as_ref(), row.created_at);
     first.start == stored.starts_at
         && (repeats.is_none() || first.end == stored.ends_at)

@@ -1,6 +1,7 @@
 //! Maintenance windows: they suppress notifications about announced work.
 
 mod applied;
+mod replace;
 
 pub(super) use applied::MaintenanceWindows;
 
@@ -22,7 +23,10 @@ use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 pub(super) fn router() -> OpenApiRouter<Api> {
-    OpenApiRouter::default().routes(routes!(list, create)).routes(routes!(get, patch, delete))
+    OpenApiRouter::default()
+        .routes(routes!(list, create))
+        .routes(routes!(get, patch, delete))
+        .routes(routes!(replace::replace))
 }
 
 impl SuppressionView for types::MaintenanceWindow {

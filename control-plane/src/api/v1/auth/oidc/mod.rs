@@ -6,6 +6,7 @@ use super::cookie;
 use crate::api::{Api, Problem};
 use crate::auth::oidc::{Journey, Provider};
 use crate::limits::JOURNEY;
+use crate::store::organisations;
 use axum::Json;
 use axum::extract::State;
 use axum::response::{IntoResponse, Redirect, Response};
@@ -24,15 +25,19 @@ pub(super) struct SignInMethods {
     provider: Option<String>,
     /// Whether the people of the provider's organisation may sign in with a password.
     passwords: bool,
+    /// Whether nobody has registered yet.
+    first_user: bool,
 }
 
 /// Returns the ways to sign in.
 #[utoipa::path(get, path = "/auth/methods", tag = "auth", operation_id = "get_sign_in_methods", security(()),
     responses((status = 200, body = SignInMethods)))]
-pub(super) async fn methods(State(api): State<Api>) -> Json<SignInMethods> {
+pub(super) async fn methods(State(api): State<Api>) -> Result<Json<SignInMethods>, Problem> {
+    let mut tx = api.shared.store.read().await?;
+    let first_user = !organisations::is_installed(&mut tx).await?;
     let oidc = &api.shared.settings().oidc;
     let provider = (!oidc.issuer.is_empty()).then(|| oidc.name.clone());
-    Json(SignInMethods { provider, passwords: oidc.passwords })
+    Ok(Json(SignInMethods { provider, passwords: oidc.passwords, first_user }))
 }
 
 /// Sends the browser to the sign-in provider.

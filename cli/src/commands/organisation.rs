@@ -1,0 +1,23 @@
+//! `hyperverge organisation`.
+
+use crate::print;
+use crate::session::client;
+use anyhow::Result;
+use hyperverge_api_types::{Organisation, OrganisationChange};
+
+/// Commands for your organisation.
+#[derive(Debug, clap::Subcommand)]
+pub enum OrganisationCommand {
+    /// Change its name.
+    Rename { name: String },
+}
+
+impl OrganisationCommand {
+    pub(crate) async fn run(self) -> Result<()> {
+        let Self::Rename { name } = self;
+        let changed: Organisation =
+            client()?.patch("organisation", &OrganisationChange { name }).await?;
+        print::line(&format!("{}: renamed", changed.name));
+        Ok(())
+    }
+}

@@ -1,0 +1,84 @@
+//! The day of a month on which a maintenance window begins.
+
+use super::repeat::Day;
+use jiff::civil::Date;
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use serde_json::Value;
+use std::fmt;
+
+const WEEKS: [(i8, &str); 4] = [(1, "first"), (2, "second"), (3, "third"), (4, "fourth")];
+const LAST: i8 = 31;
+const RULE: &str = "must be a day from 1 to 31, `last day`, or a weekday after first, second, \
+    third, fourth or last, such as `first sunday`";
+
+/// Each of them occurs once in every month.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum MonthDay {
+    /// 1 to 31. A shorter month uses its last day.
+    Number(i8),
+    /// The first to fourth such weekday.
+    Nth(i8, Day),
+    Last(Day),
+}
+
+impl MonthDay {
+    pub(super) fn is(self, date: Date) -> bool {
+        match self {
+            Self::Number(number) => date.day() == number.min(date.days_in_month()),
+            Self::Nth(week, day) => Day::of(date) == day && (date.day() + 6) / 7 == week,
+            Self::Last(day) => Day::of(date) == day && date.day() + 7 > date.days_in_month(),
+        }
+    }
+
+    fn read(text: &str) -> Option<Self> {
+        let text = text.to_lowercase().replace('_', " ");
+        let number = |word: &str| {
+            let named = WEEKS.iter().find(|(_, name)| *name == word).map(|(week, _)| *week);
+            let digits =
+                ["st", "nd", "rd", "th", "."].iter().find_map(|end| word.strip_suffix(end));
+            named.or(digits.unwrap_or(word).parse().ok())
+        };
+        match text.split_whitespace().collect::<Vec<_>>()[..] {
+            ["last"] | ["last", "day"] => Some(Self::Number(LAST)),
+            ["last", day] => day.parse().ok().map(Self::Last),
+            [day] | [day, "day"] | ["day", day] => {
+                number(day).filter(|day| (1..=LAST).contains(day)).map(Self::Number)
+            }
+            [week, day] => Some(Self::Nth(
+                number(week).filter(|week| (1..=4).contains(week))?,
+                day.parse().ok()?,
+            )),
+            _ => None,
+        }
+    }
+}
+
+impl fmt::Display for MonthDay {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Number(LAST) => f.write_str("last day"),
+            Self::Number(number) => write!(f, "{number}"),
+            Self::Nth(week, day) => {
+                let (_, name) = WEEKS.iter().find(|(one, _)| one == week).ok_or(fmt::Error)?;
+                write!(f, "{name} {day}")
+            }
+            Self::Last(day) => write!(f, "last {day}"),
+        }
+    }
+}
+
+impl Serialize for MonthDay {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_str(self)
+    }
+}
+
+impl<'de> Deserialize<'de> for MonthDay {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let day = match Value::deserialize(deserializer)? {
+            Value::String(text) => Self::read(&text),
+            number => Self::read(&number.to_string()),
+        };
+        day.ok_or_else(|| serde::de::Error::custom(RULE))
+    }
+}

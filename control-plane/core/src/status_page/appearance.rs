@@ -1,0 +1,114 @@
+//! What makes a status page a company's own: logo, colour, links, and the sites that may frame it.
+
+use super::{Colour, check_line, logo};
+use crate::notification::is_address;
+use hyperverge_protocol::problem::FieldProblem;
+use serde::{Deserialize, Serialize};
+use url::Url;
+
+/// Links at the top of a page.
+const LINKS: usize = 10;
+/// Sites that may frame a page.
+const SITES: usize = 20;
+/// The address of a link, bytes.
+const URL_BYTES: usize = 2_000;
+/// The origin of a site, bytes. All of them must fit into the headers that a proxy takes.
+const SITE_BYTES: usize = 120;
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Appearance {
+    pub logo: Option<String>,
+    pub colour: Option<String>,
+    pub links: Vec<PageLink>,
+    pub embed_in: Vec<String>,
+}
+
+/// A link at the top of a status page.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = StatusPageLink))]
+#[serde(deny_unknown_fields)]
+pub struct PageLink {
+    #[cfg_attr(feature = "openapi", schema(example = "Support", min_length = 1, max_length = 100))]
+    pub title: String,
+    /// An `https`, `http`, `mailto` or `tel` URL. A host or a mail address gets its scheme.
+    #[cfg_attr(feature = "openapi", schema(example = "https://example.com/support"))]
+    pub url: String,
+}
+
+impl Appearance {
+    /// Gives each value its stored form. Empty texts are removed, and wrong ones stay for `check`.
+    pub fn normalised(self) -> Self {
+        let given = |text: Option<String>| text.filter(|text| !text.trim().is_empty());
+        let link = |PageLink { title, url }| PageLink { title, url: link_url(&url).unwrap_or(url) };
+        Self {
+            logo: given(self.logo).map(|text| logo::read(&text).unwrap_or(text)),
+            colour: given(self.colour)
+                .map(|text| Colour::read(&text).map_or(text, |it| it.to_string())),
+            links: self.links.into_iter().map(link).collect(),
+            embed_in: self.embed_in.into_iter().map(|text| site(&text).unwrap_or(text)).collect(),
+        }
+    }
+
+    pub fn colour(&self) -> Option<Colour> {
+        self.colour.as_deref().and_then(Colour::read)
+    }
+
+    pub(super) fn check(&self) -> Vec<FieldProblem> {
+        let logo = self.logo.as_deref().and_then(|text| logo::read(text).err());
+        let mut problems = Vec::from_iter(logo.map(|rule| FieldProblem::new("logo", rule)));
+        if self.colour.is_some() && self.colour().is_none() {
+            problems.push(FieldProblem::new("colour", "must be a colour such as #0a7c5a"));
+        }
+        for (field, count, most) in
+            [("links", self.links.len(), LINKS), ("embed_in", self.embed_in.len(), SITES)]
+        {
+            if count > most {
+                problems.push(FieldProblem::new(field, format!("must be at most {most}")));
+            }
+        }
+        for (place, link) in self.links.iter().enumerate().take(LINKS) {
+            check_line(&format!("links[{place}].title"), &link.title, &mut problems);
+            if link_url(&link.url).is_none() {
+                let rule = format!(
+                    "must be an https, http, mailto or tel URL of at most {URL_BYTES} bytes"
+                );
+                problems.push(FieldProblem::new(format!("links[{place}].url"), rule));
+            }
+        }
+        for (place, text) in self.embed_in.iter().enumerate().take(SITES) {
+            if site(text).is_none() {
+                let rule = "must be a site, such as https://example.com or https://*.example.com";
+                problems.push(FieldProblem::new(format!("embed_in[{place}]"), rule));
+            }
+        }
+        problems
+    }
+}
+
+/// The URL of a link that visitors may follow. No such URL runs a script.
+pub(super) fn link_url(text: &str) -> Option<String> {
+    let text = text.trim();
+    let start = text.split([':', '/']).next().unwrap_or_default();
+    let scheme = match start {
+        _ if start == text && is_address(text) => "mailto:",
+        _ if start.trim_matches('.').contains('.') => "https://",
+        _ => "",
+    };
+    let url = Url::parse(&format!("{scheme}{text}")).ok()?;
+    let is_safe = matches!(url.scheme(), "https" | "http" | "mailto" | "tel");
+    (is_safe && url.as_str().len() <= URL_BYTES).then(|| url.into())
+}
+
+/// An origin as `frame-ancestors` takes it.
+fn site(text: &str) -> Option<String> {
+    let (scheme, rest) = text.trim().split_once("://").unwrap_or(("https", text.trim()));
+    let (any, rest) = rest.strip_prefix("*.").map_or(("", rest), |rest| ("*.", rest));
+    let url = Url::parse(&format!("{scheme}://{rest}")).ok()?;
+    let (scheme, host) = (url.scheme(), url.host_str()?);
+    let port = url.port().map(|port| format!(":{port}")).unwrap_or_default();
+    let origin = format!("{scheme}://{any}{host}{port}");
+    let is_plain = host.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'-' || b == b'.');
+    let is_one = !rest.contains(char::is_whitespace) && origin.len() <= SITE_BYTES;
+    (matches!(scheme, "https" | "http") && is_plain && is_one).then_some(origin)
+}

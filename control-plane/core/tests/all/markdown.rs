@@ -1,0 +1,59 @@
+//! The Markdown of posts.
+
+use hyperverge_control_core::status_page::markdown::{html, plain};
+use proptest::prelude::*;
+
+const PIECES: [&str; 22] = [
+    "<script>",
+    "<img src=x onerror=a>",
+    "<",
+    ">",
+    "\"",
+    "[a](",
+    "![a](",
+    ")",
+    "[r]",
+    "\n\n[r]: ",
+    "javascript:a",
+    "java&#9;script:a",
+    "JAVASCRIPT://a.b/%0Aa",
+    "data:text/html,a",
+    "https://a.example/",
+    "**",
+    "`",
+    "\n",
+    "\n\n",
+    "# ",
+    "- ",
+    " ",
+];
+
+#[test]
+fn mails_and_pages_keep_lines_lists_and_addresses() {
+    let text = "**Cards** fail.\nSee [help](example.com/help) or https://a.example/x_y_z.\n\n1. Wait\n2. Retry";
+    assert_eq!(
+        plain(text),
+        "Cards fail.\nSee help (https://example.com/help) or https://a.example/x_y_z.\n\n1. Wait\n2. Retry"
+    );
+    for part in [
+        "<strong>Cards</strong> fail.<br />",
+        r#"href="https://example.com/help">help</a>"#,
+        r#"href="https://a.example/x_y_z">"#,
+        "<li>Retry</li>",
+    ] {
+        assert!(html(text).contains(part), "{part}: {}", html(text));
+    }
+}
+
+proptest! {
+    #[test]
+    fn html_has_only_harmless_tags(pieces in prop::collection::vec(prop::sample::select(&PIECES[..]), 0..24)) {
+        let html = html(&pieces.concat());
+        for rest in html.split('<').skip(1) {
+            let tag = rest.split('>').next().unwrap_or_default().trim_matches(['/', ' ']);
+            let is_plain = "a p br hr em strong code pre ul li blockquote".split(' ').any(|name| name == tag);
+            let value = tag.strip_prefix(r#"a target="_top" href="https://"#).or(tag.strip_prefix(r#"code class=""#));
+            prop_assert!(is_plain || value.is_some_and(|value| value.matches('"').count() == 1), "{html}");
+        }
+    }
+}

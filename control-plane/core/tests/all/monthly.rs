@@ -1,0 +1,83 @@
+//! Monthly maintenance, against the calendar.
+
+use hyperverge_control_core::notification::month_day::MonthDay;
+use hyperverge_control_core::notification::repeat::Repeats;
+use jiff::Timestamp;
+use serde_json::{from_value, json};
+use std::ops::Range;
+
+fn span(from: &str, to: &str) -> Range<i64> {
+    let at = |text: &str| text.parse::<Timestamp>().expect("a time").as_millisecond();
+    at(from)..at(to)
+}
+
+fn monthly(day: &str, zone: &str) -> Repeats {
+    from_value(json!({ "on": [], "monthly": [day], "time_zone": zone })).expect("a schedule")
+}
+
+/// The first three occurrences in Berlin, as their start in UTC and their minutes.
+fn occurrences(day: &str, asked: &Range<i64>) -> String {
+    let repeats = monthly(day, "Europe/Berlin");
+    let first = repeats.first(asked, asked.start).expect("an occurrence");
+    let times = repeats.times(&first, &(asked.start..asked.start + 200 * 86_400_000));
+    let text = |time: &Range<i64>| {
+        let start = Timestamp::from_millisecond(time.start).expect("a time");
+        format!("{} {}", start.strftime("%m-%d %H:%M"), (time.end - time.start) / 60_000)
+    };
+    times.iter().take(3).map(text).collect::<Vec<_>>().join(", ")
+}
+
+#[test]
+fn days_follow_the_local_calendar_and_short_months_use_their_last_day() {
+    let night = span("2028-01-01T00:30+01:00", "2028-01-01T01:30+01:00");
+    for (day, expected) in [
+        ("first sunday", "01-01 23:30 60, 02-05 23:30 60, 03-04 23:30 60"),
+        ("last friday", "01-27 23:30 60, 02-24 23:30 60, 03-30 22:30 60"),
+        ("fourth friday", "01-27 23:30 60, 02-24 23:30 60, 03-23 23:30 60"),
+        ("30", "01-29 23:30 60, 02-28 23:30 60, 03-29 22:30 60"),
+    ] {
+        assert_eq!(occurrences(day, &night), expected, "{day}");
+    }
+}
+
+#[test]
+fn clock_change_in_the_first_occurrence_neither_drops_it_nor_moves_later_ones() {
+    let spring = span("2027-03-01T02:00+01:00", "2027-03-01T03:00+01:00");
+    assert_eq!(
+        occurrences("last sunday", &spring),
+        "03-28 01:00 60, 04-25 00:00 60, 05-30 00:00 60"
+    );
+    let autumn = span("2027-10-01T02:00+02:00", "2027-10-01T03:00+02:00");
+    assert_eq!(
+        occurrences("last sunday", &autumn),
+        "10-31 00:00 120, 11-28 01:00 60, 12-26 01:00 60"
+    );
+}
+
+#[test]
+fn every_day_occurs_twelve_times_a_year() {
+    for (zone, offset) in
+        [("Europe/Berlin", "+01"), ("America/New_York", "-05"), ("Australia/Lord_Howe", "+11")]
+    {
+        let first =
+            span(&format!("2027-01-01T02:00{offset}"), &format!("2027-01-01T02:30{offset}"));
+        let years =
+            span(&format!("2027-01-01T00:00{offset}"), &format!("2037-01-01T00:00{offset}"));
+        for day in ["1", "29", "31", "first sunday", "second sunday", "last sunday"] {
+            assert_eq!(monthly(day, zone).times(&first, &years).len(), 120, "{day} in {zone}");
+        }
+    }
+}
+
+#[test]
+fn days_are_read_as_people_write_them() {
+    let written = json!([" First  Sunday", "2nd tuesday", "last_friday", 15, "3rd", 31]);
+    let read: Vec<MonthDay> = from_value(written).expect("days");
+    assert_eq!(
+        json!(read),
+        json!(["first sunday", "second tuesday", "last friday", "15", "3", "last day"])
+    );
+    for wrong in ["", "0", "-1", "32", "sunday", "fifth sunday", "5th sunday"] {
+        assert!(from_value::<MonthDay>(json!(wrong)).is_err(), "{wrong}");
+    }
+}

@@ -1,0 +1,39 @@
+//! Marks the days of a part's bar that have posts.
+
+use hyperverge_control_core::status_page::{DAYS, PartStanding, Post, Standing};
+use maud::{Markup, html};
+
+/// Posts that the hint of a day names.
+const NAMED: usize = 5;
+
+/// A layer over the bar. It is for pointers: keyboards and screen readers have the lists of posts.
+pub(super) fn marks(standing: &Standing, part: &PartStanding) -> Markup {
+    let posts: Vec<_> = standing.posts_of(part).collect();
+    if posts.is_empty() {
+        return Markup::default();
+    }
+    let on = |day: i64| -> (i64, Vec<&Post>) {
+        let touching = posts.iter().filter(|(_, days)| days.contains(&day));
+        (day, touching.map(|(post, _)| *post).take(NAMED).collect())
+    };
+    let days: Vec<_> = (0..DAYS).map(on).collect();
+    let runs = days
+        .chunk_by(|(_, one), (_, next)| one.iter().map(|it| it.id).eq(next.iter().map(|it| it.id)));
+    html! {
+        svg class="posts" viewBox="0 0 359 28" preserveAspectRatio="none" aria-hidden="true" {
+            @for run in runs { (mark(run[0].0, run.len(), &run[0].1)) }
+        }
+    }
+}
+
+fn mark(day: i64, days: usize, posts: &[&Post]) -> Markup {
+    let Some(first) = posts.first() else { return Markup::default() };
+    let titles: Vec<&str> = posts.iter().map(|post| post.title.as_str()).collect();
+    html! {
+        a href={ "#post-" (first.id) } tabindex="-1" {
+            title { (titles.join("\n")) }
+            rect x=(day * 4) width=(days * 4) height="28" {}
+            rect class=(first.kind) x=(day * 4) y="24" width=(days * 4 - 1) height="4" {}
+        }
+    }
+}

@@ -1,0 +1,71 @@
+//! The prober `dns` of blackbox_exporter.
+
+use super::module::{TlsConfig, family};
+use crate::draft::Draft;
+use hyperverge_protocol::monitor::{DnsTransport, Kind, RecordType};
+use serde::Deserialize;
+use serde_json::json;
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(super) struct Dns {
+    preferred_ip_protocol: String,
+    ip_protocol_fallback: Option<bool>,
+    query_name: String,
+    query_type: RecordType,
+    transport_protocol: DnsTransport,
+    dns_over_tls: bool,
+    tls_config: TlsConfig,
+    recursion_desired: Option<bool>,
+    valid_rcodes: Vec<String>,
+    validate_answer_rrs: Records,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Records {
+    fail_if_matches_regexp: Vec<String>,
+    fail_if_all_match_regexp: Vec<String>,
+    fail_if_not_matches_regexp: Vec<String>,
+    fail_if_none_matches_regexp: Vec<String>,
+}
+
+impl Dns {
+    /// The target of this prober is the name server.
+    pub(super) fn convert(&self, server: &str) -> Draft {
+        let mut draft = Draft::new(Kind::Dns, &self.query_name);
+        let spec = &mut draft.spec;
+        spec.network.family = family(&self.preferred_ip_protocol, self.ip_protocol_fallback);
+        spec.dns.server = Some(server.to_owned());
+        spec.dns.record = self.query_type;
+        spec.dns.transport =
+            if self.dns_over_tls { DnsTransport::Tls } else { self.transport_protocol };
+        spec.dns.recursion = self.recursion_desired.unwrap_or(true);
+        spec.expect.rcode.clone_from(&self.valid_rcodes);
+        spec.assert = self.assertions();
+        self.tls_config.add_to(&mut draft);
+        draft.note_empty_answer();
+        draft
+    }
+
+    /// The exporter matches a record as a line of a zone file, and a check has only its data.
+    fn assertions(&self) -> Vec<String> {
+        let name = json!(format!("{}.\t", self.query_name.trim_end_matches('.')));
+        let kind = json!(self.query_type).as_str().map(|kind| format!("\tIN\t{kind}\t"));
+        let line = format!("({name} + string(dns.ttl) + {} + data)", json!(kind));
+        let test = |pattern: &String| format!("{line}.matches({})", json!(pattern));
+        let rules = &self.validate_answer_rrs;
+        let mut assertions = Vec::new();
+        for (patterns, quantifier) in [
+            (&rules.fail_if_matches_regexp, "!dns.answers.exists"),
+            // Against its name, this rule of the exporter fails unless all records match.
+            (&rules.fail_if_all_match_regexp, "dns.answers.all"),
+            (&rules.fail_if_not_matches_regexp, "dns.answers.all"),
+            (&rules.fail_if_none_matches_regexp, "dns.answers.exists"),
+        ] {
+            let each = patterns.iter().map(test);
+            assertions.extend(each.map(|test| format!("{quantifier}(data, {test})")));
+        }
+        assertions
+    }
+}

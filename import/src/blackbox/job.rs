@@ -1,0 +1,130 @@
+//! A job of Prometheus: which module it asks about which targets.
+
+use super::files;
+use super::modules::Modules;
+use super::periods::Periods;
+use super::relabel::{Labels, Rules};
+use crate::documents::Document;
+use crate::draft::{Draft, Period, has_variable};
+use crate::imported::Imported;
+use hyperverge_protocol::monitor::Kind;
+use serde::Deserialize;
+use serde_json::Value;
+use std::collections::{BTreeMap, BTreeSet};
+
+const ADDRESS: &str = "__address__";
+const TARGET: &str = "__param_target";
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(super) struct Job {
+    scrape_interval: Option<Period>,
+    scrape_timeout: Option<Period>,
+    params: BTreeMap<String, Vec<String>>,
+    static_configs: Vec<Group>,
+    file_sd_configs: Vec<Files>,
+    relabel_configs: Vec<Value>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Files {
+    files: Vec<String>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Group {
+    targets: Vec<String>,
+    labels: Labels,
+}
+
+impl Job {
+    /// Adds a monitor for each target. `document` has the job.
+    pub(super) fn add(
+        mut self,
+        name: &str,
+        document: &Document,
+        global: &Periods,
+        modules: &mut Modules,
+        imported: &mut Imported,
+    ) {
+        let rules = match Rules::read(&self.relabel_configs) {
+            Ok(rules) => rules,
+            Err(why) => return imported.leave_out(name, why),
+        };
+        self.read_files(name, document, imported);
+        let (scrape_interval, scrape_timeout) =
+            (self.scrape_interval.take(), self.scrape_timeout.take());
+        let periods = Periods { scrape_interval, scrape_timeout }.or(global);
+        let mut seen = BTreeSet::new();
+        for (address, labels) in self.targets(name) {
+            let Some(labels) = rules.apply(labels) else {
+                imported.leave_out(&format!("{name} {address}"), "`relabel_configs` drops it");
+                continue;
+            };
+            if !seen.insert(labels.clone()) {
+                continue;
+            }
+            let target = labels.get(TARGET).map_or(address, String::as_str).trim();
+            let module = labels.get("__param_module").map_or("http_2xx", |name| name.trim());
+            let draft = modules.convert(module, target, imported).map(|mut draft| {
+                // No target has `${`, so a tool such as Flux fills it in.
+                draft.has_variables = has_variable(target);
+                Periods::of(&labels).or(&periods).set(&mut draft);
+                add_labels(name, &labels, &mut draft);
+                draft
+            });
+            let short = target.trim_start_matches("https://").trim_start_matches("http://");
+            imported.add(&format!("{name} {short}"), draft);
+        }
+    }
+
+    fn read_files(&mut self, name: &str, document: &Document, imported: &mut Imported) {
+        for pattern in self.file_sd_configs.iter().flat_map(|config| &config.files) {
+            for file in files::read(pattern, document, name, imported) {
+                let whose = file.path.display().to_string();
+                let groups: Option<Vec<Group>> = imported.read(&whose, &file.value, |_, _| false);
+                for mut group in groups.unwrap_or_default() {
+                    group.labels.insert("__meta_filepath".to_owned(), whose.clone());
+                    self.static_configs.push(group);
+                }
+            }
+        }
+    }
+
+    /// Each address, and its labels before relabelling. A label overrides `params`.
+    fn targets<'a>(&'a self, name: &'a str) -> impl Iterator<Item = (&'a str, Labels)> {
+        let param = |(key, values): (&String, &Vec<String>)| {
+            Some((format!("__param_{key}"), values.first()?.clone()))
+        };
+        self.static_configs.iter().flat_map(move |group| {
+            group.targets.iter().map(move |address| {
+                let mut labels: Labels = self.params.iter().filter_map(param).collect();
+                labels.insert("job".to_owned(), name.to_owned());
+                labels.extend(group.labels.clone().into_iter().filter(|(_, it)| !it.is_empty()));
+                labels.insert(ADDRESS.to_owned(), address.clone());
+                (address.as_str(), labels)
+            })
+        })
+    }
+}
+
+/// Labels that begin with `__` are options of Prometheus. `job` and `instance` are in the name.
+fn add_labels(job: &str, labels: &Labels, draft: &mut Draft) {
+    for (name, value) in labels {
+        let spec = &mut draft.spec;
+        match (name.as_str(), spec.kind) {
+            ("__param_hostname", Kind::Http) => {
+                spec.http.headers.insert("Host".to_owned(), value.clone());
+            }
+            ("__param_hostname", Kind::Tcp) => {
+                spec.tls.server_name.get_or_insert_with(|| value.clone());
+            }
+            ("instance", _) if labels.get(TARGET) == Some(value) => {}
+            ("job", _) if value == job => {}
+            _ if name.starts_with("__") => {}
+            _ => drop(spec.labels.insert(name.clone(), value.clone())),
+        }
+    }
+}

@@ -1,0 +1,159 @@
+//! A module of blackbox_exporter, and its probers `tcp`, `icmp` and `grpc`.
+
+use super::dialogue::{self, Exchange};
+use super::dns::Dns;
+use super::http::{Http, Websocket};
+use crate::draft::{Draft, Period, host_and_port, unknown_type};
+use crate::loose;
+use hyperverge_protocol::egress::parse_endpoint;
+use hyperverge_protocol::monitor::{Family, Kind, TlsVersion};
+use serde::Deserialize;
+use serde_json::Value;
+use std::collections::BTreeMap;
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(super) struct Module {
+    prober: String,
+    pub(super) timeout: Option<Period>,
+    http: Http,
+    websocket: Websocket,
+    tcp: Tcp,
+    icmp: Icmp,
+    dns: Dns,
+    grpc: Grpc,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Tcp {
+    preferred_ip_protocol: String,
+    ip_protocol_fallback: Option<bool>,
+    tls: bool,
+    tls_config: TlsConfig,
+    query_response: Vec<Exchange>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Icmp {
+    preferred_ip_protocol: String,
+    ip_protocol_fallback: Option<bool>,
+    ttl: u8,
+    payload_size: u32,
+    dont_fragment: bool,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Grpc {
+    preferred_ip_protocol: String,
+    ip_protocol_fallback: Option<bool>,
+    service: Option<String>,
+    metadata: BTreeMap<String, Vec<String>>,
+    tls: bool,
+    tls_config: TlsConfig,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(super) struct TlsConfig {
+    insecure_skip_verify: bool,
+    server_name: Option<String>,
+    min_version: String,
+}
+
+/// Whether an option that is not converted has its default value.
+pub(super) fn is_neutral(key: &str, value: &Value) -> bool {
+    match key {
+        "enable_http2" | "follow_redirects" => loose::plain(value) == Some(true),
+        "query_class" => value == "IN",
+        "proxy_from_environment" => loose::plain(value) == Some(false),
+        // A check always lets the proxy look up the name.
+        "skip_resolve_phase_with_proxy" => true,
+        _ => false,
+    }
+}
+
+/// A check has no preference, so the family is set only where the exporter has no fallback.
+pub(super) fn family(preferred: &str, fallback: Option<bool>) -> Family {
+    match (preferred, fallback) {
+        ("ip6" | "", Some(false)) => Family::Ipv6,
+        // The exporter reads any other word as `ip4`.
+        (_, Some(false)) => Family::Ipv4,
+        _ => Family::Any,
+    }
+}
+
+impl Module {
+    pub(super) fn convert(&self, target: &str) -> Result<Draft, String> {
+        match self.prober.trim().to_lowercase().as_str() {
+            "http" => Ok(self.http.convert(target)),
+            "websocket" => Ok(self.websocket.convert(target)),
+            "tcp" => self.tcp.convert(target),
+            "icmp" => Ok(self.icmp.convert(target)),
+            "dns" => Ok(self.dns.convert(target)),
+            "grpc" => Ok(self.grpc.convert(target)),
+            other => Err(unknown_type("prober", other)),
+        }
+    }
+}
+
+impl TlsConfig {
+    pub(super) fn add_to(&self, draft: &mut Draft) {
+        if self.insecure_skip_verify {
+            draft.skip_verification();
+        }
+        if self.min_version == "TLS13" {
+            draft.spec.tls.min_version = TlsVersion::Tls13;
+        }
+        match (&self.server_name, draft.spec.kind) {
+            (Some(_), Kind::Http) if !draft.spec.target.starts_with("https:") => {}
+            (name, _) => draft.spec.tls.server_name.clone_from(name),
+        }
+    }
+}
+
+impl Tcp {
+    fn convert(&self, target: &str) -> Result<Draft, String> {
+        let mut draft = Draft::new(Kind::Tcp, target);
+        draft.spec.network.family = family(&self.preferred_ip_protocol, self.ip_protocol_fallback);
+        draft.spec.tcp.tls = self.tls;
+        draft.spec.tcp.steps = dialogue::steps(&self.query_response)?;
+        self.tls_config.add_to(&mut draft);
+        Ok(draft)
+    }
+}
+
+impl Icmp {
+    fn convert(&self, target: &str) -> Draft {
+        let mut draft = Draft::new(Kind::Icmp, target);
+        draft.spec.network.family = family(&self.preferred_ip_protocol, self.ip_protocol_fallback);
+        draft.spec.icmp.ttl = Some(self.ttl).filter(|ttl| *ttl > 0);
+        draft.spec.icmp.dont_fragment = self.dont_fragment;
+        if self.payload_size > 0 {
+            draft.spec.icmp.size = u16::try_from(self.payload_size).unwrap_or(u16::MAX);
+        }
+        draft
+    }
+}
+
+impl Grpc {
+    fn convert(&self, target: &str) -> Draft {
+        // The exporter ignores a scheme, and has the default ports of HTTP.
+        let host = target.split_once("://").map_or(target, |(_, host)| host.trim_end_matches('/'));
+        let port = match parse_endpoint(host).is_ok_and(|host| host.port.is_none()) {
+            true if self.tls => Some(443),
+            true => Some(80),
+            false => None,
+        };
+        let mut draft = Draft::new(Kind::Grpc, &host_and_port(host, port));
+        draft.spec.network.family = family(&self.preferred_ip_protocol, self.ip_protocol_fallback);
+        draft.spec.grpc.tls = self.tls;
+        draft.spec.grpc.service.clone_from(&self.service);
+        let metadata = self.metadata.iter().map(|(name, values)| (name.clone(), values.join(",")));
+        draft.spec.grpc.metadata = metadata.collect();
+        self.tls_config.add_to(&mut draft);
+        draft
+    }
+}

@@ -1,0 +1,122 @@
+//! Prometheus' relabelling, which chooses the target and the module of a probe.
+
+use md5::{Digest, Md5};
+use regex_automata::meta::Regex;
+use serde::Deserialize;
+use std::collections::BTreeMap;
+
+/// The longest value of a label, in bytes. Each rule could double it.
+const VALUE_BYTES: usize = 16 * 1024;
+
+pub(super) type Labels = BTreeMap<String, String>;
+
+/// An alias is the name in a resource of the Prometheus Operator.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(super) struct Rule {
+    action: Action,
+    #[serde(alias = "sourceLabels")]
+    source_labels: Vec<String>,
+    #[serde(alias = "targetLabel")]
+    target_label: String,
+    separator: Option<String>,
+    regex: Option<String>,
+    replacement: Option<String>,
+    modulus: u32,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(rename_all = "lowercase")]
+enum Action {
+    #[default]
+    Replace,
+    Keep,
+    Drop,
+    KeepEqual,
+    DropEqual,
+    HashMod,
+    LabelMap,
+    LabelDrop,
+    LabelKeep,
+    Lowercase,
+    Uppercase,
+}
+
+pub(super) struct Rules(Vec<(Rule, Regex)>);
+
+impl Rules {
+    pub(super) fn read(rules: &[serde_json::Value]) -> Result<Self, String> {
+        let read = |written: &serde_json::Value| {
+            let (mut rule, _): (Rule, _) = crate::loose::read(written, |_, _| true)?;
+            // An empty text differs from an absent one here.
+            for (key, field) in [
+                ("separator", &mut rule.separator),
+                ("regex", &mut rule.regex),
+                ("replacement", &mut rule.replacement),
+            ] {
+                if written[key] == "" {
+                    *field = Some(String::new());
+                }
+            }
+            let anchored = format!("^(?s:{})$", rule.regex.as_deref().unwrap_or("(.*)"));
+            let regex = Regex::new(&anchored).map_err(|_| "`regex` is no regular expression")?;
+            Ok::<_, String>((rule, regex))
+        };
+        let each = rules.iter().enumerate().map(|(at, rule)| {
+            read(rule).map_err(|why| format!("the whole job: in `relabel_configs[{at}]`, {why}"))
+        });
+        each.collect::<Result<_, _>>().map(Self)
+    }
+
+    /// `None` if a rule drops the target.
+    pub(super) fn apply(&self, mut labels: Labels) -> Option<Labels> {
+        for (rule, regex) in &self.0 {
+            rule.apply(regex, &mut labels).then_some(())?;
+            labels.retain(|_, value| (1..=VALUE_BYTES).contains(&value.len()));
+        }
+        Some(labels)
+    }
+}
+
+impl Rule {
+    /// Returns whether the target stays.
+    fn apply(&self, regex: &Regex, labels: &mut Labels) -> bool {
+        let value = |name: &String| labels.get(name).map_or("", String::as_str);
+        let values: Vec<&str> = self.source_labels.iter().map(value).collect();
+        let source = values.join(self.separator.as_deref().unwrap_or(";"));
+        let replacement = self.replacement.as_deref().unwrap_or("$1");
+        let target = || self.target_label.clone();
+        match self.action {
+            Action::Keep => return regex.is_match(&source),
+            Action::Drop => return !regex.is_match(&source),
+            Action::KeepEqual => return source == value(&self.target_label),
+            Action::DropEqual => return source != value(&self.target_label),
+            Action::Replace => {
+                let name = expanded(regex, &source, &self.target_label);
+                labels.extend(name.zip(expanded(regex, &source, replacement)));
+            }
+            Action::Lowercase => labels.extend([(target(), source.to_lowercase())]),
+            Action::Uppercase => labels.extend([(target(), source.to_uppercase())]),
+            Action::HashMod => {
+                let digest = Md5::digest(source.as_bytes());
+                let hash = digest[8..].iter().fold(0, |sum, byte| sum << 8 | u64::from(*byte));
+                labels.insert(target(), (hash % u64::from(self.modulus.max(1))).to_string());
+            }
+            Action::LabelMap => {
+                for (name, value) in labels.clone() {
+                    labels.extend(expanded(regex, &name, replacement).map(|name| (name, value)));
+                }
+            }
+            Action::LabelDrop => labels.retain(|name, _| !regex.is_match(name)),
+            Action::LabelKeep => labels.retain(|name, _| regex.is_match(name)),
+        }
+        true
+    }
+}
+
+/// Puts the groups of a match into `$1` and `${name}`. `None` if the text does not match.
+fn expanded(regex: &Regex, text: &str, template: &str) -> Option<String> {
+    let mut groups = regex.create_captures();
+    regex.captures(text, &mut groups);
+    groups.is_match().then(|| groups.interpolate_string(text, template))
+}

@@ -1,0 +1,153 @@
+//! Dialogues, labels and limits of blackbox_exporter's jobs.
+
+use crate::tests::{assert_gives, from_blackbox as convert, import, yaml};
+use hyperverge_protocol::monitor::Step;
+use hyperverge_protocol::pattern::Pattern;
+
+#[test]
+fn each_expect_uses_up_a_line() {
+    let modules = "modules: { a: { prober: tcp, tcp: { query_response: [{ expect: 220 }, { expect: hello$ }] } } }";
+    let jobs =
+        "scrape_configs: [{ params: { module: a }, static_configs: { targets: 'a.example:25' } }]";
+    let imported = convert(&yaml(modules), &yaml(jobs));
+    let [Step::ExpectRegex(source)] = imported.monitors[0].spec.tcp.steps.as_slice() else {
+        panic!("{imported:?}");
+    };
+    let pattern = Pattern::parse(source).expect("valid");
+    for (answer, is_up) in [
+        ("220 hello\r\n", false),
+        ("hello\r\n220\r\n", false),
+        ("220 a\r\nhello\r\n", true),
+        ("220\nb\nsay hello\n", true),
+    ] {
+        assert_eq!(pattern.is_match(answer.as_bytes()), Ok(is_up), "{answer:?}");
+    }
+}
+
+#[test]
+fn labels_and_rules_choose_module_and_target() {
+    let modules = "modules: { web: { prober: http }, port: { prober: tcp } }";
+    let jobs = r#"
+scrape_configs:
+  - job_name: label
+    params: { module: [web] }
+    static_configs: [{ targets: ["a.example:22"], labels: { __param_module: port, __param_hostname: b } }]
+  - job_name: rule
+    params: { module: [port] }
+    static_configs: [{ targets: [a.example], labels: { with: web } }]
+    relabel_configs: [{ source_labels: [with], target_label: __param_module }]
+  - job_name: fixed
+    params: { module: [web], target: [a.example] }
+    static_configs: [{ targets: ["exporter.example:9115"] }]
+  - job_name: path
+    params: { module: [web] }
+    static_configs: [{ targets: [a.example] }]
+    relabel_configs: [{ source_labels: [__address__], target_label: __param_target, replacement: $1/b }]
+"#;
+    let monitors = r#"
+- { name: label-a-example-22, type: tcp, target: "a.example:22" }
+- { name: rule-a-example, target: "http://a.example", labels: { with: web } }
+- { name: fixed-a-example, target: "http://a.example" }
+- { name: path-a-example-b, target: "http://a.example/b" }
+"#;
+    assert_gives(&convert(&yaml(modules), &yaml(jobs)), monitors, &[]);
+}
+
+#[test]
+fn shared_differences_are_reported_once() {
+    let modules = r#"
+modules:
+  web: { prober: http, http: { fail_if_body_matches_regexp: [ERROR] } }
+  name: { prober: dns, dns: { query_name: a.example, query_type: A } }
+"#;
+    let jobs = r#"
+scrape_configs:
+  - { job_name: web, params: { module: [web] }, static_configs: [{ targets: [a.example, b.example] }] }
+  - { job_name: name, params: { module: [name] }, static_configs: [{ targets: [192.0.2.1, 192.0.2.2] }] }
+"#;
+    let imported = convert(&yaml(modules), &yaml(jobs));
+    let [(_, limit), (_, empty)] = imported.left_out.as_slice() else { panic!("{imported:?}") };
+    assert!(limit.contains("after the first 1 MiB"), "{limit}");
+    assert!(empty.contains("NOERROR without a record"), "{empty}");
+}
+
+#[test]
+fn oauth2_keeps_its_client_credentials_and_audience() {
+    let modules = r#"
+modules:
+  web: { prober: http, http: { oauth2: { token_url: "https://id.example/token", client_id: probe,
+    client_secret: made-up, scopes: [read, list], endpoint_params: { audience: orders, resource: shop } } } }
+"#;
+    let jobs = r#"
+scrape_configs: [{ job_name: web, params: { module: [web] }, static_configs: [{ targets: ["https://a.example"] }] }]
+"#;
+    let monitors = r#"
+- { name: web-a-example, target: "https://a.example", enabled: false, http: { auth: { oauth2: { token_url: "https://id.example/token",
+    client_id: probe, client_secret: made-up, scopes: [read, list], audience: orders } } } }
+"#;
+    let report = [
+        "module web: the option `http.oauth2.endpoint_params.resource`",
+        "web a.example: an option of the module `web`. The monitor is paused",
+    ];
+    assert_gives(&convert(&yaml(modules), &yaml(jobs)), monitors, &report);
+}
+
+#[test]
+fn probe_and_helm_values_give_monitors() {
+    let values = r#"
+config: { modules: { port: { prober: tcp, timeout: 1m } } }
+serviceMonitor: { defaults: { interval: 5s }, targets: [{ name: db, url: "a.example:5432", module: port }] }
+"#;
+    let probe = r#"
+kind: Probe
+metadata: { name: shop }
+spec:
+  targets: { staticConfig: { static: ["https://192.0.2.1/a", old.example], relabelingConfigs: [
+    { sourceLabels: [instance], regex: old.*, action: Drop }, { targetLabel: __param_hostname, replacement: a.example }] } }
+"#;
+    let monitors = r#"
+- { name: db-a-example-5432, type: tcp, target: "a.example:5432", interval: 5s, timeout: 4500ms }
+- { name: shop-192-0-2-1-a, target: "https://a.example/a", network: { addresses: [192.0.2.1] } }
+"#;
+    let report = [
+        "module http_2xx: its definition: the exporter's default is used",
+        "shop old.example: `relabel_configs` drops it",
+    ];
+    assert_gives(&import(&[&yaml(values), &yaml(probe)], super::add), monitors, &report);
+}
+
+#[test]
+fn file_sd_is_found_beside_the_configuration() {
+    let folder = tempfile::tempdir().unwrap();
+    let configuration = r#"
+modules: { port: { prober: tcp } }
+scrape_configs:
+  - { job_name: snmp, metrics_path: /snmp, params: { module: [if] }, static_configs: [{ targets: [a.example] }] }
+  - job_name: a
+    metrics_path: /probe
+    file_sd_configs: [{ files: [/in/a/container/targets/*.json] }]
+    relabel_configs:
+      - { source_labels: [__address__], regex: '(.*)\|(?P<host>.*)', target_label: __param_target, replacement: "${host}:22" }
+      - { source_labels: [__address__], regex: '(.*)\|.*', target_label: __param_module }
+"#;
+    std::fs::write(folder.path().join("prometheus.yml"), configuration).unwrap();
+    std::fs::create_dir(folder.path().join("targets")).unwrap();
+    let targets =
+        r#"[{ "targets": ["port|a.example", "port|a.example"], "labels": { "team": "db" } }]"#;
+    std::fs::write(folder.path().join("targets/one.json"), targets).unwrap();
+    let imported = crate::disk::blackbox(&[folder.path().to_owned()]).unwrap();
+    let monitors =
+        r#"[{ name: a-a-example-22, type: tcp, target: "a.example:22", labels: { team: db } }]"#;
+    assert_gives(&imported, monitors, &[]);
+}
+
+#[test]
+fn ping_fits_into_a_short_interval() {
+    let modules = "modules: { a: { prober: icmp, icmp: { preferred_ip_protocol: ipv4, ip_protocol_fallback: false } } }";
+    let jobs = "[{ job_name: a, scrape_interval: 1s, params: { module: a }, static_configs: { targets: a.example } }]";
+    let monitors = r#"
+- { name: a-a-example, type: icmp, target: a.example, interval: 1s, timeout: 500ms, icmp: { packets: 1 },
+    network: { family: ipv4 } }
+"#;
+    assert_gives(&convert(&yaml(modules), &yaml(jobs)), monitors, &[]);
+}

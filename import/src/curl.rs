@@ -1,0 +1,78 @@
+//! Converts one curl command. `hyperverge_protocol::curl` reads it, as it does for the console.
+
+use super::draft::Draft;
+use super::file;
+use super::imported::Imported;
+use anyhow::{Context, Result, anyhow, bail};
+use hyperverge_protocol::curl::{self, COMMAND_BYTES, Conversion};
+use std::io::Read;
+use std::path::Path;
+
+/// The most input that is read. It holds the longest command also as UTF-16.
+const INPUT_BYTES: u64 = 2 * COMMAND_BYTES as u64 + 2;
+
+/// Options of `import curl`.
+#[derive(Debug, clap::Args)]
+pub struct Options {
+    /// The command in quotes, or a file that has it. The default is standard input.
+    #[arg(value_name = "COMMAND_OR_FILE", default_value = "-", hide_default_value = true)]
+    source: String,
+    /// The monitor's name. The default is made of the host and the path.
+    #[arg(long)]
+    name: Option<String>,
+}
+
+pub fn read(options: &Options) -> Result<Imported> {
+    convert(&command(&options.source)?, options.name.as_deref())
+}
+
+fn command(source: &str) -> Result<String> {
+    let input: Box<dyn Read> = match source {
+        "-" => Box::new(std::io::stdin()),
+        _ if source.contains(char::is_whitespace) && !Path::new(source).exists() => {
+            return Ok(source.to_owned());
+        }
+        _ => Box::new(std::fs::File::open(source).with_context(|| format!("reading {source}"))?),
+    };
+    let mut bytes = Vec::new();
+    input.take(INPUT_BYTES + 1).read_to_end(&mut bytes).context("reading the command")?;
+    if bytes.len() as u64 > INPUT_BYTES {
+        bail!("the command {}", curl::CurlRule::Length);
+    }
+    Ok(file::decoded(&bytes))
+}
+
+fn convert(command: &str, name: Option<&str>) -> Result<Imported> {
+    let Conversion { monitor, left_out } =
+        curl::convert(command).map_err(|rule| anyhow!("the command {rule}"))?;
+    let title = name.unwrap_or(&monitor.name).to_owned();
+    let mut imported = Imported::default();
+    imported.add(&title, Ok(Draft { left_out, ..Draft::of(monitor) }));
+    Ok(imported)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::tests::assert_gives;
+
+    #[test]
+    fn a_command_gives_one_monitor_whose_texts_have_no_variables() {
+        let command = "curl -L https://a.example/cart -H 'X-A: ${a}' --retry 2";
+        let monitors = r#"
+- { name: my-cart, target: "https://a.example/cart", http: { headers: { X-A: "$${a}" } } }
+"#;
+        let imported = convert(command, Some("My Cart")).expect("a monitor");
+        assert_gives(&imported, monitors, &["My Cart: the option `--retry`"]);
+    }
+
+    #[test]
+    fn the_source_is_a_file_if_it_exists() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let path = folder.path().join("my request.txt");
+        std::fs::write(&path, "\u{feff}curl a.example").expect("written");
+        assert_eq!(command(path.to_str().expect("text")).expect("read"), "curl a.example");
+        assert_eq!(command("curl b.example").expect("read"), "curl b.example");
+        assert_eq!(command("missing.txt").expect_err("no file").to_string(), "reading missing.txt");
+    }
+}

@@ -1,0 +1,168 @@
+//! Converts conditions of Gatus, such as `[STATUS] == 200`, to fields and assertions.
+
+use super::assertion::{self, truth};
+use super::pattern::{argument, choices, contained, regex};
+use crate::draft::{ANY_STATUS, Draft, has_variable};
+use hyperverge_protocol::duration::Span;
+use hyperverge_protocol::expression::Expression;
+use hyperverge_protocol::monitor::{Kind, RecordType, StatusRange, Step};
+use hyperverge_protocol::pattern::Pattern;
+
+const DAY_MS: u64 = 86_400_000;
+const PLACEHOLDERS: [&str; 8] = [
+    "[BODY]",
+    "[CERTIFICATE_EXPIRATION]",
+    "[CONNECTED]",
+    "[DNS_RCODE]",
+    "[DOMAIN_EXPIRATION]",
+    "[IP]",
+    "[RESPONSE_TIME]",
+    "[STATUS]",
+];
+/// The signs in the order in which Gatus looks for them, each with its mirror image.
+const SIGNS: [(&str, &str); 6] =
+    [("==", "=="), ("!=", "!="), ("<=", ">="), (">=", "<="), (">", "<"), ("<", ">")];
+
+/// Adds each condition to a monitor, or to its report.
+pub(super) fn add_all(conditions: &[String], draft: &mut Draft) {
+    let kind = draft.spec.kind;
+    // A check of another kind also fails after it has connected, which `invert` would accept.
+    if matches!(kind, Kind::Tcp | Kind::Icmp)
+        && let [only] = conditions
+        && let Some((left, sign, right)) = parts(only)
+        && (left.as_str(), truth(sign, right)) == ("[CONNECTED]", Some(false))
+    {
+        draft.spec.invert = true;
+        return;
+    }
+    for condition in conditions {
+        if convert(condition, draft).is_none() {
+            draft.pause(&format!("the condition `{condition}`"));
+        }
+    }
+    if kind == Kind::Dns && !conditions.iter().any(|one| one.to_uppercase().contains("[BODY]")) {
+        draft.note_empty_answer();
+    }
+}
+
+fn convert(condition: &str, draft: &mut Draft) -> Option<()> {
+    let (left, sign, right) = parts(condition)?;
+    let spec = &mut draft.spec;
+    let expect = &mut spec.expect;
+    match (spec.kind, left.as_str(), sign, right) {
+        // Every check of the kind tests this.
+        (_, "[CONNECTED]", "==", "true")
+        | (_, "[CONNECTED]", "!=", "false")
+        | (Kind::Grpc, "[BODY].status", "==", "SERVING")
+        | (Kind::Dns, "[BODY]", "==", "pat(*.*.*.*)") => {}
+        (_, "[RESPONSE_TIME]", "<" | "<=", _) => {
+            let limit = span(right)?;
+            expect.latency = Some(expect.latency.map_or(limit, |other| other.min(limit)));
+        }
+        (_, "[CERTIFICATE_EXPIRATION]", ">" | ">=", _) => {
+            expect.certificate_days = expect.certificate_days.max(Some(days(right)?));
+        }
+        (Kind::Dns, "[DNS_RCODE]", "==", _) if expect.rcode.is_empty() => {
+            expect.rcode = choices(right).into_iter().map(str::to_owned).collect();
+        }
+        (Kind::Dns, "[BODY]", "==", _) if !right.ends_with(')') => expect_record(right, draft)?,
+        (Kind::Websocket, "[BODY]", "==", _) if spec.websocket.expect.is_none() => {
+            spec.websocket.expect = Some(contained(right)?.to_owned());
+        }
+        (Kind::Tcp, "[BODY]", "==", _) if spec.tcp.steps.len() == 1 => {
+            spec.tcp.steps.push(Step::Expect(contained(right)?.to_owned()));
+        }
+        (Kind::Udp, "[BODY]", "==", _) if spec.udp.expect.is_none() => {
+            spec.udp.expect = Some(contained(right)?.to_owned());
+        }
+        (Kind::Http, "[STATUS]", ..) if !has_variable(right) => {
+            draft.narrow_status(&statuses(sign, right)?);
+        }
+        (Kind::Http, "[BODY]", "==" | "!=", _) if contained(right).is_some() => {
+            draft.expect_text(contained(right)?, sign == "==");
+        }
+        (Kind::Http, ..) => {
+            let is_valid = |source: &String| Expression::parse(source, Kind::Http).is_ok();
+            spec.assert.push(assertion::of(&left, sign, right).filter(is_valid)?);
+        }
+        _ => return None,
+    }
+    Some(())
+}
+
+/// A number without a unit means milliseconds.
+fn span(text: &str) -> Option<Span> {
+    text.parse().map(Span::from_millis).or_else(|_| text.parse()).ok()
+}
+
+/// The days that must be left, for a time that must be left.
+pub(super) fn days(text: &str) -> Option<u32> {
+    u32::try_from(span(text)?.as_millis().div_ceil(DAY_MS).max(1)).ok()
+}
+
+/// The side with the placeholder, the sign, and the other side, which has none.
+pub(super) fn parts(condition: &str) -> Option<(String, &'static str, &str)> {
+    let ((left, right), (sign, mirrored)) = SIGNS
+        .into_iter()
+        .find_map(|signs| Some((condition.split_once(&format!(" {} ", signs.0))?, signs)))?;
+    match (placeholder(left.trim()), placeholder(right.trim())) {
+        (Some(left), None) => Some((left, sign, right.trim())),
+        (None, Some(right)) => Some((right, mirrored, left.trim())),
+        _ => None,
+    }
+}
+
+/// Writes the placeholder of a side in upper case, but not its path: `len([body].a)` becomes
+/// `len([BODY].a)`. `None` if the side has none.
+fn placeholder(side: &str) -> Option<String> {
+    let inner = argument("len", side).or_else(|| argument("has", side)).unwrap_or(side);
+    let name = &inner[..=inner.find(']')?];
+    let known = PLACEHOLDERS.into_iter().find(|known| known.eq_ignore_ascii_case(name))?;
+    Some(side.replacen(name, known, 1))
+}
+
+/// Gatus judges the last record of an answer, or all TXT records together. A check ignores their
+/// order, so it accepts no other record.
+fn expect_record(data: &str, draft: &mut Draft) -> Option<()> {
+    match draft.spec.dns.record {
+        RecordType::Cname | RecordType::Txt => {}
+        RecordType::A | RecordType::Aaaa | RecordType::Ns | RecordType::Ptr => draft.leave_out(
+            "that only the last record counts: list all records of the name in `expect.answers`",
+        ),
+        // Gatus sees only a part of such a record.
+        _ => return None,
+    }
+    draft.spec.expect.answers.push(data.to_owned());
+    draft.spec.expect.answers_only = true;
+    Some(())
+}
+
+/// The statuses for which a comparison is true.
+fn statuses(sign: &str, right: &str) -> Option<Vec<StatusRange>> {
+    let (mut pattern, mut numbers) = (None, Vec::<u16>::new());
+    match argument("pat", right) {
+        Some(text) => pattern = Some(Pattern::parse(&regex(text)?).ok()?),
+        None => numbers = choices(right).iter().map(|it| it.parse().ok()).collect::<Option<_>>()?,
+    }
+    let is_equal = |status: u16| match &pattern {
+        Some(pattern) => pattern.is_match(status.to_string().as_bytes()) == Ok(true),
+        None => numbers.contains(&status),
+    };
+    let mut ranges: Vec<StatusRange> = Vec::new();
+    for status in ANY_STATUS.first..=ANY_STATUS.last {
+        let holds = match (sign, numbers.as_slice()) {
+            ("==" | "!=", _) => is_equal(status) == (sign == "=="),
+            ("<", [limit]) => status < *limit,
+            ("<=", [limit]) => status <= *limit,
+            (">", [limit]) => status > *limit,
+            (">=", [limit]) => status >= *limit,
+            _ => return None,
+        };
+        match ranges.last_mut() {
+            _ if !holds => {}
+            Some(range) if range.last + 1 == status => range.last = status,
+            _ => ranges.push(StatusRange { first: status, last: status }),
+        }
+    }
+    Some(ranges)
+}

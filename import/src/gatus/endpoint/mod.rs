@@ -1,0 +1,114 @@
+//! Converts one endpoint of Gatus.
+
+mod scheme;
+
+use super::condition;
+use crate::draft::{Draft, Period};
+use crate::imported::slug;
+use hyperverge_protocol::monitor::{Family, Kind, Method, RecordType};
+use serde::Deserialize;
+use serde_json::Value;
+use std::collections::BTreeMap;
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "kebab-case")]
+pub(super) struct Endpoint {
+    name: String,
+    group: Option<String>,
+    enabled: Option<bool>,
+    url: String,
+    interval: Option<Period>,
+    method: Method,
+    headers: BTreeMap<String, String>,
+    body: Option<String>,
+    graphql: bool,
+    extra_labels: BTreeMap<String, String>,
+    conditions: Vec<String>,
+    dns: Option<Dns>,
+    client: Client,
+    ssh: BTreeMap<String, String>,
+    maintenance_windows: Option<Value>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "kebab-case")]
+struct Dns {
+    query_name: String,
+    query_type: RecordType,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "kebab-case")]
+struct Client {
+    insecure: bool,
+    ignore_redirect: bool,
+    timeout: Option<Period>,
+    network: String,
+    proxy_url: Option<String>,
+    oauth2: Option<crate::oauth2::Client>,
+    tls: Option<Value>,
+    tunnel: Option<Value>,
+    identity_aware_proxy: Option<Value>,
+}
+
+pub(super) fn convert(mut endpoint: Endpoint) -> Result<Draft, String> {
+    let unknown = fill_body(&mut endpoint);
+    let mut draft = scheme::check(&mut endpoint)?;
+    draft.has_variables = true;
+    for begin in unknown {
+        draft.leave_out(format!("the value of `{begin}…` in its body: a check sends the name"));
+    }
+    draft.set_periods(endpoint.interval, endpoint.client.timeout);
+    if endpoint.client.insecure {
+        draft.skip_verification();
+    }
+    let spec = &mut draft.spec;
+    spec.enabled &= endpoint.enabled.unwrap_or(true);
+    spec.labels = endpoint.extra_labels;
+    spec.labels.extend(group_label(endpoint.group));
+    spec.network.family = match endpoint.client.network.as_str() {
+        "ip4" => Family::Ipv4,
+        "ip6" => Family::Ipv6,
+        _ => Family::Any,
+    };
+    let has_login = endpoint.ssh.values().any(|value| !value.is_empty());
+    if spec.kind == Kind::Ssh && !has_login {
+        // Without a login, this status only says that the server has greeted.
+        endpoint.conditions.retain(|one| !one.trim().eq_ignore_ascii_case("[STATUS] == 0"));
+    }
+    condition::add_all(&endpoint.conditions, &mut draft);
+    for (is_left, what) in [
+        (endpoint.body.is_some(), "the option `body`"),
+        (has_login, "its login"),
+        (
+            endpoint.client.tls.is_some(),
+            "the files of `client.tls`: set `tls.certificate` and `tls.key`",
+        ),
+        (endpoint.client.tunnel.is_some(), "its tunnel: run an agent in that network"),
+        (endpoint.client.identity_aware_proxy.is_some(), "its identity-aware proxy"),
+    ] {
+        if is_left {
+            draft.pause(what);
+        }
+    }
+    if endpoint.maintenance_windows.is_some() {
+        draft.leave_out("its maintenance windows");
+    }
+    Ok(draft)
+}
+
+pub(super) fn group_label(group: Option<String>) -> Option<(String, String)> {
+    group.map(|group| ("group".to_owned(), slug(&group)))
+}
+
+/// Fills the placeholders of the body. Returns those whose value changes with each check.
+fn fill_body(endpoint: &mut Endpoint) -> Vec<&'static str> {
+    let Some(body) = &mut endpoint.body else {
+        return Vec::new();
+    };
+    *body = body
+        .replace("[ENDPOINT_NAME]", &endpoint.name)
+        .replace("[ENDPOINT_GROUP]", endpoint.group.as_deref().unwrap_or_default())
+        .replace("[ENDPOINT_URL]", &endpoint.url);
+    ["[RANDOM_STRING_", "[LOCAL_ADDRESS"].into_iter().filter(|name| body.contains(name)).collect()
+}

@@ -1,0 +1,82 @@
+//! Chooses the kind of check by the scheme of an endpoint's URL.
+
+use super::Endpoint;
+use crate::draft::{ANY_STATUS, Draft, unknown_type};
+use hyperverge_protocol::monitor::{Kind, StartTls, Step};
+use serde_json::json;
+use std::mem::take;
+
+/// Converts what depends on the kind of check. Takes the body if that kind can send it.
+pub(super) fn check(endpoint: &mut Endpoint) -> Result<Draft, String> {
+    let url = endpoint.url.trim().to_owned();
+    if let Some(dns) = &endpoint.dns {
+        let mut draft = Draft::new(Kind::Dns, &dns.query_name);
+        draft.spec.dns.record = dns.query_type;
+        draft.spec.dns.server = Some(url).filter(|server| !server.is_empty());
+        return Ok(draft);
+    }
+    if url.starts_with("${") {
+        let mut draft = http(endpoint, &url);
+        // Only HTTP has these conditions without a login.
+        let is_http = |one: &String| one.contains("[STATUS]") || one.contains("[BODY].");
+        if !endpoint.conditions.iter().any(is_http) {
+            draft.pause(
+                "the scheme of its `url`, which is a variable: set `type` unless it is HTTP",
+            );
+        }
+        return Ok(draft);
+    }
+    let (scheme, address) = url.split_once("://").ok_or("its `url` has no scheme")?;
+    let scheme = scheme.to_lowercase();
+    let url = format!("{scheme}://{address}");
+    let mut draft = match scheme.as_str() {
+        "http" | "https" => return Ok(http(endpoint, &url)),
+        "ws" | "wss" => Draft::new(Kind::Websocket, &url),
+        "grpc" | "grpcs" => Draft::new(Kind::Grpc, address),
+        "tcp" => Draft::new(Kind::Tcp, address),
+        "udp" => Draft::new(Kind::Udp, address),
+        "icmp" => Draft::new(Kind::Icmp, address),
+        "ssh" => Draft::new(Kind::Ssh, address),
+        "tls" | "starttls" => Draft::new(Kind::Tls, address),
+        other => return Err(unknown_type("scheme", other)),
+    };
+    let spec = &mut draft.spec;
+    match scheme.as_str() {
+        "ws" | "wss" => {
+            spec.websocket.headers = take(&mut endpoint.headers);
+            spec.websocket.send = endpoint.body.take();
+        }
+        "udp" => {
+            let why = "it sends nothing: write a `udp` monitor with a text in `udp.send`";
+            spec.udp.send = Some(endpoint.body.take().ok_or(why)?);
+        }
+        "tcp" => spec.tcp.steps.extend(endpoint.body.take().map(Step::Send)),
+        "grpcs" => spec.grpc.tls = true,
+        // Gatus supports STARTTLS for SMTP only.
+        "starttls" => spec.tls.starttls = Some(StartTls::Smtp),
+        _ => {}
+    }
+    Ok(draft)
+}
+
+fn http(endpoint: &mut Endpoint, url: &str) -> Draft {
+    let mut draft = Draft::new(Kind::Http, url);
+    // Without a condition for the status, Gatus accepts any.
+    draft.spec.expect.status = vec![ANY_STATUS];
+    let http = &mut draft.spec.http;
+    http.method = endpoint.method;
+    http.headers = take(&mut endpoint.headers);
+    http.body = endpoint.body.take();
+    http.proxy = endpoint.client.proxy_url.take();
+    http.auth = endpoint.client.oauth2.take().map(Into::into);
+    if endpoint.client.ignore_redirect {
+        http.redirects = 0;
+    }
+    if endpoint.graphql {
+        http.body = Some(json!({ "query": http.body.take().unwrap_or_default() }).to_string());
+        if !http.headers.keys().any(|name| name.eq_ignore_ascii_case("content-type")) {
+            http.headers.insert("Content-Type".to_owned(), "application/json".to_owned());
+        }
+    }
+    draft
+}

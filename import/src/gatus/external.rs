@@ -1,0 +1,34 @@
+//! Converts an external endpoint of Gatus, which reports by itself, to a `heartbeat` monitor.
+
+use super::endpoint::group_label;
+use crate::draft::{Draft, Period};
+use hyperverge_protocol::duration::Span;
+use hyperverge_protocol::monitor::Kind;
+use serde::Deserialize;
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(super) struct External {
+    name: String,
+    group: Option<String>,
+    enabled: Option<bool>,
+    heartbeat: Heartbeat,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Heartbeat {
+    interval: Option<Period>,
+}
+
+pub(super) fn convert(external: External) -> Draft {
+    let mut draft = Draft::new(Kind::Heartbeat, &external.name);
+    draft.has_variables = true;
+    draft.spec.enabled = external.enabled.unwrap_or(true);
+    draft.spec.labels.extend(group_label(external.group));
+    // Without an interval, Gatus never misses a report.
+    draft.spec.interval = Span(Kind::Heartbeat.longest_interval());
+    draft.set_periods(external.heartbeat.interval, None);
+    draft.note_report_address();
+    draft
+}

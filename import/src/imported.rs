@@ -1,0 +1,190 @@
+//! The result of an import: valid monitors with names of their own, and what was left out.
+
+use super::channel::Channel;
+use super::draft::Draft;
+use super::loose::{self, IsNeutral};
+use super::resource::{self, StatusPage};
+use super::valid;
+pub(super) use crate::name::slug;
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+use std::collections::BTreeSet;
+
+#[derive(Debug, Default)]
+pub struct Imported {
+    pub(super) monitors: Vec<Draft>,
+    pub(super) pages: Vec<StatusPage>,
+    pub(super) channels: Vec<Channel>,
+    /// What could not be converted: the name of its monitor or section, and what it is.
+    pub left_out: Vec<(String, String)>,
+    names: BTreeSet<String>,
+    channel_names: BTreeSet<String>,
+    /// The notes that the report has already.
+    notes: BTreeSet<&'static str>,
+    /// The bytes that further monitors and reports may take. Only an upload has this limit.
+    room: Option<usize>,
+}
+
+impl Imported {
+    pub(super) fn with_room(bytes: usize) -> Self {
+        Self { room: Some(bytes), ..Self::default() }
+    }
+
+    /// Whether something did not fit.
+    pub(super) fn is_full(&self) -> bool {
+        self.room == Some(0)
+    }
+
+    fn takes(&mut self, bytes: impl FnOnce() -> usize) -> bool {
+        self.room = self.room.map(|room| room.saturating_sub(bytes()));
+        !self.is_full()
+    }
+
+    pub fn has_monitors(&self) -> bool {
+        !self.monitors.is_empty()
+    }
+
+    /// Each resource, with the name of its file.
+    pub fn resources(&self) -> impl Iterator<Item = (String, Value)> {
+        let monitors = self.monitors.iter().map(|one| (one.spec.name.clone(), resource::of(one)));
+        let pages = self.pages.iter();
+        let pages =
+            pages.map(|page| (format!("status-page-{}", page.name), resource::of_page(page)));
+        let channels = self.channels.iter();
+        let channels =
+            channels.map(|one| (format!("channel-{}", one.name), resource::of_channel(one)));
+        monitors.chain(pages).chain(channels)
+    }
+
+    /// How much was converted, in words.
+    pub fn summary(&self) -> String {
+        let count = |number: usize, one: &str| match number {
+            1 => format!("1 {one}"),
+            _ => format!("{number} {one}s"),
+        };
+        let mut converted = count(self.monitors.len(), "monitor");
+        for (number, what) in [(self.pages.len(), "status page"), (self.channels.len(), "channel")]
+        {
+            if number > 0 {
+                converted += &format!(" and {}", count(number, what));
+            }
+        }
+        format!("{converted} imported, {} not imported", count(self.left_out.len(), "item"))
+    }
+
+    pub(super) fn leave_out(&mut self, whose: &str, what: impl Into<String>) {
+        let what: String = what.into();
+        if self.takes(|| whose.len() + what.len()) {
+            self.left_out.push((whose.to_owned(), what));
+        }
+    }
+
+    /// Reads a section of a file. Reports its error, or the keys that are left over.
+    pub(super) fn read<T: DeserializeOwned>(
+        &mut self,
+        whose: &str,
+        section: &Value,
+        is_neutral: IsNeutral,
+    ) -> Option<T> {
+        let (read, report) = match loose::read(section, is_neutral) {
+            Ok((read, left_over)) => (Some(read), left_over),
+            Err(why) => (None, vec![why]),
+        };
+        report.into_iter().for_each(|what| self.leave_out(whose, what));
+        read
+    }
+
+    /// Reads an entry, converts it and adds its monitor, as [`Self::add`] does.
+    pub(super) fn add_entry<T: DeserializeOwned>(
+        &mut self,
+        title: &str,
+        entry: &Value,
+        is_neutral: IsNeutral,
+        convert: impl FnOnce(T) -> Result<Draft, String>,
+    ) -> Option<String> {
+        let draft = loose::read(entry, is_neutral).and_then(|(entry, left_over)| {
+            let mut draft = convert(entry)?;
+            draft.left_out.extend(left_over);
+            Ok(draft)
+        });
+        self.add(title, draft)
+    }
+
+    /// Adds a monitor, or reports why not. Returns its name, which gets a number if it is taken.
+    pub(super) fn add(&mut self, title: &str, draft: Result<Draft, String>) -> Option<String> {
+        self.add_as(title, title, draft)
+    }
+
+    /// The same, for a monitor whose name differs from its title in the report.
+    pub(super) fn add_as(
+        &mut self,
+        name: &str,
+        title: &str,
+        draft: Result<Draft, String>,
+    ) -> Option<String> {
+        if self.is_full() {
+            return None;
+        }
+        let draft = draft.and_then(|mut draft| valid::make(&mut draft).map(|()| draft));
+        let mut draft = draft.map_err(|why| self.leave_out(title, why)).ok()?;
+        draft.left_out.drain(..).for_each(|what| self.leave_out(title, what));
+        if !self.takes(|| json!([draft.spec, draft.schema]).to_string().len()) {
+            return None;
+        }
+        draft.note_body_limit();
+        for note in &draft.notes {
+            if self.notes.insert(note) {
+                self.leave_out(title, format!("{note}. This holds for all such monitors"));
+            }
+        }
+        let name = unique(&slug(name), '-', &mut self.names);
+        draft.spec.name.clone_from(&name);
+        self.monitors.push(draft);
+        Some(name)
+    }
+
+    /// Adds a channel, or reports why not. Returns its name.
+    pub(super) fn add_channel(
+        &mut self,
+        name: &str,
+        title: &str,
+        channel: Result<Channel, String>,
+    ) -> Option<String> {
+        let channel = channel.and_then(|channel| channel.check().map(|()| channel));
+        let mut channel = channel.map_err(|why| self.leave_out(title, why)).ok()?;
+        let name = unique(&slug(name), '-', &mut self.channel_names);
+        channel.name.clone_from(&name);
+        self.channels.push(channel);
+        Some(name)
+    }
+}
+
+/// Adds `name` to `taken`, with a number after `gap` if it is there already.
+pub fn unique(name: &str, gap: char, taken: &mut BTreeSet<String>) -> String {
+    let (mut unique, mut number) = (name.to_owned(), 1);
+    while !taken.insert(unique.clone()) {
+        number += 1;
+        unique = format!("{name}{gap}{number}");
+    }
+    unique
+}
+
+/// The text at `key`, or else `fallback`. It names an entry even if the rest cannot be read.
+pub(super) fn title(entry: &Value, key: &str, fallback: &str) -> String {
+    loose::plain::<Option<String>>(&entry[key]).flatten().unwrap_or_else(|| fallback.to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use hyperverge_protocol::monitor::Kind;
+
+    #[test]
+    fn two_monitors_of_one_name_get_names_of_their_own() {
+        let mut imported = Imported::default();
+        for name in ["my-shop", "my-shop-2", "my-shop-3"] {
+            let draft = Draft::new(Kind::Http, "https://a.example");
+            assert_eq!(imported.add("My Shop!", Ok(draft)).as_deref(), Some(name));
+        }
+    }
+}

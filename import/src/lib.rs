@@ -1,0 +1,39 @@
+//! Converts monitors of other programs, OpenAPI documents and curl commands to resources for `apply`.
+//!
+//! | step | module |
+//! |---|---|
+//! | read files, and find the configuration in them | `disk` or `upload`, `file`, `documents` |
+//! | read one entry into a struct, and list the keys that are left over | `loose` |
+//! | build its `MonitorSpec` | the module of its format, with `draft` |
+//! | make it valid | `valid` |
+//! | name it, and write it without defaults | `imported`, `resource` |
+//!
+//! To convert one more option, add its field to the format's struct, and use it.
+
+mod blackbox;
+mod channel;
+pub mod curl;
+pub mod disk;
+mod documents;
+mod draft;
+mod file;
+mod gatus;
+mod host;
+mod imported;
+mod loose;
+pub mod minimal;
+pub mod name;
+mod oauth2;
+pub mod openapi;
+mod openstatus;
+mod resource;
+#[cfg(test)]
+mod tests;
+pub mod upload;
+mod uptime_kuma;
+mod valid;
+pub mod variables;
+
+pub use draft::each_text;
+pub use file::yaml_message;
+pub use imported::{Imported, unique};

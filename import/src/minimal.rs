@@ -1,0 +1,40 @@
+//! Removes the fields of a resource that have their default.
+
+use serde_json::Value;
+
+/// Fields that hold the user's own JSON.
+pub const FREE_FORM: [&str; 3] = ["schema", "body", "resolved_body"];
+
+/// Removes each field without which `read` gives the same. A resource that it cannot read, such as
+/// one of a newer control plane, stays whole.
+pub fn remove_defaults<T: PartialEq>(resource: &mut Value, read: impl Fn(&Value) -> Option<T>) {
+    if let Some(whole) = read(resource) {
+        remove_below(resource, "", &|part| read(part).is_some_and(|part| part == whole));
+    }
+}
+
+fn remove_below(resource: &mut Value, pointer: &str, is_same: &dyn Fn(&Value) -> bool) {
+    let names: Vec<String> = match resource.pointer(pointer) {
+        Some(Value::Object(fields)) => fields.keys().cloned().collect(),
+        Some(Value::Array(items)) => {
+            for index in 0..items.len() {
+                remove_below(resource, &format!("{pointer}/{index}"), is_same);
+            }
+            return;
+        }
+        _ => return,
+    };
+    for name in names {
+        let fields = resource.pointer_mut(pointer).and_then(Value::as_object_mut);
+        let Some(value) = fields.and_then(|fields| fields.remove(&name)) else { continue };
+        if is_same(resource) {
+            continue;
+        }
+        if let Some(fields) = resource.pointer_mut(pointer) {
+            fields[&name] = value;
+        }
+        if !FREE_FORM.contains(&name.as_str()) {
+            remove_below(resource, &format!("{pointer}/{name}"), is_same);
+        }
+    }
+}

@@ -1,0 +1,123 @@
+//! Gives the parameters of an operation their values.
+
+use super::document::{Document, Operation, items};
+use super::request::{Place, Request};
+use super::{example, style};
+use crate::draft::Draft;
+use serde_json::{Value, json};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The values of `--value`, and which of them a parameter has taken.
+#[derive(Debug)]
+pub(super) struct Values<'a> {
+    given: &'a [(String, String)],
+    used: BTreeSet<&'a str>,
+}
+
+/// Reads `--value`.
+pub(super) fn pair(text: &str) -> Result<(String, String), &'static str> {
+    let pair = text.split_once('=').filter(|(name, _)| !name.is_empty());
+    let (name, value) = pair.ok_or("it must be NAME=VALUE, such as id=42")?;
+    Ok((name.to_owned(), value.to_owned()))
+}
+
+impl<'a> Values<'a> {
+    pub(super) fn new(given: &'a [(String, String)]) -> Self {
+        Self { given, used: BTreeSet::new() }
+    }
+
+    pub(super) fn unused(&self) -> impl Iterator<Item = &str> {
+        self.given.iter().map(|(name, _)| name.as_str()).filter(|name| !self.used.contains(name))
+    }
+
+    /// A value for this operation wins over one for all. `${NAME}` stays a variable.
+    fn take(&mut self, operation: &Operation<'_>, name: &str, draft: &mut Draft) -> Option<Value> {
+        let given = self.given;
+        let find = |name: &str| given.iter().rfind(|(known, _)| known == name);
+        let found = [operation.id().and_then(|id| find(&format!("{id}.{name}"))), find(name)];
+        self.used.extend(found.iter().flatten().map(|(name, _)| name.as_str()));
+        let (_, value) = found.into_iter().flatten().next()?;
+        let is_name = |name: &&str| {
+            !name.is_empty() && name.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'_')
+        };
+        let variable = value.strip_prefix("${").and_then(|rest| rest.strip_suffix('}'));
+        Some(json!(variable.filter(is_name).map_or_else(|| value.clone(), |one| draft.secret(one))))
+    }
+}
+
+/// Adds the required parameters, and the optional ones that `--value` names.
+pub(super) fn add(
+    document: Document<'_>,
+    operation: &Operation<'_>,
+    values: &mut Values<'_>,
+    request: &mut Request,
+    draft: &mut Draft,
+) -> Result<(), String> {
+    let parameters = declared(document, operation)?;
+    let mut missing = Vec::new();
+    for name in request.placeholders() {
+        let parameter = parameters.get(&("path", name.as_str())).copied().unwrap_or(&Value::Null);
+        let value = values.take(operation, &name, draft);
+        let value = value.or_else(|| example::of(document, parameter));
+        // These texts would lead to another path.
+        let text = value.map(|value| style::path(parameter, &name, &value));
+        match text.filter(|text| !matches!(text.as_str(), "" | "." | "..")) {
+            Some(text) => request.path = request.path.replace(&format!("{{{name}}}"), &text),
+            None => missing.push(name),
+        }
+    }
+    for (&(place, name), parameter) in &parameters {
+        let Some(place) = Place::of(place) else { continue };
+        let is_header = |known: &str| place == Place::Header && name.eq_ignore_ascii_case(known);
+        let is_authorization = is_header("authorization");
+        let has_credentials = request.get(place, name).is_some()
+            || (is_authorization && draft.spec.http.auth.is_some());
+        if has_credentials {
+            continue;
+        }
+        let is_required = parameter["required"] == true;
+        // An example of credentials is made up.
+        let example = || example::of(document, parameter).filter(|_| !is_authorization);
+        let value = values.take(operation, name, draft);
+        match value.or_else(|| is_required.then(example).flatten()) {
+            Some(value) if place == Place::Query => {
+                for (name, value) in style::query(document.version, parameter, name, &value) {
+                    request.add(place, name, value);
+                }
+            }
+            Some(value) => request.add(place, name.to_owned(), style::header(parameter, &value)),
+            None if !is_required || is_header("accept") || is_header("content-type") => {}
+            None => missing.push(name.to_owned()),
+        }
+    }
+    if needs_body(document, operation, &parameters) {
+        return Err("it needs a body, which a GET check does not send".to_owned());
+    }
+    if missing.is_empty() {
+        return Ok(());
+    }
+    let options: Vec<String> = missing.iter().map(|name| format!("--value {name}=VALUE")).collect();
+    Err(format!("a required parameter has no known value. Add {}", options.join(" ")))
+}
+
+/// Parameters by place and name.
+type Parameters<'a> = BTreeMap<(&'a str, &'a str), &'a Value>;
+
+/// Those of the operation replace those of its path.
+fn declared<'a>(
+    document: Document<'a>,
+    operation: &Operation<'a>,
+) -> Result<Parameters<'a>, String> {
+    let mut parameters = Parameters::new();
+    for one in items(&operation.item["parameters"]).chain(items(&operation.fields["parameters"])) {
+        let one = document.resolve(one).map_err(|why| format!("a parameter is unknown: {why}"))?;
+        parameters.extend(one["in"].as_str().zip(one["name"].as_str()).map(|key| (key, one)));
+    }
+    Ok(parameters)
+}
+
+fn needs_body(document: Document<'_>, operation: &Operation<'_>, all: &Parameters<'_>) -> bool {
+    let in_body = all.iter().filter(|((place, _), _)| matches!(*place, "body" | "formData"));
+    let body = document.resolve(&operation.fields["requestBody"]).ok();
+    in_body.map(|(_, parameter)| *parameter).chain(body).any(|body| body["required"] == true)
+}

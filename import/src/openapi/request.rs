@@ -1,0 +1,85 @@
+//! The URL and the headers of an operation, while parameters and credentials are added.
+
+use crate::draft::Draft;
+use std::collections::BTreeMap;
+use url::Url;
+
+/// All texts are encoded already.
+#[derive(Debug)]
+pub(super) struct Request {
+    pub(super) base: Url,
+    /// Has `{name}` for each parameter without a value.
+    pub(super) path: String,
+    query: Vec<(String, String)>,
+    headers: BTreeMap<String, String>,
+    cookies: Vec<(String, String)>,
+}
+
+/// Where a request carries a parameter or a key, beside its path.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Place {
+    Query,
+    Header,
+    Cookie,
+}
+
+impl Place {
+    pub(super) fn of(word: &str) -> Option<Self> {
+        match word {
+            "query" => Some(Self::Query),
+            "header" => Some(Self::Header),
+            "cookie" => Some(Self::Cookie),
+            _ => None,
+        }
+    }
+}
+
+impl Request {
+    pub(super) fn new(base: Url, path: &str) -> Self {
+        // Some documents add a fragment, to have two operations for one path.
+        let path = path.split('#').next().unwrap_or(path).to_owned();
+        Self { base, path, query: Vec::new(), headers: BTreeMap::new(), cookies: Vec::new() }
+    }
+
+    /// The names of the path's parameters that have no value yet.
+    pub(super) fn placeholders(&self) -> Vec<String> {
+        let closed = self.path.split('{').skip(1).filter_map(|rest| rest.split_once('}'));
+        closed.map(|(name, _)| name.to_owned()).collect()
+    }
+
+    pub(super) fn add(&mut self, place: Place, name: String, value: String) {
+        match place {
+            Place::Query => self.query.push((name, value)),
+            Place::Header => drop(self.headers.insert(name, value)),
+            Place::Cookie => self.cookies.push((name, value)),
+        }
+    }
+
+    pub(super) fn get(&self, place: Place, name: &str) -> Option<&str> {
+        let is_named = |(known, _): &&(String, String)| known == name;
+        let value = match place {
+            Place::Query => &self.query.iter().find(is_named)?.1,
+            Place::Header => self.headers.iter().find(|one| one.0.eq_ignore_ascii_case(name))?.1,
+            Place::Cookie => &self.cookies.iter().find(is_named)?.1,
+        };
+        Some(value)
+    }
+
+    pub(super) fn add_to(self, draft: &mut Draft) {
+        let joined = |pairs: &[(String, String)], gap| {
+            let pairs = pairs.iter().map(|(name, value)| format!("{name}={value}"));
+            pairs.collect::<Vec<_>>().join(gap)
+        };
+        let base = self.base.as_str().trim_end_matches('/');
+        let mut target = format!("{base}{}", self.path.replace(' ', "%20"));
+        if !self.query.is_empty() {
+            target.push(if target.contains('?') { '&' } else { '?' });
+            target.push_str(&joined(&self.query, "&"));
+        }
+        draft.spec.target = target;
+        draft.spec.http.headers = self.headers;
+        if !self.cookies.is_empty() {
+            draft.spec.http.headers.insert("Cookie".to_owned(), joined(&self.cookies, "; "));
+        }
+    }
+}

@@ -1,0 +1,127 @@
+//! Cuts the schema of a response out of its document, and gives it to the monitor.
+
+use super::document::Document;
+use super::translation::{Patterns, Translation};
+use crate::draft::Draft;
+use hyperverge_protocol::schema::Schema;
+use serde_json::Value;
+
+/// Sets `warn.schema`, or reports why not. The monitor is of use without it.
+pub(super) fn add(
+    document: Document<'_>,
+    source: &Value,
+    patterns: &mut Patterns,
+    draft: &mut Draft,
+) {
+    match cut(document, source, patterns) {
+        Ok((schema, left_out)) => {
+            draft.left_out.extend(left_out);
+            draft.schema =
+                Some(schema).filter(|one| one.as_object().is_some_and(|one| !one.is_empty()));
+        }
+        Err(rule) => draft.leave_out(format!("the schema: it {rule}")),
+    }
+}
+
+/// Returns a schema that needs nothing else, and the rules that it lacks.
+fn cut(
+    document: Document<'_>,
+    source: &Value,
+    patterns: &mut Patterns,
+) -> Result<(Value, Vec<String>), String> {
+    let (mut schema, left_out) = Translation::new(document, patterns, false).run(source)?;
+    if !left_out.is_empty() {
+        (schema, _) = Translation::new(document, patterns, true).run(source)?;
+    }
+    if schema.is_object() {
+        Schema::compile(&schema).map_err(|rule| rule.to_string())?;
+    }
+    Ok((schema, left_out))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::tests::yaml;
+    use serde_json::json;
+
+    /// Cuts the schema `A` out of a document with these schemas.
+    fn cut_of(version: &str, schemas: Value) -> Result<(Value, Vec<String>), String> {
+        let root = json!({ "openapi": version, "definitions": schemas });
+        let document = Document::new(&root).expect("a document");
+        cut(document, &root["definitions"]["A"], &mut Patterns::default())
+    }
+
+    #[track_caller]
+    fn assert_cuts(version: &str, schemas: &str, expected: &str, lines: usize) {
+        let (schema, left_out) = cut_of(version, yaml(schemas)).expect("a schema");
+        assert_eq!(schema, yaml(expected));
+        assert_eq!(left_out.len(), lines, "{left_out:?}");
+    }
+
+    #[test]
+    fn references_become_definitions_and_may_recur() {
+        let schemas = r##"
+A: { items: { $ref: "#/definitions/a~1b%20c", maxLength: 1 } }
+a/b c: { properties: { next: { $ref: "#/definitions/a~1b%20c" } } }
+Unused: { type: string }
+"##;
+        let defs = r##"$defs: { a_b_c: { properties: { next: { $ref: "#/$defs/a_b_c" } } } }"##;
+        let items = r##"items: { $ref: "#/$defs/a_b_c""##;
+        assert_cuts("3.0.3", schemas, &format!("{items} }}\n{defs}"), 0);
+        assert_cuts("3.1.0", schemas, &format!("{items}, maxLength: 1 }}\n{defs}"), 0);
+    }
+
+    #[test]
+    fn annotations_go_and_properties_of_their_names_stay() {
+        let schemas = r#"
+A: { description: a, x-a: 1, format: uuid, $id: a, example: { $ref: a },
+     properties: { description: { title: a, const: { title: a } }, x-a: {}, $ref: true } }
+"#;
+        let expected = "properties: { description: { const: { title: a } }, x-a: {}, $ref: true }";
+        assert_cuts("3.1.0", schemas, expected, 0);
+    }
+
+    #[test]
+    fn required_properties_that_are_only_written_become_optional() {
+        let schemas = r##"
+A: { allOf: [{ properties: { pin: { $ref: "#/definitions/Pin" } } }, { required: [id, pin] }] }
+Pin: { writeOnly: true }
+"##;
+        let expected = r##"
+allOf: [{ properties: { pin: { $ref: "#/$defs/Pin" } } }, { required: [id] }]
+$defs: { Pin: {} }
+"##;
+        assert_cuts("3.0.3", schemas, expected, 0);
+    }
+
+    #[test]
+    fn a_dropped_rule_never_makes_the_schema_stricter() {
+        let schemas = r#"
+A: { oneOf: [{ pattern: "^(?!a)" }, { pattern: "^a" }], not: { $ref: other.yaml },
+     patternProperties: { "(?=b)": {} }, additionalProperties: false }
+"#;
+        assert_cuts("3.1.0", schemas, r#"anyOf: [{}, { pattern: "^a" }]"#, 3);
+    }
+
+    #[test]
+    fn a_child_that_extends_its_parent_makes_no_loop() {
+        let schemas = r##"
+A: { $ref: "#/definitions/Pet" }
+Pet: { required: [kind], discriminator: { propertyName: kind }, oneOf: [{ $ref: "#/definitions/Cat" }] }
+Cat: { allOf: [{ $ref: "#/definitions/Pet" }, { required: [lives] }] }
+"##;
+        let expected = r##"{ $ref: "#/$defs/Pet", $defs: { Pet: { required: [kind] } } }"##;
+        assert_cuts("3.0.3", schemas, expected, 1);
+    }
+
+    #[test]
+    fn large_and_deep_schemas_are_refused() {
+        let large = json!({ "enum": (0..20_000).collect::<Vec<_>>() });
+        let deep = (0..60).fold(json!({}), |inner, _| json!({ "items": inner }));
+        for schema in [large, deep] {
+            let rule = cut_of("3.1.0", json!({ "A": schema })).expect_err("refused");
+            assert!(rule.starts_with("must"), "{rule}");
+        }
+    }
+}

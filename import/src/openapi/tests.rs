@@ -1,0 +1,218 @@
+//! Whole documents, and the monitors and reports that they give.
+
+use super::*;
+use crate::resource;
+use crate::tests::{assert_gives, yaml};
+use serde_json::json;
+
+fn options(base_url: Option<&str>, values: &[&str]) -> Options {
+    Options {
+        base_url: base_url.map(|url| server::base_url(url).expect("a URL")),
+        values: values.iter().map(|one| parameter::pair(one).expect("a pair")).collect(),
+        ..Options::default()
+    }
+}
+
+/// Imports an OpenAPI 3.0 document with the title `a`, a server, and these further fields.
+fn import(fields: &str, values: &[&str]) -> Imported {
+    let head = "openapi: 3.0.3\ninfo: { title: a }\nservers: [{ url: 'https://a.example' }]";
+    convert(&yaml(&format!("{head}{fields}")), &options(None, values)).expect("imported")
+}
+
+fn field(imported: &Imported, pointer: &str) -> Value {
+    let resources = imported.monitors.iter().map(resource::of);
+    resources.map(|one| one.pointer(pointer).cloned().unwrap_or_default()).collect()
+}
+
+#[test]
+fn swagger_2_gives_monitors_with_status_credentials_and_schema() {
+    let document = r##"
+swagger: 2.0
+info: { title: Pet Shop }
+host: pets.example
+basePath: /v2
+produces: [application/xml, application/json]
+securityDefinitions: { login: { type: basic } }
+security: [{ login: [] }]
+paths:
+  /pets/{id}:
+    parameters: [{ name: id, in: path, required: true, type: integer, x-example: 7 }]
+    delete: {}
+    get:
+      operationId: getPet
+      responses: { 200: { schema: { $ref: "#/definitions/Pet" } }, 404: {} }
+  /photo:
+    get: { security: [], responses: { 200: { schema: { type: file } } } }
+definitions:
+  Pet: { type: object, properties: { name: { type: string, x-nullable: true } } }
+"##;
+    let monitors = r##"
+- name: pet-shop-get-pet
+  target: https://pets.example/v2/pets/7
+  labels: { api: pet-shop }
+  http:
+    headers: { Accept: application/json }
+    auth:
+      basic: { username: "${API_PET_SHOP_LOGIN_USERNAME}", password: "${API_PET_SHOP_LOGIN_PASSWORD}" }
+  expect: { status: ["200"] }
+  warn:
+    schema:
+      $ref: "#/$defs/Pet"
+      $defs: { Pet: { type: object, properties: { name: { type: [string, "null"] } } } }
+- { name: pet-shop-photo, target: "https://pets.example/v2/photo", labels: { api: pet-shop },
+    expect: { status: ["200"] } }
+"##;
+    let imported = convert(&yaml(document), &Options::default()).expect("imported");
+    assert_gives(&imported, monitors, &["DELETE /pets/{id}: only GET operations are imported"]);
+}
+
+#[test]
+fn the_base_url_replaces_the_server() {
+    let target = |servers: &str, base_url| {
+        let document =
+            format!("openapi: 3.1.0\nservers: {servers}\npaths: {{ /a: {{ get: {{}} }} }}");
+        let imported = convert(&yaml(&document), &options(base_url, &[])).ok()?;
+        Some(imported.monitors[0].spec.target.clone())
+    };
+    let with_variable = "[{ url: 'https://{r}.example/v1/', variables: { r: { default: eu } } }]";
+    for (servers, base_url, expected) in [
+        (with_variable, None, Some("https://eu.example/v1/a")),
+        (with_variable, Some("http://b.example:81"), Some("http://b.example:81/v1/a")),
+        (with_variable, Some("https://b.example/v2/"), Some("https://b.example/v2/a")),
+        ("[{ url: /v1 }]", Some("https://b.example"), Some("https://b.example/v1/a")),
+        ("[{ url: /v1 }]", None, None),
+        ("[{ url: 'https://{tenant}.example' }]", None, None),
+    ] {
+        assert_eq!(target(servers, base_url).as_deref(), expected, "{servers} {base_url:?}");
+    }
+}
+
+#[test]
+fn parameters_take_given_values_before_examples() {
+    let paths = r#"
+paths:
+  /orders/{id}:
+    get:
+      operationId: getOrder
+      parameters:
+        - { name: id, in: path, required: true, example: 1 }
+        - { name: limit, in: query, example: 50 }
+        - { name: page, in: query, example: 2 }
+        - { name: token, in: query, required: true }
+        - { name: X-Tenant, in: header, required: true, example: "${HOME}" }
+  /users/{id}: { get: {} }
+"#;
+    let imported = import(paths, &["getOrder.id=a/b", "id=5", "limit=1", "token=${MY_TOKEN}"]);
+    let order = "https://a.example/orders/a%2Fb?limit=1&token=${MY_TOKEN}";
+    assert_eq!(field(&imported, "/target"), json!([order, "https://a.example/users/5"]));
+    assert_eq!(field(&imported, "/http/headers/X-Tenant"), json!(["$${HOME}", null]));
+    assert_eq!(imported.left_out, []);
+}
+
+#[test]
+fn skipped_operations_are_reported_with_their_reason() {
+    let paths = r#"
+paths:
+  .b.example/: { get: {} }
+  /a/{id}: { get: { parameters: [{ name: Authorization, in: header, required: true, example: a }] } }
+  /b: { $ref: "https://b.example/paths.yaml" }
+  /c: { get: { requestBody: { required: true } } }
+  /d: { get: { responses: { 200: { content: { text/event-stream: {} } } } } }
+  /e: { get: { security: [{ unknown: [] }] } }
+"#;
+    let report = [
+        ".b.example/: a path must begin with /",
+        "/b: `https://b.example/paths.yaml` is in another file, which is not read",
+        "GET /a/{id}: a required parameter has no known value. \
+            Add --value id=VALUE --value Authorization=VALUE",
+        "GET /c: it needs a body, which a GET check does not send",
+        "GET /d: it answers with a stream of events, which does not end",
+        "GET /e: its security scheme `unknown` is not in the document",
+        "--value typo: no GET operation has this parameter",
+    ];
+    assert_gives(&import(paths, &["typo=1"]), "[]", &report);
+}
+
+#[test]
+fn security_schemes_become_credentials_from_variables() {
+    let fields = r#"
+components:
+  securitySchemes:
+    jwt: { type: http, scheme: Bearer }
+    header: { type: apiKey, in: header, name: X-Api-Key }
+    query: { type: apiKey, in: query, name: appid }
+    cookie: { type: apiKey, in: cookie, name: sid }
+    person: { type: oauth2, flows: { implicit: {} } }
+    machine: { type: oauth2, flows: { clientCredentials: { tokenUrl: /token } } }
+paths:
+  /a: { get: { security: [{ jwt: [], header: [], query: [], cookie: [] }] } }
+  /b: { get: { security: [{ person: [] }, { machine: [read] }] } }
+  /c: { get: { security: [{ jwt: [] }, {}] } }
+  /d: { get: { security: [{ person: [] }] } }
+"#;
+    let imported = import(fields, &[]);
+    let expected = r#"
+- auth: { bearer: "${API_A_JWT_TOKEN}" }
+  headers: { X-Api-Key: "${API_A_HEADER_KEY}", Cookie: "sid=${API_A_COOKIE_KEY}" }
+- auth:
+    oauth2: { token_url: "https://a.example/token", scopes: [read],
+      client_id: "${API_A_MACHINE_CLIENT_ID}", client_secret: "${API_A_MACHINE_CLIENT_SECRET}" }
+- null
+- auth: { bearer: "${API_A_PERSON_TOKEN}" }
+"#;
+    assert_eq!(field(&imported, "/http"), yaml(expected));
+    assert_eq!(field(&imported, "/target")[0], "https://a.example/a?appid=${API_A_QUERY_KEY}");
+    let reported: Vec<&str> = imported.left_out.iter().map(|(whose, _)| whose.as_str()).collect();
+    assert_eq!(reported, ["GET /a", "GET /d"], "the visible key, and the fixed token");
+}
+
+#[test]
+fn responses_give_status_and_schema() {
+    let paths = r#"
+x-list: &list { content: { application/json: { schema: { type: array } } } }
+x-text: &text { content: { application/json: { schema: { type: string } } } }
+paths:
+  /a: { get: { responses: { 200: *list, 206: *text, 302: {} } } }
+  /b: { get: { responses: { 200: *list, 204: {} } } }
+  /c: { get: { responses: { 302: {}, 304: {}, default: *list } } }
+  /d: { get: { responses: { default: *list } } }
+"#;
+    let imported = import(paths, &[]);
+    let statuses = json!([["200", "206"], ["200", "204"], ["302"], null]);
+    assert_eq!(field(&imported, "/expect/status"), statuses);
+    assert_eq!(field(&imported, "/http/redirects"), json!([null, null, 0, null]));
+    let schemas = "[{ anyOf: [{ type: array }, { type: string }] }, null, null, { type: array }]";
+    assert_eq!(field(&imported, "/warn/schema"), yaml(schemas));
+}
+
+#[test]
+fn a_refused_schema_is_reported_and_its_monitor_stays() {
+    let paths = r##"
+x-loop: { $ref: "#/x-loop" }
+paths:
+  /a: { get: { responses: { 200: { content: { application/json: { schema: { $ref: "#/x-loop" } } } } } } }
+"##;
+    let imported = import(paths, &[]);
+    assert_eq!(field(&imported, "/warn"), json!([null]));
+    assert!(imported.left_out[0].1.starts_with("the schema: it must"), "{:?}", imported.left_out);
+}
+
+#[test]
+fn another_kind_of_file_is_refused() {
+    for file in ["a text", "{ openapi: 4.0.0 }", "{ swagger: '1.2' }"] {
+        assert!(convert(&yaml(file), &Options::default()).is_err(), "{file}");
+    }
+}
+
+#[test]
+fn our_own_document_imports_with_all_its_schemas() {
+    let file = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/openapi.json").into();
+    let options = Options { file, ..options(Some("https://hyperverge.example"), &[]) };
+    let imported = read(&options).expect("imported");
+    let list = imported.monitors.iter().find(|one| one.spec.name == "hyperverge-list-monitors");
+    let list = resource::of(list.expect("a monitor"));
+    assert_eq!(list["http"]["auth"]["bearer"], "${API_HYPERVERGE_BEARER_TOKEN}");
+    assert!(list["warn"]["schema"]["$defs"]["Monitor"].is_object(), "{list}");
+    let about_schemas = imported.left_out.iter().filter(|(_, what)| what.contains("schema"));
+    assert_eq!(about_schemas.count(), 0, "{:?}", imported.left_out);
+}

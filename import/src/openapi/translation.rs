@@ -1,0 +1,194 @@
+//! Translates a schema, and all that it refers to, to JSON Schema 2020-12.
+//!
+//! Each referenced schema goes into `$defs` once, so recursion needs no special case.
+
+use super::document::{Document, Version, entries, items};
+use super::{composition, keyword};
+use crate::imported::unique;
+use hyperverge_protocol::limits::SCHEMA_BYTES;
+use hyperverge_protocol::schema::is_pattern;
+use serde_json::{Map, Value, json};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The most nested schemas. Each takes up to four levels of a file, and `apply` reads 128.
+const DEPTH: usize = 28;
+
+/// Whether each pattern compiles. Documents repeat their patterns, and compiling is slow.
+pub(super) type Patterns = BTreeMap<String, bool>;
+
+pub(super) struct Translation<'a, 'p> {
+    document: Document<'a>,
+    patterns: &'p mut Patterns,
+    /// Avoids `oneOf`, `not` and `if`, where a dropped rule could refuse a good answer.
+    is_lenient: bool,
+    /// The name in `$defs` of each reference.
+    names: BTreeMap<&'a str, String>,
+    taken: BTreeSet<String>,
+    /// Referenced schemas that are not translated yet.
+    pending: Vec<(String, &'a Value)>,
+    /// At most the size of the result so far. It stops the work on a schema that is too large.
+    bytes: usize,
+    left_out: BTreeSet<String>,
+}
+
+impl<'a, 'p> Translation<'a, 'p> {
+    pub(super) fn new(
+        document: Document<'a>,
+        patterns: &'p mut Patterns,
+        is_lenient: bool,
+    ) -> Self {
+        let (names, taken, pending, left_out) = Default::default();
+        Self { document, patterns, is_lenient, names, taken, pending, bytes: 0, left_out }
+    }
+
+    /// Returns the schema and the rules that it lacks. `Err` is the limit that it exceeds.
+    pub(super) fn run(mut self, source: &'a Value) -> Result<(Value, Vec<String>), String> {
+        let mut schema = self.schema(source, &BTreeSet::new(), 0)?;
+        while let Some((name, source)) = self.pending.pop() {
+            schema["$defs"][name] = self.schema(source, &BTreeSet::new(), 0)?;
+        }
+        Ok((schema, self.left_out.into_iter().collect()))
+    }
+
+    /// `inherited` has the write-only properties of the schemas around it for the same value.
+    fn schema(
+        &mut self,
+        source: &'a Value,
+        inherited: &BTreeSet<&'a str>,
+        depth: usize,
+    ) -> Result<Value, String> {
+        self.bytes += "{}".len();
+        if self.bytes > SCHEMA_BYTES {
+            return Err(format!("must be at most {SCHEMA_BYTES} bytes"));
+        }
+        if depth > DEPTH {
+            return Err(format!("must have at most {DEPTH} nested schemas"));
+        }
+        let Value::Object(fields) = source else { return Ok(Value::Bool(source != false)) };
+        let mut rules = Map::new();
+        let reference = source["$ref"].as_str();
+        // Before OpenAPI 3.1, the siblings of a reference mean nothing.
+        if reference.is_none() || self.document.version == Version::OpenApi31 {
+            let write_only = &composition::write_only(self.document, source) | inherited;
+            rules = keyword::rules(fields, &write_only);
+            self.bytes += json!(rules).to_string().len() - "{}".len();
+            for (keyword, value) in entries(source) {
+                rules.extend(self.nested(source, keyword, value, &write_only, depth + 1)?);
+            }
+            self.add_patterns(source, &mut rules);
+        }
+        rules.extend(reference.and_then(|one| self.refer(one)).map(|one| ("$ref".into(), one)));
+        Ok(if keyword::is_nullable(source) { keyword::or_null(rules) } else { rules.into() })
+    }
+
+    /// Translates a keyword that holds other schemas.
+    fn nested(
+        &mut self,
+        parent: &'a Value,
+        keyword: &str,
+        value: &'a Value,
+        write_only: &BTreeSet<&'a str>,
+        depth: usize,
+    ) -> Result<Option<(String, Value)>, String> {
+        let none = BTreeSet::new();
+        // A discriminator chooses the branch, so several may match.
+        let may_overlap = self.is_lenient || parent.get("discriminator").is_some();
+        let keyword = match keyword {
+            "oneOf" if may_overlap && parent.get("anyOf").is_some() => return Ok(None),
+            "oneOf" if may_overlap => "anyOf",
+            "not" | "if" | "then" | "else" | "unevaluatedItems" | "unevaluatedProperties"
+                if self.is_lenient =>
+            {
+                return Ok(None);
+            }
+            "items" if value.is_array() => "prefixItems",
+            other => other,
+        };
+        let translated = match keyword {
+            "anyOf" | "oneOf" if composition::is_circular(self.document, parent, value) => {
+                self.left_out.insert("a choice between schemas that extend their parent".into());
+                return Ok(None);
+            }
+            "allOf" | "anyOf" | "oneOf" | "prefixItems" if value.get(0).is_some() => {
+                let inherited = if keyword == "prefixItems" { &none } else { write_only };
+                items(value)
+                    .map(|one| self.schema(one, inherited, depth))
+                    .collect::<Result<_, _>>()?
+            }
+            "properties" | "patternProperties" | "dependentSchemas" if value.is_object() => {
+                let mut schemas = Map::new();
+                for (name, one) in entries(value) {
+                    self.bytes += name.len() + "\"\":".len();
+                    schemas.insert(name.to_owned(), self.schema(one, &none, depth)?);
+                }
+                schemas.into()
+            }
+            "items"
+            | "additionalProperties"
+            | "contains"
+            | "propertyNames"
+            | "not"
+            | "if"
+            | "then"
+            | "else"
+            | "unevaluatedItems"
+            | "unevaluatedProperties"
+                if value.is_object() || value.is_boolean() =>
+            {
+                self.schema(value, &none, depth)?
+            }
+            _ => return Ok(None),
+        };
+        Ok(Some((keyword.to_owned(), translated)))
+    }
+
+    /// Keeps the patterns that an agent can compile.
+    fn add_patterns(&mut self, source: &Value, rules: &mut Map<String, Value>) {
+        if let Some(pattern) = source["pattern"].as_str().filter(|one| self.compiles(one)) {
+            rules.insert("pattern".to_owned(), json!(pattern));
+        }
+        let Some(Value::Object(mut schemas)) = rules.remove("patternProperties") else { return };
+        let count = schemas.len();
+        schemas.retain(|pattern, _| self.compiles(pattern));
+        if schemas.len() < count {
+            // The properties of a dropped pattern would count as additional.
+            rules.remove("additionalProperties");
+        }
+        if !schemas.is_empty() {
+            rules.insert("patternProperties".to_owned(), schemas.into());
+        }
+    }
+
+    fn compiles(&mut self, pattern: &str) -> bool {
+        let known = self.patterns.entry(pattern.to_owned());
+        let compiles = *known.or_insert_with(|| is_pattern(pattern));
+        if !compiles {
+            let line = format!("the pattern `{pattern}` of the schema: an agent cannot compile it");
+            self.left_out.insert(line);
+        }
+        compiles
+    }
+
+    /// Returns the reference into `$defs`, or `None` if its target is unknown.
+    fn refer(&mut self, reference: &'a str) -> Option<Value> {
+        if !self.names.contains_key(reference) {
+            let target = self.document.target(reference);
+            let report = |why| self.left_out.insert(format!("a part of the schema: {why}"));
+            let target = target.map_err(report).ok()?;
+            let name = unique(&definition_name(reference), '_', &mut self.taken);
+            self.pending.push((name.clone(), target));
+            self.names.insert(reference, name);
+        }
+        let pointer = format!("#/$defs/{}", self.names.get(reference)?);
+        self.bytes += pointer.len();
+        Some(pointer.into())
+    }
+}
+
+/// The last part of a reference, in characters that a pointer need not escape.
+fn definition_name(reference: &str) -> String {
+    let last = reference.rsplit('/').next().unwrap_or(reference);
+    let last = last.replace("~1", "_").replace("%20", "_");
+    let name = last.replace(|c: char| !c.is_ascii_alphanumeric() && !".-".contains(c), "_");
+    if name.is_empty() { "_".to_owned() } else { name }
+}

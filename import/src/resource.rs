@@ -1,0 +1,71 @@
+//! The form of monitors, status pages and channels in the files for `apply`.
+
+use super::channel::Channel;
+use super::draft::{Draft, each_text};
+use crate::minimal::remove_defaults;
+use crate::variables::escape;
+use hyperverge_protocol::monitor::MonitorSpec;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+#[derive(Debug, Serialize)]
+#[serde(tag = "kind")]
+pub(super) struct StatusPage {
+    pub(super) name: String,
+    pub(super) title: String,
+    pub(super) published: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) host: Option<String>,
+    pub(super) groups: Vec<Group>,
+}
+
+#[derive(Debug, Serialize)]
+pub(super) struct Group {
+    pub(super) name: String,
+    pub(super) parts: Vec<Part>,
+}
+
+#[derive(Debug, Serialize)]
+pub(super) struct Part {
+    pub(super) name: String,
+    pub(super) monitors: Vec<String>,
+}
+
+/// A monitor without its defaults.
+pub(super) fn of(monitor: &Draft) -> Value {
+    let mut resource = json!(monitor.spec);
+    remove_defaults(&mut resource, |it| MonitorSpec::deserialize(it).ok());
+    if let Some(schema) = &monitor.schema {
+        resource["warn"]["schema"] = schema.clone();
+    }
+    if !monitor.has_variables {
+        escape(&mut resource);
+    }
+    for (name, placeholder) in &monitor.secrets {
+        let variable = format!("${{{name}}}");
+        each_text(&mut resource, &mut |text| *text = text.replace(placeholder, &variable));
+    }
+    // In a file, `kind` is the kind of the resource.
+    if let Some(kind) = resource.get("kind").cloned() {
+        resource["type"] = kind;
+    }
+    resource["kind"] = json!("Monitor");
+    for (field, text) in &monitor.variables {
+        resource[field] = json!(text);
+    }
+    resource
+}
+
+pub(super) fn of_page(page: &StatusPage) -> Value {
+    let mut resource = json!(page);
+    escape(&mut resource);
+    resource
+}
+
+pub(super) fn of_channel(channel: &Channel) -> Value {
+    let mut resource = json!(channel);
+    if !channel.has_variables {
+        escape(&mut resource);
+    }
+    resource
+}

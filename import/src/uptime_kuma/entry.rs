@@ -1,0 +1,169 @@
+//! A monitor as Uptime Kuma stores it. Every monitor has the fields of all types.
+
+use crate::loose;
+use hyperverge_protocol::monitor::{Method, RecordType};
+use serde::Deserialize;
+use serde_json::Value;
+
+/// The fields have the names of the database's columns. An alias is the name in a backup.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(super) struct Entry {
+    pub(super) name: String,
+    pub(super) r#type: String,
+    pub(super) active: Option<bool>,
+    /// In seconds, as the next two.
+    pub(super) interval: f64,
+    pub(super) timeout: f64,
+    #[serde(alias = "retryInterval")]
+    pub(super) retry_interval: f64,
+    pub(super) maxretries: Option<u32>,
+    #[serde(alias = "upsideDown")]
+    pub(super) upside_down: bool,
+    pub(super) tags: Vec<Value>,
+    #[serde(rename = "notificationIDList")]
+    pub(super) notifications: Value,
+    pub(super) conditions: Value,
+    #[serde(alias = "ipFamily")]
+    pub(super) ip_family: String,
+    pub(super) hostname: String,
+    pub(super) port: Option<u32>,
+    #[serde(alias = "ignoreTls")]
+    pub(super) ignore_tls: bool,
+
+    pub(super) url: String,
+    pub(super) method: Method,
+    /// A person types them as JSON, which may be broken.
+    pub(super) headers: Value,
+    pub(super) body: Option<String>,
+    #[serde(alias = "httpBodyEncoding")]
+    pub(super) http_body_encoding: Option<String>,
+    pub(super) maxredirects: Option<u32>,
+    #[serde(alias = "authMethod")]
+    pub(super) auth_method: String,
+    pub(super) basic_auth_user: String,
+    pub(super) basic_auth_pass: String,
+    pub(super) bearer_token: String,
+    pub(super) oauth_token_url: String,
+    pub(super) oauth_client_id: String,
+    pub(super) oauth_client_secret: String,
+    pub(super) oauth_scopes: String,
+    pub(super) oauth_audience: String,
+    #[serde(alias = "tlsCa")]
+    pub(super) tls_ca: Option<String>,
+    #[serde(alias = "tlsCert")]
+    pub(super) tls_cert: Option<String>,
+    #[serde(alias = "tlsKey")]
+    pub(super) tls_key: Option<String>,
+    #[serde(alias = "proxyId")]
+    pub(super) proxy_id: Option<String>,
+    #[serde(alias = "accepted_statuscodes")]
+    pub(super) accepted_statuscodes_json: Vec<String>,
+    #[serde(alias = "jsonPath")]
+    pub(super) json_path: String,
+    #[serde(alias = "jsonPathOperator")]
+    pub(super) json_path_operator: Option<String>,
+    #[serde(alias = "expectedValue")]
+    pub(super) expected_value: String,
+    pub(super) keyword: String,
+    #[serde(alias = "invertKeyword")]
+    pub(super) invert_keyword: bool,
+    #[serde(alias = "expiryNotification")]
+    pub(super) expiry_notification: bool,
+    #[serde(alias = "wsSubprotocol")]
+    pub(super) ws_subprotocol: Option<String>,
+
+    pub(super) dns_resolve_type: RecordType,
+    pub(super) dns_resolve_server: String,
+    #[serde(alias = "smtpSecurity")]
+    pub(super) smtp_security: String,
+
+    #[serde(alias = "databaseConnectionString")]
+    pub(super) database_connection_string: String,
+    #[serde(alias = "databaseQuery")]
+    pub(super) database_query: String,
+    /// Also the password of a `mysql` monitor.
+    #[serde(alias = "radiusPassword")]
+    pub(super) radius_password: Option<String>,
+
+    #[serde(alias = "grpcUrl")]
+    pub(super) grpc_url: String,
+    #[serde(alias = "grpcEnableTls")]
+    pub(super) grpc_enable_tls: bool,
+    #[serde(alias = "grpcServiceName")]
+    pub(super) grpc_service_name: String,
+    #[serde(alias = "grpcMethod")]
+    pub(super) grpc_method: String,
+    #[serde(alias = "grpcBody")]
+    pub(super) grpc_body: Value,
+}
+
+/// Fields whose text is JSON.
+const JSON: [&str; 8] = [
+    "accepted_statuscodes",
+    "accepted_statuscodes_json",
+    "conditions",
+    "grpcBody",
+    "grpc_body",
+    "headers",
+    "notificationIDList",
+    "tags",
+];
+
+/// Uptime Kuma's own records. These lists have keys in lower case and without `_`.
+const RECORDS: &str = "childrenids createddate dnslastresult forceinactive id includesensitivedata \
+    maintenance parent path pathname pushtoken screenshot userid weight";
+/// Beginnings of keys that only a type or a login uses that the report names as a whole.
+const OF_OTHER_TYPES: &str = "authdomain authworkstation docker game grpcprotobuf \
+    kafka location manual mqtt oauth rabbitmq radius remotebrowser snmp systemservice";
+/// The defaults of options that are not converted, besides `false` and 0.
+const DEFAULTS: [(&str, &str); 11] = [
+    ("expectedtlsalert", "none"),
+    ("ntprootdispersionthreshold", "500"),
+    ("ntpstratumthreshold", "5"),
+    ("ntptimeoffsetthreshold", "1000"),
+    ("packetsize", "56"),
+    ("pingcount", "1"),
+    ("pingcount", "3"),
+    ("pingnumeric", "1"),
+    ("pingperrequesttimeout", "2"),
+    ("responsemaxlength", "1024"),
+    ("saveerrorresponse", "1"),
+];
+
+/// Parses the fields that hold JSON, and adds what older versions lack.
+pub(super) fn normalised(mut entry: Value) -> Value {
+    // Versions before the choice of a method have only the user. Later, null means no sign-in.
+    if let Some(fields) = entry.as_object_mut()
+        && !fields.contains_key("authMethod")
+    {
+        fields.entry("auth_method").or_insert_with(|| "basic".into());
+    }
+    // Lists that people write leave out the usual type, and have a `url` for every type.
+    if entry.is_object() && loose::is_empty(&entry["type"]) && entry["url"].is_string() {
+        entry["type"] = "http".into();
+    }
+    if entry["type"] == "ping" && loose::is_empty(&entry["hostname"]) {
+        entry["hostname"] = entry["url"].clone();
+    }
+    for key in JSON {
+        if let Some(value) = entry.get_mut(key)
+            && let Some(parsed) = value.as_str().and_then(|text| serde_json::from_str(text).ok())
+        {
+            *value = parsed;
+        }
+    }
+    entry
+}
+
+pub(super) fn is_neutral(key: &str, value: &Value) -> bool {
+    let key = key.to_lowercase().replace('_', "");
+    let text = match loose::plain::<bool>(value) {
+        Some(is_on) => u8::from(is_on).to_string(),
+        None => loose::plain(value).unwrap_or_default(),
+    };
+    text == "0"
+        || RECORDS.split(' ').any(|record| key == record)
+        || OF_OTHER_TYPES.split(' ').any(|begin| key.starts_with(begin))
+        || DEFAULTS.contains(&(&key, &text))
+}

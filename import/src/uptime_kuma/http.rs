@@ -1,0 +1,121 @@
+//! Converts the monitors of Uptime Kuma that send an HTTP request.
+
+use super::entry::Entry;
+use crate::draft::Draft;
+use crate::loose;
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use hyperverge_protocol::monitor::{Auth, Basic, Kind, Oauth2};
+use std::collections::BTreeMap;
+
+/// Uptime Kuma's default, which becomes the default here.
+const USUAL_REDIRECTS: u32 = 10;
+/// Uptime Kuma warns 21, 14 and 7 days before a certificate expires.
+pub(super) const CERTIFICATE_DAYS: u32 = 21;
+
+/// `word` is the monitor's type.
+pub(super) fn convert(entry: &Entry, word: &str) -> Result<Draft, String> {
+    let mut draft = Draft::new(Kind::Http, &entry.url);
+    draft.spec.http.headers = headers(entry, &mut draft);
+    draft.spec.http.auth = auth(entry, &mut draft);
+    let spec = &mut draft.spec;
+    spec.http.method = entry.method;
+    spec.http.body.clone_from(&entry.body);
+    spec.http.verify = !entry.ignore_tls;
+    if let Some(redirects) = entry.maxredirects.filter(|most| *most != USUAL_REDIRECTS) {
+        spec.http.redirects = u8::try_from(redirects).unwrap_or(u8::MAX);
+    }
+    if !entry.accepted_statuscodes_json.is_empty() {
+        let codes = entry.accepted_statuscodes_json.iter().flat_map(|text| text.split(','));
+        let codes: Result<_, &str> = codes.map(str::parse).collect();
+        spec.expect.status = codes.map_err(|rule| format!("each accepted status {rule}"))?;
+    }
+    if entry.expiry_notification && spec.target.starts_with("https:") {
+        spec.warn.certificate_days = Some(CERTIFICATE_DAYS);
+    }
+    let has_type = spec.http.headers.keys().any(|name| name.eq_ignore_ascii_case("content-type"));
+    if entry.body.as_ref().is_some_and(|body| !body.trim().is_empty()) && !has_type {
+        let media_type = match entry.http_body_encoding.as_deref() {
+            Some("form") => "application/x-www-form-urlencoded",
+            Some("xml") => "text/xml; charset=utf-8",
+            _ => "application/json",
+        };
+        spec.http.headers.insert("Content-Type".to_owned(), media_type.to_owned());
+    }
+    match word {
+        // A monitor keeps its keyword when its type changes. Only `keyword` uses it.
+        "keyword" => draft.expect_text(&entry.keyword, !entry.invert_keyword),
+        "json-query" => match super::assertion::json_query(entry) {
+            Some(assertion) => draft.spec.assert.push(assertion),
+            None => draft.pause("its JSON query: write it in `assert`"),
+        },
+        _ => {}
+    }
+    if entry.proxy_id.is_some() {
+        draft.pause("its proxy: set `http.proxy`");
+    }
+    Ok(draft)
+}
+
+pub(super) fn websocket(entry: &Entry) -> Draft {
+    let mut draft = Draft::new(Kind::Websocket, &entry.url);
+    let mut headers = headers(entry, &mut draft);
+    // Agents of version 0.2.0 know only the header.
+    let authorization = match auth(entry, &mut draft) {
+        Some(Auth::Bearer(token)) => Some(format!("Bearer {token}")),
+        Some(Auth::Basic(Basic { username, password })) => {
+            Some(format!("Basic {}", STANDARD.encode(format!("{username}:{password}"))))
+        }
+        other => {
+            draft.spec.http.auth = other;
+            None
+        }
+    };
+    for (name, value) in
+        [("Authorization", authorization), ("Sec-WebSocket-Protocol", entry.ws_subprotocol.clone())]
+    {
+        headers.extend(value.map(|value| (name.to_owned(), value)));
+    }
+    draft.spec.websocket.headers = headers;
+    draft.spec.tls.verify = !entry.ignore_tls;
+    if entry.accepted_statuscodes_json.iter().any(|code| code != "1000") {
+        draft.leave_out("its accepted close codes");
+    }
+    draft
+}
+
+fn headers(entry: &Entry, draft: &mut Draft) -> BTreeMap<String, String> {
+    loose::plain(&entry.headers).unwrap_or_else(|| {
+        draft.leave_out("its headers, which are not a JSON object of texts");
+        BTreeMap::new()
+    })
+}
+
+fn auth(entry: &Entry, draft: &mut Draft) -> Option<Auth> {
+    let (username, password) = (entry.basic_auth_user.clone(), entry.basic_auth_pass.clone());
+    match entry.auth_method.as_str() {
+        "bearer" if !entry.bearer_token.is_empty() => {
+            Some(Auth::Bearer(entry.bearer_token.clone()))
+        }
+        "basic" if !username.is_empty() => Some(Auth::Basic(Basic { username, password })),
+        "oauth2-cc" => Some(Auth::Oauth2(Oauth2 {
+            token_url: entry.oauth_token_url.clone(),
+            client_id: entry.oauth_client_id.clone(),
+            client_secret: entry.oauth_client_secret.clone(),
+            scopes: entry.oauth_scopes.split_whitespace().map(str::to_owned).collect(),
+            audience: Some(entry.oauth_audience.clone()).filter(|audience| !audience.is_empty()),
+        })),
+        "" | "basic" | "bearer" | "null" => None,
+        "mtls" if draft.spec.target.starts_with("https:") => {
+            let tls = &mut draft.spec.tls;
+            tls.ca.clone_from(&entry.tls_ca);
+            tls.certificate.clone_from(&entry.tls_cert);
+            tls.key.clone_from(&entry.tls_key);
+            None
+        }
+        other => {
+            draft.pause(&format!("its sign-in by `{other}`"));
+            None
+        }
+    }
+}

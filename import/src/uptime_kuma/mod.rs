@@ -1,0 +1,153 @@
+//! Converts a backup or a database of Uptime Kuma.
+
+mod assertion;
+mod connection;
+pub(crate) mod database;
+mod entry;
+mod http;
+mod monitor;
+mod notification;
+#[cfg(test)]
+mod tests;
+
+use super::file::document;
+use super::imported::{Imported, slug, title, unique};
+use super::loose;
+use super::resource::{Group, Part, StatusPage};
+use anyhow::{Context, Result};
+use notification::Channels;
+use serde::Deserialize;
+use serde_json::{Value, json};
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::Read;
+use std::path::Path;
+
+pub(crate) const DATABASE: &[u8] = b"SQLite format 3";
+
+/// Entries are read one by one, so that a bad one does not stop the others.
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct Backup {
+    /// A list, or an object with the ids as keys.
+    #[serde(alias = "monitors")]
+    monitor_list: Value,
+    #[serde(alias = "notifications")]
+    notification_list: Vec<Value>,
+    /// Only a database has them.
+    pages: Vec<Value>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Page {
+    name: String,
+    title: String,
+    published: bool,
+    host: Option<String>,
+    groups: Vec<PageGroup>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct PageGroup {
+    name: String,
+    /// Their ids.
+    monitors: Vec<String>,
+}
+
+/// The title in Uptime Kuma and the name here of each monitor, by its id.
+type Names = BTreeMap<String, (String, String)>;
+
+pub async fn read(path: &Path) -> Result<Imported> {
+    let mut begin = Vec::new();
+    std::fs::File::open(path)
+        .and_then(|file| file.take(DATABASE.len() as u64).read_to_end(&mut begin))
+        .with_context(|| format!("reading {}", path.display()))?;
+    Ok(convert(&if begin == DATABASE { database::read(path).await? } else { document(path)? }))
+}
+
+pub(super) fn convert(file: &Value) -> Imported {
+    let mut imported = Imported::default();
+    let read = imported.read("the file", &as_backup(file), |key, _| key == "version");
+    let backup: Backup = read.unwrap_or_default();
+    let entries = match backup.monitor_list {
+        Value::Null => Vec::new(),
+        Value::Array(list) => list,
+        Value::Object(by_id) => by_id.into_values().collect(),
+        other => vec![other],
+    };
+    let channels = Channels::add(&backup.notification_list, &mut imported);
+    let mut names = Names::new();
+    let paused = in_paused_groups(&entries);
+    for mut entry in entries.into_iter().map(entry::normalised) {
+        let (id, title) = (title(&entry, "id", ""), title(&entry, "name", "monitor"));
+        let follows_group = paused.contains(&id) && !is_paused(&entry);
+        if follows_group {
+            entry["active"] = false.into();
+        }
+        let name = imported.add_entry(&title, &entry, entry::is_neutral, |entry| {
+            monitor::convert(entry, &channels)
+        });
+        if follows_group && name.is_some() {
+            imported.leave_out(&title, "its group, which is paused. The monitor is paused");
+        }
+        names.extend(name.map(|name| (id, (title, name))));
+    }
+    for entry in &backup.pages {
+        let page = imported.read(&title(entry, "name", "status page"), entry, |_, _| false);
+        imported.pages.extend(page.map(|page| status_page(page, &names)));
+    }
+    imported
+}
+
+/// Scripts keep a bare list, the monitors by their ids, or one monitor.
+fn as_backup(file: &Value) -> Value {
+    let is_monitor = |entry: &Value| entry["type"].is_string() || entry["url"].is_string();
+    match file {
+        Value::Object(_) if is_monitor(file) => json!({ "monitorList": [file] }),
+        Value::Object(fields) if !fields.values().all(is_monitor) => file.clone(),
+        _ => json!({ "monitorList": file }),
+    }
+}
+
+fn is_paused(entry: &Value) -> bool {
+    loose::plain(&entry["active"]) == Some(false)
+}
+
+/// The ids of the entries below a paused group, at any depth.
+fn in_paused_groups(entries: &[Value]) -> BTreeSet<String> {
+    let mut children: BTreeMap<String, Vec<String>> = BTreeMap::new();
+    for entry in entries.iter().filter(|entry| !loose::is_empty(&entry["id"])) {
+        children.entry(title(entry, "parent", "")).or_default().push(title(entry, "id", ""));
+    }
+    children.remove("");
+    let paused = entries.iter().filter(|entry| is_paused(entry));
+    let mut open: Vec<String> = paused.map(|entry| title(entry, "id", "")).collect();
+    let mut found = BTreeSet::new();
+    while let Some(group) = open.pop() {
+        let below = children.remove(&group).unwrap_or_default();
+        found.extend(below.iter().cloned());
+        open.extend(below);
+    }
+    found
+}
+
+fn status_page(page: Page, names: &Names) -> StatusPage {
+    // The names of a page's parts must differ.
+    let mut taken = BTreeSet::new();
+    let mut part = |id: &String| {
+        let (title, monitor) = names.get(id)?;
+        Some(Part { name: unique(title, ' ', &mut taken), monitors: vec![monitor.clone()] })
+    };
+    let group = |PageGroup { name, monitors }| Group {
+        name,
+        parts: monitors.iter().filter_map(&mut part).collect(),
+    };
+    StatusPage {
+        name: slug(&page.name),
+        title: page.title,
+        published: page.published,
+        host: page.host,
+        groups: page.groups.into_iter().map(group).collect(),
+    }
+}

@@ -1,0 +1,149 @@
+//! Options of Uptime Kuma that change what a monitor sends or means.
+
+use super::convert;
+use crate::resource;
+use crate::tests::{assert_gives, yaml};
+use serde_json::json;
+
+#[test]
+fn ports_keep_their_tls_and_number() {
+    let file = r#"
+monitorList:
+  - &a { name: a, type: port, hostname: a.example, port: 465, smtpSecurity: secure, expiryNotification: true }
+  - { <<: *a, name: b, port: 143, smtpSecurity: starttls }
+  - { <<: *a, name: c, port: 5222, smtpSecurity: starttls }
+  - { <<: *a, name: d, expiryNotification: false }
+  - { name: e, type: dns, hostname: a.example, port: 5353, dns_resolve_server: "2001:db8::1" }
+"#;
+    let monitors = r#"
+- &a { name: a, type: tls, target: "a.example:465", warn: { certificate_days: 21 } }
+- { <<: *a, name: b, target: "a.example:143", tls: { starttls: imap } }
+- { <<: *a, name: c, target: "a.example:5222", enabled: false }
+- { name: d, type: tcp, target: "a.example:465" }
+- { name: e, type: dns, target: a.example, dns: { server: "[2001:db8::1]:5353" } }
+"#;
+    let report = ["c: its STARTTLS: name the protocol in `tls.starttls`. The monitor is paused"];
+    assert_gives(&convert(&yaml(file)), monitors, &report);
+}
+
+#[test]
+fn reversed_job_and_child_of_paused_group_are_paused() {
+    let file = r#"
+monitorList:
+  - { id: 1, name: child, type: ping, hostname: a.example, parent: 2, active: 1 }
+  - { id: 2, name: inner, type: group, parent: 3, active: 1 }
+  - { id: 3, name: outer, type: group, active: 0 }
+  - { id: 4, name: free, type: ping, hostname: a.example }
+  - { id: 5, name: job, type: push, upsideDown: true }
+"#;
+    let monitors = r#"
+- { name: child, type: icmp, target: a.example, enabled: false }
+- { name: free, type: icmp, target: a.example }
+- { name: job, type: heartbeat, target: job, enabled: false }
+"#;
+    let report = [
+        "child: its group, which is paused. The monitor is paused",
+        "inner: a group: its monitors are imported without it",
+        "outer: a group: its monitors are imported without it",
+        "job: its address for reports: the page of the new monitor shows another one",
+        "job: its upside down mode: a `heartbeat` monitor is up while its job reports. The monitor is paused",
+    ];
+    assert_gives(&convert(&yaml(file)), monitors, &report);
+}
+
+#[test]
+fn request_has_only_what_kuma_sends() {
+    let file = r#"
+monitorList:
+  - &a { name: a, type: http, url: "https://a.example", method: POST, body: "{}", authMethod: ~, basic_auth_user: old }
+  - { <<: *a, name: b, body: a=1, httpBodyEncoding: form }
+  - { <<: *a, name: c, headers: '{"content-type": "text/plain"}' }
+"#;
+    let monitors = r#"
+- &a { name: a, target: "https://a.example", http: { method: POST, body: "{}", headers: { Content-Type: application/json } } }
+- { <<: *a, name: b, http: { method: POST, body: a=1, headers: { Content-Type: application/x-www-form-urlencoded } } }
+- { <<: *a, name: c, http: { method: POST, body: "{}", headers: { content-type: text/plain } } }
+"#;
+    assert_gives(&convert(&yaml(file)), monitors, &[]);
+}
+
+#[test]
+fn mutual_tls_keeps_certificate_and_key() {
+    let pem = |label: &str| format!("-----BEGIN {label}-----\nAAAA\n-----END {label}-----\n");
+    let (certificate, key) = (pem("CERTIFICATE"), pem("PRIVATE KEY"));
+    let entry = json!({
+        "type": "http", "url": "https://a.example", "authMethod": "mtls",
+        "tlsCa": certificate, "tlsCert": certificate, "tlsKey": key,
+    });
+    let tls = json!({ "ca": certificate, "certificate": certificate, "key": key });
+    let monitors = json!([{ "name": "monitor", "target": "https://a.example", "tls": tls }]);
+    assert_gives(&convert(&json!({ "monitorList": [entry] })), &monitors.to_string(), &[]);
+}
+
+#[test]
+fn texts_are_no_variables() {
+    let file = r#"
+monitorList: [{ name: a, type: keyword, url: "https://a.example", keyword: "${price}", invertKeyword: true }]
+pages: [{ name: shop, title: "${shop}" }]
+"#;
+    let imported = convert(&yaml(file));
+    let monitors =
+        r#"[{ name: a, target: "https://a.example", expect: { body_without: "$${price}" } }]"#;
+    let report = [
+        "a: the search for a forbidden text after the first 1 MiB of a body. This holds for all such monitors",
+    ];
+    assert_gives(&imported, monitors, &report);
+    assert_eq!(resource::of_page(&imported.pages[0])["title"], "$${shop}");
+}
+
+#[test]
+fn oauth2_keeps_its_client_credentials_and_audience() {
+    let file = r#"
+monitorList:
+  - &a { name: a, type: http, url: "https://a.example", authMethod: oauth2-cc, oauth_token_url: "https://id.example/token",
+      oauth_client_id: probe, oauth_client_secret: made-up, oauth_auth_method: client_secret_basic, oauth_scopes: ~ }
+  - { <<: *a, name: b, oauth_scopes: "read  list", oauth_audience: orders }
+"#;
+    let monitors = r#"
+- { name: a, target: "https://a.example", http: { auth: { oauth2: &client {
+    token_url: "https://id.example/token", client_id: probe, client_secret: made-up } } } }
+- { name: b, target: "https://a.example", http: { auth: { oauth2: { <<: *client, scopes: [read, list], audience: orders } } } }
+"#;
+    assert_gives(&convert(&yaml(file)), monitors, &[]);
+}
+
+#[test]
+fn bare_list_keeps_queries_and_conditions() {
+    let file = r#"
+- &a { name: a, type: json-query, url: "https://a.example", jsonPath: "$.a[0].b", expectedValue: 5 }
+- { <<: *a, name: b, jsonPath: $count(a) }
+- { name: c, type: dns, hostname: a.example, conditions: [
+    { operator: equals, value: 192.0.2.1 }, { andOr: or, operator: not_starts_with, value: "10." }] }
+"#;
+    let monitors = r#"
+- { name: a, target: "https://a.example", assert: ['string(response.json()["a"][0]["b"]) == "5"'] }
+- { name: b, target: "https://a.example", enabled: false }
+- { name: c, type: dns, target: a.example,
+    assert: ['dns.answers.exists(record, (record == "192.0.2.1" || !(record.startsWith("10."))))'] }
+"#;
+    let report = ["b: its JSON query: write it in `assert`. The monitor is paused"];
+    assert_gives(&convert(&yaml(file)), monitors, &report);
+}
+
+#[test]
+fn monitor_names_the_channels_of_its_notifications() {
+    let file = r#"
+notificationList:
+  - { id: 1, name: Phone, config: '{"type": "ntfy", "ntfyserverurl": "https://a.example/", "ntfytopic": "b"}' }
+  - { id: 2, name: Other, config: '{"type": "gotify"}' }
+monitorList: [{ name: a, url: "https://a.example", notificationIDList: { "1": true, "2": true } }]
+"#;
+    let imported = convert(&yaml(file));
+    let report = ["Other: a notification by `gotify`: create a channel, such as a `custom` one"];
+    assert_gives(
+        &imported,
+        r#"[{ name: a, target: "https://a.example", notify: [phone] }]"#,
+        &report,
+    );
+    assert_eq!(resource::of_channel(&imported.channels[0])["config"]["url"], "https://a.example/b");
+}
