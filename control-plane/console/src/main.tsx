@@ -27,6 +27,7 @@ import { clock, plural, showUtc, utc } from "./time";
 
 const Compare = lazy(async () => (await import("./pages/compare")).Compare);
 const EditPage = lazy(async () => (await import("./pages/edit")).EditPage);
+const ImportPage = lazy(async () => (await import("./pages/import")).ImportPage);
 const IncidentPage = lazy(async () => (await import("./pages/incident")).IncidentPage);
 const Incidents = lazy(async () => (await import("./pages/incidents")).Incidents);
 const Maintenance = lazy(async () => (await import("./pages/maintenance")).Maintenance);
@@ -66,6 +67,7 @@ function Content(): JSX.Element {
       if (act === "what-if") return <WhatIf key={id} id={id} />;
       if (act === "at") return <MomentPage key={time} id={id} time={time} />;
       return <MonitorPage key={id} id={id} />;
+    case "import": return <ImportPage />;
     case "incidents": return id ? <IncidentPage key={id} id={id} /> : <Incidents />;
     case "compare": return <Compare />;
     case "regions": return id ? <RegionPage key={id} name={id} /> : <Regions />;

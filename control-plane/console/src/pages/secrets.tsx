@@ -1,8 +1,8 @@
 // Named secrets, which monitors and channels share.
 import type { JSX } from "preact";
 import { isAdmin } from "../access";
-import { useLoad } from "../api/load";
 import { useSecrets } from "../api/secrets";
+import { me as signedInPerson } from "../api/me";
 import { Card, Nothing, Page } from "../parts/page";
 import { NewSecret } from "../parts/secret-forms";
 import { SecretLine } from "../parts/secret-line";
@@ -11,7 +11,7 @@ import { matches, reference } from "../secrets";
 
 export function Secrets(): JSX.Element {
   const { data, error, reload } = useSecrets(15);
-  const me = useLoad("/me").data;
+  const me = signedInPerson.value;
   const text = query.value.get("text") ?? "";
   const shown = data?.filter((secret) => matches(secret, text)) ?? [];
   const none = isAdmin(me) ? "No secret yet." : "No secret yet. An admin can add one.";

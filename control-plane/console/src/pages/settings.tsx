@@ -3,29 +3,33 @@ import type { JSX } from "preact";
 import { isAdmin } from "../access";
 import { signOut } from "../api/client";
 import { useLoad } from "../api/load";
+import { reloadMe, me as signedInPerson } from "../api/me";
 import { colours } from "../colours";
 import { letters } from "../keys";
 import { Account } from "../parts/account";
 import { AuditLog } from "../parts/audit-log";
 import { Action, Tabs } from "../parts/form";
+import { Organisation } from "../parts/organisation";
 import { Card, Page } from "../parts/page";
 import { People } from "../parts/people";
+import { Sources } from "../parts/sources";
 import { ApiTokens } from "../parts/tokens";
 import { narrow, query } from "../routes";
 import { bytes, showUtc, utc } from "../time";
 
 const COLOURS = [["", "System theme"], ["light", "Light"], ["dark", "Dark"]] as const;
 
-const PARTS = [["", "Account"], ["people", "People"], ["tokens", "API tokens"], ["audit", "Audit log"], ["disk", "Database"]] as const;
+const PARTS = [["", "Account"], ["organisation", "Organisation"], ["people", "People"], ["tokens", "API tokens"], ["audit", "Audit log"], ["disk", "Database"]] as const;
 type Part = (typeof PARTS)[number][0];
 
 export function Settings(): JSX.Element {
-  const { data: me, reload } = useLoad("/me");
+  const me = signedInPerson.value;
   const part = (isAdmin(me) ? (query.value.get("part") ?? "") : "") as Part;
   return (
     <Page title="Settings" actions={<Action act={signOut}>Sign out</Action>}>
       {isAdmin(me) && <div class="filter"><Tabs label="Part" value={part} options={PARTS} choose={(word) => narrow({ part: word })} /></div>}
-      {part === "" && me && <><Account me={me} reload={reload} /><Display /></>}
+      {part === "" && me && <><Account me={me} reload={reloadMe} /><Display /></>}
+      {part === "organisation" && me && <><Organisation name={me.organisation.name} /><Sources /></>}
       {part === "people" && me && <People me={me} />}
       {part === "tokens" && <ApiTokens />}
       {part === "audit" && <AuditLog />}

@@ -9,6 +9,9 @@ import { Undo, did } from "../parts/undo";
 import { go, query } from "../routes";
 import { BASE_PATH } from "../base";
 
+/** Enter presses the first button. */
+const WAYS_IN = [["login", "Sign in"], ["register", "Register"]];
+
 /** Over the page that was open when the session ended. */
 export function SignInAgain(): JSX.Element {
   const dialog = useRef<HTMLDialogElement>(null);
@@ -31,6 +34,7 @@ function Entrance(): JSX.Element {
   const [busy, setBusy] = useState(false);
   const [needsCode, setNeedsCode] = useState(false);
   const methods = useLoad("/auth/methods").data;
+  const isFirst = methods?.first_user === true;
   const refusal = query.value.get("refused");
   const [email, setEmail] = useState("");
   const forgot = async (): Promise<void> => {
@@ -64,11 +68,12 @@ function Entrance(): JSX.Element {
   return (
     <form class="card" onSubmit={enter}>
       <h1>HyperVerge</h1>
+      {isFirst && <p>Create the first account. It will own this installation.</p>}
       <Field label="E-mail" name="email" problems={problems}>
         <input name="email" type="email" autocomplete="username" required autofocus value={email} onInput={(event) => setEmail(event.currentTarget.value)} />
       </Field>
       <Field label="Password" name="password" problems={problems}>
-        <input name="password" type="password" autocomplete="current-password" required minLength={8} />
+        <input name="password" type="password" autocomplete={isFirst ? "new-password" : "current-password"} required minLength={8} />
       </Field>
       {needsCode && (
         <Field label="Code of your authenticator, or a recovery code" name="code" problems={problems}>
@@ -77,14 +82,15 @@ function Entrance(): JSX.Element {
       )}
       <Rest problems={problems} shown={["email", "password", "code"]} />
       <div class="inline">
-        <button class="button main" type="submit" name="action" value="login" disabled={busy}>Sign in</button>
-        <button class="button" type="submit" name="action" value="register" disabled={busy}>Register</button>
+        {(isFirst ? WAYS_IN.toReversed() : WAYS_IN).map(([action, text], index) => (
+          <button key={action} class={index === 0 ? "button main" : "button"} type="submit" name="action" value={action} disabled={busy}>{text}</button>
+        ))}
       </div>
       <ProviderButton methods={methods} />
       {refusal && <p class="refusal" role="alert">{refusal}</p>}
-      <Action class="link" act={forgot} disabled={email === ""}>Forgot your password?</Action>
+      {!isFirst && <Action class="link" act={forgot} disabled={email === ""}>Forgot your password?</Action>}
       <Undo />
-      <p class="hint">The first person to register owns this installation. Others are invited.</p>
+      {!isFirst && <p class="hint">To join a team, ask one of its admins for an invitation.</p>}
     </form>
   );
 }

@@ -5,6 +5,7 @@ import { mayTakeOver } from "../access";
 import { answer, api, byId, now } from "../api/client";
 import { useLoad } from "../api/load";
 import type { MadeApiToken, Me, Role } from "../api/types";
+import { me as signedInPerson } from "../api/me";
 import { Action, Field, type Problems, Rest, problemsOf } from "./form";
 import { Card, Nothing } from "./page";
 import { RoleChoice } from "./people";
@@ -16,7 +17,7 @@ const LIVES = [["90", "90 days"], ["365", "a year"], ["", "until it is revoked"]
 
 export function ApiTokens(): JSX.Element {
   const { data, error, reload } = useLoad("/api-tokens", {}, 15);
-  const me = useLoad("/me").data;
+  const me = signedInPerson.value;
   return (
     <Card title="API tokens">
       {data && data.items.length > 0 ? (

@@ -1,0 +1,62 @@
+// What an import would change, and the choice of what to store.
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import { askNow } from "../api/board";
+import { answer, api } from "../api/client";
+import { useRead } from "../api/load";
+import type { Came, CameOf, ImportResult } from "../api/types";
+import { go } from "../routes";
+import { plural } from "../time";
+import { Form } from "./form";
+import { CheckField } from "./inputs";
+import { Card, Nothing } from "./page";
+import { did } from "./undo";
+
+const MAX_REFUSALS_SHOWN = 5;
+
+const rules = ({ errors }: CameOf): string => errors.map(({ field, rule }) => `${field} ${rule}`.trim()).join("; ");
+
+function Effect({ item }: { item: CameOf }): JSX.Element {
+  if (item.action === "refused") return <span class="grow rule">{rules(item)}</span>;
+  if (item.action === "created") return <small class="grow">new</small>;
+  return <span class="grow hint caution">Exists already. Choose it to overwrite: {Object.keys(item.changes).join(", ").replace("applied_by", "source")}</span>;
+}
+
+export function ImportPreview({ source, result }: { source: string; result: ImportResult }): JSX.Element {
+  const apply = (resources: ImportResult["resources"], dry_run: boolean): Promise<Came> =>
+    answer(api.POST("/apply", { body: { source, resources, dry_run, take_over: false } }));
+  const { data: plan, error } = useRead(source, () => apply(result.resources, true));
+  const [choices, setChoices] = useState(new Map<CameOf, boolean>());
+  if (!plan) return <Nothing error={error} loaded={false}> </Nothing>;
+  const isChosen = (item: CameOf): boolean => choices.get(item) ?? item.action === "created";
+  const chosen = new Set(plan.items.filter(isChosen).map(({ index }) => index));
+  const send = async (): Promise<void> => {
+    const { applied, items } = await apply(result.resources.filter((_, index) => chosen.has(index)), false);
+    const refusals = items.filter(({ action }) => action === "refused").slice(0, MAX_REFUSALS_SHOWN);
+    if (!applied) throw new Error(`Nothing was imported. ${refusals.map((item) => `${item.name}: ${rules(item)}.`).join(" ")}`);
+    did(`${plural(items.length, "resource")} imported.`);
+    askNow();
+    go("/");
+  };
+  const omissions = [...new Set(result.left_out.map(({ name, what }) => `${name}: ${what}`))];
+  return (
+    <>
+      {omissions.length > 0 && <Card title="Left out"><ul>{omissions.map((text) => <li key={text} class="message">{text}</li>)}</ul></Card>}
+      <Card title="What to import" aside={plan.unchanged > 0 && <small>{plan.unchanged} imported before and unchanged</small>}>
+        {plan.truncated && <p class="refusal">The preview stopped after too many errors. Resources that it does not list are not imported.</p>}
+        <ul class="lines imported">
+          {plan.items.map((item) => (
+            <li key={item.index} class="channel">
+              <span class="grow">
+                {item.action === "refused" ? item.name : <CheckField label={item.name} value={isChosen(item)} change={(isOn) => setChoices(new Map(choices).set(item, isOn))} />}
+                {" "}<small>{item.kind}</small>
+              </span>
+              <Effect item={item} />
+            </li>
+          ))}
+        </ul>
+        {chosen.size > 0 ? <Form send={send} submit={`Import ${plural(chosen.size, "resource")}`} shown={[]}>{() => null}</Form> : <Nothing loaded>Nothing to import.</Nothing>}
+      </Card>
+    </>
+  );
+}
