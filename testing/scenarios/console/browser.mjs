@@ -9,6 +9,8 @@ const AXE = readFileSync(require.resolve("axe-core/axe.min.js"), "utf8");
 const RULES = ["wcag2a", "wcag2aa", "wcag21aa", "wcag22aa"];
 /** A browser logs each refused request. The tests cause these on purpose. */
 const REFUSALS = ["401", "409", "412", "422"];
+/** It also logs this for plain HTTP on any address but loopback, as in a network namespace. */
+const PLAIN_HTTP = "The Cross-Origin-Opener-Policy header has been ignored";
 const WIDE = { width: 1440, height: 900 };
 export const NARROW = { width: 390, height: 844 };
 const problems = [];
@@ -22,7 +24,7 @@ async function newPage(options) {
   page.on("pageerror", (error) => problems.push(`${page.url()}: ${error}`));
   page.on("console", (message) => {
     const isRefusal = REFUSALS.some((status) => message.text().includes(status));
-    if (message.type() === "error" && !isRefusal) problems.push(`${page.url()}: ${message.text()}`);
+    if (message.type() === "error" && !isRefusal && !message.text().startsWith(PLAIN_HTTP)) problems.push(`${page.url()}: ${message.text()}`);
   });
   return page;
 }
