@@ -3,6 +3,7 @@ import "./styles/tokens.css";
 import "./styles/base.css";
 import "./styles/parts.css";
 import "./styles/pages.css";
+import "./styles/status-pages.css";
 import "./styles/controls.css";
 import "./styles/regions.css";
 import "./colours";

@@ -110,7 +110,7 @@ async function publish(page) {
   await page.getByLabel("Address").fill("acme");
   await page.getByLabel("Group", { exact: true }).fill("Store");
   await page.getByLabel("Part", { exact: true }).fill("Checkout");
-  await page.getByRole("textbox", { name: "Monitors" }).fill("shop");
+  await page.getByRole("combobox", { name: "Monitors" }).fill("shop,");
   await page.frameLocator("iframe").getByText("Checkout").first().waitFor(WITHIN);
   await page.getByRole("button", { name: "Save" }).click();
   await page.getByText("Write a post").click();

@@ -9,6 +9,7 @@ import { incidentBadge, incidentState } from "../incident";
 import { Evidence } from "../parts/evidence";
 import { Action, Tabs } from "../parts/form";
 import { Badge } from "../parts/glyph";
+import { IncidentPost } from "../parts/incident-post";
 import { States } from "../parts/lanes";
 import { Notified } from "../parts/notified";
 import { Card, Nothing, Page } from "../parts/page";
@@ -59,6 +60,7 @@ export function IncidentPage({ id }: { id: string }): JSX.Element {
       {lanes && lanes.regions.length > 0 && (
         <Lanes lanes={lanes} began={Date.parse(incident.started_at)} />
       )}
+      {incident.subject.kind === "monitor" && <IncidentPost incident={incident} />}
       <Evidence id={id} isOver={isOver} />
       <IncidentPaths id={id} />
       <div class="two">

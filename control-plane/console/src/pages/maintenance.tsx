@@ -2,140 +2,83 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { api, byId, now } from "../api/client";
-import { useLoad } from "../api/load";
-import type { Day, MaintenanceWindow, Silence } from "../api/types";
-import { Action, Field, type Problems, Rest, Tabs, problemsOf } from "../parts/form";
+import { useAll } from "../api/load";
+import { may } from "../api/me";
+import { labelTexts } from "../choices";
+import { Action } from "../parts/form";
 import { Glyph } from "../parts/glyph";
 import { Card, Nothing, Page } from "../parts/page";
-import { pairs } from "../parts/typed";
-import { local } from "../parts/when";
+import { Matches } from "../parts/pickers";
+import { inWords } from "../parts/repeats";
+import { type Suppression, SuppressionForm, isWindow, textOf } from "../parts/suppression-form";
 import { full, span } from "../time";
 
-const KINDS = [["maintenance-windows", "Maintenance"], ["silences", "Silence"]] as const;
-type Kind = (typeof KINDS)[number][0];
+const STATES = [["active", "Now"], ["pending", "Upcoming"], ["expired", "Over"]] as const;
+const MAX_OVER = 100;
+const RELOAD_SECONDS = 15;
 
-interface Held {
-  kind: Kind;
-  text: string;
-  one: Silence | MaintenanceWindow;
-}
-
-const STATES: [string, string][] = [["active", "Now"], ["pending", "Upcoming"], ["over", "Over"]];
-
-const stateOf = ({ one }: Held): string => (one.state === "expired" ? "over" : one.state);
-
-/** Days as `Date` numbers them. */
-const DAYS = ["sunday", "monday", "tuesday", "wednesday", "thursday", "friday", "saturday"];
-const ZONE = Intl.DateTimeFormat().resolvedOptions().timeZone;
-const REPEATS = [["", "never"], ["day", "every day"], ["week", "every week"]] as const;
+const lastEnd = (one: Suppression): string => (isWindow(one) && one.repeats?.until) || one.ends_at;
 
 /** When one is or will be. */
-function times(one: Silence | MaintenanceWindow, state: string): string {
-  const repeats = "repeats" in one ? one.repeats : undefined;
-  if (repeats) {
-    const days = repeats.on?.length ? `every ${repeats.on.join(", ")}` : "every day";
-    const next = "next_starts_at" in one && one.next_starts_at ? `, ${state === "active" ? "since" : "next"} ${full(one.next_starts_at)}` : "";
-    return days + next;
+function times(one: Suppression): string {
+  if (isWindow(one) && one.repeats) {
+    if (one.state === "expired") return `${inWords(one.repeats)}, until ${full(lastEnd(one))}`;
+    const next = one.next_starts_at ?? (Date.parse(one.starts_at) > now() ? one.starts_at : undefined);
+    return inWords(one.repeats) + (next ? `, ${one.state === "active" ? "since" : "next"} ${full(next)}` : "");
   }
-  return state === "active" ? `ends in ${span(Date.parse(one.ends_at) - now())}` : `${full(one.starts_at)} to ${full(one.ends_at)}`;
+  return one.state === "active" ? `ends in ${span(Date.parse(one.ends_at) - now())}` : `${full(one.starts_at)} to ${full(one.ends_at)}`;
 }
 
 export function Maintenance(): JSX.Element {
-  const silences = useLoad("/silences", { query: { limit: 100 } }, 10);
-  const windows = useLoad("/maintenance-windows", { query: { limit: 100 } }, 10);
+  const silences = useAll("/silences", RELOAD_SECONDS);
+  const windows = useAll("/maintenance-windows", RELOAD_SECONDS);
+  const [created, setCreated] = useState(0);
   const reload = (): void => {
     silences.reload();
     windows.reload();
   };
-  const all: Held[] = [
-    ...(windows.data?.items.map((one): Held => ({ kind: "maintenance-windows", text: one.name, one })) ?? []),
-    ...(silences.data?.items.map((one): Held => ({ kind: "silences", text: one.comment, one })) ?? []),
-  ];
+  // One that ended before its start has suppressed nothing.
+  const all = [...(windows.data ?? []), ...(silences.data ?? [])].filter((one) => Date.parse(lastEnd(one)) > Date.parse(one.starts_at));
+  all.sort((a, b) => b.id.localeCompare(a.id));
+  const error = silences.error || windows.error;
   return (
     <Page title="Maintenance">
-      <NewHold reload={reload} />
+      {may("editor") && <Card title="Suppress notifications"><SuppressionForm key={created} done={() => { setCreated(created + 1); reload(); }} /></Card>}
       {STATES.map(([state, title]) => {
-        const held = all.filter((one) => stateOf(one) === state);
-        return held.length > 0 && <Card key={state} title={title}><ul class="lines">{held.map((one) => <Line key={one.one.id} held={one} reload={reload} />)}</ul></Card>;
+        const listed = all.filter((one) => one.state === state).slice(0, state === "expired" ? MAX_OVER : undefined);
+        return listed.length > 0 && <Card key={state} title={title}><ul class="lines">{listed.map((one) => <Line key={one.id} one={one} reload={reload} />)}</ul></Card>;
       })}
-      {all.length === 0 && <Nothing error={silences.error || windows.error} loaded={silences.data !== undefined}>No notification is suppressed.</Nothing>}
+      {(all.length === 0 || error) && <Nothing error={error} loaded={Boolean(silences.data && windows.data)}>No notification is suppressed.</Nothing>}
     </Page>
   );
 }
 
-function Line({ held, reload }: { held: Held; reload: () => void }): JSX.Element {
-  const { one, kind, text } = held;
-  const labels = Object.entries(one.matchers.labels ?? {}).map((pair) => pair.join(":"));
-  const state = stateOf(held);
+function Line({ one, reload }: { one: Suppression; reload: () => void }): JSX.Element {
+  const [edited, setEdited] = useState<Suppression>();
+  const { monitors = [], labels = {} } = one.matchers;
+  const names = monitors.includes("*") ? [] : monitors;
+  const wanted = labelTexts(labels).join(", ");
+  const isOpen = one.state !== "expired";
+  const end = async (): Promise<void> => {
+    await (isWindow(one) ? api.DELETE("/maintenance-windows/{id}", byId(one.id)) : api.DELETE("/silences/{id}", byId(one.id)));
+    reload();
+  };
   return (
     <li class="channel">
       <Glyph state="paused" />
-      <span class="grow">
-        <b>{text}</b> <small>{kind === "silences" ? "silence" : "maintenance"} of {[...(one.matchers.monitors ?? []), ...labels].join(", ").replace(/^\*$/, "every monitor")}</small>
-        {state !== "over" && one.unknown_monitors.length > 0 && <span class="rule">no monitor is called {one.unknown_monitors.join(", ")}</span>}
-      </span>
-      <span>{times(one, state)}</span>
-      {state !== "over" && <Action class="button small" act={async () => { await (kind === "silences" ? api.DELETE("/silences/{id}", byId(one.id)) : api.DELETE("/maintenance-windows/{id}", byId(one.id))); reload(); }}>End</Action>}
-    </li>
-  );
-}
-
-function NewHold({ reload }: { reload: () => void }): JSX.Element {
-  const [kind, setKind] = useState<Kind>("maintenance-windows");
-  const [text, setText] = useState("");
-  const [what, setWhat] = useState("");
-  const [from, setFrom] = useState(local(now()));
-  const [to, setTo] = useState(local(now() + 3_600_000));
-  const [again, setAgain] = useState("");
-  const [problems, setProblems] = useState<Problems>({});
-  const add = async (): Promise<void> => {
-    const words = what.split(",").map((word) => word.trim()).filter(Boolean);
-    const labels = pairs(words.filter((word) => /[:=]/.test(word)));
-    const monitors = words.filter((word) => !/[:=]/.test(word));
-    const on = again === "week" ? [DAYS[new Date(from).getDay()] as Day] : [];
-    const repeats = again !== "" && kind !== "silences" ? { repeats: { on, time_zone: ZONE } } : {};
-    const body = {
-      ...repeats,
-      starts_at: new Date(from).toISOString(),
-      ends_at: new Date(to).toISOString(),
-      matchers: { labels, monitors },
-    };
-    try {
-      await (kind === "silences" ? api.POST("/silences", { body: { ...body, comment: text } }) : api.POST("/maintenance-windows", { body: { ...body, name: text } }));
-      setProblems({});
-      setText("");
-      reload();
-    } catch (refused) {
-      setProblems(problemsOf(refused));
-    }
-  };
-  return (
-    <Card title="Suppress notifications">
-      <Tabs label="Kind" value={kind} options={KINDS} choose={setKind} />
-      <div class="grid">
-        <Field label="Why" name="name" also={["comment"]} problems={problems}>
-          <input placeholder="Database upgrade" value={text} onInput={(event) => setText(event.currentTarget.value)} />
-        </Field>
-        <Field label="Monitors or labels" name="matchers" problems={problems} hint="shop, team:payments, or * for all">
-          <input value={what} onInput={(event) => setWhat(event.currentTarget.value)} />
-        </Field>
-        <Field label="From" name="starts_at" problems={problems}>
-          <input type="datetime-local" value={from} onInput={(event) => setFrom(event.currentTarget.value)} />
-        </Field>
-        <Field label="Until" name="ends_at" problems={problems}>
-          <input type="datetime-local" value={to} onInput={(event) => setTo(event.currentTarget.value)} />
-        </Field>
-        {kind === "maintenance-windows" && (
-          <Field label="Repeats" name="repeats" problems={problems} hint={again ? `At the same time in ${ZONE}` : ""}>
-            <select value={again} onChange={(event) => setAgain(event.currentTarget.value)}>
-              {REPEATS.map(([word, text]) => <option key={word} value={word}>{text}</option>)}
-            </select>
-          </Field>
-        )}
+      <div class="grow">
+        <b>{textOf(one)}</b> <small>{isWindow(one) ? "maintenance" : "silence"} of {names.join(", ") || "every monitor"}{wanted && ` with ${wanted}`}</small>
+        {isOpen && one.unknown_monitors.length > 0 && <span class="rule">no monitor is called {one.unknown_monitors.join(", ")}</span>}
+        {isOpen && wanted && !edited && <Matches monitors={names} labels={labels} />}
       </div>
-      <Rest problems={problems} shown={["repeats", "name", "comment", "matchers", "starts_at", "ends_at"]} />
-      <p class="hint">Checks go on. If a monitor still fails at the end, you are notified then.{kind === "maintenance-windows" && " The time counts as maintenance, not as downtime."}</p>
-      <Action class="button main" act={add} disabled={text === "" || what === ""}>Create</Action>
-    </Card>
+      <span>{times(one)}</span>
+      {isOpen && !edited && may("editor") && (
+        <span class="inline">
+          <button type="button" class="button small" onClick={() => setEdited(one)}>Edit</button>
+          <Action class="button small" sure={isWindow(one) && one.repeats ? `End ${one.name} for good? It will not repeat.` : undefined} act={end}>{one.state === "active" ? "End" : "Remove"}</Action>
+        </span>
+      )}
+      {edited && <div class="sunken whole-line"><SuppressionForm stored={edited} done={() => { setEdited(undefined); reload(); }} /></div>}
+    </li>
   );
 }

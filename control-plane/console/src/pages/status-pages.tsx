@@ -1,52 +1,48 @@
 // Status pages: what customers see, and what people write there.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { api, byId } from "../api/client";
-import { useLoad } from "../api/load";
+import { answer, api, byId } from "../api/client";
+import { useAll, useLoad } from "../api/load";
+import { may } from "../api/me";
 import type { StatusPage } from "../api/types";
+import { BASE_PATH } from "../base";
 import { Action } from "../parts/form";
-import { Glyph } from "../parts/glyph";
 import { Card, Nothing, Page } from "../parts/page";
 import { PageEditor } from "../parts/page-editor";
 import { StatusPosts } from "../parts/status-posts";
-import { BASE_PATH } from "../base";
 
 export function StatusPages(): JSX.Element {
-  const { data, error, reload } = useLoad("/status-pages", { query: { limit: 100 } }, 10);
-  const [edited, setEdited] = useState<string | null>(null);
-  const pages = data?.items ?? [];
-  const done = (): void => {
-    setEdited(null);
-    reload();
-  };
+  const { data, error, reload } = useAll("/status-pages", 10);
+  const [edited, setEdited] = useState<{ page?: StatusPage }>();
+  const pages = data ?? [];
+  if (edited) return <Page title="Status pages"><PageEditor page={edited.page} done={() => { setEdited(undefined); reload(); }} /></Page>;
   return (
-    <Page title="Status pages">
+    <Page title="Status pages" actions={may("editor") && <button type="button" class="button main" onClick={() => setEdited({})}>New page</button>}>
       <Card title="Pages">
         {pages.length > 0 ? (
           <ul class="lines">
-            {pages.map((page) => <PageLine key={page.id} page={page} edit={() => setEdited(page.id)} reload={reload} />)}
+            {pages.map((page) => <PageLine key={page.id} page={page} edit={(newest) => setEdited({ page: newest })} reload={reload} />)}
           </ul>
         ) : <Nothing error={error} loaded={data !== undefined}>No status page yet. It tells customers what works, without your monitors' names.</Nothing>}
-        {edited === null && <button type="button" class="button" onClick={() => setEdited("")}>New page</button>}
       </Card>
-      {edited !== null && <PageEditor key={edited} page={pages.find((page) => page.id === edited) ?? null} done={done} />}
-      {pages.length > 0 && <StatusPosts pages={pages} />}
-      {pages.length > 0 && <Subscribers />}
+      {pages.length > 0 && <StatusPosts title="Posts" pages={pages} />}
+      {pages.length > 0 && may("editor") && <Subscribers />}
     </Page>
   );
 }
 
-function PageLine({ page, edit, reload }: { page: StatusPage; edit: () => void; reload: () => void }): JSX.Element {
+function PageLine({ page, edit, reload }: { page: StatusPage; edit: (page: StatusPage) => void; reload: () => void }): JSX.Element {
   return (
     <li class="channel">
-      <Glyph state={page.published ? "up" : "paused"} />
       <span class="grow">
         <b>{page.title}</b> <small>/status/{page.name}{page.published ? "" : ", not published"}</small>
         {page.unknown_monitors.length > 0 && <span class="rule">no monitor is called {page.unknown_monitors.join(", ")}</span>}
       </span>
-      {page.published && <a class="button small" href={`${BASE_PATH}/status/${page.name}`} target="_blank" rel="noreferrer">Open</a>}
-      <button type="button" class="button small" onClick={edit}>Edit</button>
-      <Action class="button small" sure={`Delete ${page.title} with its posts?`} act={async () => { await api.DELETE("/status-pages/{id}", byId(page.id)); reload(); }}>Delete</Action>
+      <span class="inline">
+        {page.published && <a class="button small" href={`${BASE_PATH}/status/${page.name}`} target="_blank" rel="noreferrer">Open</a>}
+        <Action needs="editor" class="button small" act={async () => edit(await answer(api.GET("/status-pages/{id}", byId(page.id))))}>Edit</Action>
+        <Action needs="editor" class="button small" sure={`Delete ${page.title} with its posts and subscribers?`} act={async () => { await api.DELETE("/status-pages/{id}", byId(page.id)); reload(); }}>Delete</Action>
+      </span>
     </li>
   );
 }

@@ -12,6 +12,12 @@ export const TextField = ({ value, change, example, ...field }: PickerProps<stri
   </Field>
 );
 
+export const TimeField = ({ value, change, ...field }: PickerProps<string>): JSX.Element => (
+  <Field {...field}>
+    <input type="datetime-local" value={value} onInput={(event) => change(event.currentTarget.value)} />
+  </Field>
+);
+
 export function ZoneField({ value, change, ...field }: PickerProps<string>): JSX.Element {
   const id = useId();
   return (

@@ -1,125 +1,94 @@
-// A status page's groups and parts, beside how it will look.
+// The form of a status page, beside how it will look.
 import type { JSX } from "preact";
-import { useEffect, useState } from "preact/hooks";
-import { answer, api, byId } from "../api/client";
-import type { StatusPage } from "../api/types";
-import { Action, Field, type Problems, Rest, problemsOf } from "./form";
-import { Card } from "./page";
+import { api, byId } from "../api/client";
+import { type StatusPage, type StatusPageGroup, type StatusPagePart, partWordValues } from "../api/types";
 import { BASE_PATH } from "../base";
+import { slug } from "../choices";
+import { type Change, useDraft } from "./draft";
+import { Form, type Problems } from "./form";
+import { CheckField, SelectField, TextField } from "./inputs";
+import { Ordered } from "./ordered";
+import { Card } from "./page";
+import { AppearanceFields } from "./page-appearance";
+import { PagePreview } from "./page-preview";
+import { Picker } from "./picker";
+import { MonitorPicker } from "./pickers";
 
-type Draft = Pick<StatusPage, "name" | "title" | "published" | "host" | "networks" | "groups">;
+type Draft = Pick<StatusPage, "name" | "title" | "published" | "host" | "networks" | "groups" | "logo" | "colour" | "links" | "embed_in">;
 
-const EMPTY: Draft = { name: "", title: "", published: true, host: "", networks: [], groups: [{ name: "", parts: [{ name: "", monitors: [], state: "automatic" }] }] };
+const PART: StatusPagePart = { name: "", monitors: [], state: "automatic" };
+const GROUP: StatusPageGroup = { name: "", parts: [PART] };
+const EMPTY: Draft = { name: "", title: "", published: true, networks: [], groups: [GROUP], links: [], embed_in: [] };
 
-/** Typing rests for so long before the preview follows. */
-const RESTS_MS = 400;
-const STATES = [["automatic", "as monitors say"], ["up", "up"], ["disrupted", "disrupted"]] as const;
-
-interface EditorProps {
-  page: StatusPage | null;
-  done: () => void;
+function draftOf({ name, title, published, host, networks, groups, logo, colour, links, embed_in }: Draft): Draft {
+  return { name, title, published, host, networks, groups, logo, colour, links, embed_in };
 }
 
-export function PageEditor({ page, done }: EditorProps): JSX.Element {
-  const [draft, setDraft] = useState<Draft>(page ?? EMPTY);
-  const [problems, setProblems] = useState<Problems>({});
-  const [shown, setShown] = useState("");
-  const body = { name: draft.name, title: draft.title, published: draft.published, host: draft.host ?? "", networks: draft.networks, groups: draft.groups };
-  const named = draft.groups.flatMap((group) => group.parts).flatMap((part) => part.monitors ?? []);
-  const lost = page?.unknown_monitors.filter((name) => named.includes(name)) ?? [];
-  const text = JSON.stringify(body);
-  useEffect(() => {
-    const look = async (): Promise<void> => {
-      const { html } = await answer(api.POST("/status-pages/preview", { body: JSON.parse(text) }));
-      setShown(html.replace(/<script.*?<\/script>/, "").replaceAll('"status.', `"${BASE_PATH}/status/status.`));
-    };
-    // What is not complete yet has no preview, and that is no fault.
-    const timer = setTimeout(() => void look().catch(() => undefined), RESTS_MS);
-    return () => clearTimeout(timer);
-  }, [text]);
-  const save = async (): Promise<void> => {
-    try {
-      await (page ? api.PATCH("/status-pages/{id}", { ...byId(page.id), body }) : api.POST("/status-pages", { body }));
-      done();
-    } catch (refused) {
-      setProblems(problemsOf(refused));
-    }
+export function PageEditor({ page, done }: { page?: StatusPage; done: () => void }): JSX.Element {
+  const [body, change] = useDraft(() => draftOf(page ?? EMPTY));
+  const send = async (): Promise<void> => {
+    await (page ? api.PATCH("/status-pages/{id}", { ...byId(page.id, page.revision), body }) : api.POST("/status-pages", { body }));
+    done();
   };
-  const change = (place: number, group: Partial<Draft["groups"][number]>): void =>
-    setDraft({ ...draft, groups: draft.groups.map((one, index) => (index === place ? { ...one, ...group } : one)) });
+  const entries = (["groups", "links"] as const).flatMap((list) => body[list].map((_, place) => `${list}[${place}]`));
   return (
-    <div class="two">
+    <div class="two page-editor">
       <Card title={page ? page.title : "New page"}>
-        <div class="grid">
-          <Field label="Title" name="title" problems={problems}>
-            <input placeholder="Example Store" value={draft.title} onInput={(event) => setDraft({ ...draft, title: event.currentTarget.value })} />
-          </Field>
-          <Field label="Address" name="name" problems={problems} hint={`${location.origin}${BASE_PATH}/status/${draft.name || "…"}`}>
-            <input placeholder="store" value={draft.name} onInput={(event) => setDraft({ ...draft, name: event.currentTarget.value })} />
-          </Field>
-        </div>
-        {lost.length > 0 && <p class="refusal">No monitor is called {lost.join(", ")}. A part with such a name shows no data.</p>}
-        {draft.groups.map((group, place) => (
-          // Groups have no id, and their order is what people see.
-          <Group key={place} at={`groups[${place}]`} group={group} problems={problems} change={(next) => change(place, next)} remove={() => setDraft({ ...draft, groups: draft.groups.filter((_, index) => index !== place) })} />
-        ))}
-        <button type="button" class="button small" onClick={() => setDraft({ ...draft, groups: [...draft.groups, { name: "", parts: [] }] })}>Add a group</button>
-        <label><input type="checkbox" checked={draft.published} onChange={() => setDraft({ ...draft, published: !draft.published })} /> Published</label>
-        <div class="grid">
-          <Field label="Host of its own" name="host" problems={problems} hint="Optional. Point this name at the control plane.">
-            <input placeholder="status.example.com" value={draft.host ?? ""} onInput={(event) => setDraft({ ...draft, host: event.currentTarget.value })} />
-          </Field>
-          <Field label="Visible from" name="networks" problems={problems} hint="Networks. Empty: from everywhere.">
-            <input placeholder="10.0.0.0/8, fd00::/8" value={draft.networks.join(", ")} onChange={(event) => setDraft({ ...draft, networks: event.currentTarget.value.split(",").map((network) => network.trim()).filter(Boolean) })} />
-          </Field>
-        </div>
-        <Rest problems={problems} shown={["title", "name", "host", "networks", "groups["]} />
-        <div class="inline">
-          <Action class="button main" act={save}>Save</Action>
-          <button type="button" class="button" onClick={done}>Cancel</button>
-        </div>
+        <Form send={send} submit="Save" cancel={done} shown={["title", "name", "host", "networks", "logo", "colour", "embed_in", ...entries]}>
+          {(problems) => (
+            <>
+              <div class="field-row">
+                <TextField label="Title" name="title" problems={problems} example="Example Store" value={body.title} change={(title) => change({ title })} />
+                <TextField label="Address" name="name" problems={problems} hint={`${location.origin}${BASE_PATH}/status/${slug(body.name) || "…"}`} example="store" value={body.name} change={(name) => change({ name })} />
+              </div>
+              <Ordered noun="Group" add="Add a group" value={body.groups} change={(groups) => change({ groups })} blank={GROUP}>
+                {(group, changeGroup, place) => <GroupFields at={`groups[${place}]`} value={group} change={changeGroup} problems={problems} />}
+              </Ordered>
+              <AppearanceFields value={body} change={change} problems={problems} />
+              <AccessFields value={body} change={change} problems={problems} />
+              {page?.source && <p class="hint">The next apply of {page.source} overwrites your change.</p>}
+            </>
+          )}
+        </Form>
       </Card>
-      {/* Without scripts, so its origin gives it nothing but the style. */}
-      <iframe class="preview" title="Preview" sandbox="allow-same-origin" srcdoc={shown} />
+      <PagePreview page={body} />
     </div>
   );
 }
 
-interface GroupProps {
-  at: string;
-  group: Draft["groups"][number];
+interface FieldsProps<T> {
+  value: T;
+  change: Change<T>;
   problems: Problems;
-  change: (group: Partial<Draft["groups"][number]>) => void;
-  remove: () => void;
 }
 
-function Group({ at, group, problems, change, remove }: GroupProps): JSX.Element {
-  const part = (place: number, next: object): void => change({ parts: group.parts.map((one, index) => (index === place ? { ...one, ...next } : one)) });
-  return (
-    <fieldset class="sunken">
-      <div class="inline">
-        <Field label="Group" name={`${at}.name`} problems={problems}>
-          <input placeholder="Payments" value={group.name} onInput={(event) => change({ name: event.currentTarget.value })} />
-        </Field>
-        <button type="button" class="button small" onClick={remove}>Remove group</button>
-      </div>
-      {group.parts.map((one, place) => (
-        <div class="inline" key={place}>
-          <Field label="Part" name={`${at}.parts[${place}].name`} problems={problems}>
-            <input placeholder="Payments API" value={one.name} onInput={(event) => part(place, { name: event.currentTarget.value })} />
-          </Field>
-          <Field label="Monitors" name={`${at}.parts[${place}].monitors`} problems={problems}>
-            <input placeholder="payments-api, card-tokens" value={(one.monitors ?? []).join(", ")} onChange={(event) => part(place, { monitors: event.currentTarget.value.split(",").map((name) => name.trim()).filter(Boolean) })} />
-          </Field>
-          <Field label="State" name={`${at}.parts[${place}].state`} problems={problems}>
-            <select value={one.state} onChange={(event) => part(place, { state: event.currentTarget.value })}>
-              {STATES.map(([word, text]) => <option key={word} value={word}>{text}</option>)}
-            </select>
-          </Field>
-          <button type="button" class="button small" aria-label={`Remove ${one.name || "this part"}`} onClick={() => change({ parts: group.parts.filter((_, index) => index !== place) })}>Remove</button>
-        </div>
-      ))}
-      <button type="button" class="button small" onClick={() => change({ parts: [...group.parts, { name: "", monitors: [], state: "automatic" }] })}>Add a part</button>
-    </fieldset>
-  );
-}
+const GroupFields = ({ at, value, change, problems }: FieldsProps<StatusPageGroup> & { at: string }): JSX.Element => (
+  <>
+    <TextField label="Group" name={`${at}.name`} problems={problems} example="Payments" value={value.name} change={(name) => change({ name })} />
+    <Ordered noun="Part" add="Add a part" value={value.parts} change={(parts) => change({ parts })} blank={PART}>
+      {(part, changePart, place) => (
+        <>
+          <div class="field-row">
+            <TextField label="Part" name={`${at}.parts[${place}].name`} problems={problems} example="Payments API" value={part.name} change={(name) => changePart({ name })} />
+            <SelectField label="State" name={`${at}.parts[${place}].state`} problems={problems} options={partWordValues} words={{ automatic: "as monitors say" }}
+              value={part.state ?? "automatic"} change={(state) => changePart({ state })} />
+          </div>
+          <MonitorPicker label="Monitors" name={`${at}.parts[${place}].monitors`} problems={problems} value={part.monitors ?? []} change={(monitors) => changePart({ monitors })}
+            hint={part.monitors?.length ? "Visitors never see these names." : "Without any, only posts disrupt it."} />
+        </>
+      )}
+    </Ordered>
+  </>
+);
+
+const AccessFields = ({ value, change, problems }: FieldsProps<Draft>): JSX.Element => (
+  <fieldset>
+    <legend>Visitors</legend>
+    <div class="field"><CheckField label="Published" value={value.published} change={(published) => change({ published })} /></div>
+    <TextField label="Host of its own" name="host" problems={problems} hint="Optional. Point this name at the control plane." example="status.example.com" value={value.host ?? ""} change={(host) => change({ host })} />
+    <Picker free options={[]} label="Visible from networks" name="networks" problems={problems} hint="Such as 10.0.0.0/8, fd00::/8. Empty: from everywhere."
+      value={value.networks} change={(networks) => change({ networks })} />
+    <Picker free options={[]} label="Sites that may embed it" name="embed_in" problems={problems} hint="Such as example.com, *.example.com. Empty: none."
+      value={value.embed_in} change={(embed_in) => change({ embed_in })} />
+  </fieldset>
+);

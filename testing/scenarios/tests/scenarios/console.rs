@@ -41,6 +41,13 @@ async fn people_sign_in_with_the_account_of_their_company_and_the_role_of_their_
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn windows_status_pages_and_posts_are_created_changed_and_removed() -> Result<()> {
+    let bed = Bed::raise(Setup { regions: vec!["eu-west"], ..Setup::default() }).await?;
+    succeed(script("status-pages.mjs", &bed)).await?;
+    bed.finish().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn secrets_are_created_used_and_rotated() -> Result<()> {
     let folder = tempfile::tempdir()?;
     let allowed = format!("file:{}/", folder.path().display());
