@@ -15,9 +15,11 @@ REGIONS = (FAULTY, "eu-west", "us-east")
 MONITORS = ("cart", "checkout", "login", "search", "stock")
 # Nothing listens here.
 WRONG_ADDRESS = "10.8.0.66"
-INTERVAL, DELAY = (3, 2.5) if IS_CAMPAIGN else (2, 1.2)
+INTERVAL, DELAY = (4, 2.5) if IS_CAMPAIGN else (2, 1.2)
 # The delay with up to 0.2 s of a busy machine.
 SLOW = r"2\.[5-7] s" if IS_CAMPAIGN else r"1\.[2-4] s"
+# A band reaches twice as high, so the jitter of a busy machine stays within it.
+USUAL_DELAY = 0.3
 AS_USUAL = rf"for {len(MONITORS)} monitors\. Other regions are as usual"
 
 
@@ -39,7 +41,7 @@ class RegionFaults(Bed):
         self.chains, self.treatments = {}, {}
         for number, region in enumerate(REGIONS, 1):
             self.chains[region] = Chain(stack, number)
-            self.treatments[region] = self.edge.clients[f"10.{100 + number}.0.2"] = Treatment(HOST, certificate)
+            self.treatments[region] = self.edge.clients[f"10.{100 + number}.0.2"] = Treatment(HOST, certificate, answer_delay=USUAL_DELAY)
             self.join(self.token(region), {"tls.ca_file": str(self.authority.pem)}, [*self.chains[region].agent.prefix, *own_resolver])
         self.faulty = self.treatments[FAULTY]
         # A starting browser slows the checks down, and the bands would learn that.

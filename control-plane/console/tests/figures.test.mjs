@@ -36,6 +36,11 @@ test("old or missing uptime is loaded", () => {
   assert.equal(isDue(undefined, up, 0), true);
 });
 
+test("uptime is loaded sooner while a region fails", () => {
+  const up = { verdict: "up", since: at(0) };
+  assert.deepEqual([false, true].map((isFailing) => isDue({ ...up, at: 0 }, up, 30_000, isFailing)), [false, true]);
+});
+
 test("the question before a deletion lists the references", () => {
   assert.doesNotMatch(deletionQuestion("shop", []), /name it/);
   const question = deletionQuestion("shop", [{ kind: "status-page", name: "store" }, { kind: "monitor", name: "cart" }]);

@@ -3,7 +3,7 @@
 // testing/fleet/test_region_faults.py makes the fault, and then writes the truth to standard input.
 import assert from "node:assert/strict";
 import { json } from "node:stream/consumers";
-import { BASE, NARROW, finish, inspect, open } from "./browser.mjs";
+import { NARROW, finish, inspect, open } from "./browser.mjs";
 
 const MOST_CLICKS = 2;
 const PATIENT = { timeout: 90_000 };

@@ -14,9 +14,11 @@ export interface LoadedHistory {
 export const histories = signal(new Map<string, LoadedHistory>());
 const newest = new Map<string, Asked>();
 
+const isFailing = ({ verdict, seats }: BoardItem): boolean => verdict === "down" || seats.some((seat) => seat?.state === "down");
+
 export async function wantHistory(monitors: BoardItem[]): Promise<void> {
   const at = Date.now();
-  const due = monitors.filter((monitor) => isDue(newest.get(monitor.id), monitor, at)).slice(0, MOST);
+  const due = monitors.filter((monitor) => isDue(newest.get(monitor.id), monitor, at, isFailing(monitor))).slice(0, MOST);
   if (due.length === 0) return;
   const wanted = new Map(due.map(({ id, verdict, since }) => [id, { at, verdict, since }]));
   for (const [id, asked] of wanted) newest.set(id, asked);

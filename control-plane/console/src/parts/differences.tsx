@@ -63,7 +63,7 @@ function Affected({ difference, isDetailed }: { difference: RegionDifference; is
       {named.map((monitor) => (
         <li key={monitor.id}>
           <a href={monitorHref(monitor.id, { focus: region })}>{monitor.name}</a>
-          {isDetailed && (monitor.what !== what || monitor_count > 1) && <>: {monitor.what} <Since at={monitor.since} /></>}
+          {isDetailed && (monitor.what !== what || monitor_count > 1) && <>, <Since at={monitor.since} />: {monitor.what}</>}
         </li>
       ))}
       {monitor_count > named.length && <li><a href={region ? regionHref(region) : href("/compare")}>and {(monitor_count - named.length).toLocaleString()} more</a></li>}
@@ -75,7 +75,7 @@ function Affected({ difference, isDetailed }: { difference: RegionDifference; is
 export function MonitorDifferences({ id }: { id: string }): JSX.Element {
   const sentences = useDifferences({ monitor: id }).data?.items.map((difference) => {
     const [own] = difference.monitors;
-    return own && <p key={keyOf(difference)} class="difference"><Place region={difference.region} />: {own.what} <Since at={own.since} />.</p>;
+    return own && <p key={keyOf(difference)} class="difference"><Place region={difference.region} />, <Since at={own.since} />: {own.what}.</p>;
   });
   return <>{sentences}</>;
 }

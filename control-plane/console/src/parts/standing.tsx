@@ -13,6 +13,8 @@ import { MonitorDifferences } from "./differences";
 import { Badge } from "./glyph";
 
 const REFRESH_SECONDS = 3;
+/** Regions may see different certificates. Among these checks, the page names the one that expires first. */
+const RECENT_CHECKS = 50;
 
 /** The verdict, and what it would hide: failures below the quorum, and that nobody is notified. */
 export function Badges({ id, state }: { id: string; state: State }): JSX.Element {
@@ -29,8 +31,8 @@ export function Badges({ id, state }: { id: string; state: State }): JSX.Element
 }
 
 export function Standing({ id, monitor }: { id: string; monitor: Monitor }): JSX.Element {
-  const { data: checks } = useLoad("/monitors/{id}/results", { path: { id }, query: { limit: 1 } }, 60);
-  const until = checks?.items[0]?.certificate_expires_at;
+  const { data: checks } = useLoad("/monitors/{id}/results", { path: { id }, query: { limit: RECENT_CHECKS } }, 60);
+  const until = [...Map.groupBy(checks?.items ?? [], (check) => check.region).values()].flatMap(([newest]) => newest?.certificate_expires_at ?? []).sort()[0];
   const labels = Object.entries(monitor.labels ?? {}) as [string, string][];
   const schedule = monitor.heartbeat?.cron ? `at ${monitor.heartbeat.cron} (${monitor.heartbeat.time_zone ?? "UTC"})` : `every ${monitor.interval}`;
   return (
