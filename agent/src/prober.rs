@@ -52,6 +52,10 @@ impl Prober for RealProber {
         self.context.set_time(offset_us);
     }
 
+    fn previewing(&self) -> Option<Self> {
+        Some(Self { context: self.context.previewing() })
+    }
+
     async fn run(&self, prepared: &Prepared, check: CheckId<'_>) -> Observation {
         prepared.run(&self.context, &check).await
     }

@@ -36,6 +36,14 @@ pub trait Prober: Send + Sync + 'static {
         let _ = offset_us;
     }
 
+    /// The same prober, whose observations also have a preview of the answers.
+    fn previewing(&self) -> Option<Self>
+    where
+        Self: Sized,
+    {
+        None
+    }
+
     /// Makes one check. It should end within the monitor's timeout.
     fn run(
         &self,

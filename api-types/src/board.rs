@@ -41,6 +41,9 @@ pub struct BoardCounts {
 pub struct BoardItem {
     pub id: Uuid,
     pub name: String,
+    /// What people see in place of the name. Absent without one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub title: Option<String>,
     #[cfg_attr(feature = "openapi", schema(value_type = String, example = "http"))]
     pub kind: Word<Kind>,
     pub target: String,

@@ -2,7 +2,7 @@
 
 use crate::{Embedded, Timestamp, Word};
 use hyperverge_control_core::correlation::Verdict;
-use hyperverge_protocol::outcome::{Details, Outcome};
+use hyperverge_protocol::outcome::{AnswerHeader, Details, Outcome};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
@@ -71,6 +71,32 @@ pub struct Check {
     /// One check from each region, sorted by region.
     pub items: Vec<CheckResult>,
     pub missing: Vec<MissingRegion>,
+    /// Only with `preview=true`, in the whole answer, if a region got an HTTP answer.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub preview: Option<Preview>,
+}
+
+/// The HTTP answers that one region got. A failing region is preferred.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct Preview {
+    pub region: String,
+    /// The last answer, or that of each step of a flow.
+    pub answers: Vec<PreviewAnswer>,
+}
+
+/// An answer without cookies. `***` stands for secrets, taken values and fields with secret names.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct PreviewAnswer {
+    /// The name of the step, in a flow.
+    pub step: Option<String>,
+    pub status: u32,
+    pub headers: Vec<AnswerHeader>,
+    /// Null if the check uses a stored or named secret, and you are no admin.
+    pub body: Option<String>,
+    /// Whether this is only the beginning of the body.
+    pub truncated: bool,
 }
 
 /// A region without a result.

@@ -36,6 +36,7 @@ pub struct Monitor<S = MonitorSpec> {
 #[derive(Debug, Clone, Deserialize)]
 pub struct MonitorOutline {
     pub name: String,
+    pub title: Option<String>,
     pub kind: Word<Kind>,
     pub target: String,
     #[serde(default = "yes")]
@@ -142,7 +143,7 @@ mod tests {
         let spec = MonitorSpec::from_json(br#"{"name": "shop", "target": "https://shop.example"}"#);
         let mut sent = json!(spec.unwrap());
         sent["http"]["later"] = json!(true);
-        let MonitorOutline { name, kind, target, enabled } =
+        let MonitorOutline { name, kind, target, enabled, .. } =
             MonitorOutline::deserialize(sent).unwrap();
         assert_eq!((name.as_str(), target.as_str()), ("shop", "https://shop.example"));
         assert!(kind.is(Kind::Http) && enabled);

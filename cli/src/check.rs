@@ -4,7 +4,7 @@ use crate::client::{Client, Patience};
 use crate::session::{Output, client, typed};
 use crate::{fields, print};
 use anyhow::Result;
-use hyperverge_api_types::{Check, CheckResult, MissingRegion, Phases};
+use hyperverge_api_types::{Check, CheckResult, MissingRegion, Phases, Preview};
 use hyperverge_control_core::correlation::Verdict;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -30,6 +30,9 @@ pub struct Options {
     /// How long the check may take.
     #[arg(long, default_value = "10s")]
     timeout: String,
+    /// Also print the HTTP answer that one region got, without secrets.
+    #[arg(long)]
+    preview: bool,
     #[command(flatten)]
     output: Output,
 }
@@ -40,7 +43,8 @@ pub(crate) async fn run(options: Options) -> Result<ExitCode> {
     if !options.from.is_empty() && options.from != ["*"] {
         body["regions"] = json!(options.from);
     }
-    send(&client()?, "checks", &fields::set(body, &options.set)?, options.output).await
+    let path = if options.preview { "checks?preview=true" } else { "checks" };
+    send(&client()?, path, &fields::set(body, &options.set)?, options.output).await
 }
 
 /// Sends a request for a check, and prints the answer of each region as it arrives.
@@ -111,8 +115,27 @@ impl Lines {
         for missing in &answer.missing {
             print::line(&not_checked(missing));
         }
+        answer.preview.iter().for_each(show);
         print::line(&format!("Verdict: {}", answer.verdict));
     }
+}
+
+fn show(preview: &Preview) {
+    for answer in &preview.answers {
+        let step = answer.step.as_ref().map(|step| format!(" to {step}")).unwrap_or_default();
+        print::line("");
+        print::line(&format!("Answer{step} in {}: {}", preview.region, answer.status));
+        for header in &answer.headers {
+            print::line(&format!("{}: {}", header.name, header.value));
+        }
+        print::line("");
+        let withheld = "Only admins see the body, because the check uses a stored secret.";
+        answer.body.as_deref().unwrap_or(withheld).lines().for_each(print::line);
+        if answer.truncated {
+            print::line("The body is longer.");
+        }
+    }
+    print::line("");
 }
 
 fn write(cells: &[String; 8]) {

@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 /// a dot at its end stands for all fields below it.
 const TEXTS: &[&str] = &[
     "name",
+    "title",
     "target",
     "runbook",
     "labels.",

@@ -6,6 +6,8 @@ use super::loose::{self, IsNeutral};
 use super::resource::{self, StatusPage};
 use super::valid;
 pub(super) use crate::name::slug;
+use hyperverge_protocol::limits::TITLE_CHARS;
+use hyperverge_protocol::redaction::excerpt;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -105,6 +107,7 @@ impl Imported {
         let draft = loose::read(entry, is_neutral).and_then(|(entry, left_over)| {
             let mut draft = convert(entry)?;
             draft.left_out.extend(left_over);
+            draft.spec.title = free_title(title);
             Ok(draft)
         });
         self.add(title, draft)
@@ -157,6 +160,12 @@ impl Imported {
         self.channels.push(channel);
         Some(name)
     }
+}
+
+/// What another program calls a monitor, if its name here loses some of that.
+fn free_title(text: &str) -> Option<String> {
+    let line = excerpt(text.trim(), TITLE_CHARS - 1);
+    (!line.is_empty() && line != slug(text)).then_some(line)
 }
 
 /// Adds `name` to `taken`, with a number after `gap` if it is there already.

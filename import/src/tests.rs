@@ -255,7 +255,7 @@ monitorList:
 - { name: mail, type: smtp, target: "a.example:465", login: { security: tls }, interval: 5m, enabled: false }
 - { name: rpc, type: grpc, target: "a.example:81", enabled: false }
 - { name: page, target: "https://a.example" }
-- { name: job, type: heartbeat, target: Job, interval: 1d }
+- { name: job, title: Job, type: heartbeat, target: Job, interval: 1d }
 "#;
     let report = [
         "pg: the parameter `x` of its connection string",
@@ -271,7 +271,7 @@ monitorList:
 #[tokio::test]
 async fn kuma_backup_and_database_give_the_same_monitors() {
     let monitors = r#"
-- { name: my-shop, target: "https://shop.example.com/", timeout: 48s, policy: { fail_after: 3 },
+- { name: my-shop, title: My Shop, target: "https://shop.example.com/", timeout: 48s, policy: { fail_after: 3 },
     http: { method: POST, headers: { X-A: "1" }, auth: { basic: { username: u, password: p } } },
     expect: { status: ["201"], body: Welcome }, warn: { certificate_days: 21 }, labels: { team: web } }
 "#;

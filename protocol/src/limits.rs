@@ -38,6 +38,8 @@ pub const EXTRA_TIME: Duration = Duration::from_secs(10);
 pub const REPEAT_MIN: Duration = Duration::from_millis(100);
 /// A monitor's or channel's name.
 pub const NAME_BYTES: usize = 63;
+/// Characters of a monitor's title.
+pub const TITLE_CHARS: usize = 120;
 /// A target: URL, host:port or name.
 pub const TARGET_BYTES: usize = 2_048;
 /// Regions one monitor may name.
@@ -68,6 +70,8 @@ pub const PATTERNS_BYTES: usize = 4 * 1024;
 pub const PATTERNS_COMPILED_BYTES: usize = 1024 * 1024;
 /// The sample of an answer that a failed result contains.
 pub const SAMPLE_BYTES: usize = 1_024;
+/// Bytes of a body in a preview. Those of all steps of a flow fit into one frame.
+pub const PREVIEW_BYTES: usize = 32 * 1024;
 /// The headers of an answer that a failed result contains.
 pub const ANSWER_HEADERS: usize = 32;
 /// Names and values of all those headers.

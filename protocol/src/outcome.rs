@@ -7,6 +7,7 @@ mod details;
 mod headers;
 mod measurements;
 mod node;
+mod steps;
 
 use crate::probes::ReasonInfo;
 use serde::{Deserialize, Serialize};
@@ -16,6 +17,7 @@ pub use details::{Details, DnsFacts, FailedAddress, HttpFacts, IcmpFacts, TlsFac
 pub use headers::AnswerHeader;
 pub use measurements::Measurements;
 pub use node::{node_of, with_node};
+pub use steps::StepResult;
 
 /// How one check ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -185,7 +187,12 @@ pub struct Observation {
     pub body_bytes: u64,
     /// Other facts of its kind.
     pub details: Option<Box<Details>>,
+    /// The answers, for a trial that asks for them. No row has them.
+    pub preview: Option<Box<crate::wire::Preview>>,
 }
+
+// prost does not derive it for a message with a list of messages.
+impl Eq for crate::wire::Preview {}
 
 impl Phases {
     /// The sum of all phases: the time of network and target, without the agent's own time.
@@ -217,6 +224,7 @@ impl Observation {
             redirects: 0,
             body_bytes: 0,
             details: None,
+            preview: None,
         }
     }
 }

@@ -17,7 +17,7 @@ impl<P: Prober> Engine<P> {
     /// Makes the check. If too many are running, it is dropped, and the control plane reports a
     /// missing answer.
     pub(super) fn take_trial(&mut self, trial: Trial, answers: mpsc::Sender<Body>) {
-        let Trial { id, region, spec_json, expires_ms } = trial;
+        let Trial { id, region, spec_json, expires_ms, preview } = trial;
         if self.clock.is_dated() && self.now().control_ms >= expires_ms {
             return;
         }
@@ -35,7 +35,8 @@ impl<P: Prober> Engine<P> {
             spec_json,
         };
         let offset_us = self.clock.offset_us().unwrap_or(0);
-        let prober = self.prober.clone();
+        let previewing = self.prober.previewing().filter(|_| preview);
+        let prober = previewing.map_or_else(|| self.prober.clone(), Arc::new);
         tokio::spawn(async move {
             let _place = place;
             let (with, region): (_, Arc<str>) = (prober.clone(), region.into());
@@ -43,14 +44,15 @@ impl<P: Prober> Engine<P> {
             let Ok((check, _)) = prepared else { return };
             let dated = |moment: Moment| moment.boot_us.saturating_add(offset_us);
             let started_us = dated(Moment::now());
-            let seen = runner::check(&*prober, &check, 0).await;
+            let mut seen = runner::check(&*prober, &check, 0).await;
             let ended_us = dated(Moment::now());
             let (due_us, burst) = (started_us, None);
             let timing =
                 Timing { monitor: id, revision: 0, slot: 0, due_us, burst, started_us, ended_us };
             let trial_id = Bytes::copy_from_slice(id.as_bytes());
+            let preview = seen.preview.take().map(|preview| *preview);
             let row = rows::row(timing, seen).encode_to_vec().into();
-            let answer = TrialAnswer { trial_id, row };
+            let answer = TrialAnswer { trial_id, row, preview };
             // The link is gone only when the agent stops.
             let _gone = answers.send(Body::Trial(answer)).await;
         });

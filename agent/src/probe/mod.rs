@@ -58,7 +58,7 @@ use failure::{Failure, inverted};
 use futures_util::future::BoxFuture;
 use host_rules::HostRules;
 use hyperverge_agent_core::rate::TargetRate;
-use hyperverge_agent_core::secrets::Secrets;
+use hyperverge_agent_core::secrets::{Secrets, hide_in_preview};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::egress::EgressPolicy;
 use hyperverge_protocol::monitor::{FEATURES, Kind, MonitorSpec};
@@ -112,7 +112,14 @@ pub enum ProbeSetupError {
 
 /// What all checks of this process share. It is cheap to clone.
 #[derive(Debug, Clone)]
-pub struct ProbeContext(Arc<Shared>);
+pub struct ProbeContext(Arc<Shared>, Answers);
+
+/// What checks do with HTTP answers after judging them.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Answers {
+    Dropped,
+    Previewed,
+}
 
 #[derive(Debug)]
 struct Shared {
@@ -142,25 +149,40 @@ impl ProbeContext {
             .map_err(|_| ProbeSetupError::Version(settings.version))?;
         let last = own_servers::LastAnswer::default();
         let time = ControlTime::default();
-        Ok(Self(Arc::new(Shared {
-            egress: settings.egress,
-            everywhere: EgressPolicy::everywhere(),
-            rate: Mutex::new(TargetRate::new(settings.rules.checks_per_minute)),
-            rules: settings.rules,
-            resolver: settings
-                .resolver
-                .unwrap_or_else(|| Arc::new(SystemResolver::new(last.clone()))),
-            name_servers: settings.name_servers.unwrap_or_else(|| dns::NameServers::of_host(last)),
-            tls: tls::TlsClients::new(&settings.roots, &time),
-            time,
-            pings: icmp::Sockets::default(),
-            quic: quic::QuicSettings::new(),
-            bodies: BodyBudget::new(settings.bodies),
-            registries: domain::Registries::new(settings.registries),
-            tokens: auth::Tokens::default(),
-            plain_headers: Arc::new(http::request::plain(&user_agent)),
-            user_agent,
-        })))
+        Ok(Self(
+            Arc::new(Shared {
+                egress: settings.egress,
+                everywhere: EgressPolicy::everywhere(),
+                rate: Mutex::new(TargetRate::new(settings.rules.checks_per_minute)),
+                rules: settings.rules,
+                resolver: settings
+                    .resolver
+                    .unwrap_or_else(|| Arc::new(SystemResolver::new(last.clone()))),
+                name_servers: settings
+                    .name_servers
+                    .unwrap_or_else(|| dns::NameServers::of_host(last)),
+                tls: tls::TlsClients::new(&settings.roots, &time),
+                time,
+                pings: icmp::Sockets::default(),
+                quic: quic::QuicSettings::new(),
+                bodies: BodyBudget::new(settings.bodies),
+                registries: domain::Registries::new(settings.registries),
+                tokens: auth::Tokens::default(),
+                plain_headers: Arc::new(http::request::plain(&user_agent)),
+                user_agent,
+            }),
+            Answers::Dropped,
+        ))
+    }
+
+    /// The same context, for checks whose observations have a preview of the answers.
+    #[must_use]
+    pub fn previewing(&self) -> Self {
+        Self(self.0.clone(), Answers::Previewed)
+    }
+
+    fn is_previewing(&self) -> bool {
+        self.1 == Answers::Previewed
     }
 
     /// Sets the time for certificates: the boot clock plus `offset_us` microseconds.
@@ -218,6 +240,8 @@ pub struct Prepared {
     secrets: Secrets,
     /// The monitor, if it checks each address.
     each_address: Option<Box<MonitorSpec>>,
+    /// The monitor, if its answers are previewed.
+    previewed: Option<Box<MonitorSpec>>,
     /// The host that it checks, if this host limits the rate.
     limited_host: Option<Box<str>>,
 }
@@ -299,7 +323,8 @@ impl Prepared {
         let (timeout, secrets) = (spec.timeout(), Secrets::new(spec));
         let is_limited = context.0.rules.checks_per_minute > 0 && probe.is_ok();
         let limited_host = is_limited.then(|| spec.asked_host().into());
-        Self { probe, invert: spec.invert, timeout, secrets, each_address, limited_host }
+        let previewed = context.is_previewing().then(|| spec.clone().into());
+        Self { probe, invert: spec.invert, timeout, secrets, each_address, previewed, limited_host }
     }
 
     /// Makes one check. It ends within [`MonitorSpec::longest_check`].
@@ -339,6 +364,11 @@ impl Prepared {
             http.headers.clear();
         }
         self.secrets.hide(&mut seen, &received);
+        seen.preview =
+            seen.preview.take().zip(self.previewed.as_ref()).map(|(mut preview, spec)| {
+                hide_in_preview(&mut preview, spec, &received);
+                preview
+            });
         seen
     }
 }

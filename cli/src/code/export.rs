@@ -20,7 +20,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 /// The fields with which a document begins.
-const FIRST: [&str; 4] = ["kind", "name", "type", "target"];
+const FIRST: [&str; 5] = ["kind", "name", "title", "type", "target"];
 /// The longest name of a file without its extension, in bytes.
 const STEM_BYTES: usize = 200;
 

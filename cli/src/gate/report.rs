@@ -87,6 +87,7 @@ pub(super) mod tests {
             verdict: Word::parse(word.to_owned()),
             items: Vec::new(),
             missing: Vec::new(),
+            preview: None,
         });
         let target = "https://shop.example/?a&b".to_owned();
         TestedMonitor { name: name.to_owned(), target, check, errors: Vec::new(), skipped: None }

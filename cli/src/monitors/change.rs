@@ -90,7 +90,7 @@ pub(super) async fn check(monitor: &str, output: Output) -> Result<ExitCode> {
     crate::check::send(&client, &format!("monitors/{id}/check"), &json!({}), output).await
 }
 
-fn show(monitor: &Monitor) {
+pub(super) fn show(monitor: &Monitor) {
     print::line(&format!("{} {}", monitor.id, monitor.spec.name));
     for warning in &monitor.warnings {
         print::line(&format!("Warning: {warning}"));

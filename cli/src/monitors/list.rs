@@ -42,7 +42,15 @@ pub struct Options {
 pub(super) async fn run(options: Options) -> Result<()> {
     let items = LabelFilter::parse(&options.label)?.monitors(&client()?).await?;
     options.output.print(&json!(Page::whole(items)), |page: &Page<Monitor>| {
-        print::table(Monitor::HEAD, &page.items.iter().map(Monitor::row).collect::<Vec<_>>());
+        // Titles have spaces, so their column is the last one, and only there if it is needed.
+        let has_titles = page.items.iter().any(|monitor| monitor.spec.title.is_some());
+        let head: Vec<_> =
+            Monitor::HEAD.iter().copied().chain(has_titles.then_some("TITLE")).collect();
+        let row = |monitor: &Monitor| {
+            let title = has_titles.then(|| optional(&monitor.spec.title));
+            monitor.row().into_iter().chain(title).collect()
+        };
+        print::table(&head, &page.items.iter().map(row).collect::<Vec<Vec<_>>>());
     })
 }
 

@@ -1,6 +1,7 @@
 //! `hyperverge monitors`: one file for each command.
 
 mod change;
+mod clone;
 mod explain;
 mod labels;
 mod list;
@@ -27,6 +28,8 @@ pub enum Command {
     Results(results::Options),
     /// Create a monitor.
     Create(change::Create),
+    /// Copy a monitor. The copy keeps its secrets while they go to the same host.
+    Clone(clone::Options),
     /// Change a monitor.
     Edit(change::Edit),
     /// Stop checking a monitor for now.
@@ -70,6 +73,7 @@ pub async fn run(command: Command) -> Result<ExitCode> {
         Command::Show(options) => show::run(options).await,
         Command::Results(options) => results::run(options).await,
         Command::Create(options) => change::create(options).await,
+        Command::Clone(options) => clone::run(options).await,
         Command::Edit(options) => change::edit(options).await,
         Command::Pause { monitor } => change::enable(&monitor, false).await,
         Command::Resume { monitor } => change::enable(&monitor, true).await,

@@ -17,7 +17,7 @@ use uuid::Uuid;
 /// What a monitor must match. `None` and empty fields match every monitor.
 #[derive(Debug, Clone, Default)]
 pub struct Filter {
-    /// Part of the name, the target or a label's value. Upper and lower case are equal.
+    /// Part of the name, the title, the target or a label's value, in any case.
     pub text: Option<String>,
     /// Labels, each with a value or with any.
     pub labels: Vec<(String, Option<String>)>,
@@ -58,6 +58,7 @@ impl State {
 struct Searched {
     #[serde(default)]
     kind: Kind,
+    title: Option<String>,
     target: String,
     regions: Vec<String>,
     #[serde(default)]
@@ -139,6 +140,7 @@ impl Filter {
             && has_labels(&spec.labels, &self.labels)
             && self.region.as_ref().is_none_or(|region| spec.is_checked_from(region))
             && (holds(name)
+                || spec.title.as_deref().is_some_and(holds)
                 || holds(&spec.target)
                 || spec.labels.values().any(|value| holds(value))))
     }

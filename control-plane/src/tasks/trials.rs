@@ -50,6 +50,7 @@ fn sign(order: &UnsignedTrial, key: &SigningKey) -> Result<Vec<u8>, IdentityErro
         region: order.region.clone(),
         spec_json: order.spec_json.clone().into(),
         expires_ms: order.expires_at,
+        preview: order.preview,
     };
     let payload = wire.encode_to_vec().into();
     Ok(envelope::seal(Purpose::TrialOrder, payload, key).encode_to_vec())

@@ -132,7 +132,7 @@ endpoints:
       body: "[ENDPOINT_GROUP] [ENDPOINT_NAME] [ENDPOINT_URL] $$5 $${b} [RANDOM_STRING_5]" }
 "#;
     let monitors = r#"
-- { name: g-a, target: "https://a.example/", labels: { group: g }, expect: { status: ["200"] },
+- { name: g-a, title: g a, target: "https://a.example/", labels: { group: g }, expect: { status: ["200"] },
     http: { method: POST, headers: { A: "${TOKEN} [ENDPOINT_NAME]" },
       body: "g a https://a.example/ $5 $${b} [RANDOM_STRING_5]" } }
 "#;

@@ -60,6 +60,9 @@ pub struct MonitorSpec {
     /// Unique in the organisation: `a-z 0-9 -`, at most 63 characters.
     #[serde(deserialize_with = "slugs")]
     pub name: String,
+    /// Free text that people see in place of the name: one line of at most 120 characters.
+    #[serde(default, deserialize_with = "title", skip_serializing_if = "Option::is_none")]
+    pub title: Option<String>,
     #[serde(default)]
     pub kind: Kind,
     /// URL, `host:port` or name, depending on the kind.
@@ -143,7 +146,7 @@ pub struct MonitorSpec {
 
 /// Fields that only the control plane reads. They are removed, because released agents refuse
 /// fields that they do not know.
-const NOT_FOR_AGENTS: [&str; 2] = ["runbook", "agree"];
+const NOT_FOR_AGENTS: [&str; 3] = ["runbook", "agree", "title"];
 /// The same for the fields of `policy`.
 const POLICY_NOT_FOR_AGENTS: [&str; 2] = ["notify_after", "failure_rate"];
 
@@ -208,6 +211,12 @@ impl Policy {
     }
 }
 
+/// An empty title is none.
+fn title<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<String>, D::Error> {
+    let title: Option<String> = trimmed(deserializer)?;
+    Ok(title.filter(|title| !title.is_empty()))
+}
+
 fn quorum<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Quorum, D::Error> {
     const RULE: &str = "must be `any`, `majority`, `all` or a number of regions, such as 2";
     Quorum::deserialize(deserializer).map_err(|_| D::Error::custom(RULE))
@@ -260,6 +269,7 @@ impl MonitorSpec {
     pub fn http(name: &str, target: &str) -> Self {
         Self {
             name: name.to_owned(),
+            title: None,
             kind: Kind::Http,
             target: target.to_owned(),
             interval: default_interval(),

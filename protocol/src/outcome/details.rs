@@ -2,7 +2,7 @@
 //!
 //! The link and the database use the encoded `wire::Details`. The API shows these types as JSON.
 
-use super::{AnswerHeader, Measurements, Reason};
+use super::{AnswerHeader, Measurements, Reason, StepResult};
 use crate::limits::{ADDRESSES, DETAIL_ANSWERS};
 use crate::probes::{KindFacts, cut};
 use crate::wire;
@@ -28,6 +28,10 @@ pub struct Details {
     #[serde(skip_serializing_if = "Measurements::is_empty")]
     #[cfg_attr(feature = "openapi", schema(required = false))]
     pub measurements: Measurements,
+    /// The steps of a flow that ran, in order. Older agents report only `flow.times`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[cfg_attr(feature = "openapi", schema(required = false))]
+    pub steps: Vec<StepResult>,
     // Facts of all later kinds. Not a doc comment: it would make a schema that nobody can flatten.
     #[serde(flatten)]
     #[cfg_attr(feature = "openapi", schema(inline))]
@@ -167,6 +171,7 @@ impl Details {
             }),
             facts: self.facts.to_wire(),
             measurements: self.measurements.to_wire(),
+            steps: self.steps.iter().map(StepResult::to_wire).collect(),
             failed_addresses: (self.failed_addresses.iter().take(ADDRESSES).cloned())
                 .map(|FailedAddress { address, reason }| wire::FailedAddress { address, reason })
                 .collect(),
@@ -209,6 +214,7 @@ impl Details {
             }),
             facts: KindFacts::from_wire(&details.facts),
             measurements: Measurements::from_wire(&details.measurements),
+            steps: StepResult::from_wire(&details.steps),
             failed_addresses: (details.failed_addresses.iter().take(ADDRESSES))
                 .map(|one| FailedAddress { address: cut(&one.address), reason: cut(&one.reason) })
                 .collect(),

@@ -5,10 +5,10 @@
 use crate::limits::{ANSWER_HEADERS, ANSWER_HEADERS_BYTES};
 use crate::probes::cut;
 use crate::wire;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 /// A header of an answer.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct AnswerHeader {
     /// In lower case.
@@ -37,12 +37,14 @@ impl AnswerHeader {
         Self { name: cut(name), value: cut(value) }
     }
 
-    pub(super) fn to_wire(headers: &[Self]) -> Vec<wire::AnswerHeader> {
+    /// Encodes the headers for the link, within the limits.
+    pub fn to_wire(headers: &[Self]) -> Vec<wire::AnswerHeader> {
         let kept = Self::bounded(&mut headers.iter().map(|one| Self::new(&one.name, &one.value)));
         kept.into_iter().map(|Self { name, value }| wire::AnswerHeader { name, value }).collect()
     }
 
-    pub(super) fn from_wire(headers: &[wire::AnswerHeader]) -> Vec<Self> {
+    /// Decodes headers from the link, within the limits.
+    pub fn from_wire(headers: &[wire::AnswerHeader]) -> Vec<Self> {
         Self::bounded(&mut headers.iter().map(|one| Self::new(&one.name, &one.value)))
     }
 }

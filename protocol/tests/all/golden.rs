@@ -132,13 +132,15 @@ fn trial_order() -> TrialOrder {
         region: "eu-west".into(),
         spec_json: Bytes::from_static(br#"{"name":"checkout"}"#),
         expires_ms: 1_764_000_013_000,
+        preview: false,
     }
 }
 
 #[test]
 fn what_agents_say() {
     let row = ResultRow { monitor_id: bytes(64, 16), status: 200, ..ResultRow::default() };
-    let answer = TrialAnswer { trial_id: bytes(64, 16), row: row.encode_to_vec().into() };
+    let answer =
+        TrialAnswer { trial_id: bytes(64, 16), row: row.encode_to_vec().into(), preview: None };
     agent("agent_trial", agent_frame::Body::Trial(answer));
     agent(
         "agent_enroll",

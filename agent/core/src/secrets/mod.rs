@@ -10,6 +10,8 @@
 mod body;
 mod gather;
 mod headers;
+mod json;
+mod preview;
 
 use hyperverge_protocol::limits::{DETAIL_TEXT_BYTES, MESSAGE_BYTES};
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -19,6 +21,7 @@ use memchr::memmem;
 use std::sync::OnceLock;
 
 pub use headers::shown_headers;
+pub use preview::{hide_in_preview, previewed};
 
 /// Secrets of one monitor to search for. If there are more, all texts are replaced.
 const SECRETS: usize = 256;

@@ -10,7 +10,7 @@ use super::{CheckId, Ended, Probe, ProbeContext, limits};
 use hyperverge_agent_core::judge::{Answer, Judge};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::monitor::MonitorSpec;
-use hyperverge_protocol::outcome::{Observation, Phases, Reason};
+use hyperverge_protocol::outcome::{Observation, Phases, Reason, StepResult};
 use hyperverge_protocol::probes::{FactValue, flow};
 use step::Step;
 
@@ -31,11 +31,11 @@ impl Probe for FlowProbe {
     }
 
     async fn run(&self, context: &ProbeContext, check: &CheckId<'_>) -> Ended {
-        let mut session = Session::with_id();
+        let mut session = Session::with_id().within(context);
         let ended = timed!(self.timeout, |deadline, seen| {
             self.go(context, check, &mut session, &mut deadline, &mut seen).await
         });
-        Ended { received: session.into_received(), ..ended }
+        session.end(ended)
     }
 }
 
@@ -48,7 +48,7 @@ impl FlowProbe {
         deadline: &mut Deadline<'_>,
         seen: &mut Observation,
     ) -> Result<(), Failure> {
-        let (mut passed, mut times, mut ended) = (0, Vec::new(), Ok::<_, Failure>(()));
+        let (mut passed, mut steps, mut ended) = (0, Vec::new(), Ok::<_, Failure>(()));
         for (number, step) in self.steps.iter().enumerate() {
             if ended.is_err() && !(step.spec.cleanup && step.has_values(session)) {
                 continue;
@@ -57,7 +57,12 @@ impl FlowProbe {
                 deadline.reserve(limits::CLEANUP);
             }
             let (mut one, went) = step.run(context, check, session, deadline).await;
-            times.push(format!("{} {} ms", step.spec.name, one.phases.total().as_millis()));
+            let duration_ms = u64::try_from(one.phases.total().as_millis()).unwrap_or(u64::MAX);
+            steps.push(StepResult {
+                name: step.spec.name.clone(),
+                duration_ms,
+                failed: went.is_err(),
+            });
             if step.spec.cleanup {
                 // It has time of its own, so it counts for neither latency nor timeout.
                 one.phases = Phases::default();
@@ -74,6 +79,9 @@ impl FlowProbe {
                 passed += i64::from(ended.is_ok());
             }
         }
+        let times: Vec<_> =
+            steps.iter().map(|it| format!("{} {} ms", it.name, it.duration_ms)).collect();
+        seen.details_mut().steps = steps;
         let facts = &mut seen.details_mut().facts;
         facts.add(&flow::PASSED, FactValue::Number(passed));
         facts.add(&flow::TIMES, FactValue::Text(times.join(", ")));

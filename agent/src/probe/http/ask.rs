@@ -94,7 +94,7 @@ impl HttpProbe {
                     .map_err(|failure| keep_headers(failure, &head, seen))?,
             };
             let Some(next) = next else {
-                if self.is_step {
+                if self.step.is_some() || session.preview.is_some() {
                     session.jar.take(&hop.target.url, &head.headers);
                 }
                 let judged = self.finish(context, exchange, &head, session, deadline, seen).await;

@@ -42,6 +42,7 @@ use exchange::Exchange;
 use hyperverge_agent_core::judge::{Answer, Judge};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::egress::UrlPrefix;
+use hyperverge_protocol::limits::SAMPLE_BYTES;
 use hyperverge_protocol::monitor::{HttpOptions, MonitorSpec};
 use hyperverge_protocol::outcome::{Observation, Reason, with_node};
 use redirect::Hop;
@@ -63,8 +64,8 @@ pub struct HttpProbe {
     redirects_within: Option<Box<UrlPrefix>>,
     body_limit: usize,
     credentials: Option<Box<Credentials>>,
-    /// Whether this is a step of a flow.
-    is_step: bool,
+    /// Its name, if this is a step of a flow.
+    step: Option<Box<str>>,
     node_header: Option<String>,
 }
 
@@ -103,18 +104,19 @@ impl Probe for HttpProbe {
             redirects_within: within.map(Box::new),
             body_limit: spec.http.body_limit as usize,
             credentials: Credentials::new(context, spec)?,
-            is_step: !spec.flow.steps.is_empty(),
+            step: spec.flow.steps.first().map(|step| step.name.as_str().into()),
             node_header: spec.http.node_header.clone(),
         })
     }
 
     async fn run(&self, context: &ProbeContext, check: &CheckId<'_>) -> Ended {
         let text = self.text.as_deref();
-        let mut session = if text.is_some() { Session::with_id() } else { Session::default() };
+        let mut session =
+            if text.is_some() { Session::with_id() } else { Session::default() }.within(context);
         let ended = timed!(self.timeout, |deadline, seen| {
             self.ask_with(context, check, text, &mut session, &mut deadline, &mut seen).await
         });
-        Ended { received: session.into_received(), ..ended }
+        session.end(ended)
     }
 }
 
@@ -181,18 +183,31 @@ impl HttpProbe {
         let status = self.judge.judge_status(head.status.as_u16());
         // A step may have created something all the same, and the clean-up needs its values.
         if let Err(judgement) = status.clone()
-            && !(self.is_step && head.status.is_success())
+            && !(self.step.is_some() && head.status.is_success())
         {
             seen.sample = exchange.sample(&head.headers, &mut share, deadline).await;
+            session.show(
+                self.step.as_deref(),
+                head,
+                &seen.sample,
+                seen.sample.len() >= SAMPLE_BYTES,
+            );
             return Err(judgement.into());
         }
         let reader = self.judge.body_reader();
-        let reader = if session.last.is_some() { reader.keeping_all() } else { reader };
+        let is_kept = session.last.is_some() || session.preview.is_some();
+        let reader = if is_kept { reader.keeping_all() } else { reader };
         let mut intake = Intake::new(&head.headers, reader, self.body_limit);
         let read = exchange.read(&mut intake, &mut share, deadline).await;
         add(&mut seen.phases.transfer, exchange.transfer(read.is_ok()));
         let reader = intake.into_reader();
         seen.body_bytes = reader.bytes();
+        session.show(
+            self.step.as_deref(),
+            head,
+            reader.answer(&[]).body,
+            reader.cut() || read.is_err(),
+        );
         if let Some(http) = seen.details.as_mut().and_then(|details| details.http.as_mut()) {
             http.body_sha256 = reader.sha256();
         }

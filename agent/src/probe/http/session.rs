@@ -1,10 +1,15 @@
 //! What the requests of one check share.
 
 use super::cookies::Jar;
+use super::listed;
 use crate::clock;
+use crate::probe::{Ended, ProbeContext};
 use ::http::HeaderMap;
+use ::http::response::Parts;
+use hyperverge_agent_core::secrets::previewed;
 use hyperverge_protocol::expression::Values;
 use hyperverge_protocol::placeholders::{UUID, time};
+use hyperverge_protocol::wire::Preview;
 use serde_json::Value;
 
 /// The state that the requests of one check share.
@@ -19,6 +24,8 @@ pub(in crate::probe) struct Session {
     pub(in crate::probe) is_pending: bool,
     /// Set if the caller reads the answer itself.
     pub(super) last: Option<Box<LastAnswer>>,
+    /// Set if a person wants to see the answers.
+    pub(super) preview: Option<Box<Preview>>,
 }
 
 /// The final answer of a request whose status was the expected one.
@@ -62,9 +69,22 @@ impl Session {
         self.values.get(name).map(text).or_else(|| time(name, now_ms)).unwrap_or_default()
     }
 
-    /// Everything that the target gave to this check for its later requests.
-    pub(in crate::probe) fn into_received(self) -> Vec<String> {
-        self.received.into_iter().chain(self.jar.values).collect()
+    /// Keeps a preview of the answers, if the context asks for that.
+    pub(in crate::probe) fn within(self, context: &ProbeContext) -> Self {
+        Self { preview: context.is_previewing().then(Box::default), ..self }
+    }
+
+    /// Adds an answer to the preview. It replaces an earlier try of the same step.
+    pub(super) fn show(&mut self, step: Option<&str>, head: &Parts, body: &[u8], is_cut: bool) {
+        let (Some(preview), step) = (&mut self.preview, step.unwrap_or_default()) else { return };
+        preview.answers.retain(|answer| answer.step != step);
+        preview.answers.push(previewed(step, head.status.as_u16(), &listed(head), body, is_cut));
+    }
+
+    /// Adds the preview, and everything that the target gave to this check for its later requests.
+    pub(in crate::probe) fn end(self, mut ended: Ended) -> Ended {
+        ended.seen.preview = self.preview;
+        Ended { received: self.received.into_iter().chain(self.jar.values).collect(), ..ended }
     }
 }
 

@@ -41,7 +41,7 @@ fn topic(notice: &Notice) -> String {
     if let Some(group) = &notice.group {
         return clean(&group.title);
     }
-    let name = clean(&notice.subject.name);
+    let name = clean(notice.title.as_ref().unwrap_or(&notice.subject.name));
     if notice.subject.kind != "monitor" {
         return subject(notice);
     }

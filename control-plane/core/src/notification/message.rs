@@ -283,6 +283,9 @@ fn what(notice: &Notice) -> String {
         return clean(&group.title);
     }
     let name = clean(&notice.subject.name);
+    // Commands take the name, so it stays beside the title.
+    let name =
+        notice.title.as_ref().map(|title| format!("{} ({name})", clean(title))).unwrap_or(name);
     match &notice.target {
         Some(target) => format!("{name}, {}", clean(target)),
         None => subject(notice),

@@ -34,6 +34,7 @@ impl Notice {
     pub fn about(&self, member: &Self) -> Self {
         Self {
             subject: member.subject.clone(),
+            title: member.title.clone(),
             labels: member.labels.clone(),
             target: member.target.clone(),
             runbook: member.runbook.clone(),
@@ -120,6 +121,9 @@ pub struct Notice {
     /// The event of the incident's timeline that it reports.
     pub event_number: i64,
     pub subject: NoticeSubject,
+    /// The monitor's title, if it has one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub title: Option<String>,
     /// The monitor's labels. Older versions did not store them.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub labels: BTreeMap<String, String>,

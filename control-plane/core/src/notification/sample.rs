@@ -98,6 +98,7 @@ pub(super) fn notice(kind: NoticeKind, now: i64) -> Notice {
         opened_at_ms: now.saturating_sub(85_000),
         resolved_at_ms: is_over.then_some(now),
         recovered_at_ms: None,
+        title: None,
         runbook: Some("https://wiki.example.com/checkout".to_owned()),
         opening_included: false,
         incident_url: "https://hyperverge.example/#incident-…".to_owned(),

@@ -36,6 +36,7 @@ impl PagingSnapshot {
             opened_at_ms: incident.opened_at,
             resolved_at_ms: incident.resolved_at,
             recovered_at_ms: incident.recovered_at.filter(|at| Some(*at) < incident.resolved_at),
+            title: monitor.and_then(|monitor| monitor.spec.title.clone()),
             runbook: monitor.and_then(|monitor| monitor.spec.runbook.clone()),
             opening_included: false,
             incident_url: format!("{url}/#incident-{}", incident.id),

@@ -7,6 +7,7 @@
 //! keep them. A stored secret is only sent where it was sent before ([`destination`]).
 //! A reference to a [`named`] secret stays readable.
 
+mod answer;
 mod destination;
 mod dialogue;
 mod json;
@@ -21,6 +22,7 @@ pub mod source;
 mod span;
 mod text;
 
+pub use answer::redact_answer;
 use hyperverge_protocol::limits::REQUEST_BODY_BYTES;
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::probes::flow::FlowStep;

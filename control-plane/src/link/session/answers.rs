@@ -14,6 +14,10 @@ impl Session<'_> {
         let kept = async {
             let mut tx = shared.store.begin().await?;
             trials::answer(&mut tx, agent.organisation_id, &agent.id, id, &answer.row).await?;
+            if let Some(preview) = answer.preview.as_ref().filter(|it| !it.answers.is_empty()) {
+                let (keys, organisation) = (&shared.keys, agent.organisation_id);
+                trials::previews::put(&mut tx, keys, organisation, id, &agent.id, preview).await?;
+            }
             tx.commit().await
         };
         log_loss(id, kept.await);

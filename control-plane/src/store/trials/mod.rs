@@ -1,6 +1,7 @@
 //! Trial checks of monitors that are not saved: who asked, and what the agents answered.
 
 mod orders;
+pub mod previews;
 
 pub use orders::{UnsignedTrial, open_orders, put_envelope, unsigned};
 
@@ -21,6 +22,8 @@ pub struct NewTrial<'a> {
     pub expires_at: i64,
     /// The test that it belongs to, and the ms that an agent has from the signature on.
     pub test: Option<(Uuid, i64)>,
+    /// Whether the agents also send the answers that they get.
+    pub preview: bool,
     /// The specification as the order contains it.
     pub spec_json: &'a str,
 }
@@ -88,8 +91,8 @@ pub async fn ask(
 ) -> Result<(), StoreError> {
     const SQL: &str =
         "INSERT INTO trials (organisation_id, id, agent_id, region, asked_by, asked_at,
-            expires_at, is_signed, sealed_order, test_id, wait_ms)
-        VALUES ($1, $2, $3, $4, $5, $6, $7, 0, $8, $9, $10)";
+            expires_at, is_signed, sealed_order, test_id, wait_ms, wants_preview)
+        VALUES ($1, $2, $3, $4, $5, $6, $7, 0, $8, $9, $10, $11)";
     let (test_id, wait_ms) = new.test.unzip();
     for (region, agent_id) in agents {
         let sealed = seal(keys, new.organisation_id, new.id, agent_id, new.spec_json.as_bytes());
@@ -103,7 +106,8 @@ pub async fn ask(
             new.expires_at,
             sealed,
             test_id,
-            wait_ms
+            wait_ms,
+            i64::from(new.preview)
         ];
         tx.execute(SQL, values).await?;
     }

@@ -19,6 +19,7 @@ pub struct UnsignedTrial {
     pub region: String,
     pub expires_at: i64,
     pub spec_json: Vec<u8>,
+    pub preview: bool,
 }
 
 /// Valid orders of every organisation that wait for a signature, as far as their agents have room.
@@ -46,7 +47,16 @@ pub async fn unsigned(
             let spec_json = open(keys, organisation_id, id, &agent_id, &sealed)?;
             let (region, wait_ms) = (row.get("region")?, row.get::<Option<i64>>("wait_ms")?);
             let expires_at = wait_ms.map_or(row.get("expires_at")?, |wait_ms| now + wait_ms);
-            Ok(UnsignedTrial { organisation_id, id, agent_id, region, expires_at, spec_json })
+            let preview = row.get::<i64>("wants_preview")? == 1;
+            Ok(UnsignedTrial {
+                organisation_id,
+                id,
+                agent_id,
+                region,
+                expires_at,
+                spec_json,
+                preview,
+            })
         })
         .collect()
 }

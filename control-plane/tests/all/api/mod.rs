@@ -10,6 +10,7 @@ mod backtests;
 mod bad_input;
 mod caching;
 mod channels;
+mod clones;
 mod comparison;
 mod compression;
 mod console;

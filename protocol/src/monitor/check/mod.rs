@@ -78,6 +78,12 @@ impl Problems {
 
 fn check_name(spec: &MonitorSpec, found: &mut Problems) {
     found.unless(is_slug(&spec.name), "name", NAME_RULE);
+    let title = spec.title.as_deref().unwrap_or_default();
+    found.unless(
+        title.chars().count() <= limits::TITLE_CHARS && !title.chars().any(char::is_control),
+        "title",
+        "must be one line of at most 120 characters",
+    );
 }
 
 fn check_times(spec: &MonitorSpec, found: &mut Problems) {

@@ -26,6 +26,8 @@ pub(super) struct Data<'a> {
     headline: &'a str,
     summary: &'a str,
     subject: &'a NoticeSubject,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    title: Option<&'a str>,
     labels: &'a BTreeMap<String, String>,
     target: &'a Option<String>,
     verdict: &'a str,
@@ -95,6 +97,7 @@ impl<'a> WebhookBody<'a> {
             headline: &outgoing.message.headline,
             summary: &outgoing.message.lead,
             subject: &notice.subject,
+            title: notice.title.as_deref(),
             labels: &notice.labels,
             target: &notice.target,
             verdict: &notice.verdict,

@@ -40,6 +40,7 @@ fn notice(kind: NoticeKind) -> Notice {
         opened_at_ms: 1_767_323_050_000,
         resolved_at_ms: (kind == NoticeKind::Resolved).then_some(1_767_323_770_000),
         recovered_at_ms: None,
+        title: None,
         runbook: None,
         labels: [].into(),
         affected: None,
@@ -61,6 +62,14 @@ fn outage_has_no_advice_about_an_agent() {
     assert!(!has_advice(&notice));
     notice.scope = "local".into();
     assert!(has_advice(&notice), "the region without data keeps it from its quorum");
+}
+
+#[test]
+fn title_leads_and_name_stays() {
+    let notice = Notice { title: Some("Shop (EU)".into()), ..notice(NoticeKind::Opened) };
+    let message = compose(&notice, None, &in_time(&notice));
+    assert!(message.headline.starts_with("[DOWN] Shop (EU): "), "{}", message.headline);
+    assert!(message.facts[0].text.starts_with("Shop (EU) (checkout-api), "));
 }
 
 #[test]

@@ -52,6 +52,7 @@ fn item(
     types::BoardItem {
         id: monitor.id,
         name: monitor.spec.name,
+        title: monitor.spec.title,
         kind: monitor.spec.kind.into(),
         target: monitor.spec.target,
         labels: monitor.spec.labels,

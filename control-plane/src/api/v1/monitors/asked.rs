@@ -1,5 +1,6 @@
 //! The answers to a check from each region: all at once, or line by line as they arrive.
 
+use super::preview::PreviewReader;
 use crate::api::{Api, Problem};
 use crate::limits::TRIAL_POLL;
 use crate::store::results;
@@ -41,6 +42,7 @@ pub(super) struct Asked {
     pub(super) missing: Vec<types::MissingRegion>,
     pub(super) began: Instant,
     pub(super) wait: Duration,
+    pub(super) preview: Option<PreviewReader>,
 }
 
 /// The number of answers so far, and whether it is final.
@@ -88,7 +90,11 @@ impl Asked {
             let is_over = answers == found.len() || self.began.elapsed() >= self.wait;
             if is_over || answers > known {
                 let progress = Progress { answers, is_over };
-                return Ok((view(self.quorum, self.missing.clone(), found, is_over), progress));
+                let mut check = view(self.quorum, self.missing.clone(), found, is_over);
+                if let Some(preview) = &self.preview {
+                    preview.add_to(&mut check, is_over).await?;
+                }
+                return Ok((check, progress));
             }
             tokio::time::sleep(TRIAL_POLL).await;
         }
@@ -119,7 +125,7 @@ pub(super) fn view(
     }
     missing.sort_by(|one, other| one.region.cmp(&other.region));
     let verdict = verdict(quorum, regions, &outcomes).into();
-    types::Check { verdict, items, missing }
+    types::Check { verdict, items, missing, preview: None }
 }
 
 fn read(answer: &[u8]) -> Option<(Outcome, NewResult)> {

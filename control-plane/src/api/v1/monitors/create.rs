@@ -3,7 +3,7 @@
 use super::{ability, heartbeat, judge, name_taken, references, secrets, wake};
 use crate::api::caller::Editor;
 use crate::api::create::{Begun, Create, CreateRequest};
-use crate::api::{Api, Problem, input::JsonBody, returned};
+use crate::api::{Api, Problem, input::JsonBody, input::Params, returned};
 use crate::store::Tx;
 use crate::store::comparisons;
 use crate::store::monitors::{self, Monitor};
@@ -14,18 +14,33 @@ use hyperverge_api_types as types;
 use hyperverge_control_core::people::Caller;
 use hyperverge_protocol::json::Draft;
 use hyperverge_protocol::monitor::MonitorSpec;
+use serde::Deserialize;
+use uuid::Uuid;
+
+#[derive(Debug, Deserialize, utoipa::IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(super) struct CreateQuery {
+    /// The monitor that this one copies. `__redacted__` keeps a secret of that monitor, unless you
+    /// change where it is sent.
+    clone_of: Option<Uuid>,
+}
 
 /// Creates a monitor. It needs a name and a target. Other fields have defaults.
 #[utoipa::path(post, path = "/monitors", tag = "monitors", operation_id = "create_monitor",
-    params(("Idempotency-Key" = Option<String>, Header, description = "The same key and body get the same answer for a day")),
+    params(("Idempotency-Key" = Option<String>, Header, description = "The same key and body get the same answer for a day"), CreateQuery),
     request_body = MonitorSpec, responses((status = 201, body = types::Monitor)))]
 pub(super) async fn create(
     State(api): State<Api>,
     Editor(caller): Editor,
     request: CreateRequest,
+    Params(query): Params<CreateQuery>,
     body: JsonBody,
 ) -> Result<Response, Problem> {
-    let draft = judge(body.copied(&returned::MONITOR)?, None);
+    let original = match query.clone_of {
+        Some(id) => original(&api, caller, id).await?,
+        None => None,
+    };
+    let draft = judge(body.copied(&returned::MONITOR)?, original.as_ref());
     let mut create = match Create::begin(&api, caller, request, &body.0).await? {
         Begun::Fresh(create) => create,
         Begun::Replayed(response) => return Ok(response),
@@ -36,6 +51,15 @@ pub(super) async fn create(
     let response = create.finish(&api, &view).await?;
     wake(&api);
     Ok(response)
+}
+
+/// The monitor to copy, with its secrets. `None` if these cannot be decrypted.
+async fn original(api: &Api, caller: Caller, id: Uuid) -> Result<Option<MonitorSpec>, Problem> {
+    let mut tx = api.shared.store.read().await?;
+    let monitor = monitors::get(&mut tx, caller.organisation, id).await?;
+    let monitor =
+        monitor.ok_or_else(|| Problem::field("clone_of", "must be the id of a monitor"))?;
+    Ok(monitor.whole_spec(&api.shared.keys, caller.organisation).ok())
 }
 
 /// Stores a new monitor.

@@ -21,7 +21,8 @@ pub(super) struct MonitorsQuery {
     limit: Option<i64>,
     /// The `next_cursor` of the previous page. Leave it out to get the first page.
     cursor: Option<String>,
-    /// Part of the name, the target or the value of a label. Upper and lower case are equal.
+    /// Part of the name, the title, the target or the value of a label. Upper and lower case are
+    /// equal.
     text: Option<String>,
     /// Labels such as `team:payments`, or `team` for any value, separated by commas. All must
     /// match.

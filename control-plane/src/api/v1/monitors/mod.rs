@@ -15,6 +15,7 @@ mod measurements;
 mod overview;
 mod patch;
 mod patch_many;
+mod preview;
 mod put;
 mod references;
 mod referrers;

@@ -4,9 +4,10 @@
 //! with an API can reach every agent.
 
 use super::asked::{Asked, LINES, absent, takes_lines};
+use super::preview::{PreviewQuery, PreviewReader};
 use super::{judge, references, secrets};
 use crate::api::caller::Editor;
-use crate::api::{Api, Problem, input::JsonBody, returned};
+use crate::api::{Api, Problem, input::JsonBody, input::Params, returned};
 use crate::clock;
 use crate::limits::{TRIAL_GRACE, TRIALS_A_MINUTE};
 use crate::store::assignments::{self, Fleet};
@@ -19,6 +20,7 @@ use http::HeaderMap;
 use http::header::CONTENT_TYPE;
 use hyperverge_api_types as types;
 use hyperverge_control_core::assignment::Monitor;
+use hyperverge_control_core::people::Role;
 use hyperverge_protocol::TRIAL_CAPABILITY;
 use hyperverge_protocol::monitor::{Kind, MonitorSpec, for_agents};
 use std::collections::BTreeSet;
@@ -35,14 +37,15 @@ pub(super) const MINUTE: Duration = Duration::from_secs(60);
 /// With `Accept: application/x-ndjson`, the answer has a line for each region that answers. Each
 /// line has all answers so far. The last line is the whole answer.
 #[utoipa::path(post, path = "/checks", tag = "monitors", operation_id = "check_now",
-    request_body = MonitorSpec, responses((status = 200, body = types::Check)))]
+    params(PreviewQuery), request_body = MonitorSpec, responses((status = 200, body = types::Check)))]
 pub(super) async fn check(
     State(api): State<Api>,
     Editor(caller): Editor,
+    Params(query): Params<PreviewQuery>,
     headers: HeaderMap,
     body: JsonBody,
 ) -> Result<Response, Problem> {
-    let (copied, draft) = body.copied_from(&returned::MONITOR)?;
+    let (copied, draft) = body.copied_from::<MonitorSpec>(&returned::MONITOR)?;
     let (organisation, keys) = (caller.organisation, &api.shared.keys);
     let mut tx = api.shared.store.begin().await?;
     let stored = match copied {
@@ -50,10 +53,13 @@ pub(super) async fn check(
         None => None,
     };
     let stored = stored.and_then(|monitor| monitor.whole_spec(keys, organisation).ok());
+    let sent = draft.value.clone();
     let draft = judge(draft, stored.as_ref());
     let spec = references::require(&mut tx, organisation, draft, None).await?;
     let spec =
         secrets::require(&mut tx, &api, caller, &spec, copied.zip(stored.as_ref())).await?.spec;
+    // Stored and named secrets are all that is put in.
+    let shows_bodies = spec == sent || caller.role >= Role::Admin;
     if spec.kind == Kind::Heartbeat {
         return Err(Problem::field("kind", "must not be heartbeat: agents do not check jobs"));
     }
@@ -72,6 +78,7 @@ pub(super) async fn check(
         asked_at: now,
         expires_at: now + millis(wait),
         test: None,
+        preview: query.preview,
         spec_json: &spec_json,
     };
     trials::forget(&mut tx, organisation, now - minute).await?;
@@ -80,7 +87,9 @@ pub(super) async fn check(
     api.shared.wake.trials.notify_one();
     let (quorum, began) = (spec.policy.quorum, clock::monotonic());
     let by_line = takes_lines(&headers);
-    let asked = Asked { api, organisation, id, quorum, missing, began, wait };
+    let preview =
+        query.preview.then(|| PreviewReader { api: api.clone(), organisation, id, shows_bodies });
+    let asked = Asked { api, organisation, id, quorum, missing, began, wait, preview };
     if by_line {
         return Ok(([(CONTENT_TYPE, LINES)], asked.lines()).into_response());
     }

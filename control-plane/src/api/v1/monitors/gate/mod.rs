@@ -70,6 +70,7 @@ pub(super) async fn test(
             asked_at: now,
             expires_at: now + millis(TEST_QUEUE),
             test: Some((test_id, millis(spec.longest_check() + TRIAL_GRACE))),
+            preview: false,
             spec_json: &for_agents(serde_json::to_string(&spec).map_err(Problem::internal)?),
         };
         trials::ask(&mut tx, &api.shared.keys, &new, &agents).await?;

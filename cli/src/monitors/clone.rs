@@ -1,0 +1,33 @@
+//! `hyperverge monitors clone`.
+
+use super::change::show;
+use crate::fields;
+use crate::session::{Output, client, monitor_id};
+use anyhow::Result;
+use serde_json::{Value, json};
+
+/// The monitor to copy, and how the copy differs.
+#[derive(Debug, clap::Args)]
+pub struct Options {
+    /// The monitor's name or id.
+    monitor: String,
+    /// The name of the copy.
+    name: String,
+    /// Field that differs, such as target=https://shop.example.com/cart.
+    #[arg(long, value_name = "FIELD=VALUE")]
+    set: Vec<String>,
+    #[command(flatten)]
+    output: Output,
+}
+
+pub(super) async fn run(options: Options) -> Result<()> {
+    let client = client()?;
+    let id = monitor_id(&client, &options.monitor).await?;
+    let mut copy: Value = client.get(&format!("monitors/{id}")).await?;
+    copy["name"] = json!(options.name);
+    // With the same title, people could not tell the two apart.
+    copy["title"] = Value::Null;
+    let copy = fields::set(copy, &options.set)?;
+    let made: Value = client.post(&format!("monitors?clone_of={id}"), &copy).await?;
+    options.output.print(&made, show)
+}
