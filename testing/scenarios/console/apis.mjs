@@ -1,7 +1,7 @@
 // Monitors an API from the console: a pasted curl command, OAuth 2, and the chart of measurements.
 import assert from "node:assert/strict";
-import { WITHIN, finish, inspectBothSizes, open } from "./browser.mjs";
-import { createMonitor, fillMonitor, refusalOf, serve } from "./monitor-form.mjs";
+import { BASE, WITHIN, finish, inspectBothSizes, open } from "./browser.mjs";
+import { check, createMonitor, fillFields, fillMonitor, refusalOf, removeMonitor, saveMonitor, serve } from "./monitor-form.mjs";
 
 const CLIENT_SECRET = "secret-of-the-test-client";
 const TOKEN = "token-of-the-test-client";
@@ -24,7 +24,7 @@ async function pasteCurl(page) {
   await page.getByText(/Not imported: .*if-none-match/i).waitFor(WITHIN);
   assert.equal(await page.getByLabel("Target").inputValue(), `${origin}/search`);
   assert.equal(await page.getByLabel("Method").inputValue(), "POST");
-  assert.equal(await page.getByLabel("Labels").inputValue(), "team:shop");
+  await page.getByRole("button", { name: "Remove team:shop" }).waitFor(WITHIN);
   await inspectBothSizes(page, "curl");
   await createMonitor(page);
 }
@@ -36,31 +36,43 @@ async function useOAuth(page) {
     const isClient = headers.authorization === basic && form.get("scope") === "orders.read stock.read" && form.get("audience") === "orders";
     return isClient ? { access_token: TOKEN, token_type: "Bearer", expires_in: 600 } : null;
   });
-  const api = await serve(({ headers }) => (headers.authorization === `Bearer ${TOKEN}` ? {} : null));
+  const isRight = ({ headers, body }) => headers.authorization === `Bearer ${TOKEN}` && headers["content-type"] === "application/json" && body === SEARCH;
+  const api = await serve((request) => (isRight(request) ? { state: "ready" } : null));
   await fillMonitor(page, {
-    Target: api, Name: "orders", "token URL": "nowhere", "client id": "monitor", "client secret": CLIENT_SECRET,
-    scopes: "orders.read, stock.read", audience: "orders",
+    Target: api, Title: "Orders (EU) – Search", Method: "POST", Body: SEARCH, "Sign in with": "oauth2", "Token URL": "no where",
+    "Client id": "monitor", "Client secret": CLIENT_SECRET, Scopes: "orders.read, stock.read", Audience: "orders",
   });
+  assert.equal(await page.getByLabel("Client secret").getAttribute("type"), "password");
   await page.getByRole("button", { name: "Create monitor" }).click();
-  assert.match(await refusalOf(page, "token URL"), /URL/);
+  assert.match(await refusalOf(page, "Token URL"), /white space/);
+  await page.locator(".refused input:focus").waitFor(WITHIN);
   await inspectBothSizes(page, "oauth");
-  await page.getByLabel("token URL").fill(`${login}/token`);
+  await fillFields(page, { "Token URL": `${login}/token` });
   await createMonitor(page);
 
   // The form does not show the stored secret, and a change of another field keeps it.
   await page.getByRole("link", { name: "Edit" }).click();
-  assert.equal(await page.getByLabel("client secret").inputValue(), "__redacted__");
-  await page.getByLabel("Labels").fill("team:orders");
-  await page.getByRole("button", { name: "Save" }).click();
-  await page.getByText("team:orders").waitFor(WITHIN);
-  await page.getByRole("button", { name: "Check from every region" }).click();
-  await page.getByText("Up just now.").waitFor(WITHIN);
+  assert.equal(await page.getByLabel("Client secret").inputValue(), "__redacted__");
+  await check(page, "It would be up.");
+  await page.getByRole("button", { name: '"ready"' }).click();
+  await fillFields(page, { Labels: "team:orders" });
+  const orders = await saveMonitor(page);
+  assert.deepEqual([orders.name, orders.assert, orders.labels], ["orders-eu-search", ['response.json().state == "ready"'], { team: "orders" }]);
+  await check(page, "Up just now.");
+
+  await page.goto(`${BASE}/ui/monitors/new?clone=${orders.id}`);
+  await fillFields(page, { Target: login });
+  await page.getByRole("button", { name: "Create monitor" }).click();
+  assert.match(await refusalOf(page, "Client secret"), /must be given again/);
+  await fillFields(page, { Target: `${api}/stock` });
+  await createMonitor(page);
+  await removeMonitor(page, orders);
 }
 
 async function measure(page) {
   const api = await serve(() => ({ waiting: 42 }));
-  const numbers = "waiting: response.json().waiting\nabsent: response.json().absent";
-  await fillMonitor(page, { Target: api, Name: "queue", "Numbers to keep": numbers });
+  const numbers = { "Number 1: key": "waiting", "Number 1: value": "response.json().waiting", "Number 2: key": "absent", "Number 2: value": "response.json().absent" };
+  await fillMonitor(page, { Target: api, Name: "queue", ...numbers });
   await createMonitor(page);
   const card = page.locator(".card", { hasText: "Measurements" });
   for (const range of ["7d", "24h", "1h"]) {

@@ -58,7 +58,7 @@ async function useInMonitor(page) {
   await page.getByText("Copied").waitFor(WITHIN);
   const reference = await page.evaluate(() => navigator.clipboard.readText());
   assert.equal(reference, "{{secret.SHOP}}");
-  await fillMonitor(page, { Target: await serve(() => ({})), Name: "shop", "Bearer token": reference });
+  await fillMonitor(page, { Target: await serve(() => ({})), Name: "shop", "Sign in with": "bearer", "Bearer token": reference });
   await page.locator(`datalist option[value="${reference}"]`).waitFor({ state: "attached", ...WITHIN });
   await press(page, "Create monitor");
   assert.match(await refusalOf(page, "Bearer token"), /another host/);

@@ -30,8 +30,8 @@ async function firstRun(page) {
   await page.getByLabel("Name").fill("shop");
   await page.getByLabel("Every").fill("1s");
   await page.getByLabel("Times out after").fill("1s");
-  await page.getByText("Request and more").click();
-  await page.getByLabel("Headers").fill("Accept: text/plain\nX-Asked-By: console");
+  await page.getByLabel("Header 1: key").fill("X-Asked-By");
+  await page.getByLabel("Header 1: value").fill("console");
   await page.getByRole("button", { name: "Check from every region" }).click();
   await page.getByText("It would be up.").waitFor(WITHIN);
   await page.getByRole("button", { name: "Create monitor" }).click();

@@ -288,6 +288,13 @@ impl Database {
             .collect()
     }
 
+    /// Trials that still have a part of an answer.
+    pub async fn kept_previews(&self) -> Result<i64> {
+        let sql =
+            "SELECT count(*) FROM trials WHERE sealed_preview IS NOT NULL OR length(answer) > 0";
+        Ok(sqlx::query(sql).fetch_one(&self.0).await?.try_get(0)?)
+    }
+
     /// Page intents that nobody has settled yet.
     pub async fn unsettled_intents(&self) -> Result<i64> {
         let row = sqlx::query("SELECT count(*) FROM page_intents WHERE settled_at IS NULL")

@@ -1,58 +1,82 @@
-// Creates and changes a monitor: as a form, or as the JSON that the API takes.
+// Creates, clones and changes a monitor: as a form, or as the JSON that the API takes.
 import type { JSX } from "preact";
-import { useEffect, useState } from "preact/hooks";
+import { useState } from "preact/hooks";
 import { askNow } from "../api/board";
 import { Refused, answer, api, byId } from "../api/client";
+import { useRead } from "../api/load";
+import { may, me } from "../api/me";
 import type { MonitorSpec } from "../api/types";
+import { Answers } from "../monitor-form/answers";
+import { FromCurl } from "../monitor-form/curl";
+import { SECTIONS, firstInterval } from "../monitor-form/fields";
+import { type Spec, fieldsOf, isScope, shownOptions } from "../monitor-form/option";
+import { suggestedName, wholeTarget } from "../monitor-form/ordinary";
+import { Sections } from "../monitor-form/sections";
+import { CodeEditor } from "../monitor-form/typed";
 import { Both, type Change, changes } from "../parts/both";
-import { FromCurl } from "../parts/curl";
-import { Action, Field, type Problems, Rest, Tabs, problemsOf } from "../parts/form";
-import { Fields, SHOWN, type Spec } from "../parts/monitor-fields";
+import { Action, type Problems, Rest, Tabs, problemsOf } from "../parts/form";
 import { Card, Nothing, Page } from "../parts/page";
 import { Try } from "../parts/try";
 import { go, href, query } from "../routes";
 
-const NEW: Spec = { kind: "http", target: "", name: "", interval: "30s" };
 /** What the API says of a monitor and does not take back. */
-const OWN = ["id", "revision", "created_at", "updated_at", "state", "warnings"];
+const OWN = ["id", "revision", "created_at", "updated_at", "state", "warnings", "source"];
+const VIEWS = [["form", "Form"], ["json", "JSON"]] as const;
 
 interface Known {
   spec: Spec;
-  etag: string | null;
+  revision?: number;
 }
 
 async function load(id: string): Promise<Known> {
-  const body = await answer(api.GET("/monitors/{id}", byId(id)));
-  return { spec: Object.fromEntries(Object.entries(body).filter(([name]) => !OWN.includes(name))), etag: `"${body.revision}"` };
+  const monitor = await answer(api.GET("/monitors/{id}", byId(id)));
+  return { spec: Object.fromEntries(Object.entries(monitor).filter(([name]) => !OWN.includes(name))), revision: monitor.revision };
 }
+
+/** With a title, the name of a copy follows that title. */
+const copyOf = (spec: Spec): Spec => (spec.title ? { ...spec, name: undefined, title: `${spec.title} (copy)` } : { ...spec, name: `${spec.name}-copy` });
 
 export function EditPage({ id }: { id: string | null }): JSX.Element {
-  const [known, setKnown] = useState<Known | null>(id ? null : { spec: { ...NEW, target: query.value.get("target") ?? "" }, etag: null });
-  const [error, setError] = useState("");
-  useEffect(() => {
-    if (!id) return;
-    load(id)
-      .then(setKnown)
-      .catch((refused: Error) => setError(refused.message));
-  }, [id]);
-  const title = id ? `Edit ${known?.spec.name ?? ""}` : "New monitor";
-  if (!known) return <Page title={title}><Nothing error={error} loaded={false}> </Nothing></Page>;
-  return <Editor id={id} title={title} first={known} />;
+  const stored = id ?? query.value.get("clone") ?? undefined;
+  const { data, error } = useRead(stored ?? null, () => load(stored ?? ""));
+  const title = stored ? `${id ? "Edit" : "Clone"} ${data?.spec.title ?? data?.spec.name ?? ""}` : "New monitor";
+  if (!may("editor")) return <Page title={title}><Nothing error="" loaded={Boolean(me.value)}>Only editors can create and change monitors.</Nothing></Page>;
+  if (stored && !data) return <Page title={title}><Nothing error={error} loaded={false}> </Nothing></Page>;
+  const fresh: Spec = data ? copyOf(data.spec) : { kind: "http", target: query.value.get("target") ?? "", interval: firstInterval("http") };
+  return <Editor key={stored} id={id} stored={stored} title={title} first={id && data ? data : { spec: fresh }} />;
 }
 
-function Editor({ id, title, first }: { id: string | null; title: string; first: Known }): JSX.Element {
+function parse(text: string): Spec {
+  try {
+    const spec: unknown = JSON.parse(text);
+    if (isScope(spec) && !Array.isArray(spec)) return spec;
+  } catch (broken) {
+    throw new Error(`This is not JSON: ${(broken as Error).message}`);
+  }
+  throw new Error("A monitor is a JSON object.");
+}
+
+interface EditorProps {
+  id: string | null;
+  /** The monitor whose secrets the form keeps: this one, or the original of a clone. */
+  stored?: string;
+  title: string;
+  first: Known;
+}
+
+function Editor({ id, stored, title, first }: EditorProps): JSX.Element {
   const [base, setBase] = useState(first);
   /** What somebody else saved meanwhile, and what was changed here. */
   const [clash, setClash] = useState<{ theirs: Known; mine: Change[] } | null>(null);
   const [spec, setSpec] = useState(first.spec);
   const [text, setText] = useState<string | null>(null);
   const [problems, setProblems] = useState<Problems>({});
-  const written = (): Spec => (text === null ? spec : (JSON.parse(text) as Spec));
+  const kind = spec.kind ?? "http";
+  const written = (): MonitorSpec => (text === null ? { ...spec, name: spec.name ?? suggestedName(spec), target: wholeTarget(kind, spec.target ?? "") } : (parse(text) as MonitorSpec));
   const save = async (): Promise<void> => {
     try {
-      const body = written() as MonitorSpec;
-      const headers: Record<string, string> = base.etag ? { "If-Match": base.etag } : {};
-      const saved = id ? await answer(api.PUT("/monitors/{id}", { ...byId(id), body, headers })) : await answer(api.POST("/monitors", { body }));
+      const body = written();
+      const saved = id ? await answer(api.PUT("/monitors/{id}", { ...byId(id, base.revision), body })) : await answer(api.POST("/monitors", { params: { query: { clone_of: stored } }, body }));
       askNow();
       go(`/monitors/${saved.id}`);
     } catch (refused) {
@@ -70,41 +94,34 @@ function Editor({ id, title, first }: { id: string | null; title: string; first:
     setText(text === null ? null : JSON.stringify(next, null, 2));
   };
   // The id lets the server fill in secrets that it does not show. A name can wait.
-  const tried = (): object => {
-    const body = written() as MonitorSpec;
-    return { ...body, name: body.name || "unnamed", ...(id ? { id } : {}) };
-  };
-  const view = (json: boolean): void => {
-    if (json) setText(JSON.stringify(spec, null, 2));
-    else if (text !== null) {
-      try {
-        setSpec(JSON.parse(text) as Spec);
-        setText(null);
-        setProblems({});
-      } catch (broken) {
-        setProblems({ "": `This is not JSON: ${(broken as Error).message}` });
-      }
+  const tried = (): object => ({ ...written(), name: written().name || "unnamed", id: stored });
+  const view = (word: string): void => {
+    try {
+      if (word === "form" && text !== null) setSpec(parse(text));
+      setText(word === "form" ? null : (text ?? JSON.stringify(spec, null, 2)));
+      setProblems({});
+    } catch (broken) {
+      setProblems(problemsOf(broken));
     }
   };
-  const tabs = [["form", "Form"], ["json", "JSON"]] as const;
   return (
-    <Page title={title} under={["Monitors", "/"]} actions={<Tabs label="View" value={text === null ? "form" : "json"} options={tabs} choose={(word) => view(word === "json")} />}>
+    <Page title={title} under={["Monitors", "/"]} actions={<Tabs label="View" value={text === null ? "form" : "json"} options={VIEWS} choose={view} />}>
       <div class="editing">
-      <Card class="editor">
-        {!id && text === null && spec.kind === "http" && <FromCurl spec={spec} change={(part) => setSpec({ ...spec, ...part })} />}
-        {text === null ? <Fields spec={spec} problems={problems} change={(part) => setSpec({ ...spec, ...part })} /> : (
-          <Field label="The monitor as the API takes it" name="json" problems={problems}>
-            <textarea rows={24} spellcheck={false} value={text} onInput={(event) => setText(event.currentTarget.value)} />
-          </Field>
-        )}
-        <Rest problems={problems} shown={text === null ? SHOWN : []} />
-        {clash && <Both mine={clash.mine} theirs={changes(base.spec, clash.theirs.spec)} goOn={goOn} />}
-        <div class="inline">
-          <Action class="button main" act={save}>{id ? "Save" : "Create monitor"}</Action>
-          <a class="button" href={href(id ? `/monitors/${id}` : "/")}>Cancel</a>
-        </div>
-      </Card>
-      {spec.kind !== "heartbeat" && <Try monitor={tried} refuse={setProblems} />}
+        <Card class="editor">
+          {!stored && text === null && kind === "http" && <FromCurl spec={spec} change={(part) => setSpec({ ...spec, ...part })} />}
+          <form onSubmit={(event) => event.preventDefault()}>
+            {text === null
+              ? <Sections sections={SECTIONS} kind={kind} scope={spec} problems={problems} change={setSpec} />
+              : <div class="field code"><CodeEditor label="The monitor as the API takes it" value={text} change={setText} /></div>}
+            <Rest problems={problems} shown={text === null ? shownOptions(SECTIONS, kind, spec).flatMap(fieldsOf) : []} />
+            {clash && <Both mine={clash.mine} theirs={changes(base.spec, clash.theirs.spec)} goOn={goOn} />}
+            <div class="inline">
+              <Action type="submit" class="button main" act={save}>{id ? "Save" : "Create monitor"}</Action>
+              <a class="button" href={href(stored ? `/monitors/${stored}` : "/")}>Cancel</a>
+            </div>
+          </form>
+        </Card>
+        {kind !== "heartbeat" && <Try key={kind} monitor={tried} refuse={setProblems} answers={(check) => text === null && <Answers check={check} spec={spec} change={setSpec} />} />}
       </div>
     </Page>
   );

@@ -1,6 +1,7 @@
 // Three steps to the first notification. Each ticks itself off.
 import type { ComponentChildren, JSX } from "preact";
 import { useLoad } from "../api/load";
+import { may } from "../api/me";
 import { Page } from "../parts/page";
 import { href } from "../routes";
 
@@ -17,7 +18,8 @@ export function FirstRun(): JSX.Element {
           A mail address, a Slack channel or a webhook. <a href={href("/notifications")}>Add a channel</a>
         </Step>
         <Step done={false} title="Name a target">
-          A web page, an API, a mail server, a certificate. <a class="button main" href={href("/monitors/new")}>New monitor</a>
+          A web page, an API, a mail server, a certificate.{" "}
+          {may("editor") && <><a class="button main" href={href("/monitors/new")}>New monitor</a> <a class="button" href={href("/import")}>Import</a></>}
         </Step>
       </ol>
     </Page>

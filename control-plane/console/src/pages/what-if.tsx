@@ -5,14 +5,16 @@ import { askNow } from "../api/board";
 import { answer, api, byId, now } from "../api/client";
 import { useLoad } from "../api/load";
 import type { Backtest, Monitor } from "../api/types";
+import { POLICY, REGIONS } from "../monitor-form/fields/policy";
+import { type Spec, fieldsOf, shownOptions, valueAt, withValue } from "../monitor-form/option";
+import { Sections } from "../monitor-form/sections";
 import { Action, type Problems, Rest, Tabs, problemsOf } from "../parts/form";
-import type { Spec } from "../parts/monitor-fields";
 import { Card, Nothing, Page } from "../parts/page";
-import { Policy } from "../parts/policy";
 import { Time } from "../parts/time";
 import { go } from "../routes";
 import { span } from "../time";
 
+const SECTIONS = [REGIONS, POLICY];
 const DAY_MS = 86_400_000;
 const RANGES = [["1", "24 h"], ["7", "7 days"], ["30", "30 days"]] as const;
 type Days = (typeof RANGES)[number][0];
@@ -27,7 +29,7 @@ const DIFFERENCE: Record<string, [string, string]> = {
 export function WhatIf({ id }: { id: string }): JSX.Element {
   const { data: monitor, error } = useLoad("/monitors/{id}", { path: { id } });
   return (
-    <Page title="What if" under={[monitor?.name ?? "Monitor", `/monitors/${id}`]}>
+    <Page title="What if" under={[monitor?.title ?? monitor?.name ?? "Monitor", `/monitors/${id}`]}>
       {monitor ? <Trial monitor={monitor} /> : <Nothing error={error} loaded={false}> </Nothing>}
     </Page>
   );
@@ -38,9 +40,14 @@ function Trial({ monitor }: { monitor: Monitor }): JSX.Element {
   const [days, setDays] = useState<Days>("7");
   const [seen, setSeen] = useState<Backtest | null>(null);
   const [problems, setProblems] = useState<Problems>({});
+  const kind = monitor.kind ?? "http";
+  const options = shownOptions(SECTIONS, kind, spec);
+  // Both requests keep what they do not name, so a cleared field names its default.
+  const cleared = options.filter(({ at }) => valueAt(spec, at) === undefined && valueAt(monitor, at) !== undefined);
+  const { policy } = cleared.reduce<Spec>((whole, { at, usual }) => withValue(whole, at, usual ?? null), spec);
   const compare = async (): Promise<void> => {
     const to = now() - 1000;
-    const body = { monitor: monitor.id, policy: spec.policy, regions: spec.regions, to: new Date(to).toISOString(), from: new Date(to - Number(days) * DAY_MS).toISOString() };
+    const body = { monitor: monitor.id, policy, regions: spec.regions, to: new Date(to).toISOString(), from: new Date(to - Number(days) * DAY_MS).toISOString() };
     try {
       setSeen(await answer(api.POST("/backtests", { body })));
       setProblems({});
@@ -50,7 +57,7 @@ function Trial({ monitor }: { monitor: Monitor }): JSX.Element {
     }
   };
   const use = async (): Promise<void> => {
-    await api.PATCH("/monitors/{id}", { ...byId(monitor.id), body: { policy: spec.policy, regions: spec.regions } });
+    await api.PATCH("/monitors/{id}", { ...byId(monitor.id), body: { policy, regions: spec.regions } });
     askNow();
     go(`/monitors/${monitor.id}`);
   };
@@ -58,8 +65,8 @@ function Trial({ monitor }: { monitor: Monitor }): JSX.Element {
     <>
       <Card>
         <p class="hint">Choose another policy. The stored results say whom it would have notified. Nothing changes until you use it.</p>
-        <Policy spec={spec} problems={problems} change={(part) => setSpec({ ...spec, ...part })} />
-        <Rest problems={problems} shown={["policy.fail_after", "policy.quorum", "regions"]} />
+        <Sections sections={SECTIONS} kind={kind} scope={spec} problems={problems} change={setSpec} />
+        <Rest problems={problems} shown={options.flatMap(fieldsOf)} />
         <div class="inline">
           <Tabs label="Time" value={days} options={RANGES} choose={setDays} />
           <Action class="button main" act={compare}>Compare</Action>

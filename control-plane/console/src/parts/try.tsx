@@ -1,5 +1,5 @@
 // One check from each region, now, of a monitor that need not be saved.
-import type { JSX } from "preact";
+import type { ComponentChildren, JSX } from "preact";
 import { useState } from "preact/hooks";
 import { STREAMED, answer, api, byId, lines } from "../api/client";
 import type { Check, CheckResult, MonitorSpec } from "../api/types";
@@ -9,6 +9,8 @@ import { Action, type Problems, problemsOf } from "./form";
 import { Glyph, toState } from "./glyph";
 import { Card } from "./page";
 import { PhaseBar, PhaseLegend, total } from "./phases";
+import { reveal } from "./reveal";
+import { StepTimes } from "./step-times";
 
 const SAID: Record<string, string> = {
   up: "It would be up.",
@@ -25,16 +27,18 @@ interface TryProps {
   monitor?: () => object;
   /** Rules that it breaks, for the form's fields. */
   refuse?: (problems: Problems) => void;
+  /** Shows what the target answered. */
+  answers?: (check: Check) => ComponentChildren;
 }
 
-export function Try({ saved, monitor, refuse }: TryProps): JSX.Element {
+export function Try({ saved, monitor, refuse, answers }: TryProps): JSX.Element {
   const [seen, setSeen] = useState<Check | null>(null);
   const [isDone, setDone] = useState(false);
   const ask = async (): Promise<void> => {
     setDone(false);
     try {
       if (saved) setSeen(await answer(api.POST("/monitors/{id}/check", byId(saved))));
-      else await lines<Check>(api.POST("/checks", { ...STREAMED, body: monitor?.() as MonitorSpec }), setSeen);
+      else await lines<Check>(api.POST("/checks", { ...STREAMED, params: { query: { preview: true } }, body: monitor?.() as MonitorSpec }), setSeen);
       setDone(true);
       refuse?.({});
     } catch (refused) {
@@ -42,6 +46,8 @@ export function Try({ saved, monitor, refuse }: TryProps): JSX.Element {
       const problems = problemsOf(refused);
       if (!refuse || "" in problems) throw refused;
       refuse(problems);
+      // Also when the same error comes a second time.
+      requestAnimationFrame(() => reveal(document.querySelector("main form")));
     }
   };
   const scale = Math.max(1, ...(seen?.items.map((check) => total(check.phases)) ?? []));
@@ -59,6 +65,7 @@ export function Try({ saved, monitor, refuse }: TryProps): JSX.Element {
           <PhaseLegend />
         </div>
       ) : <p class="hint">{saved ? "Each region checks it once more. The results count like all others." : "Each region checks it once. Nothing is stored and nobody is notified."}</p>}
+      {seen && isDone && answers?.(seen)}
     </Card>
   );
 }
@@ -71,6 +78,7 @@ function Seen({ check, scale }: { check: CheckResult; scale: number }): JSX.Elem
       <span class="grow">{check.status ?? reason(check.reason)}</span>
       <span>{millis(total(check.phases))}</span>
       <PhaseBar phases={check.phases} scale={scale} />
+      <StepTimes details={check.details} />
       {check.message && <small>{check.message}</small>}
       {check.sample && <details><summary>The answer began with</summary><pre>{check.sample}</pre></details>}
     </li>

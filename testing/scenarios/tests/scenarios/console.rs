@@ -2,8 +2,11 @@
 
 use anyhow::{Result, ensure};
 use hyperverge_cli::fleet::ReservedPort;
+use hyperverge_cli::wait::{Seen, until};
+use hyperverge_e2e::database::Database;
 use hyperverge_e2e::{Bed, OWNER, Setup};
 use std::path::Path;
+use std::time::Duration;
 use tokio::process::Command;
 
 const SCRIPTS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/console");
@@ -61,6 +64,29 @@ async fn secrets_are_created_used_and_rotated() -> Result<()> {
     let mut walk = script("secrets.mjs", &bed);
     walk.env("SECRETS_DIR", folder.path());
     succeed(walk).await?;
+    bed.finish().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn form_keeps_every_field_and_its_examples_are_accepted() -> Result<()> {
+    // Without an agent, nothing checks the targets of the examples.
+    let bed = Bed::raise(Setup { regions: Vec::new(), ..Setup::default() }).await?;
+    succeed(script("fields.mjs", &bed)).await?;
+    bed.finish().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn flow_is_typed_and_previews_hide_secrets_and_are_not_kept() -> Result<()> {
+    let bed = Bed::raise(Setup { regions: vec!["eu-west"], ..Setup::default() }).await?;
+    succeed(script("flow.mjs", &bed)).await?;
+    succeed(script("previews.mjs", &bed)).await?;
+    let database = Database::open(&bed.control_plane.database()).await?;
+    until("no preview is kept", Duration::from_secs(10), async || {
+        let kept = database.kept_previews().await?;
+        Ok(if kept == 0 { Seen::Yes(()) } else { Seen::NotYet(format!("{kept} are kept")) })
+    })
+    .await?;
+    database.close().await;
     bed.finish().await
 }
 

@@ -2,8 +2,8 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { answer, api } from "../api/client";
-import { Action, Field } from "./form";
-import type { Spec } from "./monitor-fields";
+import { Action, Field } from "../parts/form";
+import type { Spec } from "./option";
 
 interface FromCurlProps {
   spec: Spec;
@@ -30,7 +30,7 @@ export function FromCurl({ spec, change }: FromCurlProps): JSX.Element {
       <Action act={fill} disabled={command.trim() === ""}>Fill the form</Action>
       {leftOut && (
         <div class="hint" role="status">
-          <p>The form is filled. The JSON view shows all fields.</p>
+          <p>The form is filled.</p>
           {leftOut.map((what) => <p key={what}>Not imported: {what}</p>)}
         </div>
       )}

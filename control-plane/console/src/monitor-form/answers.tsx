@@ -1,0 +1,77 @@
+// The answers that "Try now" got. A click on a value makes an assertion.
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import type { Check, PreviewAnswer } from "../api/types";
+import { type Spec, isSame, valueAt } from "./option";
+import { type Value, bodyValues, factValues, headerValues, ownerOf, takenName, withOwner } from "./values";
+
+const MAX_VALUES = 50;
+
+interface MonitorProps {
+  spec: Spec;
+  change: (spec: Spec) => void;
+}
+
+export function Answers({ check: { preview, items }, ...monitor }: MonitorProps & { check: Check }): JSX.Element | null {
+  const [first] = items;
+  const facts = monitor.spec.kind === "flow" ? [] : factValues(first?.details);
+  if (!preview && facts.length === 0) return null;
+  return (
+    <div class="answers">
+      <h3>The answer in {preview?.region ?? first?.region}</h3>
+      <p class="hint">Click a value to assert it. Secrets and taken values read ***.</p>
+      {preview ? preview.answers.map((answer) => <Answer key={answer.step} answer={answer} {...monitor} />) : <Values values={facts} {...monitor} />}
+    </div>
+  );
+}
+
+function Answer({ answer: { step, status, headers, body, truncated }, ...monitor }: MonitorProps & { answer: PreviewAnswer }): JSX.Element | null {
+  const { spec, change } = monitor;
+  const owner = ownerOf(spec, step);
+  if (!owner) return null;
+  const at = step ? "status" : "expect.status";
+  const isExpected = isSame(valueAt(owner, at), [String(status)]);
+  const values = bodyValues(body ?? "");
+  return (
+    <div class="answer" role="group" aria-label={step ? `Answer to ${step}` : "Answer"}>
+      <p>
+        <b>{step ?? "Status"}</b>{" "}
+        <button type="button" class="value" title="Expect this status" aria-pressed={isExpected} onClick={() => change(withOwner(spec, step, at, isExpected ? undefined : [String(status)]))}>{status}</button>
+      </p>
+      {typeof body !== "string" && <p class="hint">Only admins see the body, because the check uses a stored or named secret.</p>}
+      {values ? <Values values={values} step={step} {...monitor} /> : body && <pre tabIndex={0} role="region" aria-label="Text of the answer">{body}</pre>}
+      {body && truncated && <p class="hint">The body is longer. This is its beginning.</p>}
+      <details><summary>Headers</summary><Values values={headerValues(headers)} step={step} {...monitor} /></details>
+    </div>
+  );
+}
+
+function Values({ values, step, spec, change }: MonitorProps & { values: Value[]; step?: string | null }): JSX.Element {
+  const [filter, setFilter] = useState("");
+  const owner = ownerOf(spec, step);
+  const asserted = [owner?.assert ?? []].flat();
+  const taken = Object.entries(valueAt(owner, "take") ?? {});
+  const toggle = (assertion: string): void =>
+    change(withOwner(spec, step, "assert", asserted.includes(assertion) ? asserted.filter((one) => one !== assertion) : [...asserted, assertion]));
+  const found = values.filter(({ label, text }) => `${label} ${text}`.toLowerCase().includes(filter.trim().toLowerCase()));
+  return (
+    <>
+      {(filter || values.length > MAX_VALUES) && <input type="search" aria-label="Find a value" placeholder="Find a value" value={filter} onInput={(event) => setFilter(event.currentTarget.value)} />}
+      <ul class="values">
+        {found.slice(0, MAX_VALUES).map(({ label, text, expression, assertion }) => {
+          const [name] = taken.find(([, source]) => source === expression) ?? [];
+          return (
+            <li key={label}>
+              <code>{label}</code>
+              {assertion ? <button type="button" class="value" title={assertion} aria-pressed={asserted.includes(assertion)} onClick={() => toggle(assertion)}>{text}</button> : <span class="value">{text}</span>}
+              {step && expression && (name ? <code>{`{{${name}}}`}</code> : (
+                <button type="button" class="button small" aria-label={`Take ${label}`} onClick={() => change(withOwner(spec, step, `take.${takenName(spec, label)}`, expression))}>Take</button>
+              ))}
+            </li>
+          );
+        })}
+      </ul>
+      {found.length > MAX_VALUES && <p class="hint">Search to see the other {found.length - MAX_VALUES}.</p>}
+    </>
+  );
+}

@@ -1,0 +1,67 @@
+// All fields of a monitor, the common ones first.
+import { type Kind, kindValues } from "../../api/types";
+import { KIND } from "../../words";
+import { type Option, type Scope, type Section, choicesOf, getOption, isOf, isUsed, only, setOption, withValue } from "../option";
+import { suggestedName, wholeTarget, withScheme } from "../ordinary";
+import { authOptions } from "./auth";
+import { NETWORK, TLS } from "./connection";
+import { DEGRADED, EXPIRY, MEASURED, MORE_EXPECTED, UP } from "./expect";
+import { CHECKED, EXAMPLES, OVER_HTTP } from "./kinds";
+import { POLICY, REGIONS } from "./policy";
+import { JOB, MORE_REQUEST, REQUEST } from "./request";
+import { FLOW } from "./steps";
+
+/** Registries refuse frequent questions, and few jobs run twice a minute. */
+export const firstInterval = (kind: unknown): string => (kind === "domain" || kind === "heartbeat" ? "1h" : "30s");
+
+/** Keeps the fields that the new kind has too. It would refuse the others. */
+function withKind(spec: Scope, kind: Kind): Scope {
+  const options = SECTIONS.flatMap((section) => section.options).filter((option) => option.at !== "kind" && isOf(option, kind));
+  const kept = options.reduce<Scope>((next, option) => {
+    const value = getOption(spec, option);
+    const isOffered = [value].flat().every((one) => option.choices?.some(([choice]) => choice === one) ?? true);
+    return isUsed(spec, option) && isOffered ? setOption(next, option, value) : next;
+  }, { kind });
+  if (spec.interval === firstInterval(spec.kind)) kept.interval = firstInterval(kind);
+  return kind === "flow" ? withValue(kept, FLOW.at, [FLOW.steps?.fresh([])]) : kept;
+}
+
+const WHAT: Option[] = [
+  { at: "kind", label: "Kind", as: "choice", choices: choicesOf(kindValues, KIND), usual: "http", set: (spec, kind) => (kind === spec.kind ? spec : withKind(spec, kind as Kind)) },
+  ...kindValues.map((kind): Option => ({
+    at: "target", label: "Target", kinds: [kind], example: EXAMPLES[kind].target, isWide: true, isRequired: true, complete: (text) => wholeTarget(kind, text.trim()),
+  })),
+  { at: "title", label: "Title", example: "Shop (EU) – Home", isWide: true },
+  { at: "name", label: "Name", example: "shop-eu-home", suggest: suggestedName, hint: "For files and commands." },
+  { at: "interval", label: "Every", kinds: kindValues.filter((kind) => kind !== "domain"), usual: "1m" },
+  { at: "interval", label: "Every", kinds: ["domain"], usual: "1h" },
+  { at: "timeout", label: "Times out after", kinds: CHECKED, usual: "10s" },
+  { at: "labels", label: "Labels", as: "labels", hint: "Such as team:payments. Routes and filters use them." },
+];
+
+const NOTIFIED: Option[] = [{ at: "notify", label: "Channels", as: "channels", hint: "Routes may add others. Without any, the default channels are notified." }];
+
+const OPERATION: Option[] = [
+  { at: "depends_on", label: "Depends on", as: "monitors", hint: "While one of these is down, this monitor notifies nobody." },
+  { at: "runbook", label: "Runbook, linked in notifications", example: "https://wiki.example.com/checkout", isWide: true, complete: withScheme },
+  { at: "enabled", label: "Enabled. Without this, it is paused", as: "yes", usual: true },
+];
+
+export const SECTIONS: Section[] = [
+  { title: "What", options: WHAT },
+  { title: "Request", options: REQUEST },
+  { title: "Authentication", isFolded: true, options: only(OVER_HTTP, authOptions("http.auth", "nothing")) },
+  { title: "When the job reports", options: JOB },
+  { title: "Up when", options: UP },
+  { title: "Degraded when", options: DEGRADED },
+  REGIONS,
+  { title: "Who is notified", options: NOTIFIED },
+  { title: "More about the request", isFolded: true, options: MORE_REQUEST },
+  { title: "More expectations", isFolded: true, options: MORE_EXPECTED },
+  { title: "Numbers to keep", isFolded: true, options: MEASURED },
+  { title: "TLS", isFolded: true, options: TLS },
+  { title: "Time left on the certificate", isFolded: true, options: EXPIRY },
+  { title: "Network", isFolded: true, options: NETWORK },
+  POLICY,
+  { title: "Dependencies, runbook and pause", isFolded: true, options: OPERATION },
+];

@@ -1,0 +1,36 @@
+// Typing as a person does, and asking the API what came of it.
+import assert from "node:assert/strict";
+
+const { BASE, EMAIL, PASSWORD } = process.env;
+const headers = { "Content-Type": "application/json" };
+
+async function request(method, path, body) {
+  const response = await fetch(`${BASE}/api/v1${path}`, { method, headers, body: JSON.stringify(body) });
+  const text = await response.text();
+  assert.ok(response.ok, `${method} ${path}: ${text}`);
+  return text && JSON.parse(text);
+}
+
+/** A request of the owner, which must succeed. */
+export async function call(method, path, body) {
+  headers.Authorization ??= `Bearer ${(await request("POST", "/auth/login", { email: EMAIL, password: PASSWORD })).access_token}`;
+  return request(method, path, body);
+}
+
+export const list = async (path) => (await call("GET", path)).items;
+
+export const press = (within, name) => within.getByRole("button", { name, exact: true }).click();
+
+export async function type(within, label, text) {
+  await within.getByLabel(label).clear();
+  await within.getByLabel(label).pressSequentially(text);
+}
+
+/** Types into a picker, and presses Enter when it has its list. */
+export async function pick(within, name, text) {
+  const input = within.getByRole("combobox", { name, exact: true });
+  await input.click();
+  await within.getByRole("listbox").waitFor();
+  await input.pressSequentially(text);
+  await input.press("Enter");
+}
