@@ -10,6 +10,26 @@ const MASK_AS_NAME: &str = "__masked_secret__";
 
 /// `body` with `***` for each value whose name says that it is a secret.
 pub fn redact_answer(body: &str) -> String {
-    let shown = Form::Text.redact(&body.replace(MASK, MASK_AS_NAME));
+    let body = body.replace(MASK, MASK_AS_NAME);
+    let mut shown = Form::Text.redact(&body);
+    // In JSON that is cut, the search cannot tell where a secret list or object ends.
+    if body.trim_start().starts_with(['{', '[']) && !Form::Text.is_structured(&body) {
+        shown.truncate(shown.find(MARKER).map_or(shown.len(), |at| at + MARKER.len()));
+    }
     shown.replace(MASK_AS_NAME, MASK).replace(MARKER, MASK)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn cut_json_ends_at_its_first_secret() {
+        assert_eq!(redact_answer(r#"{"a":1,"tokens":["one","two"],"b"#), r#"{"a":1,"tokens":***"#);
+    }
+
+    #[test]
+    fn masked_name_hides_its_value() {
+        assert_eq!(redact_answer(r#"{"new_***":"x","a":1}"#), r#"{"new_***":"***","a":1}"#);
+    }
 }
