@@ -19,7 +19,7 @@ export const { BASE } = process.env;
 export const WITHIN = { timeout: 30_000 };
 export const browser = await require("playwright-core").chromium.launch({ executablePath: "/usr/bin/chromium", args: ["--no-sandbox"] });
 
-async function newPage(options) {
+export async function newPage(options) {
   const page = await (await browser.newContext({ viewport: WIDE, ...options })).newPage();
   page.on("pageerror", (error) => problems.push(`${page.url()}: ${error}`));
   page.on("console", (message) => {

@@ -46,6 +46,8 @@ pub struct Setup {
     pub binaries: Option<Binaries>,
     /// Where the target listens, if not on 127.0.0.1.
     pub target_ip: Option<IpAddr>,
+    /// Nobody registers, so there can be no agents.
+    pub without_owner: bool,
 }
 
 /// Which processes make up the control plane.
@@ -111,7 +113,9 @@ impl Bed {
             gateway.start().await?;
         }
         bed.control_plane.start().await?;
-        bed.client.register().await.context("registering the owner")?;
+        if !setup.without_owner {
+            bed.client.register().await.context("registering the owner")?;
+        }
         let twin = match setup.layout {
             Layout::Twins => Some(client_of(&bed.gateways[0])?),
             Layout::One | Layout::OnPostgres | Layout::Split => None,

@@ -31,7 +31,7 @@ function NamePicker({ noun, options, free, ...props }: NamesProps): JSX.Element 
 }
 
 export function MonitorPicker({ without = [], ...props }: PickerProps & { free?: boolean; without?: string[] }): JSX.Element {
-  const options = allMonitors.value.filter(({ name }) => !without.includes(name)).map(({ name, target }) => ({ value: name, note: target }));
+  const options = allMonitors.value.filter(({ name }) => !without.includes(name)).map(({ name, title, target }) => ({ value: name, note: title ?? target }));
   return <NamePicker {...props} noun="monitor" options={live.value ? options : undefined} />;
 }
 

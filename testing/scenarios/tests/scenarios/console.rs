@@ -51,6 +51,24 @@ async fn windows_status_pages_and_posts_are_created_changed_and_removed() -> Res
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn first_user_registers_and_imports() -> Result<()> {
+    let bed = Bed::raise(Setup { without_owner: true, ..Setup::default() }).await?;
+    let mut walk = script("arrival.mjs", &bed);
+    walk.env("TARGET", bed.target.url());
+    succeed(walk).await?;
+    bed.finish().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn routes_channels_and_regions_are_edited() -> Result<()> {
+    let bed = Bed::raise(Setup { regions: vec!["eu-west"], ..Setup::default() }).await?;
+    let mut walk = script("team.mjs", &bed);
+    walk.env("TARGET", bed.target.url());
+    succeed(walk).await?;
+    bed.finish().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn secrets_are_created_used_and_rotated() -> Result<()> {
     let folder = tempfile::tempdir()?;
     let allowed = format!("file:{}/", folder.path().display());

@@ -1,0 +1,58 @@
+// Somebody comes from another monitor to an empty installation: registers, names the organisation, and imports a file.
+import assert from "node:assert/strict";
+import { BASE, finish, inspectBothSizes, newPage } from "./browser.mjs";
+import { call, list, press, type } from "./steps.mjs";
+
+const { EMAIL, PASSWORD, TARGET } = process.env;
+const endpoint = (name) => `  - {name: ${name}, url: "${TARGET}\${PAGE}", conditions: ["[STATUS] == 200"]}\n`;
+
+async function register(page) {
+  await page.goto(`${BASE}/`);
+  await page.getByText("Create the first account").waitFor();
+  await inspectBothSizes(page, "register");
+  await type(page, "E-mail", EMAIL);
+  await type(page, "Password", PASSWORD);
+  await page.keyboard.press("Enter");
+  await page.getByRole("heading", { name: "Welcome" }).waitFor();
+}
+
+async function preview(page, text) {
+  await page.getByLabel(/^Files/).setInputFiles({ name: "config.yaml", mimeType: "text/yaml", buffer: Buffer.from(text) });
+  await press(page, "Preview");
+}
+
+async function importKeepsWhatExists(page) {
+  await call("POST", "/monitors", { name: "blog", kind: "http", target: `${TARGET}mine` });
+  await page.goto(`${BASE}/ui/import`);
+  await page.getByLabel("Format").selectOption("gatus");
+  await preview(page, "endpoints: [");
+  await page.locator(".field.refused").waitFor();
+  await preview(page, `endpoints:\n${endpoint("shop")}${endpoint("blog")}`);
+  await type(page.getByRole("main"), "PAGE", "health");
+  await page.keyboard.press("Enter");
+  await page.getByText("Exists already").waitFor();
+  assert.equal((await list("/monitors")).length, 1, "a preview stores nothing");
+  await inspectBothSizes(page, "import");
+  await press(page, "Import 1 resource");
+  await page.getByText("1 resource imported.").waitFor();
+  assert.deepEqual((await list("/monitors")).map(({ target }) => target).sort(), [`${TARGET}health`, `${TARGET}mine`]);
+}
+
+async function rename(page) {
+  await page.goto(`${BASE}/ui/settings?part=organisation`);
+  await type(page, "Name", "Shop & Co, Köln");
+  await page.keyboard.press("Enter");
+  await page.getByText("The name is saved.").waitFor();
+  assert.equal((await call("GET", "/me")).organisation.name, "Shop & Co, Köln");
+  await press(page, "Rename");
+  await type(page, "New name", "monitoring");
+  await inspectBothSizes(page, "organisation");
+  await press(page, "Rename");
+  await page.getByText("monitoring", { exact: true }).waitFor();
+}
+
+const page = await newPage({ colorScheme: "dark" });
+await register(page);
+await importKeepsWhatExists(page);
+await rename(page);
+await finish();
