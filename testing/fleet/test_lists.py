@@ -32,5 +32,5 @@ class Lists(Bed):
         secure = {"kind": "tls", "target": f"{self.host}:{edge.port}", "tls": {"server_name": f"www.{DOMAIN}"}}
         self.monitor("expiring", **secure, warn={"certificate_days": 14})
         self.monitor("records", kind="dns", target=DOMAIN, dns={"server": f"{self.host}:{edge.names.getsockname()[1]}"})
-        self.monitor("quiet")
+        self.monitor("quiet", title="Shop (EU) <b>Home</b>")
         browser.expect({"failing": REGIONS[0], "record": RECORD, "begin": int(begin * 1000)})

@@ -5,6 +5,7 @@ import { BASE, WITHIN, finish, inspectBothSizes, open, openAs } from "./browser.
 import { zoom } from "./zoom.mjs";
 
 const WRITING = /^(New monitor|Silence|Pause$|Edit|Clone|Delete|Check from|Try|Trace|Acknowledge|Add|Drain|Revoke)/;
+const TITLE = "Shop (EU) <b>Home</b>";
 /** Enough steps of a chart to zoom into some of them. */
 const CHART_MS = 25_000;
 
@@ -18,12 +19,13 @@ async function openMonitor(name) {
   await row(name).getByRole("link").click();
 }
 
-await openMonitor("quiet");
+await openMonitor(TITLE);
 await page.getByRole("button", { name: "Silence for 1 h" }).click();
 await page.locator(".head").getByText("Silenced until").waitFor(WITHIN);
+await page.getByRole("heading", { name: TITLE }).waitFor(WITHIN);
 
 await page.goto(`${BASE}/ui/`);
-for (const [name, text] of [["quiet", "silenced"], ["partly", "wrong status"], ["expiring", "certificate expires soon"]]) {
+for (const [name, text] of [[TITLE, "silenced"], ["partly", "wrong status"], ["expiring", "certificate expires soon"]]) {
   await row(name).getByText(text).first().waitFor(WITHIN);
 }
 const cut = await page.locator(".matrix, .matrix .row > *").evaluateAll((cells) => cells.filter((cell) => cell.scrollWidth > cell.clientWidth).map((cell) => cell.textContent));

@@ -48,12 +48,6 @@ async function readComparison(page) {
   }
 }
 
-const desktop = await open();
-await readMonitor(desktop);
-await readComparison(desktop);
-await desktop.goto(`${BASE}/ui/regions/${dead}`);
-await desktop.getByText("No data from here").waitFor(WITHIN);
-await desktop.context().close();
 const views = [["start", `${BASE}/ui/`, ".differences"], ["compare", `${BASE}/ui/compare`, ".tile"], ["quantile", `${BASE}/ui/compare?by=p95`, ".tile"], ["region", `${BASE}/ui/regions/${slow}`, ".figures"], ["monitor", monitorPage, ".plot"]];
 for (const [size, options] of [["wide", {}], ["narrow", { viewport: NARROW }]]) {
   for (const colorScheme of ["light", "dark"]) {
@@ -66,4 +60,9 @@ for (const [size, options] of [["wide", {}], ["narrow", { viewport: NARROW }]]) 
     await page.context().close();
   }
 }
+const desktop = await open();
+await readComparison(desktop);
+await desktop.goto(`${BASE}/ui/regions/${dead}`);
+await desktop.getByText("No data from here").waitFor(WITHIN);
+await readMonitor(desktop);
 await finish();

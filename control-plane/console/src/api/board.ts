@@ -20,6 +20,9 @@ export const live = signal<Live | null>(null);
 /** Since when nothing was heard, by this browser's clock; null while it is live. */
 export const silentSince = signal<number | null>(null);
 
+/** What people call a monitor, for answers that have only its name. */
+export const titleOf = (id: string, name: string): string => live.value?.items.get(id)?.title ?? name;
+
 let next: number | null = null;
 let answeredAt = 0;
 let failures = 0;

@@ -1,6 +1,7 @@
 // Monitors by regions over a time range.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
+import { titleOf } from "../api/board";
 import { now } from "../api/client";
 import type { MonitorComparison, RegionFigures } from "../api/types";
 import { MEASURES, type Measure, cellOf, changeNote, standsOut } from "../comparison";
@@ -56,7 +57,7 @@ function Table({ monitors, measure, range }: GridProps): JSX.Element {
           {monitors.map((monitor) => (
             <tr key={monitor.monitor_id}>
               <th scope="row">
-                <a href={monitorHref(monitor.monitor_id, rangeQuery(range))}>{monitor.monitor}</a>
+                <a href={monitorHref(monitor.monitor_id, rangeQuery(range))}>{titleOf(monitor.monitor_id, monitor.monitor)}</a>
               </th>
               {regions.map((name) => {
                 const figures = monitor.regions.find(({ region }) => region === name);
@@ -83,7 +84,7 @@ function MonitorTiles({ monitor, measure, range }: View & { monitor: MonitorComp
   const shown = regions.filter((one) => isWhole || standsOut(one, regions, measure));
   return (
     <li>
-      <a href={monitorHref(monitor.monitor_id, rangeQuery(range))}><b>{monitor.monitor}</b></a>
+      <a href={monitorHref(monitor.monitor_id, rangeQuery(range))}><b>{titleOf(monitor.monitor_id, monitor.monitor)}</b></a>
       <div>
         {shown.map((figures) => <Tile key={figures.region} monitor={monitor} figures={figures} measure={measure} range={range} look="named" />)}
         {shown.length < regions.length && (

@@ -62,13 +62,14 @@ export function MonitorPage({ id }: { id: string }): JSX.Element {
     go("/");
   };
   return (
-    <Page title={monitor.name} under={["Monitors", "/"]} badge={<Badges id={monitor.id} state={state} />}
+    <Page title={monitor.title ?? monitor.name} under={["Monitors", "/"]} badge={<Badges id={monitor.id} state={state} />}
       actions={
         <>
           <Action needs="editor" by="s" act={hush}>Silence for 1 h</Action>
           <Action needs="editor" act={pause}>{monitor.enabled ? "Pause" : "Resume"}</Action>
           {!isJob && <a class="button" href={href(`/monitors/${id}/what-if`)}>What if</a>}
           {may("editor") && <a class="button" data-key="e" href={href(`/monitors/${id}/edit`)}>Edit</a>}
+          {may("editor") && <a class="button" href={href(`/monitors/new?clone=${id}`)}>Clone</a>}
           <Action needs="editor" act={remove}>Delete</Action>
         </>
       }>

@@ -1,6 +1,6 @@
 // One region: what differs there, its agents, and its monitors beside the other regions.
 import type { JSX } from "preact";
-import { live } from "../api/board";
+import { live, titleOf } from "../api/board";
 import { useAll } from "../api/load";
 import type { MonitorComparison } from "../api/types";
 import { QUANTILES, type Quantile, cellOf, elsewhere } from "../comparison";
@@ -73,7 +73,7 @@ const Monitors = ({ region, monitors, quantile, range }: MonitorsProps): JSX.Ele
           const slowdown = here?.slowdowns[0];
           return here && (
             <tr key={monitor_id}>
-              <th scope="row"><a href={monitorHref(monitor_id, { ...rangeQuery(range), focus: region, quantile })}>{monitor}</a></th>
+              <th scope="row"><a href={monitorHref(monitor_id, { ...rangeQuery(range), focus: region, quantile })}>{titleOf(monitor_id, monitor)}</a></th>
               <td class="now"><Now figures={here} /></td>
               <td class="number" data-label="Availability"><Figure cell={cellOf(here, regions, "availability")} measure="availability" /></td>
               <td class="number other" data-label="Elsewhere">{percent(elsewhere(regions, region, "availability"))}</td>

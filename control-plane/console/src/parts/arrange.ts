@@ -6,10 +6,10 @@ import { toState } from "./glyph";
 
 export const stateOf = (item: BoardItem): State => toState(item.verdict, item.enabled);
 
-/** Every word must be found in the name, the target, the kind or a label. */
+/** Every word must be found in the name, the title, the target, the kind or a label. */
 export function matches(item: BoardItem, words: string[]): boolean {
   const labels = Object.entries(item.labels).map(([name, value]) => `${name}:${value}`);
-  const text = [item.name, item.target, item.kind, ...labels].join(" ").toLowerCase();
+  const text = [item.name, item.title, item.target, item.kind, ...labels].join(" ").toLowerCase();
   return words.every((word) => text.includes(word));
 }
 
@@ -20,10 +20,12 @@ export function order(a: BoardItem, b: BoardItem): number {
   const place = ORDER.indexOf(stateOf(a)) - ORDER.indexOf(stateOf(b));
   if (place !== 0) return place;
   const isWrong = stateOf(a) === "down" || stateOf(a) === "degraded";
-  return (isWrong ? Date.parse(b.since) - Date.parse(a.since) : Number(failsSomewhere(b)) - Number(failsSomewhere(a))) || compare(a.name, b.name);
+  return (isWrong ? Date.parse(b.since) - Date.parse(a.since) : Number(failsSomewhere(b)) - Number(failsSomewhere(a))) || compare(sortKey(a), sortKey(b));
 }
 
-/** Names are ASCII, so this is as good as a collation and far quicker. */
+const sortKey = ({ title, name }: BoardItem): string => title?.toLowerCase() ?? name;
+
+/** Far quicker than a collation, and as good for ASCII. */
 const compare = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0);
 
 /** What stands above the monitors that share a label's value. */

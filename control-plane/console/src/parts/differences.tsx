@@ -1,6 +1,7 @@
 // What differs between the regions now, in sentences.
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
+import { titleOf } from "../api/board";
 import { now } from "../api/client";
 import { type Loaded, useLoad } from "../api/load";
 import type { PageRegionDifference, RegionDifference } from "../api/types";
@@ -62,7 +63,7 @@ function Affected({ difference, isDetailed }: { difference: RegionDifference; is
     <ul class={isDetailed ? "facts detailed" : "facts"}>
       {named.map((monitor) => (
         <li key={monitor.id}>
-          <a href={monitorHref(monitor.id, { focus: region })}>{monitor.name}</a>
+          <a href={monitorHref(monitor.id, { focus: region })}>{titleOf(monitor.id, monitor.name)}</a>
           {isDetailed && (monitor.what !== what || monitor_count > 1) && <>, <Since at={monitor.since} />: {monitor.what}</>}
         </li>
       ))}

@@ -32,7 +32,7 @@ const MOST = 12;
 function find(text: string): Found[] {
   const words = text.toLowerCase().split(/\s+/).filter(Boolean);
   const monitors = [...(live.value?.items.values() ?? [])]
-    .map((item): Found => ({ text: item.name, to: `/monitors/${item.id}`, state: toState(item.verdict, item.enabled) }))
+    .map((item): Found => ({ text: item.title ? `${item.title} (${item.name})` : item.name, to: `/monitors/${item.id}`, state: toState(item.verdict, item.enabled) }))
     .filter((item) => words.length > 0 || (item.state !== "up" && item.state !== "paused"))
     .sort((a, b) => ORDER.indexOf(a.state ?? "up") - ORDER.indexOf(b.state ?? "up") || a.text.localeCompare(b.text));
   const places = [...PLACES.map(([, name, to]): Found => ({ text: name, to })), { text: "New monitor", to: "/monitors/new" }];

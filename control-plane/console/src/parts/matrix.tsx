@@ -121,9 +121,9 @@ const Row = memo(({ item, loaded, place, isNarrow, hasColumns, lasted, regions, 
   return (
     <div class={`row ${state}`} role="row" aria-rowindex={place}>
       <span role="cell" class="name">
-        {pick && <input type="checkbox" checked={isChosen} aria-label={`Choose ${item.name}`} onClick={(event) => pick(item.id, event.shiftKey)} />}
+        {pick && <input type="checkbox" checked={isChosen} aria-label={`Choose ${item.title ?? item.name}`} onClick={(event) => pick(item.id, event.shiftKey)} />}
         <Glyph state={state} label />
-        <a href={href(`/monitors/${item.id}`)}>{item.name}</a>
+        <a href={href(`/monitors/${item.id}`)} title={item.title ? item.name : undefined}>{item.title ?? item.name}</a>
         {item.held_until && <small class="held" title={`Until ${full(item.held_until)}`}>silenced</small>}
         <small class="target" title={item.target}>{item.target.replace(/^https?:\/\//, "")}</small>
       </span>

@@ -41,6 +41,7 @@ export function Standing({ id, monitor }: { id: string; monitor: Monitor }): JSX
         : monitor.kind === "heartbeat" ? <p>A job that reports by itself, {schedule}.</p>
         : <RegionStates id={id} interval={monitor.interval ?? "30s"} />}
       <ul class="facts">
+        {monitor.title && <li><code>{monitor.name}</code></li>}
         <li><code>{KIND[monitor.kind ?? "http"] ?? monitor.kind} {monitor.target}</code></li>
         {labels.map(([name, value]) => (
           <li key={name}><a href={href(`/?text=${encodeURIComponent(`${name}:${value}`)}`)}>{name}:{value}</a></li>
