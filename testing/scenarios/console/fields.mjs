@@ -12,7 +12,11 @@ const page = await open();
 
 async function saveUnchanged({ id, name }) {
   const before = await call("GET", `/monitors/${id}`);
-  await page.goto(`${BASE}/ui/monitors/${id}/edit`);
+  // Within the page, because loading it for each monitor takes most of the time.
+  await page.evaluate((path) => {
+    history.pushState(null, "", path);
+    dispatchEvent(new PopStateEvent("popstate"));
+  }, `/ui/monitors/${id}/edit`);
   await page.getByLabel("Target").waitFor();
   // Leaving a field completes its text, which must not change a stored value.
   await page.locator("form :is(input, textarea)").evaluateAll((controls) => {

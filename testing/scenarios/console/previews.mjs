@@ -27,7 +27,7 @@ assert.deepEqual(JSON.parse((await preview("/")).body), { balance: 12, echo: "**
 for (const path of ["/", "/text", "/long"]) await preview(path, { expect: { status: ["204"] } });
 const long = await preview("/long");
 assert.ok(long.truncated && JSON.parse(long.body).items.length > 100);
-const taking = { kind: "flow", http: {}, flow: { steps: [{ name: "a", path: "/odd", take: { id: "response.json().id" } }] } };
+const taking = { kind: "flow", http: { auth: { bearer: SENT } }, flow: { steps: [{ name: "a", path: "/odd", take: { id: "response.json().id" } }] } };
 assert.equal(JSON.parse((await preview("", taking)).body).id, "***");
 
 const editor = await openAs(await open(), "editor");

@@ -1,7 +1,6 @@
 // The time of each step of a flow, on one scale.
 import type { JSX } from "preact";
 import type { Details } from "../api/types";
-import { millis } from "../time";
 import { Glyph } from "./glyph";
 import "./step-times.css";
 
@@ -15,7 +14,7 @@ export function StepTimes({ details }: { details?: Details | null }): JSX.Elemen
         <div key={name}>
           <span><Glyph state={failed ? "down" : "up"} label /> {name}</span>
           <svg aria-hidden="true"><rect width={`${(100 * duration_ms) / longest}%`} height="100%" /></svg>
-          <span>{duration_ms === 0 ? "< 1 ms" : millis(duration_ms)}</span>
+          <span>{duration_ms || "< 1"} ms</span>
         </div>
       ))}
     </div>
