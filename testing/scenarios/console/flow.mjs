@@ -40,7 +40,7 @@ async function createFlow() {
   await addStep(3, { "Step name": "cancel", Method: "DELETE", Path: `${shop}/orders/{{id}}`, "Header 1: key": "Authorization", "Header 1: value": "Bearer {{token}}" });
   await step(3).getByLabel("Clean up").check();
   await check(page, "It would be up.");
-  await page.getByRole("group", { name: "Time of each step" }).getByText("cancel").waitFor(WITHIN);
+  await page.getByRole("figure", { name: "Time of each step" }).getByText("cancel").waitFor(WITHIN);
   assert.equal(cancelled, 1);
   assert.doesNotMatch(await page.locator(".answers").innerText(), new RegExp(`${TICKET}|${ORDER}`));
   await inspectBothSizes(page, "flow");

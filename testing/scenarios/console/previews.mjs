@@ -1,7 +1,7 @@
 // What "Try now" shows of an answer, and to whom.
 import assert from "node:assert/strict";
 import { BASE, WITHIN, finish, open, openAs } from "./browser.mjs";
-import { check, fillMonitor, serve } from "./monitor-form.mjs";
+import { check, fillFields, fillMonitor, serve } from "./monitor-form.mjs";
 import { call } from "./steps.mjs";
 
 const [SENT, COOKIE, ISSUED] = ["value-that-is-sent", "value-of-the-cookie", "value-that-is-issued"];
@@ -38,6 +38,11 @@ await check(editor, "It would be up.");
 for (const value of await editor.locator(".answer > .values button").all()) await value.click();
 assert.equal(await editor.getByLabel(/^Assertion/).count(), 7);
 await check(editor, "It would be up.");
+await fillFields(editor, { Target: `${origin}/text` });
+await check(editor, "It would be down at once.");
+await editor.getByLabel("Text of the answer").press("Control+a");
+await editor.getByRole("button", { name: '"balance: 12"' }).click();
+assert.equal(await editor.getByLabel("Assertion 7").inputValue(), 'response.body.contains("balance: 12")');
 
 await call("POST", "/secrets", { name: "SHOP", hosts: [origin], value: SENT });
 for (const [name, bearer] of [["stored", SENT], ["named", "{{secret.SHOP}}"]]) {

@@ -3,7 +3,7 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import type { Check, PreviewAnswer } from "../api/types";
 import { type Spec, isSame, valueAt } from "./option";
-import { type Value, bodyValues, factValues, headerValues, ownerOf, takenName, withOwner } from "./values";
+import { type Value, bodyValues, factValues, headerValues, ownerOf, takenName, textValues, withOwner } from "./values";
 
 const MAX_VALUES = 50;
 
@@ -33,16 +33,27 @@ function Answer({ answer: { step, status, headers, body, truncated }, ...monitor
   const isExpected = isSame(valueAt(owner, at), [String(status)]);
   const values = bodyValues(body ?? "");
   return (
-    <div class="answer" role="group" aria-label={step ? `Answer to ${step}` : "Answer"}>
+    <fieldset class="answer" aria-label={step ? `Answer to ${step}` : "Answer"}>
       <p>
         <b>{step ?? "Status"}</b>{" "}
         <button type="button" class="value" title="Expect this status" aria-pressed={isExpected} onClick={() => change(withOwner(spec, step, at, isExpected ? undefined : [String(status)]))}>{status}</button>
       </p>
       {typeof body !== "string" && <p class="hint">Only admins see the body, because the check uses a stored or named secret.</p>}
-      {values ? <Values values={values} step={step} {...monitor} /> : body && <pre tabIndex={0} role="region" aria-label="Text of the answer">{body}</pre>}
+      {values ? <Values values={values} step={step} {...monitor} /> : body && <Text body={body} step={step} {...monitor} />}
       {body && truncated && <p class="hint">The body is longer. This is its beginning.</p>}
       <details><summary>Headers</summary><Values values={headerValues(headers)} step={step} {...monitor} /></details>
-    </div>
+    </fieldset>
+  );
+}
+
+function Text({ body, ...owner }: MonitorProps & { body: string; step?: string | null }): JSX.Element {
+  const [selected, setSelected] = useState("");
+  return (
+    <>
+      <textarea readOnly rows={10} aria-label="Text of the answer" value={body}
+        onSelect={({ currentTarget: { value, selectionStart, selectionEnd } }) => setSelected(value.slice(selectionStart, selectionEnd))} />
+      {selected.trim() ? <Values values={textValues(selected)} {...owner} /> : <p class="hint">Select a text to assert it.</p>}
+    </>
   );
 }
 

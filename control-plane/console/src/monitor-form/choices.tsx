@@ -24,9 +24,9 @@ export function Several({ option: { label, hint, choices = [] }, value, problems
   const toggle = (choice: unknown): void => change(chosen.includes(choice) ? chosen.filter((one) => one !== choice) : [...chosen, choice]);
   return (
     <Group label={label} rule={Object.values(problems)[0]} hint={hint}>
-      <div class="checks" role="group" aria-label={label}>
+      <fieldset class="checks" aria-label={label}>
         {choices.map(([choice, text]) => <label key={text}><input type="checkbox" checked={chosen.includes(choice)} onChange={() => toggle(choice)} /> {text}</label>)}
-      </div>
+      </fieldset>
     </Group>
   );
 }

@@ -36,7 +36,7 @@ export function Steps({ option: { at, label, hint, steps: table }, kind, value, 
       {order.keys.map((key, place) => {
         const [scope, own] = [{ step: steps[place] }, problemsAt(problems, `${at}[${order.refused.indexOf(key)}]`)];
         return (
-          <div key={key} class="step-editor" role="group" aria-label={`${label} ${place + 1}`}>
+          <fieldset key={key} class="step-editor" aria-label={`${label} ${place + 1}`}>
             <header>
               <b>{label} {place + 1}</b>
               <button type="button" class="button square" title="Move up" disabled={place === 0} onClick={() => move(place, place - 1)}><ArrowUp aria-hidden="true" /></button>
@@ -45,7 +45,7 @@ export function Steps({ option: { at, label, hint, steps: table }, kind, value, 
             </header>
             <Rest problems={own} shown={shownOptions(sections, kind, scope).flatMap(fieldsOf)} />
             {children({ sections, scope, problems: own, change: ({ step }) => change(steps.with(place, step)) })}
-          </div>
+          </fieldset>
         );
       })}
       <Group rule={problems[at]} hint={hint}>

@@ -51,6 +51,12 @@ export function bodyValues(body: string): Value[] | null {
 export const headerValues = (headers: AnswerHeader[]): Value[] =>
   [...Map.groupBy(headers, ({ name }) => name)].map(([name, all]) => value(name, `response.headers[${JSON.stringify(name)}]`, JSON.stringify(all.map((one) => one.value).join(", "))));
 
+/** The first line of a selection, because a text area changes line ends. */
+export function textValues(selected: string): Value[] {
+  const text = JSON.stringify(selected.trim().split("\n")[0]);
+  return [{ ...value("contains", "response.body", text, `response.body.contains(${text})`), expression: undefined }];
+}
+
 /** What a check without an HTTP answer has found. */
 export function factValues(details: Details | null | undefined): Value[] {
   const answers = (details?.dns?.answers ?? []).map((data, place) => value(`answer ${place + 1}`, "dns.answers", data, `${JSON.stringify(data)} in dns.answers`));
