@@ -1,7 +1,7 @@
 // The API accepts each example of the form, an unchanged form changes nothing, and ordinary input is understood.
 import assert from "node:assert/strict";
 import { BASE, finish, inspectBothSizes, open } from "./browser.mjs";
-import { SECTIONS, fullMonitors } from "./full-monitors.mjs";
+import { SECTIONS, fullMonitors, withoutDefaults } from "./full-monitors.mjs";
 import { fillFields, saveMonitor } from "./monitor-form.mjs";
 import { call } from "./steps.mjs";
 
@@ -29,6 +29,7 @@ async function saveUnchanged({ id, name }) {
 for (const [kind] of SECTIONS[0].options[0].choices) {
   for (const [variant, spec] of fullMonitors(kind).entries()) {
     const monitor = await call("POST", "/monitors", spec);
+    await call("PUT", `/monitors/${monitor.id}`, withoutDefaults(spec));
     // Further variants differ only in their credentials, which these kinds share with http.
     if (kind === "http" || variant < 2) await saveUnchanged(monitor);
   }

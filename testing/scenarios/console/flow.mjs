@@ -37,6 +37,7 @@ async function createFlow() {
   await check(page, "It would be up.");
   await press(page, "Take id");
   await press(page, "9.5");
+  await page.getByText("The form has changed since.").waitFor(WITHIN);
   await addStep(3, { "Step name": "cancel", Method: "DELETE", Path: `${shop}/orders/{{id}}`, "Header 1: key": "Authorization", "Header 1: value": "Bearer {{token}}" });
   await step(3).getByLabel("Clean up").check();
   await check(page, "It would be up.");

@@ -8,7 +8,7 @@ const { MODULES } = process.env;
 const { runnerImport } = await import(createRequire(join(MODULES, "x.js")).resolve("vite"));
 const load = async (file) => (await runnerImport(join(MODULES, "src/monitor-form", file), { root: MODULES })).module;
 export const { SECTIONS } = await load("fields/index.ts");
-const { isOf, setOption } = await load("option.ts");
+const { getOption, isOf, setOption } = await load("option.ts");
 const { placeholderOf, read } = await load("text.ts");
 
 const pem = execFileSync("openssl", "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=test -keyout -".split(" "), { encoding: "utf8", stdio: "pipe" });
@@ -56,4 +56,21 @@ export function fullMonitors(kind) {
     monitors.push(filled({ kind }, SECTIONS, kind, monitors.length, unused));
   }
   return monitors;
+}
+
+const OTHER_WORDS = { UTC: "Europe/Berlin", NOERROR: "NXDOMAIN" };
+
+function another(value) {
+  if (Array.isArray(value)) return value.map(another);
+  return typeof value === "number" ? value - 1 : (OTHER_WORDS[value] ?? value.replace(/\d+/, (number) => Number(number) + 1));
+}
+
+/** The same with other values in place of the defaults, whose loss nobody would see. */
+export function withoutDefaults(scope, kind = scope.kind, sections = SECTIONS) {
+  return optionsOf(sections, kind).reduce((next, option) => {
+    const { as = "word", usual, steps } = option;
+    const value = getOption(next, option);
+    if (steps) return setOption(next, option, value.map((step) => withoutDefaults({ step }, kind, steps.sections).step));
+    return usual && value && ["word", "number", "share", "list"].includes(as) ? setOption(next, option, another(value)) : next;
+  }, scope);
 }

@@ -121,7 +121,7 @@ function Editor({ id, stored, title, first }: EditorProps): JSX.Element {
             </div>
           </form>
         </Card>
-        {kind !== "heartbeat" && <Try key={kind} monitor={tried} refuse={setProblems} answers={(check) => text === null && <Answers check={check} spec={spec} change={setSpec} />} />}
+        {kind !== "heartbeat" && <Try key={kind} draft={text ?? JSON.stringify(spec)} monitor={tried} refuse={setProblems} answers={(check) => text === null && <Answers check={check} spec={spec} change={setSpec} />} />}
       </div>
     </Page>
   );

@@ -27,15 +27,19 @@ interface TryProps {
   monitor?: () => object;
   /** Rules that it breaks, for the form's fields. */
   refuse?: (problems: Problems) => void;
+  /** Differs whenever the form does. */
+  draft?: string;
   /** Shows what the target answered. */
   answers?: (check: Check) => ComponentChildren;
 }
 
-export function Try({ saved, monitor, refuse, answers }: TryProps): JSX.Element {
+export function Try({ saved, monitor, refuse, draft, answers }: TryProps): JSX.Element {
   const [seen, setSeen] = useState<Check | null>(null);
   const [isDone, setDone] = useState(false);
+  const [triedDraft, setTriedDraft] = useState(draft);
   const ask = async (): Promise<void> => {
     setDone(false);
+    setTriedDraft(draft);
     try {
       if (saved) setSeen(await answer(api.POST("/monitors/{id}/check", byId(saved))));
       else await lines<Check>(api.POST("/checks", { ...STREAMED, params: { query: { preview: true } }, body: monitor?.() as MonitorSpec }), setSeen);
@@ -55,7 +59,7 @@ export function Try({ saved, monitor, refuse, answers }: TryProps): JSX.Element 
     <Card title={saved ? "Check now" : "Try now"} aside={<Action act={ask}>Check from every region</Action>}>
       {seen ? (
         <div role="status">
-          <p>{isDone ? <><Glyph state={toState(seen.verdict)} /> {(saved ? SAID_NOW : SAID)[seen.verdict]}</> : "Other regions are still checking."}</p>
+          <p>{isDone ? <><Glyph state={toState(seen.verdict)} /> {(saved ? SAID_NOW : SAID)[seen.verdict]} {draft !== triedDraft && <b>The form has changed since.</b>}</> : "Other regions are still checking."}</p>
           <ul class="tried">
             {seen.items.map((check) => <Seen key={check.region} check={check} scale={scale} />)}
             {seen.missing.map(({ region, why }) => (
