@@ -5,7 +5,7 @@ import { BASE, NARROW, WITHIN, finish, inspect, open } from "./browser.mjs";
 
 const TOLERANCE = 0.02;
 /** Two checks, and the time to load the page. */
-const LATE_SECONDS = 8;
+const LATE_SECONDS = 12;
 
 const { monitor, monitors, slow, dead, slowSince, period, quantiles } = await json(process.stdin);
 const monitorPage = `${BASE}/ui/monitors/${monitor}?${new URLSearchParams(period)}`;

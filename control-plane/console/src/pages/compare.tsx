@@ -88,7 +88,9 @@ function MonitorTiles({ monitor, measure, range }: View & { monitor: MonitorComp
       <div>
         {shown.map((figures) => <Tile key={figures.region} monitor={monitor} figures={figures} measure={measure} range={range} look="named" />)}
         {shown.length < regions.length && (
-          <button type="button" class="button small" onClick={() => setWhole(true)}>Show {plural(regions.length - shown.length, shown.length > 0 ? "more region" : "region")}</button>
+          <button type="button" class="link" onClick={() => setWhole(true)}>
+            {shown.length > 0 ? `Show ${plural(regions.length - shown.length, "more region")}` : `No region stands out. Show all ${regions.length}`}
+          </button>
         )}
       </div>
     </li>
@@ -114,7 +116,7 @@ function Tile({ monitor, figures, measure, range, look }: TileProps): JSX.Elemen
   return (
     <a class={`tile ${cell.grade}`} href={monitorHref(monitor.monitor_id, { ...rangeQuery(range), focus: figures.region, quantile })} title={whole} aria-label={isDense ? whole : undefined}>
       {look === "named" && <small>{figures.region}</small>}
-      <Figure cell={isDense && cell.grade === "none" ? { ...cell, text: "–" } : cell} measure={measure} />
+      <Figure cell={isDense ? { ...cell, text: cell.grade === "none" ? "–" : cell.text.replace(" ms", "") } : cell} measure={measure} />
       {isDense ? failures && <i class="dot failure-marks" /> : note && <small>{note}</small>}
       {present && <small><Glyph state={state} /> {!isDense && present}</small>}
     </a>
@@ -128,5 +130,6 @@ const DenseLegend = (): JSX.Element => (
     <span><Glyph state="degraded" /> degraded now</span>
     <span><Glyph state="unknown" /> no data now</span>
     <span>– no checks, or still learning</span>
+    <span>Numbers without a unit are milliseconds.</span>
   </p>
 );

@@ -3,6 +3,7 @@ import { signal } from "@preact/signals";
 import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { live } from "../api/board";
+import { may } from "../api/me";
 import { go } from "../routes";
 import { ORDER, type State } from "../words";
 import { Glyph, toState } from "./glyph";
@@ -35,7 +36,7 @@ function find(text: string): Found[] {
     .map((item): Found => ({ text: item.title ? `${item.title} (${item.name})` : item.name, to: `/monitors/${item.id}`, state: toState(item.verdict, item.enabled) }))
     .filter((item) => words.length > 0 || (item.state !== "up" && item.state !== "paused"))
     .sort((a, b) => ORDER.indexOf(a.state ?? "up") - ORDER.indexOf(b.state ?? "up") || a.text.localeCompare(b.text));
-  const places = [...PLACES.map(([, name, to]): Found => ({ text: name, to })), { text: "New monitor", to: "/monitors/new" }];
+  const places = [...PLACES.map(([, name, to]): Found => ({ text: name, to })), ...(may("editor") ? [{ text: "New monitor", to: "/monitors/new" }] : [])];
   const regions = words.length > 0 ? (live.value?.regions ?? []).map((name): Found => ({ text: `Region ${name}`, to: `/regions/${name}` })) : [];
   return [...places, ...monitors, ...regions].filter((one) => words.every((word) => one.text.toLowerCase().includes(word))).slice(0, MOST);
 }
