@@ -124,7 +124,7 @@ async fn add_segments(
     for day in segments::span(tx, series.id, day_of(range.start)..=day_of(range.end - 1)).await? {
         let within = day.checks().iter().filter(|check| range.contains(&check.due_us));
         for check in within.filter(|check| check.burst_index == 0) {
-            chart.add_check(check.due_us, day.outcome(check), day.duration(check), check.phases);
+            chart.add_check(check.due_us, day.outcome(check), check.duration(), check.phases);
         }
     }
     Ok(())

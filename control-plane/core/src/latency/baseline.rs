@@ -59,13 +59,10 @@ impl Baseline {
     /// When to read again. The number of the series spreads the visits over time.
     pub fn next_visit(&self, series: i64, rule: &Rule, now: i64) -> i64 {
         let regular = VISIT_MS - (now + series % VISIT_MS * 1_112_461).rem_euclid(VISIT_MS);
-        let checks = match self.detector.missing_samples() {
-            0 if self.detector.slowdown(rule).is_none() => return now + regular,
-            missing => missing.max(1) as i64,
-        };
+        let Some(checks) = self.detector.awaited_checks(rule) else { return now + regular };
         // A series without checks, such as that of a deleted monitor, is visited less and less.
         let idle_ms = now - self.read_until_us.unwrap_or(0) / 1_000;
-        now + (checks * rule.interval_ms).max(idle_ms / 2).min(regular).max(SHORTEST_WAIT_MS)
+        now + (checks as i64 * rule.interval_ms).max(idle_ms / 2).min(regular).max(SHORTEST_WAIT_MS)
     }
 }
 

@@ -33,9 +33,14 @@ impl Detector {
         self.band.as_ref()
     }
 
-    /// How many checks are missing for the first band.
-    pub fn missing_samples(&self) -> usize {
-        FIRST_SAMPLES.saturating_sub(self.window.len())
+    /// After how many checks to read again, even if none is above the band. A young band may be
+    /// too wide, and a slowdown may end.
+    pub(super) fn awaited_checks(&self, rule: &Rule) -> Option<usize> {
+        match self.window.len() {
+            _ if self.slow_since.is_some() => Some(1),
+            samples @ ..FIRST_SAMPLES => Some(FIRST_SAMPLES - samples),
+            samples => (samples < rule.window).then_some(samples / 4),
+        }
     }
 
     /// The slowdown that goes on.
@@ -83,7 +88,7 @@ impl Detector {
             self.window.drain(..=self.window.len() - rule.window);
         }
         self.window.push(sample);
-        if self.missing_samples() == 0 {
+        if self.window.len() >= FIRST_SAMPLES {
             self.band = Some(Band::of(&self.window, rule));
         }
     }

@@ -49,14 +49,9 @@ impl Sample {
     }
 }
 
-/// Whether a check with this address was a ping. No other kind lacks a port.
-pub fn is_ping(address: Option<&str>) -> bool {
-    address.is_some_and(|address| address.ends_with(":0"))
-}
-
-/// The duration of a check in charts and bands. Pings are sent with pauses, so their mean round
-/// trip counts.
+/// The duration of a check in charts and bands: the sum of its phases, if it has any. That leaves out
+/// the time of a busy agent, and the pauses between pings.
 pub fn duration_us(row: &NewResult) -> i64 {
-    let round_trip = row.processing_us.filter(|_| is_ping(row.address.as_deref()));
-    round_trip.unwrap_or(row.ended_us - row.started_us)
+    let phases = row.phases_us().into_iter().flatten().reduce(i64::saturating_add);
+    phases.unwrap_or(row.ended_us - row.started_us)
 }

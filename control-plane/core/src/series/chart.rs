@@ -85,7 +85,8 @@ impl Chart {
         point.ok += quarter.ok;
         point.degraded += quarter.degraded;
         point.failed += quarter.failed;
-        quarter.totals.0.iter().for_each(|(step, count)| point.totals.add(step.pair_us(), *count));
+        let us = if quarter.has_paired_steps { Step::pair_us } else { Step::us };
+        quarter.totals.0.iter().for_each(|(step, count)| point.totals.add(us(*step), *count));
         let count = quarter.ok + quarter.degraded;
         let phases = point.phases.iter_mut().zip(quarter.phases);
         phases.for_each(|(spread, phase)| spread.add(phase, count));

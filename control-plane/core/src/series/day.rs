@@ -4,7 +4,6 @@ use super::columns::{Column, Unreadable};
 use super::facts::{Fact, Facts};
 use super::{Step, StoredCheck};
 use crate::history::Through;
-use crate::latency::{Phase, is_ping};
 use crate::results::NewResult;
 use hyperverge_protocol::wire::Outcome;
 use prost::Message;
@@ -64,6 +63,11 @@ impl PackedCheck {
 
     fn received_at(&self) -> i64 {
         self.due_us.div_euclid(1_000) + self.arrived_ms
+    }
+
+    /// Its [`duration_us`](crate::latency::duration_us). It is rounded twice, so it is exact to 2 %.
+    pub fn duration(&self) -> Step {
+        if self.phases == [Step::NONE; 5] { self.total } else { self.expected() }
     }
 
     /// The sum of the phases.
@@ -134,14 +138,6 @@ impl Day {
     /// The wire `Outcome` of a check of this day.
     pub fn outcome(&self, check: &PackedCheck) -> i64 {
         self.facts.get(check.fact).outcome
-    }
-
-    /// The [`duration_us`](crate::latency::duration_us) of a check of this day.
-    pub fn duration(&self, check: &PackedCheck) -> Step {
-        match is_ping(self.facts.get(check.fact).address.as_deref()) {
-            true => check.phases[Phase::Processing as usize],
-            false => check.total,
-        }
     }
 
     /// A check of this day with all its columns.

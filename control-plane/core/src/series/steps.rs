@@ -36,7 +36,7 @@ impl Step {
         (self.0 > 0).then(|| MICROSECONDS[usize::from(self.0.min(STEPS - 1))])
     }
 
-    /// The duration in µs of a summary's step, which stands for itself and the step below.
+    /// The duration in µs of a step that stands for itself and the step below.
     pub(super) fn pair_us(self) -> Option<i64> {
         let below = Self(self.0.saturating_sub(1)).us().unwrap_or(0);
         // Slightly below the middle, the relative errors to both sides are equal.

@@ -26,6 +26,8 @@ pub struct Quarter {
     pub failed: u32,
     /// How long successful checks took, to 2 %.
     pub totals: Spread,
+    /// Version 0.2.0 stored it, and counted two steps of the totals as one.
+    pub has_paired_steps: bool,
     /// Medians of the phases of successful checks, in the order of `Phases`.
     pub phases: [Step; 5],
     /// Medians of the totals, by half hours.
@@ -52,6 +54,8 @@ struct PackedQuarter {
     totals: Vec<u32>,
     #[prost(sint32, repeated, tag = "5")]
     medians: Vec<i32>,
+    #[prost(bool, tag = "6")]
+    has_single_steps: bool,
 }
 
 impl Summary {
@@ -73,10 +77,9 @@ impl Summary {
                 }
                 _ => continue,
             }
-            // Here, two steps count as one.
-            quarter.totals.add(Step(day.duration(check).0 | 1), 1);
+            quarter.totals.add(check.duration(), 1);
             let half_hour = time % QUARTER_US * HALF_HOURS as i64 / QUARTER_US;
-            half_hours[place][half_hour as usize].add(day.duration(check), 1);
+            half_hours[place][half_hour as usize].add(check.duration(), 1);
             for (spread, phase) in phases[place].iter_mut().zip(check.phases) {
                 spread.add(phase, 1);
             }
@@ -114,6 +117,7 @@ impl Summary {
                 failed: quarter.failed,
                 totals: totals.collect(),
                 medians,
+                has_single_steps: !quarter.has_paired_steps,
             }
         });
         PackedSummary { quarters: quarters.collect() }.encode_to_vec()
@@ -126,6 +130,7 @@ impl Summary {
         for (quarter, packed) in summary.quarters.iter_mut().zip(packed.quarters) {
             (quarter.ok, quarter.degraded, quarter.failed) =
                 (packed.ok, packed.degraded, packed.failed);
+            quarter.has_paired_steps = !packed.has_single_steps;
             let mut at = 0i32;
             let mut medians = packed.medians.into_iter().map(|by| {
                 at = at.wrapping_add(by);

@@ -4,7 +4,6 @@ use crate::store::history::outcome;
 use crate::store::states::phases;
 use crate::store::{Row, StoreError, Tx};
 use crate::{from_row, params};
-use hyperverge_control_core::latency::is_ping;
 use hyperverge_protocol::outcome::{Outcome, Phases};
 use std::collections::BTreeMap;
 use uuid::Uuid;
@@ -28,11 +27,9 @@ pub struct CurrentResult {
 }
 
 impl CurrentResult {
-    /// Its duration in charts and bands, if it succeeded.
+    /// The sum of its phases, if it succeeded.
     pub fn duration_us(&self) -> Option<i64> {
-        let round_trip = self.phases.processing.filter(|_| is_ping(self.address.as_deref()));
-        let duration =
-            round_trip.map_or(self.ended_us - self.started_us, |it| it.as_micros() as i64);
+        let duration = self.phases.total().as_micros() as i64;
         matches!(self.outcome, Outcome::Ok | Outcome::Degraded).then_some(duration)
     }
 }

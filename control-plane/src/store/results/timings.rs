@@ -6,19 +6,7 @@ use crate::store::{StoreError, Tx, gather, gathered};
 use std::ops::RangeInclusive;
 
 type Optional = Option<i64>;
-type TimingRow = (
-    i64,
-    i64,
-    i64,
-    i64,
-    Optional,
-    Optional,
-    Optional,
-    Optional,
-    Optional,
-    Optional,
-    Option<String>,
-);
+type TimingRow = (i64, i64, i64, i64, Optional, Optional, Optional, Optional, Optional, Optional);
 
 /// The scheduled checks of a series that were due in `range` (µs) and are not packed, in order.
 /// Columns that neither a chart nor a band needs are empty.
@@ -30,7 +18,7 @@ pub async fn timings(
     let sql = gathered!(
         tx,
         "due_us, revision, outcome, total_us, resolve_us, connect_us, tls_us, processing_us,
-        transfer_us, certificate_expires_s, CASE WHEN connect_us IS NULL THEN address END",
+        transfer_us, certificate_expires_s",
         bytes [],
         uuids [],
         "FROM checks WHERE series = $1 AND due_us BETWEEN $2 AND $3 AND burst_index = 0"
@@ -49,7 +37,6 @@ pub async fn timings(
         processing_us: row.7,
         transfer_us: row.8,
         certificate_expires_s: row.9,
-        address: row.10,
         ..NewResult::default()
     };
     Ok(rows.into_iter().map(result).collect())

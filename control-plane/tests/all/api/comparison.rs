@@ -82,12 +82,13 @@ async fn failure_differs_until_all_regions_have_it() {
 }
 
 #[tokio::test]
-async fn ping_counts_its_round_trip() {
+async fn time_outside_the_phases_is_no_latency() {
     on_both(async |store| {
         let mut checked = Checked::new(store).await;
-        checked.check(30, |_, _, row| row.address = Some("192.0.2.1:0".to_owned())).await;
+        checked.check(30, |_, _, row| row.ended_us += 2_000_000).await;
         let cell = &checked.get("region-comparison").await["items"][0]["regions"][0];
-        assert_eq!(cell["p50"].as_f64().unwrap().round(), 20.0);
+        assert!((98.0..102.0).contains(&cell["p99"].as_f64().unwrap()), "{cell}");
+        assert_eq!(cell["slowdowns"], json!([]));
     })
     .await;
 }
