@@ -54,7 +54,10 @@ fn is_neutral(key: &str, value: &Value) -> bool {
 }
 
 pub(super) fn convert(file: &Value) -> Imported {
-    let mut imported = Imported::default();
+    add(file, Imported::default())
+}
+
+pub(super) fn add(file: &Value, mut imported: Imported) -> Imported {
     let entries: Option<BTreeMap<String, Value>> = imported.read("the file", file, is_neutral);
     for (key, entry) in entries.unwrap_or_default() {
         imported.add_entry(&title(&entry, "name", &key), &entry, is_neutral, monitor);

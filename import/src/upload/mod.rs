@@ -72,7 +72,7 @@ async fn import(format: Format, files: Vec<File>, budget: &Budget) -> Result<Imp
         Format::Gatus => gatus::add(&documents(&files, budget)?, &mut imported),
         Format::Blackbox => blackbox::add(&documents(&files, budget)?, &mut imported),
         Format::Openstatus => {
-            imported = openstatus::convert(&document(only(files, "file")?, file::parse)?)
+            imported = openstatus::add(&document(only(files, "file")?, file::parse)?, imported);
         }
         Format::Openapi(options) => {
             let parse: Parse = |text, nodes| Ok(vec![openapi::parse(text, nodes)?]);
@@ -80,11 +80,11 @@ async fn import(format: Format, files: Vec<File>, budget: &Budget) -> Result<Imp
         }
         Format::UptimeKuma => {
             let file = only(files, "file")?;
-            imported =
-                uptime_kuma::convert(&match file.content.starts_with(uptime_kuma::DATABASE) {
-                    true => uptime_kuma::database::read_upload(file, budget).await?,
-                    false => document(file, file::parse)?,
-                });
+            let backup = match file.content.starts_with(uptime_kuma::DATABASE) {
+                true => uptime_kuma::database::read_upload(file, budget).await?,
+                false => document(file, file::parse)?,
+            };
+            imported = uptime_kuma::add(&backup, imported);
         }
     }
     Ok(imported)

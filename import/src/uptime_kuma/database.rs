@@ -8,15 +8,18 @@ use sqlx::sqlite::{SqliteConnectOptions, SqliteRow};
 use sqlx::{Column, Connection, Row, SqliteConnection};
 use std::path::Path;
 
-const TAGS: &str = "(SELECT json_group_array(json_object('name', tag.name, 'value', monitor_tag.value))
-    FROM monitor_tag JOIN tag ON tag.id = monitor_tag.tag_id WHERE monitor_tag.monitor_id = monitor.id)";
+/// A join can repeat one long text many times. Its limits are far above those of labels.
+const TAGS: &str = "(SELECT json_group_array(json_object('name', name, 'value', value)) FROM
+    (SELECT substr(tag.name, 1, 1000) AS name, substr(monitor_tag.value, 1, 1000) AS value
+    FROM monitor_tag JOIN tag ON tag.id = monitor_tag.tag_id WHERE monitor_tag.monitor_id = monitor.id
+    LIMIT 1000))";
 const NOTIFIED: &str = "(SELECT json_group_array(notification_id) FROM monitor_notification
     WHERE monitor_id = monitor.id)";
 /// Reads status pages with their groups, and the ids of each group's monitors.
 const PAGES: &str = "SELECT json_object('name', slug, 'title', title, 'published', published,
         'host', (SELECT domain FROM status_page_cname c WHERE c.status_page_id = p.id LIMIT 1),
         'groups', (SELECT json_group_array(json_object('name', g.name, 'monitors',
-                (SELECT json_group_array(m.monitor_id) FROM
+                (SELECT json_group_array(CAST(m.monitor_id AS INTEGER)) FROM
                     (SELECT * FROM monitor_group ORDER BY weight, id) m WHERE m.group_id = g.id)))
             FROM (SELECT * FROM \"group\" ORDER BY weight, id) g WHERE g.status_page_id = p.id)
         ) AS page FROM status_page p ORDER BY id";

@@ -15,6 +15,7 @@ use super::imported::{Imported, slug, title, unique};
 use super::loose;
 use super::resource::{Group, Part, StatusPage};
 use anyhow::{Context, Result};
+use hyperverge_control_core::status_page::{PARTS, TITLE_CHARS};
 use notification::Channels;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -67,7 +68,10 @@ pub async fn read(path: &Path) -> Result<Imported> {
 }
 
 pub(super) fn convert(file: &Value) -> Imported {
-    let mut imported = Imported::default();
+    add(file, Imported::default())
+}
+
+pub(super) fn add(file: &Value, mut imported: Imported) -> Imported {
     let read = imported.read("the file", &as_backup(file), |key, _| key == "version");
     let backup: Backup = read.unwrap_or_default();
     let entries = match backup.monitor_list {
@@ -133,11 +137,12 @@ fn in_paused_groups(entries: &[Value]) -> BTreeSet<String> {
 }
 
 fn status_page(page: Page, names: &Names) -> StatusPage {
-    // The names of a page's parts must differ.
+    // The names of a page's parts must differ. One part too many stays, so that `apply` names the limit.
     let mut taken = BTreeSet::new();
     let mut part = |id: &String| {
-        let (title, monitor) = names.get(id)?;
-        Some(Part { name: unique(title, ' ', &mut taken), monitors: vec![monitor.clone()] })
+        let (title, monitor) = names.get(id).filter(|_| taken.len() <= PARTS)?;
+        let title: String = title.chars().take(TITLE_CHARS).collect();
+        Some(Part { name: unique(&title, ' ', &mut taken), monitors: vec![monitor.clone()] })
     };
     let group = |PageGroup { name, monitors }| Group {
         name,

@@ -97,6 +97,20 @@ async function changeWindow(page) {
   assert.equal(await page.locator("li", { hasText: "Database upgrade" }).count(), 1);
 }
 
+async function silence(page) {
+  await click(page, "Silence");
+  await type(page, "Why", "Known");
+  await type(page, "Monitors", "*");
+  await click(page, "Create");
+  const line = page.locator("li", { hasText: "silence of every monitor" });
+  await click(line, "Edit");
+  await type(line, "Why", "Known fault");
+  await submit(line, "Save");
+  await submit(line, "End");
+  const { comment, state } = await newest("silences");
+  assert.deepEqual([comment, state], ["Known fault", "expired"]);
+}
+
 async function createPage(page, site) {
   await page.goto(`${BASE}/ui/status-pages`);
   await click(page, "New page");
@@ -137,8 +151,12 @@ async function writePosts(page) {
   assert.deepEqual((await newest("status-posts")).updates.map(({ state }) => state), ["found", "found"]);
   assert.equal(await page.evaluate(() => globalThis.ran), undefined);
   await page.goto(`${BASE}/ui/status-pages`);
+  await click(page, "Write a post");
+  await typePlaceholders(page);
+  const title = await control(page, "Title").inputValue();
+  await click(page, "Cancel");
   await saveUnchanged(page, "Disruption of Payments API", "status-posts");
-  await type(page, "Title", "Card payments fail");
+  await type(page, "Title", title);
   await look(page, "post-form");
   await submit(page, "Save");
 }
@@ -153,7 +171,7 @@ async function visit(page) {
   await page.getByText("Refunds are fast again.").waitFor(WITHIN);
   await page.getByText("Database upgrade").click();
   await look(page, "public");
-  for (const channels of [[255, 255, 255], [0, 0, 0], [255, 255, 0], [0, 0, 255], [119, 119, 119]]) {
+  for (const channels of [[255, 255, 0], [0, 0, 128]]) {
     const colour = Buffer.from(channels).toString("hex");
     await call("PATCH", "status-pages/store", { colour });
     await page.reload();
@@ -229,6 +247,7 @@ await call("POST", "monitors", { name: "cards", target: site, interval: "2s", ex
 const page = await open({ timezoneId: "America/New_York", locale: "en-US", reducedMotion: "reduce" });
 await createWindow(page);
 await changeWindow(page);
+await silence(page);
 await createPage(page, site);
 await writePosts(page);
 await visit(page);

@@ -4,6 +4,7 @@
 
 mod assignment;
 mod backtest;
+mod colour;
 mod correlation;
 mod coverage;
 mod explain;

@@ -81,7 +81,13 @@ async fn files_and_variables_come_from_the_request_and_never_from_the_server() {
 async fn broken_and_oversized_files_are_refused() {
     let app = App::new().await;
     let (_, owner) = app.organisation().await;
+    // The report repeats the name for each option that it does not know.
+    let mut repeating: Value = (0..2_000).map(|key| (format!("x{key}"), "a")).collect();
+    repeating["name"] = json!("a".repeat(20_000));
+    repeating["url"] = json!("https://a.example");
+    repeating["type"] = json!("http");
     for body in [
+        upload("uptime-kuma", repeating.to_string()),
         upload("gatus", "a: ["),
         upload("gatus", format!("[{}0]", "0,".repeat(500_000))),
         upload("openapi", "{}"),
