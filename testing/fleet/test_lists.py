@@ -19,6 +19,10 @@ class Lists(Bed):
         monitor, region, _ = headers["x-hyperverge-check"].split("/")
         return 503 if (monitor, region) == ("partly", REGIONS[0]) else 200
 
+    def monitor(self, name, **more):
+        """Beside a busy browser, a healthy check can take more than a second."""
+        return super().monitor(name, interval="4s", timeout="4s", **more)
+
     def test_cells_and_badges_name_the_trouble(self):
         # No mail server listens, so an invitation shows its link at once.
         self.open({"mail.smtp_url": f"smtp://{free_address(self.host)}"})

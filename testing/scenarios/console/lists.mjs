@@ -16,13 +16,14 @@ const row = (name) => page.locator(".matrix .row", { has: page.getByRole("link",
 
 async function openMonitor(name) {
   await page.goto(`${BASE}/ui/`);
-  await row(name).getByRole("link").click();
+  // The cards above the list arrive later and move it, so a click could miss.
+  await row(name).getByRole("link").press("Enter");
+  await page.getByRole("heading", { name }).waitFor(WITHIN);
 }
 
 await openMonitor(TITLE);
 await page.getByRole("button", { name: "Silence for 1 h" }).click();
 await page.locator(".head").getByText("Silenced until").waitFor(WITHIN);
-await page.getByRole("heading", { name: TITLE }).waitFor(WITHIN);
 
 await page.goto(`${BASE}/ui/`);
 for (const [name, text] of [[TITLE, "silenced"], ["partly", "wrong status"], ["expiring", "certificate expires soon"]]) {
@@ -32,7 +33,7 @@ const cut = await page.locator(".matrix, .matrix .row > *").evaluateAll((cells) 
 assert.deepEqual(cut, []);
 await inspectBothSizes(page, "lists");
 
-await page.locator(".open-incidents a", { hasText: "partly" }).click();
+await page.locator(".open-incidents a", { hasText: "partly" }).press("Enter");
 await page.locator(".head .badge", { hasText: `Down in ${failing}` }).waitFor(WITHIN);
 await page.locator(".told", { hasText: `Failed in ${failing}` }).getByText("503", { exact: true }).waitFor(WITHIN);
 await inspectBothSizes(page, "lists-incident");
@@ -41,7 +42,7 @@ await page.goto(`${BASE}/ui/incidents`);
 assert.equal(await page.locator(".lines a", { hasText: "partly" }).getByRole("img").getAttribute("aria-label"), "Degraded");
 
 await openMonitor("records");
-await page.getByRole("region", { name: "Checks" }).getByRole("button").first().click();
+await page.getByRole("region", { name: "Checks" }).getByRole("button").first().press("Enter");
 await page.locator("dd").getByText(record, { exact: true }).waitFor(WITHIN);
 
 await openMonitor("partly");
