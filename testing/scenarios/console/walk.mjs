@@ -155,6 +155,7 @@ const pages = {
   moment: `${monitor}/at/${new Date().toISOString()}`, new: "/ui/monitors/new", incidents: "/ui/incidents", incident,
   compare: "/ui/compare", region: "/ui/regions/eu-west", regions: "/ui/regions", notifications: "/ui/notifications", maintenance: "/ui/maintenance", "status-pages": "/ui/status-pages", status: "/status/acme", subscribe: "/status/acme/subscribe", settings: "/ui/settings",
   secrets: "/ui/secrets", people: "/ui/settings?part=people", tokens: "/ui/settings?part=tokens", audit: "/ui/settings?part=audit", join: "/ui/join#x",
+  import: "/ui/import", organisation: "/ui/settings?part=organisation",
 };
 for (const [size, width, height] of [["wide", 1440, 900], ["narrow", 390, 844]]) {
   for (const colorScheme of ["light", "dark"]) {
