@@ -7,6 +7,9 @@ import { Axis } from "./axis";
 import { Glyph, toState } from "./glyph";
 
 const MARK: Record<string, string> = { quorum: "Quorum", notified: "Notified", acknowledged: "Acknowledged", resolved: "Resolved" };
+/** A row for each kind of mark keeps the flags of a short incident apart. */
+const FLAG_ROWS = 4;
+const FLAG_PX = 14;
 
 export function States({ lanes, began, from, to }: { lanes: IncidentLanes; began: number; from: number; to: number }): JSX.Element {
   const x = (at: string | number): number => Math.max(0, Math.min(100, ((new Date(at).getTime() - from) / (to - from)) * 100));
@@ -16,9 +19,9 @@ export function States({ lanes, began, from, to }: { lanes: IncidentLanes; began
     <div class="lanes states">
       <div class="lane marks">
         <div class="lane-name" />
-        <div class="track">
+        <div class="track" style={{ minHeight: `${Math.min(marks.length, FLAG_ROWS) * FLAG_PX + 4}px` }}>
           {marks.map((mark, place) => (
-            <span key={place} class={x(mark.at) > 70 ? "flag left" : "flag"} style={{ left: `${x(mark.at)}%`, top: `${(place % 2) * 14}px` }}>
+            <span key={place} class={x(mark.at) > 70 ? "flag left" : "flag"} style={{ left: `${x(mark.at)}%`, top: `${(place % FLAG_ROWS) * FLAG_PX}px` }}>
               {MARK[mark.kind] ?? mark.kind}, {span(Date.parse(mark.at) - began)}
             </span>
           ))}
