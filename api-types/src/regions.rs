@@ -70,7 +70,7 @@ pub struct Slowdown {
     pub started_at: Timestamp,
     /// When the first check that was as usual again was due. Null while it lasts.
     pub ended_at: Option<Timestamp>,
-    /// Why it ended: `recovered`, `adopted` (it lasted so long that it is the usual duration), or
+    /// Why it ended: `recovered`, `replaced` (by another phase), `adopted` (it lasted so long that it is the usual duration), or
     /// `interrupted` (no check succeeded any more, or the monitor was changed).
     pub ending: Option<String>,
     /// The phase that grew most: `resolve`, `connect`, `tls`, `processing` or `transfer`. Null if
@@ -78,7 +78,7 @@ pub struct Slowdown {
     pub phase: Option<String>,
     /// The usual duration of that phase, or of the check if there is none, in milliseconds.
     pub usual: f64,
-    /// Its duration during the slowdown, in milliseconds.
+    /// Its duration now, or at its worst if the slowdown is over, in milliseconds.
     pub observed: f64,
     /// The same in words, such as `TLS takes 2.6 s instead of 80 ms`.
     pub summary: String,

@@ -28,7 +28,7 @@ CREATE TABLE slowdowns (
     region_id       UUID NOT NULL,
     started_at      BIGINT NOT NULL,
     ended_at        BIGINT,
-    ending          TEXT,                      -- recovered interrupted adopted
+    ending          TEXT,                      -- recovered interrupted adopted replaced
     opened_at       BIGINT NOT NULL,           -- when its start was stored
     resolved_at     BIGINT,                    -- when its end was stored
     phase           TEXT,

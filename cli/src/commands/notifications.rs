@@ -76,6 +76,9 @@ pub enum RoutesCommand {
         /// Severity of the incident: critical, warning or info.
         #[arg(long)]
         severity: Option<String>,
+        /// What the incident is about, such as region or latency. The default is monitor.
+        #[arg(long)]
+        subject: Option<String>,
         /// When the incident begins, RFC 3339. The default is now.
         #[arg(long, value_name = "TIME")]
         at: Option<String>,
@@ -107,14 +110,14 @@ impl RoutesCommand {
     pub(crate) async fn run(self) -> Result<()> {
         match self {
             Self::List(output) => list::<Route>(output).await,
-            Self::Test { monitor, label, severity, at, output } => {
+            Self::Test { monitor, label, severity, subject, at, output } => {
                 let test = RouteTest {
                     monitor,
                     labels: Some(labels(&label)?).filter(|labels| !labels.is_empty()),
                     severity: optional_argument("severity", severity.as_deref())?,
                     verdict: None,
                     scope: None,
-                    subject: None,
+                    subject: optional_argument("subject", subject.as_deref())?,
                     at: optional_argument("at", at.as_deref())?,
                 };
                 let answer = client()?.post("routes/test", &test).await?;

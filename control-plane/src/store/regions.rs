@@ -145,7 +145,8 @@ pub async fn rename(
         "INSERT INTO former_region_names (organisation_id, region_id, name, until_at)
         VALUES ($1, $2, $3, $4) ON CONFLICT DO NOTHING";
     const SUBJECT: &str = "UPDATE incidents SET subject_name = $3 WHERE organisation_id = $1
-        AND subject_kind = 'region' AND subject_id = $2 AND resolved_at IS NULL";
+        AND subject_kind IN ('region', 'latency') AND subject_id LIKE $2 || '%'
+        AND resolved_at IS NULL";
     const INCIDENTS: &str = "UPDATE incidents SET regions = REPLACE(regions, $2, $3)
         WHERE organisation_id = $1 AND resolved_at IS NULL AND regions LIKE '%' || $2 || '%'";
     tx.execute(REGION, params![organisation, region.id, to]).await?;

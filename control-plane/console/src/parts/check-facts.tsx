@@ -13,7 +13,7 @@ export function CheckFacts({ check }: { check: CheckResult }): JSX.Element {
     ["Phases", PHASES.filter((phase) => check.phases[phase]).map((phase) => `${PHASE[phase]} ${millis(check.phases[phase])}`).join(", ")],
     ["Address", check.address],
     ["Failed addresses", check.details?.failed_addresses?.map((one) => `${one.address} (${reason(one.reason)})`).join(", ")],
-    ["HTTP", http && `${http.version}, ${bytes(check.body_bytes)}, ${check.redirects} redirects`],
+    ["HTTP", http && `${http.version}, ${check.body_bytes === 0 && check.outcome === "fail" ? "" : `${bytes(check.body_bytes)}, `}${check.redirects} redirects`],
     ["Certificate", tls && `${tls.subject}, by ${tls.issuer}${check.certificate_expires_at ? `, until ${full(check.certificate_expires_at)}` : ""}`],
     ["Fingerprint", tls?.fingerprint],
     ["DNS answer", dns && [dns.rcode, dns.authoritative && "authoritative", typeof dns.ttl_s === "number" && `TTL ${dns.ttl_s} s`, dns.truncated && "repeated over TCP"].filter(Boolean).join(", ")],

@@ -28,8 +28,8 @@ pub struct Input<'a> {
     /// The monitors that have a slowdown.
     pub monitors: &'a [ComparedMonitor],
     pub suppressions: &'a [Suppression],
-    /// Open incidents, each with how the newest slowdown of its region ended.
-    pub open: &'a [(Incident, Option<Ending>)],
+    /// Open incidents, each with when and how the newest slowdown of its region ended.
+    pub open: &'a [(Incident, Option<(i64, Ending)>)],
     pub group_wait_ms: i64,
 }
 
@@ -39,21 +39,25 @@ pub struct SubjectChange<'a> {
     pub id: String,
     pub name: &'a str,
     pub change: Change,
+    /// When the checks were as usual again, if the change resolves it.
+    pub recovered_at: Option<i64>,
 }
 
 /// Opens, updates and resolves the incidents.
 pub fn plan<'a>(input: &Input<'a>, now: i64) -> Vec<SubjectChange<'a>> {
     let (mut reported, lasting) = subjects(input);
     let mut changes = Vec::new();
-    for (incident, ending) in input.open {
+    for (incident, end) in input.open {
         let id = incident.subject_id.clone();
         let change = match reported.remove(&id) {
             Some(findings) => update(incident, &findings),
             None if lasting.contains(&id) => None,
-            None => Some(resolve(incident, *ending, input.selectors, now)),
+            None => Some(resolve(incident, end.map(|(_, ending)| ending), input.selectors, now)),
         };
         let name = &incident.subject_name;
-        changes.extend(change.map(|change| SubjectChange { id, name, change }));
+        let is_over = change.as_ref().is_some_and(|it| it.kind == EventKind::Resolved);
+        let recovered_at = end.filter(|_| is_over).map(|(at, _)| at.max(incident.started_at));
+        changes.extend(change.map(|change| SubjectChange { id, name, change, recovered_at }));
     }
     for (id, findings) in reported.into_iter().filter(|(_, all)| all.iter().any(is_slow_now)) {
         let name = findings[0].region.map_or("all regions", |region| &region.name);
@@ -61,7 +65,7 @@ pub fn plan<'a>(input: &Input<'a>, now: i64) -> Vec<SubjectChange<'a>> {
         let due_at = now + input.group_wait_ms.max(interval_ms.min(GATHER_MS) + 5_000);
         let intent = Some(Intent { kind: NoticeKind::Opened, due_at, quiet: true });
         let change = Change { intent, ..describe(EventKind::Opened, &findings) };
-        changes.push(SubjectChange { id, name, change });
+        changes.push(SubjectChange { id, name, change, recovered_at: None });
     }
     changes
 }
@@ -101,19 +105,21 @@ fn is_slow_now(finding: &Finding<'_>) -> bool {
     finding.region.map_or_else(|| slow_regions.count() > 1, is_slow)
 }
 
+/// Durations change with every check, so only another place, other monitors or other regions are news.
 fn update(incident: &Incident, findings: &[Finding<'_>]) -> Option<Change> {
-    (!incident.summary.ends_with(&names(findings))).then(|| Change {
-        started_at: incident.started_at,
-        ..describe(EventKind::Changed, findings)
-    })
+    let change = describe(EventKind::Changed, findings);
+    let [known, present] = [&incident.summary, &change.summary]
+        .map(|summary| (summary.split(':').next(), summary.rsplit(", for ").next()));
+    let is_news = known != present;
+    is_news.then_some(Change { started_at: incident.started_at, ..change })
 }
 
 fn names(findings: &[Finding<'_>]) -> String {
     let names: BTreeSet<&str> = findings.iter().map(|it| &*it.monitor.name).collect();
     let named = names.iter().copied().take(NAMED).collect::<Vec<_>>().join(", ");
     match names.len().saturating_sub(NAMED) {
-        0 => format!("Slow: {named}"),
-        more => format!("Slow: {named} and {more} more"),
+        0 => format!("All slow monitors: {named}"),
+        more => format!("All slow monitors: {named} and {more} more"),
     }
 }
 

@@ -53,7 +53,10 @@ impl Baseline {
         {
             self.certificate = Some(CertificateSighting { expires_s, since: row.due_us / 1_000 });
         }
-        self.detector.observe(Sample::of(row)?, rule?)
+        match Sample::of(row) {
+            Some(sample) => self.detector.observe(sample, rule?),
+            None => self.detector.observe_failure(row.ended_us - row.started_us, rule?),
+        }
     }
 
     /// When to read again. The number of the series spreads the visits over time.

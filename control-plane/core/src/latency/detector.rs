@@ -25,6 +25,12 @@ pub struct Detector {
     good_since: i64,
     #[prost(int64, tag = "7")]
     newest_at: i64,
+    /// The slowdown at its worst, which is what remains of it.
+    #[prost(message, optional, tag = "8")]
+    peak: Option<Band>,
+    /// Failed checks in a row that were not slow.
+    #[prost(uint32, tag = "9")]
+    quick_failures: u32,
 }
 
 impl Detector {
@@ -51,7 +57,7 @@ impl Detector {
     /// Takes the next check. Returns the slowdown that it ends.
     pub fn observe(&mut self, sample: Sample, rule: &Rule) -> Option<Slowdown> {
         let expired = self.expire(sample.at, rule);
-        self.newest_at = sample.at;
+        (self.newest_at, self.quick_failures) = (sample.at, 0);
         let is_slow = self.band().is_some_and(|band| sample.total > band.limit);
         match (self.slow_since.is_some(), is_slow) {
             (true, true) => return self.stay_slow(sample, rule),
@@ -68,6 +74,13 @@ impl Detector {
             }
         }
         expired
+    }
+
+    /// Takes a failed check. A slowdown goes on through timeouts, but not through quick failures.
+    pub fn observe_failure(&mut self, duration_us: i64, rule: &Rule) -> Option<Slowdown> {
+        let is_quick = duration_us <= self.band()?.limit;
+        self.quick_failures = if is_quick { self.quick_failures.saturating_add(1) } else { 0 };
+        (self.quick_failures >= rule.good_checks).then(|| self.interrupt(rule)).flatten()
     }
 
     /// Ends the slowdown if no check has succeeded for a long time.
@@ -95,9 +108,15 @@ impl Detector {
 
     fn stay_slow(&mut self, sample: Sample, rule: &Rule) -> Option<Slowdown> {
         let (at, lasted) = (sample.at, sample.at - self.slow_since?);
-        self.good_checks = 0;
+        (self.good_checks, self.peak) = (0, Some(self.worst(rule)));
         self.slow.push(sample);
         self.slow.drain(..self.slow.len().saturating_sub(FIRST_SAMPLES));
+        if let Some(first) = self.first_of_another_phase(rule) {
+            let next = self.slow.split_off(first);
+            let replaced = self.end(next[0].at, Ending::Replaced, rule);
+            (self.slow_since, self.slow) = (Some(next[0].at), next);
+            return replaced;
+        }
         let is_usual = self.slow.len() == FIRST_SAMPLES
             && lasted >= rule.adoption_ms
             && (lasted >= LONGEST_SLOWDOWN_MS || self.slowdown(rule)?.factor < 2.0);
@@ -110,6 +129,22 @@ impl Detector {
         adopted
     }
 
+    /// The first of the newest checks in which the slowdown's phase explains next to nothing.
+    fn first_of_another_phase(&self, rule: &Rule) -> Option<usize> {
+        let first = self.slow.len().checked_sub(rule.slow_checks)?;
+        let (band, phase) = (self.band()?, self.slowdown(rule)?.phase? as usize);
+        let has_moved = |it: &Sample| {
+            let rise = it.phases.get(phase).map_or(0, |us| us - band.phases[phase]);
+            10 * rise < it.total - band.median
+        };
+        (first > 0 && self.slow[first..].iter().all(has_moved)).then_some(first)
+    }
+
+    fn worst(&self, rule: &Rule) -> Band {
+        let present = Band::of(&self.slow, rule);
+        self.peak.clone().filter(|peak| peak.median > present.median).unwrap_or(present)
+    }
+
     fn recover(&mut self, at: i64, rule: &Rule) -> Option<Slowdown> {
         if self.good_checks == 0 {
             self.good_since = at;
@@ -120,7 +155,9 @@ impl Detector {
     }
 
     fn end(&mut self, at: i64, ending: Ending, rule: &Rule) -> Option<Slowdown> {
-        let slowdown = self.slowdown(rule);
+        let open = self.slow_since.zip(self.band());
+        let slowdown = open.map(|(since, band)| Slowdown::new(since, band, &self.worst(rule)));
+        self.peak = None;
         (self.slow, self.slow_since, self.good_checks) = (Vec::new(), None, 0);
         slowdown.map(|slowdown| Slowdown { end: Some((at, ending)), ..slowdown })
     }

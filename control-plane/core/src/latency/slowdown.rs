@@ -13,13 +13,16 @@ pub enum Ending {
     Interrupted,
     /// It lasted so long that it is the usual duration.
     Adopted,
+    /// Another phase is slow instead, which is the next slowdown.
+    Replaced,
 }
 words!(
     Ending,
     "end of a slowdown",
     Recovered = "recovered",
     Interrupted = "interrupted",
-    Adopted = "adopted"
+    Adopted = "adopted",
+    Replaced = "replaced"
 );
 
 /// A slowdown. Times are ms, and durations µs.

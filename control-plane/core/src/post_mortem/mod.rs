@@ -124,7 +124,8 @@ pub fn compose(record: &Record, now: i64) -> String {
 fn paragraph(record: &Record, now: i64) -> String {
     let (kind, name) = &record.subject;
     // A line never begins with a text from outside.
-    let subject = format!("The {} {}", inline(kind), inline(name));
+    let joint = if inline(kind) == "latency" { " in " } else { " " };
+    let subject = format!("The {}{joint}{}", inline(kind), inline(name));
     let target = record.target.as_ref().map(|t| format!(" ({})", inline(t))).unwrap_or_default();
     let what = impact::worst(&record.verdict, &record.scope);
     let lasted = elapsed(record.resolved_at.unwrap_or(now) - record.started_at);

@@ -70,12 +70,41 @@ fn lasting_slowdown_becomes_usual() {
 
 #[test]
 fn time_without_checks_is_no_part_of_a_slowdown() {
+    let (rule, mut detector) = slow_detector();
+    assert_eq!(detector.expire(45 * MINUTE, &rule), None);
+    let ended = detector.observe(sample(300, 900), &rule).unwrap();
+    assert_eq!(ended.end, Some((29 * MINUTE, Ending::Interrupted)));
+}
+
+#[test]
+fn ended_slowdown_keeps_its_worst_duration() {
+    let found = slowdowns(Kind::Http, &[(30, 80), (300, 1_000), (30, 250), (3, 80)]);
+    assert_eq!(found[0].summary(), "TLS took 1.0 s instead of 80 ms");
+}
+
+/// TLS is slow from minute 20 to minute 29.
+fn slow_detector() -> (Rule, Detector) {
     let (rule, mut detector) = (Rule::of(Kind::Http, MINUTE), Detector::default());
     for minute in 0..30 {
         detector.observe(sample(minute, if minute < 20 { 80 } else { 900 }), &rule);
     }
-    assert_eq!(detector.expire(45 * MINUTE, &rule), None);
-    let ended = detector.observe(sample(300, 900), &rule).unwrap();
+    (rule, detector)
+}
+
+#[test]
+fn another_phase_is_another_slowdown() {
+    let (rule, mut detector) = slow_detector();
+    let waiting = |minute| Sample { phases: vec![0, 0, 80_000, 840_000, 0], ..sample(minute, 900) };
+    let ended = (30..40).find_map(|minute| detector.observe(waiting(minute), &rule)).unwrap();
+    assert_eq!(ended.summary(), "TLS took 900 ms instead of 80 ms");
+    assert_eq!(detector.slowdown(&rule).unwrap().started_at, 30 * MINUTE);
+}
+
+#[test]
+fn quick_failures_end_a_slowdown_and_timeouts_do_not() {
+    let (rule, mut detector) = slow_detector();
+    assert_eq!((0..9).find_map(|_| detector.observe_failure(10_000_000, &rule)), None);
+    let ended = (0..3).find_map(|_| detector.observe_failure(5_000, &rule)).unwrap();
     assert_eq!(ended.end, Some((29 * MINUTE, Ending::Interrupted)));
 }
 

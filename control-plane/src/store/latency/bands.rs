@@ -21,7 +21,7 @@ pub struct DueSeries {
     pub series: Series,
     pub baseline: Baseline,
     pub rule: Rule,
-    /// The monitor's. `None` if it is paused or deleted.
+    /// The monitor's. `None` if it is paused or deleted, or has left the region.
     pub target_revision: Option<i64>,
 }
 
@@ -30,6 +30,7 @@ struct Schedule {
     #[serde(default)]
     kind: Kind,
     interval: Span,
+    regions: Vec<String>,
 }
 
 /// Asks for a visit of these series. It locks no row that the task writes.
@@ -64,8 +65,9 @@ pub async fn take_due(
 pub async fn load(tx: &mut Tx, series: BTreeSet<i64>) -> Result<Vec<DueSeries>, StoreError> {
     let sql = crate::listed!(tx, "$1", [series bigint],
         "SELECT b.*, s.organisation_id, s.monitor_id, s.region_id, d.body, m.open_spec,
-            m.target_revision AS present_target
+            m.target_revision AS present_target, r.name AS region
         FROM listed l CROSS JOIN bands b JOIN series s ON s.id = b.series
+            LEFT JOIN regions r ON r.organisation_id = s.organisation_id AND r.id = s.region_id
             LEFT JOIN detectors d ON d.series = b.series
             LEFT JOIN monitors m ON m.organisation_id = s.organisation_id AND m.id = s.monitor_id
                 AND m.enabled
@@ -73,6 +75,9 @@ pub async fn load(tx: &mut Tx, series: BTreeSet<i64>) -> Result<Vec<DueSeries>, 
     let read = |row: &Row| {
         // Only a newer version can read some monitors. They count as paused.
         let schedule = row.json::<Schedule>("open_spec").ok();
+        let region = row.get::<Option<String>>("region")?.unwrap_or_default();
+        let schedule =
+            schedule.filter(|it| it.regions.iter().any(|name| name == "*" || *name == region));
         let (kind, interval) =
             schedule.as_ref().map(|it| (it.kind, it.interval.as_millis())).unwrap_or_default();
         Ok(DueSeries {

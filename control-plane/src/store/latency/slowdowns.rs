@@ -62,18 +62,18 @@ pub async fn slow_monitors(
     rows.iter().map(|row| row.get("monitor_id")).collect()
 }
 
-/// How the newest slowdown of a region, or of any, has ended since a time.
+/// When and how the newest slowdown of a region, or of any, has ended since a time.
 pub async fn newest_ending(
     tx: &mut Tx,
     organisation_id: Uuid,
     region_id: Option<Uuid>,
     since: i64,
-) -> Result<Option<Ending>, StoreError> {
-    const SQL: &str = "SELECT ending FROM slowdowns
+) -> Result<Option<(i64, Ending)>, StoreError> {
+    const SQL: &str = "SELECT ended_at, ending FROM slowdowns
         WHERE organisation_id = $1 AND region_id = COALESCE($2, region_id) AND resolved_at >= $3
-        ORDER BY resolved_at DESC, ending LIMIT 1";
+        ORDER BY resolved_at DESC, ended_at DESC LIMIT 1";
     let row = tx.fetch_optional(SQL, params![organisation_id, region_id, since]).await?;
-    row.map(|row| row.word("ending")).transpose()
+    row.map(|row| Ok((row.get("ended_at")?, row.word("ending")?))).transpose()
 }
 
 /// The organisations with a slowdown that goes on, or an open incident about one.

@@ -3,12 +3,12 @@
 
 use crate::limits::DIFFERING_MONITORS;
 use crate::shared::Shared;
-use crate::store::incidents::{self, Subject};
+use crate::store::incidents::{self, NewChange, Subject};
 use crate::store::latency::{compared, slowdowns};
 use crate::store::leases::{self, Lease};
 use crate::store::{StoreError, routes, suppressions};
 use hyperverge_control_core::differences::incident::{Input, SubjectChange, plan};
-use hyperverge_control_core::incident::LatencySubject;
+use hyperverge_control_core::incident::{LatencySubject, Track};
 use hyperverge_control_core::subject::SubjectKind;
 use serde_json::json;
 use std::collections::BTreeSet;
@@ -65,13 +65,13 @@ async fn update_organisation(
     if !leases::guard(&mut tx, lease).await? {
         return Ok(());
     }
-    for SubjectChange { id, name, change } in changes {
+    for SubjectChange { id, name, change, recovered_at } in changes {
         // Somebody may have added an event since the incident was read.
         let (incident, _) = incidents::open_of(&mut tx, organisation_id, KIND, &id).await?.unzip();
         let (subject, evidence) = (Subject { kind: KIND, id, name: name.to_owned() }, json!({}));
-        let incident = incident.as_ref();
-        incidents::record(&mut tx, organisation_id, &subject, incident, &change, &evidence, now)
-            .await?;
+        let change =
+            NewChange { subject, track: Track::Verdict, incident, change, evidence, recovered_at };
+        incidents::record_one(&mut tx, organisation_id, &change, now).await?;
     }
     tx.commit().await?;
     shared.wake.correlator.notify_one();

@@ -3,6 +3,7 @@
 use crate::support::back_ends::on_both;
 use crate::support::checked::Checked;
 use hyperverge_control_plane::settings::Settings;
+use hyperverge_control_plane::store::regions;
 use serde_json::{Value, json};
 
 const NOTHING: [&str; 0] = [];
@@ -24,6 +25,9 @@ async fn slow_region_notifies_each_asking_team_once() {
         assert_eq!(checked.scene.incidents().await, []);
         ask(&checked, "all", json!({})).await;
         ask(&checked, "docs", json!({ "team": "docs" })).await;
+        let test = json!({ "subject": "latency", "monitor": "wiki" });
+        let tested = checked.app.post("/api/v1/routes/test", &checked.token, test).await.json();
+        assert_eq!(tested["channels"], json!(["all", "docs"]));
         assert_eq!(checked.slow(1, &[0], &[0]).await, ["all opened eu-west"]);
         assert_eq!(checked.slow(5, &[0, 1, 2], &[0]).await, ["docs opened eu-west"]);
         assert!(!newest_summary(&checked).await.contains("cart"));
@@ -74,6 +78,26 @@ async fn end_of_learning_is_no_recovery() {
         checked.scene.fixture.shared.change_settings(settings);
         assert_eq!(checked.slow(1, &[0], &[0]).await, ["all resolved eu-west"]);
         assert!(newest_summary(&checked).await.contains("cannot be followed"));
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn open_incident_follows_a_rename_and_the_other_regions() {
+    on_both(async |store| {
+        let mut checked = Checked::new(store).await;
+        ask(&checked, "all", json!({})).await;
+        checked.slow(5, &[0], &[0]).await;
+        let (mut tx, organisation) = (checked.scene.begin().await, checked.scene.organisation());
+        let region = regions::by_name(&mut tx, organisation, "eu-west").await.unwrap().unwrap();
+        regions::rename(&mut tx, organisation, &region, "dublin", checked.next_at).await.unwrap();
+        tx.commit().await.unwrap();
+        checked.slow(5, &[0], &[0, 1]).await;
+        let summary = checked.scene.incident("dublin").await.summary;
+        assert!(summary.starts_with("dublin:") && summary.contains("Another region"), "{summary}");
+        let end = checked.next_at;
+        checked.slow(3, &[], &[]).await;
+        assert_eq!(checked.scene.incident("dublin").await.recovered_at, Some(end));
     })
     .await;
 }

@@ -70,7 +70,12 @@ fn figures(region: String, cell: Cell<'_>) -> types::RegionFigures {
     let Cell { state, totals, band, slowdowns, newest } = cell;
     let (checks, failed) = (u64::from(totals.checks), u64::from(totals.failed));
     let change = totals.p50.zip(band).map(|(p50, band)| p50 as f64 / band.median.max(1) as f64);
-    let change = slowdowns.iter().map(|it| it.factor).reduce(f64::max).or(change);
+    let change = slowdowns
+        .iter()
+        .map(|it| it.factor)
+        .reduce(f64::max)
+        .or(change)
+        .filter(|_| checks > failed);
     types::RegionFigures {
         region,
         state: state.unwrap_or(RegionState::Unknown).into(),

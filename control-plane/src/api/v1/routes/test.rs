@@ -10,6 +10,7 @@ use hyperverge_api_types::RouteRecipients;
 use hyperverge_control_core::correlation::{Scope, Verdict};
 use hyperverge_control_core::incident::severity;
 use hyperverge_control_core::notification::check_labels;
+use hyperverge_control_core::notification::has_labels;
 use hyperverge_control_core::notification::route::{Facts, Recipients, Route, recipients};
 use hyperverge_control_core::notification::suppression::{ActiveSuppression, matching_suppression};
 use hyperverge_control_core::subject::SubjectKind;
@@ -32,7 +33,13 @@ pub(super) async fn test(
     let (facts, notify) = facts(&mut tx, organisation, asked).await?;
     let now = at.map_or(tx.now().await?, |at| at.0);
     let suppressions = suppressions::active(&mut tx, organisation, now).await?;
-    let routes = routes::all(&mut tx, organisation).await?;
+    let mut routes = routes::all(&mut tx, organisation).await?;
+    // Unusual latency has an incident for the labels of each route, and the test stands for all.
+    for route in routes.iter_mut().filter(|_| facts.subject == SubjectKind::Latency) {
+        if has_labels(&facts.labels, &route.matches.labels) {
+            route.matches.labels.clone_from(&facts.labels);
+        }
+    }
     let (told, channels, why) = match recipients(
         &notify,
         routes.iter().filter(|route| route.applies_since(now).is_some()),
@@ -76,8 +83,8 @@ async fn facts(
         broken.push(FieldProblem::new("monitor", "names a monitor that does not exist"));
     }
     let subject = asked.value.subject.unwrap_or(SubjectKind::Monitor);
-    if is_named && subject != SubjectKind::Monitor {
-        broken.push(FieldProblem::new("subject", "must be monitor if `monitor` is set"));
+    if is_named && !matches!(subject, SubjectKind::Monitor | SubjectKind::Latency) {
+        broken.push(FieldProblem::new("subject", "must be monitor or latency if `monitor` is set"));
     }
     let verdict = asked.value.verdict.unwrap_or(if subject == SubjectKind::Latency {
         Verdict::Degraded
