@@ -82,6 +82,15 @@ pub(super) trait View: Serialize + Send + Sized {
         rows: Vec<Self::Row>,
     ) -> impl Future<Output = Result<Vec<Self>, StoreError>> + Send;
 
+    /// Changes what refers to a changed row, in the same transaction.
+    fn follow(
+        _at: &mut Context<'_>,
+        _before: &Self::Row,
+        _row: &Self::Row,
+    ) -> impl Future<Output = Result<(), StoreError>> + Send {
+        async { Ok(()) }
+    }
+
     /// The filter of [`Table::count`].
     fn counted(_now: i64) -> Vec<Value> {
         Vec::new()
@@ -218,6 +227,7 @@ pub(super) async fn save<V: View>(
     row.revise(at.now);
     let caller = at.caller;
     V::TABLE.update(at.tx, caller.organisation, &row).await.map_err(name_taken::<V>)?;
+    V::follow(at, &before, &row).await?;
     let (old, new) = (json::<V>(at, before).await?, json::<V>(at, row.clone()).await?);
     let changes = changes(&old, &new);
     record(at.tx, &caller, "changed", V::NAME, &old, changes.clone()).await?;

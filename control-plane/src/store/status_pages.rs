@@ -3,7 +3,7 @@
 use super::{Record, Row, StoreError, Table, Tx, Value, json_text};
 use crate::{limits, params};
 use hyperverge_control_core::status_page::{Post, StatusPage};
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use uuid::Uuid;
 
 /// A stored page.
@@ -105,6 +105,34 @@ pub async fn posts(
     let values = params![organisation_id, page_id, since, limits::SHOWN_POSTS];
     let rows = tx.fetch_all(SQL, values).await?;
     rows.iter().map(|row| read_post(row).map(|stored| stored.post)).collect()
+}
+
+/// Gives the posts of a page the new names of its parts.
+pub async fn rename_parts(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    page_id: Uuid,
+    renamed: &BTreeMap<&str, &str>,
+) -> Result<(), StoreError> {
+    const PLAIN: &str = "SELECT id, parts FROM status_posts
+        WHERE organisation_id = $1 AND page_id = $2";
+    const LOCKING: &str = "SELECT id, parts FROM status_posts
+        WHERE organisation_id = $1 AND page_id = $2 FOR UPDATE";
+    const UPDATE: &str = "UPDATE status_posts SET parts = $3, revision = revision + 1
+        WHERE organisation_id = $1 AND id = $2";
+    if renamed.is_empty() {
+        return Ok(());
+    }
+    let sql = tx.for_update(PLAIN, LOCKING);
+    for row in &tx.fetch_all(sql, params![organisation_id, page_id]).await? {
+        let (id, before): (Uuid, Vec<String>) = (row.get("id")?, row.json("parts")?);
+        let parts: Vec<&str> =
+            before.iter().map(|name| renamed.get(name.as_str()).copied().unwrap_or(name)).collect();
+        if parts != before {
+            tx.execute(UPDATE, params![organisation_id, id, json_text("parts", &parts)?]).await?;
+        }
+    }
+    Ok(())
 }
 
 /// Deletes a post.

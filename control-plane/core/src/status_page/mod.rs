@@ -16,6 +16,7 @@ pub mod markdown;
 mod page;
 mod places;
 mod post;
+mod renames;
 mod standing;
 mod subscriber;
 
@@ -26,6 +27,7 @@ pub use page::{
 };
 pub use places::{PageKey, Places};
 pub use post::{Post, PostKind, PostState, UPDATE_CHARS, UPDATES, Update};
+pub use renames::renamed_parts;
 pub use standing::{DAYS, Day, MonitorFacts, PartStanding, PartState, Standing, standing};
 pub use subscriber::{SubscriberKind, letter, reported_update};
 

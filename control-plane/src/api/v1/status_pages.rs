@@ -19,7 +19,9 @@ use http::{HeaderValue, StatusCode};
 use hyperverge_api_types as types;
 use hyperverge_api_types::inputs;
 use hyperverge_control_core::people::Caller;
-use hyperverge_control_core::status_page::{Appearance, Group, PageLink, Part, StatusPage};
+use hyperverge_control_core::status_page::{
+    Appearance, Group, PageLink, Part, StatusPage, renamed_parts,
+};
 use hyperverge_protocol::egress::Cidr;
 use hyperverge_protocol::json::Draft;
 use hyperverge_protocol::names::{slugs, to_slug};
@@ -247,6 +249,15 @@ impl View for types::StatusPage {
             }
         }
         Ok(problems)
+    }
+
+    async fn follow(
+        at: &mut Context<'_>,
+        before: &StoredPage,
+        row: &StoredPage,
+    ) -> Result<(), StoreError> {
+        let renamed = renamed_parts(&before.page, &row.page);
+        status_pages::rename_parts(at.tx, at.caller.organisation, row.id, &renamed).await
     }
 
     async fn show(at: &mut Context<'_>, rows: Vec<StoredPage>) -> Result<Vec<Self>, StoreError> {

@@ -93,3 +93,23 @@ async fn post_from_an_incident_gets_its_parts_and_ends_after_they_are_removed() 
     })
     .await;
 }
+
+#[tokio::test]
+async fn post_follows_a_renamed_part() {
+    on_both(async |store| {
+        let editor = Editor::new(store).await;
+        editor.monitor("shop", json!({})).await;
+        let path = editor.create("status-pages", page(&["shop"])).await;
+        let body =
+            json!({ "page": "store", "kind": "incident", "title": "Down", "parts": ["Shop"] });
+        let post = editor.create("status-posts", body).await;
+        for (parts, expected) in [
+            (json!([{ "name": "Post" }, { "name": "Store", "monitors": ["shop"] }]), "Store"),
+            (json!([{ "name": "Post" }, { "name": "Orders" }]), "Orders"),
+        ] {
+            editor.patch(&path, json!({ "groups": [{ "name": "All", "parts": parts }] })).await;
+            assert_eq!(editor.get(&post).await["parts"], json!([expected]));
+        }
+    })
+    .await;
+}
