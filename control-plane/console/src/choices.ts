@@ -29,6 +29,9 @@ export function labelPair(text: string): [string, string] {
   return [name, value];
 }
 
+/** A bare word means `word:yes`, as in imported tags. */
+export const wholeLabel = (text: string): string => (/[:=]/.test(text) ? text : `${text}:yes`);
+
 /** Why `text` cannot join the labels in `chosen`. */
 export function labelProblem(text: string, chosen: string[]): string | undefined {
   const [name, value] = labelPair(text);

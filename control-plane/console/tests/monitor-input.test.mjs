@@ -3,7 +3,10 @@ import { test } from "node:test";
 import { runnerImport } from "vite";
 
 const load = async (name) => (await runnerImport(`./src/monitor-form/${name}.ts`)).module;
-const { suggestedName, wholeTarget, withBody } = await load("ordinary");
+const { freeName, suggestedName, wholeTarget, withBody } = await load("ordinary");
+const { readConnection } = await load("connection-string");
+const { wholeLabel } = await load("../choices");
+const { hasLongTimeout, withoutJobs } = await load("../bulk-change");
 const { read, write } = await load("text");
 const { bodyValues, factValues } = await load("values");
 
@@ -41,4 +44,42 @@ test("hidden values make no assertion", () => {
   const assertions = bodyValues('{"token": "***", "***": 1, "in": [{"a-b": null}]}').map(({ assertion }) => assertion);
   assert.deepEqual(assertions, [undefined, undefined, 'response.json()["in"][0]["a-b"] == null']);
   assert.equal(factValues({ dns: { answers: ['"a, b"'] } })[0].assertion, '"\\"a, b\\"" in dns.answers');
+});
+
+test("a taken name gets the next free number, within the limit", () => {
+  const long = "a".repeat(63);
+  const taken = new Set(["a", "a-2", long]);
+  assert.deepEqual(["b", "a", long].map((name) => freeName(name, taken)), ["b", "a-3", `${long.slice(2)}-2`]);
+});
+
+test("a connection string fills in kind, host and login", () => {
+  assert.deepEqual(readConnection({ kind: "http", target: "postgres://u:p%40w@a.test:5433/db" }).spec, {
+    kind: "postgres", target: "a.test:5433", login: { username: "u", password: "p@w", database: "db", security: "starttls" },
+  });
+});
+
+test("a connection string never weakens TLS", () => {
+  for (const [target, before, after] of [
+    ["mysql://a.test", undefined, "starttls"],
+    ["mysql://a.test?ssl-mode=DISABLED", undefined, undefined],
+    ["redis://a.test/0", undefined, undefined],
+    ["rediss://a.test", undefined, "tls"],
+    ["redis://a.test", "starttls", "tls"],
+  ]) assert.equal(readConnection({ target, login: { security: before } }).spec.login?.security, after, target);
+  assert.equal(readConnection({ target: "postgres://a.test?sslmode=verify-full", tls: { verify: false } }).spec.tls.verify, undefined);
+  assert.match(readConnection({ target: "postgres://a.test?sslrootcert=ca.pem" }).problem, /sslrootcert/);
+});
+
+test("a password that breaks its connection string is refused", () => {
+  for (const password of ["1#x", "1/x", "1?x", "%"]) assert.match(readConnection({ target: `redis://u:${password}@a.test` }).problem, /percent-encode/);
+});
+
+test("a bare label gets the value yes", () => {
+  assert.deepEqual(["production", "team:web", "team:"].map(wholeLabel), ["production:yes", "team:web", "team:"]);
+});
+
+test("a new interval skips jobs, and lowers only timeouts that exceed it", () => {
+  assert.deepEqual(withoutJobs(["a", "b", "c"], new Map([["a", { kind: "http" }], ["b", { kind: "heartbeat" }]])), ["a"]);
+  const rules = ["must be at most the interval (30s)", "must be at least 1s"];
+  assert.deepEqual(rules.map((rule) => hasLongTimeout({ errors: [{ field: "timeout", rule }] })), [true, false]);
 });

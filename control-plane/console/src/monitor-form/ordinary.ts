@@ -31,6 +31,13 @@ const nameFrom = (text: string): string =>
 export const suggestedName = ({ title, target = "" }: Spec): string =>
   nameFrom(title ?? "") || nameFrom(target.replace(/^\w+:\/\//, "").replace(/[/?#].*/, "").replace(/.*@/, ""));
 
+/** Adds -2, -3 and so on until the name is free. */
+export function freeName(wanted: string, taken: ReadonlySet<string>): string {
+  let name = wanted;
+  for (let number = 2; taken.has(name); number += 1) name = `${wanted.slice(0, NAME_LENGTH - `-${number}`.length).replace(/-$/, "")}-${number}`;
+  return name;
+}
+
 const isJson = (body: unknown): boolean => typeof body === "string" && /^\s*(\[|\{(?!\{))/.test(body);
 
 /** The header follows when a body becomes JSON, or stops being JSON. A type of your own stays. */

@@ -71,7 +71,7 @@ function Control({ kind, ...props }: ControlProps & { kind: Kind }): JSX.Element
     case "choice": return <Select {...props} />;
     case "several": return <Several {...props} />;
     case "regions": return <Regions {...props} />;
-    case "labels": return <LabelPicker {...picker} value={(value ?? {}) as Record<string, string>} />;
+    case "labels": return <LabelPicker sets {...picker} value={(value ?? {}) as Record<string, string>} />;
     case "channels": return <ChannelPicker {...picker} value={[value ?? []].flat() as string[]} />;
     case "monitors": return <MonitorPicker {...picker} value={[value ?? []].flat() as string[]} without={[String(scope.name)]} />;
     case "rows":

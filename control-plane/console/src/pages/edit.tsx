@@ -1,16 +1,18 @@
 // Creates, clones and changes a monitor: as a form, or as the JSON that the API takes.
+import { computed } from "@preact/signals";
 import type { JSX } from "preact";
-import { useState } from "preact/hooks";
-import { askNow } from "../api/board";
-import { Refused, answer, api, byId } from "../api/client";
+import { useLayoutEffect, useState } from "preact/hooks";
+import { askNow, live } from "../api/board";
+import { Refused, answer, api, byId, signedIn } from "../api/client";
 import { useRead } from "../api/load";
 import { may, me } from "../api/me";
 import type { MonitorSpec } from "../api/types";
 import { Answers } from "../monitor-form/answers";
+import { readConnection } from "../monitor-form/connection-string";
 import { FromCurl } from "../monitor-form/curl";
 import { SECTIONS, firstInterval } from "../monitor-form/fields";
 import { type Spec, fieldsOf, isScope, shownOptions } from "../monitor-form/option";
-import { suggestedName, wholeTarget } from "../monitor-form/ordinary";
+import { freeName, suggestedName, wholeTarget } from "../monitor-form/ordinary";
 import { Sections } from "../monitor-form/sections";
 import { CodeEditor } from "../monitor-form/typed";
 import { Both, type Change, changes } from "../parts/both";
@@ -28,20 +30,30 @@ interface Known {
   revision?: number;
 }
 
+/** The form of a new monitor that was left unsaved. It may hold secrets, so it stays in memory. */
+let draft: { owner?: string; spec: Spec; text: string | null } | undefined;
+signedIn.subscribe(() => {
+  draft = undefined;
+});
+
+const hasBoard = computed(() => live.value !== null);
+const otherNames = (id: string | null): Set<string> => new Set([...(live.peek()?.items.values() ?? [])].filter((item) => item.id !== id).map(({ name }) => name));
+
 async function load(id: string): Promise<Known> {
   const monitor = await answer(api.GET("/monitors/{id}", byId(id)));
   return { spec: Object.fromEntries(Object.entries(monitor).filter(([name]) => !OWN.includes(name))), revision: monitor.revision };
 }
 
 /** With a title, the name of a copy follows that title. */
-const copyOf = (spec: Spec): Spec => (spec.title ? { ...spec, name: undefined, title: `${spec.title} (copy)` } : { ...spec, name: `${spec.name}-copy` });
+const copyOf = (spec: Spec): Spec => (spec.title ? { ...spec, name: undefined, title: `${spec.title} (copy)` } : { ...spec, name: freeName(`${spec.name}-copy`, otherNames(null)) });
 
 export function EditPage({ id }: { id: string | null }): JSX.Element {
   const stored = id ?? query.value.get("clone") ?? undefined;
   const { data, error } = useRead(stored ?? null, () => load(stored ?? ""));
   const title = stored ? `${id ? "Edit" : "Clone"} ${data?.spec.title ?? data?.spec.name ?? ""}` : "New monitor";
   if (!may("editor")) return <Page title={title}><Nothing error="" loaded={Boolean(me.value)}>Only editors can create and change monitors.</Nothing></Page>;
-  if (stored && !data) return <Page title={title}><Nothing error={error} loaded={false}> </Nothing></Page>;
+  // The name of a clone depends on the names that exist.
+  if (stored && !(data && (id || hasBoard.value))) return <Page title={title}><Nothing error={error} loaded={false}> </Nothing></Page>;
   const fresh: Spec = data ? copyOf(data.spec) : { kind: "http", target: query.value.get("target") ?? "", interval: firstInterval("http") };
   return <Editor key={stored} id={id} stored={stored} title={title} first={id && data ? data : { spec: fresh }} />;
 }
@@ -56,6 +68,12 @@ function parse(text: string): Spec {
   throw new Error("A monitor is a JSON object.");
 }
 
+function completed(typed: Spec, id: string | null): MonitorSpec {
+  const { spec, problem } = readConnection(typed);
+  if (problem) throw new Refused(422, problem, [{ field: "target", rule: problem }]);
+  return { ...spec, name: spec.name ?? freeName(suggestedName(spec), otherNames(id)), target: wholeTarget(spec.kind ?? "http", spec.target ?? "") };
+}
+
 interface EditorProps {
   id: string | null;
   /** The monitor whose secrets the form keeps: this one, or the original of a clone. */
@@ -68,15 +86,26 @@ function Editor({ id, stored, title, first }: EditorProps): JSX.Element {
   const [base, setBase] = useState(first);
   /** What somebody else saved meanwhile, and what was changed here. */
   const [clash, setClash] = useState<{ theirs: Known; mine: Change[] } | null>(null);
-  const [spec, setSpec] = useState(first.spec);
-  const [text, setText] = useState<string | null>(null);
+  const hasDraft = !stored && !first.spec.target;
+  const owner = me.value?.email;
+  const kept = hasDraft && draft?.owner === owner ? draft : undefined;
+  const [spec, setSpec] = useState(kept?.spec ?? first.spec);
+  const [text, setText] = useState(kept?.text ?? null);
   const [problems, setProblems] = useState<Problems>({});
   const kind = spec.kind ?? "http";
-  const written = (): MonitorSpec => (text === null ? { ...spec, name: spec.name ?? suggestedName(spec), target: wholeTarget(kind, spec.target ?? "") } : (parse(text) as MonitorSpec));
+  useLayoutEffect(() => {
+    if (hasDraft) draft = { owner, spec, text };
+  }, [spec, text]);
+  const dropDraft = (): void => {
+    if (hasDraft) draft = undefined;
+  };
+  const written = (): MonitorSpec => (text === null ? completed(spec, id) : (parse(text) as MonitorSpec));
+  const leaveField = (): void => setSpec((typed) => readConnection(typed).spec);
   const save = async (): Promise<void> => {
     try {
       const body = written();
       const saved = id ? await answer(api.PUT("/monitors/{id}", { ...byId(id, base.revision), body })) : await answer(api.POST("/monitors", { params: { query: { clone_of: stored } }, body }));
+      dropDraft();
       askNow();
       go(`/monitors/${saved.id}`);
     } catch (refused) {
@@ -109,7 +138,7 @@ function Editor({ id, stored, title, first }: EditorProps): JSX.Element {
       <div class="editing">
         <Card class="editor">
           {!stored && text === null && kind === "http" && <FromCurl spec={spec} change={(part) => setSpec({ ...spec, ...part })} />}
-          <form onSubmit={(event) => event.preventDefault()}>
+          <form onFocusOut={leaveField} onSubmit={(event) => event.preventDefault()}>
             {text === null
               ? <Sections sections={SECTIONS} kind={kind} scope={spec} problems={problems} change={setSpec} />
               : <div class="field code"><CodeEditor label="The monitor as the API takes it" value={text} change={setText} /></div>}
@@ -117,7 +146,7 @@ function Editor({ id, stored, title, first }: EditorProps): JSX.Element {
             {clash && <Both mine={clash.mine} theirs={changes(base.spec, clash.theirs.spec)} goOn={goOn} />}
             <div class="inline">
               <Action type="submit" class="button main" act={save}>{id ? "Save" : "Create monitor"}</Action>
-              <a class="button" href={href(stored ? `/monitors/${stored}` : "/")}>Cancel</a>
+              <a class="button" href={href(stored ? `/monitors/${stored}` : "/")} onClick={dropDraft}>Cancel</a>
             </div>
           </form>
         </Card>

@@ -2,7 +2,7 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { live } from "../api/board";
-import { changeMonitors } from "../api/bulk";
+import { changeInterval, changeMonitors } from "../api/bulk";
 import { plural } from "../time";
 import { Form, Tabs } from "./form";
 import { TextField } from "./inputs";
@@ -31,9 +31,9 @@ export function BulkForm({ ids, close }: { ids: string[]; close: () => void }): 
   const [notify, setNotify] = useState<string[]>([]);
   const send = async (): Promise<void> => {
     const labels = { ...Object.fromEntries(removed.map((name) => [name, null])), ...added };
-    const values = { labels, interval, regions: regions.length > 0 ? regions : ["*"], notify };
+    const values = { labels, regions: regions.length > 0 ? regions : ["*"], notify };
     const undo = part === "labels" ? remember(ids, Object.keys(labels)) : undefined;
-    did(await changeMonitors(ids, { [part]: values[part] }), undo);
+    did(await (part === "interval" ? changeInterval(ids, interval) : changeMonitors(ids, { [part]: values[part] })), undo);
     close();
   };
   const present = [...new Set(ids.flatMap((id) => Object.keys(labelsOf(id))))].sort().map((value) => ({ value }));
@@ -43,9 +43,9 @@ export function BulkForm({ ids, close }: { ids: string[]; close: () => void }): 
       <Form key={part} send={send} submit={`Change ${plural(ids.length, "monitor")}`} cancel={close} shown={[]}>
         {() => (
           <div class="columns">
-            {part === "labels" && <LabelPicker label="Add labels" name="labels" value={added} change={setAdded} />}
+            {part === "labels" && <LabelPicker sets label="Add labels" name="labels" value={added} change={setAdded} />}
             {part === "labels" && <Picker label="Remove labels" name="labels" options={present} value={removed} change={setRemoved} />}
-            {part === "interval" && <TextField label="Check every" name="interval" example="60s" value={interval} change={setEvery} />}
+            {part === "interval" && <TextField label="Check every" name="interval" hint="Jobs keep their schedule. A longer timeout is lowered to this." example="60s" value={interval} change={setEvery} />}
             {part === "regions" && <RegionPicker label="Check from" name="regions" hint="Replaces their regions. Empty is every region that is not private." value={regions} change={setRegions} />}
             {part === "notify" && <ChannelPicker label="Notify" name="notify" hint="Replaces their channels. Empty leaves it to routes and default channels." value={notify} change={setNotify} />}
           </div>

@@ -3,7 +3,7 @@ import { computed } from "@preact/signals";
 import type { JSX } from "preact";
 import { live } from "../api/board";
 import { useAll } from "../api/load";
-import { type Option, hasLabels, labelPair, labelProblem, labelTexts, slug } from "../choices";
+import { type Option, hasLabels, labelPair, labelProblem, labelTexts, slug, wholeLabel } from "../choices";
 import { plural } from "../time";
 import { Picker, type PickerProps } from "./picker";
 
@@ -45,12 +45,14 @@ export function RegionPicker(props: PickerProps): JSX.Element {
   return <NamePicker {...props} noun="region" options={options} />;
 }
 
-export function LabelPicker({ value, change, ...props }: PickerProps<Record<string, string>>): JSX.Element {
+/** With `sets`, it gives labels to monitors, and so takes a bare word too. */
+export function LabelPicker({ value, change, sets, ...props }: PickerProps<Record<string, string>> & { sets?: boolean }): JSX.Element {
+  const whole = sets ? wholeLabel : String;
   // The name of a stored label may contain a colon, so its text is not read again.
   const pairOf = (text: string): [string, string] =>
-    [value, ...allMonitors.value.map(({ labels }) => labels)].flatMap((labels) => Object.entries(labels)).find((pair) => pair.join(":") === text) ?? labelPair(text);
+    [value, ...allMonitors.value.map(({ labels }) => labels)].flatMap((labels) => Object.entries(labels)).find((pair) => pair.join(":") === text) ?? labelPair(whole(text));
   return (
-    <Picker {...props} free options={allLabels.value} normalise={(text) => text.replace(/\s*[:=]\s*/, ":")} refuse={labelProblem}
+    <Picker {...props} free options={allLabels.value} normalise={(text) => text.replace(/\s*[:=]\s*/, ":")} refuse={(text, chosen) => labelProblem(whole(text), chosen.filter((label) => label !== whole(text)))}
       value={labelTexts(value)} change={(texts) => change(Object.fromEntries(texts.map(pairOf)))} />
   );
 }

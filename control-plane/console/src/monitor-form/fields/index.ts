@@ -15,7 +15,7 @@ import { FLOW } from "./steps";
 export const firstInterval = (kind: unknown): string => (kind === "domain" || kind === "heartbeat" ? "1h" : "30s");
 
 /** Keeps the fields that the new kind has too. It would refuse the others. */
-function withKind(spec: Scope, kind: Kind): Scope {
+export function withKind(spec: Scope, kind: Kind): Scope {
   const options = SECTIONS.flatMap((section) => section.options).filter((option) => option.at !== "kind" && isOf(option, kind));
   const kept = options.reduce<Scope>((next, option) => {
     const value = getOption(spec, option);
