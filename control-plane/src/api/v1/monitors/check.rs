@@ -95,12 +95,8 @@ pub(super) async fn check(
     let outcomes: Vec<_> = seen.values().map(|result| history::outcome(result.outcome)).collect();
     let count = u32::try_from(seen.len() + missing.len()).unwrap_or(u32::MAX);
     let verdict = verdict(monitor.spec.policy.quorum, count, &outcomes).into();
-    Ok(Json(types::Check {
-        verdict,
-        items: seen.into_values().map(Into::into).collect(),
-        missing,
-        preview: None,
-    }))
+    let items = seen.into_values().map(Into::into).collect();
+    Ok(Json(types::Check { verdict, items, missing, preview: None }))
 }
 
 /// Waits until the agents have a monitor that has just changed. They check only what they have.
