@@ -13,7 +13,7 @@ pub struct Options {
     monitor: String,
     /// The name of the copy.
     name: String,
-    /// Field that differs, such as target=https://shop.example.com/cart.
+    /// Field that differs, such as `target=https://shop.example.com/cart`.
     #[arg(long, value_name = "FIELD=VALUE")]
     set: Vec<String>,
     #[command(flatten)]

@@ -11,6 +11,8 @@ use rand::rngs::SmallRng;
 use std::fmt::Write;
 
 const DAY_MS: i64 = DAY_US / 1_000;
+/// Generated durations do not drift, and a band that is seldom renewed lets the demo start sooner.
+const LEARNING_SPACING_MS: i64 = DAY_MS / 4;
 
 /// The checks of a monitor, ready to be stored.
 #[derive(Debug)]
@@ -38,7 +40,7 @@ pub(super) fn pack(subject: Subject, is_logged: bool) -> PackedMonitor {
     let (mut series, mut count, mut log) = (Vec::new(), 0, String::new());
     for (_, generator) in &subject.series {
         let interval_ms = generator.periods.first().map_or(0, |period| period.slots.interval_ms);
-        let rule = Rule::of(Kind::Http, interval_ms);
+        let rule = Rule { spacing_ms: LEARNING_SPACING_MS, ..Rule::of(Kind::Http, interval_ms) };
         let (mut baseline, mut slowdowns) = (Baseline::default(), Vec::new());
         let mut generate = |from: i64, until: i64| {
             let checks = generator.checks(plan, &(from..until), &mut rng);
