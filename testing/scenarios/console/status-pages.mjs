@@ -161,9 +161,17 @@ async function writePosts(page) {
   await submit(page, "Save");
 }
 
+/** The public page is cached, and a visitor gets the older version while the next one is rendered. */
+async function published(what, isThere) {
+  const deadline = Date.now() + WITHIN.timeout;
+  while (!(await isThere(await fetch(PUBLIC)))) assert.ok(Date.now() < deadline, `the public page lacks ${what}`);
+}
+const publishedText = (text) => published(text, async (answer) => (await answer.text()).includes(text));
+
 async function visit(page) {
   const at = new Date(Date.now() - 10 * 86_400_000).toISOString();
   await call("POST", "status-posts", { page: "store", kind: "incident", title: "Slow refunds", parts: ["Payments API"], starts_at: at, updates: [{ at, state: "over", text: "Refunds are fast again." }] });
+  await publishedText("Slow refunds");
   await page.goto(PUBLIC);
   assert.equal(await page.getByRole("link", { name: "a link" }).getAttribute("href"), "https://example.com/");
   assert.deepEqual(await page.locator(".posts title").allTextContents(), ["Slow refunds", "Card payments fail"]);
@@ -174,6 +182,7 @@ async function visit(page) {
   for (const channels of [[255, 255, 0], [0, 0, 128]]) {
     const colour = Buffer.from(channels).toString("hex");
     await call("PATCH", "status-pages/store", { colour });
+    await publishedText(colour);
     await page.reload();
     assert.equal(await page.evaluate(() => getComputedStyle(document.documentElement).borderTopColor), `rgb(${channels.join(", ")})`);
     await look(page, `public-${colour}`, inspect);
@@ -234,7 +243,7 @@ async function replaceLogo(page) {
 async function removeAll(page) {
   page.on("dialog", (dialog) => dialog.accept());
   for (const text of ["Card payments fail", "/status/store"]) await submit(page.locator("li", { hasText: text }), "Delete");
-  assert.equal((await fetch(PUBLIC)).status, 404);
+  await published("the status 404", (answer) => answer.status === 404);
   await page.goto(`${BASE}/ui/maintenance`);
   await submit(page, "Remove");
   assert.equal((await newest("maintenance-windows")).state, "expired");
