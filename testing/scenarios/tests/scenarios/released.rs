@@ -15,6 +15,8 @@ use std::time::Duration;
 const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/released");
 /// The recorded monitor's secret. The released version stored it readable.
 const TOKEN: &str = "a-token";
+/// The exact answers that differ because charts show the sum of the phases (docs/upgrades.md).
+const CORRECTED: &str = include_str!("../../released/format-2/corrected.txt");
 const WITHIN: Duration = Duration::from_secs(60);
 
 #[tokio::test(flavor = "multi_thread")]
@@ -46,7 +48,8 @@ async fn open(archive: &str) -> Result<()> {
     } else {
         bed.control_plane.start().await?;
     }
-    let different = answers::differences(&bed.client, &recorded.answers).await?;
+    let mut different = answers::differences(&bed.client, &recorded.answers).await?;
+    different.retain(|found| !CORRECTED.lines().any(|line| line == found.as_str()));
     ensure!(different.is_empty(), "the API's answers differ:\n{}", different.join("\n"));
     if let Some(credentials) = &recorded.credentials {
         use_credentials(&bed, credentials).await?;
