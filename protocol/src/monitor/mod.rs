@@ -211,7 +211,7 @@ impl Policy {
     }
 }
 
-/// An empty title is none.
+/// Reads an empty title as no title.
 fn title<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<String>, D::Error> {
     let title: Option<String> = trimmed(deserializer)?;
     Ok(title.filter(|title| !title.is_empty()))

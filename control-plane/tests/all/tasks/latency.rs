@@ -1,4 +1,4 @@
-//! Who is notified of unusual latency.
+//! Notifications of unusual latency.
 
 use crate::support::back_ends::on_both;
 use crate::support::checked::Checked;
