@@ -20,8 +20,9 @@ async fn main() -> anyhow::Result<()> {
         let line = line?;
         let spec = MonitorSpec::from_json(line.as_bytes()).map_err(|it| anyhow!("{it:?}"))?;
         let probe = prepared.entry(line).or_insert_with(|| Prepared::new(&context, &spec));
-        let seen =
-            probe.run(&context, &CheckId { monitor_name: &spec.name, region: "here", slot }).await;
+        let seen = probe
+            .run(&context, &CheckId { monitor_name: &spec.name, region: "here", slot, trace: None })
+            .await;
         let reason = seen.reason.map(|reason| reason.as_str());
         writeln!(
             std::io::stdout(),

@@ -12,11 +12,19 @@ static REPLACING: Mutex<()> = Mutex::new(());
 
 /// Replaces the content of `path` by `bytes`. Only its owner may read the file.
 pub fn replace(path: &Path, bytes: &[u8]) -> io::Result<()> {
+    replace_with(path, &mut |file| file.write_all(bytes))
+}
+
+/// Like [`replace`], for contents that need not be in memory at once.
+pub fn replace_with(
+    path: &Path,
+    write: &mut dyn FnMut(&mut File) -> io::Result<()>,
+) -> io::Result<()> {
     let _one_by_one = REPLACING.lock().unwrap_or_else(PoisonError::into_inner);
     let beside = path.with_extension("new");
     let mut file =
         OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&beside)?;
-    file.write_all(bytes)?;
+    write(&mut file)?;
     file.sync_all()?;
     std::fs::rename(&beside, path)?;
     sync_parent(path)

@@ -4,6 +4,7 @@ use bytes::Bytes;
 use hyperverge_agent_core::schedule::BurstCheck;
 use hyperverge_protocol::limits::{MESSAGE_BYTES, SAMPLE_BYTES};
 use hyperverge_protocol::outcome::{Observation, Outcome, Phases, Reason};
+use hyperverge_protocol::trace_context::TraceSeed;
 use hyperverge_protocol::wire::{self, ResultRow};
 use std::fmt::Write;
 use std::net::SocketAddr;
@@ -24,11 +25,15 @@ pub struct Timing {
 }
 
 /// Makes the row of a finished check.
-pub fn row(timing: Timing, seen: Observation) -> ResultRow {
+pub fn row(timing: Timing, seen: Observation, trace_seed: Option<TraceSeed>) -> ResultRow {
     let Timing { monitor, revision, slot, due_us, burst, started_us, ended_us } = timing;
     let burst_id = burst.map(|check| Bytes::copy_from_slice(check.id.as_bytes()));
     let mut sample = seen.sample;
     sample.truncate(SAMPLE_BYTES);
+    let mut details = seen.details.map(|details| details.to_wire());
+    if let Some(TraceSeed(seed)) = trace_seed {
+        details.get_or_insert_default().trace_seed = seed.get();
+    }
     ResultRow {
         monitor_id: Bytes::copy_from_slice(monitor.as_bytes()),
         revision,
@@ -48,7 +53,7 @@ pub fn row(timing: Timing, seen: Observation) -> ResultRow {
         burst_index: burst.map_or(0, |check| check.index),
         redirects: seen.redirects.into(),
         body_bytes: seen.body_bytes,
-        details: seen.details.map(|details| details.to_wire()),
+        details,
     }
 }
 
@@ -114,7 +119,7 @@ mod tests {
             started_us: 2_000,
             ended_us: 6_000,
         };
-        let row = row(timing, seen);
+        let row = row(timing, seen, None);
         assert_eq!(row.message.len(), MESSAGE_BYTES);
         assert_eq!(row.sample.len(), SAMPLE_BYTES);
         assert_eq!((row.ended_us, row.reason.as_str()), (6_000, "status"));
@@ -135,7 +140,7 @@ mod tests {
             started_us: 2_500,
             ended_us: 2_600,
         };
-        let row = row(timing, Observation::bare(Outcome::Ok, None, ""));
+        let row = row(timing, Observation::bare(Outcome::Ok, None, ""), None);
         assert_eq!((row.due_us, row.started_us), (2_500, 2_500));
         assert_eq!((&row.burst_id[..], row.burst_index), (&Uuid::from_u128(7).as_bytes()[..], 2));
     }

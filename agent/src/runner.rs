@@ -12,9 +12,10 @@ use crate::metrics::Metrics;
 use crate::probe::CheckId;
 use crate::rows::{self, Timing};
 use futures_util::FutureExt;
-use hyperverge_agent_core::schedule::{Due, Ticket};
+use hyperverge_agent_core::schedule::{BurstCheck, Due, Ticket};
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
+use hyperverge_protocol::trace_context::TraceSeed;
 use hyperverge_protocol::wire::{ResultRow, TraceAnswer};
 use prost::Message;
 use std::net::SocketAddr;
@@ -67,10 +68,21 @@ pub enum Check<P> {
         name: String,
         region: Arc<str>,
         timeout: Duration,
+        /// Set if its checks send `traceparent`.
+        trace_seed: Option<TraceSeed>,
         prepared: P,
     },
     /// This version cannot read the monitor. The text says why.
     Unsupported(String),
+}
+
+impl<P> Check<P> {
+    pub(crate) fn trace_seed(&self) -> Option<TraceSeed> {
+        match self {
+            Self::Ready { trace_seed, .. } => *trace_seed,
+            Self::Unsupported(_) => None,
+        }
+    }
 }
 
 /// A finished check.
@@ -112,7 +124,7 @@ impl<P: Prober> Runner<P> {
         tokio::spawn(async move {
             let began = Moment::now();
             waiting.end(began.monotonic);
-            let seen = check(&*prober, &due.check, due.slot).await;
+            let seen = check(&*prober, &due.check, due.slot, due.burst).await;
             let ended = Moment::now();
             let outcome = seen.outcome;
             metrics.observe(&seen, ended.monotonic.saturating_duration_since(began.monotonic));
@@ -130,7 +142,7 @@ impl<P: Prober> Runner<P> {
                 started_us: dated(began),
                 ended_us: dated(ended),
             };
-            let row = rows::row(timing, seen);
+            let row = rows::row(timing, seen, due.check.trace_seed());
             let bytes = row.encoded_len();
             let undated = offset_us.is_none();
             place.send(Finished { ticket: due.ticket, outcome, row, bytes, undated });
@@ -143,9 +155,10 @@ pub(crate) async fn check<P: Prober>(
     prober: &P,
     check: &Check<P::Prepared>,
     slot: i64,
+    burst: Option<BurstCheck>,
 ) -> Observation {
     let (name, region, timeout, prepared) = match check {
-        Check::Ready { name, region, timeout, prepared } => (name, region, *timeout, prepared),
+        Check::Ready { name, region, timeout, prepared, .. } => (name, region, *timeout, prepared),
         Check::Unsupported(rule) => {
             return Observation::bare(
                 Outcome::Unsupported,
@@ -154,7 +167,11 @@ pub(crate) async fn check<P: Prober>(
             );
         }
     };
-    let id = CheckId { monitor_name: name, region, slot };
+    let trace = check.trace_seed().map(|seed| {
+        let (id, index) = burst.map(|burst| (burst.id, burst.index)).unwrap_or_default();
+        seed.check(slot, id, index.into())
+    });
+    let id = CheckId { monitor_name: name, region, slot, trace };
     let run = AssertUnwindSafe(prober.run(prepared, id)).catch_unwind();
     let fault = |says| Observation::bare(Outcome::Unsupported, Some(Reason::AgentFault), says);
     match tokio::time::timeout(timeout + limits::PROBE_OVERTIME, run).await {

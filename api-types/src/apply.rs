@@ -19,7 +19,8 @@ pub struct ApplyRequest<R = Value> {
         schema(example = "monitoring", min_length = 1, max_length = 200)
     )]
     pub source: String,
-    /// Each resource has a `kind`: `Monitor`, `Channel`, `Route`, `MaintenanceWindow`, `StatusPage` or `Secret`.
+    /// Each resource has a `kind`: `Monitor`, `Channel`, `Route`, `MaintenanceWindow`, `StatusPage`, `Secret`,
+    /// `Objective` or `ReportSchedule`.
     /// With `renamed_from`, the resource of that name gets the new one.
     /// Its other fields are those of the `POST` request for this kind. If that has a `kind` too, such as
     /// `http` or `webhook`, it is called `type` here. A request may have as many of each kind as an organisation.

@@ -46,6 +46,24 @@ pub struct CheckResult {
     /// Whether the times are wrong, because the agent's host has had no contact with the control
     /// plane since it started.
     pub undated: bool,
+    /// The trace that the check has named in `traceparent`, 32 hex digits.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub trace_id: Option<String>,
+    /// The page of that trace, if the monitor has a `trace_url`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub trace_url: Option<String>,
+}
+
+impl CheckResult {
+    /// The link to its trace, or else the id.
+    pub fn trace(&self) -> Option<&str> {
+        self.trace_url.as_deref().or(self.trace_id.as_deref())
+    }
+
+    /// The same, unless the check succeeded.
+    pub fn trace_of_failure(&self) -> Option<&str> {
+        self.trace().filter(|_| !self.outcome.is(Outcome::Ok))
+    }
 }
 
 /// The duration of each phase, in milliseconds. Null for a phase that did not happen.

@@ -66,7 +66,7 @@ fn details(check: &CheckResult) -> ShownDetails {
     serde_json::to_value(&check.details).and_then(serde_json::from_value).unwrap_or_default()
 }
 
-fn facts(check: &CheckResult) -> [(&'static str, Option<String>); 14] {
+fn facts(check: &CheckResult) -> [(&'static str, Option<String>); 15] {
     let Phases { resolve, connect, tls, processing, transfer } = check.phases;
     let millis = |phase: Option<f64>| phase.map(|ms| format!("{ms:.1} ms"));
     let certificate = details(check).tls;
@@ -85,5 +85,6 @@ fn facts(check: &CheckResult) -> [(&'static str, Option<String>); 14] {
         ("Certificate", certificate.as_ref().map(|it| format!("{}, by {}", it.subject, it.issuer))),
         ("Expires", check.certificate_expires_at.map(|at| at.to_string())),
         ("Fingerprint", certificate.map(|it| it.fingerprint)),
+        ("Trace", check.trace().map(str::to_owned)),
     ]
 }

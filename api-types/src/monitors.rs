@@ -60,7 +60,8 @@ pub struct MonitorReferences {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct MonitorReference {
-    /// `status-page`, `maintenance-window`, `silence`, or `monitor` for one that depends on it.
+    /// `status-page`, `maintenance-window`, `silence`, `objective`, `report-schedule`,
+    /// or `monitor` for one that depends on it.
     pub kind: String,
     pub id: Uuid,
     /// Its name, or the comment of a silence.

@@ -55,8 +55,8 @@ pub struct RouteMatch {
     pub severity: Vec<Severity>,
     /// `local`, `regional` or `global`. Empty matches `regional` and `global`.
     pub scope: Vec<Scope>,
-    /// `monitor`, `agent`, `region`, `database`, `channel`, `secret` or `latency`. Empty matches
-    /// `monitor`.
+    /// `monitor`, `agent`, `region`, `database`, `channel`, `secret`, `latency` or `objective`.
+    /// Empty matches `monitor`.
     pub subject: Vec<SubjectKind>,
 }
 

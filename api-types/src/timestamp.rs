@@ -1,5 +1,6 @@
 //! Times in requests and answers. Answers use RFC 3339 in UTC with milliseconds.
 
+use hyperverge_control_core::calendar::Calendar;
 use hyperverge_protocol::date;
 use jiff::civil::DateTime;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
@@ -78,6 +79,13 @@ pub fn parse(text: &str) -> Option<i64> {
         .or_else(|| date::parse_rfc3339(&format!("{text}Z")))
         .or_else(|| in_utc().map(date::millis))
         .filter(|ms| *ms >= 0)
+}
+
+/// Like [`parse`], but a time without an offset is in the calendar's time zone.
+pub fn parse_in(text: &str, calendar: &Calendar) -> Option<i64> {
+    let bare = text.trim().to_ascii_uppercase().replacen(' ', "T", 1);
+    let local = IN_UTC.into_iter().find_map(|form| DateTime::strptime(form, &bare).ok());
+    local.map(|local| calendar.moment(local)).or_else(|| parse(text)).filter(|ms| *ms >= 0)
 }
 
 /// Whether the text is an offset such as `+0200`, which `date +%z` prints.

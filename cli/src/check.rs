@@ -143,12 +143,18 @@ fn write(cells: &[String; 8]) {
     print::line(padded.collect::<Vec<_>>().join("  ").trim_end());
 }
 
+/// The message of a check, and the trace of a failure.
+pub(crate) fn message(item: &CheckResult) -> String {
+    let trace = item.trace_of_failure().map(|trace| format!("; trace: {trace}"));
+    print::optional(&item.message) + &trace.unwrap_or_default()
+}
+
 fn row(item: &CheckResult) -> [String; 8] {
     let answer = item.status.map_or_else(|| item.outcome.to_string(), |status| status.to_string());
     let Phases { resolve, connect, tls, processing, transfer } = item.phases;
     let [resolve, connect, tls, processing, transfer] =
         [resolve, connect, tls, processing, transfer]
             .map(|phase| phase.map_or(String::new(), |ms| format!("{ms:.1} ms")));
-    let why = print::optional(&item.message);
+    let why = message(item);
     [item.region.clone(), answer, resolve, connect, tls, processing, transfer, why]
 }

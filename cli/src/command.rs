@@ -79,6 +79,17 @@ enum Command {
     /// List, create, change and explain monitors.
     #[command(subcommand)]
     Monitors(monitors::Command),
+    /// List and create objectives, and show their error budgets.
+    #[command(subcommand)]
+    Objectives(commands::ObjectivesCommand),
+    /// Print uptime, objectives, durations and outages of a period as HTML, CSV or JSON.
+    Report(commands::ReportOptions),
+    /// Mail a report after each day, week or month.
+    #[command(subcommand)]
+    ReportSchedules(commands::ReportSchedulesCommand),
+    /// Exclude a time from uptime, or add an outage that no check saw.
+    #[command(subcommand)]
+    Corrections(commands::CorrectionsCommand),
     /// Show which notifications another policy would have sent.
     Backtest(backtest::Options),
     /// List and revoke agents, the programs that check targets.
@@ -155,6 +166,10 @@ impl Arguments {
             Command::Discover(command) => return discover::run(command).await,
             Command::Incidents(command) => incidents::run(command).await,
             Command::Monitors(command) => return monitors::run(command).await,
+            Command::Objectives(command) => command.run().await,
+            Command::Report(options) => options.run().await,
+            Command::ReportSchedules(command) => command.run().await,
+            Command::Corrections(command) => command.run().await,
             Command::Backtest(options) => backtest::run(options).await,
             Command::Agents(command) => command.run().await,
             Command::Regions(command) => command.run().await,

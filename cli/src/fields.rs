@@ -10,6 +10,7 @@ const TEXTS: &[&str] = &[
     "title",
     "target",
     "runbook",
+    "trace_url",
     "labels.",
     "measure.",
     "login.",

@@ -319,7 +319,7 @@ async fn assign(
         first_due_ms: None,
         refusal: None,
     };
-    assignments::assign(tx, agent.source.organisation_id, &assignment).await.unwrap();
+    assignments::assign(tx, agent.source.organisation_id, &[assignment]).await.unwrap();
 }
 
 fn failed(well: ResultRow) -> ResultRow {

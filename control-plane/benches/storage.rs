@@ -13,7 +13,7 @@
 use hyperverge_control_core::history::Through;
 use hyperverge_control_core::results::NewResult;
 use hyperverge_control_core::series::{DAY_US, Day, StoredCheck, day_of};
-use hyperverge_control_core::uptime::time_spent;
+use hyperverge_control_core::uptime::Timeline;
 use hyperverge_control_plane::store::results::{self, Origin};
 use hyperverge_control_plane::store::segments::{self, PackedDay};
 use hyperverge_control_plane::store::{
@@ -271,7 +271,7 @@ async fn charts_of_many(dir: &std::path::Path) {
         for changes in changes.values() {
             for day in 0..DAYS {
                 let begin = from + day * 86_400_000;
-                std::hint::black_box(time_spent(changes, &[], begin..begin + 86_400_000));
+                std::hint::black_box(Timeline::of(changes).spent(begin..begin + 86_400_000));
             }
         }
         timed.1.push(began.elapsed());

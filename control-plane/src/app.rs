@@ -7,6 +7,7 @@
 //! Stop: new connections are refused, commits under way are finished and acknowledged, and sessions
 //! get the reason. Leases are released. All of this takes at most [`limits::SHUTDOWN`].
 
+mod collector;
 mod database;
 mod link;
 mod routes;
@@ -25,11 +26,11 @@ use crate::server::{self, Certificate, Readiness};
 use crate::settings::{Bound, with_port};
 use crate::shared::Shared;
 use crate::startup::{self, Configured, known_keys};
-use crate::store::{Store, StoreError, leases, sealing};
+use crate::store::{Dialect, Store, StoreError, leases, sealing};
 use crate::tasks::{
     capacity, census, certificates, channels, compaction, confirmations, correlator, latency,
-    liveness, planner, presence, provider, record, retention, secrets, status_pages, traces,
-    trials, upkeep,
+    liveness, objectives, planner, presence, provider, record, report_mails, retention, secrets,
+    statistics, status_pages, traces, trials, upkeep,
 };
 use anyhow::{Context, bail};
 use futures_util::FutureExt;
@@ -69,7 +70,7 @@ pub async fn serve(
         }
     })
     .await;
-    app.shared.store.close().await;
+    tokio::join!(app.shared.store.close(), collector::stop(app.shared.clone()));
     match (early, finished) {
         (Some(name), _) => bail!("the {name} task stopped unexpectedly"),
         (None, Err(_)) => {
@@ -145,6 +146,7 @@ impl App {
         let live = bound.complete(settings.clone(), &sources);
         let shared = Arc::new(Shared::new(store, keys, live));
         shared.change_roots(roots.with_host_store());
+        collector::start(&shared);
         shared.metrics.describe_process(&roles.words());
         tracing::info!(
             address = %server,
@@ -169,7 +171,7 @@ impl App {
         let mut entrance = None;
         if let Some(endpoint) = self.link.take() {
             let (ingest, ingesting) = ingest::ingest(shared.clone(), tasks.stop.clone());
-            tasks.spawn("ingest", ingesting);
+            tasks.spawn("ingest", collector::beside_ingest(shared.clone(), ingesting));
             let gateway = Gateway::new(shared.clone(), endpoint, submit(ingest)).await?;
             entrance = Some(gateway.entrance());
             tasks.spawn("gateway", gateway.run(tasks.stop.clone()));
@@ -189,6 +191,7 @@ impl App {
             tasks.spawn("provider", provider::run(shared.clone(), tasks.stop.clone()));
         }
         if roles.has(Role::Notifier) {
+            tasks.spawn("report_mails", report_mails::run(shared.clone(), tasks.stop.clone()));
             let delivering = notify::run(shared.clone(), tasks.stop.clone());
             tasks.spawn("delivery", async {
                 if let Err(error) = delivering.await {
@@ -208,12 +211,16 @@ impl App {
             tasks.spawn("follow_ups", correlator::follow_ups::run(shared.clone(), stop.clone()));
             tasks.spawn("certificates", certificates::run(shared.clone(), stop.clone()));
             tasks.spawn("latency", latency::run(shared.clone(), stop.clone()));
+            tasks.spawn("objectives", objectives::run(shared.clone(), stop.clone()));
             tasks.spawn("record", record::run(shared.clone(), stop.clone()));
             tasks.spawn("capacity", capacity::run(shared.clone(), stop.clone()));
             tasks.spawn("channels", channels::run(shared.clone(), stop.clone()));
             tasks.spawn("secrets", secrets::run(shared.clone(), stop.clone()));
             tasks.spawn("compaction", compaction::run(shared.clone(), stop.clone()));
             tasks.spawn("retention", retention::run(shared.clone(), stop.clone()));
+            if shared.store.dialect() == Dialect::Postgres {
+                tasks.spawn("statistics", statistics::run(shared.clone(), stop.clone()));
+            }
             if self.has_upkeep {
                 tasks.spawn("upkeep", upkeep::run(shared.clone(), stop));
             }

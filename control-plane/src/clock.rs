@@ -4,7 +4,7 @@
 //! ([`crate::store::Tx::now`]). This clock is for waiting, measuring and creating ids.
 
 use rand::rngs::StdRng;
-use std::time::Instant;
+use std::time::{Instant, SystemTime};
 use uuid::Uuid;
 
 /// A time of the monotonic clock.
@@ -21,11 +21,21 @@ pub fn new_id() -> Uuid {
 
 /// Wall-clock time, ms since the Unix epoch. Use it only for times that other systems read, such as
 /// in tokens, certificates and mails.
-#[expect(clippy::disallowed_methods, reason = "the one place")]
 pub fn wall_ms() -> i64 {
-    let since =
-        std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap_or_default();
+    let since = wall().duration_since(std::time::UNIX_EPOCH).unwrap_or_default();
     i64::try_from(since.as_millis()).unwrap_or(i64::MAX)
+}
+
+/// The same in full precision, for spans.
+#[expect(clippy::disallowed_methods, reason = "the one place")]
+pub fn wall() -> SystemTime {
+    SystemTime::now()
+}
+
+/// Random bytes for an id, without the cost of a new generator.
+#[expect(clippy::disallowed_methods, reason = "the one place")]
+pub fn random_bytes<const BYTES: usize>() -> [u8; BYTES] {
+    rand::random()
 }
 
 /// A random generator with a seed of the system, for jitter and secrets.

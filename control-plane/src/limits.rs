@@ -9,8 +9,11 @@ mod jobs;
 mod keys;
 mod people;
 mod pipelines;
+mod reports;
 mod requests;
+mod scale;
 mod secrets;
+mod spans;
 mod subscribers;
 mod traces;
 
@@ -20,8 +23,11 @@ pub use jobs::*;
 pub use keys::*;
 pub use people::*;
 pub use pipelines::*;
+pub use reports::*;
 pub use requests::*;
+pub use scale::*;
 pub use secrets::*;
+pub use spans::*;
 pub use subscribers::*;
 pub use traces::*;
 
@@ -279,7 +285,7 @@ pub const POST_MORTEM_EVENTS: i64 = 1_000;
 /// Batches that wait for a commit; sessions wait while it is full.
 pub const INGEST_QUEUE_BATCHES: usize = 256;
 /// Batches, and about how many rows, of one commit.
-pub const INGEST_GROUP_BATCHES: usize = 64;
+pub const INGEST_GROUP_BATCHES: usize = 256;
 /// See [`INGEST_GROUP_BATCHES`].
 pub const INGEST_GROUP_ROWS: usize = 20_000;
 /// About how many of these rows come from backlogs. An alert needs several commits in a row, and on
@@ -338,7 +344,7 @@ pub const COMPACTED_CHECKS: usize = 5_000;
 /// See [`COMPACTED_CHECKS`].
 pub const COMPACTED_SERIES: i64 = 50;
 /// Outdated records that one round computes, and how long it may take. A pause follows.
-pub const RECORD_MARKS: i64 = 100;
+pub const RECORD_MARKS: i64 = 200;
 /// See [`RECORD_MARKS`].
 pub const RECORD_ROUND: Duration = Duration::from_millis(200);
 /// The same time for the records of an older version, which are not urgent.

@@ -4,7 +4,7 @@ mod people_command;
 
 use anyhow::Context;
 use clap::{CommandFactory, Parser, Subcommand};
-use hyperverge_control_plane::backup::commands;
+use hyperverge_control_plane::backup::{self, commands};
 use hyperverge_control_plane::roles::{Role, Roles};
 use hyperverge_control_plane::secrets::load_settings;
 use hyperverge_control_plane::settings::{Settings, SettingsArgs};
@@ -70,6 +70,8 @@ enum Command {
     Backup(commands::BackupArgs),
     /// Restore a backup. Stop the control plane first.
     Restore(commands::RestoreArgs),
+    /// Copy the whole installation from SQLite into PostgreSQL. Stop the control plane first.
+    MigrateTo(backup::MigrateArgs),
     /// Encrypt all stored credentials with a new key. Stop every control plane first: the
     /// command refuses while one runs.
     RotateWrappingKey {
@@ -152,6 +154,7 @@ async fn run(command: Command) -> anyhow::Result<()> {
         }
         Command::Backup(args) => print(&commands::backup(args).await?),
         Command::Restore(args) => print(&commands::restore(args).await?),
+        Command::MigrateTo(args) => print(&backup::migrate_to(args).await?),
         Command::RotateWrappingKey { source } => {
             print(&commands::rotate_wrapping_key(&source).await?)
         }

@@ -155,6 +155,13 @@ pub struct RetentionSettings {
     pub uptime_days: u32,
 }
 
+impl RetentionSettings {
+    /// How long revisions and notifications are kept. Both results and uptime need them.
+    pub fn history_days(&self) -> u32 {
+        self.results_days.max(self.uptime_days)
+    }
+}
+
 /// `[correlator]`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]

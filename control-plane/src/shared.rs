@@ -7,11 +7,12 @@ use crate::clock;
 use crate::keys::Keys;
 use crate::metrics::Metrics;
 use crate::settings::Settings;
+use crate::spans::Exporter;
 use crate::status::PageCache;
 use crate::store::Store;
 use crate::store::status_subscribers::Queue;
 use hyperverge_trust::Roots;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use tokio::sync::{Notify, watch};
 use uuid::Uuid;
 
@@ -25,6 +26,8 @@ pub struct Shared {
     pub metrics: Metrics,
     pub wake: Wake,
     pub(crate) status_pages: PageCache,
+    /// Set at the start, if spans are exported.
+    pub(crate) spans: OnceLock<Exporter>,
     settings: watch::Sender<Arc<Settings>>,
     roots: watch::Sender<Arc<Roots>>,
 }
@@ -36,7 +39,17 @@ impl Shared {
         let settings = watch::Sender::new(Arc::new(settings));
         let (metrics, wake, roots) = (Metrics::new(), Wake::default(), watch::Sender::default());
         let (run, status_pages) = (clock::new_id(), PageCache::default());
-        Self { run, store, keys, metrics, wake, status_pages, settings, roots }
+        Self {
+            run,
+            store,
+            keys,
+            metrics,
+            wake,
+            status_pages,
+            spans: OnceLock::new(),
+            settings,
+            roots,
+        }
     }
 
     /// The present settings. A reload may change them at any time, so read them once for each piece
@@ -83,6 +96,10 @@ pub struct Wake {
     pub trials: Notify,
     /// Somebody waits for a route trace, or an agent has room for the next one.
     pub traces: Notify,
+    /// Objectives or corrections changed.
+    pub objectives: Notify,
+    /// A report waits to be mailed.
+    pub report_mails: Notify,
     /// There are deliveries in the outbox.
     pub delivery: Notify,
     /// There are messages for subscribers of status pages, with one signal for each queue.

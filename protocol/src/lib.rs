@@ -37,6 +37,7 @@ pub mod schema;
 pub mod settings;
 pub mod sigv4;
 pub mod token;
+pub mod trace_context;
 
 /// The protobuf messages of the link, generated from `proto/link.proto`.
 pub mod wire {

@@ -2,6 +2,7 @@
 
 import time
 from contextlib import ExitStack
+from subprocess import check_output
 
 from timeline.clock import wait_for
 
@@ -32,7 +33,6 @@ class RegionFaults(Bed):
         open_host()
         super().setUp()
         self.open()
-        self.browser = Browser(self, "region-faults.mjs")
         stack = self.enterContext(ExitStack())
         self.authority, self.edge = Authority(self.folder), Edge(stack, HOST)
         certificate, resolver = self.authority.issue("new", 90), self.folder / "resolv.conf"
@@ -44,6 +44,9 @@ class RegionFaults(Bed):
             self.treatments[region] = self.edge.clients[f"10.{100 + number}.0.2"] = Treatment(HOST, certificate, answer_delay=USUAL_DELAY)
             self.join(self.token(region), {"tls.ca_file": str(self.authority.pem)}, [*self.chains[region].agent.prefix, *own_resolver])
         self.faulty = self.treatments[FAULTY]
+        # Chromium aborts its requests when the host gains an address.
+        wait_for("the host's addresses", lambda: not check_output(["ip", "address", "show", "tentative"]), DEADLINE)
+        self.browser = Browser(self, "region-faults.mjs")
         # A starting browser slows the checks down, and the bands would learn that.
         self.browser.wait_until_ready()
         for name in MONITORS:

@@ -1,11 +1,13 @@
-"""Two control planes share PostgreSQL, and the one that has the agent fails."""
+"""Two control planes share PostgreSQL, and one fails or is upgraded."""
 
 import os
 import signal
 from urllib.parse import urlsplit
 
+from timeline.api import Api
 from timeline.clock import wait_for
 from timeline.programs import free_address, scratch_database
+from timeline.scale.site import query
 
 from .bed import DEADLINE, Bed
 from .servers import Relay
@@ -15,6 +17,7 @@ class Replicas(Bed):
     def setUp(self):
         super().setUp()
         url = urlsplit(self.enterContext(scratch_database(os.environ["HYPERVERGE_TEST_POSTGRES_URL"], self.folder)))
+        self.database = url.geturl()
         addresses = [free_address(self.host) for _ in range(2)]
         self.relays = {address: Relay((url.hostname, url.port)) for address in addresses}
         self.planes = {}
@@ -50,3 +53,25 @@ class Replicas(Bed):
     def test_frozen_replica_loses_its_agent(self):
         self.planes[self.used].process.send_signal(signal.SIGSTOP)
         self.recovers("frozen")
+
+    def migrate(self, version, name):
+        """Does what a newer version may do: it adds a column to each table."""
+        tables = "SELECT tablename FROM pg_tables WHERE schemaname = 'public' AND tablename <> '_sqlx_migrations'"
+        added = (f"ALTER TABLE {table} ADD later_{version} TEXT" for table in query(self.database, tables).split())
+        query(self.database, "".join(f"BEGIN; {statement}; COMMIT;" for statement in added))
+        columns = "version, description, success, checksum, execution_time"
+        query(self.database, f"INSERT INTO _sqlx_migrations ({columns}) VALUES ({version}, '{name}', TRUE, '', 0)")
+
+    def test_replicas_work_and_restart_after_a_compatible_migration(self):
+        self.migrate(9001, "columns compatible")
+        for address, plane in self.planes.items():
+            plane.stop(kill=False)
+            plane.start()
+            wait_for("it to start", lambda address=address: Api(address).accepts("/ready"), DEADLINE)
+            self.flows(self.shop, 20, "a replica has restarted: results flow")
+        self.assert_each_check_is_stored_once(self.shop)
+        self.migrate(9002, "not for older programs")
+        plane.stop(kill=False)
+        plane.start()
+        self.assertEqual(plane.process.wait(DEADLINE), 1)
+        self.assertIn("another version", plane.config.with_suffix(".log").read_text())

@@ -122,6 +122,29 @@ class PageView:
 
 
 @dataclass(frozen=True)
+class ReportedMonitor:
+    time: History
+    is_deleted: bool
+    outages: list[Span]
+    # Of the objective whose title is the monitor's id.
+    bad_seconds: float | None
+
+    @staticmethod
+    def parse(row: Any, report: Any, span: Span) -> "ReportedMonitor":
+        outages = [
+            Span(from_text(one["started_at"]), from_text(one["ended_at"]) if one["ended_at"] else inf)
+            for one in report["outages"]
+            if one["monitor"] == row["name"]
+        ]
+        bad = next((one["budget"]["bad_seconds"] for one in report["objectives"] if one["title"] == row["id"]), None)
+        return ReportedMonitor(History.parse(row["figures"]["time"], span), bool(row["deleted_at"]), outages, bad)
+
+    def text(self, origin: float) -> str:
+        outages = ", ".join(one.text(origin) for one in self.outages)
+        return f"{self.time.text(origin)}; outages: {outages or 'none'}; bad time: {self.bad_seconds}"
+
+
+@dataclass(frozen=True)
 class Answers:
     """What each place says about one monitor in one round."""
 
@@ -136,3 +159,4 @@ class Answers:
     timelines: Mapping[str, list[str]]
     # Only while the round's monitors run.
     page: PageView | None
+    report: ReportedMonitor | None

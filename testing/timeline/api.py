@@ -6,7 +6,7 @@ from http.client import HTTPConnection, HTTPException
 from typing import Any
 from urllib.parse import urlencode
 
-from .answers import History, Incident, Page
+from .answers import History, Incident, Page, ReportedMonitor
 from .clock import Broken, to_text
 from .limits import REQUEST_DEADLINE
 from .spans import Span
@@ -72,6 +72,12 @@ class Api:
     def history(self, monitor: str, span: Span) -> History:
         query = urlencode({"monitor": monitor, "days": 1, "from": to_text(span.start), "to": to_text(span.end)})
         return History.parse(self.call("GET", f"history?{query}")["items"][0]["time"], span)
+
+    def report(self, names: list[str], span: Span) -> dict[str, ReportedMonitor]:
+        """The monitors of a report, by id."""
+        query = urlencode({"monitor": ",".join(names), "from": to_text(span.start), "to": to_text(span.end)})
+        report = self.call("GET", f"reports?{query}")
+        return {row["id"]: ReportedMonitor.parse(row, report, span) for row in report["monitors"]}
 
     def incidents(self, span: Span) -> list[Incident]:
         found = self.items("incidents", subject="monitor", since=to_text(span.start), until=to_text(span.end))

@@ -34,6 +34,8 @@ def failure(played: Round, finding: Finding) -> Iterator[str]:
         pieces = ", ".join(f"{state} {span.text(origin)}" for span, state in track.pieces(played.span))
         yield f"  truth, {reading.value} reading: {pieces}"
     yield from (f"  history {section.text(origin)}" for section in answers.history)
+    if answers.report:
+        yield f"  report {answers.report.text(origin)}"
     for incident in answers.incidents:
         yield f"  incident {incident.text(origin)}"
         yield from (f"    {event}" for event in answers.timelines.get(incident.id, ()))

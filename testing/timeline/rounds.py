@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 from math import inf
 
 from . import checks, installation_events, monitor_events, partial
-from .answers import Answers, History, Incident, Page, PageView
+from .answers import Answers, History, Incident, Page, PageView, ReportedMonitor
 from .checks import alerts
 from .clock import sleep, sleep_until, wait_for
 from .draw import MonitorPlan, RoundPlan
@@ -66,7 +66,11 @@ class Round:
         sleep_until(self.span.end)
 
     def create(self, plans: Sequence[MonitorPlan]) -> None:
-        self.monitors.update({Monitor(self.installation, plan.settings): plan for plan in plans})
+        created = {Monitor(self.installation, plan.settings): plan for plan in plans}
+        self.monitors.update(created)
+        for monitor in created:
+            objective = {"name": monitor.first_name, "title": monitor.id, "monitors": [monitor.first_name]}
+            self.api.create("objectives", {**objective, "target": 99.9, "alerts": False})
 
     def publish_pages(self) -> None:
         """Monitors that will be deleted change the headline, so they share a second page with one healthy job."""
@@ -124,18 +128,22 @@ class Round:
 
     def compare_until_right(self, monitors: list[Monitor], seconds: float) -> None:
         deadline = time.monotonic() + seconds
-        while True:
+        while monitors:
             self.installation.require_alive()
             incidents = self.api.incidents(self.span)
             pages = {name: self.api.page(name) for name in set(self.page_names.values())}
+            report = self.api.report([monitor.settings.name for monitor in monitors], self.span)
             for monitor in monitors:
-                self.findings[monitor] = self.compare(monitor, incidents, pages.get(self.page_names.get(monitor, "")))
+                page = pages.get(self.page_names.get(monitor, ""))
+                self.findings[monitor] = self.compare(monitor, incidents, page, report.get(monitor.id))
             monitors = [monitor for monitor in monitors if self.findings[monitor].problems]
             if not monitors or time.monotonic() > deadline:
                 return
             sleep(SETTLE_POLL)
 
-    def compare(self, monitor: Monitor, all_incidents: Sequence[Incident], page: Page | None) -> Finding:
+    def compare(
+        self, monitor: Monitor, all_incidents: Sequence[Incident], page: Page | None, report: ReportedMonitor | None
+    ) -> Finding:
         truth = Truth(monitor.log, self.log, self.span, self.installation.servers.stalls, time.time())
         exists = not monitor.log.deleted
         history = [self.api.history(monitor.id, section) for section in truth.sections() if exists]
@@ -154,7 +162,7 @@ class Round:
             view = PageView(
                 page, page.parts[monitor.first_name], self.api.history(monitor.id, lifetime) if exists else None
             )
-        answers = Answers(history, incidents, notifications, open_groups, timelines, view)
+        answers = Answers(history, incidents, notifications, open_groups, timelines, view, report)
         of_team = [one for one in list(self.installation.alerting.alerts) if one.team == monitor.team]
         problems = [("alert", problem) for problem in alerts.problems(truth, answers, of_team)]
         return Finding(self.monitors[monitor], truth, answers, checks.problems(truth, answers) + problems)

@@ -95,7 +95,7 @@ fn measure(case: &Case) -> [Duration; 2] {
     let addresses: Vec<SocketAddr> = addresses.collect();
     let prepared = addresses.iter().map(|to| Prepared::new(&context, &case.monitor(*to)));
     let prepared: Vec<Prepared> = prepared.collect();
-    let check = CheckId { monitor_name: "bench", region: "here", slot: 1 };
+    let check = CheckId { monitor_name: "bench", region: "here", slot: 1, trace: None };
     let lanes = |is_bare: bool| {
         let (addresses, prepared, context, check) = (&addresses, &prepared, &context, &check);
         (0..IN_FLIGHT).map(move |lane| async move {

@@ -63,6 +63,8 @@ pub struct HeldAssignment {
     /// The signed JSON. It is dropped after the check is prepared, because ten thousand of them
     /// would double the agent's memory.
     pub spec_json: Bytes,
+    /// Whether its checks send this header.
+    pub traceparent: bool,
 }
 
 impl HeldAssignment {
@@ -239,5 +241,6 @@ fn assignment(wire: Assignment) -> Option<HeldAssignment> {
         first_slot: wire.first_slot,
         first_due_ms: wire.first_due_ms,
         spec_json: wire.spec_json,
+        traceparent: wire.traceparent,
     })
 }

@@ -28,6 +28,7 @@ pub struct Trial {
     pub id: Uuid,
     pub region: String,
     pub spec_json: Bytes,
+    pub traceparent: bool,
     pub expires_ms: i64,
     /// Whether a person wants to see the answers.
     pub preview: bool,
@@ -59,8 +60,8 @@ pub(super) fn open_trial(
 ) -> Result<Trial, OrderError> {
     let order: TrialOrder = believed(Purpose::TrialOrder, envelope, keys)?;
     addressed(&order.agent_id, agent)?;
-    let TrialOrder { trial_id, region, spec_json, expires_ms, preview, .. } = order;
-    Ok(Trial { id: id(&trial_id)?, region, spec_json, expires_ms, preview })
+    let TrialOrder { trial_id, region, spec_json, traceparent, expires_ms, preview, .. } = order;
+    Ok(Trial { id: id(&trial_id)?, region, spec_json, traceparent, expires_ms, preview })
 }
 
 /// Reads the order for a trace in `envelope`, if one of `keys` has signed it for `agent`.

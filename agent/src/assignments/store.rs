@@ -13,7 +13,7 @@ use hyperverge_protocol::frame;
 use hyperverge_protocol::identity::AgentId;
 use hyperverge_protocol::wire::{ControlFrame, control_frame};
 use serde::{Deserialize, Serialize};
-use std::io;
+use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 /// Why the set cannot be stored or loaded.
@@ -78,16 +78,16 @@ fn file_error(path: &Path) -> impl FnOnce(io::Error) -> StoreError + '_ {
 pub fn save(state_dir: &Path, complete: &Complete, life: &Life) -> Result<(), StoreError> {
     let dir = directory(state_dir);
     durable::private_dir(&dir).map_err(file_error(&dir))?;
-    let mut bytes = Vec::new();
     let manifest = control_frame::Body::SetManifest(complete.manifest.clone());
     let parts = complete.parts.iter().cloned().map(control_frame::Body::SetPart);
-    for body in std::iter::once(manifest).chain(parts) {
-        let frame =
-            frame::encode(&ControlFrame { body: Some(body) }).map_err(|_| StoreError::Damaged)?;
-        bytes.extend_from_slice(&frame);
-    }
+    let mut frames = std::iter::once(manifest)
+        .chain(parts)
+        .map(|body| frame::encode(&ControlFrame { body: Some(body) }));
     let path = set_path(state_dir);
-    durable::replace(&path, &bytes).map_err(file_error(&path))?;
+    durable::replace_with(&path, &mut |file| {
+        frames.try_for_each(|frame| file.write_all(&frame.map_err(io::Error::other)?))
+    })
+    .map_err(file_error(&path))?;
     save_life(state_dir, life)
 }
 

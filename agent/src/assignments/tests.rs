@@ -18,6 +18,7 @@ fn wire_assignment(monitor: u128, spec: &str) -> Assignment {
         monitor_id: Uuid::from_u128(monitor).into_bytes().to_vec().into(),
         revision: 1,
         spec_json: Bytes::copy_from_slice(spec.as_bytes()),
+        traceparent: false,
         anchor_ms: 5,
         interval_ms: 1_000,
         first_slot: 7,

@@ -10,6 +10,7 @@ use crate::assignments::{HeldAssignment, HeldSet};
 use crate::clock;
 use crate::runner::{Check, Prober};
 use hyperverge_agent_core::schedule::Assigned;
+use hyperverge_protocol::trace_context::TraceSeed;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
@@ -134,6 +135,9 @@ pub(super) fn prepare<P: Prober>(
                 name: spec.name.clone(),
                 region: region.clone(),
                 timeout: spec.longest_check(),
+                trace_seed: held
+                    .traceparent
+                    .then(|| TraceSeed::new(held.monitor, held.revision, region.as_bytes())),
                 prepared: prober.prepare(&spec),
             };
             (Arc::new(check), spec.asked_host().into())

@@ -59,6 +59,7 @@ fn held(monitor: u128, name: &str, interval_ms: i64) -> HeldAssignment {
         interval_ms,
         first_slot: 0,
         spec_json: format!(r#"{{"name": "{name}", "target": "https://example.com/"}}"#).into(),
+        traceparent: false,
         first_due_ms: None,
     }
 }

@@ -17,7 +17,7 @@ impl<P: Prober> Engine<P> {
     /// Makes the check. If too many are running, it is dropped, and the control plane reports a
     /// missing answer.
     pub(super) fn take_trial(&mut self, trial: Trial, answers: mpsc::Sender<Body>) {
-        let Trial { id, region, spec_json, expires_ms, preview } = trial;
+        let Trial { id, region, spec_json, traceparent, expires_ms, preview } = trial;
         if self.clock.is_dated() && self.now().control_ms >= expires_ms {
             return;
         }
@@ -33,6 +33,7 @@ impl<P: Prober> Engine<P> {
             interval_ms: 1,
             first_slot: 0,
             spec_json,
+            traceparent,
         };
         let offset_us = self.clock.offset_us().unwrap_or(0);
         let previewing = self.prober.previewing().filter(|_| preview);
@@ -44,14 +45,14 @@ impl<P: Prober> Engine<P> {
             let Ok((check, _)) = prepared else { return };
             let dated = |moment: Moment| moment.boot_us.saturating_add(offset_us);
             let started_us = dated(Moment::now());
-            let mut seen = runner::check(&*prober, &check, 0).await;
+            let mut seen = runner::check(&*prober, &check, 0, None).await;
             let ended_us = dated(Moment::now());
             let (due_us, burst) = (started_us, None);
             let timing =
                 Timing { monitor: id, revision: 0, slot: 0, due_us, burst, started_us, ended_us };
             let trial_id = Bytes::copy_from_slice(id.as_bytes());
             let preview = seen.preview.take().map(|preview| *preview);
-            let row = rows::row(timing, seen).encode_to_vec().into();
+            let row = rows::row(timing, seen, check.trace_seed()).encode_to_vec().into();
             let answer = TrialAnswer { trial_id, row, preview };
             // The link is gone only when the agent stops.
             let _gone = answers.send(Body::Trial(answer)).await;

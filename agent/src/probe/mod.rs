@@ -63,6 +63,7 @@ use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::egress::EgressPolicy;
 use hyperverge_protocol::monitor::{FEATURES, Kind, MonitorSpec};
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
+use hyperverge_protocol::trace_context::{TRACEPARENT, TraceContext};
 use hyperverge_trust::Roots;
 use resolve::{Resolve, SystemResolver};
 use std::sync::{Arc, Mutex};
@@ -197,6 +198,15 @@ pub struct CheckId<'a> {
     pub monitor_name: &'a str,
     pub region: &'a str,
     pub slot: i64,
+    /// The span of the check, if its requests name it.
+    pub trace: Option<TraceContext>,
+}
+
+impl CheckId<'_> {
+    fn traceparent(&self) -> Option<(::http::HeaderName, ::http::HeaderValue)> {
+        let value = self.trace?.traceparent().try_into().ok()?;
+        Some((::http::HeaderName::from_static(TRACEPARENT), value))
+    }
 }
 
 /// A kind of check.
@@ -406,7 +416,7 @@ mod tests {
         let json = br#"{ "name": "a", "kind": "icmp", "target": "9.9.9.9" }"#;
         let spec = MonitorSpec::from_json(json).expect("valid");
         let probe = icmp::IcmpProbe::prepare(&context, &spec);
-        let check = CheckId { monitor_name: "a", region: "b", slot: 1 };
+        let check = CheckId { monitor_name: "a", region: "b", slot: 1, trace: None };
         let bytes = probe.as_ref().map(|probe| size_of_val(&probe.run(&context, &check)));
         assert!(bytes.expect("allowed") < AT_HAND_BYTES, "a ping's future has grown");
     }

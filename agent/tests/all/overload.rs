@@ -97,6 +97,7 @@ fn set(address: SocketAddr, from_ms: i64) -> HeldSet {
             interval_ms: INTERVAL_MS,
             first_slot: 0,
             spec_json: spec.into(),
+            traceparent: false,
             first_due_ms: None,
         }
     });

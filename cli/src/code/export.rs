@@ -10,6 +10,7 @@ use anyhow::{Context, Result};
 use hyperverge_api_types::{NewChannel, NewMaintenanceWindow, NewNamedSecret};
 use hyperverge_control_core::notification::ChannelConfig;
 use hyperverge_control_core::notification::route::Route;
+use hyperverge_control_core::{objective::ObjectiveSpec, report::ScheduleSpec};
 use hyperverge_import::minimal::remove_defaults;
 use hyperverge_import::variables::escape;
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -51,9 +52,10 @@ pub(crate) async fn run(options: Options) -> Result<()> {
 
 /// All resources of a kind, as the API shows them.
 pub(super) async fn stored(client: &Client, kind: Kind) -> Result<Vec<Value>, ClientError> {
+    let is_newer = matches!(kind, Kind::Secret | Kind::Objective | Kind::ReportSchedule);
     match Pages::of(client, kind.path()).raw().await {
-        // A released control plane has no secrets.
-        Err(error) if kind == Kind::Secret && error.is_not_found() => Ok(Vec::new()),
+        // A released control plane lacks these kinds.
+        Err(error) if is_newer && error.is_not_found() => Ok(Vec::new()),
         items => items,
     }
 }
@@ -106,6 +108,8 @@ pub(super) fn document(kind: Kind, mut item: Value) -> String {
         Kind::Route => remove_defaults(&mut item, normal::<Route>),
         Kind::MaintenanceWindow => remove_defaults(&mut item, normal::<NewMaintenanceWindow>),
         Kind::StatusPage => remove_defaults(&mut item, normal::<NewStatusPage>),
+        Kind::Objective => remove_defaults(&mut item, normal::<ObjectiveSpec>),
+        Kind::ReportSchedule => remove_defaults(&mut item, normal::<ScheduleSpec>),
     }
     escape(&mut item);
     rename_field(&mut item, "kind", "type");

@@ -32,16 +32,20 @@ pub(crate) enum Kind {
     Route,
     MaintenanceWindow,
     StatusPage,
+    Objective,
+    ReportSchedule,
 }
 
 impl Kind {
-    pub(super) const ALL: [Self; 6] = [
+    pub(super) const ALL: [Self; 8] = [
         Self::Secret,
         Self::Channel,
         Self::Monitor,
         Self::Route,
         Self::MaintenanceWindow,
         Self::StatusPage,
+        Self::Objective,
+        Self::ReportSchedule,
     ];
 
     pub(super) fn named(word: &str) -> Option<Self> {
@@ -65,6 +69,8 @@ impl Kind {
             Self::Route => "Route",
             Self::MaintenanceWindow => "MaintenanceWindow",
             Self::StatusPage => "StatusPage",
+            Self::Objective => "Objective",
+            Self::ReportSchedule => "ReportSchedule",
         }
     }
 
@@ -77,6 +83,8 @@ impl Kind {
             Self::Route => "routes",
             Self::MaintenanceWindow => "maintenance-windows",
             Self::StatusPage => "status-pages",
+            Self::Objective => "objectives",
+            Self::ReportSchedule => "report-schedules",
         }
     }
 

@@ -11,6 +11,7 @@ use hyperverge_control_core::notification::suppression::{Matchers, Suppression, 
 use hyperverge_control_core::notification::{ChannelConfig, ChannelKind, check_time_zone};
 use hyperverge_control_core::secrets::named;
 use hyperverge_control_core::status_page::{Appearance, Group, PageLink, Part, StatusPage};
+use hyperverge_control_core::{objective::ObjectiveSpec, report::ScheduleSpec};
 use hyperverge_protocol::egress::Cidr;
 use hyperverge_protocol::json::{Document, Texts, joined};
 use hyperverge_protocol::monitor::{MonitorSpec, normalise};
@@ -70,6 +71,8 @@ pub(super) fn check(kind: Kind, resource: &Value) -> Problems {
         Kind::Route => judge(document, route),
         Kind::MaintenanceWindow => judge(document, window),
         Kind::StatusPage => judge(document, page),
+        Kind::Objective => judge(document, |spec: ObjectiveSpec| spec.check()),
+        Kind::ReportSchedule => judge(document, |spec: ScheduleSpec| spec.check()),
     }
 }
 

@@ -25,6 +25,8 @@ fn names(kind: Kind) -> (&'static str, &'static str) {
         Kind::Route => ("NewRoute", "route"),
         Kind::MaintenanceWindow => ("NewMaintenanceWindow", "maintenance_window"),
         Kind::StatusPage => ("NewStatusPage", "status_page"),
+        Kind::Objective => ("NewObjective", "objective"),
+        Kind::ReportSchedule => ("NewReportSchedule", "report_schedule"),
     }
 }
 
@@ -96,6 +98,7 @@ fn add_other_forms(used: &mut Map<String, Value>) -> Option<()> {
     // Answers always have the `path` of a step, but a step with a `url` needs none.
     used.get_mut("FlowStep")?["required"].as_array_mut()?.retain(|field| field != "path");
     used.get_mut("Quorum")?["oneOf"].as_array_mut()?.push(json!({ "type": "integer" }));
+    used.get_mut("ObjectiveTarget")?["type"] = json!(["number", "string"]);
     used.get_mut("Repeats")?.as_object_mut()?.remove("required");
     for config in used.get_mut("ChannelConfig")?["anyOf"].as_array_mut()? {
         config.as_object_mut()?.remove("required");

@@ -6,14 +6,18 @@ mod agents;
 mod audit_log;
 mod channels;
 mod comparison;
+mod corrections;
 mod deliveries;
 mod newest;
 mod notifications;
+mod objectives;
 mod organisation;
 mod page_appearance;
 mod people;
 mod regions;
 mod repeats;
+mod report;
+mod report_schedules;
 mod resource;
 mod secrets;
 mod status_pages;
@@ -22,13 +26,17 @@ mod suppressions;
 pub use agents::AgentsCommand;
 pub use audit_log::AuditLogCommand;
 pub use channels::ChannelsCommand;
+pub use corrections::CorrectionsCommand;
 pub use deliveries::DeliveriesCommand;
 pub use notifications::{DeadLettersCommand, RoutesCommand};
+pub use objectives::ObjectivesCommand;
 pub use organisation::OrganisationCommand;
 pub use page_appearance::AppearanceOptions;
 pub use people::{PeopleCommand, TokensCommand};
 pub use regions::RegionsCommand;
 pub use repeats::{Once, RepeatOptions};
+pub use report::ReportOptions;
+pub use report_schedules::ReportSchedulesCommand;
 pub(crate) use resource::Resource;
 pub use secrets::SecretsCommand;
 pub use status_pages::StatusPagesCommand;
@@ -46,6 +54,27 @@ pub struct Named {
     /// Name, id, or beginning of the id.
     #[arg(value_name = "NAME")]
     named: String,
+}
+
+/// The monitors of an objective, a report or a correction.
+#[derive(Debug, clap::Args)]
+pub struct Selected {
+    /// Name of a monitor. Repeat it for more.
+    #[arg(long, value_name = "NAME", value_delimiter = ',')]
+    monitor: Vec<String>,
+    /// Monitors while they have this label, such as team=payments.
+    #[arg(long, value_name = "NAME=VALUE", value_delimiter = ',')]
+    label: Vec<String>,
+}
+
+impl Selected {
+    fn labels(&self) -> Result<Labels> {
+        let labels = labels(&self.label)?;
+        if labels.len() < self.label.len() {
+            bail!("--label must name each label once, because a monitor must match all of them");
+        }
+        Ok(labels)
+    }
 }
 
 /// Reads labels such as `name=value` or `name:value`.

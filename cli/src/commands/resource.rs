@@ -34,7 +34,7 @@ pub(crate) trait Resource: DeserializeOwned {
     }
 }
 
-async fn all<R: Resource>(client: &Client) -> Result<Vec<R>> {
+pub(super) async fn all<R: Resource>(client: &Client) -> Result<Vec<R>> {
     Ok(Pages::of(client, R::PATH).all::<R::List, R>().await?)
 }
 

@@ -86,7 +86,7 @@ impl MonitorTemplate {
         for (field, value) in &self.fields {
             let place = match field.as_str() {
                 "labels" => Place::Plain,
-                "target" | "runbook" => Place::Url,
+                "target" | "runbook" | "trace_url" => Place::Url,
                 _ => Place::Other,
             };
             fields.extend(fill(value, place, target)?.map(|value| (field.clone(), value)));

@@ -1,6 +1,5 @@
 //! The results of a test, and what each means for the gate.
 
-use crate::print::optional;
 use hyperverge_api_types::{Check, TestedMonitor};
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_protocol::outcome::Outcome;
@@ -67,7 +66,7 @@ pub(super) fn reasons(item: &TestedMonitor) -> Vec<String> {
     lines.extend(item.skipped.clone());
     if let Some(Check { items, missing, .. }) = &item.check {
         for result in items.iter().filter(|result| !result.outcome.is(Outcome::Ok)) {
-            let message = optional(&result.message);
+            let message = crate::check::message(result);
             lines.push(format!("{}: {} {message}", result.region, result.outcome).trim().into());
         }
         lines.extend(missing.iter().map(crate::check::not_checked));

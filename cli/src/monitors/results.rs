@@ -1,7 +1,8 @@
 //! `hyperverge monitors results`.
 
+use crate::check::message;
 use crate::client::Pages;
-use crate::print::{self, optional, row};
+use crate::print::{self, row};
 use crate::session::{Output, client, monitor_id, with_query};
 use anyhow::Result;
 use hyperverge_api_types::{CheckResult, Page, Phases};
@@ -49,7 +50,7 @@ pub(super) async fn run(options: Options) -> Result<()> {
 }
 
 fn cells(item: &CheckResult) -> Vec<String> {
-    row![item.started_at, item.region, item.outcome, took(&item.phases), optional(&item.message)]
+    row![item.started_at, item.region, item.outcome, took(&item.phases), message(item)]
 }
 
 fn took(phases: &Phases) -> String {

@@ -5,7 +5,7 @@ import { STATE, type State } from "./words";
 /** More regions are counted, and not named. */
 const NAMED = 2;
 
-const SUBJECT: Record<string, string> = { secret: "Not refreshed", latency: "Slower than usual" };
+const SUBJECT: Record<string, string> = { secret: "Not refreshed", latency: "Slower than usual", objective: "Burning fast" };
 
 /** Below the quorum the verdict is up, but an open incident is never green. */
 export function incidentState({ resolved_at, verdict }: Pick<Incident, "resolved_at" | "verdict">): State {

@@ -6,9 +6,10 @@ import "./styles/pages.css";
 import "./styles/status-pages.css";
 import "./styles/controls.css";
 import "./styles/regions.css";
+import "./styles/reports.css";
 import "./colours";
 import "./keys";
-import { Activity, Bell, Columns3, Globe, KeyRound, LayoutGrid, Megaphone, Search, Settings as Gear, TriangleAlert, Wrench } from "lucide-preact";
+import { Activity, Bell, Columns3, FileText, Globe, KeyRound, LayoutGrid, Megaphone, Search, Settings as Gear, Target, TriangleAlert, Wrench } from "lucide-preact";
 import { type JSX, render } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { live, silentSince } from "./api/board";
@@ -35,8 +36,10 @@ const Maintenance = lazy(async () => (await import("./pages/maintenance")).Maint
 const MomentPage = lazy(async () => (await import("./pages/moment")).MomentPage);
 const MonitorPage = lazy(async () => (await import("./pages/monitor")).MonitorPage);
 const Notifications = lazy(async () => (await import("./pages/notifications")).Notifications);
+const Objectives = lazy(async () => (await import("./pages/objectives")).Objectives);
 const RegionPage = lazy(async () => (await import("./pages/region")).RegionPage);
 const Regions = lazy(async () => (await import("./pages/regions")).Regions);
+const Reports = lazy(async () => (await import("./pages/reports")).Reports);
 const Secrets = lazy(async () => (await import("./pages/secrets")).Secrets);
 const Settings = lazy(async () => (await import("./pages/settings")).Settings);
 const StatusPages = lazy(async () => (await import("./pages/status-pages")).StatusPages);
@@ -46,6 +49,8 @@ const NAVIGATION = [
   ["Monitors", "/", LayoutGrid],
   ["Incidents", "/incidents", TriangleAlert],
   ["Compare", "/compare", Columns3],
+  ["Objectives", "/objectives", Target],
+  ["Reports", "/reports", FileText],
   ["Regions", "/regions", Globe],
   ["Notifications", "/notifications", Bell],
   ["Maintenance", "/maintenance", Wrench],
@@ -71,6 +76,8 @@ function Content(): JSX.Element {
     case "import": return <ImportPage />;
     case "incidents": return id ? <IncidentPage key={id} id={id} /> : <Incidents />;
     case "compare": return <Compare />;
+    case "objectives": return <Objectives />;
+    case "reports": return <Reports />;
     case "regions": return id ? <RegionPage key={id} name={id} /> : <Regions />;
     case "notifications": return <Notifications />;
     case "maintenance": return <Maintenance />;

@@ -18,6 +18,8 @@
 //! | [`record`] | verdicts and outages over time, as the checks saw them |
 //! | [`post_mortem`], [`status_page`] | post-mortems, and status pages for customers |
 //! | [`series`], [`uptime`], [`capacity`] | stored results, time by verdict, disk space |
+//! | [`objective`], [`report`] | error budgets and their alerts, and the figures of reports |
+//! | [`selection`], [`calendar`] | the monitors and the periods of both |
 //! | [`probe_metrics`], [`watchdog`] | metrics of checks, and whether the steps above work |
 //! | [`secrets`], [`audit`], [`client_address`] | secrets, the audit log, clients behind proxies |
 //! | [`people`] | roles, callers, second factors, and whom a sign-in provider admits |
@@ -36,6 +38,7 @@ pub mod agreement;
 pub mod assignment;
 pub mod audit;
 pub mod backtest;
+pub mod calendar;
 pub mod capacity;
 pub mod client_address;
 pub mod correlation;
@@ -50,14 +53,17 @@ pub mod incident;
 pub mod latency;
 pub mod liveness;
 pub mod notification;
+pub mod objective;
 pub mod paging;
 pub mod people;
 pub mod post_mortem;
 pub mod probe_metrics;
 pub mod rate_limit;
 pub mod record;
+pub mod report;
 pub mod results;
 pub mod secrets;
+pub mod selection;
 pub mod series;
 pub mod severity;
 pub mod sqlite_file;

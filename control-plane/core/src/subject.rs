@@ -14,6 +14,8 @@ pub enum SubjectKind {
     Secret,
     /// Checks in a region take longer than usual.
     Latency,
+    /// An objective uses its budget too fast.
+    Objective,
 }
 words!(
     /// What an incident is about.
@@ -25,5 +27,6 @@ words!(
     Database = "database",
     Channel = "channel",
     Secret = "secret",
-    Latency = "latency"
+    Latency = "latency",
+    Objective = "objective"
 );

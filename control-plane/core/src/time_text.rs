@@ -33,6 +33,13 @@ pub fn latency(us: i64) -> String {
     }
 }
 
+/// `99.95%`. It rounds down, so that `100%` means all of the time.
+pub fn percent(share: f64, decimals: u8) -> String {
+    let scale = 10f64.powi(decimals.into());
+    let percent = (share * 100.0 * scale + 1e-6).floor() / scale;
+    if percent >= 100.0 { "100%".to_owned() } else { format!("{percent:.*}%", decimals.into()) }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -4,6 +4,7 @@ use super::caching::ClientTags;
 use super::cors::Origins;
 use super::page::NextCursor;
 use super::{Api, Problem, client};
+use crate::spans::RequestSpan;
 use crate::status::{BADGE_TYPE, PagePolicy};
 use axum::body::Body;
 use axum::extract::{MatchedPath, Request, State};
@@ -47,7 +48,9 @@ pub(super) async fn exchange(State(api): State<Api>, request: Request, next: Nex
         .get::<MatchedPath>()
         .map_or("unmatched", MatchedPath::as_str)
         .to_owned();
-    let span = tracing::info_span!("request", request_id = %id, method = loggable(&method), route);
+    let traced = RequestSpan::start(api.shared.spans.get(), request.headers());
+    let trace_id = traced.as_ref().map(|it| it.context.trace_id_hex());
+    let span = tracing::info_span!("request", request_id = %id, method = loggable(&method), route, trace_id);
     let settings = api.shared.settings();
     client::warn_of_ignored_headers(&settings.server, request.headers());
     let allowed = Origins::of(&settings.server).allow(request.headers());
@@ -78,6 +81,9 @@ pub(super) async fn exchange(State(api): State<Api>, request: Request, next: Nex
         let metrics = &api.shared.metrics;
         metrics.http_requests_total.with_label_values(&[response.status().as_str()]).inc();
         metrics.http_request_duration_seconds.observe(took.as_secs_f64());
+        if let Some(traced) = traced {
+            traced.end(loggable(&method), &route, &id, response.status(), took);
+        }
         let status = response.status().as_u16();
         tracing::debug!(status, took_ms = took.as_secs_f64() * 1e3, "answered");
         response

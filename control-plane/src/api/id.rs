@@ -9,12 +9,14 @@ use hyperverge_control_core::people::Caller;
 use uuid::Uuid;
 
 /// The part of a path before `{id}`, what errors call such a resource, and how to find it.
-pub(super) const NAMED: [(&str, &str, &Names); 8] = [
+pub(super) const NAMED: [(&str, &str, &Names); 10] = [
     ("/monitors/", "monitor", &names::MONITORS),
     ("/channels/", "channel", &names::CHANNELS),
     ("/routes/", "route", &names::ROUTES),
     ("/status-pages/", "status page", &names::STATUS_PAGES),
     ("/maintenance-windows/", "maintenance window", &names::MAINTENANCE_WINDOWS),
+    ("/objectives/", "objective", &names::OBJECTIVES),
+    ("/report-schedules/", "report schedule", &names::REPORT_SCHEDULES),
     ("/regions/", "region", &names::REGIONS),
     ("/secrets/", "secret", &names::SECRETS),
     ("/people/", "person", &names::PEOPLE),

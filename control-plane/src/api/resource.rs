@@ -82,13 +82,18 @@ pub(super) trait View: Serialize + Send + Sized {
         rows: Vec<Self::Row>,
     ) -> impl Future<Output = Result<Vec<Self>, StoreError>> + Send;
 
-    /// Changes what refers to a changed row, in the same transaction.
+    /// Changes what refers to a new or changed row, in the same transaction.
     fn follow(
         _at: &mut Context<'_>,
-        _before: &Self::Row,
+        _before: Option<&Self::Row>,
         _row: &Self::Row,
     ) -> impl Future<Output = Result<(), StoreError>> + Send {
         async { Ok(()) }
+    }
+
+    /// Wakes the tasks that a committed change concerns.
+    fn committed(api: &Api) {
+        api.shared.wake.correlator.notify_one();
     }
 
     /// The filter of [`Table::count`].
@@ -138,7 +143,7 @@ pub(super) async fn create<V: View>(
     let now = create.now;
     let view: V = add(&mut Context { tx: &mut create.tx, caller, now }, new).await?;
     let response = create.finish(api, &view).await?;
-    api.shared.wake.correlator.notify_one();
+    V::committed(api);
     Ok(response)
 }
 
@@ -178,6 +183,7 @@ pub(super) async fn add<V: View>(at: &mut Context<'_>, new: Draft<V::New>) -> Re
         return Err(Problem::conflict(detail));
     }
     V::TABLE.insert(at.tx, organisation, &row).await.map_err(name_taken::<V>)?;
+    V::follow(at, None, &row).await?;
     show(at, Some(row)).await
 }
 
@@ -198,7 +204,7 @@ pub(super) async fn change<V: View>(
     let tag = etag(row.revision());
     let view: V = show(&mut at, Some(row)).await?;
     tx.commit().await?;
-    api.shared.wake.correlator.notify_one();
+    V::committed(api);
     Ok(([(ETAG, tag)], Json(view)).into_response())
 }
 
@@ -227,7 +233,7 @@ pub(super) async fn save<V: View>(
     row.revise(at.now);
     let caller = at.caller;
     V::TABLE.update(at.tx, caller.organisation, &row).await.map_err(name_taken::<V>)?;
-    V::follow(at, &before, &row).await?;
+    V::follow(at, Some(&before), &row).await?;
     let (old, new) = (json::<V>(at, before).await?, json::<V>(at, row.clone()).await?);
     let changes = changes(&old, &new);
     record(at.tx, &caller, "changed", V::NAME, &old, changes.clone()).await?;
@@ -257,7 +263,8 @@ pub(super) async fn record(
     changes: Changes,
 ) -> Result<(), StoreError> {
     let text = |name: &str| view[name].as_str().unwrap_or_default();
-    let name = if text("name").is_empty() { text("comment") } else { text("name") };
+    let name = ["name", "comment", "reason"].into_iter().map(text).find(|it| !it.is_empty());
+    let name = name.unwrap_or_default();
     let kind = kind.replace(' ', "-");
     audit::record(tx, caller, Act { action, kind: &kind, id: text("id").to_owned(), name, changes })
         .await

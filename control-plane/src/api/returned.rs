@@ -44,6 +44,11 @@ pub const ROUTE: Resource = Resource {
     fields: &["source", "created_at", "updated_at"],
     sort: as_sent,
 };
+pub const DEFINITION: Resource = Resource {
+    requests: &["NewObjective", "NewReportSchedule"],
+    fields: &["source", "created_at", "updated_at", "state"],
+    sort: as_sent,
+};
 pub const SILENCE: Resource = Resource {
     requests: &["NewSilence", "SilenceChange"],
     fields: &["created_at", "created_by", "state", "unknown_monitors"],
@@ -81,8 +86,17 @@ pub const SECRET: Resource = Resource {
     sort: as_sent,
 };
 
-pub(super) const ALL: [Resource; 8] =
-    [SECRET, MONITOR, CHANNEL, ROUTE, SILENCE, MAINTENANCE_WINDOW, STATUS_PAGE, STATUS_POST];
+pub(super) const ALL: [Resource; 9] = [
+    DEFINITION,
+    SECRET,
+    MONITOR,
+    CHANNEL,
+    ROUTE,
+    SILENCE,
+    MAINTENANCE_WINDOW,
+    STATUS_PAGE,
+    STATUS_POST,
+];
 
 /// The `revision` in the body of a request.
 #[derive(Debug, Clone, Copy)]

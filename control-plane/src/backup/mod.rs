@@ -18,6 +18,7 @@
 //! | `settle` | prepares a restored database before it runs again |
 //! | `other_sessions` | finds out who else uses the database |
 //! | `postgres` | builds the commands for `pg_dump` and `pg_restore` |
+//! | `migrate` | `migrate-to`: copies an installation into PostgreSQL |
 //! | `rotate` | `rotate-wrapping-key`: encrypts stored credentials with another key |
 
 pub mod commands;
@@ -25,6 +26,7 @@ mod create;
 mod facts;
 pub(crate) mod fingerprints;
 mod keys;
+mod migrate;
 pub(crate) mod other_sessions;
 mod passphrase;
 pub(crate) mod place;
@@ -36,6 +38,7 @@ pub(crate) mod sealed;
 mod settle;
 
 pub use create::{Created, create, stream};
+pub use migrate::{MigrateArgs, migrate_to};
 pub use other_sessions::InUse;
 pub use passphrase::{Passphrase, PassphraseError};
 pub use resealed::{Resealed, SecretKind, Unreadable};

@@ -41,7 +41,10 @@ pub enum InUse {
 
 /// Fails while a control plane or another program has the database open.
 pub(crate) async fn require_alone(settings: &Settings) -> Result<(), BackupError> {
-    let url = settings.database.url.expose();
+    require_alone_at(settings.database.url.expose()).await
+}
+
+pub(super) async fn require_alone_at(url: &str) -> Result<(), BackupError> {
     if let Some(file) = sqlite_file(url) {
         return if file.exists() { Watch::sqlite(&file)?.require_nobody() } else { Ok(()) };
     }

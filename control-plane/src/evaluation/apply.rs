@@ -1,10 +1,12 @@
 //! Writes the decisions about monitors.
 
 use super::{EvaluationSummary, LoadedMonitor, load};
+use crate::spans::IncidentEvent;
 use crate::store::incidents::{self, NewChange, Subject};
 use crate::store::states::{self, Place};
 use crate::store::{StoreError, Tx, record};
-use hyperverge_control_core::evaluation::evaluate;
+use hyperverge_control_core::correlation::Verdict;
+use hyperverge_control_core::evaluation::{evaluate, unchanged_until};
 use hyperverge_control_core::incident::{EventKind, Track};
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_protocol::monitor::Kind;
@@ -20,6 +22,12 @@ pub(crate) async fn apply(
     group_wait_ms: i64,
     now: i64,
 ) -> Result<EvaluationSummary, StoreError> {
+    let changing = monitors.iter().filter(|one| {
+        one.snapshot.state.verdict == Verdict::Down
+            && unchanged_until(&one.snapshot, &one.changes, now).is_none()
+    });
+    let changing: Vec<_> = changing.map(|one| (one.snapshot.state.monitor_id, 0)).collect();
+    states::set_unchanged(tx, organisation_id, &changing).await?;
     let mut summary = write(tx, organisation_id, monitors, now).await?;
     let warning = monitors.iter().filter(|one| one.changes.has_warning_left);
     let ids: Vec<Uuid> = warning.map(|one| one.snapshot.state.monitor_id).collect();
@@ -81,7 +89,8 @@ async fn write(
     states::put_rows(tx, organisation_id, &rows).await?;
     states::delete_rows_at(tx, organisation_id, &steady).await?;
     summary.reached = incidents::newly_reached(tx, organisation_id, &changes).await?;
-    incidents::record_all(tx, organisation_id, &changes, now).await?;
+    let events = incidents::record_all(tx, organisation_id, &changes, now).await?;
+    summary.events = events.into_iter().zip(&changes).filter_map(IncidentEvent::new).collect();
     states::set_verdicts(tx, organisation_id, &verdicts).await?;
     record::mark(tx, organisation_id, &outdated, false, now).await?;
     resolved.retain(|end| outdated.contains_key(&end.monitor_id));

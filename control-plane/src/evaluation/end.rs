@@ -3,7 +3,7 @@
 use super::EvaluationSummary;
 use crate::store::incidents::{self, NewChange, Subject};
 use crate::store::states::{self, MonitorState};
-use crate::store::{StoreError, Tx, confirmations, record, uptime};
+use crate::store::{StoreError, Tx, confirmations, record};
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::evaluation::Outdated;
 use hyperverge_control_core::incident::{Ending, end as end_incident};
@@ -23,52 +23,83 @@ pub async fn end(
     ending: Ending,
     now: i64,
 ) -> Result<EvaluationSummary, StoreError> {
-    let mut summary = EvaluationSummary::default();
-    let mut recovered_at = None;
+    end_all(tx, organisation_id, &[(monitor_id, spec)], ending, now).await
+}
+
+/// Like [`end`], for any number of monitors.
+pub async fn end_all(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitors: &[(Uuid, &MonitorSpec)],
+    ending: Ending,
+    now: i64,
+) -> Result<EvaluationSummary, StoreError> {
+    let ids: Vec<Uuid> = monitors.iter().map(|(id, _)| *id).collect();
+    let locked = states::lock(tx, organisation_id, ids.clone()).await?;
+    let mut summary = EvaluationSummary { verdicts: locked.len(), ..EvaluationSummary::default() };
+    let mut recovered: BTreeMap<Uuid, i64> =
+        locked.iter().filter_map(|it| Some((it.monitor_id, it.recovered_at?))).collect();
     let stops_checks = matches!(ending, Ending::Deleted | Ending::Disabled);
-    for state in states::lock(tx, organisation_id, vec![monitor_id]).await? {
-        recovered_at = state.recovered_at;
-        let next = MonitorState {
-            generation: state.generation + 1,
-            verdict: Verdict::Unknown,
-            scope: None,
-            since: now,
-            settle_until: None,
-            recovered_at: None,
-            recheck: None,
-            ..state
-        };
-        states::set_verdict(tx, organisation_id, &next).await?;
-        if stops_checks {
-            uptime::end(tx, organisation_id, monitor_id, now).await?;
-        }
-        let outdated = BTreeMap::from([(monitor_id, Outdated { from: now, is_late: false })]);
-        record::mark(tx, organisation_id, &outdated, false, now).await?;
-        summary.verdicts += 1;
+    reset(tx, organisation_id, locked, now).await?;
+    if stops_checks {
+        states::unwatch(tx, organisation_id, ids.clone(), now).await?;
     }
-    states::delete_rows(tx, organisation_id, monitor_id).await?;
-    states::set_recent(tx, organisation_id, &[(monitor_id, Default::default())]).await?;
-    confirmations::end(tx, organisation_id, monitor_id, now).await?;
-    let (name, labels, kind) = (&spec.name, &spec.labels, SubjectKind::Monitor);
-    let subject = Subject { kind, id: monitor_id.to_string(), name: name.clone() };
+    states::delete_rows(tx, organisation_id, ids.clone()).await?;
+    confirmations::end(tx, organisation_id, ids.clone(), now).await?;
+    let kind = SubjectKind::Monitor;
     // An outage, the warning before it, and the warning of a certificate.
     for of_certificates in [false, false, true] {
-        let ids = vec![subject.id.clone()];
-        let found = incidents::open_on(tx, organisation_id, kind, ids, of_certificates).await?;
-        let Some((incident, open)) = found.into_values().next() else { continue };
-        let change = end_incident(name, labels, &open, ending, now);
-        let evidence = serde_json::json!({
-            "name": name, "labels": labels, "ending": ending, "open": open,
-        });
-        summary.note(name, &change);
-        let (subject, track, recovered_at) = (subject.clone(), incident.track, recovered_at.take());
-        let change =
-            NewChange { subject, track, incident: Some(incident), change, evidence, recovered_at };
-        let incident_id = incidents::record_one(tx, organisation_id, &change, now).await?;
-        if stops_checks && open.widest_down.is_some() {
-            let end = record::End { incident_id, monitor_id, is_uncertain: false };
-            record::hold_ends(tx, organisation_id, &[end], now).await?;
+        let ids = ids.iter().map(Uuid::to_string).collect();
+        let mut found = incidents::open_on(tx, organisation_id, kind, ids, of_certificates).await?;
+        let (mut changes, mut ends) = (Vec::new(), Vec::new());
+        for &(monitor_id, MonitorSpec { name, labels, .. }) in monitors {
+            let Some((id, (incident, open))) = found.remove_entry(&monitor_id.to_string()) else {
+                continue;
+            };
+            let change = end_incident(name, labels, &open, ending, now);
+            let evidence = serde_json::json!({
+                "name": name, "labels": labels, "ending": ending, "open": open,
+            });
+            summary.note(name, &change);
+            if stops_checks && open.widest_down.is_some() {
+                ends.push(record::End {
+                    incident_id: incident.id,
+                    monitor_id,
+                    is_uncertain: false,
+                });
+            }
+            let (subject, track) = (Subject { kind, id, name: name.clone() }, incident.track);
+            let (incident, recovered_at) = (Some(incident), recovered.remove(&monitor_id));
+            changes.push(NewChange { subject, track, incident, change, evidence, recovered_at });
         }
+        incidents::record_all(tx, organisation_id, &changes, now).await?;
+        record::hold_ends(tx, organisation_id, &ends, now).await?;
     }
     Ok(summary)
+}
+
+/// Makes the verdicts unknown, and forgets the recent checks.
+async fn reset(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    locked: Vec<MonitorState>,
+    now: i64,
+) -> Result<(), StoreError> {
+    let unknown = |state: MonitorState| MonitorState {
+        generation: state.generation + 1,
+        verdict: Verdict::Unknown,
+        scope: None,
+        since: now,
+        settle_until: None,
+        recovered_at: None,
+        recheck: None,
+        ..state
+    };
+    let next: Vec<MonitorState> = locked.into_iter().map(unknown).collect();
+    states::set_verdicts(tx, organisation_id, &next).await?;
+    let outdated =
+        next.iter().map(|it| (it.monitor_id, Outdated { from: now, is_late: false })).collect();
+    record::mark(tx, organisation_id, &outdated, false, now).await?;
+    let recent: Vec<_> = next.iter().map(|it| (it.monitor_id, Default::default())).collect();
+    states::set_recent(tx, organisation_id, &recent).await
 }

@@ -19,6 +19,7 @@ mod jobs;
 mod load;
 mod summary;
 
+use crate::limits::LARGE_OUTAGE;
 use crate::store::states::{self, MonitorState};
 use crate::store::{StoreError, Tx};
 use hyperverge_control_core::evaluation as core;
@@ -26,7 +27,7 @@ use uuid::Uuid;
 
 pub(crate) use apply::apply;
 pub(crate) use channels::{evaluate_channel, report_no_more};
-pub use end::end;
+pub use end::{end, end_all};
 pub use jobs::evaluate_jobs;
 pub(crate) use load::{LoadedMonitor, load};
 pub use summary::EvaluationSummary;
@@ -72,6 +73,13 @@ pub async fn evaluate_and_recheck(
     for monitor in &mut monitors {
         monitor.changes = core::evaluate(&mut monitor.snapshot, &[], group_wait_ms, now);
         core::plan_recheck(&monitor.snapshot, &mut monitor.changes, now);
+    }
+    if monitors.len() >= LARGE_OUTAGE {
+        let lasting = monitors.iter().filter_map(|one| {
+            let until = core::unchanged_until(&one.snapshot, &one.changes, now)?;
+            Some((one.snapshot.state.monitor_id, until))
+        });
+        states::set_unchanged(tx, organisation_id, &lasting.collect::<Vec<_>>()).await?;
     }
     let summary = apply(tx, organisation_id, &mut monitors, group_wait_ms, now).await?;
     Ok((summary, confirm::ask(tx, organisation_id, &monitors, now).await?.asked))

@@ -1,6 +1,7 @@
 //! What evaluations changed, for metrics and for tasks to wake after the commit.
 
 use crate::metrics::Metrics;
+use crate::spans::IncidentEvent;
 use hyperverge_control_core::correlation::Scope;
 use hyperverge_control_core::incident::{Change, EventKind};
 
@@ -15,6 +16,8 @@ pub struct EvaluationSummary {
     pub intents: usize,
     /// Verdicts that changed.
     pub verdicts: usize,
+    /// The changes of monitors' incidents, for their spans.
+    pub events: Vec<IncidentEvent>,
 }
 
 impl EvaluationSummary {
@@ -24,6 +27,7 @@ impl EvaluationSummary {
         self.reached.extend(other.reached);
         self.intents += other.intents;
         self.verdicts += other.verdicts;
+        self.events.extend(other.events);
     }
 
     /// Adds and logs one change of an incident.

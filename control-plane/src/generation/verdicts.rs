@@ -3,12 +3,12 @@
 
 use super::subject::{Subject, interval_ms};
 use crate::store::incidents::{self, NewChange};
-use crate::store::record::{self, Claimed};
+use crate::store::record;
 use crate::store::{Tx, history, uptime};
 use anyhow::{Context, Result};
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::incident::{Change, FoundOutage, Track, found_late};
-use hyperverge_control_core::record::{Cause, Mark, Outage, Record, Window, record};
+use hyperverge_control_core::record::{Outage, Record, Window, record};
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_protocol::monitor::MonitorSpec;
 use serde_json::json;
@@ -32,7 +32,8 @@ pub(super) async fn write(tx: &mut Tx, subject: &Subject) -> Result<()> {
     }
     // From here on, only real results say that the monitor is up.
     changes.push((range.end, None));
-    Ok(uptime::replace(tx, organisation_id, monitor_id, range.start..=range.end, &changes).await?)
+    let span = history::Span { organisation_id, monitor_id, from: range.start, until: range.end };
+    Ok(uptime::replace(tx, organisation_id, &[(span, &changes)]).await?)
 }
 
 /// The record around `failing`, and the specification of that time.
@@ -47,10 +48,10 @@ async fn compute(
     let margin = history::run_up(&spec);
     let range = failing.start - 1..(failing.end + margin).min(past.end);
     let read = (range.start - margin).max(past.start)..range.end;
-    let mark = Mark { cause: Cause::Change, from: range.start, until: range.end, marked_at: 0 };
     let mut window = Window { range, read, complete_through: past.end };
-    let claimed = Claimed { organisation_id, monitor_id, mark };
-    let inputs = record::inputs(tx, &claimed, revisions, &mut window).await?;
+    let mut found = record::inputs(tx, organisation_id, &mut [(monitor_id, &mut window)]).await?;
+    let mut inputs = found.pop().unwrap_or_default();
+    inputs.revisions = revisions;
     Ok((spec, record(inputs, &[(past.start, Some(Verdict::Up))], &window)))
 }
 

@@ -33,7 +33,7 @@ pub(super) async fn write(store: &Store, packed: PackedMonitor) -> Result<()> {
             segments::put(&mut tx, id, day).await?;
         }
         generated::add_rows(&mut tx, &origin, id, &checks.rows).await?;
-        bands::save(&mut tx, id, &checks.baseline, range.end).await?;
+        bands::save(&mut tx, &[(id, &checks.baseline, range.end)]).await?;
         let (region_id, region) = (*region_id, generator.region.clone());
         let series = series::Series { id, organisation_id, monitor_id, region_id, region };
         for slowdown in &checks.slowdowns {

@@ -11,6 +11,7 @@ use crate::evaluation::confirm::Confirmed;
 use crate::limits::INGEST_ATTEMPTS;
 use crate::metrics::labels::{self, Retrying, Stored};
 use crate::shared::Shared;
+use crate::spans::StoredChecks;
 use crate::store::StoreError;
 use hyperverge_protocol::wire::RefusalCode;
 use std::sync::Arc;
@@ -51,7 +52,7 @@ pub(super) async fn run(
 
 /// Commits the group and answers it. If that fails, commits batch by batch.
 async fn store(shared: &Shared, mut group: Vec<Waiting>) {
-    // All replicas lock agents in the same order, so they cannot deadlock. The sort keeps the
+    // All replicas write rows in the same order, so they rarely deadlock. The sort keeps the
     // batches of a lane in order.
     group.sort_by(|a, b| {
         let key = |w: &Waiting| (w.sealed.source.organisation_id, w.sealed.stored_lane());
@@ -115,13 +116,15 @@ async fn transact(shared: &Shared, group: &[Waiting]) -> Result<Vec<Answer>, Fai
     let stored = async {
         let now = tx.now().await?;
         let mut reports = GroupReports::default();
-        let mut answers = Vec::with_capacity(group.len());
-        for waiting in group {
-            answers.push(commit::batch(&mut tx, &waiting.sealed, &mut reports, now).await?);
-        }
+        reports.checks = StoredChecks::new(shared.spans.get());
+        let batches = group.iter().map(|waiting| &waiting.sealed).collect();
+        let answers = commit::batches(&mut tx, batches, &mut reports, now).await?;
         let wait = shared.settings().correlator.group_wait_ms();
+        let mut checks = std::mem::take(&mut reports.checks);
         let (turned, confirmed) = reports.correlate(&mut tx, wait, now).await?;
+        checks.connect(&mut tx, &turned.events).await?;
         tx.commit().await?;
+        checks.export(shared.spans.get(), began.elapsed());
         Ok((answers, turned, confirmed))
     };
     let (settled, turned, confirmed) = stored.await.map_err(Failed::Within)?;

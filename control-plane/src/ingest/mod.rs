@@ -3,10 +3,12 @@
 //! | file | does |
 //! |---|---|
 //! | `sealed` | opens an envelope and checks signature, agent and limits |
-//! | `commit` | stores one batch in a transaction; `hyperverge_control_core::results` decides which rows are accepted |
+//! | `commit` | locks the lanes, and finds the batches that are new |
+//! | `accept` | asks `hyperverge_control_core::results` which rows are accepted |
+//! | `write` | stores the new batches together |
 //! | `reports` | takes steps 5 and 6 for the results of the group, in the same transaction |
 //! | `abilities` | finds the first results of assignments, which give their region a vote |
-//! | `confirm` | asks for confirmation checks |
+//! | `lasting` | counts failures that are no news |
 //! | `group` | commits waiting batches together, and answers them |
 //!
 //! A batch is answered only after the commit, which locks the agent's lane:
@@ -22,12 +24,15 @@
 //! others. A batch that cannot be stored is refused as busy, and the agent keeps it.
 
 mod abilities;
+mod accept;
 mod commit;
 mod group;
 mod lanes;
+mod lasting;
 mod redact;
 mod reports;
 mod sealed;
+mod write;
 
 use crate::limits::{INGEST_QUEUE_BATCHES, INGEST_RETRY_AFTER};
 use crate::shared::Shared;

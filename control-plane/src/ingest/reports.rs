@@ -3,9 +3,10 @@
 //! Most monitors are healthy and stay so. One query finds the others. Only those, and monitors with
 //! any result other than a plain success, are locked in the order of their ids and evaluated.
 
-use super::Source;
+use super::{Source, lasting};
 use crate::evaluation::confirm::{self, Confirmed};
 use crate::evaluation::{self, EvaluationSummary};
+use crate::spans::StoredChecks;
 use crate::store::confirmations::{self, Answer};
 use crate::store::{StoreError, Tx, record, results, states};
 use hyperverge_control_core::correlation::{CheckReport, Newest, SlotReport};
@@ -21,11 +22,12 @@ const BEHIND_MS: i64 = 180_000;
 type Place = (Uuid, Uuid);
 /// A monitor and its revision.
 type Question = (Uuid, i64);
+pub(super) type ReportsByMonitor = BTreeMap<Question, Vec<SlotReport>>;
 
 /// What the batches of a group report, by region.
 #[derive(Debug, Default)]
 pub(super) struct GroupReports {
-    by_place: BTreeMap<Place, BTreeMap<Question, Vec<SlotReport>>>,
+    by_place: BTreeMap<Place, ReportsByMonitor>,
     /// Monitors with a result other than a plain success, and the agent that sent it.
     eventful: BTreeMap<Place, BTreeMap<Uuid, String>>,
     /// Answers to confirmation checks, by organisation, round and region.
@@ -35,6 +37,7 @@ pub(super) struct GroupReports {
     asked: BTreeSet<(Place, Uuid)>,
     /// Monitors with late results, by organisation.
     late: BTreeMap<Uuid, BTreeMap<Uuid, Outdated>>,
+    pub(super) checks: StoredChecks,
 }
 
 impl GroupReports {
@@ -103,11 +106,9 @@ impl GroupReports {
             self.by_place.keys().map(|(id, _)| id).chain(self.late.keys()).copied().collect();
         for organisation_id in organisations {
             let mut late = self.late.remove(&organisation_id).unwrap_or_default();
-            let unsteady = self.unsteady(tx, organisation_id, now).await?;
+            let locked = self.lock_changing(tx, organisation_id, now).await?;
             let mut monitors = Vec::new();
-            if !unsteady.is_empty() {
-                let ids = unsteady.into_iter().collect();
-                let locked = states::lock(tx, organisation_id, ids).await?;
+            if !locked.is_empty() {
                 monitors = evaluation::load(tx, organisation_id, locked).await?;
                 for one in &mut monitors {
                     let reports = self.take(organisation_id, &one.snapshot.monitor);
@@ -132,14 +133,14 @@ impl GroupReports {
         Ok((summary, confirmed))
     }
 
-    /// The monitors to evaluate, by id.
-    async fn unsteady(
+    /// Locks the monitors to evaluate.
+    async fn lock_changing(
         &self,
         tx: &mut Tx,
         organisation_id: Uuid,
         now: i64,
-    ) -> Result<BTreeSet<Uuid>, StoreError> {
-        let mut unsteady = BTreeSet::new();
+    ) -> Result<Vec<states::MonitorState>, StoreError> {
+        let (mut unsteady, mut by_region) = (BTreeSet::new(), Vec::new());
         for ((organisation, region_id), questions) in &self.by_place {
             if *organisation != organisation_id {
                 continue;
@@ -156,8 +157,13 @@ impl GroupReports {
                 states::unsteady(tx, organisation_id, *region_id, plain, now - BEHIND_MS).await?,
             );
             unsteady.extend(eventful.into_keys());
+            by_region.push((*region_id, questions));
         }
-        Ok(unsteady)
+        if unsteady.is_empty() {
+            return Ok(Vec::new());
+        }
+        lasting::lock_changing(tx, organisation_id, unsteady.into_iter().collect(), by_region, now)
+            .await
     }
 
     /// Removes and returns what the regions reported about the monitor's present revision.

@@ -22,6 +22,7 @@ use crate::store::StoreError;
 use hyper_util::rt::TokioIo;
 use hyperverge_protocol::wire::Refusal;
 use quinn::crypto::rustls::QuicServerConfig;
+use quinn::udp::UdpSocketState;
 use quinn::{Endpoint, IdleTimeout, Incoming, ServerConfig, TokioRuntime, TransportConfig, VarInt};
 use std::net::{SocketAddr, UdpSocket};
 use std::sync::Arc;
@@ -38,6 +39,8 @@ const SEND_WINDOW: u64 = 2 * 1024 * 1024;
 /// Bytes buffered for one connection that is not accepted yet, and for all of them together.
 const INCOMING_BYTES: u64 = 64 * 1024;
 const INCOMING_BYTES_TOTAL: u64 = 16 * 1024 * 1024;
+/// Room for the packets of many agents that connect at once. Linux grants up to `net.core.rmem_max`.
+const SOCKET_BYTES: usize = 4 * 1024 * 1024;
 
 /// Why the gateway cannot start.
 #[derive(Debug, thiserror::Error)]
@@ -83,6 +86,10 @@ pub fn bind(listen: &str, keys: &Keys) -> Result<(Endpoint, SocketAddr), BindErr
     let address: SocketAddr = listen.parse().map_err(|_| BindError::Address(listen.to_owned()))?;
     let failed = |source| BindError::Socket { address: listen.to_owned(), source };
     let socket = UdpSocket::bind(address).map_err(failed)?;
+    let state = UdpSocketState::new((&socket).into()).map_err(failed)?;
+    if let Err(error) = state.set_recv_buffer_size((&socket).into(), SOCKET_BYTES) {
+        tracing::debug!(%error, "the link keeps the default receive buffer");
+    }
     let (config, server) = (reset::endpoint_config(&keys.link()), server_config(keys)?);
     let endpoint =
         Endpoint::new(config, Some(server), socket, Arc::new(TokioRuntime)).map_err(failed)?;

@@ -12,9 +12,12 @@ use crate::store::confirmations::{self, OpenOrder};
 use crate::store::{StoreError, Tx, agents, assignments, presence, record, traces, trials};
 use crate::{clock, telemetry};
 use std::collections::BTreeMap;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
+
+/// A round reads about each session, so the shortest pause after it grows with their number.
+const PAUSE_PER_SESSION: Duration = Duration::from_micros(400);
 
 /// Runs until `stop`, and then once more for the last reports.
 pub(super) async fn run(gateway: &Gateway, stop: CancellationToken) {
@@ -36,9 +39,15 @@ pub(super) async fn run(gateway: &Gateway, stop: CancellationToken) {
         if last {
             return;
         }
+        let sessions = u32::try_from(gateway.registry.len()).unwrap_or(u32::MAX);
+        let pause = PAUSE_PER_SESSION.saturating_mul(sessions).min(GATEWAY_POLL);
+        let woken = async {
+            tokio::time::sleep(pause).await;
+            gateway.shared.wake.gateway.notified().await;
+        };
         tokio::select! {
             () = stop.cancelled() => {}
-            () = gateway.shared.wake.gateway.notified() => {}
+            () = woken => {}
             () = tokio::time::sleep(GATEWAY_POLL) => {}
         }
     }

@@ -134,8 +134,9 @@ impl<'g> Session<'g> {
                 self.answer(answer).await
             }
             Ok(()) = self.line.newest_set.changed() => {
-                let is_newer = *self.line.newest_set.borrow_and_update() > self.sets.sent;
-                if is_newer { self.send_newest_set().await } else { Ok(()) }
+                let version = *self.line.newest_set.borrow_and_update();
+                let is_due = self.sets.handle_announced(version, clock::monotonic());
+                if is_due { self.send_newest_set().await } else { Ok(()) }
             }
             () = self.sets.due() => self.send_newest_set().await,
             Ok(()) = self.settings.changed() => self.send_addresses().await,

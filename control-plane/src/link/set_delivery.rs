@@ -5,6 +5,9 @@
 use crate::limits::SET_RESEND;
 use std::time::{Duration, Instant};
 
+/// The agent reads and stores each set whole. The next one waits this long for each kilobyte.
+const PAUSE_PER_KILOBYTE: Duration = Duration::from_micros(250);
+
 /// The sets of one session.
 #[derive(Debug)]
 pub(super) struct SetDelivery {
@@ -14,14 +17,27 @@ pub(super) struct SetDelivery {
     pub(super) sent: i64,
     /// When that is sent again, and after what pause.
     resend: Option<(Instant, Duration)>,
+    /// When the next set may be sent.
+    earliest: Option<Instant>,
+    /// A newer set waits for that time.
+    is_postponed: bool,
 }
 
 impl SetDelivery {
     pub(super) fn new(held: i64) -> Self {
-        Self { held, sent: held, resend: None }
+        Self { held, sent: held, resend: None, earliest: None, is_postponed: false }
     }
 
-    pub(super) fn handle_sent(&mut self, version: i64, now: Instant) {
+    /// Returns whether to send the set now. Otherwise a newer set becomes due later.
+    pub(super) fn handle_announced(&mut self, version: i64, now: Instant) -> bool {
+        let is_early = self.earliest.is_some_and(|earliest| now < earliest);
+        self.is_postponed = version > self.sent && is_early;
+        version > self.sent && !is_early
+    }
+
+    pub(super) fn handle_sent(&mut self, version: i64, bytes: usize, now: Instant) {
+        let kilobytes = u32::try_from(bytes / 1_000).unwrap_or(u32::MAX);
+        (self.earliest, self.is_postponed) = (Some(now + PAUSE_PER_KILOBYTE * kilobytes), false);
         let again = self.resend.filter(|_| version == self.sent);
         let pause = again.map_or(SET_RESEND.0, |(_, pause)| (2 * pause).min(SET_RESEND.1));
         (self.sent, self.resend) = (version, Some((now + pause, pause)));
@@ -39,14 +55,37 @@ impl SetDelivery {
 
     /// There is no set to send any more.
     pub(super) fn handle_gone(&mut self) {
-        self.resend = None;
+        (self.resend, self.is_postponed) = (None, false);
+    }
+
+    fn due_at(&self) -> Option<Instant> {
+        if self.is_postponed { self.earliest } else { self.earliest.max(Some(self.resend?.0)) }
     }
 
     /// Ends when the set is due again.
     pub(super) async fn due(&self) {
-        match self.resend {
-            Some((at, _)) => tokio::time::sleep_until(at.into()).await,
+        match self.due_at() {
+            Some(at) => tokio::time::sleep_until(at.into()).await,
             None => std::future::pending().await,
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn set_after_a_large_one_waits_and_is_not_forgotten() {
+        let (mut sets, now) = (SetDelivery::new(0), crate::clock::monotonic());
+        assert!(sets.handle_announced(1, now));
+        sets.handle_sent(1, 8_000_000, now);
+        assert!(!sets.handle_announced(2, now));
+        assert!(sets.handle_accepted(1));
+        assert_eq!(sets.due_at(), Some(now + Duration::from_secs(2)));
+        sets.handle_sent(2, 900, now);
+        assert!(sets.handle_accepted(2));
+        assert_eq!(sets.due_at(), None);
+        assert!(sets.handle_announced(3, now));
     }
 }

@@ -9,6 +9,7 @@ use crate::clock;
 use crate::limits::{ANSWERING_ATTEMPTS, DELIVERY_RECORD};
 use crate::metrics::labels;
 use crate::shared::Shared;
+use crate::spans::{DeliveryTrace, Exporter};
 use crate::store::channels::Channel;
 use crate::store::deliveries::{self, Claimed};
 use crate::store::{StoreError, Tx};
@@ -32,6 +33,7 @@ pub(super) struct Attempt {
     /// The error if the channel's secrets cannot be decrypted.
     channel: Arc<Result<OpenChannel, String>>,
     outgoing: Outgoing,
+    trace: Option<DeliveryTrace>,
 }
 
 /// What the dispatcher needs to know about a finished attempt.
@@ -55,10 +57,16 @@ pub(super) struct Known {
     circumstances: Circumstances,
     opening: Option<(Uuid, Notice)>,
     reference: Option<Value>,
+    trace: Option<DeliveryTrace>,
 }
 
 /// Reads what an attempt needs, in the transaction that claims the delivery.
-pub(super) async fn gather(tx: &mut Tx, claimed: Claimed, now: i64) -> Result<Known, StoreError> {
+pub(super) async fn gather(
+    tx: &mut Tx,
+    exporter: Option<&Exporter>,
+    claimed: Claimed,
+    now: i64,
+) -> Result<Known, StoreError> {
     let delivery = &claimed.delivery;
     let mut circumstances = Circumstances {
         made_at: delivery.created_at,
@@ -78,7 +86,8 @@ pub(super) async fn gather(tx: &mut Tx, claimed: Claimed, now: i64) -> Result<Kn
         && delivery.notice.collected.is_none()
         && delivery.attempts < ANSWERING_ATTEMPTS;
     let reference = if is_answer { deliveries::reference_of(tx, delivery).await? } else { None };
-    Ok(Known { claimed, circumstances, opening, reference })
+    let trace = DeliveryTrace::read(tx, exporter, delivery).await?;
+    Ok(Known { claimed, circumstances, opening, reference, trace })
 }
 
 impl Attempt {
@@ -89,7 +98,7 @@ impl Attempt {
         opened: Arc<Result<OpenChannel, String>>,
         known: Known,
     ) -> Self {
-        let Known { claimed, circumstances, opening, reference } = known;
+        let Known { claimed, circumstances, opening, reference, trace } = known;
         let delivery = &claimed.delivery;
         // A summary belongs to no single incident.
         let (opening_id, opening) = opening.filter(|_| delivery.notice.collected.is_none()).unzip();
@@ -112,7 +121,7 @@ impl Attempt {
         if let Some(zone) = &channel.time_zone {
             in_time_zone(&mut outgoing.message, zone);
         }
-        Self { kind: channel.kind(), claimed: Arc::new(claimed), channel: opened, outgoing }
+        Self { kind: channel.kind(), claimed: Arc::new(claimed), channel: opened, outgoing, trace }
     }
 }
 
@@ -130,7 +139,7 @@ pub(super) async fn run(
     let progress = Progress::default();
     let run = match &*attempt.channel {
         Ok(channel) => tokio::select! {
-            run = send(senders, channel, &attempt.outgoing, deadline, &progress, cut_off) => run,
+            run = send(senders, channel, &attempt, deadline, &progress, cut_off) => run,
             () = keep_lease(shared, &attempt.claimed, pace.lease) => {
                 Run::Ended(AttemptResult::Unknown { why: "another process took it over".to_owned() })
             }
@@ -151,6 +160,10 @@ pub(super) async fn run(
             None
         }
         Run::Ended(result) => {
+            if let Some((trace, exporter)) = attempt.trace.zip(shared.spans.get()) {
+                let error = (result != AttemptResult::Accepted).then(|| label(&result).into());
+                trace.end(exporter, delivery, attempt.kind, error, began.elapsed());
+            }
             if let (AttemptResult::Accepted, Ok(channel)) = (&result, &*attempt.channel) {
                 // The next message about the incident also changes the first one, so finish this
                 // before it can go out.
@@ -191,12 +204,14 @@ async fn keep_lease(shared: &Shared, claimed: &Claimed, lease: Duration) {
 async fn send(
     senders: &Senders,
     channel: &OpenChannel,
-    outgoing: &Outgoing,
+    attempt: &Attempt,
     deadline: Duration,
     progress: &Progress,
     cut_off: &CancellationToken,
 ) -> Run {
-    let sending = AssertUnwindSafe(senders.send(channel, outgoing, progress));
+    // The receiver of a webhook may be the user's own service, which can join the trace.
+    let trace = attempt.trace.filter(|_| attempt.kind == ChannelKind::Webhook).map(|it| it.context);
+    let sending = AssertUnwindSafe(senders.send(channel, &attempt.outgoing, trace, progress));
     let why = tokio::select! {
         result = sending.catch_unwind() => match result {
             Ok(result) => return Run::Ended(result),
@@ -250,19 +265,20 @@ fn tell(shared: &Shared, attempt: &Attempt, label: &str, after: &AfterAttempt, n
     let delivery = &attempt.claimed.delivery;
     let error = after.error.as_deref().unwrap_or_default();
     let kind = attempt.kind.as_str();
+    let trace_id = attempt.trace.map(|it| it.context.trace_id_hex());
     match after.next {
         Next::Delivered => {
             let delay = now.saturating_sub(delivery.replayed_at.unwrap_or(delivery.created_at));
             let delay = u64::try_from(delay).unwrap_or(0);
             let seconds = Duration::from_millis(delay).as_secs_f64();
             shared.metrics.notifier_page_delay_seconds.observe(seconds);
-            tracing::info!(delivery = %delivery.id, incident = %delivery.notice.incident_id, kind, attempts = delivery.attempts, "delivered");
+            tracing::info!(delivery = %delivery.id, incident = %delivery.notice.incident_id, trace_id, kind, attempts = delivery.attempts, "delivered");
         }
         Next::RetryAt(at) => {
-            tracing::warn!(delivery = %delivery.id, incident = %delivery.notice.incident_id, kind, attempts = delivery.attempts, label, error, again_in_ms = at.saturating_sub(now), "a delivery failed and will be tried again");
+            tracing::warn!(delivery = %delivery.id, incident = %delivery.notice.incident_id, trace_id, kind, attempts = delivery.attempts, label, error, again_in_ms = at.saturating_sub(now), "a delivery failed and will be tried again");
         }
         Next::Dead => {
-            tracing::error!(delivery = %delivery.id, incident = %delivery.notice.incident_id, kind, attempts = delivery.attempts, label, error, "a delivery is a dead letter");
+            tracing::error!(delivery = %delivery.id, incident = %delivery.notice.incident_id, trace_id, kind, attempts = delivery.attempts, label, error, "a delivery is a dead letter");
         }
     }
 }

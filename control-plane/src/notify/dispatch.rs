@@ -232,7 +232,7 @@ impl Notifier {
                 deliveries::finish(&mut tx, &claimed, &no_longer_notified(&claimed), now).await?;
                 continue;
             }
-            gathered.push(attempt::gather(&mut tx, claimed, now).await?);
+            gathered.push(attempt::gather(&mut tx, self.shared.spans.get(), claimed, now).await?);
         }
         tx.commit().await?;
         if gathered.is_empty() {

@@ -14,12 +14,14 @@ use super::sender::{NotifyError, Progress};
 use crate::settings::Settings;
 use crate::settings::smtp_url::SmtpServer;
 use hyperverge_control_core::notification::{AttemptResult, Outgoing};
-use lettre::message::Mailbox;
+use letter::LetterError;
+use lettre::message::{Mailbox, Message, MultiPart};
 use lettre::transport::smtp::authentication::{Credentials, DEFAULT_MECHANISMS, Mechanism};
 use oauth::AccessTokens;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use tokio::sync::Semaphore;
+use uuid::Uuid;
 
 /// The places for connections, by server and limit. All senders of the process share them.
 static PLACES: Mutex<BTreeMap<(String, u32), Arc<Places>>> = Mutex::new(BTreeMap::new());
@@ -27,7 +29,7 @@ static PLACES: Mutex<BTreeMap<(String, u32), Arc<Places>>> = Mutex::new(BTreeMap
 #[derive(Debug)]
 struct Places {
     all: Semaphore,
-    /// The subscribers of status pages leave one place for alerts.
+    /// Reports and the subscribers of status pages leave one place for alerts.
     for_subscribers: Semaphore,
 }
 
@@ -66,14 +68,34 @@ impl EmailSender {
     }
 
     pub(super) async fn send(&self, outgoing: &Outgoing, progress: &Progress) -> AttemptResult {
+        let message = letter::write(outgoing, &self.from);
+        self.deliver(message, outgoing.subscription.is_none(), progress).await
+    }
+
+    /// Sends a mail that is no alert. `head` is its id, its recipient and its subject.
+    pub(super) async fn send_parts(
+        &self,
+        head: (Uuid, &str, &str),
+        body: MultiPart,
+    ) -> AttemptResult {
+        let message = letter::begin(head, &self.from).and_then(|head| Ok(head.multipart(body)?));
+        self.deliver(message, false, &Progress::default()).await
+    }
+
+    async fn deliver(
+        &self,
+        message: Result<Message, LetterError>,
+        is_urgent: bool,
+        progress: &Progress,
+    ) -> AttemptResult {
         let failed = |why| AttemptResult::Failed { why, retry_after: None };
-        let message = match letter::write(outgoing, &self.from) {
+        let message = match message {
             Ok(message) => message,
             Err(error) => return failed(format!("no message: {error}")),
         };
-        let _turn = match outgoing.subscription {
-            Some(_) => Some(self.places.for_subscribers.acquire().await),
-            None => None,
+        let _turn = match is_urgent {
+            false => Some(self.places.for_subscribers.acquire().await),
+            true => None,
         };
         let _place = self.places.all.acquire().await;
         let login = match self.login().await {

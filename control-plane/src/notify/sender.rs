@@ -8,6 +8,7 @@ use crate::limits::FOLLOW_UP;
 use crate::settings::Settings;
 use crate::settings::smtp_url::SmtpUrlRule;
 use hyperverge_control_core::notification::{AttemptResult, Outgoing, Payload};
+use hyperverge_protocol::trace_context::{TRACEPARENT, TraceContext};
 use hyperverge_trust::Roots;
 use serde_json::Value;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -88,10 +89,12 @@ impl Senders {
         &self,
         channel: &OpenChannel,
         outgoing: &Outgoing,
+        trace: Option<TraceContext>,
         progress: &Progress,
     ) -> AttemptResult {
         match channel.config.payload(outgoing) {
-            Payload::Http(request) => {
+            Payload::Http(mut request) => {
+                request.headers.extend(trace.map(|it| (TRACEPARENT.to_owned(), it.traceparent())));
                 http::post(&self.connector, channel, outgoing, request, progress).await
             }
             // Boxed, or every attempt would carry and copy the state of an SMTP session.
@@ -112,6 +115,10 @@ impl Senders {
                 "cannot update an earlier message"
             ),
         }
+    }
+
+    pub(super) fn email(&self) -> &EmailSender {
+        &self.email
     }
 
     pub(super) fn connector(&self) -> &Connector {

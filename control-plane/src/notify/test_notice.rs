@@ -74,7 +74,7 @@ async fn send_one(
         subscription: None,
     };
     let progress = Progress::default();
-    let sending = senders.send(&opened, &outgoing, &progress);
+    let sending = senders.send(&opened, &outgoing, None, &progress);
     match tokio::time::timeout(CHANNEL_TEST, sending).await {
         Ok(result) => {
             if result == AttemptResult::Accepted {

@@ -1,6 +1,6 @@
 //! Reads the data of a status page from the database.
 
-use crate::store::{Store, StoreError, Tx, monitors, states, status_pages, suppressions, uptime};
+use crate::store::{Store, StoreError, Tx, monitors, pasts, states, status_pages};
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::status_page::{DAYS, MonitorFacts, Standing, StatusPage, standing};
 use uuid::Uuid;
@@ -35,10 +35,7 @@ pub(super) async fn now(
     ids.extend(monitors::deleted_ids_of(tx, organisation, &names, range.start).await?);
     let all: Vec<Uuid> = ids.values().copied().collect();
     let verdicts = states::verdicts(tx, organisation, all.clone()).await?;
-    let mut changes = uptime::changes(tx, organisation, all.clone(), &range).await?;
-    let including_now = range.start..now + 1;
-    let mut planned =
-        suppressions::maintenance(tx, organisation, all.clone(), &including_now).await?;
+    let mut pasts = pasts::read(tx, organisation, &all, &(range.start..now + 1)).await?;
     let failing = verdicts.values().filter(|state| state.verdict.gravity() > 0);
     let failing: Vec<Uuid> = failing.map(|state| state.monitor_id).collect();
     let mut in_part = states::watched(tx, organisation, &failing).await?;
@@ -52,8 +49,7 @@ pub(super) async fn now(
             is_deleted: names.contains(&name),
             is_paused: specs.get(&id).is_some_and(|spec| !spec.enabled),
             fails_in_part: in_part.iter().any(|monitor| monitor.monitor_id == id),
-            changes: changes.remove(&id).unwrap_or_default(),
-            maintenance: planned.remove(&id).unwrap_or_default(),
+            past: pasts.remove(&id).unwrap_or_default(),
         };
         (name, facts)
     });

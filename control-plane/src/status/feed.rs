@@ -1,15 +1,13 @@
 //! The page for programs: JSON, Atom, and badges.
 
 use super::html::rfc3339;
-use hyperverge_control_core::status_page::{PartState, Post, Standing, markdown};
+use hyperverge_api_types::CorrectedSpan;
+use hyperverge_control_core::status_page::{PartStanding, PartState, Post, Standing, markdown};
 use maud::{PreEscaped, html};
 use serde_json::{Value, json};
 
 pub(super) fn json(standing: &Standing) -> String {
-    let parts = |parts: &Vec<hyperverge_control_core::status_page::PartStanding>| -> Value {
-        let part = |one: &hyperverge_control_core::status_page::PartStanding| json!({ "name": one.name, "state": one.state, "uptime": one.uptime });
-        parts.iter().map(part).collect()
-    };
+    let parts = |parts: &Vec<PartStanding>| -> Value { parts.iter().map(part).collect() };
     let groups = standing.groups.iter();
     let posts = [&standing.under_way, &standing.planned, &standing.past].into_iter().flatten();
     let page = json!({
@@ -21,6 +19,16 @@ pub(super) fn json(standing: &Standing) -> String {
         "posts": posts.map(|one| post(one, standing.at)).collect::<Value>(),
     });
     page.to_string()
+}
+
+fn part(one: &PartStanding) -> Value {
+    let mut part = json!({ "name": one.name, "state": one.state, "uptime": one.uptime });
+    if !one.corrections.is_empty() {
+        part["measured_uptime"] = json!(one.measured_uptime);
+        part["corrections"] =
+            one.corrections.iter().map(|it| json!(CorrectedSpan::from(it))).collect();
+    }
+    part
 }
 
 /// A post in the JSON for programs.

@@ -1,6 +1,6 @@
 //! The HTML page. It is complete without scripts.
 
-use super::{policy, post_marks};
+use super::{corrections, policy, post_marks};
 use hyperverge_control_core::status_page::{
     DAYS, Day, PartStanding, PartState, Post, PostKind, Standing, StatusPage, Update, markdown,
 };
@@ -12,7 +12,7 @@ pub(super) fn rfc3339(ms: i64) -> String {
 }
 
 /// A time in UTC. The script shows it in the visitor's time zone.
-fn moment(ms: i64, format: &str) -> Markup {
+pub(super) fn moment(ms: i64, format: &str) -> Markup {
     html! { time datetime=(rfc3339(ms)) { (utc(ms).strftime(format)) } }
 }
 
@@ -100,6 +100,7 @@ fn part(standing: &Standing, one: &PartStanding) -> Markup {
             (post_marks::marks(standing, one))
             div class="legend" { span { (DAYS) " days ago" } span { (uptime) } span { "today" } }
         }
+        (corrections::details(one))
     }
 }
 
@@ -138,8 +139,7 @@ fn strip(days: &[Day]) -> Markup {
 
 /// Rounds down, so that 100 % means never down.
 pub(super) fn percent(share: f64) -> String {
-    let hundredths = (share * 10_000.0 + 1e-6).floor() / 100.0;
-    if hundredths >= 100.0 { "100%".to_owned() } else { format!("{hundredths:.2}%") }
+    hyperverge_control_core::time_text::percent(share, 2)
 }
 
 fn full(post: &Post) -> Markup {

@@ -2,6 +2,7 @@
 //! serves them.
 
 mod cache;
+mod corrections;
 mod facts;
 mod feed;
 mod html;

@@ -24,9 +24,15 @@ pub(crate) struct PagePolicy {
 
 impl PagePolicy {
     pub(super) fn of(appearance: &Appearance) -> Self {
-        let style_hash =
-            style(appearance).map(|style| BASE64_STANDARD.encode(Sha256::digest(style)));
-        Self { style_hash, ancestors: appearance.embed_in.join(" ") }
+        Self {
+            style_hash: style(appearance).as_deref().map(hash),
+            ancestors: appearance.embed_in.join(" "),
+        }
+    }
+
+    /// For another page with an inline style sheet.
+    pub(crate) fn with_style(style: &str) -> Self {
+        Self { style_hash: Some(hash(style)), ancestors: String::new() }
     }
 
     /// Widens the usual headers.
@@ -44,4 +50,8 @@ impl PagePolicy {
             headers.insert(CONTENT_SECURITY_POLICY, policy);
         }
     }
+}
+
+fn hash(style: &str) -> String {
+    BASE64_STANDARD.encode(Sha256::digest(style))
 }

@@ -130,7 +130,8 @@ pub async fn forget(
         WHERE organisation_id = $1 AND monitor_id = $2 AND since < $3 AND (
             since < (SELECT MAX(v.since) FROM verdicts v WHERE v.organisation_id = $1
                 AND v.monitor_id = $2 AND v.since <= $3)
-            OR NOT EXISTS (SELECT 1 FROM monitors m WHERE m.organisation_id = $1 AND m.id = $2))";
+            OR NOT EXISTS (SELECT 1 FROM monitor_revisions r
+                WHERE r.organisation_id = $1 AND r.monitor_id = $2))";
     const SERIES: &str = "DELETE FROM series WHERE id = $1
         AND NOT EXISTS (SELECT 1 FROM assignments a WHERE a.organisation_id = $2
             AND a.monitor_id = $3 AND a.region_id = $4)

@@ -13,6 +13,8 @@ pub enum StoreError {
         "control planes of an older version use the database ({0}); stop them, since this version encrypts the secrets in it"
     )]
     Older(String),
+    #[error("the database is an unfinished copy; run `migrate-to` again")]
+    UnfinishedCopy,
     /// A unique key is taken. The caller knows which one from its statement.
     #[error("a row with this key exists")]
     Conflict,

@@ -2,7 +2,8 @@
 
 use super::incidents::{self, Incident};
 use super::{Row, StoreError, Tx};
-use crate::params;
+use crate::{from_row, params};
+use hyperverge_control_core::paging::ThreadSummary;
 use std::collections::BTreeMap;
 use uuid::Uuid;
 
@@ -10,12 +11,13 @@ use uuid::Uuid;
 /// follows up, or with a group that is open or had a member end at `since` or later.
 pub async fn organisations(tx: &mut Tx, since: i64, limit: i64) -> Result<Vec<Uuid>, StoreError> {
     const SQL: &str = "SELECT o.organisation_id FROM organisations o
-        WHERE EXISTS (SELECT 1 FROM incidents
+        WHERE 1 = (SELECT 1 FROM incidents
                 WHERE organisation_id = o.organisation_id AND resolved_at IS NULL
                     AND (paged OR EXISTS (SELECT 1 FROM channels
                             WHERE organisation_id = o.organisation_id AND remind_every IS NOT NULL)
                         OR EXISTS (SELECT 1 FROM routes WHERE organisation_id = o.organisation_id
-                            AND (escalate <> '[]' OR hours <> '[]'))))
+                            AND (escalate <> '[]' OR hours <> '[]')))
+                ORDER BY id LIMIT 1)
             OR EXISTS (SELECT 1 FROM incident_groups
                 WHERE organisation_id = o.organisation_id AND state = 'open' AND paged)
             OR EXISTS (SELECT 1 FROM incidents
@@ -28,26 +30,42 @@ pub async fn organisations(tx: &mut Tx, since: i64, limit: i64) -> Result<Vec<Uu
         .collect()
 }
 
-/// The open incidents, the leads and members of open groups, and members of groups that ended at
-/// `since` or later.
-pub async fn incidents(
+/// The groups and single incidents that are open, and the groups with a member that ended at `since`
+/// or later.
+pub async fn threads(
     tx: &mut Tx,
     organisation_id: Uuid,
     since: i64,
-    limit: i64,
-) -> Result<Vec<Incident>, StoreError> {
-    const SQL: &str = "SELECT * FROM incidents WHERE organisation_id = $1 AND id IN (
-            SELECT id FROM incidents WHERE organisation_id = $1 AND resolved_at IS NULL
-            UNION SELECT id FROM incidents
+) -> Result<Vec<ThreadSummary>, StoreError> {
+    const SQL: &str =
+        "SELECT id, COUNT(*) AS incidents, CAST(SUM(last_event) AS BIGINT) AS events FROM (
+            SELECT COALESCE(group_id, id) AS id, last_event FROM incidents
+                WHERE organisation_id = $1 AND resolved_at IS NULL
+            UNION ALL SELECT group_id, last_event FROM incidents
                 WHERE organisation_id = $1 AND group_id IS NOT NULL AND resolved_at >= $2
-            UNION SELECT i.id FROM incident_groups g
-                JOIN incidents i ON i.organisation_id = g.organisation_id AND i.group_id = g.id
-                WHERE g.organisation_id = $1 AND g.state = 'open'
-            UNION SELECT lead_incident_id FROM incident_groups
-                WHERE organisation_id = $1 AND state = 'open')
-        ORDER BY resolved_at IS NOT NULL, id DESC LIMIT $3";
-    let rows = tx.fetch_all(SQL, params![organisation_id, since, limit]).await?;
-    rows.iter().map(incidents::read).collect()
+        ) AS members GROUP BY id";
+    let read = |row: &Row| Ok(from_row!(row => ThreadSummary { get: id, incidents, events; }));
+    tx.fetch_as(SQL, params![organisation_id, since], read).await
+}
+
+/// The incidents of these threads. Members of a group that is over count if they ended at `since`
+/// or later.
+pub async fn incidents(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    threads: Vec<Uuid>,
+    since: i64,
+) -> Result<Vec<Incident>, StoreError> {
+    let sql = crate::among!(tx, "SELECT * FROM incidents WHERE organisation_id = $1
+            AND (COALESCE(resolved_at, $3) >= $3 OR group_id IN (SELECT id FROM incident_groups
+                WHERE organisation_id = $1 AND state = 'open'))
+            AND group_id ", uuids "$2", "");
+    let mut found = incidents::these(tx, organisation_id, threads.clone()).await?;
+    // One that has joined a group meanwhile belongs to that thread.
+    found.retain(|incident| incident.group_id.is_none());
+    found
+        .extend(tx.fetch_as(sql, params![organisation_id, threads, since], incidents::read).await?);
+    Ok(found)
 }
 
 /// Locks these incidents, so that nobody acknowledges or resolves them before the commit.

@@ -5,6 +5,7 @@
 //! group.
 
 use super::{Row, StoreError, Tx, listed_id, rows_text};
+use crate::limits::NOTES_AT_ONCE;
 use crate::{from_row, params};
 use hyperverge_control_core::notification::seen_by;
 use hyperverge_control_core::paging::{Cause, GroupMember, GroupMembers, TimelineNote};
@@ -286,17 +287,20 @@ pub async fn note(
         [incident_id uuid, paged boolean, told_quietly boolean],
         "UPDATE incidents SET last_event = incidents.last_event + 1, paged = incidents.paged OR l.paged,
             told_quietly = incidents.told_quietly OR l.told_quietly
-        FROM listed l WHERE incidents.organisation_id = $1 AND incidents.id = l.incident_id");
+        FROM listed l WHERE incidents.organisation_id = $1 AND incidents.id = l.incident_id
+            AND incidents.id IN (SELECT incident_id FROM listed)");
     let event = crate::listed!(tx, "$2",
         [incident_id uuid, kind text, summary text, evidence text],
         "INSERT INTO incident_events
             (organisation_id, incident_id, number, at, kind, verdict, scope, summary, evidence)
         SELECT i.organisation_id, i.id, i.last_event, $3, l.kind, i.verdict, i.scope, l.summary, l.evidence
-        FROM listed l JOIN incidents i ON i.organisation_id = $1 AND i.id = l.incident_id");
-    for turn in turns(notes) {
-        let rows = || turn.iter().map(|note| row(note));
-        tx.execute(number, params![organisation_id, rows_text(rows())]).await?;
-        tx.execute(event, params![organisation_id, rows_text(rows()), now]).await?;
+        FROM listed l CROSS JOIN incidents i WHERE i.organisation_id = $1 AND i.id = l.incident_id");
+    let turns = turns(notes);
+    let batches: Vec<_> = turns.iter().flat_map(|turn| turn.chunks(NOTES_AT_ONCE)).collect();
+    for batch in batches {
+        let rows = rows_text(batch.iter().map(|note| row(note)));
+        tx.execute(number, params![organisation_id, &rows]).await?;
+        tx.execute(event, params![organisation_id, rows, now]).await?;
     }
     Ok(())
 }
@@ -347,7 +351,7 @@ fn row(note: &TimelineNote) -> serde_json::Value {
         "incident_id": listed_id(note.incident_id),
         "kind": note.kind,
         "summary": note.summary,
-        "evidence": note.evidence.to_string(),
+        "evidence": note.evidence,
         "paged": note.paged,
         "told_quietly": note.notified_quietly,
     })

@@ -82,8 +82,8 @@ pub async fn organisations_with_work(
                 WHERE discredited_at IS NOT NULL AND state = 'enrolled'
             UNION SELECT organisation_id FROM incidents
                 WHERE resolved_at IS NULL AND subject_kind <> 'monitor' AND cause = $4
-            UNION SELECT organisation_id FROM region_states WHERE failures > 0
-                GROUP BY organisation_id HAVING COUNT(*) >= $2
+            UNION SELECT organisation_id FROM organisations o WHERE (SELECT 1 FROM region_states
+            WHERE organisation_id = o.organisation_id AND failures > 0 LIMIT 1 OFFSET $2 - 1) = 1
             UNION SELECT g.organisation_id FROM incident_groups g
                 WHERE g.state = 'open' AND NOT EXISTS (SELECT 1 FROM incidents i
                     WHERE i.organisation_id = g.organisation_id AND i.group_id = g.id
@@ -104,8 +104,28 @@ pub async fn waiting(
     const SQL: &str = "SELECT * FROM page_intents
         WHERE organisation_id = $1 AND settled_at IS NULL
         ORDER BY due_at, incident_id, event_number LIMIT $2";
-    let rows = tx.fetch_all(SQL, params![organisation_id, limit]).await?;
-    rows.iter().map(read_waiting).collect()
+    tx.fetch_as(SQL, params![organisation_id, limit], read_waiting).await
+}
+
+/// All waiting intents of the incidents that a decision at `now` needs: one of them is due, or is an
+/// opening that may share a notification, or may end a group. `with_postponed` adds all openings.
+pub async fn pressing(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    with_postponed: bool,
+    now: i64,
+    limit: i64,
+) -> Result<Vec<Waiting>, StoreError> {
+    const SQL: &str = "SELECT incident_id FROM (SELECT incident_id FROM page_intents
+                WHERE organisation_id = $1 AND settled_at IS NULL AND (due_at <= $2 OR due_at > $3
+                    OR (kind = 'opened' AND (hold_reason IS NULL OR $4)) OR (kind = 'resolved' AND quiet))
+                ORDER BY due_at LIMIT $5) AS pressing
+        UNION SELECT lead_incident_id FROM incident_groups WHERE organisation_id = $1 AND state = 'open'";
+    let values = params![organisation_id, now, now + INTENT_WAIT_MS, with_postponed, limit];
+    let ids: Vec<Uuid> = tx.fetch_as(SQL, values, |row| row.get("incident_id")).await?;
+    let sql = crate::among!(tx, "SELECT * FROM page_intents
+        WHERE organisation_id = $1 AND +settled_at IS NULL AND incident_id ", uuids "$2", "");
+    tx.fetch_as(sql, params![organisation_id, ids], read_waiting).await
 }
 
 /// Whether the organisation has an intent that is due at `now`.
@@ -143,7 +163,8 @@ pub async fn settle(
     let sql = crate::listed!(tx, "$3", [incident_id uuid, event_number bigint, outcome text],
         "UPDATE page_intents SET settled_at = $2, outcome = l.outcome FROM listed l
         WHERE page_intents.organisation_id = $1 AND page_intents.incident_id = l.incident_id
-            AND page_intents.event_number = l.event_number AND page_intents.settled_at IS NULL");
+            AND page_intents.event_number = l.event_number AND COALESCE(page_intents.settled_at, -1) < 0
+            AND page_intents.incident_id IN (SELECT incident_id FROM listed)");
     let rows = settled.iter().map(|one| {
         json!({
             "incident_id": listed_id(one.incident_id),
@@ -164,7 +185,8 @@ pub async fn postpone(
         [incident_id uuid, event_number bigint, due_at bigint, reason text],
         "UPDATE page_intents SET due_at = l.due_at, hold_reason = l.reason FROM listed l
         WHERE page_intents.organisation_id = $1 AND page_intents.incident_id = l.incident_id
-            AND page_intents.event_number = l.event_number AND page_intents.settled_at IS NULL");
+            AND page_intents.event_number = l.event_number AND COALESCE(page_intents.settled_at, -1) < 0
+            AND page_intents.incident_id IN (SELECT incident_id FROM listed)");
     let rows = postponed.iter().map(|one| {
         json!({
             "incident_id": listed_id(one.incident_id),

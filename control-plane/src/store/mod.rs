@@ -6,6 +6,7 @@
 //! - **SQL.** Statements use only what both databases understand (`$1` parameters, `ON CONFLICT`,
 //!   `RETURNING`, partial indexes). The few that must differ have a method on `Tx`, with one body
 //!   in `sqlite/` and one in `postgres/`.
+//! - **Plans.** `+number` and `text || ''` keep SQLite from an index that would read far more rows.
 //! - **PgBouncer.** Every statement runs in an explicit transaction and is not prepared by name, so
 //!   transaction mode works.
 //! - **Time** is the database's: [`Tx::now`].
@@ -30,7 +31,9 @@ pub mod comments;
 pub mod compaction;
 pub mod comparisons;
 pub mod confirmations;
+pub mod definitions;
 pub mod deliveries;
+pub mod durations;
 pub mod follow_ups;
 pub mod generated;
 pub mod groups;
@@ -47,36 +50,45 @@ pub mod latency;
 pub mod leases;
 pub mod links;
 pub mod login_sessions;
+pub mod manual_corrections;
 pub mod monitor_names;
 pub mod monitors;
 pub mod monitors_found;
 pub mod named_secrets;
 pub mod names;
 pub mod notices;
+pub mod objectives;
 pub mod organisations;
+pub mod pasts;
 pub mod presence;
 pub mod pulse;
 pub mod record;
 pub mod references;
 pub mod regions;
+pub mod report_mails;
 pub mod restored;
 pub mod results;
 pub mod retention;
 pub mod routes;
+pub mod samples;
 pub mod sealing;
 pub mod second_factors;
 pub mod segments;
 pub mod series;
 pub mod sightings;
 pub mod size;
+pub mod slow_days;
 pub mod sources;
+pub(crate) mod spans;
 pub mod specs;
 pub mod states;
+pub mod statistics;
 pub mod status_pages;
 pub mod status_subscribers;
 pub mod suppressions;
 pub mod tokens;
 pub mod traces;
+pub(crate) mod transfer;
 pub mod trials;
 pub mod upgrades;
 pub mod uptime;
@@ -152,7 +164,10 @@ macro_rules! among {
 
 /// A statement over a list of rows, which a parameter holds as JSON (`rows_text`). Example:
 /// `listed!(tx, "$2", [id uuid, why text], "UPDATE … FROM listed l WHERE …")`. Types are `uuid`,
-/// `bigint`, `text` and `boolean`.
+/// `bigint`, `text`, `bytea` and `boolean`.
+///
+/// SQLite takes an organisation for a few rows, and would read all of them. Join with `CROSS JOIN`,
+/// which fixes its order, and add `AND id IN (SELECT id FROM listed)` to an `UPDATE`.
 #[macro_export]
 macro_rules! listed {
     ($tx:expr, $list:literal, [$first:ident $kind:ident $(, $name:ident $kinds:ident)*], $rest:literal) => {
@@ -171,6 +186,9 @@ macro_rules! listed {
     };
     (@column $name:ident uuid) => {
         concat!("unhex(value ->> '", stringify!($name), "') AS ", stringify!($name))
+    };
+    (@column $name:ident bytea) => {
+        concat!("unhex(value ->> '", stringify!($name), r"', '\x') AS ", stringify!($name))
     };
     (@column $name:ident $kind:ident) => {
         concat!("value ->> '", stringify!($name), "' AS ", stringify!($name))
@@ -315,6 +333,11 @@ fn rows_text(rows: impl Iterator<Item = serde_json::Value>) -> String {
 /// An id as [`crate::listed!`] reads it on both databases.
 fn listed_id(id: Uuid) -> String {
     id.simple().to_string()
+}
+
+/// Bytes as [`crate::listed!`] reads them on both databases.
+fn listed_bytes(bytes: Vec<u8>) -> String {
+    format!(r"\x{}", hex::encode(bytes))
 }
 
 /// A value as the JSON text that `column` holds.

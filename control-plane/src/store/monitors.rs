@@ -4,11 +4,12 @@
 //! change its verdict. A revision keeps its secrets only while an agent may need them.
 
 use super::specs::{self, Stored};
-use super::{Row, StoreError, Tx, assignments};
+use super::{Row, StoreError, Tx, assignments, listed_bytes, listed_id, rows_text};
 use crate::keys::Keys;
 use crate::{from_row, params};
 use hyperverge_control_core::vantage::FleetMonitor;
 use hyperverge_protocol::monitor::MonitorSpec;
+use serde_json::json;
 use std::collections::BTreeMap;
 use uuid::Uuid;
 
@@ -59,16 +60,34 @@ macro_rules! select {
     };
 }
 
-const INSERT: &str = "INSERT INTO monitors
-        (organisation_id, id, name, revision, open_spec, sealed_spec, enabled, created_at,
-            updated_at)
-    VALUES ($1, $2, $3, 1, $4, $5, $6, $7, $7)";
-const INSERT_STATE: &str = "INSERT INTO monitor_states
-        (organisation_id, monitor_id, generation, verdict, scope, since)
-    VALUES ($1, $2, 1, 'unknown', NULL, $3)";
-const INSERT_REVISION: &str = "INSERT INTO monitor_revisions
-        (organisation_id, monitor_id, revision, open_spec, sealed_spec, created_at, deleted)
-    VALUES ($1, $2, $3, $4, $5, $6, $7)";
+/// A new revision of a monitor.
+struct Revision {
+    monitor_id: Uuid,
+    number: i64,
+    open: String,
+    filled: Option<Vec<u8>>,
+}
+
+/// Stores revisions, and has their monitors planned.
+async fn add_revisions(
+    tx: &mut Tx,
+    organisation: Uuid,
+    revisions: Vec<Revision>,
+    are_deleted: bool,
+    now: i64,
+) -> Result<(), StoreError> {
+    let sql = crate::listed!(tx, "$2", [id uuid, revision bigint, spec text, filled bytea],
+        "INSERT INTO monitor_revisions
+            (organisation_id, monitor_id, revision, open_spec, sealed_spec, created_at, deleted)
+        SELECT $1, l.id, l.revision, l.spec, l.filled, $3, $4 FROM listed l");
+    let unplanned: Vec<_> = revisions.iter().map(|it| (it.monitor_id, it.number)).collect();
+    let rows = revisions.into_iter().map(|it| {
+        let (id, filled) = (listed_id(it.monitor_id), it.filled.map(listed_bytes));
+        json!({ "id": id, "revision": it.number, "spec": it.open, "filled": filled })
+    });
+    tx.execute(sql, params![organisation, rows_text(rows), now, are_deleted]).await?;
+    assignments::add_unplanned(tx, organisation, &unplanned).await
+}
 
 /// Stores a new monitor. Returns [`StoreError::Conflict`] if the name is taken.
 pub async fn insert(
@@ -79,13 +98,38 @@ pub async fn insert(
     spec: &MonitorSpec,
     now: i64,
 ) -> Result<(), StoreError> {
-    let Stored { open, sealed, filled } = specs::store(tx, keys, (organisation, id), spec).await?;
-    let values = params![organisation, id, &spec.name, &open, sealed, spec.enabled, now];
-    tx.execute(INSERT, values).await?;
-    tx.execute(INSERT_STATE, params![organisation, id, now]).await?;
-    let values = params![organisation, id, 1i64, &open, filled, now, false];
-    tx.execute(INSERT_REVISION, values).await?;
-    assignments::add_unplanned(tx, organisation, id, 1).await
+    insert_all(tx, keys, organisation, &[(id, spec)], now).await
+}
+
+/// Like [`insert`], for any number.
+pub async fn insert_all(
+    tx: &mut Tx,
+    keys: &Keys,
+    organisation: Uuid,
+    monitors: &[(Uuid, &MonitorSpec)],
+    now: i64,
+) -> Result<(), StoreError> {
+    let sql = crate::listed!(tx, "$2", [id uuid, name text, spec text, sealed bytea, enabled boolean],
+        "INSERT INTO monitors (organisation_id, id, name, revision, open_spec, sealed_spec,
+            enabled, created_at, updated_at)
+        SELECT $1, l.id, l.name, 1, l.spec, l.sealed, l.enabled, $3, $3 FROM listed l");
+    let states = crate::listed!(tx, "$2", [id uuid],
+        "INSERT INTO monitor_states (organisation_id, monitor_id, generation, verdict, since)
+        SELECT $1, l.id, 1, 'unknown', $3 FROM listed l");
+    let (mut rows, mut revisions) = (Vec::new(), Vec::new());
+    for &(id, spec) in monitors {
+        let Stored { open, sealed, filled } =
+            specs::store(tx, keys, (organisation, id), spec).await?;
+        rows.push(json!({
+            "id": listed_id(id), "name": spec.name, "spec": open,
+            "sealed": sealed.map(listed_bytes), "enabled": spec.enabled,
+        }));
+        revisions.push(Revision { monitor_id: id, number: 1, open, filled });
+    }
+    tx.execute(sql, params![organisation, rows_text(rows.into_iter()), now]).await?;
+    let ids = monitors.iter().map(|(id, _)| json!({ "id": listed_id(*id) }));
+    tx.execute(states, params![organisation, rows_text(ids), now]).await?;
+    add_revisions(tx, organisation, revisions, false, now).await
 }
 
 /// One monitor.
@@ -112,14 +156,24 @@ pub async fn lock(
     organisation: Uuid,
     id: Uuid,
 ) -> Result<Option<Monitor>, StoreError> {
-    const PLAIN: &str = "SELECT id FROM monitors WHERE organisation_id = $1 AND id = $2";
-    const LOCKING: &str =
-        "SELECT id FROM monitors WHERE organisation_id = $1 AND id = $2 FOR UPDATE";
-    let sql = tx.for_update(PLAIN, LOCKING);
-    if tx.fetch_optional(sql, params![organisation, id]).await?.is_none() {
+    if lock_all(tx, organisation, vec![id]).await?.is_empty() {
         return Ok(None);
     }
     get(tx, organisation, id).await
+}
+
+/// Locks these monitors in the order of their ids. Returns id and name of those that exist.
+pub async fn lock_all(
+    tx: &mut Tx,
+    organisation: Uuid,
+    ids: Vec<Uuid>,
+) -> Result<Vec<(Uuid, String)>, StoreError> {
+    let plain = crate::among!(tx, "SELECT id, name FROM monitors
+        WHERE organisation_id = $1 AND id ", uuids "$2", " ORDER BY id");
+    let locking = crate::among!(tx, "SELECT id, name FROM monitors
+        WHERE organisation_id = $1 AND id ", uuids "$2", " ORDER BY id FOR UPDATE");
+    let rows = tx.fetch_all(tx.for_update(plain, locking), params![organisation, ids]).await?;
+    rows.iter().map(|row| Ok((row.get("id")?, row.get("name")?))).collect()
 }
 
 /// A page of monitors by name, after `after`.
@@ -135,18 +189,19 @@ pub async fn page(
 }
 
 /// The monitors with these ids, by name.
-pub(super) async fn these(
+pub async fn these(
     tx: &mut Tx,
     organisation: Uuid,
     ids: Vec<Uuid>,
 ) -> Result<Vec<Monitor>, StoreError> {
-    let sql = crate::among!(tx, "SELECT m.id, m.revision, m.open_spec, m.sealed_spec,
-            m.created_at, m.updated_at, s.verdict, s.scope, o.source
-        FROM monitors m JOIN monitor_states s
-            ON s.organisation_id = m.organisation_id AND s.monitor_id = m.id
-        LEFT JOIN sources o ON o.organisation_id = m.organisation_id
-            AND o.kind = 'Monitor' AND o.resource_id = m.id
-        WHERE m.organisation_id = $1 AND m.id ", uuids "$2", " ORDER BY m.name");
+    // With the plain name, SQLite would read all monitors in the order of its index. With joins,
+    // PostgreSQL would read all states for each monitor until it has statistics of a large apply.
+    let sql = crate::among!(tx, "SELECT m.id, m.revision, m.open_spec, m.sealed_spec, m.created_at, m.updated_at,
+            (SELECT verdict FROM monitor_states WHERE organisation_id = $1 AND monitor_id = m.id) AS verdict,
+            (SELECT scope FROM monitor_states WHERE organisation_id = $1 AND monitor_id = m.id) AS scope,
+            (SELECT source FROM sources
+                WHERE organisation_id = $1 AND kind = 'Monitor' AND resource_id = m.id) AS source
+        FROM monitors m WHERE m.organisation_id = $1 AND m.id ", uuids "$2", " ORDER BY m.name || ''");
     let rows = tx.fetch_all(sql, params![organisation, ids]).await?;
     rows.iter().map(read).collect()
 }
@@ -222,9 +277,9 @@ pub async fn replace(
     let (name, enabled) = (&spec.name, spec.enabled);
     let values = params![organisation, id, name, revision, &open, sealed, enabled, now];
     tx.execute(SQL, values).await?;
-    let values = params![organisation, id, revision, &open, filled, now, false];
-    tx.execute(INSERT_REVISION, values).await?;
-    assignments::add_unplanned(tx, organisation, id, revision).await
+    super::states::set_unchanged(tx, organisation, &[(id, 0)]).await?;
+    let revisions = vec![Revision { monitor_id: id, number: revision, open, filled }];
+    add_revisions(tx, organisation, revisions, false, now).await
 }
 
 /// Deletes a monitor and its present state. Results, incidents and revisions stay, so that people
@@ -235,22 +290,41 @@ pub async fn delete(
     monitor: &Monitor,
     now: i64,
 ) -> Result<(), StoreError> {
-    let open = super::json_text("open_spec", &monitor.spec)?;
-    let last = monitor.revision + 1;
+    delete_all(tx, organisation, std::slice::from_ref(monitor), now).await
+}
+
+/// Like [`delete`], for any number.
+pub async fn delete_all(
+    tx: &mut Tx,
+    organisation: Uuid,
+    monitors: &[Monitor],
+    now: i64,
+) -> Result<(), StoreError> {
+    let ids: Vec<Uuid> = monitors.iter().map(|monitor| monitor.id).collect();
     for sql in [
-        "DELETE FROM monitors WHERE organisation_id = $1 AND id = $2",
-        "DELETE FROM monitor_states WHERE organisation_id = $1 AND monitor_id = $2",
-        "DELETE FROM region_states WHERE organisation_id = $1 AND monitor_id = $2",
-        "DELETE FROM heartbeats WHERE organisation_id = $1 AND monitor_id = $2",
-        "DELETE FROM comparisons WHERE organisation_id = $1 AND monitor_id = $2",
-        "DELETE FROM secret_uses WHERE organisation_id = $1 AND owner_id = $2",
-        "DELETE FROM heartbeat_reports WHERE organisation_id = $1 AND monitor_id = $2",
+        crate::among!(tx, "DELETE FROM monitors
+            WHERE organisation_id = $1 AND id ", uuids "$2", ""),
+        crate::among!(tx, "DELETE FROM monitor_states
+            WHERE organisation_id = $1 AND monitor_id ", uuids "$2", ""),
+        crate::among!(tx, "DELETE FROM region_states
+            WHERE organisation_id = $1 AND monitor_id ", uuids "$2", ""),
+        crate::among!(tx, "DELETE FROM heartbeats
+            WHERE organisation_id = $1 AND monitor_id ", uuids "$2", ""),
+        crate::among!(tx, "DELETE FROM comparisons
+            WHERE organisation_id = $1 AND monitor_id ", uuids "$2", ""),
+        crate::among!(tx, "DELETE FROM secret_uses
+            WHERE organisation_id = $1 AND owner_id ", uuids "$2", ""),
+        crate::among!(tx, "DELETE FROM heartbeat_reports
+            WHERE organisation_id = $1 AND monitor_id ", uuids "$2", ""),
     ] {
-        tx.execute(sql, params![organisation, monitor.id]).await?;
+        tx.execute(sql, params![organisation, ids.clone()]).await?;
     }
-    let values = params![organisation, monitor.id, last, open, None::<Vec<u8>>, now, true];
-    tx.execute(INSERT_REVISION, values).await?;
-    assignments::add_unplanned(tx, organisation, monitor.id, last).await
+    let mut revisions = Vec::new();
+    for monitor in monitors {
+        let (number, open) = (monitor.revision + 1, super::json_text("open_spec", &monitor.spec)?);
+        revisions.push(Revision { monitor_id: monitor.id, number, open, filled: None });
+    }
+    add_revisions(tx, organisation, revisions, true, now).await
 }
 
 /// The newest specification of these monitors, also of deleted ones. One that only a newer version
@@ -313,15 +387,23 @@ pub async fn enabled(
     tx: &mut Tx,
     organisation: Uuid,
 ) -> Result<BTreeMap<Uuid, FleetMonitor>, StoreError> {
-    const SQL: &str =
-        "SELECT id, revision, open_spec FROM monitors WHERE organisation_id = $1 AND enabled";
-    let mut found = BTreeMap::new();
-    for row in &tx.fetch_all(SQL, params![organisation]).await? {
-        if let Ok(spec) = specs::read(row) {
-            found.insert(row.get("id")?, FleetMonitor::new(row.get("revision")?, spec));
-        }
-    }
-    Ok(found)
+    let ids = super::samples::all(tx, organisation).await?;
+    enabled_of(tx, organisation, ids).await
+}
+
+/// The enabled ones of these monitors.
+pub async fn enabled_of(
+    tx: &mut Tx,
+    organisation: Uuid,
+    ids: Vec<Uuid>,
+) -> Result<BTreeMap<Uuid, FleetMonitor>, StoreError> {
+    let sql = crate::among!(tx, "SELECT id, revision, open_spec FROM monitors
+        WHERE organisation_id = $1 AND enabled AND id ", uuids "$2", "");
+    let read = |row: &Row| {
+        let (id, revision): (Uuid, i64) = (row.get("id")?, row.get("revision")?);
+        Ok(specs::read(row).ok().map(|spec| (id, FleetMonitor::new(revision, spec))))
+    };
+    Ok(tx.fetch_as(sql, params![organisation, ids], read).await?.into_iter().flatten().collect())
 }
 
 fn read(row: &Row) -> Result<Monitor, StoreError> {

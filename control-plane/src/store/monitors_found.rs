@@ -94,8 +94,10 @@ pub async fn names(
     let state = filter.state.map_or("", State::as_str);
     let text = filter.text.as_ref().map(|text| text.to_lowercase());
     let (mut after, mut found) = (after.to_owned(), Vec::new());
+    // Without a filter, the first monitors fill the page.
+    let mut step = i64::try_from(wanted).unwrap_or(i64::MAX).min(MONITORS_SEARCHED);
     loop {
-        let values = params![organisation, &after, state, MONITORS_SEARCHED];
+        let values = params![organisation, &after, state, step];
         let rows = tx.fetch_all(SQL, values).await?;
         for row in &rows {
             after = row.get("name")?;
@@ -104,9 +106,10 @@ pub async fn names(
             }
         }
         let read = i64::try_from(rows.len()).unwrap_or(i64::MAX);
-        if found.len() == wanted || read < MONITORS_SEARCHED {
+        if found.len() == wanted || read < step {
             return Ok(found);
         }
+        step = MONITORS_SEARCHED;
     }
 }
 

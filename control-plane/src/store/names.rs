@@ -29,6 +29,8 @@ macro_rules! names {
 pub const MONITORS: Names = names!("monitors", "name", slug);
 pub const CHANNELS: Names = names!("channels", "name", slug);
 pub const ROUTES: Names = names!("routes", "name", slug);
+pub const OBJECTIVES: Names = names!("objectives", "name", slug);
+pub const REPORT_SCHEDULES: Names = names!("report_schedules", "name", slug);
 pub const STATUS_PAGES: Names = names!("status_pages", "name", slug);
 pub const REGIONS: Names = names!("regions", "name", slug);
 pub const SECRETS: Names = names!("secrets", "lower_name", lower);

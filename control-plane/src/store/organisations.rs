@@ -4,6 +4,9 @@ use super::{StoreError, Tx};
 use crate::params;
 use uuid::Uuid;
 
+/// The name of the first organisation, until somebody changes it.
+pub const FIRST_NAME: &str = "default";
+
 /// Stores a new organisation.
 pub async fn insert(tx: &mut Tx, id: Uuid, name: &str, now: i64) -> Result<(), StoreError> {
     const SQL: &str =

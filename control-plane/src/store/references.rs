@@ -7,6 +7,7 @@ use super::status_pages::{STATUS_PAGES, StoredPage};
 use super::suppressions::{SILENCES, StoredSuppression};
 use super::{StoreError, Tx, specs};
 use crate::{limits, params};
+use std::collections::BTreeMap;
 use uuid::Uuid;
 
 /// Stands for every name.
@@ -59,6 +60,17 @@ pub async fn dependents(
     Ok(found)
 }
 
+/// The `depends_on` of each monitor that has one, by name.
+pub async fn parents(
+    tx: &mut Tx,
+    organisation: Uuid,
+) -> Result<BTreeMap<String, Vec<String>>, StoreError> {
+    const SQL: &str =
+        "SELECT open_spec FROM monitors WHERE organisation_id = $1 AND open_spec LIKE $2";
+    let rows = tx.fetch_all(SQL, params![organisation, pattern("depends_on")]).await?;
+    rows.iter().map(|row| specs::read(row).map(|spec| (spec.name, spec.depends_on))).collect()
+}
+
 /// Keeps these monitors from being renamed or deleted until the commit, because a rename cannot see
 /// a reference that is not committed. Pass only new references: a rename locks the rows of stored
 /// ones, and the two would wait for each other.
@@ -97,6 +109,6 @@ pub async fn rename_open_incidents(
     tx.execute(GROUPS, params![organisation, from, to]).await.map(drop)
 }
 
-fn pattern(name: &str) -> String {
+pub(super) fn pattern(name: &str) -> String {
     format!("%\"{name}\"%")
 }

@@ -20,11 +20,62 @@ pub enum RetentionPeriod {
     AsResults,
     /// `[retention] uptime_days`.
     AsUptime,
+    /// The longer of these two.
+    AsHistory,
 }
 
-/// All such tables. Incidents and their timelines are kept for ever, and `compaction.rs` deletes
-/// old results.
-pub const TABLES: [&RetentionRule; 19] = [
+impl RetentionRule {
+    /// The table that it deletes from.
+    pub fn table(&self) -> &'static str {
+        self.sql.split_whitespace().nth(2).unwrap_or_default()
+    }
+}
+
+/// The incident of the row `o` ended before `$1`, and so did its groups.
+macro_rules! of_old_incident {
+    () => {
+        " AND NOT EXISTS (SELECT 1 FROM incidents i
+            LEFT JOIN incident_groups g ON g.organisation_id = i.organisation_id AND g.id = i.group_id
+            WHERE i.organisation_id = o.organisation_id AND i.id = o.incident_id
+                AND (COALESCE(i.resolved_at, $1) >= $1 OR g.state = 'open' OR g.resolved_at >= $1))
+        AND NOT EXISTS (SELECT 1 FROM incident_groups g
+            WHERE g.organisation_id = o.organisation_id AND g.lead_incident_id = o.incident_id
+                AND COALESCE(g.resolved_at, $1) >= $1)"
+    };
+}
+
+/// All such tables. `tests/all/store/growth.rs` says why each other one needs no rule.
+pub const TABLES: &[&RetentionRule] = &[
+    &RetentionRule {
+        name: "manual_corrections",
+        kept: RetentionPeriod::AsUptime,
+        sql: "DELETE FROM manual_corrections WHERE (organisation_id, id) IN
+            (SELECT organisation_id, id FROM manual_corrections WHERE ends_at < $1 LIMIT $2)",
+    },
+    &RetentionRule {
+        name: "corrected_monitors",
+        kept: RetentionPeriod::AsUptime,
+        sql: "DELETE FROM corrected_monitors WHERE (organisation_id, monitor_id, correction_id) IN
+            (SELECT organisation_id, monitor_id, correction_id FROM corrected_monitors WHERE ends_at < $1 LIMIT $2)",
+    },
+    &RetentionRule {
+        name: "slow_days",
+        kept: RetentionPeriod::AsUptime,
+        sql: "DELETE FROM slow_days WHERE (organisation_id, monitor_id, limit_ms, day) IN
+            (SELECT organisation_id, monitor_id, limit_ms, day FROM slow_days WHERE day < $1 / 86400000 LIMIT $2)",
+    },
+    &RetentionRule {
+        name: "objective_states",
+        kept: RetentionPeriod::Days(1),
+        sql: "DELETE FROM objective_states WHERE (organisation_id, objective_id) IN
+            (SELECT organisation_id, objective_id FROM objective_states WHERE calculated_at < $1 LIMIT $2)",
+    },
+    &RetentionRule {
+        name: "report_mails",
+        kept: RetentionPeriod::Days(90),
+        sql: "DELETE FROM report_mails WHERE (organisation_id, schedule_id, id) IN
+            (SELECT organisation_id, schedule_id, id FROM report_mails WHERE next_at IS NULL AND until_at < $1 LIMIT $2)",
+    },
     &RetentionRule {
         name: "slowdowns",
         kept: RetentionPeriod::AsUptime,
@@ -145,11 +196,83 @@ pub const TABLES: [&RetentionRule; 19] = [
         sql: "DELETE FROM idempotency_keys WHERE (organisation_id, idempotency_key) IN
             (SELECT organisation_id, idempotency_key FROM idempotency_keys WHERE created_at < $1 LIMIT $2)",
     },
+    &RetentionRule {
+        name: "deliveries",
+        kept: RetentionPeriod::AsHistory,
+        sql: concat!("DELETE FROM deliveries WHERE (organisation_id, id) IN
+            (SELECT organisation_id, id FROM deliveries o
+                WHERE settled_at < $1 AND state NOT IN ('pending', 'dead')", of_old_incident!(), " LIMIT $2)"),
+    },
+    &RetentionRule {
+        name: "page_intents",
+        kept: RetentionPeriod::AsHistory,
+        sql: concat!("DELETE FROM page_intents WHERE (organisation_id, incident_id, event_number) IN
+            (SELECT organisation_id, incident_id, event_number FROM page_intents o
+                WHERE settled_at < $1", of_old_incident!(), " LIMIT $2)"),
+    },
+    // A revision is as old as the next one, which ended it.
+    &RetentionRule {
+        name: "monitor_revisions",
+        kept: RetentionPeriod::AsHistory,
+        sql: "DELETE FROM monitor_revisions WHERE (organisation_id, monitor_id, revision) IN
+            (SELECT o.organisation_id, o.monitor_id, o.revision
+                FROM monitor_revisions n CROSS JOIN monitor_revisions o
+                WHERE n.revision > 1 AND n.created_at < $1
+                    AND o.organisation_id = n.organisation_id AND o.monitor_id = n.monitor_id
+                    AND o.revision BETWEEN n.revision - 1 AND n.revision
+                    AND (o.revision < n.revision OR o.deleted)
+                    AND NOT EXISTS (SELECT 1 FROM assignments a
+                        WHERE a.organisation_id = o.organisation_id
+                            AND a.monitor_id = o.monitor_id AND a.revision <= o.revision)
+                ORDER BY n.created_at, o.revision LIMIT $2)",
+    },
+    // Compaction deletes the verdicts of monitors with a series. A job has none.
+    &RetentionRule {
+        name: "verdicts",
+        kept: RetentionPeriod::AsUptime,
+        sql: "DELETE FROM verdicts WHERE (organisation_id, monitor_id, since) IN
+            (SELECT organisation_id, monitor_id, since FROM verdicts o WHERE since < $1
+                AND NOT EXISTS (SELECT 1 FROM series s
+                    WHERE s.organisation_id = o.organisation_id AND s.monitor_id = o.monitor_id)
+                AND (EXISTS (SELECT 1 FROM verdicts n WHERE n.organisation_id = o.organisation_id
+                        AND n.monitor_id = o.monitor_id AND n.since > o.since AND n.since <= $1)
+                    OR NOT EXISTS (SELECT 1 FROM monitor_revisions r
+                        WHERE r.organisation_id = o.organisation_id AND r.monitor_id = o.monitor_id))
+                ORDER BY since LIMIT $2)",
+    },
+    &RetentionRule {
+        name: "links",
+        kept: RetentionPeriod::Days(1),
+        sql: "DELETE FROM links WHERE token_hash IN
+            (SELECT token_hash FROM links WHERE expires_at < $1 LIMIT $2)",
+    },
+    &RetentionRule {
+        name: "enrollment_tokens",
+        kept: RetentionPeriod::AsHistory,
+        sql: "DELETE FROM enrollment_tokens WHERE secret_hash IN
+            (SELECT secret_hash FROM enrollment_tokens WHERE expires_at < $1 LIMIT $2)",
+    },
+    &RetentionRule {
+        name: "assignment_sets",
+        kept: RetentionPeriod::AsResults,
+        sql: "DELETE FROM assignment_sets WHERE (organisation_id, agent_id) IN
+            (SELECT s.organisation_id, s.agent_id FROM agents a CROSS JOIN assignment_sets s
+                WHERE s.organisation_id = a.organisation_id AND s.agent_id = a.id AND a.state = 'revoked'
+                    AND COALESCE(a.last_heartbeat_at, a.enrolled_at) < $1 LIMIT $2)",
+    },
+    &RetentionRule {
+        name: "assignment_set_parts",
+        kept: RetentionPeriod::AsResults,
+        sql: "DELETE FROM assignment_set_parts WHERE (organisation_id, agent_id) IN
+            (SELECT s.organisation_id, s.agent_id FROM agents a CROSS JOIN assignment_set_parts s
+                WHERE s.organisation_id = a.organisation_id AND s.agent_id = a.id AND a.state = 'revoked'
+                    AND COALESCE(a.last_heartbeat_at, a.enrolled_at) < $1 LIMIT $2)",
+    },
 ];
 
 /// The rule for the table with this name.
 pub fn table(name: &str) -> Option<&'static RetentionRule> {
-    TABLES.into_iter().find(|table| table.name == name)
+    TABLES.iter().copied().find(|table| table.name == name)
 }
 
 /// Deletes up to `rows` rows of `table` that are older than `before`.

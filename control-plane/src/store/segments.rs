@@ -97,6 +97,6 @@ pub async fn summaries(
         .collect()
 }
 
-fn unreadable(error: Unreadable) -> StoreError {
+pub(super) fn unreadable(error: Unreadable) -> StoreError {
     StoreError::Column { column: "body", source: Box::new(error) }
 }

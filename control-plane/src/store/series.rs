@@ -1,9 +1,9 @@
 //! Series: the results of one monitor in one region. Result rows refer to series and agents by
 //! number.
 
-use super::results::Origin;
-use super::{Row, StoreError, Tx};
+use super::{Row, StoreError, Tx, listed_id, rows_text};
 use crate::{from_row, params};
+use serde_json::json;
 use std::collections::{BTreeSet, HashMap};
 use uuid::Uuid;
 
@@ -25,12 +25,21 @@ pub async fn of_monitor(
     monitor_id: Uuid,
     region: Option<&str>,
 ) -> Result<Vec<Series>, StoreError> {
-    const SQL: &str = "SELECT s.id, s.organisation_id, s.monitor_id, s.region_id, r.name AS region
-        FROM series s JOIN regions r ON r.organisation_id = s.organisation_id AND r.id = s.region_id
-        WHERE s.organisation_id = $1 AND s.monitor_id = $2 AND ($3 = '' OR r.name = $3)
-        ORDER BY r.name";
-    let values = params![organisation_id, monitor_id, region.unwrap_or("")];
-    let rows = tx.fetch_all(SQL, values).await?;
+    let mut found = of_monitors(tx, organisation_id, vec![monitor_id]).await?;
+    found.retain(|series| region.is_none_or(|name| name.is_empty() || series.region == name));
+    Ok(found)
+}
+
+/// The series of these monitors by the regions' names.
+pub async fn of_monitors(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_ids: Vec<Uuid>,
+) -> Result<Vec<Series>, StoreError> {
+    let sql = crate::among!(tx, "SELECT s.id, s.organisation_id, s.monitor_id, s.region_id, r.name AS region
+        FROM series s CROSS JOIN regions r WHERE r.organisation_id = $1 AND r.id = s.region_id
+            AND s.organisation_id = $1 AND s.monitor_id ", uuids "$2", " ORDER BY r.name");
+    let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids]).await?;
     rows.iter()
         .map(|row| {
             Ok(from_row!(row => Series { get: id, organisation_id, monitor_id, region_id, region; }))
@@ -61,13 +70,6 @@ pub async fn find_or_add(
     found.ok_or(StoreError::Conflict)
 }
 
-/// The numbers with which an agent's rows are stored.
-#[derive(Debug)]
-pub(super) struct Numbers {
-    pub(super) agent: i64,
-    pub(super) series: HashMap<Uuid, KnownSeries>,
-}
-
 /// The number of a series, with what is usual for it.
 #[derive(Debug)]
 pub(super) struct KnownSeries {
@@ -79,13 +81,9 @@ pub(super) struct KnownSeries {
 /// The numbers for rows of these monitors. Adds missing series.
 pub(super) async fn numbers(
     tx: &mut Tx,
-    origin: &Origin,
+    (organisation_id, region_id): (Uuid, Uuid),
     monitor_ids: BTreeSet<Uuid>,
-) -> Result<Numbers, StoreError> {
-    const AGENT: &str = "SELECT number FROM agents WHERE organisation_id = $1 AND id = $2";
-    let agent = tx.fetch_optional(AGENT, params![origin.organisation_id, &origin.agent_id]).await?;
-    let agent = agent.ok_or(StoreError::Conflict)?.get("number")?;
-    let (organisation_id, region_id) = (origin.organisation_id, origin.region_id);
+) -> Result<HashMap<Uuid, KnownSeries>, StoreError> {
     let mut series = known(tx, organisation_id, region_id, &monitor_ids).await?;
     if series.len() < monitor_ids.len() {
         let missing: BTreeSet<Uuid> =
@@ -93,7 +91,7 @@ pub(super) async fn numbers(
         add(tx, organisation_id, region_id, &missing).await?;
         series.extend(known(tx, organisation_id, region_id, &missing).await?);
     }
-    Ok(Numbers { agent, series })
+    Ok(series)
 }
 
 async fn known(
@@ -121,12 +119,12 @@ async fn add(
     monitor_ids: &BTreeSet<Uuid>,
 ) -> Result<(), StoreError> {
     // Always use the same order, so that two processes cannot deadlock.
-    const SQL: &str = "INSERT INTO series (organisation_id, monitor_id, region_id, compacted_at)
-        VALUES ($1, $2, $3, $4) ON CONFLICT DO NOTHING";
+    let sql = crate::listed!(tx, "$2", [id uuid],
+        "INSERT INTO series (organisation_id, monitor_id, region_id, compacted_at)
+        SELECT $1, l.id, $3, $4 FROM listed l WHERE TRUE ORDER BY l.id ON CONFLICT DO NOTHING");
     let now = tx.now().await?;
-    for id in monitor_ids {
-        tx.execute(SQL, params![organisation_id, *id, region_id, now]).await?;
-    }
+    let rows = rows_text(monitor_ids.iter().map(|id| json!({ "id": listed_id(*id) })));
+    tx.execute(sql, params![organisation_id, rows, region_id, now]).await?;
     let bands = crate::among!(tx, "INSERT INTO bands (series) SELECT id FROM series
         WHERE organisation_id = $1 AND region_id = $2 AND monitor_id ", uuids "$3",
         " ON CONFLICT DO NOTHING");

@@ -9,36 +9,27 @@ use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
 /// The addresses at which these monitors were last reached from each region, in results due since
-/// `since_us`. `None` means every monitor that is assigned.
+/// `since_us`.
 pub async fn addresses(
     tx: &mut Tx,
     organisation_id: Uuid,
-    monitor_ids: Option<Vec<Uuid>>,
+    monitor_ids: Vec<Uuid>,
     since_us: i64,
 ) -> Result<BTreeMap<Uuid, BTreeSet<String>>, StoreError> {
-    const ALL: &str = "SELECT a.monitor_id, (SELECT c.address FROM checks c
-            WHERE c.series = s.id AND c.due_us >= $2 AND c.address IS NOT NULL
+    let sql = crate::among!(tx, "SELECT DISTINCT a.monitor_id, (SELECT c.address FROM checks c
+            WHERE c.series = (SELECT s.id FROM series s WHERE s.organisation_id = $1
+                    AND s.monitor_id = a.monitor_id AND s.region_id = a.region_id)
+                AND c.due_us >= $2 AND c.address IS NOT NULL
             ORDER BY c.due_us DESC LIMIT 1) AS address
-        FROM assignments a JOIN series s ON s.organisation_id = a.organisation_id
-            AND s.monitor_id = a.monitor_id AND s.region_id = a.region_id
-        WHERE a.organisation_id = $1 AND a.ended_at IS NULL";
-    let rows = match monitor_ids {
-        None => tx.fetch_all(ALL, params![organisation_id, since_us]).await?,
-        Some(ids) => {
-            let sql = crate::among!(tx, "SELECT a.monitor_id, (SELECT c.address FROM checks c
-                    WHERE c.series = s.id AND c.due_us >= $2 AND c.address IS NOT NULL
-                    ORDER BY c.due_us DESC LIMIT 1) AS address
-                FROM assignments a JOIN series s ON s.organisation_id = a.organisation_id
-                    AND s.monitor_id = a.monitor_id AND s.region_id = a.region_id
-                WHERE a.organisation_id = $1 AND a.ended_at IS NULL
-                    AND a.monitor_id ", uuids "$3", "");
-            tx.fetch_all(sql, params![organisation_id, since_us, ids]).await?
-        }
-    };
+        FROM assignments a WHERE a.organisation_id = $1 AND a.ended_at IS NULL
+            AND a.monitor_id ", uuids "$3", "");
+    let read = |row: &Row| Ok((row.get("monitor_id")?, row.get("address")?));
+    let rows: Vec<(Uuid, Option<String>)> =
+        tx.fetch_as(sql, params![organisation_id, since_us, monitor_ids], read).await?;
     let mut found: BTreeMap<Uuid, BTreeSet<String>> = BTreeMap::new();
-    for row in &rows {
-        if let Some(address) = row.get::<Option<String>>("address")? {
-            found.entry(row.get("monitor_id")?).or_default().insert(address);
+    for (monitor_id, address) in rows {
+        if let Some(address) = address {
+            found.entry(monitor_id).or_default().insert(address);
         }
     }
     Ok(found)
@@ -52,8 +43,9 @@ pub async fn details(
     monitor_ids: Vec<Uuid>,
     since_us: i64,
 ) -> Result<Vec<(Uuid, Vec<u8>)>, StoreError> {
+    // A traced check without any facts still has the 9 bytes of its seed.
     let sql = crate::among!(tx, "SELECT m.id, (SELECT c.details FROM series s
-                JOIN checks c ON c.series = s.id AND c.due_us >= $2 AND c.details IS NOT NULL
+                JOIN checks c ON c.series = s.id AND c.due_us >= $2 AND LENGTH(c.details) <> 9
             WHERE s.organisation_id = m.organisation_id AND s.monitor_id = m.id
             ORDER BY c.due_us DESC LIMIT 1) AS details
         FROM monitors m WHERE m.organisation_id = $1 AND m.id ", uuids "$3", "");
@@ -67,41 +59,27 @@ pub async fn details(
     Ok(found)
 }
 
-/// The names of the regions from which each monitor is checked.
-pub async fn watched_from(
-    tx: &mut Tx,
-    organisation_id: Uuid,
-) -> Result<BTreeMap<Uuid, BTreeSet<String>>, StoreError> {
-    const SQL: &str = "SELECT a.monitor_id, r.name FROM assignments a
-        JOIN regions r ON r.organisation_id = a.organisation_id AND r.id = a.region_id
-        WHERE a.organisation_id = $1 AND a.ended_at IS NULL";
-    let mut found: BTreeMap<Uuid, BTreeSet<String>> = BTreeMap::new();
-    for row in &tx.fetch_all(SQL, params![organisation_id]).await? {
-        found.entry(row.get("monitor_id")?).or_default().insert(row.get("name")?);
-    }
-    Ok(found)
-}
-
 /// How long ago a round of confirmation checks may have started whose answers count, ms.
 const ANSWERS_MS: i64 = 300_000;
 
-/// Every monitor and region that an agent is assigned to, with its state.
-pub async fn seats(tx: &mut Tx, organisation_id: Uuid) -> Result<Vec<AgentSeat>, StoreError> {
-    const SQL: &str = "SELECT a.monitor_id, a.region_id, a.agent_id, a.revision, a.first_slot,
+/// Each region in which an agent checks one of these monitors, with its state.
+pub async fn seats(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_ids: Vec<Uuid>,
+) -> Result<Vec<AgentSeat>, StoreError> {
+    let sql = crate::among!(tx, "SELECT a.monitor_id, a.region_id, a.agent_id, a.revision, a.first_slot,
             a.anchor_ms, a.interval_ms, a.first_due_ms, g.complete_through, g.discredited_at
-        FROM assignments a JOIN agents g
-            ON g.organisation_id = a.organisation_id AND g.id = a.agent_id
-        WHERE a.organisation_id = $1 AND a.ended_at IS NULL AND g.state = 'enrolled'
-        ORDER BY a.monitor_id, a.region_id";
-    const ROWS: &str = "SELECT * FROM region_states WHERE organisation_id = $1";
-    let mut states: BTreeMap<(Uuid, Uuid), StateRow> = BTreeMap::new();
-    for row in &tx.fetch_all(ROWS, params![organisation_id]).await? {
-        let place = (row.get("monitor_id")?, row.get("region_id")?);
-        states.insert(place, super::states::read_row(row)?);
-    }
+        FROM assignments a CROSS JOIN agents g
+        WHERE g.organisation_id = a.organisation_id AND g.id = a.agent_id AND g.state = 'enrolled'
+            AND a.organisation_id = $1 AND a.ended_at IS NULL AND a.monitor_id ", uuids "$2",
+        " ORDER BY a.monitor_id, a.region_id");
+    let rows = super::states::rows(tx, organisation_id, monitor_ids.clone()).await?;
+    let mut states =
+        rows.into_iter().map(|(monitor, region, row)| ((monitor, region), row)).collect();
     let answered = answered(tx, organisation_id).await?;
-    let rows = tx.fetch_all(SQL, params![organisation_id]).await?;
-    rows.iter().map(|row| seat(row, &mut states, &answered)).collect()
+    tx.fetch_as(sql, params![organisation_id, monitor_ids], |row| seat(row, &mut states, &answered))
+        .await
 }
 
 /// When agents last answered a confirmation check with a success, by monitor, region, revision and
@@ -162,11 +140,13 @@ pub async fn suspicious(
                 WHERE organisation_id = $1 AND discredited_at IS NOT NULL AND state = 'enrolled')
             OR EXISTS (SELECT 1 FROM incidents WHERE organisation_id = $1
                 AND subject_kind <> 'monitor' AND resolved_at IS NULL AND cause = $2)
-            OR EXISTS (SELECT 1 FROM region_states r JOIN assignments a
-                    ON a.organisation_id = r.organisation_id AND a.monitor_id = r.monitor_id
+            OR 1 = (SELECT 1 FROM region_states WHERE organisation_id = $1 AND failures > 0
+            LIMIT 1 OFFSET $4)
+        OR EXISTS (SELECT 1 FROM region_states r CROSS JOIN assignments a
+            WHERE a.organisation_id = r.organisation_id AND a.monitor_id = r.monitor_id
                         AND a.region_id = r.region_id AND a.ended_at IS NULL
-                WHERE r.organisation_id = $1 AND r.failures > 0
+                    AND r.organisation_id = $1 AND r.failures > 0
                 GROUP BY a.agent_id HAVING COUNT(*) >= $3)";
-    let values = params![organisation_id, cause, failing];
+    let values = params![organisation_id, cause, failing, crate::limits::SUSPICIOUS_FAILURES];
     Ok(tx.fetch_optional(SQL, values).await?.is_some())
 }

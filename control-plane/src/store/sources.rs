@@ -1,7 +1,8 @@
 //! Monitors as code: which source owns each resource.
 
-use super::{StoreError, Tx, json_text};
+use super::{StoreError, Tx, json_text, listed_id, rows_text};
 use crate::{from_row, params};
+use serde_json::json;
 use std::collections::BTreeMap;
 use uuid::Uuid;
 
@@ -23,24 +24,43 @@ pub struct Owner {
     pub repository: Option<String>,
 }
 
-/// Stores that a resource comes from these paths of `owner`.
+/// Stores that resources come from these paths of `owner`.
 pub async fn set(
     tx: &mut Tx,
     organisation: Uuid,
-    (kind, id): (&str, Uuid),
+    (kind, ids): (&str, &[Uuid]),
     (owner, paths): (&Owner, &[String]),
 ) -> Result<(), StoreError> {
-    const SQL: &str =
+    if ids.is_empty() {
+        return Ok(());
+    }
+    let sql = crate::listed!(tx, "$3", [id uuid],
         "INSERT INTO sources (organisation_id, kind, resource_id, source, repository, paths)
-        VALUES ($1, $2, $3, $4, $5, $6)
+        SELECT $1, $2, l.id, $4, $5, $6 FROM listed l WHERE TRUE
         ON CONFLICT (organisation_id, kind, resource_id) DO UPDATE
             SET source = excluded.source, repository = excluded.repository, paths = excluded.paths
             WHERE sources.source <> excluded.source OR sources.paths <> excluded.paths
-                OR sources.repository IS DISTINCT FROM excluded.repository";
+                OR sources.repository IS DISTINCT FROM excluded.repository");
+    let ids = rows_text(ids.iter().map(|id| json!({ "id": listed_id(*id) })));
     let (repository, paths) = (owner.repository.as_deref(), json_text("paths", &paths)?);
-    tx.execute(SQL, params![organisation, kind, id, &owner.source, repository, paths])
+    tx.execute(sql, params![organisation, kind, ids, &owner.source, repository, paths])
         .await
         .map(drop)
+}
+
+/// Those of these resources that already come from these paths of `owner`.
+pub async fn unmoved(
+    tx: &mut Tx,
+    organisation: Uuid,
+    (kind, ids): (&str, Vec<Uuid>),
+    (owner, paths): (&Owner, &[String]),
+) -> Result<Vec<Uuid>, StoreError> {
+    let sql = crate::among!(tx, "SELECT resource_id FROM sources
+        WHERE organisation_id = $1 AND kind = $2 AND source = $4 AND paths = $6
+            AND ($5 IS NULL OR repository = $5) AND resource_id ", uuids "$3", "");
+    let (repository, paths) = (owner.repository.as_deref(), json_text("paths", &paths)?);
+    let values = params![organisation, kind, ids, &owner.source, repository, paths];
+    tx.fetch_all(sql, values).await?.iter().map(|row| row.get("resource_id")).collect()
 }
 
 /// The sources of these resources of one kind. One that was made by hand has none.
@@ -90,6 +110,8 @@ pub async fn counted(
         WHERE organisation_id = $1 AND resource_id IN (
             SELECT id FROM monitors WHERE organisation_id = $1
             UNION ALL SELECT id FROM channels WHERE organisation_id = $1
+            UNION ALL SELECT id FROM objectives WHERE organisation_id = $1
+            UNION ALL SELECT id FROM report_schedules WHERE organisation_id = $1
             UNION ALL SELECT id FROM routes WHERE organisation_id = $1
             UNION ALL SELECT id FROM status_pages WHERE organisation_id = $1
             UNION ALL SELECT id FROM secrets WHERE organisation_id = $1
@@ -110,15 +132,15 @@ pub async fn rename(
     tx.execute(SQL, params![organisation, from, to]).await.map(drop)
 }
 
-/// Deletes the entry of a deleted resource.
+/// Deletes the entries of deleted resources.
 pub async fn forget(
     tx: &mut Tx,
     organisation: Uuid,
-    (kind, id): (&str, Uuid),
+    (kind, ids): (&str, Vec<Uuid>),
 ) -> Result<(), StoreError> {
-    const SQL: &str =
-        "DELETE FROM sources WHERE organisation_id = $1 AND kind = $2 AND resource_id = $3";
-    tx.execute(SQL, params![organisation, kind, id]).await.map(drop)
+    let sql = crate::among!(tx, "DELETE FROM sources
+        WHERE organisation_id = $1 AND kind = $2 AND resource_id ", uuids "$3", "");
+    tx.execute(sql, params![organisation, kind, ids]).await.map(drop)
 }
 
 /// Gives a resource the source of the one that it replaces.

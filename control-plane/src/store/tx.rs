@@ -1,6 +1,5 @@
 //! A transaction. If it is dropped without [`Tx::commit`], it is rolled back.
 
-use super::value::RowKind;
 use super::{Dialect, Row, StoreError, Value, postgres, sqlite};
 
 /// An open transaction on either database.
@@ -40,10 +39,33 @@ impl Tx {
         sql: &'static str,
         params: Vec<Value>,
     ) -> Result<Vec<Row>, StoreError> {
+        let mut rows = Vec::new();
+        self.fetch(sql, params, &mut |row| rows.push(row)).await?;
+        Ok(rows)
+    }
+
+    async fn fetch(
+        &mut self,
+        sql: &'static str,
+        params: Vec<Value>,
+        add: &mut (dyn FnMut(Row) + Send),
+    ) -> Result<(), StoreError> {
         match &mut self.0 {
-            TxKind::Sqlite(tx) => Ok(wrap(tx.fetch_all(sql, params).await?, RowKind::Sqlite)),
-            TxKind::Postgres(tx) => Ok(wrap(tx.fetch_all(sql, params).await?, RowKind::Postgres)),
+            TxKind::Sqlite(tx) => tx.fetch(sql, params, add).await,
+            TxKind::Postgres(tx) => tx.fetch(sql, params, add).await,
         }
+    }
+
+    /// Like [`Self::fetch_all`], for thousands of rows. It keeps only what `read` makes of each.
+    pub async fn fetch_as<T: Send>(
+        &mut self,
+        sql: &'static str,
+        params: Vec<Value>,
+        mut read: impl FnMut(&Row) -> Result<T, StoreError> + Send,
+    ) -> Result<Vec<T>, StoreError> {
+        let mut found = Vec::new();
+        self.fetch(sql, params, &mut |row| found.push(read(&row))).await?;
+        found.into_iter().collect()
     }
 
     /// Runs a query that has one row or none.
@@ -82,8 +104,4 @@ impl Tx {
             TxKind::Postgres(tx) => tx.commit().await,
         }
     }
-}
-
-fn wrap<R>(rows: Vec<R>, kind: fn(R) -> RowKind) -> Vec<Row> {
-    rows.into_iter().map(|row| Row(kind(row))).collect()
 }

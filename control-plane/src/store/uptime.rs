@@ -1,30 +1,17 @@
 //! Changes of monitors' verdicts, from which uptime is calculated.
 
-use super::{Dialect, StoreError, Tx, gather, gathered, rows_text};
+use super::history::{Span, listed_spans};
+use super::{Dialect, StoreError, Tx, gather, gathered, listed_id, rows_text};
 use crate::params;
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::uptime::{PastIncident, VerdictChange};
 use serde_json::json;
 use std::collections::BTreeMap;
-use std::ops::{Range, RangeInclusive};
+use std::ops::Range;
 use uuid::Uuid;
 
 /// The word for a time in which no agent checked the monitor.
 const UNWATCHED: &str = "unwatched";
-
-/// Stores that no agent checks the monitor from now on.
-pub async fn end(
-    tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_id: Uuid,
-    now: i64,
-) -> Result<(), StoreError> {
-    const SQL: &str = "INSERT INTO verdicts (organisation_id, monitor_id, since, verdict)
-        VALUES ($1, $2, $3, $4)
-        ON CONFLICT (organisation_id, monitor_id, since) DO UPDATE SET verdict = excluded.verdict";
-    tx.execute(SQL, params![organisation_id, monitor_id, now, UNWATCHED]).await?;
-    Ok(())
-}
 
 /// The changes of these monitors that matter within `range`, in order. Deleted ones keep theirs.
 pub async fn changes(
@@ -99,31 +86,36 @@ pub async fn add_earlier(
         WHERE l.since < COALESCE((SELECT MIN(v.since) FROM verdicts v
             WHERE v.organisation_id = $1 AND v.monitor_id = $2), 9223372036854775807)
         ON CONFLICT (organisation_id, monitor_id, since) DO NOTHING");
-    tx.execute(sql, params![organisation_id, monitor_id, listed(changes)]).await?;
+    let rows = rows_text(listed(monitor_id, changes));
+    tx.execute(sql, params![organisation_id, monitor_id, rows]).await?;
     Ok(())
 }
 
-/// Replaces the changes within `range`.
+/// Replaces the changes within each span, both ends included.
 pub async fn replace(
     tx: &mut Tx,
     organisation_id: Uuid,
-    monitor_id: Uuid,
-    range: RangeInclusive<i64>,
-    changes: &[VerdictChange],
+    parts: &[(Span, &[VerdictChange])],
 ) -> Result<(), StoreError> {
-    const DELETE: &str = "DELETE FROM verdicts
-        WHERE organisation_id = $1 AND monitor_id = $2 AND since BETWEEN $3 AND $4";
-    let insert = crate::listed!(tx, "$3", [since bigint, verdict text],
+    let delete = crate::listed!(tx, "$2", [monitor_id uuid, from_at bigint, until_at bigint],
+        "DELETE FROM verdicts WHERE (organisation_id, monitor_id, since) IN (
+            SELECT v.organisation_id, v.monitor_id, v.since FROM listed l CROSS JOIN verdicts v
+            WHERE v.organisation_id = $1 AND v.monitor_id = l.monitor_id
+                AND v.since BETWEEN l.from_at AND l.until_at)");
+    let insert = crate::listed!(tx, "$2", [id uuid, since bigint, verdict text],
         "INSERT INTO verdicts (organisation_id, monitor_id, since, verdict)
-        SELECT $1, $2, l.since, l.verdict FROM listed l");
-    tx.execute(DELETE, params![organisation_id, monitor_id, *range.start(), *range.end()]).await?;
-    tx.execute(insert, params![organisation_id, monitor_id, listed(changes)]).await.map(drop)
+        SELECT $1, l.id, l.since, l.verdict FROM listed l");
+    let spans: Vec<Span> = parts.iter().map(|(span, _)| *span).collect();
+    let rows = rows_text(parts.iter().flat_map(|(span, changes)| listed(span.monitor_id, changes)));
+    tx.execute(delete, params![organisation_id, listed_spans(&spans)]).await?;
+    tx.execute(insert, params![organisation_id, rows]).await.map(drop)
 }
 
-fn listed(changes: &[VerdictChange]) -> String {
-    rows_text(changes.iter().map(|(since, verdict)| {
-        json!({ "since": since, "verdict": verdict.map_or(UNWATCHED, Verdict::as_str) })
-    }))
+fn listed(monitor_id: Uuid, changes: &[VerdictChange]) -> impl Iterator<Item = serde_json::Value> {
+    changes.iter().map(move |(since, verdict)| {
+        let verdict = verdict.map_or(UNWATCHED, Verdict::as_str);
+        json!({ "id": listed_id(monitor_id), "since": since, "verdict": verdict })
+    })
 }
 
 /// The incidents of a monitor, in order.

@@ -27,7 +27,8 @@ pub async fn note_abilities(
             has_refused = (assignments.has_refused OR l.able_at IS NULL)
         FROM listed l WHERE assignments.organisation_id = $1
             AND assignments.monitor_id = l.monitor_id AND assignments.region_id = $2
-            AND assignments.revision = l.revision AND assignments.agent_id = $3");
+            AND assignments.revision = l.revision AND assignments.agent_id = $3
+            AND assignments.monitor_id IN (SELECT monitor_id FROM listed)");
     let rows = shown.iter().map(|((monitor_id, revision), able_at)| {
         json!({ "monitor_id": listed_id(*monitor_id), "revision": revision, "able_at": able_at })
     });
@@ -59,20 +60,20 @@ pub async fn abilities(
     tx.fetch_all(sql, params![organisation_id, monitor_ids]).await?.iter().map(read).collect()
 }
 
-/// What the checks of each revision of a monitor showed.
+/// What the checks of each revision of these monitors showed.
 pub async fn past_abilities(
     tx: &mut Tx,
     organisation_id: Uuid,
-    monitor_id: Uuid,
-) -> Result<Vec<RegionAbility>, StoreError> {
-    const SQL: &str = "SELECT region_id, revision, able_at, has_refused FROM assignments
-        WHERE organisation_id = $1 AND monitor_id = $2 AND (able_at IS NOT NULL OR has_refused)
-        ORDER BY revision DESC LIMIT $3";
-    let rows = tx.fetch_all(SQL, params![organisation_id, monitor_id, PAST]).await?;
-    let read = |row: &Row| {
+    monitor_ids: Vec<Uuid>,
+) -> Result<BTreeMap<Uuid, Vec<RegionAbility>>, StoreError> {
+    let sql = crate::among!(tx, "SELECT * FROM (SELECT monitor_id, region_id, revision, able_at, has_refused,
+            ROW_NUMBER() OVER (PARTITION BY monitor_id ORDER BY revision DESC) AS place
+        FROM assignments WHERE organisation_id = $1 AND (able_at IS NOT NULL OR has_refused)
+            AND monitor_id ", uuids "$2", ") a WHERE place <= $3 ORDER BY place");
+    let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids, PAST]).await?;
+    super::history::by_monitor(&rows, |row| {
         Ok(from_row!(row => RegionAbility { get: region_id, revision, able_at, has_refused; }))
-    };
-    rows.iter().map(read).collect()
+    })
 }
 
 /// Begins or ends the revocation of a region, after one of its agents was revoked or has enrolled.

@@ -8,6 +8,7 @@
 //! To add a task, write a file with `pub async fn run(shared, stop)` that calls [`reconcile`], and
 //! start it with the role it belongs to.
 
+mod backlog;
 pub mod capacity;
 pub mod census;
 pub mod certificates;
@@ -18,12 +19,15 @@ pub mod correlator;
 pub mod keys;
 pub mod latency;
 pub mod liveness;
+pub mod objectives;
 pub mod planner;
 pub mod presence;
 pub mod provider;
 pub mod record;
+pub mod report_mails;
 pub mod retention;
 pub mod secrets;
+pub mod statistics;
 pub mod status_pages;
 pub mod traces;
 pub mod trials;

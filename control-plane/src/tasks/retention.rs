@@ -42,6 +42,7 @@ pub async fn round(shared: &Shared, holder: Uuid) -> Result<(), StoreError> {
             RetentionPeriod::Days(days) => days,
             RetentionPeriod::AsResults => shared.settings().retention.results_days,
             RetentionPeriod::AsUptime => shared.settings().retention.uptime_days,
+            RetentionPeriod::AsHistory => shared.settings().retention.history_days(),
         };
         let before = now - i64::from(days) * DAY_MS;
         for _ in 0..CHUNKS {

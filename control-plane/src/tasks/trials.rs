@@ -10,6 +10,7 @@ use bytes::Bytes;
 use ed25519_dalek::SigningKey;
 use hyperverge_protocol::envelope::{self, Purpose};
 use hyperverge_protocol::identity::{Fingerprint, IdentityError};
+use hyperverge_protocol::monitor::{for_agents, sends_traceparent};
 use hyperverge_protocol::wire::TrialOrder;
 use prost::Message;
 use std::sync::Arc;
@@ -44,11 +45,13 @@ pub async fn round(shared: &Shared) -> Result<(), ConfirmationError> {
 /// Signs an order and encodes its envelope.
 fn sign(order: &UnsignedTrial, key: &SigningKey) -> Result<Vec<u8>, IdentityError> {
     let agent: Fingerprint = order.agent_id.parse()?;
+    let spec = String::from_utf8_lossy(&order.spec_json);
     let wire = TrialOrder {
         agent_id: Bytes::copy_from_slice(agent.as_bytes()),
         trial_id: Bytes::copy_from_slice(order.id.as_bytes()),
         region: order.region.clone(),
-        spec_json: order.spec_json.clone().into(),
+        spec_json: for_agents(spec.to_string()).into(),
+        traceparent: sends_traceparent(&spec),
         expires_ms: order.expires_at,
         preview: order.preview,
     };

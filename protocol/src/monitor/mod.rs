@@ -16,6 +16,7 @@ mod needs;
 mod options;
 mod share;
 mod status;
+mod trace;
 
 use crate::duration::{Span, seconds, some_seconds};
 use crate::json::{self, Document, Draft, trimmed};
@@ -51,6 +52,7 @@ pub use options::{
 pub use share::Share;
 pub use status::StatusRange;
 pub(crate) use status::ranges as status_ranges;
+pub use trace::{sends_traceparent, trace_link};
 
 /// A monitor as people write it. Every field but `name` and `target` has a default.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -61,7 +63,7 @@ pub struct MonitorSpec {
     #[serde(deserialize_with = "slugs")]
     pub name: String,
     /// Free text that people see in place of the name: one line of at most 120 characters.
-    #[serde(default, deserialize_with = "title", skip_serializing_if = "Option::is_none")]
+    #[serde(default, deserialize_with = "optional_line", skip_serializing_if = "Option::is_none")]
     pub title: Option<String>,
     #[serde(default)]
     pub kind: Kind,
@@ -140,13 +142,20 @@ pub struct MonitorSpec {
     /// A link that every notification shows: what to do when this monitor fails.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub runbook: Option<String>,
+    /// http, flow, grpc, websocket: sends the header `traceparent`, so that the target's spans
+    /// join the trace of the check.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub trace: bool,
+    /// The page of a trace, such as `https://jaeger.example.com/trace/{trace_id}`.
+    #[serde(default, deserialize_with = "optional_line", skip_serializing_if = "Option::is_none")]
+    pub trace_url: Option<String>,
     #[serde(default = "yes")]
     pub enabled: bool,
 }
 
 /// Fields that only the control plane reads. They are removed, because released agents refuse
 /// fields that they do not know.
-const NOT_FOR_AGENTS: [&str; 3] = ["runbook", "agree", "title"];
+const NOT_FOR_AGENTS: [&str; 5] = ["runbook", "agree", "title", "trace", "trace_url"];
 /// The same for the fields of `policy`.
 const POLICY_NOT_FOR_AGENTS: [&str; 2] = ["notify_after", "failure_rate"];
 
@@ -211,10 +220,10 @@ impl Policy {
     }
 }
 
-/// Reads an empty title as no title.
-fn title<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<String>, D::Error> {
-    let title: Option<String> = trimmed(deserializer)?;
-    Ok(title.filter(|title| !title.is_empty()))
+/// Reads an empty text as none.
+fn optional_line<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<String>, D::Error> {
+    let line: Option<String> = trimmed(deserializer)?;
+    Ok(line.filter(|line| !line.is_empty()))
 }
 
 fn quorum<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Quorum, D::Error> {
@@ -301,6 +310,8 @@ impl MonitorSpec {
             depends_on: Default::default(),
             labels: Default::default(),
             runbook: Default::default(),
+            trace: false,
+            trace_url: None,
             enabled: true,
         }
     }

@@ -170,6 +170,7 @@ impl Details {
                 jitter_us: icmp.jitter_us,
             }),
             facts: self.facts.to_wire(),
+            trace_seed: 0,
             measurements: self.measurements.to_wire(),
             steps: self.steps.iter().map(StepResult::to_wire).collect(),
             failed_addresses: (self.failed_addresses.iter().take(ADDRESSES).cloned())

@@ -131,6 +131,7 @@ fn trial_order() -> TrialOrder {
         trial_id: bytes(64, 16),
         region: "eu-west".into(),
         spec_json: Bytes::from_static(br#"{"name":"checkout"}"#),
+        traceparent: false,
         expires_ms: 1_764_000_013_000,
         preview: false,
     }
@@ -256,6 +257,7 @@ fn what_is_signed() {
         monitor_id: bytes(16, 16),
         revision: 3,
         spec_json: Bytes::from_static(br#"{"name":"checkout"}"#),
+        traceparent: false,
         anchor_ms: 1_764_000_000_000,
         interval_ms: 30_000,
         first_slot: 29_000_001,

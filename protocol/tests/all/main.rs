@@ -14,3 +14,4 @@ mod monitor;
 mod monitor_tls;
 mod ntp;
 mod partial;
+mod trace_context;

@@ -104,6 +104,7 @@ impl Workload {
             monitor_id: Bytes::copy_from_slice(id(index).as_bytes()),
             revision: 1,
             spec_json: spec.to_string().into(),
+            traceparent: false,
             anchor_ms: slots.anchor_ms,
             interval_ms: self.interval_ms,
             first_slot: slots.first_after(starts_ms),

@@ -68,7 +68,7 @@ impl Checks {
     /// Whether the chosen check is `ok` before `serve` ends.
     pub(crate) fn run(&self, choice: u8, serve: impl Future<Output = ()>) -> bool {
         let monitor = &self.monitors[usize::from(choice) % self.monitors.len()];
-        let check = CheckId { monitor_name: "fuzz", region: "here", slot: 1 };
+        let check = CheckId { monitor_name: "fuzz", region: "here", slot: 1, trace: None };
         self.runtime.block_on(async {
             tokio::select! {
                 seen = monitor.run(&self.context, &check) => seen.outcome == Outcome::Ok,

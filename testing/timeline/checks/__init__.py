@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterator, Mapping
 
 from ..answers import Answers
 from ..truth import Truth
-from . import history, incidents, notifications, status_page
+from . import history, incidents, notifications, reports, status_page
 
 Check = Callable[[Truth, Answers], Iterator[str]]
 
@@ -22,6 +22,9 @@ CHECKS: Mapping[str, Check] = {
     "same figure": incidents.length_equals_history,
     "notification": notifications.each_outage_is_notified_once,
     "invented notification": notifications.no_notification_is_invented,
+    "report": reports.times_are_true,
+    "reported outage": reports.outages_are_true,
+    "objective": reports.bad_time_is_true,
 }
 
 

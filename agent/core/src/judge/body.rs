@@ -15,8 +15,9 @@ use sha2::{Digest, Sha256};
 
 #[derive(Debug)]
 pub(super) struct Body {
-    text: Option<Finder<'static>>,
-    without: Option<Finder<'static>>,
+    // A finder has hundreds of bytes, and most monitors have none.
+    text: Option<Box<Finder<'static>>>,
+    without: Option<Box<Finder<'static>>>,
     regex: Option<Pattern>,
     /// Whether an assertion needs the whole body.
     whole: bool,
@@ -27,7 +28,8 @@ pub(super) struct Body {
 impl Body {
     pub(super) fn new(spec: &MonitorSpec, whole: bool) -> Result<Self, FieldProblem> {
         let expect = &spec.expect;
-        let finder = |text: &Option<String>| text.as_ref().map(|t| Finder::new(t).into_owned());
+        let finder =
+            |text: &Option<String>| text.as_ref().map(|t| Box::new(Finder::new(t).into_owned()));
         let regex = expect.body_regex.as_ref().map(|source| {
             Pattern::parse(source)
                 .map_err(|rule| FieldProblem::new("expect.body_regex", rule.to_string()))
@@ -57,8 +59,8 @@ impl Body {
             WantsBody::Search | WantsBody::Count => SAMPLE_BYTES,
         };
         BodyReader {
-            text: self.text.as_ref().map(Search::new),
-            without: self.without.as_ref().map(Search::new),
+            text: self.text.as_deref().map(Search::new),
+            without: self.without.as_deref().map(Search::new),
             keep,
             hash: self.hashed.then(Box::default),
             ..BodyReader::sampling()
@@ -262,7 +264,7 @@ mod tests {
 
     fn looking_for(text: &[u8]) -> Body {
         Body {
-            text: Some(Finder::new(text).into_owned()),
+            text: Some(Box::new(Finder::new(text).into_owned())),
             without: None,
             regex: None,
             whole: false,

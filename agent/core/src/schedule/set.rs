@@ -31,6 +31,7 @@ impl<C: Clone> Schedule<C> {
             entry.was_away |= was_idle;
             old.insert(entry.assigned.series(), entry);
         }
+        self.entries.reserve_exact(set.len());
         self.heap.clear();
         self.late.clear();
         let mut targets = Targets::new();

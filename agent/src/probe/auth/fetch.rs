@@ -112,7 +112,7 @@ impl TokenServer {
 /// The status and the body of the answer.
 async fn send(context: &ProbeContext, probe: &HttpProbe) -> Result<(u16, Vec<u8>), Failure> {
     let (check, mut session) =
-        (CheckId { monitor_name: "", region: "", slot: 0 }, Session::keeping_answer());
+        (CheckId { monitor_name: "", region: "", slot: 0, trace: None }, Session::keeping_answer());
     let ended = timed!(TIMEOUT, |deadline, seen| {
         probe.ask(context, &check, None, &mut session, &mut deadline, &mut seen).await
     });

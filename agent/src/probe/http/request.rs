@@ -156,6 +156,9 @@ impl Template {
         if ours && let Some(value) = check_value(check) {
             headers.insert(CHECK, value);
         }
+        if let Some((name, value)) = check.traceparent() {
+            headers.insert(name, value);
+        }
         if let Some(cookies) = jar.header(&hop.target.url, headers.get(COOKIE)) {
             headers.insert(COOKIE, cookies);
         }

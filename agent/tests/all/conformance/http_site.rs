@@ -162,7 +162,7 @@ impl Site {
 }
 
 pub(crate) fn id() -> CheckId<'static> {
-    CheckId { monitor_name: "site", region: "here", slot: 7 }
+    CheckId { monitor_name: "site", region: "here", slot: 7, trace: None }
 }
 
 async fn backend() -> (Backend, SocketAddr) {

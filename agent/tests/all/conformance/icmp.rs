@@ -51,7 +51,7 @@ fn monitor(target: &str, more: Value) -> MonitorSpec {
 }
 
 fn id() -> CheckId<'static> {
-    CheckId { monitor_name: "gate", region: "here", slot: 1 }
+    CheckId { monitor_name: "gate", region: "here", slot: 1, trace: None }
 }
 
 pub(crate) fn facts(seen: &Observation) -> &IcmpFacts {

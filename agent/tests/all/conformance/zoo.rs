@@ -106,7 +106,7 @@ pub(crate) async fn check(
         spec[key] = value.clone();
     }
     let spec = MonitorSpec::from_json(&serde_json::to_vec(&spec).expect("JSON"));
-    let id = CheckId { monitor_name: "zoo", region: "here", slot: 1 };
+    let id = CheckId { monitor_name: "zoo", region: "here", slot: 1, trace: None };
     probe::run(context, &spec.expect("a good monitor"), &id).await
 }
 

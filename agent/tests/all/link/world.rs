@@ -12,6 +12,7 @@ pub(crate) fn monitor(id: u128, name: &str, target: &str) -> Assignment {
         monitor_id: Bytes::copy_from_slice(&id.to_be_bytes()),
         revision: 1,
         spec_json: Bytes::from(spec),
+        traceparent: false,
         anchor_ms,
         interval_ms: 1_000,
         first_slot: (now_ms() - anchor_ms) / 1_000 + 1,

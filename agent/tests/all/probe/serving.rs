@@ -171,7 +171,7 @@ pub(crate) fn context_with(settings: ProbeSettings) -> ProbeContext {
 }
 
 pub(crate) fn check_id() -> CheckId<'static> {
-    CheckId { monitor_name: "shop", region: "eu-west", slot: 42 }
+    CheckId { monitor_name: "shop", region: "eu-west", slot: 42, trace: None }
 }
 
 /// A monitor of `target` with `more` laid over it.

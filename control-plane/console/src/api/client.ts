@@ -8,9 +8,9 @@ import type { FieldProblem, Problem, TokenPair, paths } from "./types";
 import { BASE_PATH } from "../base";
 
 const TIMEOUT_MS = 15_000;
-/** A check may take a minute. */
+/** A check or a large report may take a minute. */
 const LONG_TIMEOUT_MS = 75_000;
-const SLOW_PATHS = /\/(checks?|trace|test|apply|imports|backtests)$/;
+const SLOW_PATHS = /\/(checks?|trace|test|apply|imports|backtests|reports\?.*)$/;
 const BASE = `${BASE_PATH}/api/v1`;
 
 /** Null until it is known. */

@@ -52,6 +52,7 @@ export function IncidentPage({ id }: { id: string }): JSX.Element {
           <li>began {full(incident.started_at)}</li>
           {incident.subject.kind === "monitor" && <li><a href={href(`/monitors/${incident.subject.id}`)}>Monitor</a></li>}
           {incident.subject.kind === "latency" && <li><RegionLink incident={incident} /></li>}
+          {incident.subject.kind === "objective" && <li><a href={href(`/objectives?text=${encodeURIComponent(incident.subject.name)}`)}>Its budget</a></li>}
           {isSecret && <li><a href={href(`/secrets?text=${encodeURIComponent(`${incident.subject.name}:`)}`)}>Its secrets</a></li>}
           {incident.acknowledged_by && <li>acknowledged by {incident.acknowledged_by.name ?? incident.acknowledged_by.email ?? "somebody"}</li>}
           {incident.group && <li>one of several: {incident.group.summary}</li>}

@@ -14,7 +14,7 @@ import { href, narrow, query } from "../routes";
 import { lasted } from "../time";
 
 const STATES = [["", "All"], ["unresolved", "Open"], ["resolved", "Resolved"]] as const;
-const SUBJECTS = [["", "Everything"], ["monitor", "Monitors"], ["agent", "Agents"], ["region", "Regions"], ["latency", "Latency"], ["database", "Database"], ["channel", "Channels"], ["secret", "Secrets"]] as const;
+const SUBJECTS = [["", "Everything"], ["monitor", "Monitors"], ["agent", "Agents"], ["region", "Regions"], ["latency", "Latency"], ["objective", "Objectives"], ["database", "Database"], ["channel", "Channels"], ["secret", "Secrets"]] as const;
 
 /** Unusual latency opens no incident unless a route asks, so the page also shows this many differences. */
 const DIFFERENCES = 3;

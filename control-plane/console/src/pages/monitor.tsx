@@ -24,6 +24,7 @@ import { Try } from "../parts/try";
 import { did } from "../parts/undo";
 import { When } from "../parts/when";
 import { type Preset, rangeOf } from "../range";
+import { MonitorCorrections } from "../reports/corrections";
 import { go, href, query } from "../routes";
 import { lasted, milliseconds, percent } from "../time";
 import { type State, deletionQuestion } from "../words";
@@ -74,7 +75,7 @@ export function MonitorPage({ id }: { id: string }): JSX.Element {
         </>
       }>
       <Standing id={id} monitor={monitor} />
-      <Uptime id={id} state={state} />
+      <Uptime id={id} name={monitor.name} state={state} />
       {!isJob && <Latency id={id} interval={monitor.interval ?? "30s"} range={range} />}
       {monitor.measure && <MeasurementsCard id={id} names={Object.keys(monitor.measure)} interval={monitor.interval ?? "30s"} />}
       <div class="two">
@@ -89,7 +90,7 @@ export function MonitorPage({ id }: { id: string }): JSX.Element {
   );
 }
 
-function Uptime({ id, state }: { id: string; state: State }): JSX.Element {
+function Uptime({ id, name, state }: { id: string; name: string; state: State }): JSX.Element {
   const { data, error, reload } = useLoad("/history", { query: { monitor: id } }, 60);
   const loadedIn = useRef(state);
   useEffect(() => {
@@ -102,7 +103,10 @@ function Uptime({ id, state }: { id: string; state: State }): JSX.Element {
   const numbers = item && (
     <dl class="numbers">
       {shares.map(([text, days]) => (
-        <div key={days}><dt>{text}</dt><dd>{percent(item.uptime[days] as number | null)}</dd></div>
+        <div key={days}>
+          <dt>{text}</dt>
+          <dd>{percent(item.uptime[days])}{item.measured && item.measured.uptime[days] !== item.uptime[days] && <small> measured {percent(item.measured.uptime[days])}</small>}</dd>
+        </div>
       ))}
       {typeof item.checks?.good_share === "number" && <div><dt>Good checks, 90 days</dt><dd>{percent(item.checks.good_share)}</dd></div>}
     </dl>
@@ -113,6 +117,7 @@ function Uptime({ id, state }: { id: string; state: State }): JSX.Element {
         <>
           <DayStrip days={item.days} watchedSince={item.watched_since} now={now()} count={isNarrow ? 45 : 90} />
           <div class="ends"><span>{isNarrow ? 45 : 90} days ago</span><span>today</span></div>
+          <MonitorCorrections name={name} corrections={item.corrections ?? []} reload={reload} />
         </>
       ) : <Nothing error={error} loaded={data !== undefined}>It was never checked.</Nothing>}
     </Card>

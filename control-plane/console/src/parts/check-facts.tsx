@@ -4,6 +4,7 @@ import type { CheckResult } from "../api/types";
 import { bytes, full, millis } from "../time";
 import { PHASE, PHASES, reason } from "../words";
 import { StepTimes } from "./step-times";
+import { TraceLink } from "./trace-link";
 
 export function CheckFacts({ check }: { check: CheckResult }): JSX.Element {
   const { tls, http, dns, icmp } = check.details ?? {};
@@ -26,6 +27,7 @@ export function CheckFacts({ check }: { check: CheckResult }): JSX.Element {
     <>
       <dl class="facts-list">
         {facts.filter(([, text]) => text).map(([name, text]) => <div key={name}><dt>{name}</dt><dd>{text}</dd></div>)}
+        {check.trace_id && <div><dt>Trace</dt><dd><TraceLink check={check} /></dd></div>}
       </dl>
       <StepTimes details={check.details} />
       {http?.headers && <><b>Headers</b><pre>{http.headers.map(({ name, value }) => `${name}: ${value}`).join("\n")}</pre></>}

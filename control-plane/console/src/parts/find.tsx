@@ -14,6 +14,8 @@ export const PLACES = [
   ["m", "Monitors", "/"],
   ["i", "Incidents", "/incidents"],
   ["o", "Compare regions", "/compare"],
+  ["b", "Objectives", "/objectives"],
+  ["u", "Reports", "/reports"],
   ["r", "Regions", "/regions"],
   ["n", "Notifications", "/notifications"],
   ["t", "Maintenance", "/maintenance"],
@@ -28,7 +30,7 @@ interface Found {
   state?: State;
 }
 
-const MOST = 12;
+const MOST = 14;
 
 function find(text: string): Found[] {
   const words = text.toLowerCase().split(/\s+/).filter(Boolean);

@@ -15,7 +15,7 @@ const KEYS = [
   ["e", "Edit"],
   ["s", "Silence for an hour"],
   ["a", "Acknowledge"],
-  ["g, then m i r n t k s", "Monitors, Incidents, Regions, Notifications, Maintenance, Secrets, Settings"],
+  ["g, then m i b u r n t k s", "Monitors, Incidents, Objectives, Reports, Regions, Notifications, Maintenance, Secrets, Settings"],
   ["Esc", "Back"],
 ] as const;
 

@@ -26,19 +26,21 @@ export function DayStrip({ days, watchedSince, now, count, thin }: Props): JSX.E
     const date = new Date(begin).toISOString().slice(0, 10);
     const day = known.get(date);
     const x = place * 10;
-    if (begin + DAY_MS <= first) return <rect key={date} class="none" x={x} y="27" width="8" height="1" />;
+    const isUnwatched = begin + DAY_MS <= first;
+    if (isUnwatched && !day?.down) return <rect key={date} class="none" x={x} y="27" width="8" height="1" />;
     const title = [
       day?.down ? `down ${span(day.down * 1000)}` : "",
       day?.degraded ? `degraded ${span(day.degraded * 1000)}` : "",
       day?.unknown ? `unknown ${span(day.unknown * 1000)}` : "",
       day?.maintenance ? `maintenance ${span(day.maintenance * 1000)}` : "",
+      day?.excluded ? `excluded ${span(day.excluded * 1000)}` : "",
     ].filter(Boolean);
     const down = day?.down ? Math.max(5, 28 * part(day.down)) : 0;
     const degraded = day?.degraded ? Math.max(4, 28 * part(day.degraded)) : 0;
     return (
       <g key={date}>
         <title>{`${date}: ${title.join(", ") || "up"}`}</title>
-        <rect class={day && day.up === 0 && day.unknown > 0 ? "unknown" : "up"} x={x} y={thin ? 24 : 0} width={thin ? 10 : 8} height={thin ? 4 : 28} />
+        <rect class={isUnwatched || (day && day.up === 0 && day.unknown + (day.excluded ?? 0) > 0) ? "unknown" : "up"} x={x} y={thin ? 24 : 0} width={thin ? 10 : 8} height={thin ? 4 : 28} />
         {degraded > 0 && <rect class="degraded" x={x} y={28 - degraded} width="4" height={degraded} />}
         {down > 0 && <rect class="down" x={x} y={28 - down} width="8" height={down} />}
       </g>

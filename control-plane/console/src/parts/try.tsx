@@ -11,6 +11,7 @@ import { Card } from "./page";
 import { PhaseBar, PhaseLegend, total } from "./phases";
 import { reveal } from "./reveal";
 import { StepTimes } from "./step-times";
+import { TraceLink } from "./trace-link";
 
 const SAID: Record<string, string> = {
   up: "It would be up.",
@@ -84,6 +85,7 @@ function Seen({ check, scale }: { check: CheckResult; scale: number }): JSX.Elem
       <PhaseBar phases={check.phases} scale={scale} />
       <StepTimes details={check.details} />
       {check.message && <small>{check.message}</small>}
+      {check.trace_id && <small>Trace <TraceLink check={check} /></small>}
       {check.sample && <details><summary>The answer began with</summary><pre>{check.sample}</pre></details>}
     </li>
   );

@@ -12,6 +12,7 @@
 mod confirm;
 mod count;
 mod evaluate;
+mod lasting;
 mod recheck;
 mod restart;
 mod state;
@@ -31,6 +32,7 @@ pub use confirm::{
 };
 pub use count::{Counted, count_for_rate, count_reports};
 pub use evaluate::evaluate;
+pub use lasting::{LONGEST_UNCHANGED_MS, LastingOutage, unchanged_until};
 pub use recheck::{Recheck, plan_recheck};
 pub use vote::vote;
 

@@ -101,6 +101,15 @@ impl RecentChecks {
         self.rate.as_ref().map(|rate| rule.unexplained_failures(rate.percent))
     }
 
+    /// Whether one more scheduled check of a region changes nothing, if it ends as the last one did.
+    pub fn ignores_repetition(&self, region_id: Uuid, fails: bool) -> bool {
+        let run = self.regions.get(&region_id).and_then(|window| window.run);
+        let is_settled =
+            if fails { run.is_some_and(|run| !run.is_counting()) } else { run.is_none() };
+        // Only with the rule off does a failing monitor remember nothing.
+        !self.is_watched() && (is_settled || self.regions.is_empty())
+    }
+
     /// When the last rate ended, unless a check has failed since.
     pub fn ended_at(&self) -> Option<i64> {
         self.ended_at

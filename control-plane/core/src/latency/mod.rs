@@ -14,5 +14,5 @@ pub use band::Band;
 pub use baseline::{Baseline, CertificateSighting, is_unusual};
 pub use detector::Detector;
 pub use rule::{FIRST_SAMPLES, Rule};
-pub use sample::{Phase, Sample, duration_us};
+pub use sample::{Phase, Sample, Timing, duration_us};
 pub use slowdown::{Ending, Slowdown};

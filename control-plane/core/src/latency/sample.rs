@@ -49,6 +49,27 @@ impl Sample {
     }
 }
 
+/// A scheduled check that says something about the target.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Timing {
+    /// ms.
+    pub due_at: i64,
+    /// `None` if it failed.
+    pub duration_us: Option<i64>,
+}
+
+impl Timing {
+    /// `outcome` is a wire `Outcome`. Returns `None` for what the agent could not or may not do.
+    pub fn new(due_us: i64, outcome: i64, duration_us: i64) -> Option<Self> {
+        let duration_us = match Outcome::try_from(i32::try_from(outcome).ok()?).ok()? {
+            Outcome::Ok | Outcome::Degraded => Some(duration_us),
+            Outcome::Fail => None,
+            _ => return None,
+        };
+        Some(Self { due_at: due_us.div_euclid(1_000), duration_us })
+    }
+}
+
 /// The duration of a check in charts and bands: the sum of its phases, if it has any. That leaves out
 /// the time of a busy agent, and the pauses between pings.
 pub fn duration_us(row: &NewResult) -> i64 {

@@ -6,7 +6,7 @@
 use super::labels::Labels;
 use super::name_changes::NameChanges;
 use super::suppression::Matchers;
-use crate::uptime::joined;
+use crate::uptime::{joined, overlap};
 use std::ops::Range;
 
 /// The name and the labels of a monitor, from a time on.
@@ -41,12 +41,10 @@ impl Coverage {
 }
 
 /// The times in which a monitor was covered, in order and without overlap. `identities` are in
-/// order. The first one also stands for the time before it.
+/// order.
 pub fn covered(coverage: &[Coverage], identities: &[Identity]) -> Vec<Range<i64>> {
     let mut times = Vec::new();
-    for (place, identity) in identities.iter().enumerate() {
-        let since = if place == 0 { i64::MIN } else { identity.since };
-        let period = since..identities.get(place + 1).map_or(i64::MAX, |next| next.since);
+    for (period, identity) in periods(identities) {
         for one in coverage {
             if one.matchers.take_monitor(&identity.name, &identity.labels) {
                 times.extend(within(&one.times, &period));
@@ -56,7 +54,15 @@ pub fn covered(coverage: &[Coverage], identities: &[Identity]) -> Vec<Range<i64>
     joined(times)
 }
 
+/// Each identity with its time. The first one also stands for the time before it.
+pub fn periods(identities: &[Identity]) -> impl Iterator<Item = (Range<i64>, &Identity)> {
+    identities.iter().enumerate().map(|(place, identity)| {
+        let since = if place == 0 { i64::MIN } else { identity.since };
+        (since..identities.get(place + 1).map_or(i64::MAX, |next| next.since), identity)
+    })
+}
+
 fn within(times: &[Range<i64>], range: &Range<i64>) -> impl Iterator<Item = Range<i64>> {
-    let cut = times.iter().map(|time| time.start.max(range.start)..time.end.min(range.end));
+    let cut = times.iter().map(|time| overlap(time, range));
     cut.filter(|time| !time.is_empty())
 }

@@ -31,6 +31,7 @@ fn tag(notice: &Notice) -> String {
         (NoticeKind::Resolved, ..) => "RESOLVED".to_owned(),
         (_, "monitor", "unknown") => "NO DATA".to_owned(),
         (_, "monitor", verdict) => clean(verdict).to_uppercase(),
+        (_, "objective", _) => "ERROR BUDGET".to_owned(),
         (_, "latency", _) => "SLOW".to_owned(),
         _ if notice.cause.as_deref() == Some(SILENT) => "OFFLINE".to_owned(),
         _ => "WARNING".to_owned(),
@@ -54,7 +55,7 @@ fn topic(notice: &Notice) -> String {
 
 /// `region eu-west`.
 pub(super) fn subject(notice: &Notice) -> String {
-    let name = clean(&notice.subject.name);
+    let name = clean(notice.title.as_ref().unwrap_or(&notice.subject.name));
     match notice.subject.kind.as_str() {
         "latency" => format!("checks from {name}"),
         kind => format!("{} {name}", clean(kind)),

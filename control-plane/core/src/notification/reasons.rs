@@ -17,6 +17,7 @@ pub fn in_words(reason: &str) -> &str {
         Some(known) => words(known),
         None if reason == "silent" => "no agent online",
         None if reason == "unassigned" => "no agent can make this check",
+        None if reason == "budget_burn" => "the error budget is used too fast",
         None if reason == "unusual_latency" => "checks take longer than usual",
         None if reason == FAILURE_RATE => "its checks keep failing now and then",
         None if reason == TOO_FEW_REGIONS => "too few regions can check it for its quorum",

@@ -24,7 +24,7 @@ static ZONES: LazyLock<TimeZoneDatabase> = LazyLock::new(TimeZoneDatabase::bundl
 pub(super) const ZONE_RULE: &str = "must be the name of a time zone, such as Europe/Berlin";
 
 /// The time zone with this name, in any case.
-pub(super) fn zone(name: &str) -> Option<TimeZone> {
+pub(crate) fn zone(name: &str) -> Option<TimeZone> {
     ZONES.get(name.trim()).ok()
 }
 

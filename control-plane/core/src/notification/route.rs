@@ -48,6 +48,7 @@ impl Facts {
             | SubjectKind::Channel
             | SubjectKind::Secret => self.scope != Scope::Global,
             SubjectKind::Latency => true,
+            SubjectKind::Objective => false,
         }
     }
 
@@ -176,7 +177,7 @@ impl Route {
 }
 
 /// Every rule that a list of channels breaks.
-pub(super) fn check_channels(names: &[String], field: &str) -> Vec<FieldProblem> {
+pub(crate) fn check_channels(names: &[String], field: &str) -> Vec<FieldProblem> {
     if !(1..=ROUTE_CHANNELS).contains(&names.len()) {
         return vec![FieldProblem::new(
             field,

@@ -104,7 +104,7 @@ fn check_times(starts_at: i64, ends_at: i64, now: i64, problems: &mut Vec<FieldP
 }
 
 /// Refuses a text that is blank, longer than `most` characters, or more than one line.
-pub(crate) fn line_problem(field: &str, text: &str, most: usize) -> Option<FieldProblem> {
+pub fn line_problem(field: &str, text: &str, most: usize) -> Option<FieldProblem> {
     let fits = (1..=most).contains(&text.chars().count())
         && !text.chars().any(char::is_control)
         && !text.trim().is_empty();

@@ -56,7 +56,8 @@ pub struct TimelineNote {
     /// `paged`, `held` or `grouped`.
     pub kind: &'static str,
     pub summary: String,
-    pub evidence: Value,
+    /// JSON. As text it takes a tenth of the memory.
+    pub evidence: String,
     /// Channels are notified that its quorum was reached.
     pub paged: bool,
     /// Channels are notified of its beginning below the quorum.
@@ -71,6 +72,7 @@ impl TimelineNote {
         summary: String,
         evidence: Value,
     ) -> Self {
+        let evidence = evidence.to_string();
         Self { incident_id, kind, summary, evidence, paged: false, notified_quietly: false }
     }
 }

@@ -107,6 +107,13 @@ impl<'a> EvidenceSelector<'a> {
         (self.part(reached.into_iter().take(limit).collect()), left_out)
     }
 
+    /// An incident with what it depends on. All other candidates count as left out.
+    pub(super) fn alone(&self, incident_id: Uuid, limit: usize) -> (Input, usize) {
+        let (part, _) = self.of(incident_id, Reach::Parents, limit);
+        let left_out = self.input.candidates.len() - part.candidates.len();
+        (part, left_out)
+    }
+
     /// The incidents that failed together when `form` was planned at `now`.
     pub fn company(&self, form: &Form, now: i64) -> GroupEvidence {
         let ids: BTreeSet<Uuid> = form.all().collect();

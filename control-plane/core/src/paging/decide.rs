@@ -50,6 +50,7 @@ pub fn decide(
         now,
         company: BTreeMap::new(),
         joined: BTreeMap::new(),
+        waiting_candidates: 0,
         changes: PagingChanges::default(),
     };
     decision.carry_out(new_id);
@@ -71,6 +72,8 @@ pub(super) struct Decision<'a> {
     pub(super) company: BTreeMap<Uuid, GroupEvidence>,
     /// Incidents whose beginning is reported with a group, by group.
     pub(super) joined: BTreeMap<Uuid, Vec<Uuid>>,
+    /// How many candidates the evidence of waiting incidents has reached so far.
+    pub(super) waiting_candidates: usize,
     pub(super) changes: PagingChanges,
 }
 
@@ -193,7 +196,7 @@ impl Decision<'_> {
             incident_id,
             kind: word,
             summary,
-            evidence,
+            evidence: evidence.to_string(),
             paged: notified && !send.quiet,
             notified_quietly: notified && send.quiet,
         });
@@ -248,11 +251,10 @@ impl Decision<'_> {
                 continue;
             }
             let part = Plan { suppressions: vec![suppression.clone()], ..Plan::default() };
-            let reach = match suppression.reason {
-                SuppressionReason::Group => Reach::Causes,
-                _ => Reach::Parents,
+            let evidence = match suppression.reason {
+                SuppressionReason::Group => self.waiting_evidence(incident_id, &part),
+                _ => self.evidence(incident_id, Reach::Parents, &part),
             };
-            let evidence = self.evidence(incident_id, reach, &part);
             self.note(
                 incident_id,
                 "held",

@@ -7,6 +7,8 @@ use uuid::Uuid;
 
 /// How many candidates the evidence of one decision has at most. Others are only counted.
 pub const EVIDENCE_CANDIDATES: usize = 100;
+/// How many candidates the evidence of all incidents that wait for groups reaches in one plan.
+const WAITING_CANDIDATES: usize = 1_000;
 
 impl Decision<'_> {
     /// The part of the planner's input that concerns the incident, with `part` of its plan.
@@ -15,6 +17,21 @@ impl Decision<'_> {
             return json!({});
         }
         let (input, left_out) = self.selector.of(incident_id, reach, EVIDENCE_CANDIDATES);
+        self.stored(&input, left_out, part)
+    }
+
+    /// The evidence of an incident that waits for a group. If thousands wait, only the first ones
+    /// store the others.
+    pub(super) fn waiting_evidence(&mut self, incident_id: Uuid, part: &Plan) -> Value {
+        if !self.surroundings.with_evidence {
+            return json!({});
+        }
+        let (input, left_out) = if self.waiting_candidates < WAITING_CANDIDATES {
+            self.selector.of(incident_id, Reach::Causes, EVIDENCE_CANDIDATES)
+        } else {
+            self.selector.alone(incident_id, EVIDENCE_CANDIDATES)
+        };
+        self.waiting_candidates += input.candidates.len() + left_out;
         self.stored(&input, left_out, part)
     }
 

@@ -59,7 +59,7 @@ pub use changes::{
 pub use concern::{EvidenceSelector, GroupEvidence, Reach, SuppressionReason};
 pub use decide::{Surroundings, decide};
 pub use evidence::EVIDENCE_CANDIDATES;
-pub use follow_up::{FollowUpSnapshot, follow_up};
+pub use follow_up::{Agenda, FollowUpSnapshot, ThreadSummary, follow_up, idle_until};
 pub use group::{GroupMember, GroupMembers, GroupState, StoredGroup};
 pub use network::network_of;
 pub use parents::{Parent, ParentState};

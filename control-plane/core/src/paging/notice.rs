@@ -24,7 +24,7 @@ impl PagingSnapshot {
                 id: incident.subject_id.clone(),
                 name: incident.subject_name.clone(),
             },
-            labels: incident.facts(monitor.map(|monitor| &monitor.spec.labels)).labels,
+            labels: self.facts(incident).labels,
             target: monitor.map(|monitor| monitor.spec.target.clone()),
             verdict: incident.notice_verdict().to_owned(),
             scope: incident.scope.as_str().to_owned(),
@@ -36,7 +36,9 @@ impl PagingSnapshot {
             opened_at_ms: incident.opened_at,
             resolved_at_ms: incident.resolved_at,
             recovered_at_ms: incident.recovered_at.filter(|at| Some(*at) < incident.resolved_at),
-            title: monitor.and_then(|monitor| monitor.spec.title.clone()),
+            title: monitor
+                .and_then(|monitor| monitor.spec.title.clone())
+                .or_else(|| self.objectives.get(&incident.subject_id)?.title.clone()),
             runbook: monitor.and_then(|monitor| monitor.spec.runbook.clone()),
             opening_included: false,
             incident_url: format!("{url}/#incident-{}", incident.id),

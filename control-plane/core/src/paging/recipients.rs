@@ -86,13 +86,12 @@ impl RecipientResolver {
 
     /// Channels that a notification of the incident goes to now.
     pub(super) fn now(&self, snapshot: &PagingSnapshot, incident: &Incident) -> Vec<Uuid> {
-        let spec = snapshot.monitor(incident).map(|monitor| &*monitor.spec);
-        let facts = incident.facts(spec.map(|spec| &spec.labels));
+        let facts = snapshot.facts(incident);
         let is_channel = incident.subject_kind == SubjectKind::Channel;
         if let Some(affected) = snapshot.affected.get(&incident.id).filter(|_| !is_channel) {
             return self.of_platform(&facts, affected);
         }
-        let notify = spec.map(|spec| spec.notify.as_slice()).unwrap_or_default();
+        let notify = snapshot.own_channels(incident);
         let found = match recipients(notify, self.present_routes(), &facts) {
             Recipients::Channels(names) => self.named(&names).collect(),
             Recipients::Defaults => self.defaults().collect(),

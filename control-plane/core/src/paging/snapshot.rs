@@ -10,7 +10,10 @@ use crate::correlation::TOKEN_SERVER;
 use crate::correlation::confirmation::Last;
 use crate::correlation::{RegionState, Scope, TOO_FEW_REGIONS, Verdict};
 use crate::incident::{Finding, Incident, Track, recheck_ms, severity};
+use crate::notification::NoticeKind;
+use crate::notification::route::Facts;
 use crate::notification::suppression::{Suppression, matching_suppression};
+use crate::objective::ObjectiveSpec;
 use crate::severity::Severity;
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 use std::collections::{BTreeMap, BTreeSet};
@@ -42,6 +45,8 @@ pub struct PagingSnapshot {
     pub intents: Vec<WaitingIntent>,
     /// The monitors that these incidents are about.
     pub monitors: BTreeMap<Uuid, MonitorFacts>,
+    /// The objectives that these incidents are about, by subject.
+    pub objectives: BTreeMap<String, ObjectiveSpec>,
     /// What the monitors depend on, by name.
     pub parents: BTreeMap<String, ParentFacts>,
     /// Open groups, each with its [`Group::unresolved`].
@@ -188,6 +193,18 @@ impl PagingSnapshot {
         self.monitors.get(&incident.monitor_id()?)
     }
 
+    /// What routes and suppressions match.
+    pub(super) fn facts(&self, incident: &Incident) -> Facts {
+        let of_objective = || self.objectives.get(&incident.subject_id).map(|it| &it.labels);
+        incident.facts(self.monitor(incident).map(|it| &it.spec.labels).or_else(of_objective))
+    }
+
+    /// The channels that the incident's monitor or objective names.
+    pub(super) fn own_channels(&self, incident: &Incident) -> &[String] {
+        let of_objective = || self.objectives.get(&incident.subject_id).map(|it| &*it.notify);
+        self.monitor(incident).map(|it| &*it.spec.notify).or_else(of_objective).unwrap_or_default()
+    }
+
     /// The severity with which an incident is notified. An outage keeps it while it narrows.
     pub(super) fn severity(&self, incident: &Incident, is_outage: bool) -> Severity {
         match self.monitor(incident).filter(|_| is_outage) {
@@ -209,7 +226,7 @@ impl PagingSnapshot {
             name: name.clone(),
             state: self.parents.get(name).map_or(ParentState::Unknown, ParentFacts::state),
         });
-        let facts = incident.facts(spec.map(|spec| &spec.labels));
+        let facts = self.facts(incident);
         let is_outage = incident.paged || waiting.iter().any(|waiting| !waiting.quiet);
         let notify_after = spec.map(|spec| spec.policy.notify_after_ms());
         // A silence that begins after an outage does not suppress its late notification.
@@ -341,6 +358,8 @@ fn ms(span: Duration) -> i64 {
 /// All monitors of an organisation, to count how many share a cause.
 #[derive(Debug, Clone, Default)]
 pub struct Neighbours {
+    /// If they are a sample: how many monitors each stands for.
+    pub weight: Option<u32>,
     /// When each monitor was last seen healthy.
     pub healthy: BTreeMap<Uuid, i64>,
     /// Addresses that each was last reached at.
@@ -352,8 +371,13 @@ pub struct Neighbours {
 /// The causes whose population matters. For each, how many incidents share it and when the first of
 /// them began.
 pub fn causes_to_count(input: &Input) -> BTreeMap<Cause, (u32, i64)> {
-    let has_waiting = input.candidates.iter().any(|one| !one.waiting.is_empty());
-    if has_waiting { shared(&input.candidates) } else { BTreeMap::new() }
+    // Only an opening can form a group.
+    let mut waiting = input.candidates.iter().flat_map(|one| &one.waiting);
+    if waiting.any(|one| one.kind == NoticeKind::Opened) {
+        shared(&input.candidates)
+    } else {
+        BTreeMap::new()
+    }
 }
 
 /// How many monitors share each cause: those that fail, and those that were seen healthy since the
@@ -370,7 +394,7 @@ pub fn population(
         let Some((_, began)) = wanted.get(cause) else { return };
         let healthy = neighbours.healthy.get(monitor).filter(|_| !failing.contains(monitor));
         if healthy.is_some_and(|at| at >= began) {
-            *counts.entry(cause.clone()).or_default() += 1;
+            *counts.entry(cause.clone()).or_default() += neighbours.weight.unwrap_or(1);
         }
     };
     for (monitor, addresses) in &neighbours.addresses {

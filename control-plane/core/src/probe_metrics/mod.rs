@@ -4,6 +4,9 @@
 //! add a metric, add a row to `families.rs` and a line to `docs/metrics.md`.
 
 mod families;
+mod info;
+
+pub use info::Gauge;
 
 use families::FAMILIES;
 use hyperverge_protocol::monitor::Kind;

@@ -47,13 +47,13 @@ pub struct PackedCheck {
 }
 
 #[derive(Clone, PartialEq, Message)]
-struct Packed {
+pub(super) struct Packed {
     #[prost(uint32, tag = "1")]
-    rows: u32,
+    pub(super) rows: u32,
     #[prost(message, repeated, tag = "2")]
-    columns: Vec<Column>,
+    pub(super) columns: Vec<Column>,
     #[prost(bytes = "vec", tag = "3")]
-    facts: Vec<u8>,
+    pub(super) facts: Vec<u8>,
 }
 
 impl PackedCheck {
@@ -218,7 +218,7 @@ impl Day {
     }
 }
 
-/// A check as a row of numbers. [`check`] reads them.
+/// A check as a row of numbers. [`check`] and `timings.rs` read them.
 fn numbers(check: &PackedCheck, is_exact: bool, fact: i64) -> [i64; COLUMNS] {
     let arrived = check.arrived_ms.div_euclid(ARRIVAL_MS);
     let mut arrived_rest = check.arrived_ms.rem_euclid(ARRIVAL_MS);

@@ -10,10 +10,12 @@ mod chart;
 mod columns;
 mod day;
 mod facts;
+mod histogram;
 mod lane;
 mod measurements;
 mod steps;
 mod summary;
+mod timings;
 
 use crate::history::Through;
 use crate::results::NewResult;
@@ -21,10 +23,12 @@ use crate::results::NewResult;
 pub use chart::{Chart, ChartPoint, PointState};
 pub use columns::Unreadable;
 pub use day::{Day, PackedCheck};
+pub use histogram::{Histogram, PackedRange};
 pub use lane::{LaneSpan, lane};
 pub use measurements::MeasurementChart;
 pub use steps::Step;
 pub use summary::{QUARTERS, Quarter, Summary};
+pub use timings::packed_timings;
 
 /// Length of a UTC day, µs.
 pub const DAY_US: i64 = 86_400_000_000;

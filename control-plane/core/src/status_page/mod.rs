@@ -10,7 +10,6 @@
 
 mod appearance;
 mod colour;
-mod combined;
 pub mod logo;
 pub mod markdown;
 mod page;

@@ -1,9 +1,8 @@
 //! Decides what a page shows at one moment.
 
-use super::combined::combined;
 use super::{PartWord, Post, PostKind, StatusPage};
 use crate::correlation::Verdict;
-use crate::uptime::{TimeSpent, VerdictChange, time_spent};
+use crate::uptime::{ManualCorrection, MonitorPast, TimeSpent, Timeline};
 use crate::words::words;
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -25,10 +24,7 @@ pub struct MonitorFacts {
     pub is_deleted: bool,
     /// A share of its checks fails, or some of its addresses. Other warnings are not for visitors.
     pub fails_in_part: bool,
-    /// Its verdicts over the days, in order.
-    pub changes: Vec<VerdictChange>,
-    /// In order and without overlap.
-    pub maintenance: Vec<Range<i64>>,
+    pub past: MonitorPast,
 }
 
 /// The state of a part.
@@ -82,6 +78,9 @@ pub struct PartStanding {
     pub is_paused: bool,
     /// The share of the known time in which it was not down.
     pub uptime: Option<f64>,
+    /// The same without its corrections.
+    pub measured_uptime: Option<f64>,
+    pub corrections: Vec<ManualCorrection>,
     pub days: Vec<Day>,
 }
 
@@ -147,8 +146,11 @@ pub fn standing(
             PartWord::Automatic if is_in(PostKind::Maintenance) => PartState::Maintenance,
             PartWord::Automatic => seen_state(&seen, has_lost, now),
         };
-        let (changes, maintenance) = combined(&all);
-        let time = |range| time_spent(&changes, &maintenance, range);
+        let [corrected, measured] =
+            [MonitorPast::corrected, MonitorPast::measured].map(|timeline| {
+                Timeline::worst(&Vec::from_iter(all.iter().map(|it| timeline(&it.past))))
+            });
+        let time = |range| corrected.spent(range);
         let first = (now.div_euclid(DAY_MS) + 1 - DAYS) * DAY_MS;
         let days = (0..DAYS).map(|day| first + day * DAY_MS);
         PartStanding {
@@ -156,6 +158,8 @@ pub fn standing(
             state,
             is_paused: !has_lost && !seen.is_empty() && seen.iter().all(|one| one.is_paused),
             uptime: time(first..now).uptime(),
+            measured_uptime: measured.spent(first..now).uptime(),
+            corrections: corrections(&all, first),
             days: days.map(|at| day(at, time(at..(at + DAY_MS).min(now)))).collect(),
         }
     };
@@ -175,13 +179,20 @@ pub fn standing(
     }
 }
 
+/// The corrections of these monitors that end after `since`, each once and in order.
+fn corrections(monitors: &[&MonitorFacts], since: i64) -> Vec<ManualCorrection> {
+    let all = monitors.iter().flat_map(|it| &it.past.corrections).filter(|it| it.time.end > since);
+    let sorted: BTreeMap<_, _> = all.map(|it| ((it.time.start, it.id), it)).collect();
+    sorted.into_values().cloned().collect()
+}
+
 /// `has_lost`: the part names a monitor that does not exist.
 fn seen_state(seen: &[&MonitorFacts], has_lost: bool, now: i64) -> PartState {
     let checked = || seen.iter().copied().filter(|one| !one.is_paused);
     let is_down =
         |one: &MonitorFacts| one.verdict == Verdict::Down && now - one.since >= DISRUPTED_MS;
     let is_planned =
-        |one: &MonitorFacts| one.maintenance.iter().any(|window| window.contains(&now));
+        |one: &MonitorFacts| one.past.maintenance.iter().any(|window| window.contains(&now));
     if checked().any(|one| is_down(one) && !is_planned(one)) {
         PartState::Disrupted
     } else if checked().any(|one| one.fails_in_part && !is_planned(one)) {
@@ -199,7 +210,7 @@ fn seen_state(seen: &[&MonitorFacts], has_lost: bool, now: i64) -> PartState {
 }
 
 fn day(begins_at: i64, time: TimeSpent) -> Day {
-    let known = time.up + time.degraded + time.down;
+    let known = time.known();
     let share = |part: i64| if known > 0 { part as f64 / known as f64 } else { 0.0 };
     Day {
         begins_at,
@@ -254,15 +265,14 @@ mod tests {
     const NOW: i64 = 1_800_000_000_000;
 
     fn facts(verdict: Verdict, since: i64) -> MonitorFacts {
-        let changes = vec![(NOW - 10 * DAY_MS, Some(Verdict::Up)), (since, Some(verdict))];
+        let changes = [(since.min(NOW - 10 * DAY_MS), Some(Verdict::Up)), (since, Some(verdict))];
         MonitorFacts {
             verdict,
             since,
             is_paused: false,
             is_deleted: false,
             fails_in_part: false,
-            changes,
-            maintenance: Vec::new(),
+            past: MonitorPast { record: Timeline::of(&changes), ..MonitorPast::default() },
         }
     }
 

@@ -134,6 +134,16 @@ impl FleetSnapshot {
         healthy
     }
 
+    /// The names of the regions that check each monitor.
+    pub fn regions_by_monitor(&self) -> BTreeMap<Uuid, BTreeSet<String>> {
+        let mut found: BTreeMap<Uuid, BTreeSet<String>> = BTreeMap::new();
+        for seat in &self.seats {
+            let region = self.regions.iter().find(|(id, _)| *id == seat.region_id);
+            found.entry(seat.monitor_id).or_default().extend(region.map(|(_, name)| name.clone()));
+        }
+        found
+    }
+
     fn watches(&self, now: i64) -> Vec<Watch> {
         let of_one = |seats: &[AgentSeat]| {
             let monitor_id = seats.first()?.monitor_id;

@@ -4,6 +4,8 @@
 
 mod assignment;
 mod backtest;
+mod budget;
+mod burn;
 mod colour;
 mod correlation;
 mod coverage;

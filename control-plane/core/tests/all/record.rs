@@ -12,7 +12,7 @@ use hyperverge_control_core::history::{
 use hyperverge_control_core::record::{
     Cause, KnownIncident, Mark, Record, Repair, Window, record, repairs, rewrite,
 };
-use hyperverge_control_core::uptime::{TimeSpent, VerdictChange, time_spent};
+use hyperverge_control_core::uptime::{TimeSpent, Timeline, VerdictChange};
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::Outcome;
 use proptest::prelude::*;
@@ -414,7 +414,7 @@ proptest! {
         }
         let expected = whole(all, 120).changes;
         prop_assert_eq!(letters(&stored, 120), letters(&expected, 120));
-        let spent = time_spent(&stored, &[], 0..now);
+        let spent = Timeline::of(&stored).spent(0..now);
         let TimeSpent { up, degraded, down, unknown, .. } = spent;
         prop_assert_eq!(up + degraded + down + unknown, now);
     }

@@ -3,7 +3,7 @@
 use hyperverge_control_core::history::Through;
 use hyperverge_control_core::results::NewResult;
 use hyperverge_control_core::series::{
-    Chart, DAY_US, Day, PointState, Step, StoredCheck, Summary, lane,
+    Chart, DAY_US, Day, PointState, Step, StoredCheck, Summary, lane, packed_timings,
 };
 use hyperverge_protocol::wire;
 use proptest::prelude::*;
@@ -266,4 +266,20 @@ fn a_lane_joins_checks_that_say_the_same() {
         ("up", 420, 450),
     ];
     assert_eq!(seen, wanted);
+}
+
+proptest! {
+    #[test]
+    fn timings_equal_those_of_the_whole_day(checks in proptest::collection::vec(any_check(), 0..60)) {
+        let mut day = Day::default();
+        day.add(checks);
+        let range = slot(500) / 1_000..slot(2_500) / 1_000;
+        let found = packed_timings(&day.pack(), &range).unwrap();
+        let found = found.iter().map(|it| (it.due_at, Step::of(it.duration_us)));
+        let judged = day.checks().iter().filter(|it| it.burst_index == 0 && day.outcome(it) <= FAIL);
+        let wanted = judged.map(|it| {
+            (it.due_us / 1_000, if day.outcome(it) == FAIL { Step::NONE } else { it.duration() })
+        });
+        prop_assert!(found.eq(wanted.filter(|(at, _)| range.contains(at))));
+    }
 }

@@ -2,7 +2,7 @@
 
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::uptime::{
-    PastIncident, TimeSpent, VerdictChange, joined, rebuild, time_spent,
+    Condition, PastIncident, TimeSpent, Timeline, VerdictChange, rebuild,
 };
 use proptest::prelude::*;
 use std::ops::Range;
@@ -29,7 +29,7 @@ fn by_brute_force(
     spent
 }
 
-fn any_verdict() -> impl Strategy<Value = Option<Verdict>> {
+pub(crate) fn any_verdict() -> impl Strategy<Value = Option<Verdict>> {
     use Verdict::{Degraded, Down, Unknown, Up};
     proptest::option::weighted(0.8, prop::sample::select(vec![Up, Degraded, Down, Unknown]))
 }
@@ -45,14 +45,15 @@ proptest! {
         let windows: Vec<Range<i64>> =
             windows.into_iter().map(|(start, length)| start..start + length).collect();
         let range = from..from + length;
-        let found = time_spent(&changes, &joined(windows.clone()), range.clone());
+        let found = Timeline::of(&changes).covered(&windows, Condition::Maintenance).spent(range.clone());
         prop_assert_eq!(found, by_brute_force(&changes, &windows, range));
     }
 }
 
 #[test]
 fn uptime_is_rounded_down_and_leaves_out_what_nobody_knows() {
-    let spent = TimeSpent { up: 9_999_999, down: 1, unknown: 50, maintenance: 7, degraded: 0 };
+    let spent =
+        TimeSpent { up: 9_999_999, down: 1, unknown: 50, maintenance: 7, degraded: 0, excluded: 3 };
     assert_eq!(spent.uptime(), Some(0.999_999));
     assert_eq!(TimeSpent { down: 0, ..spent }.uptime(), Some(1.0));
     assert_eq!(TimeSpent { unknown: 5, ..TimeSpent::default() }.uptime(), None);
@@ -80,4 +81,24 @@ fn the_past_is_made_of_incidents_while_somebody_watched() {
         (1_000, None),
     ];
     assert_eq!(changes, wanted);
+}
+
+fn timeline(changes: &[(i64, Condition)], maintenance: Range<i64>) -> Timeline {
+    Timeline::from_iter(changes.iter().copied()).covered(&[maintenance], Condition::Maintenance)
+}
+
+#[test]
+fn maintenance_does_not_hide_the_outage_of_another_monitor() {
+    let (up, down) = (Condition::Up, Condition::Down);
+    let planned = timeline(&[(0, up), (20, down), (50, up)], 10..60);
+    let failing = timeline(&[(0, up), (40, down), (70, up)], 0..0);
+    let time = TimeSpent { up: 40, down: 30, maintenance: 30, ..TimeSpent::default() };
+    assert_eq!(Timeline::worst([&planned, &failing]).spent(0..100), time);
+}
+
+#[test]
+fn maintenance_does_not_count_before_the_first_check() {
+    let both = [timeline(&[(50, Condition::Up)], 10..60), timeline(&[(0, Condition::Up)], 0..0)];
+    let time = TimeSpent { up: 90, maintenance: 10, ..TimeSpent::default() };
+    assert_eq!(Timeline::worst(&both).spent(0..100), time);
 }

@@ -3,10 +3,12 @@
 use crate::api::caller::Viewer;
 use crate::api::{Api, Problem, Timestamp, input::Params};
 use crate::limits::{UPTIME_DAYS, UPTIME_MONITORS};
-use crate::store::{Tx, charts, monitors, suppressions, uptime};
+use crate::reports::{CheckCounts, TimeByVerdict};
+use crate::store::{Tx, charts, monitors, pasts, uptime};
 use axum::Json;
 use axum::extract::State;
-use hyperverge_control_core::uptime::{TimeSpent, VerdictChange, time_spent};
+use hyperverge_api_types::CorrectedSpan;
+use hyperverge_control_core::uptime::{TimeSpent, Timeline};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -61,9 +63,15 @@ struct MonitorHistoryView {
     /// the last 1, 7, 30, 90 and 365 days. Null without data.
     uptime: BTreeMap<i64, Option<f64>>,
     /// The time between `from` and `to`.
-    time: TimeView,
+    time: TimeByVerdict,
+    /// `uptime` and `time` without corrections. Absent if there are none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    measured: Option<UptimeFigures>,
+    /// The corrections that these figures include. Absent if there are none.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    corrections: Vec<CorrectedSpan>,
     /// The checks of that time. Null without the parameter `checks`.
-    checks: Option<ChecksView>,
+    checks: Option<CheckCounts>,
     /// The days (UTC) on which the monitor was not `up` all the time, in order.
     days: Vec<DayView>,
     /// The median duration of successful checks in all regions, in milliseconds, for each half hour
@@ -71,34 +79,11 @@ struct MonitorHistoryView {
     latency: Vec<Option<f64>>,
 }
 
-/// The seconds that a monitor had each verdict.
+/// The fields `uptime` and `time` of a monitor's history.
 #[derive(Serialize, utoipa::ToSchema)]
-#[schema(as = TimeByVerdict)]
-struct TimeView {
-    /// The share of time in which the monitor was not down, from 0 to 1, rounded down.
-    uptime: Option<f64>,
-    up: f64,
-    degraded: f64,
-    down: f64,
-    unknown: f64,
-    maintenance: f64,
-}
-
-/// The scheduled checks of all regions, also those during maintenance.
-#[derive(Serialize, utoipa::ToSchema)]
-#[schema(as = CheckCounts)]
-struct ChecksView {
-    /// The share of them that did not fail, from 0 to 1, rounded down. Null without checks.
-    good_share: Option<f64>,
-    total: u64,
-    failed: u64,
-}
-
-impl ChecksView {
-    fn new((total, failed): (u64, u64)) -> Self {
-        let millionths = ((total - failed) * 1_000_000).checked_div(total);
-        Self { good_share: millionths.map(|good| good as f64 / 1e6), total, failed }
-    }
+struct UptimeFigures {
+    uptime: BTreeMap<i64, Option<f64>>,
+    time: TimeByVerdict,
 }
 
 /// A day (UTC).
@@ -108,7 +93,7 @@ struct DayView {
     #[schema(format = Date, example = "2026-03-12")]
     day: String,
     #[serde(flatten)]
-    time: TimeView,
+    time: TimeByVerdict,
 }
 
 /// Returns the uptime of monitors, by day and for any time.
@@ -124,17 +109,20 @@ async fn history(
     let now = tx.now().await?;
     let asked = query.times(now)?;
     let first = asked.first_day.min(asked.time.start).min(now - 365 * DAY_MS);
-    let mut changes = uptime::changes(&mut tx, organisation, ids.clone(), &(first..now)).await?;
+    let mut pasts = pasts::read(&mut tx, organisation, &ids, &(first..now)).await?;
     let since = uptime::watched_since(&mut tx, organisation, ids.clone()).await?;
-    let mut planned =
-        suppressions::maintenance(&mut tx, organisation, ids.clone(), &(first..now)).await?;
+    let figures = |timeline: &Timeline| UptimeFigures {
+        uptime: LAST_DAYS
+            .map(|days| (days, timeline.spent(now - days * DAY_MS..now).uptime()))
+            .into(),
+        time: timeline.spent(asked.time.clone()).into(),
+    };
     let specs = monitors::newest_specs(&mut tx, organisation, ids.clone()).await?;
     let (mut items, has_checks) = (Vec::new(), query.checks.unwrap_or(ids.len() == 1));
     for id in ids.into_iter().filter(|id| specs.contains_key(id)) {
-        let monitor = Watched {
-            changes: changes.remove(&id).unwrap_or_default(),
-            maintenance: planned.remove(&id).unwrap_or_default(),
-        };
+        let past = pasts.remove(&id).unwrap_or_default();
+        let corrected = past.corrected();
+        let UptimeFigures { uptime, time } = figures(&corrected);
         let latency = match query.latency {
             Some(true) => latency(&mut tx, organisation, id, now).await?,
             _ => Vec::new(),
@@ -146,12 +134,12 @@ async fn history(
         items.push(MonitorHistoryView {
             monitor: id,
             watched_since: since.get(&id).copied().map(Timestamp),
-            uptime: LAST_DAYS
-                .map(|days| (days, monitor.time(now - days * DAY_MS..now).uptime()))
-                .into(),
-            time: monitor.time(asked.time.clone()).into(),
-            checks: checks.map(ChecksView::new),
-            days: monitor.days(asked.first_day, now),
+            uptime,
+            time,
+            measured: (!past.corrections.is_empty()).then(|| figures(&past.measured())),
+            corrections: past.corrections.iter().map(CorrectedSpan::from).collect(),
+            checks: checks.map(CheckCounts::new),
+            days: days(&corrected, asked.first_day, now),
             latency,
         });
     }
@@ -192,41 +180,15 @@ impl HistoryQuery {
     }
 }
 
-/// The data from which uptime is computed.
-struct Watched {
-    changes: Vec<VerdictChange>,
-    maintenance: Vec<Range<i64>>,
-}
-
-impl Watched {
-    fn time(&self, range: Range<i64>) -> TimeSpent {
-        time_spent(&self.changes, &self.maintenance, range)
-    }
-
-    fn days(&self, first: i64, now: i64) -> Vec<DayView> {
-        let days = (first..now).step_by(DAY_MS.unsigned_abs() as usize);
-        days.filter_map(|begin| {
-            let time = self.time(begin..(begin + DAY_MS).min(now));
-            let is_well = TimeSpent { up: 0, ..time } == TimeSpent::default();
-            let date = hyperverge_protocol::date::utc(begin).date();
-            (!is_well).then(|| DayView { day: date.to_string(), time: time.into() })
-        })
-        .collect()
-    }
-}
-
-impl From<TimeSpent> for TimeView {
-    fn from(time: TimeSpent) -> Self {
-        let seconds = |ms: i64| ms as f64 / 1e3;
-        Self {
-            uptime: time.uptime(),
-            up: seconds(time.up),
-            degraded: seconds(time.degraded),
-            down: seconds(time.down),
-            unknown: seconds(time.unknown),
-            maintenance: seconds(time.maintenance),
-        }
-    }
+fn days(timeline: &Timeline, first: i64, now: i64) -> Vec<DayView> {
+    let days = (first..now).step_by(DAY_MS.unsigned_abs() as usize);
+    days.filter_map(|begin| {
+        let time = timeline.spent(begin..(begin + DAY_MS).min(now));
+        let is_well = TimeSpent { up: 0, ..time } == TimeSpent::default();
+        let date = hyperverge_protocol::date::utc(begin).date();
+        (!is_well).then(|| DayView { day: date.to_string(), time: time.into() })
+    })
+    .collect()
 }
 
 async fn latency(

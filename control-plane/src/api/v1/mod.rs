@@ -10,8 +10,11 @@ mod board;
 mod capacity;
 mod channels;
 mod comparison;
+mod corrections;
 mod curl;
 mod dead_letters;
+mod definition_routes;
+mod definitions;
 mod deliveries;
 mod enrollment_tokens;
 mod explain;
@@ -23,11 +26,14 @@ mod maintenance_windows;
 mod me;
 mod monitors;
 mod named;
+mod objectives;
 mod openapi;
 mod organisation;
 mod people;
 mod probe_metrics;
 mod regions;
+mod report_schedules;
+mod reports;
 mod routes;
 mod secrets;
 mod silences;
@@ -66,6 +72,10 @@ pub(super) fn routes() -> OpenApiRouter<Api> {
         .merge(board::router())
         .merge(deliveries::router())
         .merge(history::router())
+        .merge(corrections::router())
+        .merge(objectives::router())
+        .merge(reports::router())
+        .merge(report_schedules::router())
         .merge(capacity::router())
         .merge(backtests::router())
         .merge(explain::router())

@@ -253,9 +253,10 @@ impl View for types::StatusPage {
 
     async fn follow(
         at: &mut Context<'_>,
-        before: &StoredPage,
+        before: Option<&StoredPage>,
         row: &StoredPage,
     ) -> Result<(), StoreError> {
+        let Some(before) = before else { return Ok(()) };
         let renamed = renamed_parts(&before.page, &row.page);
         status_pages::rename_parts(at.tx, at.caller.organisation, row.id, &renamed).await
     }

@@ -21,12 +21,13 @@ impl Session<'_> {
             self.sets.handle_gone();
             return Ok(());
         };
-        for body in set_frames(&set)? {
+        let (version, bytes) = (set.version, set.parts.iter().map(Vec::len).sum());
+        for body in set_frames(set)? {
             self.send.write(body).await?;
         }
-        self.sets.handle_sent(set.version, clock::monotonic());
+        self.sets.handle_sent(version, bytes, clock::monotonic());
         self.gateway.shared.metrics.link_sets_sent_total.inc();
-        tracing::debug!(version = set.version, parts = set.parts.len(), "set sent");
+        tracing::debug!(version, bytes, "set sent");
         Ok(())
     }
 
@@ -54,12 +55,12 @@ impl Session<'_> {
     }
 }
 
-fn set_frames(set: &StoredSet) -> Result<Vec<Body>, WriteError> {
+fn set_frames(set: StoredSet) -> Result<Vec<Body>, WriteError> {
     let malformed = |_| WriteError::Frame(FrameError::Malformed);
     let envelope = Envelope::decode(set.envelope.as_slice()).map_err(malformed)?;
     let mut bodies = vec![Body::SetManifest(SetManifest { envelope: Some(envelope) })];
-    for (index, payload) in (0u32..).zip(&set.parts) {
-        let payload = payload.clone().into();
+    for (index, payload) in (0u32..).zip(set.parts) {
+        let payload = payload.into();
         let version = u64::try_from(set.version).unwrap_or_default();
         bodies.push(Body::SetPart(SetPart { version, index, payload }));
     }

@@ -9,7 +9,7 @@ use crate::clock;
 use hyperverge_control_core::notification::Outgoing;
 use lettre::Message;
 use lettre::message::header::{Header, HeaderName, HeaderValue};
-use lettre::message::{Mailbox, MultiPart};
+use lettre::message::{Mailbox, MessageBuilder, MultiPart};
 use std::time::{Duration, SystemTime};
 use uuid::Uuid;
 
@@ -43,15 +43,23 @@ impl Header for AutoSubmitted {
     }
 }
 
-pub(super) fn write(outgoing: &Outgoing, from: &Mailbox) -> Result<Message, LetterError> {
+/// The headers that every mail has.
+pub(super) fn begin(
+    (id, recipient, subject): (Uuid, &str, &str),
+    from: &Mailbox,
+) -> Result<MessageBuilder, LetterError> {
     let wall_ms = u64::try_from(clock::wall_ms()).unwrap_or(0);
-    let mut builder = Message::builder()
+    Ok(Message::builder()
         .from(from.clone())
-        .to(Mailbox::new(None, outgoing.recipient.parse()?))
-        .subject(outgoing.message.headline.clone())
+        .to(Mailbox::new(None, recipient.parse()?))
+        .subject(subject)
         .date(SystemTime::UNIX_EPOCH + Duration::from_millis(wall_ms))
-        .message_id(Some(message_id(outgoing.id, from)))
-        .header(AutoSubmitted);
+        .message_id(Some(message_id(id, from)))
+        .header(AutoSubmitted))
+}
+
+pub(super) fn write(outgoing: &Outgoing, from: &Mailbox) -> Result<Message, LetterError> {
+    let mut builder = begin((outgoing.id, &outgoing.recipient, &outgoing.message.headline), from)?;
     if let Some(opening) = outgoing.opening_id.filter(|opening| *opening != outgoing.id) {
         let opening = message_id(opening, from);
         builder = builder.in_reply_to(opening.clone()).references(opening);

@@ -1,6 +1,5 @@
 //! The next batch number of each agent and lane, and the batches that were stored.
 
-use super::AgentState;
 use crate::store::{StoreError, Tx};
 use crate::{from_row, params};
 use uuid::Uuid;
@@ -42,48 +41,6 @@ pub async fn lanes(
         .collect()
 }
 
-/// A lane that is locked until the commit.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct LockedLane {
-    pub next_number: i64,
-    /// Whether the agent may take part.
-    pub state: AgentState,
-}
-
-/// Locks a lane until the commit; `None` if there is no such agent or lane.
-pub async fn lock_lane(
-    tx: &mut Tx,
-    organisation_id: Uuid,
-    agent_id: &str,
-    lane: i64,
-) -> Result<Option<LockedLane>, StoreError> {
-    const PLAIN: &str = "SELECT l.next_number, a.state FROM agent_lanes l JOIN agents a
-            ON a.organisation_id = l.organisation_id AND a.id = l.agent_id
-        WHERE l.organisation_id = $1 AND l.agent_id = $2 AND l.lane = $3";
-    const LOCKING: &str = "SELECT l.next_number, a.state FROM agent_lanes l JOIN agents a
-            ON a.organisation_id = l.organisation_id AND a.id = l.agent_id
-        WHERE l.organisation_id = $1 AND l.agent_id = $2 AND l.lane = $3 FOR UPDATE OF l";
-    let sql = tx.for_update(PLAIN, LOCKING);
-    let row = tx.fetch_optional(sql, params![organisation_id, agent_id, lane]).await?;
-    row.map(|row| {
-        Ok(LockedLane { next_number: row.get("next_number")?, state: row.word("state")? })
-    })
-    .transpose()
-}
-
-/// Moves a locked lane past `number`.
-pub async fn advance_lane(
-    tx: &mut Tx,
-    organisation_id: Uuid,
-    agent_id: &str,
-    lane: i64,
-    number: i64,
-) -> Result<bool, StoreError> {
-    const SQL: &str = "UPDATE agent_lanes SET next_number = $4 + 1
-        WHERE organisation_id = $1 AND agent_id = $2 AND lane = $3 AND next_number = $4";
-    Ok(tx.execute(SQL, params![organisation_id, agent_id, lane, number]).await? == 1)
-}
-
 /// Raises the next number of a lane to `number`. Never lowers it.
 pub async fn raise_lane(
     tx: &mut Tx,
@@ -114,31 +71,4 @@ pub async fn find_batch(
         }))
     })
     .transpose()
-}
-
-/// Records a stored batch.
-pub async fn insert_batch(
-    tx: &mut Tx,
-    organisation_id: Uuid,
-    agent_id: &str,
-    batch: &Batch,
-    now: i64,
-) -> Result<(), StoreError> {
-    const SQL: &str = "INSERT INTO agent_batches (organisation_id, agent_id, lane, number,
-            payload_hash, stored, duplicates, refused, complete_through, received_at)
-        VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)";
-    let values = params![
-        organisation_id,
-        agent_id,
-        batch.lane,
-        batch.number,
-        batch.payload_hash.clone(),
-        batch.stored,
-        batch.duplicates,
-        batch.refused,
-        batch.complete_through,
-        now
-    ];
-    tx.execute(SQL, values).await?;
-    Ok(())
 }

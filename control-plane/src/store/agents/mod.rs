@@ -3,6 +3,7 @@
 //! An agent's id is the fingerprint of its first key, and unique in the whole installation. A connection
 //! shows only the key, and the agent's row names its organisation.
 
+mod batches;
 mod keys;
 mod lanes;
 mod leaving;
@@ -13,17 +14,15 @@ use crate::keys::Fingerprints;
 use crate::{from_row, params};
 use uuid::Uuid;
 
+pub use batches::{LockedLane, insert_batches, lock_lanes, raise_complete_through};
 pub use keys::{
     all_enrolled, announce_key, find_by_key, later_keys, trust, trusted_keys, use_next_key,
 };
-pub use lanes::{
-    Batch, LaneMark, LockedLane, advance_lane, find_batch, insert_batch, lanes, lock_lane,
-    raise_lane,
-};
+pub use lanes::{Batch, LaneMark, find_batch, lanes, raise_lane};
 pub use leaving::{leave, set_draining};
 pub use presence::{
     Heartbeat, Hello, accept_set, begin_session, heartbeat, heartbeats, lose_trust, mark_found,
-    mark_lost, raise_complete_through, regain_trust, standings,
+    mark_lost, regain_trust, standings,
 };
 
 /// Whether an agent may take part.

@@ -80,21 +80,6 @@ pub async fn accept_set(
     Ok(tx.execute(SQL, params![organisation_id, agent_id, session_id, version]).await? == 1)
 }
 
-/// Stores that the agent has reported everything up to `through`. Lowers the stored time only if it
-/// is after `latest`, because then the clock was set back since.
-pub async fn raise_complete_through(
-    tx: &mut Tx,
-    organisation_id: Uuid,
-    agent_id: &str,
-    through: i64,
-    latest: i64,
-) -> Result<bool, StoreError> {
-    const SQL: &str = "UPDATE agents SET complete_through = $3
-        WHERE organisation_id = $1 AND id = $2
-            AND (complete_through IS NULL OR complete_through < $3 OR complete_through > $4)";
-    Ok(tx.execute(SQL, params![organisation_id, agent_id, through, latest]).await? == 1)
-}
-
 /// Marks the agent as offline from `now` on.
 pub async fn mark_lost(
     tx: &mut Tx,

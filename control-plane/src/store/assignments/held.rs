@@ -5,6 +5,7 @@ use super::slots;
 use crate::store::{Row, StoreError, Tx};
 use crate::{from_row, params};
 use hyperverge_control_core::results::AssignedSlots;
+use std::collections::HashMap;
 use uuid::Uuid;
 
 /// A current or ended assignment of one agent.
@@ -17,22 +18,26 @@ pub struct HeldAssignment {
     pub is_refusal_current: Option<bool>,
 }
 
-/// Every assignment of these monitors to `agent_id`.
+/// Every assignment of these monitors in a region, by agent.
 pub async fn held_by(
     tx: &mut Tx,
     organisation_id: Uuid,
-    agent_id: &str,
     region_id: Uuid,
     monitor_ids: Vec<Uuid>,
-) -> Result<Vec<HeldAssignment>, StoreError> {
-    let sql = crate::among!(tx, "SELECT monitor_id, revision, first_slot, last_slot, anchor_ms,
-            interval_ms, first_due_ms, refusal = 'current' AS is_refusal_current,
+) -> Result<HashMap<String, Vec<HeldAssignment>>, StoreError> {
+    let mut held: HashMap<String, Vec<HeldAssignment>> = HashMap::new();
+    if monitor_ids.is_empty() {
+        return Ok(held);
+    }
+    let sql = crate::among!(tx, "SELECT agent_id, monitor_id, revision, first_slot, last_slot,
+            anchor_ms, interval_ms, first_due_ms, refusal = 'current' AS is_refusal_current,
             CASE WHEN able_at IS NULL THEN has_refused END AS has_refused
-        FROM assignments
-        WHERE organisation_id = $1 AND region_id = $2 AND agent_id = $3 AND monitor_id ", uuids "$4",
-        " ORDER BY monitor_id, revision, first_slot");
-    let values = params![organisation_id, region_id, agent_id, monitor_ids];
-    tx.fetch_all(sql, values).await?.iter().map(read).collect()
+        FROM assignments WHERE organisation_id = $1 AND region_id = $2 AND monitor_id ", uuids "$3",
+        " ORDER BY monitor_id, revision, agent_id, first_slot");
+    for row in tx.fetch_all(sql, params![organisation_id, region_id, monitor_ids]).await? {
+        held.entry(row.get("agent_id")?).or_default().push(read(&row)?);
+    }
+    Ok(held)
 }
 
 fn read(row: &Row) -> Result<HeldAssignment, StoreError> {

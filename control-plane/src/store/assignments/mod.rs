@@ -1,5 +1,6 @@
 //! Assignments, current and ended ones, and each agent's signed set.
 
+mod changes;
 mod fleet;
 mod held;
 mod monitors;
@@ -13,14 +14,15 @@ use crate::{from_row, params};
 use hyperverge_control_core::assignment::{Current, Slots};
 use uuid::Uuid;
 
+pub use changes::{assign, end};
 pub use fleet::{Fleet, FleetAgent, count_of, fleet, of_failing, regions};
 pub use held::{HeldAssignment, held_by};
 pub use monitors::{AssignedMonitor, PlannedMonitor, asked_of, ids_after, planned};
 pub use refusals::{doubt_refusals, note_refusals, refusals};
 pub(crate) use sets::sealed_part_place;
 pub use sets::{
-    SetHead, StoredSet, change_set, content_version, doubt_set, due_for_renewal, newest_set,
-    put_set, set_head, set_versions,
+    SetHead, StoredSet, change_set, doubt_set, due_for_renewal, newest_set, put_set, set_head,
+    set_versions,
 };
 pub use signatures::{note_signed, signed_for_other_keys};
 pub use unplanned::{Unplanned, add_unplanned, is_on_its_way, remove_unplanned, unplanned};
@@ -75,55 +77,6 @@ impl From<Assignment> for Current {
             predecessor_through: row.predecessor_through,
         }
     }
-}
-
-/// Adds an assignment. Returns [`StoreError::Conflict`] if the monitor has another one in that
-/// region. If the same assignment just ended and no slot was due since, it continues.
-pub async fn assign(
-    tx: &mut Tx,
-    organisation_id: Uuid,
-    new: &Assignment,
-) -> Result<(), StoreError> {
-    const SQL: &str = "INSERT INTO assignments (organisation_id, monitor_id, region_id, agent_id,
-            revision, first_slot, anchor_ms, interval_ms, assigned_at, predecessor_through,
-            first_due_ms)
-        VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)
-        ON CONFLICT (organisation_id, monitor_id, region_id, revision, agent_id, first_slot)
-        DO UPDATE SET ended_at = NULL, last_slot = NULL, assigned_at = excluded.assigned_at,
-            predecessor_through = excluded.predecessor_through, first_due_ms = excluded.first_due_ms
-        WHERE assignments.ended_at IS NOT NULL";
-    let values = params![
-        organisation_id,
-        new.monitor_id,
-        new.region_id,
-        &new.agent_id,
-        new.revision,
-        new.first_slot,
-        new.anchor_ms,
-        new.interval_ms,
-        new.assigned_at,
-        new.predecessor_through,
-        new.first_due_ms
-    ];
-    match tx.execute(SQL, values).await? {
-        0 => Err(StoreError::Conflict),
-        _ => Ok(()),
-    }
-}
-
-/// Ends the current assignment of the monitor in the region after `last_slot`.
-pub async fn end(
-    tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_id: Uuid,
-    region_id: Uuid,
-    last_slot: i64,
-    now: i64,
-) -> Result<bool, StoreError> {
-    const SQL: &str = "UPDATE assignments SET ended_at = $4, last_slot = $5
-        WHERE organisation_id = $1 AND monitor_id = $2 AND region_id = $3 AND ended_at IS NULL";
-    let values = params![organisation_id, monitor_id, region_id, now, last_slot];
-    Ok(tx.execute(SQL, values).await? == 1)
 }
 
 /// The current assignments of these monitors, by monitor and region.

@@ -64,9 +64,11 @@ pub async fn ids_after(
     after: Uuid,
     limit: i64,
 ) -> Result<Vec<Uuid>, StoreError> {
-    const SQL: &str = "SELECT id FROM monitors WHERE organisation_id = $1 AND id > $2
-        UNION SELECT monitor_id FROM assignments
+    const SQL: &str = "SELECT * FROM (SELECT id FROM monitors
+            WHERE organisation_id = $1 AND id > $2 ORDER BY id LIMIT $3) AS present
+        UNION SELECT * FROM (SELECT DISTINCT monitor_id FROM assignments
             WHERE organisation_id = $1 AND monitor_id > $2 AND ended_at IS NULL
+            ORDER BY monitor_id LIMIT $3) AS assigned
         ORDER BY 1 LIMIT $3";
     let rows = tx.fetch_all(SQL, params![organisation_id, after, limit]).await?;
     rows.iter().map(|row| row.get("id")).collect()

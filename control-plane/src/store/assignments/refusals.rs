@@ -20,7 +20,8 @@ pub async fn note_refusals(
     let note = crate::listed!(tx, "$4", [monitor_id uuid, revision bigint, refuses boolean],
         "UPDATE assignments SET refusal = CASE WHEN l.refuses THEN 'current' END
         FROM listed l WHERE assignments.organisation_id = $1
-            AND assignments.monitor_id = l.monitor_id AND assignments.region_id = $2
+            AND assignments.monitor_id = l.monitor_id
+            AND assignments.monitor_id IN (SELECT monitor_id FROM listed) AND assignments.region_id = $2
             AND assignments.agent_id = $3 AND (assignments.revision = l.revision
                 OR (NOT l.refuses AND assignments.revision < l.revision AND refusal IS NOT NULL))");
     let plan = crate::listed!(tx, "$2", [monitor_id uuid, refuses boolean],

@@ -194,19 +194,6 @@ pub async fn set_head(
     .transpose()
 }
 
-/// The version of the set that last changed the agent's assignments. Reports made with an older set
-/// do not say that the present assignments are complete.
-pub async fn content_version(
-    tx: &mut Tx,
-    organisation_id: Uuid,
-    agent_id: &str,
-) -> Result<Option<i64>, StoreError> {
-    const SQL: &str = "SELECT content_version FROM assignment_sets
-        WHERE organisation_id = $1 AND agent_id = $2";
-    let row = tx.fetch_optional(SQL, params![organisation_id, agent_id]).await?;
-    row.map(|row| row.get("content_version")).transpose()
-}
-
 /// Handles an agent that holds a newer set (`held`) than any stored one, so its assignments are
 /// unknown. It gets a new set at once, and reports made with the held one do not count as complete.
 /// Returns whether that was new.

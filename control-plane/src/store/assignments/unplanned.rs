@@ -16,17 +16,18 @@ pub struct Unplanned {
     pub revision: i64,
 }
 
-/// Adds a monitor to the list.
+/// Adds monitors to the list, each with its newest revision.
 pub async fn add_unplanned(
     tx: &mut Tx,
     organisation_id: Uuid,
-    monitor_id: Uuid,
-    revision: i64,
+    monitors: &[(Uuid, i64)],
 ) -> Result<(), StoreError> {
-    const SQL: &str = "INSERT INTO unplanned_monitors (organisation_id, monitor_id, revision)
-        VALUES ($1, $2, $3)
-        ON CONFLICT (organisation_id, monitor_id) DO UPDATE SET revision = excluded.revision";
-    tx.execute(SQL, params![organisation_id, monitor_id, revision]).await.map(drop)
+    let sql = crate::listed!(tx, "$2", [id uuid, revision bigint],
+        "INSERT INTO unplanned_monitors (organisation_id, monitor_id, revision)
+        SELECT $1, l.id, l.revision FROM listed l WHERE TRUE
+        ON CONFLICT (organisation_id, monitor_id) DO UPDATE SET revision = excluded.revision");
+    let rows = monitors.iter().map(|(id, it)| json!({ "id": listed_id(*id), "revision": it }));
+    tx.execute(sql, params![organisation_id, rows_text(rows)]).await.map(drop)
 }
 
 /// Up to `limit` monitors of the list, by id.

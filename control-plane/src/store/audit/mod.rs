@@ -1,9 +1,11 @@
 //! The audit log: who changed what. A change and its entry are committed together.
 
 mod author;
+mod many;
 mod people;
 
 pub use author::Author;
+pub use many::record_all;
 pub use people::{about_person, fields, refused_sign_in, role_change, sign_in};
 
 use super::{Row, StoreError, Tx};
@@ -56,6 +58,11 @@ pub async fn record(tx: &mut Tx, caller: &Caller, act: Act<'_>) -> Result<(), St
 
 /// Records what any author does.
 pub async fn write(tx: &mut Tx, author: &Author, act: Act<'_>) -> Result<(), StoreError> {
+    insert(tx, author, act).await.map(drop)
+}
+
+/// Returns the id of the entry.
+async fn insert(tx: &mut Tx, author: &Author, act: Act<'_>) -> Result<Uuid, StoreError> {
     // Store the present name, because people leave and tokens end.
     const SQL: &str =
         "INSERT INTO audit_log (organisation_id, id, at, actor_id, actor, origin, action,
@@ -68,9 +75,10 @@ pub async fn write(tx: &mut Tx, author: &Author, act: Act<'_>) -> Result<(), Sto
     let now = tx.now().await?;
     let Act { action, kind, id, name, changes } = act;
     let changes = serde_json::Value::Object(changes).to_string();
+    let entry = crate::clock::new_id();
     let values = params![
         author.organisation,
-        crate::clock::new_id(),
+        entry,
         now,
         author.id,
         author.network.map(|network| network.to_string()).unwrap_or_default(),
@@ -81,7 +89,7 @@ pub async fn write(tx: &mut Tx, author: &Author, act: Act<'_>) -> Result<(), Sto
         changes,
         author.name.clone()
     ];
-    tx.execute(SQL, values).await.map(drop)
+    tx.execute(SQL, values).await.map(|_| entry)
 }
 
 /// The change of a secret's value, without the values.

@@ -134,7 +134,7 @@ pub async fn ask(
     const ORDER: &str = "INSERT INTO burst_orders (organisation_id, burst_id, region_id, agent_id,
             expires_at, failures, successes)
         VALUES ($1, $2, $3, $4, $5, 0, 0)";
-    end(tx, organisation_id, new.monitor_id, new.asked_at).await?;
+    end(tx, organisation_id, vec![new.monitor_id], new.asked_at).await?;
     let values = params![
         organisation_id,
         new.id,
@@ -181,18 +181,17 @@ pub async fn record_skipped(
     tx.execute(sql, params![organisation_id, now, rows_text(rows)]).await.map(drop)
 }
 
-/// Closes the open round of a monitor, if there is one, because the monitor changed or ended, or
+/// Closes the open round of each of these monitors, because the monitor changed or ended, or
 /// time ran out.
 pub async fn end(
     tx: &mut Tx,
     organisation_id: Uuid,
-    monitor_id: Uuid,
+    monitor_ids: Vec<Uuid>,
     now: i64,
-) -> Result<bool, StoreError> {
-    const SQL: &str = "UPDATE bursts SET settled_at = $3,
+) -> Result<(), StoreError> {
+    let sql = crate::among!(tx, "UPDATE bursts SET settled_at = $3,
             outcome = CASE WHEN expires_at <= $3 THEN $4 ELSE $5 END
-        WHERE organisation_id = $1 AND monitor_id = $2 AND settled_at IS NULL";
+        WHERE organisation_id = $1 AND settled_at IS NULL AND monitor_id ", uuids "$2", "");
     let (expired, ended) = (Outcome::Expired.as_str(), Outcome::Ended.as_str());
-    let values = params![organisation_id, monitor_id, now, expired, ended];
-    Ok(tx.execute(SQL, values).await? == 1)
+    tx.execute(sql, params![organisation_id, monitor_ids, now, expired, ended]).await.map(drop)
 }

@@ -1,13 +1,13 @@
 //! Reads the whole past of a monitor within a time.
 
-use super::{Span, arrivals, distrust_periods, marks, missed, places, revisions, tenures, undated};
-use crate::store::{StoreError, Tx, votes};
+use super::surroundings::{agents_of, surroundings};
+use super::{Span, arrivals, marks, missed, revisions, undated};
+use crate::store::{StoreError, Tx};
 use hyperverge_control_core::backtest::Read;
 use hyperverge_control_core::correlation::{CheckReport, SlotReport, Thresholds};
 use hyperverge_control_core::failure_rate::CHECKS;
-use hyperverge_control_core::history::{History, Revision, Tenure};
+use hyperverge_control_core::history::History;
 use hyperverge_protocol::monitor::MonitorSpec;
-use std::collections::BTreeSet;
 use uuid::Uuid;
 
 /// How much earlier to start reading than the specification requires, ms.
@@ -59,27 +59,8 @@ pub async fn read(tx: &mut Tx, span: Span, depth: Depth) -> Result<(History, Rea
     found.extend(missed);
     found.sort_by_key(|arrival| arrival.received_at);
     let revisions = revisions(tx, span.organisation_id, span.monitor_id, span.until).await?;
-    Ok((History { arrivals: found, ..surroundings(tx, span, revisions).await? }, read))
-}
-
-/// The history of `span` without its reports.
-pub(in crate::store) async fn surroundings(
-    tx: &mut Tx,
-    span: Span,
-    revisions: Vec<Revision>,
-) -> Result<History, StoreError> {
-    let Span { organisation_id, monitor_id, from, until } = span;
-    let tenures = tenures(tx, organisation_id, monitor_id, from, until).await?;
-    let agents = agents_of(&tenures);
-    Ok(History {
-        revisions,
-        regions: places(tx, organisation_id).await?,
-        tenures,
-        distrust_periods: distrust_periods(tx, organisation_id, agents, from, until).await?,
-        abilities: votes::past_abilities(tx, organisation_id, monitor_id).await?,
-        revocations: votes::revocations(tx, organisation_id, from).await?,
-        ..History::default()
-    })
+    let around = surroundings(tx, &[span]).await?.pop().unwrap_or_default();
+    Ok((History { arrivals: found, revisions, ..around }, read))
 }
 
 /// Everything that had arrived by `at` and still influenced the state then, with the span that was
@@ -100,12 +81,6 @@ pub async fn moment(
     let since = from.max(at.saturating_sub(MARKS_MS));
     history.marks = marks(tx, organisation_id, agents, since, at).await?;
     Ok((span, history, found))
-}
-
-/// The agents that were assigned, each once.
-fn agents_of(tenures: &[Tenure]) -> Vec<String> {
-    let agents: BTreeSet<&String> = tenures.iter().map(|one| &one.agent_id).collect();
-    agents.into_iter().cloned().collect()
 }
 
 fn is_confirmation(step: &SlotReport) -> bool {

@@ -39,6 +39,13 @@ pub struct NewChange {
     pub recovered_at: Option<i64>,
 }
 
+/// An event of an incident's timeline.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct EventKey {
+    pub incident_id: Uuid,
+    pub number: i64,
+}
+
 /// Like [`record_all`], for one change. Returns the incident's id.
 pub async fn record(
     tx: &mut Tx,
@@ -80,12 +87,12 @@ pub async fn record_all(
     organisation_id: Uuid,
     changes: &[NewChange],
     now: i64,
-) -> Result<(), StoreError> {
+) -> Result<Vec<EventKey>, StoreError> {
     let numbered: Vec<Numbered<'_>> = changes.iter().map(Numbered::new).collect();
     for some in numbered.chunks(CHANGES) {
         write(tx, organisation_id, some, now).await?;
     }
-    Ok(())
+    Ok(numbered.iter().map(|one| EventKey { incident_id: one.id, number: one.number }).collect())
 }
 
 async fn write(
@@ -195,7 +202,8 @@ async fn update(
             resolved_at = l.resolved_at, last_event = last_event + 1,
             state = CASE WHEN l.resolved_at IS NULL THEN state ELSE 'resolved' END,
             started_at = l.started_at, flaps = l.flaps, recovered_at = l.recovered_at
-        FROM listed l WHERE incidents.organisation_id = $1 AND incidents.id = l.id");
+        FROM listed l WHERE incidents.organisation_id = $1 AND incidents.id = l.id
+            AND incidents.id IN (SELECT id FROM listed)");
     let mut rows = Vec::new();
     for one in changes.iter().filter(|one| one.of.incident.is_some()) {
         let mut row = one.columns()?;

@@ -5,6 +5,7 @@
 
 mod acknowledge;
 mod change;
+mod failing;
 mod open;
 mod reach;
 
@@ -19,7 +20,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
 pub use acknowledge::{Acknowledger, acknowledge, acknowledge_as, open_member};
-pub use change::{NewChange, Subject, record, record_all, record_one};
+pub use change::{EventKey, NewChange, Subject, record, record_all, record_one};
+pub use failing::{influential, open_and_failing, outages_of};
 pub use hyperverge_control_core::incident::Incident;
 pub use open::{open_of, open_of_all, open_on};
 pub use reach::newly_reached;
@@ -114,7 +116,7 @@ pub async fn page(
         filter.since.unwrap_or(i64::MIN),
         filter.until.unwrap_or(i64::MAX),
     ]);
-    tx.fetch_all(sql, values).await?.iter().map(read).collect()
+    tx.fetch_as(sql, values, read).await
 }
 
 /// The members of each of these groups that failed first, up to `most`, in this order.
@@ -128,8 +130,7 @@ pub async fn of_groups(
                 PARTITION BY group_id ORDER BY started_at, id) AS place
             FROM incidents WHERE organisation_id = $1 AND group_id ", uuids "$2", ") AS members
         WHERE place <= $3 ORDER BY group_id, place");
-    let rows = tx.fetch_all(sql, params![organisation_id, groups, most]).await?;
-    rows.iter().map(read).collect()
+    tx.fetch_as(sql, params![organisation_id, groups, most], read).await
 }
 
 /// One incident.
@@ -152,8 +153,7 @@ pub async fn timeline(
 ) -> Result<Vec<Event>, StoreError> {
     const SQL: &str = "SELECT * FROM incident_events
         WHERE organisation_id = $1 AND incident_id = $2 AND number > $3 ORDER BY number LIMIT $4";
-    let rows = tx.fetch_all(SQL, params![organisation_id, id, after, limit]).await?;
-    rows.iter().map(read_event).collect()
+    tx.fetch_as(SQL, params![organisation_id, id, after, limit], read_event).await
 }
 
 /// The newest events of an incident's timeline by `until`, in order.
@@ -212,20 +212,6 @@ pub(super) async fn insert_event_of(
     tx.execute(SQL, params![organisation_id, id, now, kind, summary, evidence]).await.map(drop)
 }
 
-/// The open incidents of monitors that are down, or degraded since after `recent`, the newest first.
-pub async fn open_and_failing(
-    tx: &mut Tx,
-    organisation_id: Uuid,
-    recent: i64,
-    limit: i64,
-) -> Result<Vec<Incident>, StoreError> {
-    const SQL: &str = "SELECT * FROM incidents WHERE organisation_id = $1
-            AND subject_kind = 'monitor' AND resolved_at IS NULL
-            AND (verdict = 'down' OR (verdict = 'degraded' AND track = 'verdict' AND started_at > $3))
-        ORDER BY id DESC LIMIT $2";
-    tx.fetch_all(SQL, params![organisation_id, limit, recent]).await?.iter().map(read).collect()
-}
-
 /// The incidents with these ids.
 pub async fn these(
     tx: &mut Tx,
@@ -234,7 +220,7 @@ pub async fn these(
 ) -> Result<Vec<Incident>, StoreError> {
     let sql = crate::among!(tx, "SELECT * FROM incidents WHERE organisation_id = $1
         AND id ", uuids "$2", "");
-    tx.fetch_all(sql, params![organisation_id, ids]).await?.iter().map(read).collect()
+    tx.fetch_as(sql, params![organisation_id, ids], read).await
 }
 
 /// When the verdict of each of these monitors was last down.
@@ -268,7 +254,7 @@ pub async fn monitors_of(
     ids: Vec<Uuid>,
 ) -> Result<BTreeSet<Uuid>, StoreError> {
     let sql = crate::among!(tx, "SELECT subject_id FROM incidents WHERE organisation_id = $1
-            AND subject_kind = 'monitor' AND id ", uuids "$2", "");
+            AND subject_kind || '' = 'monitor' AND id ", uuids "$2", "");
     let rows = tx.fetch_all(sql, params![organisation_id, ids]).await?;
     let parse = |row: &Row| Ok(row.get::<String>("subject_id")?.parse().ok());
     let ids: Vec<Option<Uuid>> = rows.iter().map(parse).collect::<Result<_, StoreError>>()?;
@@ -282,7 +268,7 @@ pub async fn open_platform_incidents(
 ) -> Result<Vec<Incident>, StoreError> {
     const SQL: &str = "SELECT * FROM incidents
         WHERE organisation_id = $1 AND subject_kind <> 'monitor' AND resolved_at IS NULL";
-    tx.fetch_all(SQL, params![organisation_id]).await?.iter().map(read).collect()
+    tx.fetch_as(SQL, params![organisation_id], read).await
 }
 
 pub(super) fn read(row: &Row) -> Result<Incident, StoreError> {

@@ -2,7 +2,7 @@
 
 use crate::params;
 use crate::store::series::Series;
-use crate::store::{Row, StoreError, Tx, rows_text};
+use crate::store::{Row, StoreError, Tx, listed_bytes, rows_text};
 use hyperverge_control_core::latency::{Band, Baseline, CertificateSighting, Detector, Rule};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::monitor::Kind;
@@ -96,25 +96,30 @@ pub async fn load(tx: &mut Tx, series: BTreeSet<i64>) -> Result<Vec<DueSeries>, 
     tx.fetch_all(sql, params![numbers(series)]).await?.iter().map(read).collect()
 }
 
-/// Stores what was learned, unless the series is gone.
-pub async fn save(
-    tx: &mut Tx,
-    series: i64,
-    baseline: &Baseline,
-    visit_at: i64,
-) -> Result<(), StoreError> {
-    const BAND: &str = "UPDATE bands SET visit_at = $2, read_until_us = $3, target_revision = $4,
-        limit_us = $5, certificate_expires_s = $6, certificate_since = $7 WHERE series = $1";
-    const DETECTOR: &str = "INSERT INTO detectors (series, body) VALUES ($1, $2)
-        ON CONFLICT (series) DO UPDATE SET body = excluded.body";
-    let Baseline { ref detector, certificate, read_until_us, target_revision } = *baseline;
-    let (expires_s, since) = certificate.map(|it| (it.expires_s, it.since)).unzip();
-    let limit = detector.band().map(|band| band.limit);
-    let values = params![series, visit_at, read_until_us, target_revision, limit, expires_s, since];
-    if tx.execute(BAND, values).await? > 0 {
-        tx.execute(DETECTOR, params![series, detector.encode_to_vec()]).await?;
-    }
-    Ok(())
+/// Stores what was learned of each series that still exists, and the time of its next visit.
+pub async fn save(tx: &mut Tx, visits: &[(i64, &Baseline, i64)]) -> Result<(), StoreError> {
+    let bands = crate::listed!(tx, "$1", [series bigint, visit_at bigint, read_until_us bigint,
+            target_revision bigint, limit_us bigint, expires_s bigint, since bigint],
+        "UPDATE bands SET visit_at = l.visit_at, read_until_us = l.read_until_us,
+            target_revision = l.target_revision, limit_us = l.limit_us,
+            certificate_expires_s = l.expires_s, certificate_since = l.since
+        FROM listed l WHERE bands.series = l.series AND bands.series IN (SELECT series FROM listed)");
+    let detectors = crate::listed!(tx, "$1", [series bigint, body bytea],
+        "INSERT INTO detectors (series, body) SELECT l.series, l.body FROM listed l CROSS JOIN bands b
+        WHERE b.series = l.series ON CONFLICT (series) DO UPDATE SET body = excluded.body");
+    let rows = rows_text(visits.iter().map(|(series, baseline, visit_at)| {
+        let (expires_s, since) = baseline.certificate.map(|it| (it.expires_s, it.since)).unzip();
+        json!({
+            "series": series, "visit_at": visit_at, "read_until_us": baseline.read_until_us,
+            "target_revision": baseline.target_revision, "expires_s": expires_s, "since": since,
+            "limit_us": baseline.detector.band().map(|band| band.limit),
+        })
+    }));
+    tx.execute(bands, params![rows]).await?;
+    let rows = rows_text(visits.iter().map(|(series, baseline, _)| {
+        json!({ "series": series, "body": listed_bytes(baseline.detector.encode_to_vec()) })
+    }));
+    tx.execute(detectors, params![rows]).await.map(drop)
 }
 
 /// Deletes what was learned of a deleted series.

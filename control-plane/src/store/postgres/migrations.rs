@@ -9,8 +9,10 @@ use sqlx::migrate::MigrateError;
 use sqlx::postgres::PgConnectOptions;
 use sqlx::{ConnectOptions, Connection, PgConnection};
 
+const TABLES: &str = "SELECT to_regclass('_sqlx_migrations') IS NOT NULL";
+
 /// Applies the missing migrations.
-pub(super) async fn run(server: &PgConnectOptions) -> Result<(), StoreError> {
+pub(in crate::store) async fn run(server: &PgConnectOptions) -> Result<(), StoreError> {
     let mut migrations = migrator::postgres();
     migrations.set_locking(false);
     // Without a cache, statements get no name. Another session of the pooler would not know a name.
@@ -21,6 +23,8 @@ pub(super) async fn run(server: &PgConnectOptions) -> Result<(), StoreError> {
         sqlx::query_scalar("SELECT current_database()").fetch_one(&mut *tx).await?;
     sqlx::query("SELECT pg_advisory_xact_lock($1)").bind(lock(&database)).execute(&mut *tx).await?;
     wait_for_older(&mut tx).await?;
+    let newest = migrations.iter().map(|one| one.version).max().unwrap_or(0);
+    migrations.set_ignore_missing(are_later_compatible(&mut tx, newest).await?);
     migrations.run(&mut *tx).await.map_err(|error| match error {
         MigrateError::Execute(error) => error.into(),
         other => StoreError::Migrate(other),
@@ -31,10 +35,18 @@ pub(super) async fn run(server: &PgConnectOptions) -> Result<(), StoreError> {
     Ok(())
 }
 
+/// Whether the names of all migrations after `newest` say that older programs can go on. In a rolling
+/// upgrade, a replica of the older version may have to start again.
+async fn are_later_compatible(connection: &mut PgConnection, newest: i64) -> sqlx::Result<bool> {
+    const SQL: &str = "SELECT COALESCE(bool_and(description LIKE '% compatible'), FALSE)
+        FROM _sqlx_migrations WHERE version > $1";
+    let there: bool = sqlx::query_scalar(TABLES).fetch_one(&mut *connection).await?;
+    Ok(there && sqlx::query_scalar(SQL).bind(newest).fetch_one(connection).await?)
+}
+
 /// Waits until no control plane of an older version uses the database. One that starts meanwhile
 /// waits for the lock.
 async fn wait_for_older(connection: &mut PgConnection) -> Result<(), StoreError> {
-    const TABLES: &str = "SELECT to_regclass('_sqlx_migrations') IS NOT NULL";
     const VERSION: &str = "SELECT COALESCE(MAX(version), 0) FROM _sqlx_migrations";
     // A pooler keeps idle sessions of stopped control planes, so skip those. Consoles and exporters
     // have other names.

@@ -7,18 +7,19 @@
 //! Both sides limit every transaction. The server ends one whose client is gone, which frees its
 //! locks. The client gives up a server that does not answer.
 
-mod migrations;
+pub(super) mod migrations;
 mod results;
 pub(crate) mod servers;
 
 use super::held::Held;
 use super::tx::{Tx, TxKind};
-use super::{StoreError, Value};
+use super::value::RowKind;
+use super::{Row, StoreError, Value};
 use crate::limits::POSTGRES_STATEMENT;
 use crate::settings::postgres_urls;
+use futures_util::TryStreamExt;
 use servers::{Current, Servers};
-use sqlx::postgres::{PgArguments, PgRow};
-use sqlx::query::Query;
+use sqlx::postgres::PgArguments;
 use sqlx::{Arguments, Executor, Postgres};
 use std::sync::Arc;
 
@@ -28,6 +29,8 @@ pub(super) const NOW: &str =
 
 /// Limits for a client that is slow or gone. They are `LOCAL`, because a pooler reuses the session.
 /// The server ends a statement before the client gives up, and a wait for a lock even earlier.
+/// Compiling a statement about many monitors would take longer than running it. With the
+/// costs of a rotating disk, it would read the rows of all monitors.
 macro_rules! begin {
     ($mode:literal) => {
         concat!(
@@ -36,7 +39,7 @@ macro_rules! begin {
             "; SET LOCAL statement_timeout = '20s'; SET LOCAL lock_timeout = '10s';",
             " SET LOCAL idle_in_transaction_session_timeout = '30s'; SET LOCAL tcp_user_timeout = '30s';",
             " SET LOCAL tcp_keepalives_idle = 10; SET LOCAL tcp_keepalives_interval = 5;",
-            " SET LOCAL tcp_keepalives_count = 3"
+            " SET LOCAL tcp_keepalives_count = 3; SET LOCAL jit = off; SET LOCAL random_page_cost = 1.1"
         )
     };
 }
@@ -58,10 +61,15 @@ pub(super) struct Transaction {
 
 impl Database {
     pub(super) async fn open(urls: &str) -> Result<Self, StoreError> {
+        const UNFINISHED: &str = "SELECT 1 WHERE to_regclass('unfinished_copy') IS NOT NULL";
         let options = postgres_urls::servers(urls).map_err(StoreError::Open)?;
         let (servers, writable) = Servers::find(options).await?;
         migrations::run(&writable).await?;
-        Ok(Self { servers: Arc::new(servers) })
+        let database = Self { servers: Arc::new(servers) };
+        let mut tx = database.read().await?;
+        let is_whole = tx.fetch_all(UNFINISHED, Vec::new()).await?.is_empty();
+        tx.commit().await?;
+        if is_whole { Ok(database) } else { Err(StoreError::UnfinishedCopy) }
     }
 
     pub(super) async fn begin(&self) -> Result<Tx, StoreError> {
@@ -127,16 +135,21 @@ impl Transaction {
         sql: &'static str,
         params: Vec<Value>,
     ) -> Result<u64, StoreError> {
-        self.run(sqlx::query_with(sql, bind(params)?)).await
+        let query = sqlx::query_with(sql, bind(params)?).persistent(false);
+        let outcome = limited(self.held.connection().execute(query)).await;
+        Ok(self.settle(outcome)?.rows_affected())
     }
 
-    pub(super) async fn fetch_all(
+    pub(super) async fn fetch(
         &mut self,
         sql: &'static str,
         params: Vec<Value>,
-    ) -> Result<Vec<PgRow>, StoreError> {
+        add: &mut (dyn FnMut(Row) + Send),
+    ) -> Result<(), StoreError> {
         let query = sqlx::query_with(sql, bind(params)?).persistent(false);
-        let outcome = limited(self.held.connection().fetch_all(query)).await;
+        let rows =
+            self.held.connection().fetch(query).map_ok(|row| add(Row(RowKind::Postgres(row))));
+        let outcome = limited(rows.try_collect::<()>()).await;
         self.settle(outcome)
     }
 
@@ -148,11 +161,6 @@ impl Transaction {
             }
             error.into()
         })
-    }
-
-    async fn run(&mut self, query: Query<'_, Postgres, PgArguments>) -> Result<u64, StoreError> {
-        let outcome = limited(self.held.connection().execute(query.persistent(false))).await;
-        Ok(self.settle(outcome)?.rows_affected())
     }
 
     fn settle<T>(&mut self, outcome: Result<T, sqlx::Error>) -> Result<T, StoreError> {

@@ -1,12 +1,14 @@
 //! Inserts results into PostgreSQL, with one array for each column.
 
-use super::Transaction;
+use super::{Transaction, limited};
 use crate::store::StoreError;
 use crate::store::results::NewCheck;
 use sqlx::Arguments;
 use sqlx::postgres::PgArguments;
+use std::collections::HashMap;
 
-const SQL: &str = "INSERT INTO checks (series, due_us, revision, burst_index, slot, agent, outcome,
+const SQL: &str = "WITH stored AS (
+    INSERT INTO checks (series, due_us, revision, burst_index, slot, agent, outcome,
         late_us, total_us, resolve_us, connect_us, tls_us, processing_us, transfer_us, address,
         status, body_bytes, details, arrival_ms, behind_ms, burst_id, reason, message, sample,
         redirects, certificate_expires_s)
@@ -15,17 +17,21 @@ const SQL: &str = "INSERT INTO checks (series, due_us, revision, burst_index, sl
         $12::bigint[], $13::bigint[], $14::bigint[], $15::text[], $16::bigint[], $17::bigint[],
         $18::bytea[], $19::bigint[], $20::bigint[], $21::uuid[], $22::text[], $23::text[],
         $24::bytea[], $25::bigint[], $26::bigint[])
-    ON CONFLICT DO NOTHING";
+    ON CONFLICT DO NOTHING RETURNING agent)
+    SELECT agent, COUNT(*) FROM stored GROUP BY agent";
 
 impl Transaction {
-    /// See [`crate::store::results::insert`].
+    /// Returns how many rows of each agent were new.
     pub(in crate::store) async fn insert_checks(
         &mut self,
         checks: &[NewCheck<'_>],
-    ) -> Result<u64, StoreError> {
+    ) -> Result<HashMap<i64, u64>, StoreError> {
         let arguments =
             bind(checks).map_err(|error| StoreError::Database(sqlx::Error::Encode(error)))?;
-        self.run(sqlx::query_with(SQL, arguments)).await
+        let query = sqlx::query_as_with(SQL, arguments).persistent(false);
+        let outcome = limited(query.fetch_all(self.held.connection())).await;
+        let counts: Vec<(i64, i64)> = self.settle(outcome)?;
+        Ok(counts.into_iter().map(|(agent, count)| (agent, count.unsigned_abs())).collect())
     }
 }
 

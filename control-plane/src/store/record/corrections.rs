@@ -1,44 +1,46 @@
 //! Writes a computed record, and keeps what it corrected.
 
-use super::Claimed;
 use crate::params;
-use crate::store::{StoreError, Tx, rows_text, uptime};
+use crate::store::history::Span;
+use crate::store::{StoreError, Tx, listed_id, rows_text, uptime};
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::record::{Correction, Rewrite};
 use serde_json::json;
-use std::ops::Range;
+use std::iter::repeat;
 use uuid::Uuid;
 
-/// Writes the record of `range`. Lock the monitor's verdict first.
+/// Writes the record of each span. Lock the monitors' verdicts first.
 pub async fn write(
     tx: &mut Tx,
-    claimed: &Claimed,
-    range: &Range<i64>,
-    rewrite: &Rewrite,
+    organisation_id: Uuid,
+    records: &[(Span, &Rewrite)],
     now: i64,
 ) -> Result<(), StoreError> {
-    let Claimed { organisation_id, monitor_id, .. } = *claimed;
-    if let Some(changes) = &rewrite.changes {
-        uptime::replace(tx, organisation_id, monitor_id, range.start..=range.end, changes).await?;
+    let changed: Vec<_> =
+        records.iter().filter_map(|(span, it)| Some((*span, it.changes.as_deref()?))).collect();
+    if !changed.is_empty() {
+        uptime::replace(tx, organisation_id, &changed).await?;
     }
-    if rewrite.corrections.is_empty() {
+    if records.iter().all(|(_, rewrite)| rewrite.corrections.is_empty()) {
         return Ok(());
     }
-    let sql = crate::listed!(tx, "$4",
-        [from_at bigint, until_at bigint, before_verdict text, after_verdict text],
+    let sql = crate::listed!(tx, "$3",
+        [id uuid, from_at bigint, until_at bigint, before_verdict text, after_verdict text],
         "INSERT INTO corrections (organisation_id, monitor_id, corrected_at, from_at, until_at,
             before_verdict, after_verdict)
-        SELECT $1, $2, $3, l.from_at, l.until_at, l.before_verdict, l.after_verdict FROM listed l
+        SELECT $1, l.id, $2, l.from_at, l.until_at, l.before_verdict, l.after_verdict FROM listed l
         WHERE TRUE ON CONFLICT DO NOTHING");
-    let rows = rewrite.corrections.iter().map(|one| {
+    let all = records.iter().flat_map(|(span, it)| repeat(span.monitor_id).zip(&it.corrections));
+    let rows = rows_text(all.map(|(monitor_id, one)| {
         json!({
+            "id": listed_id(monitor_id),
             "from_at": one.range.start,
             "until_at": one.range.end,
             "before_verdict": one.before.map(Verdict::as_str),
             "after_verdict": one.after.map(Verdict::as_str),
         })
-    });
-    tx.execute(sql, params![organisation_id, monitor_id, now, rows_text(rows)]).await.map(drop)
+    }));
+    tx.execute(sql, params![organisation_id, now, rows]).await.map(drop)
 }
 
 /// The newest correction of a monitor's verdict at the time `at`, and when it was made.

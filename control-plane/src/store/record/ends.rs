@@ -2,6 +2,7 @@
 
 use super::Claimed;
 use crate::params;
+use crate::store::history::listed_spans;
 use crate::store::{StoreError, Tx, rows_text};
 use hyperverge_control_core::record::{Cause, HOLD_MS};
 use serde_json::json;
@@ -84,17 +85,24 @@ pub async fn hurry_ends(
     Ok(())
 }
 
-/// Whether the end of an incident waits for this monitor's record, and cannot wait for every agent.
+/// The monitors for whose record the end of an incident waits, and cannot wait for every agent.
 /// Without late results it need not: the regions that ended it have reported everything before.
-pub async fn has_urgent_end(tx: &mut Tx, claimed: &Claimed, now: i64) -> Result<bool, StoreError> {
-    const SQL: &str = "SELECT 1 AS n FROM page_intents p
-        JOIN incidents i ON i.organisation_id = p.organisation_id AND i.id = p.incident_id
-        WHERE p.organisation_id = $1 AND p.settled_at IS NULL AND p.hold_reason = $2
-            AND p.due_at <= $4 AND i.subject_kind = 'monitor' AND i.subject_id = $3 LIMIT 1";
-    let due_by = if claimed.mark.cause == Cause::Change { i64::MAX } else { now + HURRIED_MS };
-    let values =
-        params![claimed.organisation_id, HOLD_REASON, claimed.monitor_id.to_string(), due_by];
-    Ok(tx.fetch_optional(SQL, values).await?.is_some())
+pub async fn with_urgent_ends(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    claimed: &[Claimed],
+    now: i64,
+) -> Result<BTreeSet<Uuid>, StoreError> {
+    let sql = crate::listed!(tx, "$3", [monitor_id uuid, subject_id text, until_at bigint],
+        "SELECT l.monitor_id FROM listed l CROSS JOIN incidents i CROSS JOIN page_intents p
+        WHERE i.organisation_id = $1 AND i.subject_kind = 'monitor' AND i.subject_id = l.subject_id
+            AND p.organisation_id = $1 AND p.incident_id = i.id AND p.settled_at IS NULL
+            AND p.hold_reason = $2 AND +p.due_at <= l.until_at");
+    let due_by = |cause| if cause == Cause::Change { i64::MAX } else { now + HURRIED_MS };
+    let spans: Vec<_> = claimed.iter().map(|one| one.span(0..due_by(one.mark.cause))).collect();
+    let rows =
+        tx.fetch_all(sql, params![organisation_id, HOLD_REASON, listed_spans(&spans)]).await?;
+    rows.iter().map(|row| row.get("monitor_id")).collect()
 }
 
 /// Ends the wait of [`hold_ends`] for incidents that ended within their monitor's record. `recorded`
@@ -110,10 +118,10 @@ pub async fn release_ends(
     let sql = crate::listed!(tx, "$4", [subject_id text, until_at bigint],
         "UPDATE page_intents SET due_at = due_at - $2, hold_reason = NULL
         WHERE organisation_id = $1 AND settled_at IS NULL AND hold_reason = $3
-            AND incident_id IN (SELECT i.id FROM listed l JOIN incidents i
-                ON i.organisation_id = $1 AND i.subject_kind = 'monitor'
+            AND incident_id IN (SELECT i.id FROM listed l CROSS JOIN incidents i
+                WHERE i.organisation_id = $1 AND i.subject_kind = 'monitor'
                     AND i.subject_id = l.subject_id
-                WHERE COALESCE(i.recovered_at, i.resolved_at, 0) <= l.until_at)");
+                    AND COALESCE(i.recovered_at, i.resolved_at, 0) <= l.until_at)");
     let rows = recorded.iter().map(|(id, until)| json!({ "subject_id": id, "until_at": until }));
     tx.execute(sql, params![organisation_id, HOLD_MS, HOLD_REASON, rows_text(rows)]).await
 }

@@ -1,24 +1,27 @@
 //! Reads and corrects the incidents that follow a record.
 
 use super::Claimed;
+use crate::store::history::{Span, by_monitor, listed_spans};
 use crate::store::{Row, StoreError, Tx};
 use crate::{from_row, params};
 use hyperverge_control_core::correlation::FAILURE_RATE;
 use hyperverge_control_core::incident::CorrectedSpan;
 use hyperverge_control_core::record::KnownIncident;
-use std::ops::Range;
+use std::collections::BTreeMap;
 use uuid::Uuid;
 
 /// How many incidents of one step are read. A step has fewer checks than they would need.
 const INCIDENTS: i64 = 10_000;
 
-/// The incidents of a monitor that touch `range`.
+/// The incidents that touch these spans, by monitor.
 pub async fn known_incidents(
     tx: &mut Tx,
-    claimed: &Claimed,
-    range: &Range<i64>,
-) -> Result<Vec<KnownIncident>, StoreError> {
-    const SQL: &str = "SELECT i.id, i.started_at, i.flaps, i.cause,
+    organisation_id: Uuid,
+    spans: &[Span],
+) -> Result<BTreeMap<Uuid, Vec<KnownIncident>>, StoreError> {
+    let sql = crate::listed!(tx, "$2", [monitor_id uuid, subject_id text, from_at bigint, until_at bigint],
+        "SELECT * FROM (SELECT l.monitor_id, i.id, i.started_at, i.flaps, i.cause,
+            ROW_NUMBER() OVER (PARTITION BY l.monitor_id ORDER BY i.id) AS place,
             COALESCE(i.recovered_at, i.resolved_at) AS ended_at,
             (SELECT MAX(e.at) FROM incident_events e
                 WHERE e.organisation_id = i.organisation_id AND e.incident_id = i.id
@@ -27,20 +30,19 @@ pub async fn known_incidents(
                 WHERE e.organisation_id = i.organisation_id AND e.incident_id = i.id
                     AND e.verdict = 'down' AND e.kind = 'paged'
                     AND (i.resolved_at IS NULL OR e.at < i.resolved_at)) AS notified_at
-        FROM incidents i
-        WHERE i.organisation_id = $1 AND i.subject_kind = 'monitor' AND i.subject_id = $2
+        FROM listed l CROSS JOIN incidents i
+        WHERE i.organisation_id = $1 AND i.subject_kind = 'monitor' AND i.subject_id = l.subject_id
             AND i.track <> 'certificate'
-            AND (i.resolved_at IS NULL OR i.resolved_at >= $3) AND i.started_at <= $4
-        ORDER BY i.id LIMIT $5";
-    let monitor = claimed.monitor_id.to_string();
-    let values = params![claimed.organisation_id, monitor, range.start, range.end, INCIDENTS];
+            AND COALESCE(i.resolved_at, l.from_at) >= l.from_at AND +i.started_at <= l.until_at) k
+        WHERE place <= $3 ORDER BY place");
+    let values = params![organisation_id, listed_spans(spans), INCIDENTS];
     let read = |row: &Row| {
         Ok(from_row!(row => KnownIncident {
             get: id, started_at, ended_at, last_down_at, notified_at, flaps;
             .. is_rate: row.get::<Option<String>>("cause")?.as_deref() == Some(FAILURE_RATE),
         }))
     };
-    tx.fetch_all(SQL, values).await?.iter().map(read).collect()
+    by_monitor(&tx.fetch_all(sql, values).await?, read)
 }
 
 /// Gives an incident another span. Notifications that were made stay as they are.

@@ -3,16 +3,21 @@
 //! A task claims a mark, computes without a lock, and writes only if the mark is still claimed. A
 //! new mark resets the claim.
 
+use crate::limits::RECORD_BACKLOG;
+use crate::store::history::Span;
 use crate::store::{Row, StoreError, Tx, listed_id, rows_text};
 use crate::{from_row, params};
 use hyperverge_control_core::evaluation::Outdated;
 use hyperverge_control_core::record::{Cause, LATE_AFTER_MS, Mark};
 use serde_json::json;
 use std::collections::BTreeMap;
+use std::ops::Range;
 use uuid::Uuid;
 
 /// How long a new mark waits, ms. Other regions usually follow within this time.
 const WAIT_MS: i64 = 3_000;
+/// In a backlog, a monitor must not have changed for this long, ms. So one step covers all its regions.
+const SETTLED_MS: i64 = 15_000;
 /// A mark that is due further in the future comes from before the clock was set back, ms.
 const LONGEST_WAIT_MS: i64 = 600_000;
 
@@ -22,6 +27,14 @@ pub struct Claimed {
     pub organisation_id: Uuid,
     pub monitor_id: Uuid,
     pub mark: Mark,
+}
+
+impl Claimed {
+    /// A time of this monitor.
+    pub fn span(&self, range: Range<i64>) -> Span {
+        let Self { organisation_id, monitor_id, .. } = *self;
+        Span { organisation_id, monitor_id, from: range.start, until: range.end }
+    }
 }
 
 /// Marks the records of these monitors as outdated until `now`. With `is_backlog`, only results are
@@ -74,7 +87,9 @@ macro_rules! due {
     ($lock:literal) => {
         concat!(
             "SELECT * FROM outdated_records WHERE is_upgrade = $1 AND (due_at <= $2 OR due_at > $3)
-            ORDER BY due_at LIMIT $4",
+                AND (cause <> 'change' OR due_at = 0 OR until_at NOT BETWEEN $2 - $5 AND $2 + $5
+                    OR (SELECT 1 FROM outdated_records WHERE is_upgrade = $1 LIMIT 1 OFFSET $6) IS NULL)
+            ORDER BY (cause = 'change' AND due_at > 0), due_at LIMIT $4",
             $lock
         )
     };
@@ -82,11 +97,12 @@ macro_rules! due {
 
 /// Whether a mark is due, of an upgrade or of anything else.
 pub async fn any_due(tx: &mut Tx, is_upgrade: bool, now: i64) -> Result<bool, StoreError> {
-    let values = params![is_upgrade, now, now + LONGEST_WAIT_MS, 1i64];
+    let values = params![is_upgrade, now, now + LONGEST_WAIT_MS, 1i64, SETTLED_MS, RECORD_BACKLOG];
     Ok(tx.fetch_optional(due!(""), values).await?.is_some())
 }
 
-/// Claims up to `most` due marks, those that have been due longest first.
+/// Claims up to `most` due marks. Those come first that a notification may depend on, and then
+/// those that have been due longest.
 pub async fn claim(
     tx: &mut Tx,
     is_upgrade: bool,
@@ -97,7 +113,8 @@ pub async fn claim(
         "UPDATE outdated_records SET is_claimed = TRUE WHERE is_upgrade = $2 AND NOT is_claimed
             AND (organisation_id, monitor_id) IN (SELECT organisation_id, monitor_id FROM listed)");
     let sql = tx.for_update(due!(""), due!(" FOR UPDATE SKIP LOCKED"));
-    let rows = tx.fetch_all(sql, params![is_upgrade, now, now + LONGEST_WAIT_MS, most]).await?;
+    let values = params![is_upgrade, now, now + LONGEST_WAIT_MS, most, SETTLED_MS, RECORD_BACKLOG];
+    let rows = tx.fetch_all(sql, values).await?;
     let claimed: Vec<Claimed> = rows.iter().map(read).collect::<Result<_, _>>()?;
     let keys = claimed.iter().map(|one| {
         let (organisation_id, monitor_id) =
@@ -106,34 +123,6 @@ pub async fn claim(
     });
     tx.execute(claim, params![rows_text(keys), is_upgrade]).await?;
     Ok(claimed)
-}
-
-/// Whether no new mark has come since the claim. Locks the mark until the commit.
-pub async fn still_claimed(tx: &mut Tx, claimed: &Claimed) -> Result<bool, StoreError> {
-    const SQL: &str = "UPDATE outdated_records SET is_claimed = FALSE
-        WHERE organisation_id = $1 AND monitor_id = $2 AND is_upgrade = $3 AND is_claimed";
-    Ok(tx.execute(SQL, key(claimed)).await? == 1)
-}
-
-/// Replaces a mark by what remains of it, with the time when that is due.
-pub async fn finish(
-    tx: &mut Tx,
-    claimed: &Claimed,
-    remainder: Option<(Mark, i64)>,
-) -> Result<(), StoreError> {
-    const DELETE: &str = "DELETE FROM outdated_records
-        WHERE organisation_id = $1 AND monitor_id = $2 AND is_upgrade = $3";
-    const UPDATE: &str = "UPDATE outdated_records SET cause = $4, from_at = $5, marked_at = $6,
-            due_at = $7
-        WHERE organisation_id = $1 AND monitor_id = $2 AND is_upgrade = $3";
-    let mut values = key(claimed);
-    let Some((mark, due_at)) = remainder else { return tx.execute(DELETE, values).await.map(drop) };
-    values.extend(params![mark.cause.as_str(), mark.from, mark.marked_at, due_at]);
-    tx.execute(UPDATE, values).await.map(drop)
-}
-
-fn key(claimed: &Claimed) -> Vec<crate::store::Value> {
-    params![claimed.organisation_id, claimed.monitor_id, claimed.mark.cause == Cause::Upgrade]
 }
 
 fn read(row: &Row) -> Result<Claimed, StoreError> {

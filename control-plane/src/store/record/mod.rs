@@ -9,14 +9,16 @@
 //!
 //! Lock a monitor's verdict ([`super::states::lock`]) before its mark.
 
+mod claims;
 mod corrections;
 mod ends;
 mod incidents;
 mod inputs;
 mod marks;
 
+pub use claims::{finish, still_claimed};
 pub use corrections::{correction_at, write};
-pub use ends::{End, has_urgent_end, hold_ends, hurry_ends, release_ends};
+pub use ends::{End, hold_ends, hurry_ends, release_ends, with_urgent_ends};
 pub use incidents::{correct, known_incidents, set_recovered};
 pub use inputs::{complete_through, inputs, kept_from};
-pub use marks::{Claimed, any_due, claim, finish, mark, mark_all, still_claimed};
+pub use marks::{Claimed, any_due, claim, mark, mark_all};

@@ -1,7 +1,8 @@
 //! The table `results`, which has the results of older versions until they are converted.
 
+use super::Direction;
+use super::insert::undated_index;
 use super::span::Selection;
-use super::{Direction, undated_index};
 use crate::params;
 use crate::store::history::DATED_FROM_US;
 use crate::store::series::Series;

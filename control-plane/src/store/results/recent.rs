@@ -1,20 +1,23 @@
 //! Reads rows of the table `checks`.
 
 use super::span::Selection;
+use super::spans::{SeriesRange, listed_ranges};
 use super::{Direction, Outcomes};
 use crate::params;
 use crate::store::series::Series;
-use crate::store::{StoreError, Tx, gather, gathered};
+use crate::store::{Dialect, StoreError, Tx, gather, gathered};
 use hyperverge_control_core::history::Through;
 use hyperverge_control_core::results::NewResult;
 use hyperverge_control_core::series::StoredCheck;
 use serde::Deserialize;
+use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use uuid::Uuid;
 
 /// A row, with its columns in the order of the query.
 #[derive(Deserialize)]
 struct CheckRow {
+    series: i64,
     due_us: i64,
     late_us: i64,
     total_us: i64,
@@ -53,20 +56,47 @@ macro_rules! select {
         }
     };
     ($tx:expr, $and:literal, $order:literal) => {
+        select!($tx, concat!(
+            "SELECT * FROM checks WHERE series = $1 AND due_us BETWEEN $2 AND $3 ",
+            $and, " ORDER BY ", $order, " LIMIT $4"
+        ))
+    };
+    ($tx:expr, $rows:expr) => {
         gathered!(
             $tx,
-            "c.due_us, c.late_us, c.total_us, c.revision, c.burst_index, c.slot, c.outcome,
+            "c.series, c.due_us, c.late_us, c.total_us, c.revision, c.burst_index, c.slot, c.outcome,
             c.arrival_ms, c.behind_ms, c.resolve_us, c.connect_us, c.tls_us, c.processing_us,
             c.transfer_us, c.address, c.status, c.body_bytes, c.reason, c.message, c.redirects,
             c.certificate_expires_s, a.id",
             bytes ["c.details", "c.sample"],
             uuids ["c.burst_id"],
-            concat!(
-                "FROM (SELECT * FROM checks WHERE series = $1 AND due_us BETWEEN $2 AND $3 ",
-                $and, " ORDER BY ", $order, " LIMIT $4) c JOIN agents a ON a.number = c.agent"
-            )
+            concat!("FROM (", $rows, ") c CROSS JOIN agents a WHERE a.number = c.agent")
         )
     };
+}
+
+/// All rows of these ranges, by series. The caller must know that they are few.
+pub(super) async fn all_recent(
+    tx: &mut Tx,
+    ranges: &[SeriesRange<'_>],
+) -> Result<BTreeMap<i64, Vec<StoredCheck>>, StoreError> {
+    // OFFSET keeps PostgreSQL from joining the whole table.
+    let sql = match tx.dialect() {
+        Dialect::Sqlite => select!(tx, "SELECT k.* FROM json_each($1) l CROSS JOIN checks k
+            WHERE k.series = l.value ->> 'series'
+                AND k.due_us BETWEEN l.value ->> 'from_us' AND l.value ->> 'until_us'"),
+        Dialect::Postgres => select!(tx, "SELECT k.*
+            FROM jsonb_to_recordset(CAST($1 AS jsonb)) AS l(series bigint, from_us bigint, until_us bigint),
+            LATERAL (SELECT * FROM checks
+                WHERE series = l.series AND due_us BETWEEN l.from_us AND l.until_us OFFSET 0) k"),
+    };
+    let monitors: BTreeMap<_, _> = ranges.iter().map(|(it, _)| (it.id, it.monitor_id)).collect();
+    let mut found: BTreeMap<i64, Vec<StoredCheck>> = BTreeMap::new();
+    for row in gather::<CheckRow>(tx, sql, params![listed_ranges(ranges)]).await? {
+        let monitor_id = monitors.get(&row.series).copied().unwrap_or_default();
+        found.entry(row.series).or_default().push(row.check(monitor_id)?);
+    }
+    Ok(found)
 }
 
 /// The first `most` rows of a series that were due in `range` (µs), in the order of their keys.

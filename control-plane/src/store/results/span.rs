@@ -31,6 +31,19 @@ impl Selection {
     pub(super) fn all(range: RangeInclusive<i64>, direction: Direction, most: usize) -> Self {
         Self { range, outcomes: Outcomes::ALL, direction, most }
     }
+
+    /// Merges the checks of several tables. Packed ones must come first.
+    pub(super) fn first_of(&self, mut found: Vec<StoredCheck>) -> Vec<StoredCheck> {
+        // A packed check may have arrived again as a row. The packed one counts, until its day is
+        // packed again.
+        found.sort_by_key(StoredCheck::key);
+        found.dedup_by_key(|check| check.key());
+        if self.direction == Direction::NewestFirst {
+            found.reverse();
+        }
+        found.truncate(self.most);
+        found
+    }
 }
 
 /// The first `most` results of a series that were due in `range` (µs).
@@ -50,22 +63,13 @@ pub(super) async fn selected(
     series: &Series,
     selection: &Selection,
 ) -> Result<Vec<StoredCheck>, StoreError> {
-    let Selection { direction, most, .. } = *selection;
     let mut found = packed(tx, series, selection).await?;
     found.extend(selected_old(tx, series, selection).await?);
     found.extend(selected_recent(tx, series, selection).await?);
-    // A packed check may have arrived again as a row. The packed one counts, until its day is
-    // packed again.
-    found.sort_by_key(StoredCheck::key);
-    found.dedup_by_key(|check| check.key());
-    if direction == Direction::NewestFirst {
-        found.reverse();
-    }
-    found.truncate(most);
-    Ok(found)
+    Ok(selection.first_of(found))
 }
 
-async fn packed(
+pub(super) async fn packed(
     tx: &mut Tx,
     series: &Series,
     selection: &Selection,

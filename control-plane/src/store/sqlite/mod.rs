@@ -18,13 +18,15 @@ pub(crate) use users::user;
 use self::log::Log;
 use super::held::Held;
 use super::tx::{Tx, TxKind};
-use super::{StoreError, Value, migrator};
+use super::value::RowKind;
+use super::{Row, StoreError, Value, migrator};
 use crate::limits::SQLITE_TURN;
+use futures_util::TryStreamExt;
 use sqlx::error::ErrorKind;
 use sqlx::query::Query;
 use sqlx::sqlite::{
     SqliteArguments, SqliteConnectOptions, SqliteJournalMode, SqlitePool, SqlitePoolOptions,
-    SqliteRow, SqliteSynchronous,
+    SqliteSynchronous,
 };
 use sqlx::{Arguments, Executor, Sqlite};
 use std::str::FromStr;
@@ -134,13 +136,15 @@ impl Transaction {
         self.run(sqlx::query_with(sql, bind(params)?)).await
     }
 
-    pub(super) async fn fetch_all(
+    pub(super) async fn fetch(
         &mut self,
         sql: &'static str,
         params: Vec<Value>,
-    ) -> Result<Vec<SqliteRow>, StoreError> {
+        add: &mut (dyn FnMut(Row) + Send),
+    ) -> Result<(), StoreError> {
         let query = sqlx::query_with(sql, bind(params)?);
-        let outcome = self.held.connection().fetch_all(query).await;
+        let rows = self.held.connection().fetch(query).map_ok(|row| add(Row(RowKind::Sqlite(row))));
+        let outcome = rows.try_collect::<()>().await;
         Ok(self.held.settle(outcome, is_usable_after)?)
     }
 

@@ -4,25 +4,31 @@
 //! monitor. Lock that row to change the verdict.
 
 mod delays;
+mod due;
+mod lasting;
 mod overview;
 mod recent;
 mod seats;
+mod stamps;
 
 use super::{Row, StoreError, Tx, json_text, listed_id, rows_text};
 use crate::{from_row, params};
 use hyperverge_control_core::correlation::{ConfirmationMarks, Scope, StateRow};
+use hyperverge_control_core::evaluation::LastingOutage;
 use serde_json::json;
 use std::collections::BTreeMap;
-use std::ops::RangeInclusive;
 use uuid::Uuid;
 
 pub use delays::delayed_until;
+pub use due::{due_for_evaluation, nth_after};
 pub use hyperverge_control_core::evaluation::{MonitorState, WatchedMonitor};
+pub use lasting::{rows_in, set_unchanged};
 pub(in crate::store) use overview::phases;
 pub use overview::{MonitorRegions, RegionItem, monitor_regions, overview};
-pub use recent::{is_in_doubt, recent, set_recent};
+pub use recent::{recent, set_recent};
 pub(crate) use seats::specs;
 pub use seats::watched;
+pub use stamps::{Stamp, stamps};
 
 /// How many rows one statement writes.
 const ROWS: usize = 1_000;
@@ -41,13 +47,24 @@ pub async fn lock(
     organisation_id: Uuid,
     monitor_ids: Vec<Uuid>,
 ) -> Result<Vec<MonitorState>, StoreError> {
+    let locked = lock_with_outages(tx, organisation_id, monitor_ids, i64::MAX).await?;
+    Ok(locked.into_iter().map(|(state, _)| state).collect())
+}
+
+/// Like [`lock`], with the outages that only go on at `now`.
+pub async fn lock_with_outages(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_ids: Vec<Uuid>,
+    now: i64,
+) -> Result<Vec<(MonitorState, Option<LastingOutage>)>, StoreError> {
     let plain = crate::among!(tx, "SELECT * FROM monitor_states
         WHERE organisation_id = $1 AND monitor_id ", uuids "$2", " ORDER BY monitor_id");
     let locking = crate::among!(tx, "SELECT * FROM monitor_states
         WHERE organisation_id = $1 AND monitor_id ", uuids "$2", " ORDER BY monitor_id FOR UPDATE");
     let sql = tx.for_update(plain, locking);
-    let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids]).await?;
-    rows.iter().map(read_monitor).collect()
+    let read = |row: &Row| Ok((read_monitor(row)?, lasting::read(row, now)?));
+    tx.fetch_as(sql, params![organisation_id, monitor_ids], read).await
 }
 
 /// The present verdicts of these monitors, by id.
@@ -83,18 +100,18 @@ pub async fn set_verdicts(
         SELECT $1, l.monitor_id, COALESCE((SELECT MAX(v.since) FROM verdicts v
                 WHERE v.organisation_id = $1 AND v.monitor_id = l.monitor_id
                     AND v.since > l.since AND v.since <= $3), l.since), l.verdict
-        FROM listed l JOIN monitor_states m
-            ON m.organisation_id = $1 AND m.monitor_id = l.monitor_id
-        WHERE m.verdict <> l.verdict
+        FROM listed l CROSS JOIN monitor_states m
+        WHERE m.organisation_id = $1 AND m.monitor_id = l.monitor_id AND m.verdict <> l.verdict
         ON CONFLICT (organisation_id, monitor_id, since) DO UPDATE SET verdict = excluded.verdict");
     let sql = crate::listed!(tx, "$2",
         [monitor_id uuid, generation bigint, verdict text, scope text, since bigint, turns text,
          hold_until bigint, recovered_at bigint, recheck text],
         "UPDATE monitor_states SET generation = l.generation, verdict = l.verdict,
             scope = l.scope, since = l.since, turns = l.turns, hold_until = l.hold_until,
-            recovered_at = l.recovered_at, recheck = l.recheck
+            recovered_at = l.recovered_at, recheck = l.recheck, unchanged_until = 0
         FROM listed l WHERE monitor_states.organisation_id = $1
-            AND monitor_states.monitor_id = l.monitor_id");
+            AND monitor_states.monitor_id = l.monitor_id
+            AND monitor_states.monitor_id IN (SELECT monitor_id FROM listed)");
     for some in states.chunks(ROWS) {
         let mut rows = Vec::with_capacity(some.len());
         for state in some {
@@ -157,47 +174,6 @@ pub async fn up_of(
     rows.iter().map(|row| row.get("monitor_id")).collect()
 }
 
-/// Monitors after the id `after` whose verdict or incident may change only because time passes:
-///
-/// - a region is not steadily up
-/// - the monitor is degraded or down, or its resolution waits because it flaps or was edited
-/// - its failures are scattered
-/// - its agent's newest report is not in `fresh`, because it is late or the clock was set back
-/// - the verdict is unknown, but an agent that reports checks the monitor
-///
-/// A monitor that nobody checks is not included. The planner handles it when its last agent goes.
-pub async fn due_for_evaluation(
-    tx: &mut Tx,
-    organisation_id: Uuid,
-    fresh: RangeInclusive<i64>,
-    after: Uuid,
-    limit: i64,
-) -> Result<Vec<Uuid>, StoreError> {
-    // With a join of the late agents, SQLite would read every assignment.
-    const SQL: &str = "SELECT monitor_id FROM (
-            SELECT monitor_id FROM region_states WHERE organisation_id = $1
-            UNION SELECT monitor_id FROM monitor_states
-                WHERE organisation_id = $1
-                    AND (verdict NOT IN ('up', 'unknown') OR hold_until IS NOT NULL OR is_watched
-                        OR (verdict = 'up' AND scope IS NOT NULL))
-            UNION SELECT a.monitor_id FROM assignments a
-                WHERE a.organisation_id = $1 AND a.ended_at IS NULL
-                    AND a.agent_id IN (SELECT id FROM agents WHERE organisation_id = $1
-                        AND (complete_through IS NULL OR complete_through NOT BETWEEN $2 AND $3))
-                    AND EXISTS (SELECT 1 FROM monitor_states m WHERE m.organisation_id = $1
-                        AND m.monitor_id = a.monitor_id AND m.verdict <> 'unknown')
-            UNION SELECT m.monitor_id FROM monitor_states m
-                WHERE m.organisation_id = $1 AND m.verdict = 'unknown'
-                    AND EXISTS (SELECT 1 FROM assignments a JOIN agents g
-                            ON g.organisation_id = a.organisation_id AND g.id = a.agent_id
-                        WHERE a.organisation_id = m.organisation_id AND a.monitor_id = m.monitor_id
-                            AND a.ended_at IS NULL AND g.complete_through BETWEEN $2 AND $3)
-        ) AS turning WHERE monitor_id > $4 ORDER BY monitor_id LIMIT $5";
-    let (since, until) = fresh.into_inner();
-    let rows = tx.fetch_all(SQL, params![organisation_id, since, until, after, limit]).await?;
-    rows.iter().map(|row| row.get("monitor_id")).collect()
-}
-
 /// The rows of these monitors, by monitor and region.
 pub async fn rows(
     tx: &mut Tx,
@@ -206,10 +182,8 @@ pub async fn rows(
 ) -> Result<Vec<(Uuid, Uuid, StateRow)>, StoreError> {
     let sql = crate::among!(tx, "SELECT * FROM region_states
         WHERE organisation_id = $1 AND monitor_id ", uuids "$2", " ORDER BY monitor_id, region_id");
-    let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids]).await?;
-    rows.iter()
-        .map(|row| Ok((row.get("monitor_id")?, row.get("region_id")?, read_row(row)?)))
-        .collect()
+    let read = |row: &Row| Ok((row.get("monitor_id")?, row.get("region_id")?, read_row(row)?));
+    tx.fetch_as(sql, params![organisation_id, monitor_ids], read).await
 }
 
 /// Writes the row of a region that is not steadily up.
@@ -312,14 +286,29 @@ pub async fn delete_rows_at(
     Ok(deleted)
 }
 
-/// Deletes the rows of all regions of a monitor, so that they start again.
+/// Records that nobody checks these monitors from `now` on.
+pub async fn unwatch(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_ids: Vec<Uuid>,
+    now: i64,
+) -> Result<(), StoreError> {
+    let sql = crate::among!(tx, "INSERT INTO verdicts (organisation_id, monitor_id, since, verdict)
+        SELECT $1, monitor_id, $3, 'unwatched' FROM monitor_states
+        WHERE organisation_id = $1 AND monitor_id ", uuids "$2", "
+        ON CONFLICT (organisation_id, monitor_id, since) DO UPDATE SET verdict = excluded.verdict");
+    tx.execute(sql, params![organisation_id, monitor_ids, now]).await.map(drop)
+}
+
+/// Deletes the rows of all regions of these monitors, so that they start again.
 pub async fn delete_rows(
     tx: &mut Tx,
     organisation_id: Uuid,
-    monitor_id: Uuid,
+    monitor_ids: Vec<Uuid>,
 ) -> Result<u64, StoreError> {
-    const SQL: &str = "DELETE FROM region_states WHERE organisation_id = $1 AND monitor_id = $2";
-    tx.execute(SQL, params![organisation_id, monitor_id]).await
+    let sql = crate::among!(tx, "DELETE FROM region_states
+        WHERE organisation_id = $1 AND monitor_id ", uuids "$2", "");
+    tx.execute(sql, params![organisation_id, monitor_ids]).await
 }
 
 fn read_monitor(row: &Row) -> Result<MonitorState, StoreError> {

@@ -6,8 +6,10 @@ use crate::store::{Row, StoreError, Tx};
 use hyperverge_control_core::correlation::{
     NoVote, RegionState, RegionView, Scope, Thresholds, Verdict, view,
 };
+use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::Phases;
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 use uuid::Uuid;
 
@@ -15,6 +17,7 @@ use uuid::Uuid;
 #[derive(Debug, Clone)]
 pub struct MonitorRegions {
     pub monitor_id: Uuid,
+    pub spec: Arc<MonitorSpec>,
     pub verdict: Verdict,
     /// `None` while nothing fails.
     pub scope: Option<Scope>,
@@ -75,6 +78,7 @@ pub async fn overview(
         let items = items(&monitor, &mut newest, now);
         Some(MonitorRegions {
             monitor_id: monitor.monitor_id,
+            spec: monitor.spec,
             verdict: state.verdict,
             scope: state.scope,
             since: state.since,

@@ -19,16 +19,6 @@ pub async fn recent(
     rows.iter().map(|row| Ok((row.get("monitor_id")?, row.json("recent_checks")?))).collect()
 }
 
-/// Whether a monitor's next checks may still show that its recent outages belong to a rate.
-pub async fn is_in_doubt(
-    tx: &mut Tx,
-    organisation_id: Uuid,
-    monitor_id: Uuid,
-) -> Result<bool, StoreError> {
-    let found = recent(tx, organisation_id, &[monitor_id]).await?;
-    Ok(found.values().any(RecentChecks::is_in_doubt))
-}
-
 /// Writes the recent checks of locked monitors.
 pub async fn set_recent(
     tx: &mut Tx,
@@ -38,7 +28,8 @@ pub async fn set_recent(
     let sql = crate::listed!(tx, "$2", [monitor_id uuid, recent_checks text, is_watched bigint],
         "UPDATE monitor_states SET recent_checks = l.recent_checks, is_watched = (l.is_watched = 1)
         FROM listed l WHERE monitor_states.organisation_id = $1
-            AND monitor_states.monitor_id = l.monitor_id");
+            AND monitor_states.monitor_id = l.monitor_id
+            AND monitor_states.monitor_id IN (SELECT monitor_id FROM listed)");
     for some in monitors.chunks(super::ROWS) {
         let mut rows = Vec::with_capacity(some.len());
         for (monitor_id, recent) in some {

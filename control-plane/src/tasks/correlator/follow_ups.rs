@@ -3,18 +3,18 @@
 //! It takes no lease, so a step of an escalation does not wait for that of a killed process. A round
 //! decides without a lock. If something is due, it locks those incidents and decides again.
 
-use super::{apply, load, surroundings};
+use super::apply;
+use super::threads::{ENDED_MS, snapshot};
 use crate::clock;
-use crate::limits::{CORRELATED_GROUPS, CORRELATED_INTENTS, CORRELATED_ORGANISATIONS};
+use crate::limits::{CORRELATED_ORGANISATIONS, FOLLOWED_INCIDENTS};
 use crate::shared::Shared;
-use crate::store::{StoreError, Tx, follow_ups, groups, incidents, states, suppressions};
+use crate::store::{StoreError, follow_ups, incidents, states};
 use crate::tasks::reconcile;
-use hyperverge_control_core::incident::Incident;
-use hyperverge_control_core::paging::{FollowUpSnapshot, PagingChanges, PagingSnapshot, follow_up};
+use hyperverge_control_core::paging::{Agenda, ThreadSummary, follow_up, idle_until};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::sync::Notify;
+use tokio::sync::{Mutex, Notify};
 use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
 
@@ -22,15 +22,13 @@ const PERIOD: Duration = Duration::from_secs(1);
 /// After a round, the task rests this many times as long. Thousands of incidents take their time.
 const REST: u32 = 10;
 const LONGEST_REST: Duration = Duration::from_secs(15);
-/// How long the members of a group are read after their end, ms.
-const ENDED_MS: i64 = 300_000;
 
 /// Runs until stopped.
 pub async fn run(shared: Arc<Shared>, stop: CancellationToken) {
-    let nobody = Notify::new();
+    let (nobody, agendas) = (Notify::new(), Mutex::default());
     reconcile("follow_ups", &shared, &nobody, PERIOD, stop.clone(), || async {
         let began = clock::monotonic();
-        round(&shared).await?;
+        round(&shared, &mut *agendas.lock().await).await?;
         let rest = (began.elapsed() * REST).min(LONGEST_REST).saturating_sub(PERIOD);
         stop.run_until_cancelled(tokio::time::sleep(rest)).await;
         Ok::<_, StoreError>(())
@@ -39,84 +37,67 @@ pub async fn run(shared: Arc<Shared>, stop: CancellationToken) {
 }
 
 /// Handles every organisation. A failure in one does not stop the others.
-pub async fn round(shared: &Shared) -> Result<(), StoreError> {
+pub async fn round(
+    shared: &Shared,
+    agendas: &mut BTreeMap<Uuid, Agenda>,
+) -> Result<(), StoreError> {
     let mut tx = shared.store.read().await?;
     let since = tx.now().await? - ENDED_MS;
     let organisations = follow_ups::organisations(&mut tx, since, CORRELATED_ORGANISATIONS).await?;
     drop(tx);
+    agendas.retain(|id, _| organisations.contains(id));
     let mut failed = Ok(());
     for organisation_id in organisations {
-        failed = failed.and(organisation(shared, organisation_id).await);
+        let agenda = agendas.entry(organisation_id).or_default();
+        failed = failed.and(organisation(shared, organisation_id, agenda).await);
     }
     failed
 }
 
-async fn organisation(shared: &Shared, organisation_id: Uuid) -> Result<(), StoreError> {
+async fn organisation(
+    shared: &Shared,
+    organisation_id: Uuid,
+    agenda: &mut Agenda,
+) -> Result<(), StoreError> {
     let mut tx = shared.store.read().await?;
-    let (changes, _) = decide(&mut tx, shared, organisation_id).await?;
+    let now = tx.now().await?;
+    let threads = follow_ups::threads(&mut tx, organisation_id, now - ENDED_MS).await?;
     drop(tx);
-    let due: BTreeSet<Uuid> = changes.notices.iter().map(|new| new.notice.incident_id).collect();
-    if due.is_empty() {
-        return Ok(());
+    let is_large = threads.iter().map(|thread| thread.incidents).sum::<i64>() > FOLLOWED_INCIDENTS;
+    for page in agenda.pages(threads, FOLLOWED_INCIDENTS, now) {
+        let mut tx = shared.store.read().await?;
+        let now = tx.now().await?;
+        let snapshot = snapshot(&mut tx, organisation_id, &page, now).await?;
+        drop(tx);
+        let notices = follow_up(&snapshot, "", now).notices;
+        let due: BTreeSet<Uuid> = notices.iter().map(|new| new.notice.incident_id).collect();
+        if !due.is_empty() {
+            drop((snapshot, notices));
+            send(shared, organisation_id, &page, &due).await?;
+        } else if is_large {
+            agenda.postpone(&page, idle_until(snapshot, now));
+        }
     }
+    Ok(())
+}
+
+/// Locks the incidents that are `due`, decides again, and stores their notifications.
+async fn send(
+    shared: &Shared,
+    organisation_id: Uuid,
+    threads: &[ThreadSummary],
+    due: &BTreeSet<Uuid>,
+) -> Result<(), StoreError> {
     let (mut tx, ids) = (shared.store.begin().await?, Vec::from_iter(due.iter().copied()));
     let monitors = incidents::monitors_of(&mut tx, organisation_id, ids.clone()).await?;
     states::lock(&mut tx, organisation_id, monitors.into_iter().collect()).await?;
     follow_ups::lock(&mut tx, organisation_id, ids).await?;
-    let (mut changes, now) = decide(&mut tx, shared, organisation_id).await?;
+    let now = tx.now().await?;
+    let snapshot = snapshot(&mut tx, organisation_id, threads, now).await?;
+    let mut changes = follow_up(&snapshot, &shared.settings().server.public_url, now);
     changes.notices.retain(|new| due.contains(&new.notice.incident_id));
     apply::apply(&mut tx, organisation_id, &changes, now).await?;
     tx.commit().await?;
     shared.wake.delivery.notify_one();
     Ok(())
-}
-
-/// What is due, and the time of that decision.
-async fn decide(
-    tx: &mut Tx,
-    shared: &Shared,
-    organisation_id: Uuid,
-) -> Result<(PagingChanges, i64), StoreError> {
-    let now = tx.now().await?;
-    let snapshot = snapshot(tx, organisation_id, now).await?;
-    Ok((follow_up(&snapshot, &shared.settings().server.public_url, now), now))
-}
-
-async fn snapshot(
-    tx: &mut Tx,
-    organisation_id: Uuid,
-    now: i64,
-) -> Result<FollowUpSnapshot, StoreError> {
-    let all =
-        follow_ups::incidents(tx, organisation_id, now - ENDED_MS, CORRELATED_INTENTS).await?;
-    let incidents: BTreeMap<Uuid, Incident> = all.into_iter().map(|one| (one.id, one)).collect();
-    let recipients =
-        surroundings::recipients(tx, organisation_id, incidents.keys().copied().collect(), now)
-            .await?;
-    let open = || incidents.values().filter(|one| one.resolved_at.is_none());
-    let announced =
-        follow_ups::announced(tx, organisation_id, open().map(|one| one.id).collect()).await?;
-    let escalates = recipients.routes.iter().any(|route| !route.escalate.is_empty());
-    let paused = match announced.values().min().filter(|_| escalates) {
-        Some(from) => {
-            let monitors: BTreeSet<Uuid> = open().filter_map(Incident::monitor_id).collect();
-            suppressions::covering(
-                tx,
-                organisation_id,
-                monitors.into_iter().collect(),
-                &(*from..now),
-            )
-            .await?
-        }
-        None => BTreeMap::new(),
-    };
-    let groups = groups::open(tx, organisation_id, CORRELATED_GROUPS).await?;
-    let paging = PagingSnapshot {
-        monitors: load::monitors(tx, organisation_id, &incidents, (&[], true), now).await?,
-        groups: groups.into_iter().filter(|it| it.paged).map(|it| (it.id, (it, 0))).collect(),
-        suppressions: suppressions::active(tx, organisation_id, now).await?,
-        incidents,
-        ..PagingSnapshot::default()
-    };
-    Ok(FollowUpSnapshot { paging, recipients, announced, paused })
 }

@@ -1,20 +1,20 @@
 //! Reads the pending notifications and the failing monitors: the snapshot for a plan.
 
 use super::covered::covered;
-use super::offline;
+use super::fleet::LazyFleet;
+use super::{candidates, offline};
 use crate::limits;
 use crate::store::groups::{self, StoredGroup};
-use crate::store::intents::{self, Waiting as StoredIntent};
+use crate::store::intents::Waiting as StoredIntent;
 use crate::store::suppressions;
 use crate::store::{
-    StoreError, Tx, confirmations, heartbeats, incidents, monitors, notices, sightings, states,
-    upgrades,
+    StoreError, Tx, confirmations, heartbeats, incidents, monitors, notices, objectives, sightings,
+    states, upgrades,
 };
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::incident::Incident;
 use hyperverge_control_core::paging::{
-    MonitorFacts, PagingSnapshot, ParentFacts, RECENT_WARNING_MS, Waiting, WaitingIntent,
-    is_about_certificate,
+    MonitorFacts, PagingSnapshot, ParentFacts, Waiting, WaitingIntent, is_about_certificate,
 };
 use hyperverge_protocol::monitor::Kind;
 use hyperverge_protocol::wire;
@@ -31,16 +31,12 @@ pub(super) async fn load(
     tx: &mut Tx,
     organisation_id: Uuid,
     locked: &BTreeSet<Uuid>,
+    seen: &mut LazyFleet,
     now: i64,
 ) -> Result<PagingSnapshot, StoreError> {
-    let waiting = intents::waiting(tx, organisation_id, limits::CORRELATED_INTENTS).await?;
+    let waiting = candidates::intents(tx, organisation_id, now).await?;
     let waits: BTreeSet<Uuid> = waiting.iter().map(|one| one.intent.incident_id).collect();
-    // Incidents with a pending notification are always included, however many others are open.
-    let mut all = incidents::these(tx, organisation_id, waits.iter().copied().collect()).await?;
-    let limit = limits::CORRELATED_INCIDENTS;
-    all.extend(
-        incidents::open_and_failing(tx, organisation_id, now - RECENT_WARNING_MS, limit).await?,
-    );
+    let all = candidates::incidents(tx, organisation_id, &waits, now).await?;
     // An incident whose monitor is not locked got its notification a moment ago. The next round
     // handles it.
     let changes = |one: &Incident| {
@@ -56,20 +52,32 @@ pub(super) async fn load(
     let speaking = incidents.values().filter(|one| waits.contains(&one.id));
     let speaking: Vec<Uuid> = speaking.filter_map(Incident::monitor_id).collect();
     let monitors = monitors(tx, organisation_id, &incidents, (&speaking, waits.is_empty()), now);
-    let monitors = monitors.await?;
+    let mut monitors = monitors.await?;
+    loop {
+        let parents = candidates::of_parents(tx, organisation_id, &monitors).await?.into_iter();
+        let parents = parents.filter(|one| !changes(one) && !incidents.contains_key(&one.id));
+        let parents: BTreeMap<Uuid, Incident> = parents.map(|one| (one.id, one)).collect();
+        if parents.is_empty() {
+            break;
+        }
+        monitors.extend(self::monitors(tx, organisation_id, &parents, (&[], false), now).await?);
+        incidents.extend(parents);
+    }
     let notified = incidents.values().filter(|one| one.is_notified()).map(|one| one.id).collect();
     let named = monitors.values().flat_map(|monitor| monitor.spec.depends_on.iter().cloned());
     let named = named.collect();
     let waiting_now: Vec<&Incident> =
         incidents.values().filter(|one| waits.contains(&one.id)).collect();
     Ok(PagingSnapshot {
-        regions_healthy: offline::regions_healthy(tx, organisation_id, &waiting_now, now).await?,
+        regions_healthy: offline::regions_healthy(tx, organisation_id, &waiting_now, seen, now)
+            .await?,
         silent_regions: offline::silent_regions(tx, organisation_id, &waiting_now).await?,
         affected: offline::affected(tx, organisation_id, &waiting_now).await?,
         covered: covered(tx, organisation_id, &waiting_now).await?,
         upgraded_at: upgrades::made_at(tx, upgrades::DEGRADED_AND_UNKNOWN).await?,
         parents: parents(tx, organisation_id, named, now).await?,
         notified: notices::last_notified(tx, organisation_id, notified).await?,
+        objectives: objectives::of_incidents(tx, organisation_id, &incidents).await?,
         suppressions: suppressions::active(tx, organisation_id, now).await?,
         intents: waiting.into_iter().map(waiting_intent).collect(),
         incidents,
@@ -141,7 +149,7 @@ pub(super) async fn monitors(
     let (mut addresses, mut certificates) = (BTreeMap::new(), BTreeMap::new());
     if !nothing_waits {
         let since_us = (now - RESULTS_MS).saturating_mul(1_000);
-        addresses = sightings::addresses(tx, organisation_id, Some(ids), since_us).await?;
+        addresses = sightings::addresses(tx, organisation_id, ids, since_us).await?;
         certificates = fingerprints(tx, organisation_id, incidents, since_us).await?;
     }
     let jobs = specs.iter().filter(|(_, spec)| spec.kind == Kind::Heartbeat);

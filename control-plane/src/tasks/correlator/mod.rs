@@ -12,12 +12,15 @@
 //! nobody else can change the incidents of these monitors.
 
 mod apply;
+mod candidates;
 mod covered;
+mod fleet;
 pub mod follow_ups;
 mod load;
 mod offline;
 mod routers;
 mod surroundings;
+mod threads;
 mod trust;
 
 use super::reconcile;
@@ -29,6 +32,7 @@ use crate::shared::Shared;
 use crate::store::intents::Waiting;
 use crate::store::leases::{self, Lease};
 use crate::store::{StoreError, Tx, groups, incidents, intents, sightings, states};
+use fleet::LazyFleet;
 use hyperverge_control_core::correlation::DISTRUSTED;
 use hyperverge_control_core::paging::{self, PagingChanges, decide};
 use hyperverge_control_core::vantage::{TrustChanges, UNRELATED};
@@ -67,8 +71,13 @@ impl Correlator {
 /// Runs until stopped.
 pub async fn run(shared: Arc<Shared>, stop: CancellationToken) {
     let correlator = Mutex::new(Correlator::new(shared.run));
-    reconcile("correlator", &shared, &shared.wake.correlator, PERIOD, stop, || async {
-        round(&shared, &mut *correlator.lock().await).await
+    reconcile("correlator", &shared, &shared.wake.correlator, PERIOD, stop.clone(), || async {
+        let began = clock::monotonic();
+        round(&shared, &mut *correlator.lock().await).await?;
+        // A round of a large outage holds locks that results need, and the next one is due at once.
+        let pause = (2 * began.elapsed()).saturating_sub(PERIOD).min(limits::CORRELATOR_PAUSE);
+        stop.run_until_cancelled(tokio::time::sleep(pause)).await;
+        Ok::<_, StoreError>(())
     })
     .await;
 }
@@ -142,7 +151,7 @@ async fn worth_it(
         return Ok(None);
     }
     let Some(rest) = good_for(last, now) else { return Ok(None) };
-    let compared = trust::compare(&mut tx, organisation_id, now).await?;
+    let compared = trust::compare(&mut tx, organisation_id, &mut LazyFleet::default(), now).await?;
     let found = !compared.plan.is_empty();
     let rest = if found { COMPARE_EVERY_MS.0 } else { rest };
     correlator.compared.insert(organisation_id, (now, rest));
@@ -168,12 +177,13 @@ pub async fn settle(shared: &Shared, lease: &Lease, suspicious: bool) -> Result<
         return Ok(());
     }
     let now = tx.now().await?;
+    let mut seen = LazyFleet::default();
     let compared = match suspicious {
-        true => trust::compare(&mut tx, organisation_id, now).await?,
+        true => trust::compare(&mut tx, organisation_id, &mut seen, now).await?,
         false => TrustChanges::default(),
     };
     trust::write_votes(&mut tx, organisation_id, &compared, now).await?;
-    let waiting = waiting(&mut tx, organisation_id).await?;
+    let waiting = candidates::intents(&mut tx, organisation_id, now).await?;
     let mut monitors = subjects(&mut tx, organisation_id, &waiting).await?;
     monitors.extend(&compared.affected);
     let wanted: Vec<Uuid> = monitors.iter().copied().collect();
@@ -183,7 +193,8 @@ pub async fn settle(shared: &Shared, lease: &Lease, suspicious: bool) -> Result<
     locked.retain(|state| compared.affected.contains(&state.monitor_id));
     turned.add(evaluation::evaluate_locked(&mut tx, organisation_id, locked, wait, now).await?);
     let url = &shared.settings().server.public_url;
-    let (changes, delivered) = notify(&mut tx, organisation_id, &monitors, url, now).await?;
+    let (changes, delivered) =
+        notify(&mut tx, organisation_id, &monitors, &mut seen, url, now).await?;
     tx.commit().await?;
     tell(shared, &compared, &turned, &changes);
     if delivered > 0 {
@@ -198,13 +209,14 @@ async fn notify(
     tx: &mut Tx,
     organisation_id: Uuid,
     locked: &BTreeSet<Uuid>,
+    seen: &mut LazyFleet,
     public_url: &str,
     now: i64,
 ) -> Result<(PagingChanges, u64), StoreError> {
-    let snapshot = load::load(tx, organisation_id, locked, now).await?;
+    let snapshot = load::load(tx, organisation_id, locked, seen, now).await?;
     let mut input = snapshot.input(now);
     input.population =
-        surroundings::count_neighbours(tx, organisation_id, &snapshot, &input, now).await?;
+        surroundings::count_neighbours(tx, organisation_id, &snapshot, &input, seen, now).await?;
     let mut plan = paging::plan(&input, now);
     if plan.collects() {
         let alerting = snapshot.alerting().collect();
@@ -219,10 +231,6 @@ async fn notify(
     let changes = decide(&snapshot, &input, plan, around, &mut clock::new_id, now);
     let delivered = apply::apply(tx, organisation_id, &changes, now).await?;
     Ok((changes, delivered))
-}
-
-async fn waiting(tx: &mut Tx, organisation_id: Uuid) -> Result<Vec<Waiting>, StoreError> {
-    intents::waiting(tx, organisation_id, limits::CORRELATED_INTENTS).await
 }
 
 /// The monitors whose incidents have a pending notification, and those that lead the group of such

@@ -1,13 +1,13 @@
 //! Reads what decisions need if agents or regions may be at fault: what a region sees besides a
 //! monitor that is down, and which monitors nobody checks while a region is offline.
 
-use crate::store::{StoreError, Tx, assignments, incidents, monitors, sightings, states};
+use super::fleet::LazyFleet;
+use crate::store::{StoreError, Tx, assignments, incidents, monitors, states};
 use hyperverge_control_core::correlation::{SILENT, Scope, Verdict};
 use hyperverge_control_core::incident::is_absence;
 use hyperverge_control_core::incident::{Finding, Incident};
 use hyperverge_control_core::paging::AffectedMonitors;
 use hyperverge_control_core::subject::SubjectKind;
-use hyperverge_control_core::vantage::FleetSnapshot;
 use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
@@ -17,20 +17,14 @@ pub(super) async fn regions_healthy(
     tx: &mut Tx,
     organisation_id: Uuid,
     waiting: &[&Incident],
+    seen: &mut LazyFleet,
     now: i64,
 ) -> Result<BTreeMap<String, i64>, StoreError> {
     let alone = |one: &&Incident| one.verdict == Verdict::Down && one.regions.len() == 1;
     if !waiting.iter().any(alone) {
         return Ok(BTreeMap::new());
     }
-    let regions = assignments::regions(tx, organisation_id).await?;
-    let fleet = FleetSnapshot {
-        seats: sightings::seats(tx, organisation_id).await?,
-        monitors: monitors::enabled(tx, organisation_id).await?,
-        regions: regions.into_iter().map(|region| (region.id, region.name)).collect(),
-        ..FleetSnapshot::default()
-    };
-    Ok(fleet.regions_healthy(now))
+    Ok(seen.get(tx, organisation_id, now).await?.fleet.regions_healthy(now))
 }
 
 /// The regions with an open incident because they are offline. Only read if a waiting incident is

@@ -1,16 +1,14 @@
 //! Reads what matters only when there is something to send: which monitors share a cause, who is
 //! notified, and who belongs to the groups of the plan.
 
+use super::fleet::{LazyFleet, SampledFleet};
 use super::load::RESULTS_MS;
-use crate::store::{
-    StoreError, Tx, channels, groups, intents, monitors, notices, routes, sightings,
-};
+use crate::store::{StoreError, Tx, channels, groups, intents, notices, routes, sightings};
 use hyperverge_control_core::incident::Incident;
 use hyperverge_control_core::paging::{
     Cause, CauseKind, ChannelTarget, GroupRef, Input, Neighbours, PagingSnapshot, Plan,
     RecipientResolver, Surroundings, causes_to_count, population,
 };
-use hyperverge_control_core::vantage::FleetSnapshot;
 use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
@@ -20,24 +18,25 @@ pub(super) async fn count_neighbours(
     organisation_id: Uuid,
     snapshot: &PagingSnapshot,
     input: &Input,
+    seen: &mut LazyFleet,
     now: i64,
 ) -> Result<BTreeMap<Cause, u32>, StoreError> {
     let wanted = causes_to_count(input);
     if wanted.is_empty() {
         return Ok(BTreeMap::new());
     }
-    let fleet = FleetSnapshot {
-        seats: sightings::seats(tx, organisation_id).await?,
-        monitors: monitors::enabled(tx, organisation_id).await?,
-        ..FleetSnapshot::default()
-    };
-    let mut neighbours = Neighbours { healthy: fleet.seen_healthy(now), ..Neighbours::default() };
+    let SampledFleet { sample, fleet } = seen.get(tx, organisation_id, now).await?;
+    let all = fleet.seen_healthy(now);
+    let healthy = sample.ids.iter().filter_map(|id| Some((*id, *all.get(id)?))).collect();
+    let mut neighbours =
+        Neighbours { healthy, weight: Some(sample.weight), ..Neighbours::default() };
     if wanted.keys().any(|cause| cause.kind != CauseKind::Region) {
         let since_us = (now - RESULTS_MS).saturating_mul(1_000);
-        neighbours.addresses = sightings::addresses(tx, organisation_id, None, since_us).await?;
+        let ids = neighbours.healthy.keys().copied().collect();
+        neighbours.addresses = sightings::addresses(tx, organisation_id, ids, since_us).await?;
     }
     if wanted.keys().any(|cause| cause.kind == CauseKind::Region) {
-        neighbours.regions = sightings::watched_from(tx, organisation_id).await?;
+        neighbours.regions = fleet.regions_by_monitor();
     }
     let failing = snapshot.incidents.values().filter_map(Incident::monitor_id).collect();
     Ok(population(&wanted, &neighbours, &failing))

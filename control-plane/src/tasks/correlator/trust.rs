@@ -1,10 +1,11 @@
 //! Finds agents to distrust or to trust again: reads the fleet, asks
 //! `hyperverge_control_core::vantage`, and writes the result.
 
+use super::fleet::{self, LazyFleet, SampledFleet};
 use crate::evaluation::EvaluationSummary;
 use crate::limits;
 use crate::store::incidents::{self, Subject};
-use crate::store::{StoreError, Tx, agents, assignments, monitors, sightings, states};
+use crate::store::{StoreError, Tx, agents, samples, sightings, states};
 use hyperverge_control_core::correlation::Scope;
 use hyperverge_control_core::paging::network_of;
 use hyperverge_control_core::subject::SubjectKind;
@@ -15,31 +16,45 @@ use uuid::Uuid;
 /// How old a result may be whose address is used, ms.
 const ADDRESS_MS: i64 = 900_000;
 
-/// Compares the organisation's agents at `now`.
+/// Compares the organisation's agents at `now`. A sample alone never changes whom we trust.
 pub(super) async fn compare(
     tx: &mut Tx,
     organisation_id: Uuid,
+    seen: &mut LazyFleet,
     now: i64,
 ) -> Result<TrustChanges, StoreError> {
-    let regions = assignments::regions(tx, organisation_id).await?;
+    let SampledFleet { sample, fleet } = seen.get(tx, organisation_id, now).await?;
+    let mut changes = compare_by(tx, organisation_id, fleet, now).await?;
+    if !changes.plan.is_empty() && sample.weight > 1 {
+        let all = samples::all(tx, organisation_id).await?;
+        let mut fleet = fleet::read(tx, organisation_id, all).await?;
+        changes = compare_by(tx, organisation_id, &mut fleet, now).await?;
+    }
+    if !changes.plan.is_empty() {
+        // The changes reset the states of regions.
+        *seen = LazyFleet::default();
+    }
+    Ok(changes)
+}
+
+async fn compare_by(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    fleet: &mut FleetSnapshot,
+    now: i64,
+) -> Result<TrustChanges, StoreError> {
     let open = incidents::open_platform_incidents(tx, organisation_id).await?;
-    let mut fleet = FleetSnapshot {
-        agents: agents::standings(tx, organisation_id).await?,
-        private_regions: regions.iter().filter(|it| it.is_private).map(|it| it.id).collect(),
-        regions: regions.into_iter().map(|region| (region.id, region.name)).collect(),
-        seats: sightings::seats(tx, organisation_id).await?,
-        monitors: monitors::enabled(tx, organisation_id).await?,
-        incidents: open.into_iter().map(|it| (it.subject_kind, it.subject_id, it.cause)).collect(),
-        ..FleetSnapshot::default()
-    };
-    let failing = Some(fleet.failing().into_iter().collect());
+    fleet.incidents =
+        open.into_iter().map(|it| (it.subject_kind, it.subject_id, it.cause)).collect();
+    fleet.agents = agents::standings(tx, organisation_id).await?;
+    let failing = fleet.failing().into_iter().collect();
     let since_us = (now - ADDRESS_MS).saturating_mul(1_000);
     let addresses = sightings::addresses(tx, organisation_id, failing, since_us).await?;
     let networks = addresses
         .into_iter()
         .filter_map(|(monitor_id, addresses)| Some((monitor_id, network_of(addresses.first()?)?)));
     fleet.networks = networks.collect();
-    Ok(decide(&fleet, now))
+    Ok(decide(fleet, now))
 }
 
 /// Marks agents as distrusted, or as trusted again.

@@ -3,7 +3,7 @@
 
 mod incidents;
 
-use super::reconcile;
+use super::backlog::{Backlog, catch_up};
 use crate::limits::{COMPACTED_AFTER, FIRST_LEARNED_CHECKS, LEARNED_CHECKS, LEARNED_SERIES};
 use crate::shared::Shared;
 use crate::store::history::DATED_FROM_US;
@@ -11,12 +11,12 @@ use crate::store::latency::bands::{self, DueSeries};
 use crate::store::latency::slowdowns;
 use crate::store::leases::{self, Lease};
 use crate::store::results::{self, Direction, NewResult};
+use crate::store::series::Series;
 use crate::store::{StoreError, Tx};
 use hyperverge_control_core::latency::{Detector, Slowdown};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 
 const PERIOD: Duration = Duration::from_secs(4);
@@ -27,12 +27,8 @@ const STEPS: usize = 20;
 
 /// Runs until stopped.
 pub async fn run(shared: Arc<Shared>, stop: CancellationToken) {
-    let more = Notify::new();
-    reconcile("latency", &shared, &more, PERIOD, stop, || async {
-        if round(&shared).await? {
-            more.notify_one();
-        }
-        Ok::<_, StoreError>(())
+    catch_up("latency", &shared, PERIOD, stop, || async {
+        Ok(if round(&shared).await? { Backlog::CanWait } else { Backlog::Empty })
     })
     .await;
 }
@@ -71,8 +67,16 @@ async fn learn(
 ) -> Result<(), StoreError> {
     let mut tx = shared.store.read().await?;
     let mut visits = Vec::new();
-    for mut series in bands::load(&mut tx, due).await? {
-        let checks = new_checks(&mut tx, &series, now).await?;
+    let due = bands::load(&mut tx, due).await?;
+    let new = due.iter().filter(|it| it.baseline.read_until_us.is_none());
+    let new: Vec<_> = new.map(|it| (&it.series, DATED_FROM_US..=i64::MAX)).collect();
+    let first = results::spans(&mut tx, &new, Direction::NewestFirst, FIRST_LEARNED_CHECKS).await?;
+    let mut first = first.into_iter();
+    for mut series in due {
+        let checks = match series.baseline.read_until_us {
+            Some(read) => checks_after(&mut tx, &series.series, read, now).await?,
+            None => first.next().into_iter().flatten().rev().map(|check| check.row).collect(),
+        };
         visits.push((visit(&mut series, &checks, is_learning, now), series));
     }
     drop(tx);
@@ -80,8 +84,10 @@ async fn learn(
     if !leases::guard(&mut tx, lease).await? {
         return Ok(());
     }
-    for ((changed, visit_at), DueSeries { series, baseline, .. }) in visits {
-        bands::save(&mut tx, series.id, &baseline, visit_at).await?;
+    let learned: Vec<_> =
+        visits.iter().map(|((_, at), due)| (due.series.id, &due.baseline, *at)).collect();
+    bands::save(&mut tx, &learned).await?;
+    for ((changed, _), DueSeries { series, .. }) in visits {
         for slowdown in &changed {
             slowdowns::put(&mut tx, &series, slowdown, now).await?;
         }
@@ -115,16 +121,16 @@ fn visit(
     (changed, if has_more { now } else { baseline.next_visit(due.series.id, rule, now) })
 }
 
-async fn new_checks(tx: &mut Tx, due: &DueSeries, now: i64) -> Result<Vec<NewResult>, StoreError> {
-    let rows_from_us = now * 1_000 - COMPACTED_AFTER.as_micros() as i64;
-    let (from_us, direction, most) = match due.baseline.read_until_us {
-        Some(read) if read >= rows_from_us => {
-            return results::timings(tx, due.series.id, &(read + 1..=i64::MAX)).await;
-        }
-        Some(read) => (read + 1, Direction::OldestFirst, LEARNED_CHECKS),
-        None => (DATED_FROM_US, Direction::NewestFirst, FIRST_LEARNED_CHECKS),
-    };
-    let mut checks = results::span(tx, &due.series, from_us..=i64::MAX, direction, most).await?;
-    checks.sort_by_key(|check| check.key());
+async fn checks_after(
+    tx: &mut Tx,
+    series: &Series,
+    read_us: i64,
+    now: i64,
+) -> Result<Vec<NewResult>, StoreError> {
+    let range = read_us + 1..=i64::MAX;
+    if read_us >= now * 1_000 - COMPACTED_AFTER.as_micros() as i64 {
+        return results::timings(tx, series.id, &range).await;
+    }
+    let checks = results::span(tx, series, range, Direction::OldestFirst, LEARNED_CHECKS).await?;
     Ok(checks.into_iter().map(|check| check.row).collect())
 }

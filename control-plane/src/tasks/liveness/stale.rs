@@ -15,9 +15,11 @@ use uuid::Uuid;
 
 /// An agent sends a batch at least every 10 s. It lags if it is this late.
 const LAG_MS: i64 = 15_000;
-/// Monitors in one transaction, and transactions in one round of an organisation.
-const PAGE: i64 = 250;
-const PAGES: usize = 4;
+/// Monitors in one transaction, and in one round of an organisation.
+const PAGE: usize = 250;
+const ROUND: i64 = 1_000;
+/// Monitors among which one round searches.
+const SEARCHED: i64 = 12_000;
 
 /// Where the next round of each organisation continues.
 pub type Cursor = BTreeMap<Uuid, Uuid>;
@@ -30,20 +32,19 @@ pub(super) async fn round(
     cursor: &mut Cursor,
 ) -> Result<(), StoreError> {
     let group_wait_ms = shared.settings().correlator.group_wait_ms();
-    for _ in 0..PAGES {
-        let after = cursor.get(&organisation_id).copied().unwrap_or(Uuid::nil());
-        let mut tx = shared.store.read().await?;
-        let now = tx.now().await?;
-        let fresh = now - LAG_MS..=now + LAG_MS;
-        let ids = states::due_for_evaluation(&mut tx, organisation_id, fresh, after, PAGE).await?;
-        drop(tx);
-        match ids.last() {
-            Some(last) if ids.len() as i64 == PAGE => cursor.insert(organisation_id, *last),
-            _ => cursor.remove(&organisation_id),
-        };
-        if ids.is_empty() {
-            return Ok(());
-        }
+    let after = cursor.get(&organisation_id).copied().unwrap_or(Uuid::nil());
+    let mut tx = shared.store.read().await?;
+    let now = tx.now().await?;
+    let fresh = now - LAG_MS..=now + LAG_MS;
+    let last = states::nth_after(&mut tx, organisation_id, after, SEARCHED).await?;
+    let ids = (after, last.unwrap_or(Uuid::max()));
+    let due = states::due_for_evaluation(&mut tx, organisation_id, fresh, ids, ROUND).await?;
+    drop(tx);
+    match due.last().filter(|_| due.len() as i64 == ROUND).copied().or(last) {
+        Some(last) => cursor.insert(organisation_id, last),
+        None => cursor.remove(&organisation_id),
+    };
+    for ids in due.chunks(PAGE).map(<[Uuid]>::to_vec) {
         let Some(mut tx) = guarded(shared, lease).await? else { return Ok(()) };
         let now = tx.now().await?;
         let (turned, asked) =
@@ -57,9 +58,6 @@ pub(super) async fn round(
         }
         if turned.intents > 0 {
             shared.wake.correlator.notify_one();
-        }
-        if !cursor.contains_key(&organisation_id) {
-            return Ok(());
         }
     }
     Ok(())

@@ -2,7 +2,7 @@
 //!
 //! A round plans the monitors that changed since the last one, so its cost does not grow with the
 //! number of monitors. It plans all of them when an agent or region changed, when this process
-//! takes the lease, and once a minute.
+//! takes the lease, and about once a minute for every 10,000 monitors.
 //!
 //! `step.rs` reads some monitors at a time and asks `hyperverge_control_core::assignment`. One
 //! short transaction writes the assignments, the parts of the sets that changed (`sets.rs`), and
@@ -35,8 +35,10 @@ use uuid::Uuid;
 const PERIOD: Duration = Duration::from_secs(5);
 const LEASE: &str = "planner";
 const LEASE_MS: i64 = 30_000;
-/// All monitors are planned at least this often.
+/// All monitors are planned this often,
 const EVERYTHING_MS: i64 = 60_000;
+/// or less often if there are many: after this long for each monitor.
+const EACH_MONITOR_MS: i64 = 6;
 /// An unchanged set is signed again at this age.
 const RENEW_AFTER_MS: i64 = 3_600_000;
 
@@ -65,6 +67,7 @@ struct Planned {
     /// `complete_through` is cleared, because it changes all the time.
     agents: Vec<Agent>,
     at: i64,
+    monitors: i64,
 }
 
 /// Runs until stopped. Needs the assignment key.
@@ -74,7 +77,7 @@ pub async fn run(shared: Arc<Shared>, stop: CancellationToken) {
         let (planner, pace) = &mut *state.lock().await;
         tokio::select! {
             () = stop.cancelled() => return Ok(()),
-            () = tokio::time::sleep(pace.rest(clock::monotonic())) => {}
+            () = tokio::time::sleep(pace.rest(clock::monotonic(), planner.agents())) => {}
         }
         let round = planner.round(&shared).await;
         pace.note(round.as_ref().is_ok_and(|signed| *signed > 0), clock::monotonic());
@@ -121,6 +124,10 @@ impl Planner {
         failed.map(|()| signed)
     }
 
+    fn agents(&self) -> usize {
+        self.planned.values().map(|planned| planned.agents.len()).sum()
+    }
+
     async fn organisation(
         &mut self,
         shared: &Shared,
@@ -146,12 +153,14 @@ impl Planner {
         if !self.planned.get(&organisation_id).is_some_and(|last| last.is_good_for(&planned)) {
             // If this fails half-way, the next round starts again.
             self.planned.remove(&organisation_id);
-            let Some(sets) = everything(&site).await? else {
+            let monitors =
+                monitors::count(&mut shared.store.read().await?, organisation_id).await?;
+            let Some(sets) = everything(&site, monitors).await? else {
                 shared.wake.planner.notify_one();
                 return Ok(signed);
             };
             signed += sets;
-            self.planned.insert(organisation_id, planned);
+            self.planned.insert(organisation_id, Planned { monitors, ..planned });
         }
         let mut tx = shared.store.read().await?;
         let now = tx.now().await?;
@@ -167,9 +176,8 @@ impl Planner {
 }
 
 /// Plans all monitors, some at a time.
-async fn everything(site: &Site<'_>) -> Result<Option<usize>, PlannerError> {
+async fn everything(site: &Site<'_>, count: i64) -> Result<Option<usize>, PlannerError> {
     let (mut after, mut signed) = (Uuid::nil(), 0);
-    let count = monitors::count(&mut site.shared.store.read().await?, site.organisation_id).await?;
     let together = usize::try_from(count).unwrap_or(usize::MAX);
     loop {
         let mut tx = site.shared.store.read().await?;
@@ -187,12 +195,12 @@ impl Planned {
     fn of(lease: &Lease, fleet: &Fleet, at: i64) -> Self {
         let mut agents = input::agents(fleet, at);
         agents.iter_mut().for_each(|agent| agent.complete_through = None);
-        Self { fence: lease.fence, regions: fleet.regions.clone(), agents, at }
+        Self { fence: lease.fence, regions: fleet.regions.clone(), agents, at, monitors: 0 }
     }
 
     /// Whether the last complete plan is still valid. It is not if the clock was set back.
     fn is_good_for(&self, now: &Self) -> bool {
-        (self.at..self.at + EVERYTHING_MS).contains(&now.at)
+        (self.at..self.at + EVERYTHING_MS.max(self.monitors * EACH_MONITOR_MS)).contains(&now.at)
             && (self.fence, &self.regions, &self.agents) == (now.fence, &now.regions, &now.agents)
     }
 }

@@ -16,10 +16,12 @@ pub(super) struct Pace {
 }
 
 impl Pace {
-    /// How long the next round must wait at `now`.
-    pub(super) fn rest(&self, now: Instant) -> Duration {
-        self.last.map_or(Duration::ZERO, |(ended, rest)| {
-            rest.saturating_sub(now.saturating_duration_since(ended))
+    /// How long the next round must wait at `now`. Each round reads all agents, and each agent that
+    /// connects asks for a round. So a large fleet waits a millisecond for each agent.
+    pub(super) fn rest(&self, now: Instant, agents: usize) -> Duration {
+        let least = Duration::from_millis(agents as u64).min(REST.1);
+        self.last.map_or(least, |(ended, rest)| {
+            rest.saturating_sub(now.saturating_duration_since(ended)).max(least)
         })
     }
 
@@ -50,16 +52,17 @@ mod tests {
         let mut pace = Pace::default();
         let mut rests = Vec::new();
         for _ in 0..6 {
-            let rest = pace.rest(now);
+            let rest = pace.rest(now, 0);
             rests.push(rest.as_millis());
             now += rest;
             pace.note(true, now);
         }
         assert_eq!(rests, [0, 100, 200, 400, 800, 1_000]);
         now += Duration::from_secs(5);
-        assert_eq!(pace.rest(now), Duration::ZERO);
+        assert_eq!(pace.rest(now, 0), Duration::ZERO);
+        assert_eq!(pace.rest(now, 5_000), REST.1);
         pace.note(true, now);
-        assert_eq!(pace.rest(now), REST.0, "a new burst begins from the start");
+        assert_eq!(pace.rest(now, 0), REST.0, "a new burst begins from the start");
         let last = pace.last;
         pace.note(false, now + REST.0);
         assert_eq!(pace.last, last, "a round without a new set costs agents nothing");

@@ -10,7 +10,7 @@ use hyperverge_control_core::assignment::parts::{Layout, cut, new_part_bytes};
 use hyperverge_protocol::envelope::{self, Purpose};
 use hyperverge_protocol::identity::{Fingerprint, IdentityError};
 use hyperverge_protocol::limits;
-use hyperverge_protocol::monitor::for_agents;
+use hyperverge_protocol::monitor::{for_agents, sends_traceparent};
 use hyperverge_protocol::wire;
 use prost::Message;
 use sha2::{Digest, Sha256};
@@ -202,10 +202,12 @@ fn size((_, assignment): &(Uuid, wire::Assignment)) -> usize {
 
 /// `None` if the secrets cannot be read. The planner logs that, and assigns the monitor to nobody.
 fn assignment(asked: AssignedMonitor) -> Option<(Uuid, wire::Assignment)> {
+    let spec = asked.spec.ok()?;
     let assignment = wire::Assignment {
         monitor_id: Bytes::copy_from_slice(asked.monitor_id.as_bytes()),
         revision: asked.revision.unsigned_abs(),
-        spec_json: for_agents(asked.spec.ok()?).into(),
+        traceparent: sends_traceparent(&spec),
+        spec_json: for_agents(spec).into(),
         anchor_ms: asked.anchor_ms,
         interval_ms: asked.interval_ms.unsigned_abs(),
         first_slot: asked.first_slot,

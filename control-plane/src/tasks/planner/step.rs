@@ -1,7 +1,7 @@
 //! Plans some monitors of an organisation, and writes the plan in one short transaction.
 
 use super::sets::Signer;
-use super::{PlannerError, input};
+use super::{LEASE_MS, PlannerError, input};
 use crate::evaluation::{self, EvaluationSummary};
 use crate::shared::Shared;
 use crate::store::assignments::{self, Fleet, Unplanned};
@@ -81,10 +81,12 @@ impl Site<'_> {
         Ok(Some(signed))
     }
 
-    /// Begins a transaction and checks the lease in it. Returns `None` if the lease is lost.
+    /// Begins a transaction and renews the lease in it. Returns `None` if the lease is lost.
     async fn begin(&self) -> Result<Option<Tx>, StoreError> {
         let mut tx = self.shared.store.begin().await?;
-        Ok(leases::guard(&mut tx, self.lease).await?.then_some(tx))
+        let Lease { organisation_id, name, holder, fence, .. } = *self.lease;
+        let lease = leases::acquire(&mut tx, organisation_id, name, holder, LEASE_MS).await?;
+        Ok(lease.is_some_and(|lease| lease.fence == fence).then_some(tx))
     }
 
     async fn sign(
@@ -143,31 +145,27 @@ async fn write(
     plan: &Plan,
     now: i64,
 ) -> Result<(), StoreError> {
-    for end in &plan.ends {
-        assignments::end(tx, organisation_id, end.monitor_id, end.region_id, end.last_slot, now)
-            .await?;
-    }
+    let ends: Vec<_> =
+        plan.ends.iter().map(|end| (end.monitor_id, end.region_id, end.last_slot)).collect();
+    assignments::end(tx, organisation_id, &ends, now).await?;
     doubt(tx, organisation_id, plan).await?;
-    for assign in &plan.assigns {
-        let row = assignments::Assignment {
-            monitor_id: assign.monitor_id,
-            region_id: assign.region_id,
-            agent_id: assign.agent_id.clone(),
-            revision: assign.revision,
-            first_slot: assign.first_slot,
-            anchor_ms: assign.slots.anchor_ms,
-            interval_ms: assign.slots.interval_ms,
-            first_due_ms: assign.slots.first_due_ms,
-            able_at: None,
-            refusal: None,
-            assigned_at: now,
-            ended_at: None,
-            last_slot: None,
-            predecessor_through: assign.predecessor_through,
-        };
-        assignments::assign(tx, organisation_id, &row).await?;
-    }
-    Ok(())
+    let rows = plan.assigns.iter().map(|assign| assignments::Assignment {
+        monitor_id: assign.monitor_id,
+        region_id: assign.region_id,
+        agent_id: assign.agent_id.clone(),
+        revision: assign.revision,
+        first_slot: assign.first_slot,
+        anchor_ms: assign.slots.anchor_ms,
+        interval_ms: assign.slots.interval_ms,
+        first_due_ms: assign.slots.first_due_ms,
+        able_at: None,
+        refusal: None,
+        assigned_at: now,
+        ended_at: None,
+        last_slot: None,
+        predecessor_through: assign.predecessor_through,
+    });
+    assignments::assign(tx, organisation_id, &rows.collect::<Vec<_>>()).await
 }
 
 /// Discards what a distrusted agent saw, so that its successor starts without it.

@@ -5,12 +5,13 @@ use super::repair::Repairer;
 use crate::evaluation::EvaluationSummary;
 use crate::store::record::{self, Claimed};
 use crate::store::{StoreError, Tx, states};
-use hyperverge_control_core::record::{Cause, Mark};
+use hyperverge_control_core::record::Mark;
 
 /// Writes the steps of one organisation, which are in the order of their monitors.
 pub(super) async fn apply(
     tx: &mut Tx,
     steps: &[(Claimed, Step)],
+    is_upgrade: bool,
     group_wait_ms: i64,
 ) -> Result<EvaluationSummary, StoreError> {
     let mut summary = EvaluationSummary::default();
@@ -19,14 +20,29 @@ pub(super) async fn apply(
         steps.iter().filter(|(_, step)| matches!(step, Step::Computed(_) | Step::Preview(_)));
     states::lock(tx, *organisation_id, computed.map(|(one, _)| one.monitor_id).collect()).await?;
     let now = tx.now().await?;
-    let mut complete = Vec::new();
+    let ids = steps.iter().map(|(claimed, _)| claimed.monitor_id).collect();
+    let valid = record::still_claimed(tx, *organisation_id, is_upgrade, ids).await?;
+    let (mut outages, mut records) = (Vec::new(), Vec::new());
     for (claimed, step) in steps {
+        let (Step::Computed(computed) | Step::Preview(computed)) = step else { continue };
+        outages.extend(computed.outages.first().map(|first| claimed.span(first.started_at..now)));
+        if matches!(step, Step::Computed(_)) && valid.contains(&claimed.monitor_id) {
+            records.push((claimed.span(computed.written.clone()), &computed.rewrite));
+        }
+    }
+    record::write(tx, *organisation_id, &records, now).await?;
+    let incidents = record::known_incidents(tx, *organisation_id, &outages).await?;
+    let (mut complete, mut remainders) = (Vec::new(), Vec::new());
+    for (claimed, step) in steps {
+        let known = incidents.get(&claimed.monitor_id).map(Vec::as_slice).unwrap_or_default();
         if let Step::Preview(computed) = step {
             let summary = &mut summary;
-            Repairer { claimed, computed, group_wait_ms, now, summary }.repair_ended(tx).await?;
+            Repairer { claimed, computed, group_wait_ms, now, summary }
+                .repair_ended(tx, known)
+                .await?;
             complete.push((claimed.monitor_id, i64::MAX));
         }
-        if !record::still_claimed(tx, claimed).await? {
+        if !valid.contains(&claimed.monitor_id) {
             continue;
         }
         let mark = claimed.mark;
@@ -34,24 +50,26 @@ pub(super) async fn apply(
             Step::Waits | Step::Preview(_) => Some((mark, mark.retry_at(now))),
             Step::Empty => None,
             Step::Computed(computed) => {
-                let Computed { window, written, rewrite, .. } = &**computed;
-                record::write(tx, claimed, written, rewrite, now).await?;
+                let Computed { window, rewrite, .. } = &**computed;
                 let summary = &mut summary;
-                Repairer { claimed, computed, group_wait_ms, now, summary }.repair(tx).await?;
+                Repairer { claimed, computed, group_wait_ms, now, summary }
+                    .repair(tx, known)
+                    .await?;
                 let due = |rest: &Mark| if window.is_last() { rest.retry_at(now) } else { now };
                 mark.remainder(window, rewrite).map(|rest| (rest, due(&rest)))
             }
         };
         match step {
-            _ if mark.cause == Cause::Upgrade => {}
+            _ if is_upgrade => {}
             _ if remainder.is_none() => complete.push((claimed.monitor_id, i64::MAX)),
             Step::Computed(it) if mark.is_covered_by(&it.window) => {
                 complete.push((claimed.monitor_id, it.window.range.end));
             }
             _ => {}
         }
-        record::finish(tx, claimed, remainder).await?;
+        remainders.push((claimed.monitor_id, remainder));
     }
+    record::finish(tx, *organisation_id, is_upgrade, &remainders).await?;
     summary.intents += record::release_ends(tx, *organisation_id, &complete).await? as usize;
     Ok(summary)
 }

@@ -1,15 +1,15 @@
-//! Computes the next part of one monitor's record, from one snapshot of the database.
+//! Computes the next part of some monitors' records, from one snapshot of the database.
 
+use super::parts::{Part, choose};
 use crate::shared::Shared;
 use crate::store::record::{self, Claimed};
-use crate::store::{StoreError, Tx, history, states, uptime};
+use crate::store::{StoreError, Tx, states, uptime};
 use hyperverge_control_core::history::{History, Revision};
 use hyperverge_control_core::record::{
     Cause, Outage, Record, Rewrite, Window, may_have_rate, record, rewrite,
 };
-use hyperverge_control_core::uptime::VerdictChange;
-use hyperverge_protocol::monitor::Kind;
 use std::ops::Range;
+use uuid::Uuid;
 
 const DAY_MS: i64 = 86_400_000;
 /// How long a mark waits at most while failures are scattered, ms. The next checks may show that
@@ -39,65 +39,74 @@ pub(super) struct Computed {
     pub(super) newest: Revision,
 }
 
-pub(super) async fn step(shared: &Shared, claimed: &Claimed) -> Result<Step, StoreError> {
-    let Claimed { organisation_id, monitor_id, mut mark } = *claimed;
+/// Computes the first of these marks, at least one. They belong to one organisation.
+pub(super) async fn steps(
+    shared: &Shared,
+    organisation_id: Uuid,
+    claimed: &[Claimed],
+) -> Result<Vec<(Claimed, Step)>, StoreError> {
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
-    let through = record::complete_through(&mut tx, claimed, now).await?;
-    let is_preview = through < mark.until
-        && mark.cause != Cause::Upgrade
-        && record::has_urgent_end(&mut tx, claimed, now).await?;
-    if !is_preview && !mark.is_ready(through, now) {
-        return Ok(Step::Waits);
-    }
-    let through = if is_preview { now } else { through };
-    let revisions = history::revisions(&mut tx, organisation_id, monitor_id, now).await?;
-    let is_job = revisions.iter().all(|revision| revision.spec.kind == Kind::Heartbeat);
-    let Some(newest) = revisions.last().filter(|_| !is_job).cloned() else {
-        return Ok(Step::Empty);
-    };
-    let mut kept_from = now - i64::from(shared.settings().retention.results_days) * DAY_MS;
-    if mark.cause == Cause::Upgrade {
-        // The retention may have been shorter in the past.
-        kept_from = kept_from.max(record::kept_from(&mut tx, claimed, now).await?);
-        mark.from = mark.from.max(kept_from);
-    }
-    let Some(mut window) = mark.window(&revisions, kept_from, through, now) else {
-        let is_early = mark.cause != Cause::Upgrade && through < mark.until.min(now);
-        return Ok(if is_early { Step::Waits } else { Step::Empty });
-    };
-    let (mut inputs, mut stored) = read(&mut tx, claimed, revisions, &mut window).await?;
-    let mut written = window.clone();
-    if may_have_rate(&inputs, &stored, mark.cause) {
+    let kept_from = now - i64::from(shared.settings().retention.results_days) * DAY_MS;
+    let (mut steps, parts) = choose(&mut tx, organisation_id, claimed, kept_from, now).await?;
+    let (mut scattered, mut plain): (Vec<Part>, Vec<Part>) = read(&mut tx, organisation_id, parts)
+        .await?
+        .into_iter()
+        .partition(|part| may_have_rate(&part.history, &part.stored, part.claimed.mark.cause));
+    let ids: Vec<Uuid> = scattered.iter().map(|part| part.claimed.monitor_id).collect();
+    let recent = states::recent(&mut tx, organisation_id, &ids).await?;
+    scattered.retain_mut(|part| {
+        let Claimed { monitor_id, mark, .. } = part.claimed;
         let is_new = mark.cause != Cause::Upgrade && now - mark.marked_at < DOUBT_WAIT_MS;
-        if is_new
-            && !is_preview
-            && states::is_in_doubt(&mut tx, organisation_id, monitor_id).await?
+        if is_new && !part.is_preview && recent.get(&monitor_id).is_some_and(|it| it.is_in_doubt())
         {
-            return Ok(Step::Waits);
+            steps.push((part.claimed, Step::Waits));
+            return false;
         }
-        written = window.widened(&inputs.revisions, kept_from, now);
-        (inputs, stored) = read(&mut tx, claimed, inputs.revisions, &mut written).await?;
-        window.range.end = written.range.end.max(window.range.start + 1);
-    }
+        let wide = part.window.widened(&part.history.revisions, part.kept_from, now);
+        part.narrow = Some(std::mem::replace(&mut part.window, wide));
+        true
+    });
+    plain.extend(read(&mut tx, organisation_id, scattered).await?);
     drop(tx);
-    let Record { changes, mut outages } = record(inputs, &stored, &written);
+    steps.extend(plain.into_iter().map(|part| (part.claimed, compute(part))));
+    Ok(steps)
+}
+
+fn compute(Part { history, stored, window: written, narrow, is_preview, .. }: Part) -> Step {
+    let Some(newest) = history.revisions.last().cloned() else { return Step::Empty };
+    let mut window = narrow.unwrap_or_else(|| written.clone());
+    window.range.end = written.range.end.max(window.range.start + 1);
+    let Record { changes, mut outages } = record(history, &stored, &written);
     outages.retain(|outage| outage.ended_at.is_none_or(|at| at > window.range.start));
     let rewrite = rewrite(&stored, &changes, &written.range);
     let computed = Box::new(Computed { window, written: written.range, rewrite, outages, newest });
-    Ok(if is_preview { Step::Preview(computed) } else { Step::Computed(computed) })
+    if is_preview { Step::Preview(computed) } else { Step::Computed(computed) }
 }
 
-/// The checks and the stored verdicts that the record of `window` depends on.
+/// Adds the checks and the stored verdicts that each part depends on.
 async fn read(
     tx: &mut Tx,
-    claimed: &Claimed,
-    revisions: Vec<Revision>,
-    window: &mut Window,
-) -> Result<(History, Vec<VerdictChange>), StoreError> {
-    let Claimed { organisation_id, monitor_id, .. } = *claimed;
-    let inputs = record::inputs(tx, claimed, revisions, window).await?;
-    let read = window.read.start..window.read.end.max(window.range.end) + 1;
-    let mut stored = uptime::changes(tx, organisation_id, vec![monitor_id], &read).await?;
-    Ok((inputs, stored.remove(&monitor_id).unwrap_or_default()))
+    organisation_id: Uuid,
+    mut parts: Vec<Part>,
+) -> Result<Vec<Part>, StoreError> {
+    let needed = |it: &Window| it.read.start..it.read.end.max(it.range.end) + 1;
+    let all = parts.iter().map(|part| needed(&part.window));
+    let Some(all) = all.reduce(|a, b| a.start.min(b.start)..a.end.max(b.end)) else {
+        return Ok(parts);
+    };
+    let ids = parts.iter().map(|part| part.claimed.monitor_id).collect();
+    let mut stored = uptime::changes(tx, organisation_id, ids, &all).await?;
+    let mut windows: Vec<_> =
+        parts.iter_mut().map(|it| (it.claimed.monitor_id, &mut it.window)).collect();
+    let inputs = record::inputs(tx, organisation_id, &mut windows).await?;
+    for (part, inputs) in parts.iter_mut().zip(inputs) {
+        part.history = History { revisions: std::mem::take(&mut part.history.revisions), ..inputs };
+        let range = needed(&part.window);
+        let mut changes = stored.remove(&part.claimed.monitor_id).unwrap_or_default();
+        changes.retain(|(at, _)| *at < range.end);
+        let begun = changes.partition_point(|(at, _)| *at <= range.start);
+        part.stored = changes.split_off(begun.saturating_sub(1));
+    }
+    Ok(parts)
 }

@@ -10,7 +10,7 @@ use hyperverge_control_core::incident::{
     Change, CorrectedSpan, Delay, Ending, FoundOutage, Incident, Track, corrected, ended_late,
     found_late, opened_late,
 };
-use hyperverge_control_core::record::{Cause, Outage, Repair, repairs};
+use hyperverge_control_core::record::{Cause, KnownIncident, Outage, Repair, repairs};
 use hyperverge_control_core::subject::SubjectKind;
 use serde_json::{Value, json};
 use std::ops::Range;
@@ -25,12 +25,13 @@ pub(super) struct Repairer<'a> {
 }
 
 impl Repairer<'_> {
-    pub(super) async fn repair(mut self, tx: &mut Tx) -> Result<(), StoreError> {
+    pub(super) async fn repair(
+        mut self,
+        tx: &mut Tx,
+        known: &[KnownIncident],
+    ) -> Result<(), StoreError> {
         let Computed { window, outages, .. } = self.computed;
-        let Some(first) = outages.first() else { return Ok(()) };
-        let range = first.started_at..self.now;
-        let known = record::known_incidents(tx, self.claimed, &range).await?;
-        for repair in repairs(outages, &known, window, self.claimed.mark.cause) {
+        for repair in repairs(outages, known, window, self.claimed.mark.cause) {
             match repair {
                 Repair::Missing(outage) => self.add(tx, outage).await?,
                 Repair::Split { recovered_at, next } => self.split(tx, recovered_at, next).await?,
@@ -43,12 +44,13 @@ impl Repairer<'_> {
     }
 
     /// Corrects only the spans of incidents that are over.
-    pub(super) async fn repair_ended(self, tx: &mut Tx) -> Result<(), StoreError> {
+    pub(super) async fn repair_ended(
+        self,
+        tx: &mut Tx,
+        known: &[KnownIncident],
+    ) -> Result<(), StoreError> {
         let Computed { window, outages, .. } = self.computed;
-        let Some(first) = outages.first() else { return Ok(()) };
-        let known =
-            record::known_incidents(tx, self.claimed, &(first.started_at..self.now)).await?;
-        for repair in repairs(outages, &known, window, self.claimed.mark.cause) {
+        for repair in repairs(outages, known, window, self.claimed.mark.cause) {
             if let Repair::Span { incident_id, started_at, recovered_at } = repair
                 && known.iter().any(|one| one.id == incident_id && one.ended_at.is_some())
             {

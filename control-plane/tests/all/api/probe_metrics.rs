@@ -38,7 +38,7 @@ async fn seen(app: &App, organisation_id: Uuid, monitor_id: Uuid, region: &str, 
         first_due_ms: None,
         refusal: None,
     };
-    assignments::assign(&mut tx, organisation_id, &assignment).await.unwrap();
+    assignments::assign(&mut tx, organisation_id, &[assignment]).await.unwrap();
     let origin = Origin {
         organisation_id,
         region_id: region.id,

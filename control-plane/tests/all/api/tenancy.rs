@@ -21,6 +21,7 @@ use std::collections::BTreeSet;
 use uuid::Uuid;
 
 const CHANNEL: &str = "everywhere";
+const MONITOR: &str = "corrected";
 const STATUS_PAGE: &str = "written-on";
 
 /// One route: who may call it at least, what it is sent, what it answers then.
@@ -84,6 +85,20 @@ fn status_post() -> Value {
     json!({ "page": STATUS_PAGE, "kind": "incident", "title": "slow" })
 }
 
+fn objective() -> Value {
+    json!({ "name": unique("o"), "labels": { "team": "shop" }, "target": 99.9 })
+}
+
+fn schedule() -> Value {
+    json!({ "name": unique("s"), "to": ["a@example.com"] })
+}
+
+/// A correction of the monitor that each organisation of [`World`] has.
+fn correction() -> Value {
+    let now = clock::wall_ms();
+    json!({ "kind": "outage", "monitors": [MONITOR], "starts_at": now - 60_000, "ends_at": now, "reason": "why" })
+}
+
 fn upload() -> Value {
     json!({ "format": "gatus", "files": [{ "name": "a.yaml", "content": "e30=" }] })
 }
@@ -98,7 +113,8 @@ fn login() -> Value {
 }
 
 pub(crate) fn rows() -> Vec<Row> {
-    let parts = [about_set_up(), about_outages(), about_people(), about_resources()];
+    let parts =
+        [about_set_up(), about_outages(), about_people(), about_resources(), about_reports()];
     parts.into_iter().flatten().collect()
 }
 
@@ -221,6 +237,20 @@ fn about_outages() -> Vec<Row> {
     ]
 }
 
+fn about_reports() -> Vec<Row> {
+    use Role::{Editor, Viewer};
+    vec![
+        row(Method::GET, "/api/v1/reports", Viewer, nothing, 200),
+        row(Method::PUT, "/api/v1/objectives/{id}", Editor, objective, 200),
+        row(Method::PUT, "/api/v1/report-schedules/{id}", Editor, schedule, 200),
+        row(Method::POST, "/api/v1/report-schedules/{id}/send", Editor, nothing, 200),
+        row(Method::GET, "/api/v1/corrections", Viewer, nothing, 200),
+        row(Method::POST, "/api/v1/corrections", Editor, correction, 201),
+        row(Method::GET, "/api/v1/corrections/{id}", Viewer, nothing, 200),
+        row(Method::DELETE, "/api/v1/corrections/{id}", Editor, nothing, 204),
+    ]
+}
+
 /// Resources that have the same routes, and routes that have two paths.
 fn about_resources() -> Vec<Row> {
     use Role::{Admin, Editor, Viewer};
@@ -244,7 +274,9 @@ fn about_resources() -> Vec<Row> {
         row(Method::DELETE, "/api/v1/secrets/{id}", Admin, nothing, 204),
     ];
     type Body = fn() -> Value;
-    let plain: [(&str, &str, Body); 5] = [
+    let plain: [(&str, &str, Body); 7] = [
+        ("/api/v1/objectives", "/api/v1/objectives/{id}", objective),
+        ("/api/v1/report-schedules", "/api/v1/report-schedules/{id}", schedule),
         ("/api/v1/routes", "/api/v1/routes/{id}", route),
         ("/api/v1/silences", "/api/v1/silences/{id}", silence),
         ("/api/v1/maintenance-windows", "/api/v1/maintenance-windows/{id}", window),
@@ -416,6 +448,8 @@ impl World {
         let (elsewhere, _) = app.organisation().await;
         for organisation in [organisation, elsewhere] {
             let admin = app.member(organisation, Role::Admin).await;
+            let monitor = json!({ "name": MONITOR, "target": "https://example.com/" });
+            app.post("/api/v1/monitors", &admin, monitor).await.expect(201);
             let mut body = channel();
             body["name"] = json!(CHANNEL);
             app.post("/api/v1/channels", &admin, body).await.expect(201);
@@ -443,6 +477,9 @@ impl World {
             "enrollment-tokens" => ("/api/v1/enrollment-tokens", json!({ "region": unique("r") })),
             "channels" => ("/api/v1/channels", channel()),
             "routes" => ("/api/v1/routes", route()),
+            "objectives" => ("/api/v1/objectives", objective()),
+            "report-schedules" => ("/api/v1/report-schedules", schedule()),
+            "corrections" => ("/api/v1/corrections", correction()),
             "secrets" => ("/api/v1/secrets", secret()),
             "silences" => ("/api/v1/silences", silence()),
             "maintenance-windows" => ("/api/v1/maintenance-windows", window()),

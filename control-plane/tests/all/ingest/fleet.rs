@@ -131,7 +131,7 @@ impl Fleet {
                 first_due_ms: None,
                 refusal: None,
             };
-            assignments::assign(&mut tx, self.organisation, &assignment).await.unwrap();
+            assignments::assign(&mut tx, self.organisation, &[assignment]).await.unwrap();
         }
         tx.commit().await.unwrap();
         id

@@ -7,6 +7,7 @@ mod correlation;
 mod explain;
 mod failure_rate;
 mod fleet;
+mod lasting;
 mod numbers;
 mod record;
 mod secrets;

@@ -5,7 +5,7 @@ use crate::support::back_ends::on_both;
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::incident::Ending;
 use hyperverge_control_core::notification::NoticeKind;
-use hyperverge_control_core::uptime::{TimeSpent, time_spent};
+use hyperverge_control_core::uptime::{TimeSpent, Timeline};
 use hyperverge_control_plane::clock;
 use hyperverge_control_plane::store::{compaction, intents, monitors, record, uptime};
 use hyperverge_control_plane::{evaluation, tasks};
@@ -46,7 +46,7 @@ pub(super) async fn spent(fleet: &Fleet, monitor: Uuid) -> TimeSpent {
     let mut tx = fleet.shared.store.read().await.unwrap();
     let range = fleet.slot * 1_000 + 1..(fleet.slot + 90) * 1_000 + 1;
     let changes = uptime::changes(&mut tx, fleet.organisation, vec![monitor], &range).await;
-    time_spent(&changes.unwrap().remove(&monitor).unwrap_or_default(), &[], range)
+    Timeline::of(&changes.unwrap().remove(&monitor).unwrap_or_default()).spent(range)
 }
 
 async fn waiting(fleet: &Fleet) -> Vec<(NoticeKind, bool)> {

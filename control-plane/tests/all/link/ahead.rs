@@ -9,6 +9,7 @@ use hyperverge_control_plane::keys::Keys;
 use hyperverge_control_plane::link::Submit;
 use hyperverge_control_plane::settings::Settings;
 use hyperverge_control_plane::shared::Shared;
+use hyperverge_control_plane::store::agents::lock_lanes;
 use hyperverge_control_plane::store::{Store, assignments};
 use hyperverge_protocol::wire::{
     Hello, Lane, LaneState, RefusalCode, Welcome, agent_frame, control_frame::Body,
@@ -125,7 +126,8 @@ async fn an_agent_with_an_unknown_set_gets_a_new_one() {
             let mut tx = store.begin().await.unwrap();
             let agents = assignments::due_for_renewal(&mut tx, organisation, 1, 100).await.unwrap();
             assert_eq!(agents.contains(&id), due, "{held}");
-            let content = assignments::content_version(&mut tx, organisation, &id).await.unwrap();
+            let lanes = lock_lanes(&mut tx, vec![id.clone()]).await.unwrap();
+            let content = lanes[&(id.clone(), 1)].content_version;
             assert_eq!(content, Some(known_from), "{held}");
         }
         let row = "SELECT version AS n FROM assignment_sets";
@@ -135,7 +137,8 @@ async fn an_agent_with_an_unknown_set_gets_a_new_one() {
         assignments::put_set(&mut tx, &site.shared.keys, organisation, &id, &renewed)
             .await
             .unwrap();
-        let content = assignments::content_version(&mut tx, organisation, &id).await.unwrap();
+        let lanes = lock_lanes(&mut tx, vec![id.clone()]).await.unwrap();
+        let content = lanes[&(id.clone(), 1)].content_version;
         assert_eq!(content, Some(200), "the same content is new to this agent");
     })
     .await;

@@ -94,13 +94,13 @@ async fn freshness_only_rises_unless_time_was_set_back_and_a_lane_moves_by_one()
         for (through, latest, moved) in
             [(10, 90, true), (10, 90, false), (9, 90, false), (11, 11, true), (7, 10, true)]
         {
-            let raised =
-                agents::raise_complete_through(&mut tx, organisation, id, through, latest).await;
-            assert_eq!(raised.unwrap(), moved, "{through} of {latest}");
+            let raised = agents::raise_complete_through(&mut tx, &[(id, through)], latest).await;
+            assert_eq!(raised.unwrap() == 1, moved, "{through} of {latest}");
         }
-        let locked = agents::lock_lane(&mut tx, organisation, id, 1).await.unwrap().unwrap();
+        let lanes = agents::lock_lanes(&mut tx, vec![id.clone(), "other".into()]).await.unwrap();
+        let locked = lanes[&(id.clone(), 1)];
         assert_eq!((locked.next_number, locked.state), (1, AgentState::Enrolled));
-        assert_eq!(agents::lock_lane(&mut tx, organisation, id, 3).await.unwrap(), None);
+        assert_eq!(lanes.len(), 2);
         let batch = Batch {
             lane: 1,
             number: 1,
@@ -110,9 +110,9 @@ async fn freshness_only_rises_unless_time_was_set_back_and_a_lane_moves_by_one()
             refused: 1,
             complete_through: Some(7),
         };
-        assert!(agents::advance_lane(&mut tx, organisation, id, 1, 1).await.unwrap());
-        assert!(!agents::advance_lane(&mut tx, organisation, id, 1, 1).await.unwrap());
-        agents::insert_batch(&mut tx, organisation, id, &batch, 50).await.unwrap();
+        let batches = [(organisation, id.as_str(), batch.clone())];
+        agents::insert_batches(&mut tx, &batches, 50).await.unwrap();
+        assert!(agents::insert_batches(&mut tx, &batches, 50).await.is_err());
         assert_eq!(agents::find_batch(&mut tx, organisation, id, 1, 1).await.unwrap(), Some(batch));
         assert_eq!(agents::find_batch(&mut tx, organisation, id, 2, 1).await.unwrap(), None);
         let marks = agents::lanes(&mut tx, organisation, id).await.unwrap();

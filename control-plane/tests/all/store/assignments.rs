@@ -35,23 +35,29 @@ async fn one_current_assignment_in_a_region_and_the_past_is_kept() {
         let (region, agent) = (fleet.regions[0], fleet.agents[0].as_str());
         let first = assignment(monitor, region, agent, 10);
         let mut tx = store.begin().await.unwrap();
-        assignments::assign(&mut tx, organisation, &first).await.unwrap();
+        assignments::assign(&mut tx, organisation, std::slice::from_ref(&first)).await.unwrap();
         tx.commit().await.unwrap();
 
         let mut tx = store.begin().await.unwrap();
         let second = assignment(monitor, region, "another", 20);
-        let refused = assignments::assign(&mut tx, organisation, &second).await;
+        let refused =
+            assignments::assign(&mut tx, organisation, std::slice::from_ref(&second)).await;
         assert!(matches!(refused, Err(StoreError::Conflict)), "{refused:?}");
         drop(tx);
 
         let mut tx = store.begin().await.unwrap();
-        assert!(assignments::end(&mut tx, organisation, monitor, region, 19, 99).await.unwrap());
-        assert!(!assignments::end(&mut tx, organisation, monitor, region, 19, 99).await.unwrap());
-        assignments::assign(&mut tx, organisation, &second).await.unwrap();
+        assert_eq!(
+            assignments::end(&mut tx, organisation, &[(monitor, region, 19)], 99).await.unwrap(),
+            1
+        );
+        assert_eq!(
+            assignments::end(&mut tx, organisation, &[(monitor, region, 19)], 99).await.unwrap(),
+            0
+        );
+        assignments::assign(&mut tx, organisation, std::slice::from_ref(&second)).await.unwrap();
         let ids = vec![monitor, new_id()];
-        let held =
-            assignments::held_by(&mut tx, organisation, agent, region, ids.clone()).await.unwrap();
-        let spans = held.iter().map(|one| (one.assigned.first_slot, one.assigned.last_slot));
+        let held = assignments::held_by(&mut tx, organisation, region, ids.clone()).await.unwrap();
+        let spans = held[agent].iter().map(|one| (one.assigned.first_slot, one.assigned.last_slot));
         assert_eq!(spans.collect::<Vec<_>>(), [(first.first_slot, Some(19))]);
         let current = assignments::current_of(&mut tx, organisation, ids).await.unwrap();
         assert_eq!(current, [second]);
@@ -68,13 +74,13 @@ async fn an_agent_can_get_back_what_it_never_began() {
         let far = assignment(monitor, region, agent, 1_000);
         let mut tx = store.begin().await.unwrap();
         for holder in [agent, "another", agent] {
-            assignments::end(&mut tx, organisation, monitor, region, 999, 50).await.unwrap();
+            assignments::end(&mut tx, organisation, &[(monitor, region, 999)], 50).await.unwrap();
             let held = Assignment { agent_id: holder.to_owned(), ..far.clone() };
-            assignments::assign(&mut tx, organisation, &held).await.unwrap();
+            assignments::assign(&mut tx, organisation, std::slice::from_ref(&held)).await.unwrap();
         }
         let current = assignments::current_of(&mut tx, organisation, vec![monitor]).await.unwrap();
         assert_eq!(current, std::slice::from_ref(&far));
-        let twice = assignments::assign(&mut tx, organisation, &far).await;
+        let twice = assignments::assign(&mut tx, organisation, std::slice::from_ref(&far)).await;
         assert!(matches!(twice, Err(StoreError::Conflict)), "{twice:?}");
     })
     .await;
@@ -154,11 +160,11 @@ async fn a_monitor_that_changes_while_it_is_planned_stays_to_be_planned() {
         let (organisation, [once, twice]) = (fleet.organisation_id, [new_id(), new_id()]);
         let mut tx = store.begin().await.unwrap();
         for monitor in [once, twice] {
-            assignments::add_unplanned(&mut tx, organisation, monitor, 1).await.unwrap();
+            assignments::add_unplanned(&mut tx, organisation, &[(monitor, 1)]).await.unwrap();
         }
         let read = assignments::unplanned(&mut tx, organisation, 10).await.unwrap();
         assert_eq!(read.len(), 2);
-        assignments::add_unplanned(&mut tx, organisation, twice, 2).await.unwrap();
+        assignments::add_unplanned(&mut tx, organisation, &[(twice, 2)]).await.unwrap();
         assignments::remove_unplanned(&mut tx, organisation, &read).await.unwrap();
         let left = assignments::unplanned(&mut tx, organisation, 10).await.unwrap();
         assert_eq!(left, [Unplanned { monitor_id: twice, revision: 2 }]);

@@ -46,7 +46,8 @@ const INCIDENT: &str = "INSERT INTO incidents (organisation_id, id, subject_kind
         verdict, scope, severity, summary, regions, started_at, opened_at, last_event, paged)
     VALUES ($1, $2, 'monitor', '', '', 'open', 'down', 'global', 'critical', '', $3, 1, 1, 1, TRUE)";
 const EVENT: &str =
-    "INSERT INTO incident_events VALUES ($1, $2, 1, 1, 'opened', 'down', 'global', '', $3)";
+    "INSERT INTO incident_events (organisation_id, incident_id, number, at, kind, verdict, scope,
+        summary, evidence) VALUES ($1, $2, 1, 1, 'opened', 'down', 'global', '', $3)";
 const DELIVERY: &str =
     "INSERT INTO deliveries (organisation_id, id, incident_id, event_number, channel_id,
         recipient, kind, notice, state, attempts, next_at, fence, outcome_unknown, created_at)

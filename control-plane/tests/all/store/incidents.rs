@@ -40,7 +40,7 @@ async fn fail(tx: &mut Tx, fleet: &SmallFleet, monitor: Uuid, region: usize, sin
 }
 
 async fn heal(tx: &mut Tx, fleet: &SmallFleet, monitor: Uuid) {
-    states::delete_rows(tx, fleet.organisation_id, monitor).await.unwrap();
+    states::delete_rows(tx, fleet.organisation_id, vec![monitor]).await.unwrap();
 }
 
 async fn evaluate(tx: &mut Tx, fleet: &SmallFleet, monitor: Uuid, now: i64) -> EvaluationSummary {
@@ -183,7 +183,7 @@ async fn second_outage_of_open_incident_notifies_again() {
             incident_id,
             kind: "paged",
             summary: "Notified somebody (opened)".to_owned(),
-            evidence: serde_json::json!({}),
+            evidence: "{}".to_owned(),
             paged: true,
             notified_quietly: false,
         };

@@ -12,6 +12,7 @@ mod deliveries;
 mod fleet;
 mod gate;
 mod groups;
+mod growth;
 mod idempotency;
 mod incidents;
 mod intents;

@@ -37,7 +37,7 @@ pub(crate) async fn assigned_monitor(tx: &mut Tx, fleet: &SmallFleet, first_slot
             first_due_ms: None,
             refusal: None,
         };
-        assignments::assign(tx, fleet.organisation_id, &assignment).await.unwrap();
+        assignments::assign(tx, fleet.organisation_id, &[assignment]).await.unwrap();
     }
     id
 }
@@ -45,7 +45,6 @@ pub(crate) async fn assigned_monitor(tx: &mut Tx, fleet: &SmallFleet, first_slot
 /// Every agent has reported up to `through`.
 pub(crate) async fn reported(tx: &mut Tx, fleet: &SmallFleet, through: i64) {
     for agent in &fleet.agents {
-        let (organisation, latest) = (fleet.organisation_id, i64::MAX);
-        agents::raise_complete_through(tx, organisation, agent, through, latest).await.unwrap();
+        agents::raise_complete_through(tx, &[(agent, through)], i64::MAX).await.unwrap();
     }
 }

@@ -50,6 +50,8 @@ async fn a_slot_is_stored_once_whoever_sends_it() {
         let confirmation = NewResult { burst_id: new_id(), burst_index: 1, ..result(monitor, 500) };
         assert_eq!(results::insert(&mut tx, &first, &[confirmation]).await.unwrap(), 1);
         assert_eq!(results::insert(&mut tx, &first, &[]).await.unwrap(), 0);
+        let batches = [(&first, &rows[..5]), (&origin(&fleet, 1), &rows[..3])];
+        assert_eq!(results::insert_all(&mut tx, &batches).await.unwrap(), [0, 3]);
         let missed =
             NewMissed { monitor_id: monitor, revision: 1, first_slot: 3, last_slot: 9, reason: 1 };
         for _ in 0..2 {

@@ -84,14 +84,23 @@ async fn only_what_is_unsteady_is_looked_at() {
         let nil = Uuid::nil();
         let fresh = 20_000..=50_000;
         let turning =
-            states::due_for_evaluation(&mut tx, organisation, fresh.clone(), nil, 9).await.unwrap();
+            states::due_for_evaluation(&mut tx, organisation, fresh.clone(), (nil, Uuid::max()), 9)
+                .await
+                .unwrap();
         assert_eq!(turning, ids[..3]);
-        let rest =
-            states::due_for_evaluation(&mut tx, organisation, fresh, ids[0], 1).await.unwrap();
+        let rest = states::due_for_evaluation(&mut tx, organisation, fresh, (ids[0], ids[1]), 9)
+            .await
+            .unwrap();
         assert_eq!(rest, [ids[1]]);
+        assert_eq!(
+            states::nth_after(&mut tx, organisation, ids[0], 2).await.unwrap(),
+            Some(ids[2])
+        );
         for other in [50_001..=80_000, 20_000..=49_999] {
             let all =
-                states::due_for_evaluation(&mut tx, organisation, other, nil, 9).await.unwrap();
+                states::due_for_evaluation(&mut tx, organisation, other, (nil, Uuid::max()), 9)
+                    .await
+                    .unwrap();
             let known = "an agent whose reports are not of now concerns all that it knew of";
             assert_eq!(all, ids[1..], "{known}");
         }

@@ -85,6 +85,8 @@ pub(crate) struct Mail {
     pub(crate) headers: Value,
     pub(crate) text: String,
     pub(crate) html: String,
+    /// The text of each.
+    pub(crate) attachments: Value,
 }
 
 impl SmtpServer {
@@ -116,6 +118,7 @@ impl SmtpServer {
             headers: mail["headers"].clone(),
             text: text("text"),
             html: text("html"),
+            attachments: mail["attachments"].clone(),
         }
     }
 }

@@ -155,7 +155,7 @@ impl Scene {
                 first_due_ms: None,
                 refusal: None,
             };
-            assignments::assign(tx, self.organisation(), &assignment).await.unwrap();
+            assignments::assign(tx, self.organisation(), &[assignment]).await.unwrap();
         }
         id
     }

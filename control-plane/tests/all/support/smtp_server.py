@@ -38,7 +38,8 @@ class Handler:
             "to": ",".join(envelope.rcpt_tos),
             "headers": {name.lower(): str(value) for name, value in mail.items()},
             "text": part("plain"),
-            "html": part("html"),
+            "html": part("html") if mail.get_body(("html",)) else "",
+            "attachments": [file.get_content() for file in mail.iter_attachments()],
         }), flush=True)
         if envelope.rcpt_tos[0].startswith("hangup@"):
             server.transport.abort()

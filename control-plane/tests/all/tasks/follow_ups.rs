@@ -19,7 +19,7 @@ impl ApiScene {
         self.scene.time_passes(ms).await;
         for _ in 0..2 {
             self.scene.round().await;
-            follow_ups::round(&self.scene.fixture.shared).await.unwrap();
+            follow_ups::round(&self.scene.fixture.shared, &mut Default::default()).await.unwrap();
         }
         self.scene.sent(before).await
     }

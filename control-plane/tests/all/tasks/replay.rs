@@ -473,3 +473,30 @@ async fn listed_member_has_no_notification() {
     })
     .await;
 }
+
+#[tokio::test]
+async fn many_late_members_do_not_each_store_all_others() {
+    on_both(async |store| {
+        let mut asked = ApiScene::new(store, 3).await;
+        let mut all = Vec::new();
+        for number in 0..80 {
+            all.push(asked.scene.monitor(&format!("m{number}"), "edge.example", json!({})).await);
+        }
+        for failing in [&all[..2], &all[2..]] {
+            asked.scene.see(failing, &[0, 1, 2]).await;
+            asked.scene.round().await;
+        }
+        let mut stored = Vec::new();
+        for incident in asked.scene.incidents().await {
+            let held =
+                asked.scene.timeline(incident.id).await.into_iter().find(|it| it.0 == "held");
+            stored.extend(held.map(|it| it.2["input"]["candidates"].as_array().unwrap().len()));
+        }
+        assert_eq!(stored.len(), 78);
+        assert!(stored.iter().sum::<usize>() < 1_500, "{stored:?}");
+        asked.scene.a_minute_passes().await;
+        asked.scene.round().await;
+        assert_eq!(asked.scene.outbox().await.pop().unwrap().1.group.unwrap().count, 80);
+    })
+    .await;
+}

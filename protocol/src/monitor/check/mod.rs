@@ -36,6 +36,7 @@ pub(super) fn check(spec: &MonitorSpec) -> Vec<FieldProblem> {
     expect::check(spec, &mut found);
     assert::check(spec, &mut found);
     super::agree::check(spec, &mut found);
+    super::trace::check(spec, &mut found);
     check_policy(spec, &mut found);
     check_lists(spec, &mut found);
     check_runbook(spec, &mut found);

@@ -13,6 +13,8 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 const MONITORS: u32 = 10_000;
+/// An agent with so many shows the memory that does not depend on monitors.
+const FEW: u32 = 100;
 const INTERVAL_MS: u64 = 10_000;
 const BIN_MS: f64 = 100.0;
 
@@ -54,6 +56,10 @@ pub(super) async fn run(bench: &Bench) -> anyhow::Result<Table> {
     goal("arrivals, variation for 100 ms", "under 0.25", figure(variation, 3), variation < 0.25);
     let memory = run.memory_mb.1;
     goal("resident memory, MB", "under 60", figure(memory, 1), memory < 60.0);
+    let few = Workload::new(FEW, INTERVAL_MS, http_spec);
+    let few = bench.agent.run(few, &bench.nginx, Duration::ZERO, INTERVAL_MS / 1_000).await?;
+    let each = (memory - few.memory_mb.1) * 1_024.0 / f64::from(MONITORS - FEW);
+    goal("memory for each further monitor, KB", "at most 3", figure(each, 2), each <= 3.0);
     table.note(summary(&run));
     Ok(table)
 }

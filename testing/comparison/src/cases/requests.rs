@@ -201,6 +201,10 @@ fn hold(table: &mut Table, what: &Comparison, turns: &Turns) {
     if !what.reaches_rate {
         return;
     }
+    let theirs: Vec<f64> = turns.peer.iter().map(what.count).collect();
+    let times = median(&theirs) / median(&cost);
+    let of = format!("{kind}: blackbox_exporter's CPU for a check, times ours");
+    table.goal(of, "at least 6", figure(times, 2), times >= 6.0);
     let ok = |run: &Run| {
         let made = run.rows().iter().filter(|row| row.outcome == Outcome::Ok).count();
         made as f64 / run.window.seconds

@@ -126,6 +126,11 @@ fn lists_name_the_trouble_and_follow_the_zoom() -> Result<()> {
     crate::timeline::run_module(&["fleet", "lists"])
 }
 
+#[test]
+fn an_added_outage_reaches_objective_and_report() -> Result<()> {
+    crate::timeline::run_module(&["fleet", "report_pages"])
+}
+
 /// Runs a script of the folder `console` as the owner.
 fn script(name: &str, bed: &Bed) -> Command {
     let mut node = Command::new("node");

@@ -53,3 +53,8 @@ fn files_apply_again_and_sources_keep_their_resources() -> Result<()> {
 fn imported_monitors_agree_with_blackbox_exporter() -> Result<()> {
     run_module(&["fleet", "imports"])
 }
+
+#[test]
+fn collector_receives_one_trace_from_check_to_webhook() -> Result<()> {
+    run_module(&["fleet", "tracing"])
+}

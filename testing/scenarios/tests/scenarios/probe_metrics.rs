@@ -19,7 +19,8 @@ const MODULES: &str = "modules:
   tls: {prober: tcp, tcp: {preferred_ip_protocol: ip4, tls: true, tls_config: {insecure_skip_verify: true}}}
 ";
 /// The metrics that `blackbox_exporter` does not have.
-const OURS: [&str; 2] = ["probe_good_checks_ratio", "probe_measurement"];
+const OURS: [&str; 4] =
+    ["probe_good_checks_ratio", "probe_measurement", "probe_monitor_info", "probe_objective_"];
 /// What both must say of one target. Durations differ.
 const EQUAL: [&str; 5] = [
     "probe_success",
@@ -39,7 +40,7 @@ async fn prometheus_scrapes_what_blackbox_exporter_would_say() -> Result<()> {
 
     let theirs = theirs(&bed).await?;
     let types = types(&ours);
-    ensure!(types.len() == 12 && values(&ours, OURS[0]).len() == 1, "{ours}");
+    ensure!(types.len() == 19 && values(&ours, OURS[0]).len() == 1, "{ours}");
     for line in types.iter().filter(|line| !OURS.iter().any(|name| line.contains(name))) {
         ensure!(types_of(&theirs).contains(line), "blackbox_exporter has no such line: {line}");
     }
@@ -67,6 +68,11 @@ async fn prometheus_scrapes_what_blackbox_exporter_would_say() -> Result<()> {
     prometheus.until("probe_success", <[_]>::is_empty).await?;
     prometheus.stop().await?;
     bed.finish().await
+}
+
+#[test]
+fn each_query_of_the_dashboards_has_an_answer() -> Result<()> {
+    crate::timeline::run_module(&["fleet", "dashboards"])
 }
 
 /// As `docs/metrics.md` shows it.

@@ -54,3 +54,25 @@ fn discovery_follows_lists_of_targets() -> Result<()> {
 fn quantiles_and_events_match_the_generated_checks() -> Result<()> {
     run_module(&["timeline.regions", &variable("HYPERVERGE_TEST_BIN_DIR")?, "--small"])
 }
+
+#[test]
+fn report_matches_the_generated_checks() -> Result<()> {
+    run_module(&["timeline.report_speed", &variable("HYPERVERGE_TEST_BIN_DIR")?, "--small"])
+}
+
+#[test]
+fn installation_answers_the_same_after_its_move_to_postgresql() -> Result<()> {
+    run_module(&["timeline.scale", "migration", "--monitors=2", "--days=2", "--interval=300"])
+}
+
+#[test]
+fn killed_replicas_and_a_failover_lose_nothing() -> Result<()> {
+    run_module(&[
+        "timeline.scale",
+        "failover",
+        "--monitors=6",
+        "--replicas=2",
+        "--kills=3",
+        "--failovers=1",
+    ])
+}

@@ -29,6 +29,7 @@ pub(super) fn subject_id(cast: &Cast, (kind, index): Subject) -> String {
         SubjectKind::Database
         | SubjectKind::Channel
         | SubjectKind::Secret
+        | SubjectKind::Objective
         | SubjectKind::Latency => String::new(),
     }
 }
@@ -42,6 +43,7 @@ pub(super) fn subject_of(cast: &Cast, kind: SubjectKind, id: &str) -> Option<Sub
         SubjectKind::Database
         | SubjectKind::Channel
         | SubjectKind::Secret
+        | SubjectKind::Objective
         | SubjectKind::Latency => return None,
     };
     Some((kind, index))

@@ -102,6 +102,7 @@ pub(super) fn snapshot(db: &Database, cast: &Cast, now: i64) -> PagingSnapshot {
         },
         silent_regions: silent_regions(db, cast),
         affected: affected(db, cast, &waiting),
+        objectives: BTreeMap::new(),
         upgraded_at: None,
         covered: BTreeSet::new(),
         suppressions: cast.suppressions.clone(),
@@ -192,6 +193,7 @@ pub(super) fn count_neighbours(
         (monitor.id, watched.map(|region| cast.regions[*region].name.clone()).collect())
     });
     let neighbours = Neighbours {
+        weight: None,
         healthy: trust::fleet(db, cast).seen_healthy(now),
         addresses: monitors().map(|(_, it)| (it.id, [it.monitor.address.clone()].into())).collect(),
         regions: regions.collect(),

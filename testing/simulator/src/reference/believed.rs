@@ -97,6 +97,7 @@ impl Believed {
                 | SubjectKind::Database
                 | SubjectKind::Channel
                 | SubjectKind::Secret
+                | SubjectKind::Objective
                 | SubjectKind::Latency,
                 _,
             ) => {

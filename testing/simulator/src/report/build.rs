@@ -79,6 +79,7 @@ pub(crate) fn subject_name(cast: &Cast, (kind, index): Subject) -> String {
         SubjectKind::Database
         | SubjectKind::Channel
         | SubjectKind::Secret
+        | SubjectKind::Objective
         | SubjectKind::Latency => String::new(),
     }
 }

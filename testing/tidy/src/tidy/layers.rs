@@ -15,8 +15,8 @@ const CONTROL_PLANE: Layers = &[
     &["settings"],
     &["keys", "telemetry"],
     &["store"],
-    &["backtest", "metrics", "status"],
-    &["evaluation", "shared"],
+    &["backtest", "metrics", "objectives", "spans", "status"],
+    &["evaluation", "reports", "shared"],
     &["ingest", "notify", "server"],
     &["secrets"],
     &["auth", "link", "startup"],
@@ -33,11 +33,12 @@ const CORE: Layers = &[
     &["correlation"],
     &["heartbeat", "results", "trace", "trial", "uptime"],
     &["latency", "notification"],
-    &["failure_rate", "incident", "people", "status_page"],
+    &["calendar", "failure_rate", "incident", "people", "selection", "status_page"],
+    &["objective"],
     &["differences", "evaluation", "paging", "post_mortem", "vantage"],
     &["explain", "history"],
     &["backtest", "record", "series"],
-    &["generated"],
+    &["generated", "report"],
 ];
 
 pub(super) fn check(tree: &Tree) -> Vec<Finding> {

@@ -13,12 +13,39 @@ use super::{Finding, Tree};
 
 const BACK_ENDS: [&str; 2] = ["migrations/sqlite", "migrations/postgres"];
 const CHECKSUMS: &str = "migrations/checksums.txt";
+/// Upgrades roll from the version with so many migrations on.
+const ROLLS_FROM: usize = 33;
 
 pub(super) fn check(tree: &Tree) -> Vec<Finding> {
     let mut findings = check_pairs(tree);
     findings.extend(BACK_ENDS.iter().flat_map(|folder| check_numbers(tree, folder)));
     findings.extend(check_released(tree));
+    findings.extend(check_rolling(tree));
     findings
+}
+
+/// Older replicas go on while a newer one migrates, so a migration may only add to the schema.
+fn check_rolling(tree: &Tree) -> Vec<Finding> {
+    let [_, folder] = BACK_ENDS;
+    let later =
+        names(tree, folder).into_iter().skip(ROLLS_FROM).map(|name| format!("{folder}/{name}"));
+    later
+        .filter(|path| {
+            !path.ends_with("_compatible.sql") || tree.text(path).is_some_and(breaks_older)
+        })
+        .map(|path| Finding::of(&path, "must only add to the schema, and end in _compatible.sql"))
+        .collect()
+}
+
+fn breaks_older(sql: &str) -> bool {
+    let code = sql.lines().filter_map(|line| line.split("--").next());
+    let code = code.flat_map(str::split_whitespace).collect::<Vec<_>>().join(" ").to_uppercase();
+    code.split(';').any(|statement| {
+        let has = |words: &str| statement.contains(words);
+        let changes = [" DROP ", " RENAME ", " ALTER COLUMN "].into_iter().any(has);
+        has("DROP TABLE")
+            || (has("ALTER TABLE") && (changes || (has("NOT NULL") && !has("DEFAULT"))))
+    })
 }
 
 fn names<'a>(tree: &'a Tree, folder: &'a str) -> BTreeSet<&'a str> {
@@ -86,6 +113,28 @@ mod tests {
     fn found(files: &[(&str, &str)]) -> Vec<String> {
         let files = [&[(CHECKSUMS, "")], files].concat();
         check(&Tree::of(&files)).into_iter().map(|found| found.path).collect()
+    }
+
+    #[test]
+    fn migration_that_stops_older_replicas_is_found() {
+        let earlier: Vec<String> =
+            (1..=ROLLS_FROM).map(|n| format!("migrations/postgres/{n:04}_a.sql")).collect();
+        for (name, sql, findings) in [
+            (
+                "a_compatible",
+                "-- DROP TABLE\nALTER TABLE t ADD COLUMN c TEXT NOT NULL DEFAULT '';",
+                0,
+            ),
+            ("a_compatible", "ALTER TABLE t ADD COLUMN c TEXT NOT NULL;", 1),
+            ("a_compatible", "alter table t\ndrop c;", 1),
+            ("a", "CREATE TABLE t (c TEXT NOT NULL);", 1),
+        ] {
+            let path = format!("migrations/postgres/0099_{name}.sql");
+            let mut files: Vec<(&str, &str)> =
+                earlier.iter().map(|it| (&**it, "DROP TABLE t;")).collect();
+            files.push((&path, sql));
+            assert_eq!(check_rolling(&Tree::of(&files)).len(), findings, "{sql}");
+        }
     }
 
     #[test]

@@ -49,10 +49,10 @@ impl Opening {
     }
 
     /// Returns the position of the first frame in everything received. Sets `challenges` if the
-    /// server refuses the `credentials`.
+    /// server refuses the credentials in `headers`.
     pub(super) async fn open(
         &self,
-        credentials: &[(HeaderName, HeaderValue)],
+        headers: &[(HeaderName, HeaderValue)],
         challenges: &OnceLock<String>,
         talk: &mut Conversation<'_>,
         deadline: &mut Deadline<'_>,
@@ -61,7 +61,7 @@ impl Opening {
         let line = |(name, value): &(HeaderName, HeaderValue)| {
             format!("{name}: {}\r\n", value.to_str().unwrap_or_default())
         };
-        let lines: String = credentials.iter().map(line).collect();
+        let lines: String = headers.iter().map(line).collect();
         let request = format!("{}{lines}Sec-WebSocket-Key: {key}\r\n\r\n", self.0);
         talk.say(request.as_bytes(), deadline).await?;
         loop {

@@ -29,7 +29,8 @@ pub struct WebsocketProbe {
 /// One connection.
 struct Attempt<'a> {
     websocket: &'a Websocket,
-    credentials: Vec<(HeaderName, HeaderValue)>,
+    /// Credentials and trace context.
+    headers: Vec<(HeaderName, HeaderValue)>,
     /// What the server asks for, if it answers 401.
     challenges: OnceLock<String>,
 }
@@ -44,8 +45,7 @@ impl Dialogue for Attempt<'_> {
         deadline: &mut Deadline<'_>,
         _: &mut Observation,
     ) -> Result<(), Failure> {
-        let opening =
-            self.websocket.opening.open(&self.credentials, &self.challenges, talk, deadline);
+        let opening = self.websocket.opening.open(&self.headers, &self.challenges, talk, deadline);
         let first_frame = opening.await?;
         self.websocket.ask(first_frame, talk, deadline).await
     }
@@ -68,10 +68,10 @@ impl Probe for WebsocketProbe {
         })
     }
 
-    async fn run(&self, context: &ProbeContext, _check: &CheckId<'_>) -> Ended {
+    async fn run(&self, context: &ProbeContext, check: &CheckId<'_>) -> Ended {
         let mut login = None;
         let ended = timed!(self.server.timeout, |deadline, seen| {
-            self.check(context, &mut login, &mut deadline, &mut seen).await
+            self.check(context, check, &mut login, &mut deadline, &mut seen).await
         });
         Ended { received: login.into_iter().flat_map(Login::into_tokens).collect(), ..ended }
     }
@@ -81,6 +81,7 @@ impl WebsocketProbe {
     async fn check<'a>(
         &'a self,
         context: &ProbeContext,
+        check: &CheckId<'_>,
         login: &mut Option<Login<'a>>,
         deadline: &mut Deadline<'_>,
         seen: &mut Observation,
@@ -92,9 +93,10 @@ impl WebsocketProbe {
         let mut answer: Option<HeaderValue> = None;
         loop {
             let own = login.iter().flat_map(|login| login.headers(context, request));
-            let credentials = own.chain(answer.clone().map(|it| (AUTHORIZATION, it))).collect();
+            let credentials = own.chain(answer.clone().map(|it| (AUTHORIZATION, it)));
+            let headers = credentials.chain(check.traceparent()).collect();
             let attempt =
-                Attempt { websocket: &self.websocket, credentials, challenges: OnceLock::new() };
+                Attempt { websocket: &self.websocket, headers, challenges: OnceLock::new() };
             let judged = self.server.check(&attempt, context, deadline, seen).await;
             let Some(login) = login.as_mut().filter(|_| answer.is_none()) else { return judged };
             let Some(challenges) = attempt.challenges.get() else {

@@ -41,6 +41,11 @@ const WHAT: Option[] = [
 
 const NOTIFIED: Option[] = [{ at: "notify", label: "Channels", as: "channels", hint: "Routes may add others. Without any, the default channels are notified." }];
 
+const TRACING: Option[] = [
+  { at: "trace", label: "Send the header traceparent with each check", as: "yes" },
+  { at: "trace_url", label: "Page of a trace, linked in checks", example: "https://jaeger.example.com/trace/{trace_id}", isWide: true, complete: withScheme },
+];
+
 const OPERATION: Option[] = [
   { at: "depends_on", label: "Depends on", as: "monitors", hint: "While one of these is down, this monitor notifies nobody." },
   { at: "runbook", label: "Runbook, linked in notifications", example: "https://wiki.example.com/checkout", isWide: true, complete: withScheme },
@@ -62,6 +67,7 @@ export const SECTIONS: Section[] = [
   { title: "TLS", isFolded: true, options: TLS },
   { title: "Time left on the certificate", isFolded: true, options: EXPIRY },
   { title: "Network", isFolded: true, options: NETWORK },
+  { title: "Tracing", isFolded: true, options: only(OVER_HTTP, TRACING) },
   POLICY,
   { title: "Dependencies, runbook and pause", isFolded: true, options: OPERATION },
 ];

@@ -24,7 +24,7 @@ impl EmailConfig {
 
 impl Channel for EmailConfig {
     fn check(&self) -> Vec<FieldProblem> {
-        check_recipients(&self.to)
+        check_recipients(&self.to, "config.to")
     }
 
     fn recipients(&self) -> Vec<String> {
@@ -40,14 +40,14 @@ impl Channel for EmailConfig {
     }
 }
 
-fn check_recipients(to: &[String]) -> Vec<FieldProblem> {
+pub(crate) fn check_recipients(to: &[String], field: &str) -> Vec<FieldProblem> {
     if !(1..=EMAIL_RECIPIENTS).contains(&to.len()) {
         let rule = format!("must hold 1 to {EMAIL_RECIPIENTS} addresses");
-        return vec![FieldProblem::new("config.to", rule)];
+        return vec![FieldProblem::new(field, rule)];
     }
     let mut problems = Vec::new();
     for (index, address) in to.iter().enumerate() {
-        let field = format!("config.to[{index}]");
+        let field = format!("{field}[{index}]");
         if !is_address(address) {
             problems.push(FieldProblem::new(field, "must be an e-mail address"));
         } else if to[..index].iter().any(|other| other.eq_ignore_ascii_case(address)) {

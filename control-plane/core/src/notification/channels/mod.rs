@@ -30,7 +30,7 @@ pub use alertmanager::AlertmanagerConfig;
 pub use custom::CustomConfig;
 pub use discord::DiscordConfig;
 pub use email::EmailConfig;
-pub(crate) use email::is_address;
+pub(crate) use email::{check_recipients, is_address};
 pub use google_chat::GoogleChatConfig;
 pub use mattermost::MattermostConfig;
 pub use named::{channel_secret_names, fill_channel, with_stand_ins};
@@ -180,7 +180,7 @@ fn check_line(field: &str, text: &str) -> Option<FieldProblem> {
 }
 
 /// Reads a list, or one text with commas between the items.
-fn list<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<String>, D::Error> {
+pub(crate) fn list<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<String>, D::Error> {
     #[derive(Deserialize)]
     #[serde(untagged)]
     enum Written {

@@ -133,7 +133,7 @@ impl Follower<'_> {
     }
 
     pub(super) fn facts(&self, incident: &Incident) -> Facts {
-        incident.facts(self.snapshot.paging.monitor(incident).map(|monitor| &monitor.spec.labels))
+        self.snapshot.paging.facts(incident)
     }
 }
 

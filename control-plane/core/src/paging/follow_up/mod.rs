@@ -9,6 +9,7 @@
 //! | `hand_over.rs` | an outage to channels that become responsible for it |
 //! | `members.rs` | to each channel of a group, the news of its own monitors |
 
+mod agenda;
 mod escalation;
 mod hand_over;
 mod members;
@@ -23,6 +24,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use thread::Thread;
 use uuid::Uuid;
+
+pub use agenda::{Agenda, ThreadSummary, idle_until};
 
 /// Everything that later notifications depend on.
 #[derive(Debug, Clone, Default)]

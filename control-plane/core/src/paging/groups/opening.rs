@@ -135,8 +135,8 @@ impl<'a> Planner<'a> {
             // end at different times.
             group.quiet == quiet
                 && group.severity.is_none_or(|severity| Some(severity) == candidate.severity)
-                && (group.unresolved > 0 || ends(group))
                 && causes.contains(&group.cause)
+                && (group.unresolved > 0 || ends(group))
                 && !self.is_led_by_its_cause(group)
                 && (group.cause.kind == CauseKind::Upgrade
                     || together(start, (group.newest_started_at, group.interval_ms)))

@@ -3,16 +3,20 @@
 use super::one::Work;
 use super::{Applied, Put};
 use crate::api::v1::channels::Channels;
+use crate::api::v1::definitions;
 use crate::api::v1::maintenance_windows::MaintenanceWindows;
 use crate::api::v1::monitors::Monitors;
 use crate::api::v1::routes::Routes;
 use crate::api::v1::secrets::Secrets;
 use crate::api::v1::status_pages::StatusPages;
 use crate::api::{Problem, input::JsonBody};
-use crate::limits::{CHANNELS, MAINTENANCE_WINDOWS, ROUTES, SECRETS, STATUS_PAGES};
+use crate::limits::{
+    CHANNELS, MAINTENANCE_WINDOWS, OBJECTIVES, REPORT_SCHEDULES, ROUTES, SECRETS, STATUS_PAGES,
+};
 use crate::settings::LimitsSettings;
 use crate::store::names::{self, Names};
 use crate::store::{Tx, suppressions};
+use hyperverge_api_types::{Objective, ReportSchedule};
 use hyperverge_control_core::people::Caller;
 use strum::{AsRefStr, EnumString, VariantArray};
 use uuid::Uuid;
@@ -28,6 +32,8 @@ pub(super) enum Kind {
     Route,
     MaintenanceWindow,
     StatusPage,
+    Objective,
+    ReportSchedule,
 }
 
 impl Kind {
@@ -41,6 +47,8 @@ impl Kind {
             Self::Route => ROUTES,
             Self::MaintenanceWindow => MAINTENANCE_WINDOWS,
             Self::StatusPage => STATUS_PAGES,
+            Self::Objective => OBJECTIVES,
+            Self::ReportSchedule => REPORT_SCHEDULES,
         };
         usize::try_from(most).unwrap_or(0)
     }
@@ -59,6 +67,8 @@ impl Kind {
             Self::Route => "route",
             Self::MaintenanceWindow => "maintenance-window",
             Self::StatusPage => "status-page",
+            Self::Objective => "objective",
+            Self::ReportSchedule => "report-schedule",
         }
     }
 
@@ -70,6 +80,8 @@ impl Kind {
             Self::Route => &names::ROUTES,
             Self::MaintenanceWindow => &names::MAINTENANCE_WINDOWS,
             Self::StatusPage => &names::STATUS_PAGES,
+            Self::Objective => &names::OBJECTIVES,
+            Self::ReportSchedule => &names::REPORT_SCHEDULES,
         }
     }
 
@@ -105,6 +117,10 @@ impl Kind {
             Self::MaintenanceWindow => {
                 MaintenanceWindows::put(tx, api, caller, body, present).await
             }
+            Self::Objective => definitions::put::<_, Objective>((tx, caller), body, present).await,
+            Self::ReportSchedule => {
+                definitions::put::<_, ReportSchedule>((tx, caller), body, present).await
+            }
             Self::StatusPage => StatusPages::put(tx, api, caller, body, present).await,
         }
     }
@@ -121,6 +137,8 @@ impl Kind {
             Self::Monitor => Monitors::end(tx, caller, id).await,
             Self::Route => Routes::end(tx, caller, id).await,
             Self::MaintenanceWindow => MaintenanceWindows::end(tx, caller, id).await,
+            Self::Objective => definitions::end::<_, Objective>(tx, caller, id).await,
+            Self::ReportSchedule => definitions::end::<_, ReportSchedule>(tx, caller, id).await,
             Self::StatusPage => StatusPages::end(tx, caller, id).await,
         }
     }

@@ -3,6 +3,7 @@
 //! To add a kind of resource, implement [`Applied`] for it, and add it to `kind.rs`.
 
 mod answer;
+mod batch;
 mod kind;
 mod one;
 mod order;
@@ -102,6 +103,7 @@ async fn apply(
     if applies {
         tx.commit().await?;
         api.shared.status_pages.outdate();
+        api.shared.wake.objectives.notify_one();
         for wake in
             [&api.shared.wake.planner, &api.shared.wake.correlator, &api.shared.wake.delivery]
         {

@@ -52,7 +52,7 @@ pub(super) async fn put(
     let kept = owner.as_ref().filter(|_| rival.is_none()).and_then(|it| it.repository.clone());
     let new =
         Owner { source: wanted.source.clone(), repository: wanted.repository.clone().or(kept) };
-    sources::set(tx, caller.organisation, (kind.as_ref(), id), (&new, &wanted.paths)).await?;
+    sources::set(tx, caller.organisation, (kind.as_ref(), &[id]), (&new, &wanted.paths)).await?;
     if present.is_some() && (owner.is_none() || rival.is_some()) {
         let change = rival.map_or(json!([null, wanted.source]), |(_, from, to)| json!([from, to]));
         let changes = Changes::from_iter([("applied_by".to_owned(), change)]);

@@ -4,11 +4,11 @@ use super::answer::Answer;
 use super::one::other_repository;
 use super::{ApplyOptions, Kind};
 use crate::api::Problem;
-use crate::api::v1::monitors::Referrers;
+use crate::api::v1::monitors::{self, Pruned, Referrers};
 use crate::store::{Tx, sources};
 use hyperverge_api_types::MonitorReference;
 use hyperverge_control_core::people::Caller;
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::path::Path;
 use uuid::Uuid;
 
@@ -27,26 +27,32 @@ pub(super) async fn prune(
     let known = known.filter_map(|one| Some((one.kind.parse().ok()?, one.resource_id, one.paths)));
     let mut rest: VecDeque<(Kind, Uuid, _)> =
         known.filter(|(kind, id, _)| !seen.contains(&(*kind, *id))).collect();
-    // Pages and windows name monitors, and monitors and routes name channels.
+    // The first kinds name monitors, and monitors and routes name channels.
     rest.make_contiguous().sort_by_key(|(kind, ..)| match kind {
-        Kind::MaintenanceWindow | Kind::StatusPage => 0,
+        Kind::MaintenanceWindow | Kind::StatusPage | Kind::Objective | Kind::ReportSchedule => 0,
         Kind::Monitor | Kind::Route => 1,
         Kind::Channel => 2,
         Kind::Secret => 3,
     });
-    let (mut waited, mut referrers) = (0, None);
+    let mut waited = 0;
     while let Some((kind, id, paths)) = rest.pop_front() {
-        if kind == Kind::Monitor && referrers.is_none() {
-            referrers = Some(Referrers::read(tx, organisation, None).await?);
+        if kind == Kind::Monitor {
+            let monitors: VecDeque<_>;
+            (monitors, rest) = rest.into_iter().partition(|(kind, ..)| *kind == Kind::Monitor);
+            let all = monitors
+                .into_iter()
+                .map(|(_, id, paths)| (id, paths))
+                .chain([(id, paths)])
+                .collect();
+            prune_monitors(tx, caller, wanted, all, answer).await?;
+            waited = 0;
+            continue;
         }
         match kind.end(tx, caller, id).await {
             Ok(name) => {
-                sources::forget(tx, organisation, (kind.as_ref(), id)).await?;
+                sources::forget(tx, organisation, (kind.as_ref(), vec![id])).await?;
                 if let Some(name) = name {
-                    let referrers = referrers.iter().filter(|_| kind == Kind::Monitor);
-                    let warnings =
-                        referrers.flat_map(|all| all.of(&name)).map(MonitorReference::warning);
-                    let warnings = warnings.chain(from_elsewhere(&paths, &wanted.paths)).collect();
+                    let warnings = Vec::from_iter(from_elsewhere(&paths, &wanted.paths));
                     answer.prune(kind, name, warnings)?;
                 }
                 waited = 0;
@@ -62,6 +68,28 @@ pub(super) async fn prune(
         }
     }
     Ok(())
+}
+
+/// `paths` has each monitor with the paths that it came from.
+async fn prune_monitors(
+    tx: &mut Tx,
+    caller: Caller,
+    wanted: &ApplyOptions,
+    paths: BTreeMap<Uuid, Vec<String>>,
+    answer: &mut Answer,
+) -> Result<(), Problem> {
+    let (kind, ids) = (Kind::Monitor, Vec::from_iter(paths.keys().copied()));
+    let referrers = Referrers::read(tx, caller.organisation, None).await?;
+    for Pruned { id, name, refusal } in monitors::prune(tx, caller, ids.clone()).await? {
+        if let Some(problem) = refusal {
+            answer.refuse_prune(kind, name, problem.into_errors()?)?;
+            continue;
+        }
+        let warnings = referrers.of(&name).map(MonitorReference::warning);
+        let warnings = warnings.chain(from_elsewhere(&paths[&id], &wanted.paths)).collect();
+        answer.prune(kind, name, warnings)?;
+    }
+    Ok(sources::forget(tx, caller.organisation, (kind.as_ref(), ids)).await?)
 }
 
 /// The warning for a resource that came from a path which this request has not read.

@@ -137,6 +137,11 @@ impl Resource {
         Ok(Self { kind, name, renamed_from, depends_on, secret_source, json: json.clone() })
     }
 
+    /// Its size in the body, bytes.
+    pub(super) fn size(&self) -> usize {
+        self.json.len()
+    }
+
     /// Its memory besides the body.
     fn bytes(&self) -> usize {
         let texts = [&self.kind, &self.name]

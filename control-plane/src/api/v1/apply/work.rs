@@ -2,12 +2,14 @@
 
 use super::Kind;
 use super::answer::Answer;
-use super::one::{Work, put};
+use super::batch::Batch;
+use super::one::Work;
 use super::order::parents_first;
 use super::prune::prune;
 use super::request::Resource;
 use crate::api::Problem;
 use crate::api::v1::secrets::pass_on;
+use crate::limits::BULK_BATCH;
 use crate::store::Tx;
 use hyperverge_protocol::problem::FieldProblem;
 use std::collections::BTreeSet;
@@ -27,13 +29,15 @@ pub(super) async fn all(
         }
     }
     let (mut seen, mut secrets) = (BTreeSet::new(), Vec::new());
-    for &kind in Kind::VARIANTS {
-        for index in in_order(resources, kind) {
+    let mut batch = Batch::new(work);
+    for (kind, indices) in batches(resources) {
+        batch.read(tx, kind, indices.iter().map(|index| &resources[*index]).collect()).await?;
+        for index in indices {
             if answer.is_full() {
                 return Ok(());
             }
             let resource = &resources[index];
-            match put(tx, work, kind, resource).await {
+            match batch.put(tx, kind, resource).await {
                 Ok(put) if put.id.is_none_or(|id| seen.insert((kind, id))) => {
                     let changed = put.id.filter(|_| kind == Kind::Secret && !put.is_new);
                     secrets.extend(changed.map(|id| (index, id, put.changes.clone())));
@@ -43,13 +47,12 @@ pub(super) async fn all(
                     let rule = "is the name of another resource of this kind in these files";
                     answer.refuse(index, resource, vec![FieldProblem::new("name", rule)])?;
                 }
-                Err(problem) => {
-                    answer.refuse(index, resource, problem.into_errors()?)?;
-                    // A refusal may need no query, and then nothing else lets other requests run.
-                    tokio::task::yield_now().await;
-                }
+                Err(problem) => answer.refuse(index, resource, problem.into_errors()?)?,
             }
+            // A resource may need no query, and then nothing else lets other requests run.
+            tokio::task::yield_now().await;
         }
+        batch.write(tx).await?;
     }
     if work.wanted.prune && !answer.is_refused() {
         prune(tx, work.caller, work.wanted, &seen, answer).await?;
@@ -62,6 +65,15 @@ pub(super) async fn all(
         }
     }
     Ok(())
+}
+
+/// The positions of all resources in their order, in batches of one kind.
+fn batches(resources: &[Resource]) -> Vec<(Kind, Vec<usize>)> {
+    let mut batches = Vec::new();
+    for &kind in Kind::VARIANTS {
+        batches.extend(in_order(resources, kind).chunks(BULK_BATCH).map(|it| (kind, it.to_vec())));
+    }
+    batches
 }
 
 /// The positions of the resources of a kind, in the order in which they are applied. Renames come

@@ -15,8 +15,6 @@ use hyperverge_control_core::people::{Role, email};
 use serde::Serialize;
 use uuid::Uuid;
 
-const FIRST_ORGANISATION: &str = "default";
-
 /// The new account.
 #[derive(Serialize, utoipa::ToSchema)]
 pub(super) struct Registered {
@@ -91,7 +89,7 @@ async fn become_owner(api: &Api, email: &str, password_hash: &str) -> Result<Use
     if !organisations::claim_installation(&mut tx, organisation, owner.id, now).await? {
         return Err(closed());
     }
-    organisations::insert(&mut tx, organisation, FIRST_ORGANISATION, now).await?;
+    organisations::insert(&mut tx, organisation, organisations::FIRST_NAME, now).await?;
     users::insert(&mut tx, &owner, password_hash).await.map_err(|error| match error {
         StoreError::Conflict => Problem::taken("email", "is taken"),
         other => other.into(),

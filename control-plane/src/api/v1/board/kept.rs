@@ -4,25 +4,15 @@
 //! Its times come from the database. So a console misses nothing if another process answers next.
 
 use super::Shown;
-use crate::api::Problem;
-use crate::limits::{BOARD_FRESH, BOARD_REMEMBERED_MS};
+use super::read::Reading;
+use crate::api::{Problem, Timestamp};
+use crate::limits::{BOARD_FRESH, BOARD_MONITORS, BOARD_OLDEST, BOARD_REMEMBERED_MS};
 use hyperverge_api_types as types;
-use hyperverge_control_core::correlation::Verdict;
+use hyperverge_control_core::correlation::{RegionState, Verdict};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
-use tokio::sync::Mutex;
 use uuid::Uuid;
-
-/// The boards of this process, by organisation.
-#[derive(Debug, Default)]
-pub(crate) struct Boards(Mutex<BTreeMap<Uuid, Arc<Mutex<Board>>>>);
-
-impl Boards {
-    pub(super) async fn of(&self, organisation: Uuid) -> Arc<Mutex<Board>> {
-        self.0.lock().await.entry(organisation).or_default().clone()
-    }
-}
 
 #[derive(Debug, Default)]
 pub(super) struct Board {
@@ -39,24 +29,49 @@ pub(super) struct Board {
 }
 
 impl Board {
-    /// Whether to read the board again. A large board is read less often, so that it uses at most a
-    /// tenth of a core.
+    /// Whether to read the board again. After a slow reading, the next one waits longer.
     pub(super) fn is_stale(&self) -> bool {
-        self.read_at.is_none_or(|(at, took)| at.elapsed() >= BOARD_FRESH.max(took * 10))
+        self.read_at.is_none_or(|(at, took)| {
+            at.elapsed() >= (took * 10).clamp(BOARD_FRESH, BOARD_OLDEST / 3)
+        })
     }
 
-    pub(super) fn renew(&mut self, regions: Vec<String>, items: Vec<types::BoardItem>, now: i64) {
-        let mut before = std::mem::take(&mut self.items);
-        self.counts = types::BoardCounts::default();
-        for item in items {
-            count(&mut self.counts, &item);
-            let same = before.remove(&item.id).filter(|(_, known)| **known == item);
-            let (id, next) = (item.id, same.unwrap_or_else(|| (now, Arc::new(item))));
-            self.items.insert(id, next);
+    /// Whether a request gets the board as it is, while it is read again.
+    pub(super) fn answers_meanwhile(&self) -> bool {
+        self.items.len() > BOARD_MONITORS
+            && self.read_at.is_some_and(|(at, _)| at.elapsed() < BOARD_OLDEST)
+    }
+
+    pub(super) fn renew(&mut self, Reading { now, regions, suppressions, items, gone }: Reading) {
+        let held_until = |item: &types::BoardItem| {
+            let held =
+                suppressions.iter().filter(|it| it.matchers.take_monitor(&item.name, &item.labels));
+            held.map(|it| Timestamp(it.ends_at)).max()
+        };
+        for mut item in items {
+            item.held_until = held_until(&item);
+            // Replicas read a large board in different turns, so a console may have missed this.
+            let mut regions = item.seats.iter().flatten();
+            let repeats = self.items.len() > BOARD_MONITORS
+                && item.enabled
+                && regions.any(|region| region.state.known() != Some(RegionState::Up));
+            if repeats || self.items.get(&item.id).is_none_or(|(_, known)| **known != item) {
+                self.items.insert(item.id, (now, Arc::new(item)));
+            }
         }
         let forgotten = now - BOARD_REMEMBERED_MS;
         self.gone.retain(|(at, _)| *at > forgotten);
-        self.gone.extend(before.into_keys().map(|id| (now, id)));
+        for id in gone {
+            self.gone.extend(self.items.remove(&id).map(|_| (now, id)));
+        }
+        self.counts = types::BoardCounts::default();
+        for (changed_at, item) in self.items.values_mut() {
+            count(&mut self.counts, item);
+            let until = held_until(item);
+            if item.held_until != until {
+                (*changed_at, Arc::make_mut(item).held_until) = (now, until);
+            }
+        }
         // Monitors that were deleted before the first reading are not known.
         self.first = if self.first == 0 { now } else { self.first.max(forgotten) };
         (self.regions, self.now) = (regions, now);

@@ -4,8 +4,9 @@
 
 mod kept;
 mod read;
+mod refresh;
 
-pub(crate) use kept::Boards;
+pub(crate) use refresh::Boards;
 
 use crate::api::caller::Viewer;
 use crate::api::input::Params;
@@ -49,15 +50,6 @@ async fn board(
     Viewer(caller): Viewer,
     Params(query): Params<BoardQuery>,
 ) -> Result<Json<types::Board<Shown>>, Problem> {
-    let board = api.boards.of(caller.organisation).await;
-    let mut board = board.lock().await;
-    if board.is_stale() {
-        let began = crate::clock::monotonic();
-        let mut tx = api.shared.store.read().await?;
-        let now = tx.now().await?;
-        let (regions, items) = read::all(&mut tx, caller.organisation, now).await?;
-        board.renew(regions, items, now);
-        board.read_at = Some((crate::clock::monotonic(), began.elapsed()));
-    }
+    let board = api.boards.of(&api.shared.store, caller.organisation).await?;
     board.answer(query.since).map(Json)
 }

@@ -1,66 +1,91 @@
-//! Reads all monitors of an organisation with their state in each region.
+//! Reads the monitors of a board: all whose verdict or specification has changed, and the next of
+//! the others, for the newest checks of their regions.
 
 use crate::api::Timestamp;
-use crate::limits::SCRAPED_MONITORS;
-use crate::store::monitors::{self, Monitor};
-use crate::store::states::{self, MonitorRegions, RegionItem};
-use crate::store::{StoreError, Tx, regions, suppressions};
+use crate::limits::{BOARD_CYCLE, BOARD_MONITORS};
+use crate::store::states::{self, MonitorRegions, RegionItem, Stamp};
+use crate::store::{Store, StoreError, regions, suppressions};
 use hyperverge_api_types as types;
 use hyperverge_control_core::notification::suppression::Suppression;
 use std::collections::BTreeMap;
+use std::time::Duration;
 use uuid::Uuid;
 
-pub(super) async fn all(
-    tx: &mut Tx,
-    organisation: Uuid,
-    now: i64,
-) -> Result<(Vec<String>, Vec<types::BoardItem>), StoreError> {
-    let names = regions::names(tx, organisation).await?;
-    let held = suppressions::active(tx, organisation, now).await?;
-    let (mut items, mut after) = (Vec::new(), String::new());
-    loop {
-        let page = monitors::page(tx, organisation, &after, SCRAPED_MONITORS).await?;
-        let Some(last) = page.last() else { return Ok((names, items)) };
-        after.clone_from(&last.spec.name);
-        let ids: Vec<Uuid> = page.iter().map(|monitor| monitor.id).collect();
-        let seen = states::overview(tx, organisation, &ids, now).await?;
-        let mut seen: BTreeMap<Uuid, MonitorRegions> =
-            seen.into_iter().map(|one| (one.monitor_id, one)).collect();
-        let known = page.into_iter().filter_map(|monitor| {
-            let seen = seen.remove(&monitor.id)?;
-            Some(item(monitor, seen, &names, &held))
-        });
-        items.extend(known);
+/// What one snapshot of the database changes on a board.
+pub(super) struct Reading {
+    pub(super) now: i64,
+    pub(super) regions: Vec<String>,
+    pub(super) suppressions: Vec<Suppression>,
+    pub(super) items: Vec<types::BoardItem>,
+    pub(super) gone: Vec<Uuid>,
+}
+
+/// What was read last.
+#[derive(Debug, Default)]
+pub(super) struct Reader {
+    at: i64,
+    regions: Vec<String>,
+    stamps: BTreeMap<Uuid, Stamp>,
+    /// The position of the next unchanged monitor to read.
+    next: usize,
+}
+
+impl Reader {
+    pub(super) async fn read(
+        &mut self,
+        store: &Store,
+        organisation: Uuid,
+    ) -> Result<Reading, StoreError> {
+        let mut tx = store.read().await?;
+        let now = tx.now().await?;
+        let regions = regions::names(&mut tx, organisation).await?;
+        let suppressions = suppressions::active(&mut tx, organisation, now).await?;
+        let stamps = states::stamps(&mut tx, organisation).await?;
+        let (count, age) = (stamps.len().max(1), Duration::from_millis(now.abs_diff(self.at)));
+        let turn = if regions == self.regions { unchanged_to_read(count, age) } else { count };
+        let is_next = |place: usize| (place + count - self.next % count) % count < turn;
+        let due = stamps.iter().enumerate();
+        let due = due
+            .filter(|(place, (id, stamp))| is_next(*place) || self.stamps.get(id) != Some(stamp));
+        let due: Vec<Uuid> = due.map(|(_, (id, _))| *id).collect();
+        let mut items = Vec::with_capacity(due.len());
+        for ids in due.chunks(BOARD_MONITORS) {
+            let seen = states::overview(&mut tx, organisation, ids, now).await?;
+            items.extend(seen.into_iter().map(|seen| item(seen, &regions)));
+        }
+        let gone = self.stamps.keys().filter(|id| !stamps.contains_key(id)).copied().collect();
+        *self =
+            Self { at: now, regions: regions.clone(), stamps, next: (self.next + turn) % count };
+        Ok(Reading { now, regions, suppressions, items, gone })
     }
 }
 
-fn item(
-    monitor: Monitor,
-    seen: MonitorRegions,
-    regions: &[String],
-    held: &[Suppression],
-) -> types::BoardItem {
+/// How many of `count` monitors have their turn after `age`.
+fn unchanged_to_read(count: usize, age: Duration) -> usize {
+    let each_second = (count as f64 / BOARD_CYCLE.as_secs_f64()).max(BOARD_MONITORS as f64);
+    count.min((each_second * age.as_secs_f64().max(1.0)) as usize)
+}
+
+fn item(seen: MonitorRegions, regions: &[String]) -> types::BoardItem {
     let mut seats: Vec<Option<types::BoardRegion>> = regions.iter().map(|_| None).collect();
     for region in seen.items {
         if let Ok(place) = regions.binary_search(&region.region) {
             seats[place] = Some(seat(region));
         }
     }
-    let holds =
-        |one: &&Suppression| one.matchers.take_monitor(&monitor.spec.name, &monitor.spec.labels);
-    let held_until = held.iter().filter(holds).map(|one| Timestamp(one.ends_at)).max();
+    let spec = std::sync::Arc::unwrap_or_clone(seen.spec);
     types::BoardItem {
-        id: monitor.id,
-        name: monitor.spec.name,
-        title: monitor.spec.title,
-        kind: monitor.spec.kind.into(),
-        target: monitor.spec.target,
-        labels: monitor.spec.labels,
-        enabled: monitor.spec.enabled,
+        id: seen.monitor_id,
+        name: spec.name,
+        title: spec.title,
+        kind: spec.kind.into(),
+        target: spec.target,
+        labels: spec.labels,
+        enabled: spec.enabled,
         verdict: seen.verdict.into(),
         scope: seen.scope.map(Into::into),
         since: Timestamp(seen.since),
-        held_until,
+        held_until: None,
         seats,
     }
 }

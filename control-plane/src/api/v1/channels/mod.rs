@@ -16,7 +16,7 @@ pub(super) use applied::Channels;
 use crate::api::precondition::{etag, etag_in_state, with_source};
 use crate::api::{Api, Problem, Timestamp};
 use crate::store::channels::{self, Channel};
-use crate::store::{StoreError, Tx, routes, sources};
+use crate::store::{StoreError, Tx, objectives, routes, sources};
 use http::HeaderValue;
 use hyperverge_api_types as types;
 use hyperverge_control_core::notification::check_time_zone;
@@ -108,13 +108,15 @@ async fn locked(tx: &mut Tx, organisation: Uuid, id: Uuid) -> Result<Channel, Pr
     channels::lock(tx, organisation, id).await?.ok_or_else(|| Problem::not_found("channel"))
 }
 
-/// Returns an error if monitors or routes name the channel, because they would notify nobody.
+/// Returns an error if monitors, routes or objectives name the channel, because they would notify nobody.
 async fn require_unnamed(tx: &mut Tx, channel: &Channel, what: &str) -> Result<(), Problem> {
     const SHOWN: usize = 5;
     let (organisation, name) = (channel.organisation_id, &channel.name);
     let monitors = channels::monitors_naming(tx, organisation, name, SHOWN).await?;
     let routes = routes::naming_channel(tx, organisation, name, SHOWN).await?;
-    for (naming, names) in [("monitors", monitors), ("routes", routes)] {
+    let objectives = objectives::naming_channel(tx, organisation, name, SHOWN).await?;
+    for (naming, names) in [("monitors", monitors), ("routes", routes), ("objectives", objectives)]
+    {
         if !names.is_empty() {
             let names = names.join(", ");
             let detail = format!("{naming} name this channel, so it cannot be {what}: {names}");

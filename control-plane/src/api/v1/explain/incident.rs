@@ -58,11 +58,17 @@ pub(super) async fn explain(
     let group = group(&mut tx, organisation, &incident, i64::MAX).await?;
     let checks = checks(&mut tx, organisation, &incident, &events).await?;
     let confirmation = confirmation_of(&mut tx, organisation, &incident).await?;
+    let now = tx.now().await?;
+    let deleted = over
+        .filter(|_| told.is_empty())
+        .and_then(|at| super::told::beyond_retention(&api, at, now));
     let shown = view(&mut tx, organisation, incident.clone()).await?;
     drop(tx);
     Ok(Json(types::IncidentExplanation {
         left_out: left_out(&incident, &events, &told, &confirmation),
-        summary: summary(&incident, &events, &intents, (&told, &channels), group.as_ref()),
+        summary: deleted.unwrap_or_else(|| {
+            summary(&incident, &events, &intents, (&told, &channels), group.as_ref())
+        }),
         decisions: events.into_iter().map(|event| decision(event, &incident)).collect(),
         checks: checks.into_iter().map(types::ExplainedCheck::from).collect(),
         bursts: confirmation.rounds.into_iter().map(types::ConfirmationRound::from).collect(),

@@ -87,13 +87,14 @@ pub(super) async fn explain(
     let hold = hold(&mut tx, organisation_id, &replay, evaluation, at).await?;
     let corrected = record::correction_at(&mut tx, organisation_id, monitor_id, at).await?;
     drop(tx);
+    let deleted = super::told::beyond_retention(&api, at, now);
     let unknown = unknown(&read, (forgotten && !is_job).then_some(days));
     let rebuilt_from = match rebuilt {
         Some(_) if stored.is_none() => rebuilt_from(&history, &read, span),
         _ => Vec::new(),
     };
     Ok(Json(types::MomentExplanation {
-        summary: summary(&history, &replay, evaluation, &then, at),
+        summary: deleted.unwrap_or_else(|| summary(&history, &replay, evaluation, &then, at)),
         at: Timestamp(at),
         source: match (stored, forgotten) {
             (Some(_), _) => ExplanationSource::Stored.into(),

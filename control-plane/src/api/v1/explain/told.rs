@@ -2,7 +2,7 @@
 
 use super::group::group;
 use super::incident::channels_of;
-use crate::api::Problem;
+use crate::api::{Api, Problem};
 use crate::store::Tx;
 use crate::store::channels::Channel;
 use crate::store::history::{self, IncidentDelivery, Span, StoredIntent, tells_the_beginning};
@@ -149,4 +149,16 @@ fn why_nobody(events: &[Event], intents: &[StoredIntent], at: i64) -> String {
         reasons.last().cloned()
     });
     outcome.or(reasons).unwrap_or_else(|| "it needed no notification".to_owned())
+}
+
+/// The summary for a time whose notifications and revisions retention may have deleted. Without it,
+/// an explanation would say that nobody was notified.
+pub(super) fn beyond_retention(api: &Api, at: i64, now: i64) -> Option<String> {
+    let days = api.shared.settings().retention.history_days();
+    (now - at > i64::from(days) * 86_400_000).then(|| {
+        format!(
+            "Notifications and former settings are deleted after {days} days. \
+            The timeline of an incident still says who was notified."
+        )
+    })
 }

@@ -1,6 +1,7 @@
 //! `GET /incidents/{id}/evidence`.
 
 use crate::api::caller::Viewer;
+use crate::api::v1::monitors::results::trace_url;
 use crate::api::{Api, Problem, input::Id};
 use crate::store::incidents::{self, Incident};
 use crate::store::{Tx, results};
@@ -32,6 +33,11 @@ pub(super) async fn view(
 ) -> Result<IncidentEvidence, Problem> {
     let found = results::evidence(tx, organisation, incident).await?;
     let (failed, healthy) = found.map(|found| (found.failed, found.healthy)).unzip();
-    let healthy = healthy.flatten();
-    Ok(IncidentEvidence { failed: failed.map(Into::into), healthy: healthy.map(Into::into) })
+    let trace_url = match incident.monitor_id() {
+        Some(id) => trace_url(tx, organisation, id).await?,
+        None => None,
+    };
+    let [failed, healthy] =
+        [failed, healthy.flatten()].map(|result| Some(result?.view(trace_url.as_deref())));
+    Ok(IncidentEvidence { failed, healthy })
 }

@@ -1,21 +1,43 @@
 //! Applies monitors that files describe.
 
-use super::create::insert;
+use super::NewMonitors;
 use super::delete::end;
 use super::judge;
 use super::put::revise;
 use crate::api::v1::apply::{Applied, Put};
 use crate::api::{Api, Problem, input::JsonBody, returned};
-use crate::store::audit::{self, Act, Changes};
+use crate::store::audit::Changes;
+use crate::store::monitors::Monitor;
 use crate::store::{Tx, monitors};
 use hyperverge_control_core::audit::changes;
 use hyperverge_control_core::people::{Caller, Role};
 use hyperverge_control_core::secrets::redact;
+use hyperverge_protocol::json::Draft;
 use hyperverge_protocol::monitor::MonitorSpec;
-use serde_json::{Value, json};
+use serde_json::json;
 use uuid::Uuid;
 
 pub(in crate::api::v1) struct Monitors;
+
+impl Monitors {
+    pub(in crate::api::v1) fn draft(body: &JsonBody) -> Result<Draft<MonitorSpec>, Problem> {
+        body.copied(&returned::MONITOR)
+    }
+
+    /// The answer for a monitor that is already as `draft` says.
+    pub(in crate::api::v1) fn unchanged(
+        api: &Api,
+        caller: Caller,
+        monitor: Monitor,
+        draft: Draft<MonitorSpec>,
+    ) -> Option<Put> {
+        let present = monitor.whole_spec(&api.shared.keys, caller.organisation).ok()?;
+        let draft = judge(draft, Some(&present));
+        let is_same = draft.problems.is_empty() && draft.value == present;
+        let (id, name) = (Some(monitor.id), monitor.spec.name);
+        is_same.then(|| Put { id, name, is_new: false, changes: Changes::new() })
+    }
+}
 
 impl Applied for Monitors {
     async fn put(
@@ -25,25 +47,16 @@ impl Applied for Monitors {
         body: JsonBody,
         present: Option<Uuid>,
     ) -> Result<Put, Problem> {
-        let draft = body.copied::<MonitorSpec>(&returned::MONITOR)?;
+        let draft = Self::draft(&body)?;
         let name = draft.value.name.clone();
         let known = match present {
             Some(id) => monitors::get(tx, caller.organisation, id).await?,
             None => None,
         };
         let Some(monitor) = known else {
-            let made = insert(tx, api, caller, judge(draft, None)).await?;
-            let changes = changes(&Value::Null, &json!(made.spec));
-            let (id, name) = (made.id, made.spec.name.as_str());
-            let act = Act {
-                action: "created",
-                kind: "monitor",
-                id: id.to_string(),
-                name,
-                changes: changes.clone(),
-            };
-            audit::record(tx, &caller, act).await?;
-            return Ok(Put { id: Some(id), name: made.spec.name, is_new: true, changes });
+            let mut new = NewMonitors::default();
+            let put = new.add(tx, api, caller, draft).await?;
+            return new.write(tx, api, caller).await.map(|_| put);
         };
         let (id, before) = (Some(monitor.id), json!(monitor.spec));
         // Whether the other rules are checked would tell a viewer whether a secret is right.

@@ -38,6 +38,7 @@ pub(super) struct Asked {
     pub(super) organisation: Uuid,
     pub(super) id: Uuid,
     pub(super) quorum: Quorum,
+    pub(super) trace_url: Option<String>,
     /// Regions without an agent that can check it.
     pub(super) missing: Vec<types::MissingRegion>,
     pub(super) began: Instant,
@@ -90,7 +91,13 @@ impl Asked {
             let is_over = answers == found.len() || self.began.elapsed() >= self.wait;
             if is_over || answers > known {
                 let progress = Progress { answers, is_over };
-                let mut check = view(self.quorum, self.missing.clone(), found, is_over);
+                let mut check = view(
+                    self.quorum,
+                    self.trace_url.as_deref(),
+                    self.missing.clone(),
+                    found,
+                    is_over,
+                );
                 if let Some(preview) = &self.preview {
                     preview.add_to(&mut check, is_over).await?;
                 }
@@ -104,6 +111,7 @@ impl Asked {
 /// The answers so far. `missing` are the regions that were not asked.
 pub(super) fn view(
     quorum: Quorum,
+    trace_url: Option<&str>,
     mut missing: Vec<types::MissingRegion>,
     answers: Vec<TrialAnswer>,
     is_over: bool,
@@ -114,7 +122,7 @@ pub(super) fn view(
         match answer.as_deref().map(read) {
             Some(Some((outcome, row))) => {
                 outcomes.push(outcome);
-                items.push(results::seen((Uuid::nil(), region), agent_id, row).into());
+                items.push(results::seen((Uuid::nil(), region), agent_id, row).view(trace_url));
             }
             Some(None) => missing.push(absent(region, "its agent's answer cannot be read")),
             None if is_over => {

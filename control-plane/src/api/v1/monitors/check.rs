@@ -95,7 +95,7 @@ pub(super) async fn check(
     let outcomes: Vec<_> = seen.values().map(|result| history::outcome(result.outcome)).collect();
     let count = u32::try_from(seen.len() + missing.len()).unwrap_or(u32::MAX);
     let verdict = verdict(monitor.spec.policy.quorum, count, &outcomes).into();
-    let items = seen.into_values().map(Into::into).collect();
+    let items = seen.into_values().map(|it| it.view(monitor.spec.trace_url.as_deref())).collect();
     Ok(Json(types::Check { verdict, items, missing, preview: None }))
 }
 

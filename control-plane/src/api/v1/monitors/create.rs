@@ -63,28 +63,55 @@ async fn original(api: &Api, caller: Caller, id: Uuid) -> Result<Option<MonitorS
 }
 
 /// Stores a new monitor.
-pub(super) async fn insert(
+async fn insert(
     tx: &mut Tx,
     api: &Api,
     caller: Caller,
     draft: Draft<MonitorSpec>,
 ) -> Result<Monitor, Problem> {
+    let count = monitors::count(tx, caller.organisation).await?;
+    let (id, spec) = admit(tx, api, caller, draft, count).await?;
+    store(tx, api, caller.organisation, &[(id, &spec)]).await?;
+    monitors::get(tx, caller.organisation, id).await?.ok_or_else(|| Problem::not_found("monitor"))
+}
+
+/// Checks a new monitor of an organisation that has `count`. Gives it an id and its named secrets.
+pub(super) async fn admit(
+    tx: &mut Tx,
+    api: &Api,
+    caller: Caller,
+    draft: Draft<MonitorSpec>,
+    count: i64,
+) -> Result<(Uuid, MonitorSpec), Problem> {
     let organisation = caller.organisation;
     let spec = references::require(tx, organisation, draft, None).await?;
     let filled = secrets::require(tx, api, caller, &spec, None).await?;
     let limit = i64::from(api.shared.settings().limits.monitors);
-    if monitors::count(tx, organisation).await? >= limit {
+    if count >= limit {
         let detail = format!("an organisation may have at most {limit} monitors");
         return Err(Problem::conflict(detail));
     }
-    let (id, now) = (crate::clock::new_id(), tx.now().await?);
+    let id = crate::clock::new_id();
     if !filled.secrets.is_empty() {
         uses::set(tx, organisation, id, &filled.secrets).await?;
     }
-    monitors::insert(tx, &api.shared.keys, organisation, id, &spec, now)
-        .await
-        .map_err(name_taken)?;
-    heartbeat::expect(tx, api, (organisation, id), &spec, false, now).await?;
-    comparisons::expect(tx, (organisation, id), !spec.agree.is_empty()).await?;
-    monitors::get(tx, organisation, id).await?.ok_or_else(|| Problem::not_found("monitor"))
+    Ok((id, spec))
+}
+
+/// Stores monitors that [`admit`] returned.
+pub(super) async fn store(
+    tx: &mut Tx,
+    api: &Api,
+    organisation: Uuid,
+    all: &[(Uuid, &MonitorSpec)],
+) -> Result<(), Problem> {
+    let now = tx.now().await?;
+    monitors::insert_all(tx, &api.shared.keys, organisation, all, now).await.map_err(name_taken)?;
+    for &(id, spec) in all {
+        heartbeat::expect(tx, api, (organisation, id), spec, false, now).await?;
+        if !spec.agree.is_empty() {
+            comparisons::expect(tx, (organisation, id), true).await?;
+        }
+    }
+    Ok(())
 }

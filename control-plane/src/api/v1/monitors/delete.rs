@@ -5,8 +5,9 @@ use crate::api::caller::Editor;
 use crate::api::precondition::IfMatch;
 use crate::api::{Api, Problem, input::Id};
 use crate::evaluation;
+use crate::store::audit::{self, Act, Changes};
 use crate::store::monitors::{self, Monitor};
-use crate::store::{Tx, audit, references};
+use crate::store::{Tx, references};
 use axum::extract::State;
 use http::StatusCode;
 use hyperverge_control_core::incident::Ending;
@@ -42,16 +43,28 @@ pub(super) async fn delete(
 
 /// Deletes a locked monitor.
 pub(super) async fn end(tx: &mut Tx, caller: &Caller, monitor: &Monitor) -> Result<(), Problem> {
-    let (organisation, id) = (caller.organisation, monitor.id);
-    let dependents = references::dependents(tx, organisation, &monitor.spec.name).await?;
+    let dependents = references::dependents(tx, caller.organisation, &monitor.spec.name).await?;
     if !dependents.is_empty() {
-        let names: Vec<&str> = dependents.iter().take(SHOWN).map(|(_, name)| &**name).collect();
-        let why = "this monitor is in `depends_on` of other monitors; change them first";
-        return Err(Problem::conflict(format!("{why}: {}", names.join(", "))));
+        return Err(needed_by(dependents.iter().map(|(_, name)| &**name)));
     }
+    end_all(tx, caller, std::slice::from_ref(monitor)).await
+}
+
+pub(super) fn needed_by<'a>(dependents: impl Iterator<Item = &'a str>) -> Problem {
+    let names: Vec<&str> = dependents.take(SHOWN).collect();
+    let why = "this monitor is in `depends_on` of other monitors; change them first";
+    Problem::conflict(format!("{why}: {}", names.join(", ")))
+}
+
+/// Deletes locked monitors that no remaining one depends on.
+pub(super) async fn end_all(tx: &mut Tx, caller: &Caller, all: &[Monitor]) -> Result<(), Problem> {
     let now = tx.now().await?;
-    evaluation::end(tx, organisation, id, &monitor.spec, Ending::Deleted, now).await?;
-    monitors::delete(tx, organisation, monitor, now).await?;
-    audit::note(tx, caller, "deleted", ("monitor", id, &monitor.spec.name)).await?;
-    Ok(())
+    let specs: Vec<_> = all.iter().map(|monitor| (monitor.id, &monitor.spec)).collect();
+    evaluation::end_all(tx, caller.organisation, &specs, Ending::Deleted, now).await?;
+    monitors::delete_all(tx, caller.organisation, all, now).await?;
+    let acts = all.iter().map(|monitor| {
+        let (id, name) = (monitor.id.to_string(), &*monitor.spec.name);
+        Act { action: "deleted", kind: "monitor", id, name, changes: Changes::new() }
+    });
+    Ok(audit::record_all(tx, caller, acts.collect()).await?)
 }

@@ -12,16 +12,18 @@ mod get;
 mod heartbeat;
 mod list;
 mod measurements;
+mod new_monitors;
 mod overview;
 mod patch;
 mod patch_many;
 mod preview;
+mod prune;
 mod put;
 mod references;
 mod referrers;
 mod regions;
 mod rename;
-mod results;
+pub(super) mod results;
 mod seats;
 mod secrets;
 mod series;
@@ -45,7 +47,9 @@ use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 pub(super) use applied::Monitors;
+pub(super) use new_monitors::NewMonitors;
 pub(super) use patch::merge;
+pub(super) use prune::{Pruned, prune};
 pub(super) use referrers::Referrers;
 
 pub(super) fn router() -> OpenApiRouter<Api> {

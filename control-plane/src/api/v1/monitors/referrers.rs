@@ -3,16 +3,19 @@
 use crate::api::caller::Viewer;
 use crate::api::{Api, Problem, input::Id};
 use crate::limits::LISTED_DEPENDENTS;
+use crate::store::definitions::{self, Definition, Spec};
 use crate::store::{StoreError, Tx, monitors, references as stored};
 use axum::Json;
 use axum::extract::State;
 use hyperverge_api_types::{MonitorReference, MonitorReferences};
 use hyperverge_control_core::notification::suppression::SuppressionKind;
+use hyperverge_control_core::{objective::ObjectiveSpec, report::ScheduleSpec};
 use std::collections::BTreeSet;
 use uuid::Uuid;
 
 /// Lists what names a monitor: status pages, maintenance windows and silences that have not ended,
-/// and monitors that depend on it. Read it before you delete the monitor.
+/// objectives, report schedules, and monitors that depend on it.
+/// Read it before you delete the monitor.
 #[utoipa::path(get, path = "/monitors/{id}/references", tag = "monitors", operation_id = "list_monitor_references",
     params(("id" = Uuid, Path, description = "The monitor")),
     responses((status = 200, body = MonitorReferences)))]
@@ -34,7 +37,7 @@ pub(super) async fn references(
     Ok(Json(MonitorReferences { items, truncated }))
 }
 
-/// Status pages, silences and maintenance windows, each with the monitors that it names.
+/// The resources besides monitors, each with the monitors that it names.
 pub(in crate::api::v1) struct Referrers(Vec<(MonitorReference, BTreeSet<String>)>);
 
 impl Referrers {
@@ -58,7 +61,20 @@ impl Referrers {
             };
             (reference(kind, one.id, one.text), one.matchers.monitors.into_iter().collect())
         });
-        Ok(Self(pages.chain(suppressions).collect()))
+        let mut all = Self(pages.chain(suppressions).collect());
+        all.add::<ObjectiveSpec>("objective", definitions::find(tx, organisation, name).await?);
+        all.add::<ScheduleSpec>(
+            "report-schedule",
+            definitions::find(tx, organisation, name).await?,
+        );
+        Ok(all)
+    }
+
+    fn add<S: Spec>(&mut self, kind: &str, rows: Vec<Definition<S>>) {
+        for Definition { id, mut spec, .. } in rows {
+            let monitors = spec.monitors_mut().drain(..).collect();
+            self.0.push((reference(kind, id, spec.name().to_owned()), monitors));
+        }
     }
 
     /// Those that name this monitor.

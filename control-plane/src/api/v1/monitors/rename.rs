@@ -5,6 +5,7 @@
 
 use crate::api::Problem;
 use crate::api::resource::{self, Context};
+use crate::api::v1::definitions::follow_rename;
 use crate::keys::Keys;
 use crate::store::audit::{self, Act};
 use crate::store::monitors::{self, Monitor};
@@ -66,6 +67,8 @@ impl Rename {
         for row in &found.pages {
             self.in_page(at, row.id).await?;
         }
+        follow_rename::<_, types::Objective>(at, names).await?;
+        follow_rename::<_, types::ReportSchedule>(at, names).await?;
         Ok(references::rename_open_incidents(at.tx, organisation, self.monitor, names).await?)
     }
 

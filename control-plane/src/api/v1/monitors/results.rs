@@ -6,11 +6,14 @@ use crate::api::page::{Page, PageQuery, Paged};
 use crate::api::v1::named;
 use crate::api::{Api, Problem, Timestamp, input::Id, input::Params};
 use crate::store::results::{self, Filter, Outcomes, Position, StoredResult};
-use crate::store::{history, monitors};
+use crate::store::{Tx, history, monitors};
 use axum::extract::State;
 use hyperverge_api_types as types;
+use hyperverge_protocol::monitor::trace_link;
+use hyperverge_protocol::trace_context::TraceSeed;
 use hyperverge_protocol::wire::Outcome;
 use serde::Deserialize;
+use uuid::Uuid;
 
 /// The page and the filter of the list.
 #[derive(Debug, Deserialize, utoipa::IntoParams)]
@@ -84,7 +87,9 @@ pub(super) async fn results(
     }
     named::region(&mut tx, organisation, filter.region).await?;
     let found = results::search(&mut tx, organisation, id, filter, before, limit).await?;
-    Ok(Paged::continued(found.results, found.next.map(key)).map(types::CheckResult::from))
+    let trace_url = trace_url(&mut tx, organisation, id).await?;
+    Ok(Paged::continued(found.results, found.next.map(key))
+        .map(|result| result.view(trace_url.as_deref())))
 }
 
 fn key(position: Position) -> String {
@@ -106,33 +111,49 @@ fn position(key: &str) -> Result<Position, Problem> {
     read().ok_or_else(|| Problem::field("cursor", "must be the next_cursor of the previous page"))
 }
 
-impl From<StoredResult> for types::CheckResult {
-    fn from(result: StoredResult) -> Self {
-        Self {
-            region: result.region,
-            agent_id: result.agent_id,
-            revision: result.revision,
-            slot: result.slot,
+/// The present `trace_url` of a monitor, so that old results follow a tracing system that moves.
+pub(in crate::api::v1) async fn trace_url(
+    tx: &mut Tx,
+    organisation: Uuid,
+    id: Uuid,
+) -> Result<Option<String>, Problem> {
+    Ok(monitors::get(tx, organisation, id).await?.and_then(|monitor| monitor.spec.trace_url))
+}
+
+impl StoredResult {
+    /// The result as the API shows it, with the `trace_url` of its monitor filled.
+    pub(in crate::api::v1) fn view(self, trace_url: Option<&str>) -> types::CheckResult {
+        let seed = self.details.as_deref().and_then(TraceSeed::from_details);
+        let trace =
+            seed.map(|seed| seed.check(self.slot, self.position.burst_id, self.burst_index));
+        let trace_id = trace.map(|trace| trace.trace_id_hex());
+        types::CheckResult {
+            region: self.region,
+            agent_id: self.agent_id,
+            revision: self.revision,
+            slot: self.slot,
             // Undated rows have the id of the boot here.
-            burst_id: (result.burst_index > 0).then_some(result.position.burst_id),
-            burst_index: result.burst_index,
-            due_at: Timestamp(result.due_us / 1_000),
-            started_at: Timestamp(result.started_us / 1_000),
-            ended_at: Timestamp(result.ended_us / 1_000),
-            outcome: history::outcome(result.outcome).into(),
-            reason: result.reason,
-            message: result.message,
-            phases: phases(result.phases),
-            address: result.address,
-            status: result.status,
-            certificate_expires_at: result
+            burst_id: (self.burst_index > 0).then_some(self.position.burst_id),
+            burst_index: self.burst_index,
+            due_at: Timestamp(self.due_us / 1_000),
+            started_at: Timestamp(self.started_us / 1_000),
+            ended_at: Timestamp(self.ended_us / 1_000),
+            outcome: history::outcome(self.outcome).into(),
+            reason: self.reason,
+            message: self.message,
+            phases: phases(self.phases),
+            address: self.address,
+            status: self.status,
+            certificate_expires_at: self
                 .certificate_expires_s
                 .map(|seconds| Timestamp(seconds.saturating_mul(1_000))),
-            sample: result.sample.map(|bytes| String::from_utf8_lossy(&bytes).into_owned()),
-            redirects: result.redirects,
-            body_bytes: result.body_bytes,
-            details: result.details.as_deref().and_then(read_details),
-            undated: result.undated,
+            sample: self.sample.map(|bytes| String::from_utf8_lossy(&bytes).into_owned()),
+            redirects: self.redirects,
+            body_bytes: self.body_bytes,
+            details: self.details.as_deref().and_then(read_details),
+            undated: self.undated,
+            trace_url: trace_url.zip(trace_id.as_deref()).map(|(url, id)| trace_link(url, id)),
+            trace_id,
         }
     }
 }
@@ -140,7 +161,6 @@ impl From<StoredResult> for types::CheckResult {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use uuid::Uuid;
 
     #[test]
     fn a_key_is_read_back_as_the_position_it_was_made_of() {

@@ -22,7 +22,7 @@ use hyperverge_api_types as types;
 use hyperverge_control_core::assignment::Monitor;
 use hyperverge_control_core::people::Role;
 use hyperverge_protocol::TRIAL_CAPABILITY;
-use hyperverge_protocol::monitor::{Kind, MonitorSpec, for_agents};
+use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 use std::collections::BTreeSet;
 use std::time::Duration;
 use uuid::Uuid;
@@ -70,7 +70,7 @@ pub(super) async fn check(
     let fleet = assignments::fleet(&mut tx, organisation).await?;
     let (agents, missing) = choose(&fleet, &spec);
     let wait = spec.timeout().0 + TRIAL_GRACE;
-    let (id, spec_json) = (clock::new_id(), for_agents(json(&spec)?));
+    let (id, spec_json) = (clock::new_id(), json(&spec)?);
     let new = NewTrial {
         organisation_id: organisation,
         id,
@@ -89,7 +89,17 @@ pub(super) async fn check(
     let by_line = takes_lines(&headers);
     let preview =
         query.preview.then(|| PreviewReader { api: api.clone(), organisation, id, shows_bodies });
-    let asked = Asked { api, organisation, id, quorum, missing, began, wait, preview };
+    let asked = Asked {
+        api,
+        organisation,
+        id,
+        quorum,
+        trace_url: spec.trace_url,
+        missing,
+        began,
+        wait,
+        preview,
+    };
     if by_line {
         return Ok(([(CONTENT_TYPE, LINES)], asked.lines()).into_response());
     }

@@ -11,7 +11,7 @@ use axum::extract::State;
 use axum::response::{IntoResponse, Response};
 use futures_util::{StreamExt, stream};
 use http::header::{CACHE_CONTROL, CONTENT_TYPE};
-use hyperverge_control_core::probe_metrics::{Newest, Reading, exposition};
+use hyperverge_control_core::probe_metrics::{Gauge, Newest, Reading, exposition};
 use hyperverge_protocol::outcome::Details;
 use hyperverge_protocol::wire;
 use prost::Message;
@@ -24,7 +24,8 @@ use uuid::Uuid;
 static PLACES: Semaphore = Semaphore::const_new(PROBE_SCRAPES);
 
 /// Returns the newest result of each monitor and region for Prometheus, with the metric names of
-/// `blackbox_exporter`. A region without a recent result has no series.
+/// `blackbox_exporter`. A region without a recent result has no series. Further series have the
+/// labels of monitors, and the objectives.
 ///
 /// Prometheus can sign in with an API token, or with HTTP basic authentication (e-mail and
 /// password).
@@ -35,12 +36,14 @@ pub(super) async fn get(
     Scraper(organisation): Scraper,
 ) -> Result<Response, Problem> {
     let place = PLACES.acquire().await.map_err(Problem::internal)?;
-    let readings = readings(&api, organisation).await?;
-    let parts = stream::iter(exposition(readings)).map(move |part| {
-        // The next scrape can start when this answer is sent or cancelled.
-        let _held = &place;
-        Ok::<_, Infallible>(part)
-    });
+    let (readings, gauges) = readings(&api, organisation).await?;
+    let parts = stream::iter(exposition(readings).chain(gauges.into_iter().map(|it| it.text))).map(
+        move |part| {
+            // The next scrape can start when this answer is sent or cancelled.
+            let _held = &place;
+            Ok::<_, Infallible>(part)
+        },
+    );
     let headers = [
         (CONTENT_TYPE, "text/plain; version=0.0.4; charset=utf-8"),
         // A tag would need the whole answer in memory.
@@ -49,18 +52,21 @@ pub(super) async fn get(
     Ok((headers, Body::from_stream(parts)).into_response())
 }
 
-async fn readings(api: &Api, organisation: Uuid) -> Result<Vec<Reading>, Problem> {
+async fn readings(api: &Api, organisation: Uuid) -> Result<(Vec<Reading>, Vec<Gauge>), Problem> {
     let mut tx = api.shared.store.read().await?;
     let now = tx.now().await?;
     let (mut readings, mut after) = (Vec::new(), String::new());
+    let mut info = Gauge::new("probe_monitor_info", "An enabled monitor, with its labels.");
     loop {
         let page = monitors::page(&mut tx, organisation, &after, SCRAPED_MONITORS).await?;
-        let Some(last) = page.last() else { return Ok(readings) };
+        let Some(last) = page.last() else { break };
         after.clone_from(&last.spec.name);
         let ids: Vec<Uuid> = page.iter().map(|monitor| monitor.id).collect();
         let mut recent = states::recent(&mut tx, organisation, &ids).await?;
         let results = results::current(&mut tx, organisation, ids).await?;
         for monitor in page.iter().filter(|monitor| monitor.spec.enabled) {
+            let own = [("monitor", &*monitor.spec.name), ("kind", monitor.spec.kind.as_str())];
+            info.add_info(&own, &monitor.spec.labels);
             let regions = results.range((monitor.id, Uuid::nil())..=(monitor.id, Uuid::max()));
             let recent = recent.remove(&monitor.id).unwrap_or_default();
             let age_ms = u64::try_from(now - monitor.created_at).unwrap_or(0);
@@ -74,6 +80,9 @@ async fn readings(api: &Api, organisation: Uuid) -> Result<Vec<Reading>, Problem
             }));
         }
     }
+    let mut gauges = super::objectives::gauges(&mut tx, organisation, now).await?;
+    gauges.push(info);
+    Ok((readings, gauges))
 }
 
 /// Converts a result to metrics. `None` if it is too old.

@@ -1,6 +1,7 @@
 //! Metrics of monitors for Prometheus.
 
 mod get;
+mod objectives;
 mod scraper;
 
 use crate::api::Api;

@@ -127,7 +127,7 @@ fn apply_refuses_too_many_resources_and_caps_its_errors() {
     let many = |kind: &str, count| vec![json!({ "kind": kind }); count];
     let tiny = format!(r#"{{"source":"a","resources":[{}0]}}"#, r#"{"a":0},"#.repeat(1_500_000));
     for (refused, rule) in [
-        (owner.send("POST", APPLY, tiny.as_bytes()), "at most 13000 resources"),
+        (owner.send("POST", APPLY, tiny.as_bytes()), "at most 16000 resources"),
         (apply(many("Monitor", 10_001)), "at most 10000 of the kind Monitor"),
         (owner.post(APPLY, &json!({ "source": "a", "resources": "x" })), "must be a list"),
         (apply(many("Route", 201)), "at most 200 of the kind Route"),

@@ -25,7 +25,7 @@ use hyperverge_control_core::people::Caller;
 use hyperverge_control_core::secrets::redact_target;
 use hyperverge_control_core::trial::move_monitor;
 use hyperverge_protocol::egress::UrlPrefix;
-use hyperverge_protocol::monitor::{Kind, MonitorSpec, for_agents};
+use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 use progress::{Progress, Waiting};
 use selection::{Selected, select};
 
@@ -71,10 +71,16 @@ pub(super) async fn test(
             expires_at: now + millis(TEST_QUEUE),
             test: Some((test_id, millis(spec.longest_check() + TRIAL_GRACE))),
             preview: false,
-            spec_json: &for_agents(serde_json::to_string(&spec).map_err(Problem::internal)?),
+            spec_json: &serde_json::to_string(&spec).map_err(Problem::internal)?,
         };
         trials::ask(&mut tx, &api.shared.keys, &new, &agents).await?;
-        waiting.push(Waiting { id: new.id, item, quorum: spec.policy.quorum, missing });
+        waiting.push(Waiting {
+            id: new.id,
+            item,
+            quorum: spec.policy.quorum,
+            trace_url: spec.trace_url,
+            missing,
+        });
     }
     tx.commit().await?;
     api.shared.wake.trials.notify_one();

@@ -17,6 +17,7 @@ pub(super) struct Waiting {
     pub(super) id: Uuid,
     pub(super) item: TestedMonitor,
     pub(super) quorum: Quorum,
+    pub(super) trace_url: Option<String>,
     /// Regions without an agent that can check it.
     pub(super) missing: Vec<MissingRegion>,
 }
@@ -62,9 +63,9 @@ impl Progress {
             let open = trials::unanswered(&mut tx, self.organisation, self.test_id, now).await?;
             let ended: Vec<_> =
                 self.waiting.extract_if(.., |one| !open.contains(&one.id)).collect();
-            for Waiting { id, item, quorum, missing } in ended {
+            for Waiting { id, item, quorum, trace_url, missing } in ended {
                 let answers = trials::answers(&mut tx, self.organisation, id).await?;
-                let check = Some(view(quorum, missing, answers, true));
+                let check = Some(view(quorum, trace_url.as_deref(), missing, answers, true));
                 self.ended.push(TestedMonitor { check, ..item });
             }
         }

@@ -3,8 +3,14 @@
 //! Each change of its verdict is stored with its time. Time in a maintenance window counts as
 //! maintenance, whatever the verdict was. Time in which the monitor was not checked does not count.
 
+mod past;
+mod timeline;
+
+pub use past::{CorrectionKind, ManualCorrection, MonitorPast, OutageIncident};
+pub use timeline::{Condition, ConditionCounts, Timeline};
+
 use crate::correlation::Verdict;
-use std::ops::Range;
+use std::ops::{AddAssign, Range};
 
 /// A verdict and when it began, ms. `None`: the monitor is not checked.
 pub type VerdictChange = (i64, Option<Verdict>);
@@ -17,52 +23,39 @@ pub struct TimeSpent {
     pub down: i64,
     pub unknown: i64,
     pub maintenance: i64,
+    /// By a correction.
+    pub excluded: i64,
 }
 
 impl TimeSpent {
+    /// The time that counts for uptime.
+    pub fn known(&self) -> i64 {
+        self.up + self.degraded + self.down
+    }
+
     /// The share of known time in which it was not down, rounded down to a millionth. `None` if
     /// no time is known.
     pub fn uptime(&self) -> Option<f64> {
-        let good = self.up + self.degraded;
-        let known = good + self.down;
+        let (good, known) = (self.up + self.degraded, self.known());
         // In whole numbers, so that 1 means that it was never down.
         (known > 0).then(|| (i128::from(good) * 1_000_000 / i128::from(known)) as f64 / 1e6)
     }
 }
 
-/// The time within `range` by verdict. `changes` are in order, and so are `maintenance` windows,
-/// which must not overlap ([`joined`] makes them so).
-pub fn time_spent(
-    changes: &[VerdictChange],
-    maintenance: &[Range<i64>],
-    range: Range<i64>,
-) -> TimeSpent {
-    let mut spent = TimeSpent::default();
-    let first = changes.partition_point(|(since, _)| *since <= range.start).saturating_sub(1);
-    for (place, (since, verdict)) in changes.iter().enumerate().skip(first) {
-        if *since >= range.end {
-            break;
-        }
-        let next = changes.get(place + 1).map_or(range.end, |(since, _)| *since);
-        let (start, end) = ((*since).max(range.start), next.min(range.end));
-        let Some(verdict) = verdict.filter(|_| start < end) else { continue };
-        let planned = overlap(maintenance, &(start..end));
-        spent.maintenance += planned;
-        let time = match verdict {
-            Verdict::Up => &mut spent.up,
-            Verdict::Degraded => &mut spent.degraded,
-            Verdict::Down => &mut spent.down,
-            Verdict::Unknown => &mut spent.unknown,
-        };
-        *time += end - start - planned;
+impl AddAssign for TimeSpent {
+    fn add_assign(&mut self, other: Self) {
+        self.up += other.up;
+        self.degraded += other.degraded;
+        self.down += other.down;
+        self.unknown += other.unknown;
+        self.maintenance += other.maintenance;
+        self.excluded += other.excluded;
     }
-    spent
 }
 
-fn overlap(windows: &[Range<i64>], range: &Range<i64>) -> i64 {
-    let first = windows.partition_point(|window| window.end <= range.start);
-    let within = windows[first..].iter().take_while(|window| window.start < range.end);
-    within.map(|window| window.end.min(range.end) - window.start.max(range.start)).sum()
+/// The intersection of two ranges. It may be empty.
+pub fn overlap(one: &Range<i64>, other: &Range<i64>) -> Range<i64> {
+    one.start.max(other.start)..one.end.min(other.end)
 }
 
 /// The same time as sorted windows that do not overlap.

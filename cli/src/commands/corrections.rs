@@ -1,0 +1,80 @@
+//! `hyperverge corrections`.
+
+use super::{Named, Resource, Selected, act, list};
+use crate::print::{self, row};
+use crate::session::{Output, argument, client};
+use anyhow::Result;
+use hyperverge_api_types::{Correction, NewCorrection, Page};
+use hyperverge_control_core::uptime::CorrectionKind;
+
+/// Commands for corrections of uptime.
+#[derive(Debug, clap::Subcommand)]
+pub enum CorrectionsCommand {
+    /// List corrections, the newest first.
+    List(Output),
+    /// Count a past time neither as up nor as down.
+    Exclude(CorrectionOptions),
+    /// Count a past time as down.
+    AddOutage(CorrectionOptions),
+    /// Delete a correction, by its id or its reason.
+    Delete(Named),
+}
+
+/// The time and the monitors of a correction.
+#[derive(Debug, clap::Args)]
+pub struct CorrectionOptions {
+    /// Why. Status pages and reports show it.
+    reason: String,
+    #[command(flatten)]
+    selected: Selected,
+    /// The start. It is UTC unless it has an offset.
+    #[arg(long, value_name = "TIME")]
+    from: String,
+    /// The end.
+    #[arg(long, value_name = "TIME", alias = "until")]
+    to: String,
+}
+
+impl CorrectionsCommand {
+    pub(crate) async fn run(self) -> Result<()> {
+        let (kind, options) = match self {
+            Self::List(output) => return list::<Correction>(output).await,
+            Self::Delete(named) => return act::<Correction>(&named, None, "deleted").await,
+            Self::Exclude(options) => (CorrectionKind::Exclude, options),
+            Self::AddOutage(options) => (CorrectionKind::Outage, options),
+        };
+        let new = NewCorrection {
+            kind,
+            labels: options.selected.labels()?,
+            monitors: options.selected.monitor,
+            starts_at: argument("starts_at", &options.from)?,
+            ends_at: argument("ends_at", &options.to)?,
+            reason: options.reason,
+        };
+        let made: Correction = client()?.post(Correction::PATH, &new).await?;
+        print::table(Correction::HEAD, &[made.row()]);
+        Ok(())
+    }
+}
+
+impl Resource for Correction {
+    type List = Page<Self>;
+    const PATH: &str = "corrections";
+    const NOUN: &str = "correction";
+    const HEAD: &[&str] = &["ID", "KIND", "FROM", "TO", "MONITORS", "REASON"];
+
+    fn id(&self) -> String {
+        self.span.id.to_string()
+    }
+
+    fn name(&self) -> String {
+        self.span.reason.clone()
+    }
+
+    fn row(&self) -> Vec<String> {
+        let labels = self.labels.iter().map(|(name, value)| format!("{name}={value}"));
+        let selected = Vec::from_iter(self.monitors.iter().cloned().chain(labels)).join(", ");
+        let (span, monitors) = (&self.span, format!("{}: {selected}", self.monitor_count));
+        row![span.id, span.kind, span.starts_at, span.ends_at, monitors, span.reason]
+    }
+}

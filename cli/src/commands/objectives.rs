@@ -1,0 +1,135 @@
+//! `hyperverge objectives`.
+
+use super::{Named, Resource, Selected, act, list};
+use crate::print::{self, row};
+use crate::session::{Output, argument, client, optional_argument};
+use anyhow::Result;
+use hyperverge_api_types::{Objective, Page};
+use hyperverge_control_core::objective::{ObjectiveSpec, ObjectiveStatus};
+use hyperverge_control_core::time_text::{elapsed, percent};
+
+/// Commands for objectives.
+#[derive(Debug, clap::Subcommand)]
+pub enum ObjectivesCommand {
+    /// List objectives, the one with the least budget first.
+    List(Output),
+    /// Create an objective.
+    Create(Box<ObjectiveOptions>),
+    /// Delete an objective.
+    Delete(Named),
+}
+
+/// Options of `hyperverge objectives create`.
+#[derive(Debug, clap::Args)]
+pub struct ObjectiveOptions {
+    name: String,
+    #[command(flatten)]
+    selected: Selected,
+    /// The percentage of time that must be good, such as 99.9.
+    #[arg(long, value_name = "PERCENT")]
+    target: String,
+    /// The longest duration of a good check, such as 300ms. Without it, only outages are bad.
+    #[arg(long, value_name = "DURATION")]
+    latency: Option<String>,
+    /// The length of a rolling window, or `month` for the calendar month.
+    #[arg(long, default_value = "30d")]
+    window: String,
+    /// The time zone of the month. The default is UTC.
+    #[arg(long, value_name = "ZONE", alias = "timezone")]
+    time_zone: Option<String>,
+    /// Count the time in maintenance windows like any other.
+    #[arg(long)]
+    count_maintenance: bool,
+    /// A channel to notify when the budget is used too fast.
+    #[arg(long, value_name = "CHANNEL", value_delimiter = ',')]
+    notify: Vec<String>,
+    /// Open no incident when the budget is used too fast.
+    #[arg(long)]
+    no_alerts: bool,
+    /// Its name in reports for customers.
+    #[arg(long)]
+    title: Option<String>,
+}
+
+impl ObjectivesCommand {
+    pub(crate) async fn run(self) -> Result<()> {
+        match self {
+            Self::List(output) if output.is_table() => table().await,
+            Self::List(output) => list::<Objective>(output).await,
+            Self::Create(options) => create(*options).await,
+            Self::Delete(named) => act::<Objective>(&named, None, "deleted").await,
+        }
+    }
+}
+
+async fn table() -> Result<()> {
+    let mut all: Vec<Objective> = super::resource::all(&client()?).await?;
+    let left = |it: &Objective| it.state.as_ref().and_then(|it| it.budget.left).unwrap_or(0.0);
+    all.sort_by(|one, other| left(one).total_cmp(&left(other)));
+    print::table(Objective::HEAD, &Vec::from_iter(all.iter().map(Objective::row)));
+    Ok(())
+}
+
+async fn create(options: ObjectiveOptions) -> Result<()> {
+    let new = ObjectiveSpec {
+        name: options.name,
+        title: options.title,
+        labels: options.selected.labels()?,
+        monitors: options.selected.monitor,
+        target: argument("target", &options.target)?,
+        latency: optional_argument("latency", options.latency.as_deref())?,
+        window: argument("window", &options.window)?,
+        time_zone: options.time_zone,
+        count_maintenance: options.count_maintenance,
+        alerts: !options.no_alerts,
+        notify: options.notify,
+    };
+    let made: Objective = client()?.post(Objective::PATH, &new).await?;
+    print::line(&format!("{}: created", made.name));
+    Ok(())
+}
+
+impl Resource for Objective {
+    type List = Page<Self>;
+    const PATH: &str = "objectives";
+    const NOUN: &str = "objective";
+    const HEAD: &[&str] =
+        &["NAME", "TARGET", "WINDOW", "STATUS", "ACHIEVED", "BUDGET LEFT", "MONITORS"];
+
+    fn id(&self) -> String {
+        self.id.to_string()
+    }
+
+    fn name(&self) -> String {
+        self.name.clone()
+    }
+
+    fn row(&self) -> Vec<String> {
+        let good = self.latency.as_ref().map_or("up".to_owned(), |it| format!("within {it}"));
+        let target = format!("{}% {good}", self.target);
+        let Some(state) = &self.state else {
+            return row![self.name, target, self.window, "not calculated", "", "", ""];
+        };
+        let budget = &state.budget;
+        let time = elapsed(((budget.allowed_seconds - budget.bad_seconds).abs() * 1e3) as i64);
+        let left = match budget.left {
+            Some(left) if left >= 0.0 => format!("{} ({time})", percent(left, 0)),
+            Some(_) => format!("none ({time} over)"),
+            None => String::new(),
+        };
+        let achieved = budget.achieved.map(|share| percent(share, 3)).unwrap_or_default();
+        let monitors = match state.monitors_without_data {
+            0 => state.monitors.to_string(),
+            some => format!("{} ({some} without data)", state.monitors),
+        };
+        // The rest of a month can still make up for it.
+        let is_behind = budget
+            .achieved
+            .is_some_and(|share| (share * 1e6).round() < (self.target * 1e4).round());
+        let status = match is_behind && budget.status.is(ObjectiveStatus::Met) {
+            true => "below target so far".to_owned(),
+            false => budget.status.to_string(),
+        };
+        row![self.name, target, self.window, status, achieved, left, monitors]
+    }
+}

@@ -1,0 +1,42 @@
+// Objectives, ordered by the budget that is left.
+import type { JSX } from "preact";
+import { useEffect, useState } from "preact/hooks";
+import { useAll } from "../api/load";
+import { may } from "../api/me";
+import { Card, Nothing, Page } from "../parts/page";
+import { byBudget } from "../reports/budget";
+import { ObjectiveForm } from "../reports/objective-form";
+import { ObjectiveLine } from "../reports/objective-line";
+import { selectionText } from "../reports/selection";
+import { narrow, query } from "../routes";
+
+const RELOAD_SECONDS = 15;
+/** While an objective waits for its budget. */
+const WAITING_SECONDS = 2;
+const MAX_SHOWN = 100;
+
+export function Objectives(): JSX.Element {
+  const [seconds, setSeconds] = useState(RELOAD_SECONDS);
+  const { data, error, reload } = useAll("/objectives", seconds);
+  useEffect(() => setSeconds(data?.some(({ state }) => !state) ? WAITING_SECONDS : RELOAD_SECONDS), [data]);
+  const [isAdding, setAdding] = useState(false);
+  const text = query.value.get("text") ?? "";
+  const words = text.toLowerCase().split(/\s+/);
+  const found = data?.filter((one) => words.every((word) => `${one.name} ${one.title ?? ""} ${selectionText(one)}`.toLowerCase().includes(word))).sort(byBudget) ?? [];
+  return (
+    <Page title="Objectives" actions={may("editor") && !isAdding && <button type="button" class="button main" onClick={() => setAdding(true)}>New objective</button>}>
+      {isAdding && <Card title="New objective"><ObjectiveForm close={() => { setAdding(false); reload(); }} /></Card>}
+      <div class="filter">
+        <input id="filter" type="search" aria-label="Filter" placeholder="Name, monitor or label" value={text} onInput={(event) => narrow({ text: event.currentTarget.value })} />
+      </div>
+      <Card>
+        {(error || found.length === 0) && (
+          <Nothing error={error} loaded={data !== undefined}>{text ? "No objective matches." : "There is no objective. One sets the share of time in which monitors must be up, or fast."}</Nothing>
+        )}
+        <ul class={error ? "lines outdated" : "lines"}>{found.slice(0, MAX_SHOWN).map((one) => <ObjectiveLine key={one.id} objective={one} reload={reload} />)}</ul>
+        {found.length > MAX_SHOWN && <p class="hint">The filter finds the other {found.length - MAX_SHOWN}.</p>}
+      </Card>
+      {found.length > 0 && <p class="hint">The budget is the bad time that the target allows. At a burn rate of 1, it lasts exactly for the window. At the dashed line, it is used up.</p>}
+    </Page>
+  );
+}

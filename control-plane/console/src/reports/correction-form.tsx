@@ -1,0 +1,44 @@
+// Excludes a time from uptime, or adds an outage.
+import type { JSX } from "preact";
+import { api, now } from "../api/client";
+import type { NewCorrection } from "../api/types";
+import { useDraft } from "../parts/draft";
+import { Form, Tabs } from "../parts/form";
+import { LOCAL_ZONE, TextField, TimeField, ZoneField } from "../parts/inputs";
+import { utc } from "../time";
+import { instant, wallTime } from "../wall-time";
+import { type Selection, SelectionFields } from "./selection";
+
+const KINDS = [["exclude", "Exclude a time"], ["outage", "Add an outage"]] as const;
+const EFFECTS = { exclude: "The time counts neither as up nor as down.", outage: "The time counts as down, although no check saw it." };
+
+export function CorrectionForm({ monitors, close }: { monitors: string[]; close: () => void }): JSX.Element {
+  const [{ zone, ...draft }, change] = useDraft<NewCorrection & Selection & { zone: string }>(() => {
+    const zone = utc.value ? "UTC" : LOCAL_ZONE;
+    return { kind: "exclude", monitors, labels: {}, starts_at: "", ends_at: wallTime(now(), zone), reason: "", zone };
+  });
+  const send = async (): Promise<void> => {
+    await api.POST("/corrections", { body: { ...draft, starts_at: instant(draft.starts_at, null, zone), ends_at: instant(draft.ends_at, null, zone) } });
+    close();
+  };
+  return (
+    <div class="sunken whole">
+      <Form send={send} submit="Create correction" cancel={close} shown={["monitors", "labels", "starts_at", "ends_at", "reason"]}>
+        {(problems) => (
+          <>
+            <Tabs label="Kind" value={draft.kind} options={KINDS} choose={(kind) => change({ kind })} />
+            <p class="hint">{EFFECTS[draft.kind]} The measured uptime stays beside the corrected one.</p>
+            <SelectionFields required problems={problems} value={draft} change={change} />
+            <div class="field-row">
+              <TimeField label="From" name="starts_at" problems={problems} value={draft.starts_at} change={(starts_at) => change({ starts_at })} />
+              <TimeField label="Until" name="ends_at" problems={problems} value={draft.ends_at} change={(ends_at) => change({ ends_at })} />
+              <ZoneField label="Time zone" name="zone" value={zone} change={(text) => change({ zone: text.trim() })} />
+            </div>
+            <TextField label="Reason" name="reason" problems={problems} value={draft.reason} change={(reason) => change({ reason })} />
+            <p class="hint caution">Customers see the reason on status pages and in reports.</p>
+          </>
+        )}
+      </Form>
+    </div>
+  );
+}

@@ -1,0 +1,69 @@
+// Corrections of uptime: all of them, and those of one monitor.
+import type { ComponentChildren, JSX } from "preact";
+import { useState } from "preact/hooks";
+import { api, byId } from "../api/client";
+import { useLoad } from "../api/load";
+import { may } from "../api/me";
+import type { CorrectedSpan } from "../api/types";
+import { Action } from "../parts/form";
+import { Badge } from "../parts/glyph";
+import { lazy } from "../parts/lazy";
+import { Card, Nothing } from "../parts/page";
+import { full, plural, span } from "../time";
+import { selectionText } from "./selection";
+
+const CorrectionForm = lazy(async () => (await import("./correction-form")).CorrectionForm);
+
+const RELOAD_SECONDS = 15;
+/** A monitor's page folds a longer list. */
+const MAX_UNFOLDED = 3;
+
+function CorrectionLine({ correction, reload, children }: { correction: CorrectedSpan; reload: () => void; children?: ComponentChildren }): JSX.Element {
+  const { id, kind, starts_at, ends_at, reason } = correction;
+  return (
+    <li class="channel">
+      {kind === "outage" ? <Badge state="down">Added outage</Badge> : <Badge state="paused">Excluded</Badge>}
+      <span class="grow"><b>{reason}</b> {children}</span>
+      <span>{full(starts_at)} to {full(ends_at)} <small>{span(Date.parse(ends_at) - Date.parse(starts_at))}</small></span>
+      <Action needs="editor" class="button small" sure={`Delete the correction "${reason}" for all of its monitors? The time counts as it was measured.`}
+        act={() => api.DELETE("/corrections/{id}", byId(id)).then(reload)}>Delete</Action>
+    </li>
+  );
+}
+
+export function Corrections(): JSX.Element {
+  const [cursor, setCursor] = useState<string>();
+  const { data, error, reload } = useLoad("/corrections", { query: { cursor } }, RELOAD_SECONDS);
+  const [isAdding, setAdding] = useState(false);
+  return (
+    <Card title="Corrections" aside={may("editor") && !isAdding && <button type="button" class="button" onClick={() => setAdding(true)}>Add a correction</button>}>
+      {isAdding && <CorrectionForm monitors={[]} close={() => { setAdding(false); setCursor(undefined); reload(); }} />}
+      {(error || !data?.items.length) && <Nothing error={error} loaded={data !== undefined}>There is no {cursor && "older "}correction.</Nothing>}
+      <ul class="lines">
+        {data?.items.map((one) => (
+          <CorrectionLine key={one.id} correction={one} reload={reload}><small class="message">{plural(one.monitor_count, "monitor")}: {selectionText(one)}</small></CorrectionLine>
+        ))}
+      </ul>
+      <span class="inline">
+        {cursor && <button type="button" class="button small" onClick={() => setCursor(undefined)}>Newest</button>}
+        {data?.next_cursor && <button type="button" class="button small" onClick={() => setCursor(data.next_cursor ?? undefined)}>Older</button>}
+      </span>
+    </Card>
+  );
+}
+
+export function MonitorCorrections({ name, corrections, reload }: { name: string; corrections: CorrectedSpan[]; reload: () => void }): JSX.Element {
+  const [isAdding, setAdding] = useState(false);
+  return (
+    <div class="corrections">
+      {corrections.length > 0 && (
+        <details open={corrections.length <= MAX_UNFOLDED}>
+          <summary>{plural(corrections.length, "correction")}</summary>
+          <ul class="lines">{corrections.map((one) => <CorrectionLine key={one.id} correction={one} reload={reload} />)}</ul>
+        </details>
+      )}
+      {isAdding ? <CorrectionForm monitors={[name]} close={() => { setAdding(false); reload(); }} />
+        : may("editor") && <button type="button" class="button small" onClick={() => setAdding(true)}>Add a correction</button>}
+    </div>
+  );
+}

@@ -1,0 +1,79 @@
+// One objective in the list, with its budget and burn rates.
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import { api, byId } from "../api/client";
+import { may } from "../api/me";
+import type { Objective, ObjectiveState } from "../api/types";
+import { Action } from "../parts/form";
+import { Badge } from "../parts/glyph";
+import { href } from "../routes";
+import { milliseconds, percent, plural, span } from "../time";
+import { budgetBadge, exactPercent } from "./budget";
+import { BudgetCurve } from "./budget-curve";
+import { ObjectiveForm } from "./objective-form";
+import { selectionText } from "./selection";
+
+function goalText({ target, latency, window, time_zone, count_maintenance, alerts }: Objective): string {
+  const period = window === "month" ? `each month (${time_zone ?? "UTC"})` : `over ${window}`;
+  return `${target}% ${latency ? `within ${latency}` : "up"} ${period}${count_maintenance ? ", maintenance counts" : ""}${alerts ? "" : ", no alerts"}`;
+}
+
+function gapText({ state }: Objective): string {
+  if (!state) return "The budget follows within seconds of a change. If not, check that the scheduler runs.";
+  if (state.monitors === 0) return "It selects no monitor now.";
+  return state.monitors_without_data > 0 ? `No data from ${state.monitors_without_data} of ${plural(state.monitors, "monitor")}.` : "";
+}
+
+function Figures({ state }: { state: ObjectiveState }): JSX.Element {
+  const { status, left, achieved, measured, bad_seconds, allowed_seconds, unknown_seconds } = state.budget;
+  const rates = Object.entries(state.burn_rates).sort(([a], [b]) => milliseconds(a) - milliseconds(b));
+  return (
+    <>
+      <dl class="budget">
+        <div>
+          <dt>Budget left</dt>
+          <dd><b>{status === "missed" ? "None" : percent(left)}</b> {typeof left === "number" && <small>{span(bad_seconds * 1000)} of {span(allowed_seconds * 1000)} used</small>}</dd>
+        </div>
+        <div>
+          <dt>Achieved</dt>
+          <dd>
+            <b>{exactPercent(achieved)}</b> {measured !== achieved && <small>measured {exactPercent(measured)}</small>}
+            {unknown_seconds >= 1 && <small>{span(unknown_seconds * 1000)} without data</small>}
+          </dd>
+        </div>
+        <div class="burn">
+          <dt>Burn rate</dt>
+          {rates.map(([window, rate]) => <dd key={window}><b>{rate?.toFixed(rate < 100 ? 1 : 0) ?? "–"}</b> <small>{window}</small></dd>)}
+        </div>
+      </dl>
+      <BudgetCurve state={state} />
+    </>
+  );
+}
+
+export function ObjectiveLine({ objective, reload }: { objective: Objective; reload: () => void }): JSX.Element {
+  const [isOpen, setOpen] = useState(false);
+  const { id, name, title, state } = objective;
+  const [look, word] = budgetBadge(objective);
+  const remove = async (): Promise<void> => {
+    await api.DELETE("/objectives/{id}", byId(id));
+    reload();
+  };
+  return (
+    <li class="channel objective">
+      <div class="grow">
+        <Badge state={look}>{word}</Badge> <b>{title ?? name}</b> {title && <small>{name}</small>}
+        <small class="message">{goalText(objective)}: {selectionText(objective)}</small>
+        <p class="hint caution">{gapText(objective)} {state?.incident && <a href={href(`/incidents/${state.incident}`)}>Open incident</a>}</p>
+      </div>
+      {state && <Figures state={state} />}
+      {may("editor") && (
+        <span class="inline">
+          <button type="button" class="button small" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>Edit</button>
+          <Action class="button small" sure={`Delete the objective ${name}? Reports leave it out, also for past months.`} act={remove}>Delete</Action>
+        </span>
+      )}
+      {isOpen && <ObjectiveForm stored={objective} close={() => { setOpen(false); reload(); }} />}
+    </li>
+  );
+}

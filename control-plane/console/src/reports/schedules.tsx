@@ -1,0 +1,63 @@
+// The schedules that mail reports, each with its newest mails.
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import { api, byId } from "../api/client";
+import { useAll } from "../api/load";
+import { may } from "../api/me";
+import type { ReportMail, ReportSchedule } from "../api/types";
+import { Action } from "../parts/form";
+import { Glyph } from "../parts/glyph";
+import { Card, Nothing } from "../parts/page";
+import { full } from "../time";
+import type { State } from "../words";
+import { ScheduleForm } from "./schedule-form";
+import { selectionText } from "./selection";
+
+const RELOAD_SECONDS = 5;
+
+function outcome(mail: ReportMail | undefined): [State, string] {
+  if (!mail) return ["unknown", "nothing sent yet"];
+  if (mail.sent_at) return ["up", `sent ${full(mail.sent_at)}`];
+  if (!mail.next_at) return ["down", "not sent, and given up"];
+  return mail.failure ? ["degraded", `not sent, next attempt ${full(mail.next_at)}`] : ["unknown", "waits to be sent"];
+}
+
+function Recipient({ address, mail }: { address: string; mail: ReportMail | undefined }): JSX.Element {
+  const [state, text] = outcome(mail);
+  return <li><Glyph state={state} /> {address} <small>{text}</small> {mail?.failure && !mail.sent_at && <span class="rule">{mail.failure}</span>}</li>;
+}
+
+function ScheduleLine({ schedule, reload }: { schedule: ReportSchedule; reload: () => void }): JSX.Element {
+  const [isEditing, setEditing] = useState(false);
+  const { id, name, every, to, state } = schedule;
+  return (
+    <li class="channel">
+      <span class="grow">
+        <b>{name}</b> <small>{schedule.title}</small>
+        <small class="message">{schedule.public ? "For a customer" : "Internal"}: {selectionText(schedule)}</small>
+        <small class="message">Every {every} ({schedule.time_zone ?? "UTC"}), next {full(state.next_at)}</small>
+      </span>
+      <ul class="grow">{to.map((address) => <Recipient key={address} address={address} mail={state.mails.find((mail) => mail.recipient === address)} />)}</ul>
+      {may("editor") && (
+        <span class="inline">
+          <Action class="button small" sure={`Mail the report of the last ${every} to ${to.join(", ")}?`} act={() => api.POST("/report-schedules/{id}/send", byId(id)).then(reload)}>Send now</Action>
+          <button type="button" class="button small" aria-expanded={isEditing} onClick={() => setEditing(!isEditing)}>Edit</button>
+          <Action class="button small" sure={`Delete the schedule ${name}?`} act={() => api.DELETE("/report-schedules/{id}", byId(id)).then(reload)}>Delete</Action>
+        </span>
+      )}
+      {isEditing && <ScheduleForm stored={schedule} close={() => { setEditing(false); reload(); }} />}
+    </li>
+  );
+}
+
+export function Schedules(): JSX.Element {
+  const { data, error, reload } = useAll("/report-schedules", RELOAD_SECONDS);
+  const [isAdding, setAdding] = useState(false);
+  return (
+    <Card title="Schedules" aside={may("editor") && !isAdding && <button type="button" class="button" onClick={() => setAdding(true)}>Add a schedule</button>}>
+      {isAdding && <ScheduleForm close={() => { setAdding(false); reload(); }} />}
+      {(error || !data?.length) && <Nothing error={error} loaded={data !== undefined}>No report is mailed.</Nothing>}
+      <ul class="lines">{data?.map((schedule) => <ScheduleLine key={schedule.id} schedule={schedule} reload={reload} />)}</ul>
+    </Card>
+  );
+}

@@ -1,0 +1,36 @@
+// The order and badges of objectives, and the periods of reports.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { runnerImport } from "vite";
+
+const { budgetBadge, byBudget, exactPercent } = (await runnerImport("./src/reports/budget.ts")).module;
+const { periodQuery, recentMonths } = (await runnerImport("./src/reports/period.ts")).module;
+
+const objective = (status, left, more) => ({ name: status, target: 99.9, state: { budget: { status, left, achieved: 0.999 }, monitors: 2, monitors_without_data: 0, ...more } });
+
+test("an objective is green only if it is met with all data and no incident", () => {
+  assert.equal(budgetBadge(objective("met", 1))[0], "up");
+  const doubts = [{ monitors: 0 }, { monitors_without_data: 1 }, { monitors_without_data: 2 }, { incident: "id" }, { budget: { status: "met", achieved: 0.998999 } }];
+  for (const one of [{ state: null }, objective("unknown", null), objective("missed", -1), ...doubts.map((more) => objective("met", 1, more))]) {
+    assert.notEqual(budgetBadge(one)[0], "up", JSON.stringify(one));
+  }
+});
+
+test("objectives without a budget stand between missed and met ones", () => {
+  const all = [objective("met", 0.1), objective("unknown", null), objective("missed", -0.1)];
+  assert.deepEqual(all.sort(byBudget).map(({ name }) => name), ["missed", "unknown", "met"]);
+});
+
+test("an achieved share is never rounded up to its target", () => {
+  assert.deepEqual([0.999999, 0.998999, 0.29, null].map(exactPercent), ["99.9999%", "99.8999%", "29%", "–"]);
+});
+
+test("a period includes its last day", () => {
+  assert.deepEqual(periodQuery({ first: "2028-02-29", last: "2028-02-29" }), { from: "2028-02-29", to: "2028-03-01" });
+  assert.throws(() => periodQuery({ first: "2028-03-01", last: "2028-02-29" }), /before the first/);
+  assert.throws(() => periodQuery({ first: "2028-03-01", last: "" }), /Enter/);
+});
+
+test("the months before the 31st include the short ones", () => {
+  assert.deepEqual(recentMonths("2027-03-31").slice(0, 4), ["2027-03", "2027-02", "2027-01", "2026-12"]);
+});

@@ -1,0 +1,85 @@
+//! The target of an objective, in whole millionths, so that comparisons are exact.
+
+use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
+use std::fmt;
+
+const MILLION: i64 = 1_000_000;
+const RULE: &str = "must be a percentage below 100 with at most 4 decimals, such as 99.9";
+
+/// The percentage of time that must be good. `"99.9 %"` and `0.999` are read as `99.9`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+#[cfg_attr(feature = "openapi", schema(as = ObjectiveTarget, value_type = f64, example = 99.9))]
+pub struct Target(i64);
+
+impl Target {
+    pub fn percent(self) -> f64 {
+        self.0 as f64 / 1e4
+    }
+
+    /// From 0 to 1.
+    pub fn share(self) -> f64 {
+        self.0 as f64 / 1e6
+    }
+
+    /// How much of `ms` may be bad, ms.
+    pub fn allowed(self, ms: i64) -> f64 {
+        (i128::from(ms) * i128::from(MILLION - self.0)) as f64 / 1e6
+    }
+
+    fn of_percent(percent: f64) -> Result<Self, &'static str> {
+        let millionths = (percent * 1e4).round();
+        let fits = (percent * 1e4 - millionths).abs() < 1e-6 && percent > 1.0 && millionths < 1e6;
+        fits.then_some(Self(millionths as i64)).ok_or(RULE)
+    }
+
+    fn of_number(number: f64) -> Result<Self, &'static str> {
+        Self::of_percent(if number <= 1.0 { number * 100.0 } else { number })
+    }
+}
+
+impl std::str::FromStr for Target {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        let number = |text: &str| text.trim().replace(',', ".").parse().map_err(|_| RULE);
+        match text.trim().strip_suffix('%') {
+            Some(percent) => Self::of_percent(number(percent)?),
+            None => Self::of_number(number(text)?),
+        }
+    }
+}
+
+impl Serialize for Target {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_f64(self.percent())
+    }
+}
+
+impl<'de> Deserialize<'de> for Target {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        deserializer.deserialize_any(TargetVisitor)
+    }
+}
+
+struct TargetVisitor;
+
+impl de::Visitor<'_> for TargetVisitor {
+    type Value = Target;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(RULE.trim_start_matches("must be "))
+    }
+
+    fn visit_str<E: de::Error>(self, text: &str) -> Result<Target, E> {
+        text.parse().map_err(E::custom)
+    }
+
+    fn visit_u64<E: de::Error>(self, number: u64) -> Result<Target, E> {
+        self.visit_f64(number as f64)
+    }
+
+    fn visit_f64<E: de::Error>(self, number: f64) -> Result<Target, E> {
+        Target::of_number(number).map_err(E::custom)
+    }
+}

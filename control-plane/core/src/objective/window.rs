@@ -1,0 +1,54 @@
+//! The time over which an objective is judged.
+
+use crate::calendar::{Calendar, CalendarUnit};
+use hyperverge_protocol::duration::Span;
+use serde::{Deserialize, Serialize};
+use std::ops::{Range, RangeInclusive};
+
+const DAY_S: u64 = 86_400;
+const LENGTHS: RangeInclusive<Span> = Span::from_secs(3_600)..=Span::from_secs(366 * DAY_S);
+const RULE: &str = "must be `month`, or a duration from 1h to 366d, such as 30d";
+
+/// The window of an objective.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(try_from = "String", into = "String")]
+pub enum Window {
+    /// It ends now.
+    Rolling(Span),
+    Month,
+}
+
+impl Window {
+    pub(super) fn range(self, calendar: &Calendar, now: i64) -> Range<i64> {
+        match self {
+            Self::Rolling(length) => now.saturating_sub_unsigned(length.as_millis())..now,
+            Self::Month => calendar.period(CalendarUnit::Month, now),
+        }
+    }
+}
+
+impl Default for Window {
+    fn default() -> Self {
+        Self::Rolling(Span::from_secs(30 * DAY_S))
+    }
+}
+
+impl TryFrom<String> for Window {
+    type Error = &'static str;
+
+    fn try_from(text: String) -> Result<Self, Self::Error> {
+        match text.to_ascii_lowercase().replace([' ', '-', '_'], "").as_str() {
+            "month" | "monthly" | "calendarmonth" => Ok(Self::Month),
+            _ => text.parse().ok().filter(|it| LENGTHS.contains(it)).map(Self::Rolling).ok_or(RULE),
+        }
+    }
+}
+
+impl From<Window> for String {
+    fn from(window: Window) -> Self {
+        match window {
+            Window::Rolling(length) => length.to_string(),
+            Window::Month => "month".to_owned(),
+        }
+    }
+}

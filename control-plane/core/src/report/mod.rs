@@ -1,0 +1,11 @@
+//! The figures of reports, and the schedules that mail them.
+
+mod groups;
+mod outages;
+mod schedule;
+mod tally;
+
+pub use groups::{group_labels, label_values};
+pub use outages::{ReportedOutage, outages};
+pub use schedule::{ScheduleSpec, retry_at};
+pub use tally::{Mean, Tally};

@@ -1,0 +1,55 @@
+//! Lists the outages of a monitor, with their incidents.
+
+use crate::uptime::{Condition, CorrectionKind, MonitorPast, OutageIncident, Timeline, overlap};
+use std::ops::Range;
+
+/// An outage that touches the time of a report.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ReportedOutage<'a> {
+    /// Its whole span. One that goes on ends at `i64::MAX`.
+    pub time: Range<i64>,
+    /// The part that lowers the uptime of the report, ms.
+    pub counted_ms: i64,
+    /// No check saw it.
+    pub is_added: bool,
+    /// Pausing, deleting and missing data are no recovery.
+    pub recovered_after_ms: Option<i64>,
+    pub incident: Option<&'a OutageIncident>,
+    pub acknowledged_after_ms: Option<i64>,
+}
+
+/// The outages that touch `times`, in order. Those in maintenance or excluded are listed too.
+pub fn outages<'a>(
+    past: &MonitorPast,
+    incidents: &'a [OutageIncident],
+    times: &[Range<i64>],
+) -> Vec<ReportedOutage<'a>> {
+    let added = Timeline::during(&past.times(CorrectionKind::Outage), Condition::Down);
+    let (all, counted) = (past.record.zip(&added, Ord::max), past.corrected().within(times));
+    let mut found: Vec<ReportedOutage<'_>> = Vec::new();
+    for mut time in all.outages(i64::MIN..i64::MAX) {
+        let incident = incidents.iter().find(|it| !overlap(&it.time, &time).is_empty());
+        let has_same_incident =
+            |it: &ReportedOutage<'_>| incident.is_some() && it.incident == incident;
+        // An outage goes on through a time without data.
+        let earlier = found.pop_if(|last| {
+            has_same_incident(last) && all.spent(last.time.end..time.start).known() == 0
+        });
+        time.start = earlier.map_or(time.start, |earlier| earlier.time.start);
+        // A flapping monitor has several outages in one incident, and one acknowledgement.
+        let first = incident.filter(|_| !found.last().is_some_and(has_same_incident));
+        let acknowledged_at = first.and_then(|it| it.acknowledged_at);
+        let has_recovered = matches!(all.at(time.end), Condition::Up | Condition::Degraded)
+            || added.at(time.end - 1) == Condition::Down;
+        found.push(ReportedOutage {
+            counted_ms: counted.spent(time.clone()).down,
+            is_added: past.record.outages(time.clone()).next().is_none(),
+            recovered_after_ms: has_recovered.then(|| time.end - time.start),
+            acknowledged_after_ms: acknowledged_at.map(|at| (at - time.start).max(0)),
+            incident,
+            time,
+        });
+    }
+    found.retain(|outage| times.iter().any(|time| !overlap(time, &outage.time).is_empty()));
+    found
+}

@@ -1,0 +1,65 @@
+//! The sums behind a row of a report.
+
+use super::outages;
+use crate::series::Histogram;
+use crate::uptime::{MonitorPast, OutageIncident, TimeSpent};
+use std::ops::Range;
+
+/// The mean of some durations.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Mean {
+    sum_ms: i64,
+    count: i64,
+}
+
+impl Mean {
+    pub fn ms(self) -> Option<i64> {
+        self.sum_ms.checked_div(self.count)
+    }
+
+    fn add(&mut self, ms: Option<i64>) {
+        self.sum_ms += ms.unwrap_or(0);
+        self.count += i64::from(ms.is_some());
+    }
+}
+
+/// The figures of one monitor, or the sums of several.
+#[derive(Debug, Clone, Default)]
+pub struct Tally {
+    pub monitors: usize,
+    pub time: TimeSpent,
+    /// Without corrections.
+    pub measured: TimeSpent,
+    pub unchecked_ms: i64,
+    pub checks: Histogram,
+    /// The outages that lower the uptime.
+    pub outages: usize,
+    pub to_acknowledge: Mean,
+    pub to_recover: Mean,
+}
+
+impl Tally {
+    /// Adds these times of a monitor, without their checks.
+    pub fn add_monitor(
+        &mut self,
+        past: &MonitorPast,
+        incidents: &[OutageIncident],
+        times: &[Range<i64>],
+    ) {
+        let (corrected, measured) = (past.corrected(), past.measured());
+        self.monitors += 1;
+        for time in times {
+            let spent = corrected.spent(time.clone());
+            let checked = spent.known() + spent.unknown + spent.maintenance + spent.excluded;
+            self.time += spent;
+            self.measured += measured.spent(time.clone());
+            self.unchecked_ms += time.end - time.start - checked;
+        }
+        let counted = outages(past, incidents, times).into_iter().filter(|it| it.counted_ms > 0);
+        for outage in counted {
+            self.outages += 1;
+            self.to_acknowledge.add(outage.acknowledged_after_ms);
+            self.to_recover.add(outage.recovered_after_ms);
+        }
+    }
+}

@@ -1,0 +1,93 @@
+//! The checks of any number of series and days, in a few kilobytes.
+
+use super::{Quarter, Step, Summary, Unreadable, packed_timings};
+use crate::latency::Timing;
+use crate::uptime::overlap;
+use std::ops::Range;
+
+/// Counts scheduled checks, and the durations of the successful ones.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Histogram {
+    pub failed: u64,
+    /// By [`Step`].
+    successes: Vec<u64>,
+}
+
+impl Histogram {
+    pub fn add_check(&mut self, check: &Timing) {
+        match check.duration_us {
+            None => self.failed += 1,
+            duration => self.add_successes(Step::of(duration), 1),
+        }
+    }
+
+    fn add_quarter(&mut self, quarter: &Quarter) {
+        self.failed += u64::from(quarter.failed);
+        for (step, count) in &quarter.totals.0 {
+            self.add_successes(*step, u64::from(*count));
+        }
+    }
+
+    pub fn add(&mut self, other: &Self) {
+        self.failed += other.failed;
+        self.successes.resize(self.successes.len().max(other.successes.len()), 0);
+        self.successes.iter_mut().zip(&other.successes).for_each(|(own, more)| *own += more);
+    }
+
+    pub fn successes(&self) -> u64 {
+        self.successes.iter().sum()
+    }
+
+    /// The duration that this `share` of the successful checks does not exceed, µs.
+    pub fn quantile(&self, share: f64) -> Option<i64> {
+        let (wanted, mut seen) = ((self.successes() as f64 * share).ceil() as u64, 0);
+        let step = self.successes.iter().position(|count| {
+            seen += count;
+            seen >= wanted
+        });
+        Step(u16::try_from(step?).ok()?).us()
+    }
+
+    fn add_successes(&mut self, step: Step, count: u64) {
+        let place = usize::from(step.0);
+        if place >= self.successes.len() {
+            self.successes.resize(place + 1, 0);
+        }
+        self.successes[place] += count;
+    }
+}
+
+/// Collects the packed checks of a series within a range (ms).
+#[derive(Debug)]
+pub struct PackedRange {
+    range: Range<i64>,
+    pub checks: Histogram,
+}
+
+impl PackedRange {
+    pub fn new(range: Range<i64>) -> Self {
+        Self { range, checks: Histogram::default() }
+    }
+
+    /// Whole quarters come from the summary, and parts of them from the segment. If retention has
+    /// deleted that, a quarter belongs to the range that has its middle.
+    pub fn add_day(
+        &mut self,
+        day: i64,
+        summary: &[u8],
+        segment: Option<&[u8]>,
+    ) -> Result<(), Unreadable> {
+        for (place, quarter) in Summary::unpack(summary)?.quarters.iter().enumerate() {
+            let [start, end] = [place, place + 1].map(|it| Summary::begins_us(day, it) / 1_000);
+            let part = overlap(&(start..end), &self.range);
+            match segment.filter(|_| !part.is_empty() && part != (start..end)) {
+                Some(body) => {
+                    packed_timings(body, &part)?.iter().for_each(|it| self.checks.add_check(it))
+                }
+                None if part.contains(&start.midpoint(end)) => self.checks.add_quarter(quarter),
+                None => {}
+            }
+        }
+        Ok(())
+    }
+}

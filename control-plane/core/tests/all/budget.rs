@@ -1,0 +1,145 @@
+//! Uptime and budget equal a calculation second by second, across clock changes and month ends.
+
+use crate::uptime::any_verdict;
+use hyperverge_control_core::calendar::Calendar;
+use hyperverge_control_core::correlation::Verdict;
+use hyperverge_control_core::objective::{
+    Budget, MemberPast, ObjectivePast, ObjectiveSpec, ObjectiveStatus,
+};
+use hyperverge_control_core::uptime::{CorrectionKind, ManualCorrection, MonitorPast, Timeline};
+use hyperverge_protocol::date::parse_rfc3339;
+use proptest::collection::{btree_map, vec};
+use proptest::prelude::*;
+use serde_json::json;
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+const DAY: usize = 86_400;
+/// Seconds of a history. It begins a day before its month.
+const LENGTH: usize = 33 * DAY;
+/// Months with their start and their length in minutes.
+const MONTHS: [(&str, &str, usize); 6] = [
+    ("Europe/Berlin", "2026-03-01T00:00:00+01:00", 31 * 1_440 - 60),
+    ("Europe/Berlin", "2026-10-01T00:00:00+02:00", 31 * 1_440 + 60),
+    ("America/New_York", "2026-11-01T00:00:00-04:00", 30 * 1_440 + 60),
+    ("Australia/Lord_Howe", "2026-04-01T00:00:00+11:00", 30 * 1_440 + 30),
+    // The clock skipped the first midnight of this month.
+    ("America/Asuncion", "2023-10-01T01:00:00-03:00", 31 * 1_440 - 60),
+    ("Asia/Kathmandu", "2028-02-01T00:00:00+05:45", 29 * 1_440),
+];
+
+#[derive(Debug, Clone)]
+struct History {
+    verdicts: BTreeMap<usize, Option<Verdict>>,
+    /// Maintenance, exclusions, added outages.
+    spans: [Vec<Range<usize>>; 3],
+    selected: Range<usize>,
+}
+
+fn any_history() -> impl Strategy<Value = History> {
+    let span =
+        (0..LENGTH, 1..2 * DAY).prop_map(|(start, length)| start..LENGTH.min(start + length));
+    let spans = proptest::array::uniform3(vec(span, 0..4));
+    (btree_map(0..LENGTH, any_verdict(), 0..40), spans, 0..3 * DAY, LENGTH - 3 * DAY..LENGTH)
+        .prop_map(|(verdicts, spans, start, end)| History { verdicts, spans, selected: start..end })
+}
+
+impl History {
+    /// A number for each second. Of several monitors the highest counts: 3 and 4 are good, 5 is bad.
+    fn seconds(&self, counts_maintenance: bool) -> Vec<u8> {
+        let mut seconds = Vec::new();
+        let mut present = 0;
+        for (at, verdict) in &self.verdicts {
+            seconds.resize(*at, present);
+            present = verdict.map_or(0, |it| match it {
+                Verdict::Unknown => 1,
+                Verdict::Up => 3,
+                Verdict::Degraded => 4,
+                Verdict::Down => 5,
+            });
+        }
+        seconds.resize(LENGTH, present);
+        let [maintenance, excluded, added] = &self.spans;
+        for span in maintenance.iter().filter(|_| !counts_maintenance).chain(excluded) {
+            seconds[span.clone()].iter_mut().filter(|it| **it > 0).for_each(|it| *it = 2);
+        }
+        added.iter().for_each(|span| seconds[span.clone()].fill(5));
+        seconds[..self.selected.start].fill(0);
+        seconds[self.selected.end..].fill(0);
+        seconds
+    }
+
+    fn member(&self, origin: i64) -> MemberPast {
+        let ms = |second: usize| origin + second as i64 * 1_000;
+        let time = |span: &Range<usize>| ms(span.start)..ms(span.end);
+        let changes = Vec::from_iter(self.verdicts.iter().map(|(at, it)| (ms(*at), *it)));
+        let kinds =
+            [CorrectionKind::Exclude, CorrectionKind::Outage].into_iter().zip(&self.spans[1..]);
+        let corrections = kinds.flat_map(|(kind, spans)| {
+            spans.iter().map(move |span| ManualCorrection {
+                id: Default::default(),
+                kind,
+                time: time(span),
+                reason: String::new(),
+            })
+        });
+        let past = MonitorPast {
+            record: Timeline::of(&changes),
+            maintenance: self.spans[0].iter().map(time).collect(),
+            corrections: corrections.collect(),
+        };
+        MemberPast { past, selected: vec![time(&self.selected)], ..MemberPast::default() }
+    }
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(24))]
+
+    #[test]
+    fn budget_equals_a_count_of_seconds(
+        histories in vec(any_history(), 1..3),
+        (zone, start, minutes) in prop::sample::select(&MONTHS[..]),
+        before_end in prop_oneof![Just(1), 1..20 * DAY],
+        target in 50i64..100, is_rolling: bool, counts_maintenance: bool,
+    ) {
+        let (origin, end) = (parse_rfc3339(start).unwrap() - 86_400_000, DAY + minutes * 60);
+        let (second, window) = (end - before_end, if is_rolling { "7d" } else { "month" });
+        let now = origin + second as i64 * 1_000;
+        let spec: ObjectiveSpec = serde_json::from_value(json!({ "name": "o", "target": target,
+            "window": window, "time_zone": zone, "count_maintenance": counts_maintenance })).unwrap();
+        let parts = Vec::from_iter(histories.iter().map(|it| ObjectivePast::of(&spec, it.member(origin), now)));
+        let timeline = ObjectivePast::worst(&parts).corrected;
+        let budget = Budget::of(&timeline, spec.target, &spec.range(now), now);
+
+        let all = Vec::from_iter(histories.iter().map(|it| it.seconds(counts_maintenance)));
+        let (first, future) = if is_rolling { (second - 7 * DAY, 0) } else { (DAY, before_end as i64) };
+        let mut counts = [0i64; 6];
+        for (one, other) in all[0][first..second].iter().zip(&all[all.len() - 1][first..]) {
+            counts[usize::from(*one.max(other))] += 1;
+        }
+        let (good, bad) = (counts[3] + counts[4], counts[5]);
+        let allowed_ms = (good + bad + future) * (100 - target) * 10;
+        prop_assert_eq!((budget.time.down, budget.time.unknown), (bad * 1_000, counts[1] * 1_000));
+        prop_assert_eq!(budget.time.uptime(), (good * 1_000_000).checked_div(good + bad).map(|it| it as f64 / 1e6));
+        prop_assert_eq!(budget.allowed_ms, allowed_ms as f64);
+        prop_assert_eq!(budget.status() == ObjectiveStatus::Met, good + bad > 0 && bad * 1_000 <= allowed_ms);
+        let left = (good + bad > 0).then(|| ((allowed_ms - bad * 1_000) * 1_000_000).div_euclid(allowed_ms) as f64 / 1e6);
+        prop_assert_eq!(budget.left(), left);
+        prop_assert_eq!(budget.curve(&timeline, &(spec.range(now).start..now)).pop(), Some(left));
+    }
+}
+
+#[test]
+fn month_and_its_days_follow_the_clock() {
+    for (zone, start, minutes) in MONTHS {
+        let start = parse_rfc3339(start).unwrap();
+        let month = start..start + minutes as i64 * 60_000;
+        let spec = json!({ "name": "o", "target": 99, "window": "month", "time_zone": zone });
+        let spec: ObjectiveSpec = serde_json::from_value(spec).unwrap();
+        assert_eq!([spec.range(start), spec.range(month.end - 1)], [month.clone(), month.clone()]);
+        assert_eq!((spec.range(start - 1).end, spec.range(month.end).start), (start, month.end));
+        let days = Calendar::new(Some(zone)).days(&month);
+        assert_eq!(days.len(), (minutes + 60) / 1_440, "{zone}");
+        assert_eq!(days.iter().map(|day| day.end - day.start).sum::<i64>(), month.end - start);
+    }
+}

@@ -1,0 +1,89 @@
+//! Which time is slow, and which bad time wakes people.
+
+use hyperverge_control_core::latency::Timing;
+use hyperverge_control_core::objective::slow::{SlowPolicy, SlowRule};
+use hyperverge_control_core::objective::{MemberPast, ObjectivePast, ObjectiveSpec};
+use hyperverge_control_core::severity::Severity::{self, Critical, Warning};
+use hyperverge_control_core::uptime::{Condition, OutageIncident, Timeline};
+use serde_json::json;
+use std::ops::Range;
+
+const MINUTE: i64 = 60_000;
+const NOW: i64 = 100_000 * MINUTE;
+
+/// Each region checks once a minute: `.` fast, `s` slow, `x` failed, and a space not at all.
+fn slow_minutes(regions: &[&str]) -> (i64, i64) {
+    let spec = json!({ "name": "m", "target": "https://example.com/", "interval": "1m" });
+    let rule = SlowRule::new(
+        300,
+        vec![SlowPolicy::of(&serde_json::from_value(spec).expect("a monitor"), 0)],
+    )
+    .expect("a rule");
+    let region = |checks: &&str| {
+        let made = checks.chars().zip(0..).filter(|(check, _)| *check != ' ');
+        let timings = made.map(|(check, minute)| {
+            let duration_us = (check != 'x').then_some(300_000 + i64::from(check == 's'));
+            Timing { due_at: minute * MINUTE, duration_us }
+        });
+        rule.region(&Vec::from_iter(timings), NOW)
+    };
+    let time = rule.monitor(regions.iter().map(region).collect()).spent(0..NOW);
+    (time.down / MINUTE, time.up / MINUTE)
+}
+
+#[test]
+fn slow_time_needs_a_streak_and_a_quorum() {
+    for (regions, slow_and_fast) in [
+        (&["..s..s."][..], (0, 7)),
+        (&["..sss.."], (3, 4)),
+        (&[".xsxs.."], (3, 4)),
+        (&["ss          .."], (2, 2)),
+        (&["s          s"], (0, 2)),
+        (&["sssss", ".....", "....."], (0, 5)),
+        (&["ssss.", "..sss", "....."], (2, 3)),
+    ] {
+        assert_eq!(slow_minutes(regions), slow_and_fast, "{regions:?}");
+    }
+}
+
+/// `outages` are how many minutes ago each ended, and its seconds.
+fn alert(outages: &[(i64, i64)], is_notified: bool, is_silenced: bool) -> Option<Severity> {
+    let spec: ObjectiveSpec =
+        serde_json::from_value(json!({ "name": "o", "target": 99.9 })).expect("an objective");
+    let times = Vec::from_iter(
+        outages.iter().map(|(ago, s)| NOW - ago * MINUTE - s * 1_000..NOW - ago * MINUTE),
+    );
+    let incident = |time: &Range<i64>| OutageIncident {
+        id: Default::default(),
+        time: time.clone(),
+        acknowledged_at: None,
+        cause: None,
+        is_notified,
+        is_open: false,
+    };
+    let mut member =
+        MemberPast { incidents: times.iter().map(incident).collect(), ..MemberPast::default() };
+    member.selected.push(0..NOW);
+    member.past.record = Timeline::from_iter([(0, Condition::Up)]).covered(&times, Condition::Down);
+    member.suppressed.extend(times.into_iter().filter(|_| is_silenced));
+    ObjectivePast::of(&spec, member, NOW)
+        .recent
+        .burn(spec.target, NOW)
+        .map(|burn| burn.rule.severity)
+}
+
+#[test]
+fn burn_alert_needs_both_windows() {
+    assert_eq!(alert(&[(1, 51)], false, false), None);
+    assert_eq!(alert(&[(1, 52)], false, false), Some(Critical));
+    assert_eq!(alert(&[(5, 52)], false, false), None);
+    assert_eq!(alert(&[(200, 100), (20, 30)], false, false), Some(Critical));
+    assert_eq!(alert(&[(4_000, 230), (300, 30)], false, false), Some(Warning));
+}
+
+#[test]
+fn known_outages_warn_only_if_they_repeat() {
+    assert_eq!(alert(&[(1, 3_600)], true, false), None);
+    assert_eq!(alert(&[(30, 600), (1, 600)], true, false), Some(Warning));
+    assert_eq!(alert(&[(30, 600), (1, 600)], false, true), None);
+}

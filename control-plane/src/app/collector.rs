@@ -1,0 +1,84 @@
+//! Starts and stops the export of spans, and carries its requests to the collector.
+//!
+//! They take the way of other outgoing requests, with `[egress] proxy` and `[tls] ca_file`.
+
+use crate::limits::SPAN_ROUND;
+use crate::notify;
+use crate::shared::Shared;
+use crate::spans::{Exporter, export_timeout};
+use bytes::Bytes;
+use http::{Request, Response};
+use opentelemetry_http::{HttpClient, HttpError};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Weak};
+use tokio::runtime::Handle;
+use tokio_util::sync::CancellationToken;
+
+/// A wrong variable does not stop the process: a platform may have set it for all its programs.
+pub(super) fn start(shared: &Arc<Shared>) {
+    let (runtime, is_failing) = (Handle::current(), AtomicBool::new(false));
+    let client = CollectorClient { shared: Arc::downgrade(shared), runtime, is_failing };
+    match Exporter::from_environment(client, shared.run) {
+        Ok(Some(exporter)) => {
+            shared.spans.get_or_init(|| exporter);
+            tracing::info!("spans are exported by OTLP");
+        }
+        Ok(None) => {}
+        Err(error) => tracing::error!(%error, "spans are not exported"),
+    }
+}
+
+/// Makes the spans of stored checks, until `ingesting` has stored the last ones.
+pub(super) async fn beside_ingest(shared: Arc<Shared>, ingesting: impl Future<Output = ()>) {
+    let Some(exporter) = shared.spans.get() else { return ingesting.await };
+    let ended = CancellationToken::new();
+    let rounds = async {
+        while ended.run_until_cancelled(tokio::time::sleep(SPAN_ROUND)).await.is_some() {
+            exporter.export_checks(&shared.store).await;
+        }
+        exporter.export_checks(&shared.store).await;
+    };
+    let ingest = async {
+        ingesting.await;
+        ended.cancel();
+    };
+    tokio::join!(ingest, rounds);
+}
+
+/// Exports the last spans, unless the collector is slow.
+pub(super) async fn stop(shared: Arc<Shared>) {
+    tokio::task::spawn_blocking(move || shared.spans.get().map(Exporter::shut_down)).await.ok();
+}
+
+#[derive(Debug)]
+struct CollectorClient {
+    shared: Weak<Shared>,
+    /// The SDK calls from its own thread, which has no runtime.
+    runtime: Handle,
+    is_failing: AtomicBool,
+}
+
+#[async_trait::async_trait]
+impl HttpClient for CollectorClient {
+    async fn send_bytes(&self, request: Request<Bytes>) -> Result<Response<Bytes>, HttpError> {
+        let shared = self.shared.upgrade().ok_or("the process is stopping")?;
+        let answer = self.runtime.spawn(send(shared, request)).await?;
+        let error = match &answer {
+            Ok(response) if response.status().is_success() => None,
+            Ok(response) => Some(format!("answered {}", response.status())),
+            Err(error) => Some(error.to_string()),
+        };
+        match (self.is_failing.swap(error.is_some(), Ordering::Relaxed), error) {
+            (false, Some(error)) => tracing::warn!(error, "the collector takes no spans"),
+            (true, None) => tracing::info!("the collector takes spans again"),
+            _ => {}
+        }
+        answer
+    }
+}
+
+async fn send(shared: Arc<Shared>, request: Request<Bytes>) -> Result<Response<Bytes>, HttpError> {
+    let sending = notify::fetch(&shared, request.map(Vec::from));
+    let answer = tokio::time::timeout(export_timeout(), sending).await;
+    Ok(answer.map_err(|_| "no answer in time")??.map(Bytes::from))
+}

@@ -1,0 +1,125 @@
+//! `migrate-to`: copies a stopped installation from SQLite into PostgreSQL, and verifies the copy.
+//!
+//! It stores no progress. A second run compares each table with its source, and copies those that
+//! differ. So it is also right if the control plane ran in between.
+
+use super::other_sessions::{Watch, labelled, require_alone_at};
+use crate::clock;
+use crate::limits::COPY_PROGRESS;
+use crate::secrets::load_settings;
+use crate::settings::SettingsArgs;
+use crate::store::transfer::{Checksum, Source, TableSchema, Target};
+use anyhow::{Context, Result, ensure};
+use std::io::Write;
+
+/// Options of `migrate-to`.
+#[derive(Debug, clap::Args)]
+pub struct MigrateArgs {
+    #[command(flatten)]
+    source: SettingsArgs,
+    /// An empty database, such as `postgres://hyperverge@db.example.com/hyperverge`. PGPASSWORD
+    /// can hold its password.
+    url: String,
+}
+
+/// Copies the installation, with progress on standard error. Returns the text to print.
+pub async fn migrate_to(args: MigrateArgs) -> Result<String> {
+    let url = args.url.trim();
+    let is_postgres = url.starts_with("postgres://") || url.starts_with("postgresql://");
+    ensure!(is_postgres, "the URL of the new database must begin with postgres://");
+    let settings = load_settings(&args.source)?;
+    let file = settings.sqlite_file();
+    let file = file.context("database.url must name the SQLite file; change it after the copy")?;
+    let watch = Watch::sqlite(&file).context("database.url")?;
+    watch.require_nobody()?;
+    let mut source = Source::open(&file).await.context("database.url")?;
+    ensure!(
+        source.is_of_this_version().await.context("database.url")?,
+        "another version last used {}; start and stop this version once",
+        file.display()
+    );
+    let keys = settings.keys_dir();
+    let next_step = format!(
+        "Set database.url to the new database and keys.dir to {}. Then start the control plane.",
+        keys.display()
+    );
+    let version = source.data_version().await?;
+    let mut target = Target::connect(&labelled(url)).await.context("the new database")?;
+    if target.is_installed().await? {
+        ensure!(
+            is_same(&mut source, &mut target).await.unwrap_or(false),
+            "the new database already has an installation; name an empty database"
+        );
+        return Ok(format!("The copy is already complete.\n{next_step}\n"));
+    }
+    require_alone_at(url).await?;
+    target.begin().await.context("the new database")?;
+    let rows = copy_all(&mut source, &mut target).await?;
+    watch.require_nobody()?;
+    ensure!(
+        source.data_version().await? == version,
+        "{} changed during the copy; keep the control plane stopped, and run this again",
+        file.display()
+    );
+    target.finish().await?;
+    Ok(format!("Copied and verified {rows} rows. {} is unchanged.\n{next_step}\n", file.display()))
+}
+
+/// Returns the number of rows.
+async fn copy_all(source: &mut Source, target: &mut Target) -> Result<u64> {
+    let names = source.table_names().await?;
+    let tables = target.tables(&names).await?;
+    for name in names.iter().filter(|name| tables.iter().all(|table| table.name != **name)) {
+        report(&format!("{name}: left out, because it belongs to another program"));
+    }
+    let mut checksums = Vec::new();
+    for (index, table) in tables.iter().enumerate() {
+        let label = format!("[{}/{}] {}", index + 1, tables.len(), table.name);
+        let copied = copy(source, target, table, &label).await;
+        checksums.push(copied.with_context(|| format!("copying {}", table.name))?);
+    }
+    report("verifying the copy");
+    for (table, checksum) in tables.iter().zip(&checksums) {
+        let is_same = target.checksum(table).await? == *checksum;
+        ensure!(is_same, "the copy of {} differs from its source; run this again", table.name);
+        target.prepare(table).await?;
+    }
+    Ok(checksums.iter().map(|checksum| checksum.rows).sum())
+}
+
+async fn copy(
+    source: &mut Source,
+    target: &mut Target,
+    table: &TableSchema,
+    label: &str,
+) -> Result<Checksum> {
+    let (rows, present) = (source.count(table).await?, target.checksum(table).await?);
+    if present.rows == rows && present == source.checksum(table).await? {
+        report(&format!("{label}: {}", if rows == 0 { "empty" } else { "already copied" }));
+        return Ok(present);
+    }
+    let mut reported = clock::monotonic();
+    let progress = |done| {
+        if reported.elapsed() >= COPY_PROGRESS {
+            reported = clock::monotonic();
+            report(&format!("{label}: {done} of {rows} rows"));
+        }
+    };
+    let checksum = target.copy(source, table, progress).await?;
+    report(&format!("{label}: {rows} of {rows} rows"));
+    Ok(checksum)
+}
+
+async fn is_same(source: &mut Source, target: &mut Target) -> Result<bool> {
+    for table in target.tables(&source.table_names().await?).await? {
+        if source.checksum(&table).await? != target.checksum(&table).await? {
+            return Ok(false);
+        }
+    }
+    Ok(true)
+}
+
+fn report(line: &str) {
+    // The copy goes on if nobody reads its progress.
+    writeln!(std::io::stderr(), "{line}").ok();
+}

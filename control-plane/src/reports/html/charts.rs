@@ -1,0 +1,89 @@
+//! The charts of a report, as SVG. Colour is never the only difference, because people print in grey.
+
+use crate::reports::figures::ReportChecks;
+use crate::reports::model::ReportDay;
+use crate::reports::text::percent;
+use maud::{Markup, html};
+
+/// The plot of the days, and the room for its axes.
+const WIDTH: f64 = 660.0;
+const HEIGHT: f64 = 100.0;
+const VIEW: &str = "-52 -8 720 128";
+/// Days with a label on the axis.
+const LABELS: usize = 8;
+/// Where the axis of uptime can begin.
+const FLOORS: [f64; 6] = [0.999, 0.99, 0.95, 0.9, 0.5, 0.0];
+
+/// A column for each day. Its lower part is the uptime.
+pub(super) fn days(days: &[ReportDay]) -> Markup {
+    let lowest = days.iter().filter_map(|day| day.time.uptime).fold(1.0, f64::min);
+    let floor = FLOORS.into_iter().find(|floor| *floor < lowest).unwrap_or(0.0);
+    let step = WIDTH / days.len().max(7) as f64;
+    let column = |class: &str, place: usize, height: f64| {
+        let (x, width) = (step * (place as f64 + 0.1), step * 0.8);
+        html! { path class=(class) d=(format!("M{x:.1} 0h{width:.1}v{height:.1}H{x:.1}z")) {} }
+    };
+    html! {
+        svg class="days" viewBox=(VIEW) role="img" aria-label={ "Uptime on each day. The lowest is " (percent(Some(lowest))) } {
+            @for part in [0.0, 0.5, 1.0] {
+                text x="-6" y=(HEIGHT * part + 3.0) text-anchor="end" { (((1.0 - (1.0 - floor) * part) * 1e4).round() / 100.0) "%" }
+            }
+            @for (place, day) in days.iter().enumerate() {
+                g {
+                    title { (day.day) ": " (percent(day.time.uptime)) }
+                    (column(if day.time.uptime.is_some() { "up" } else { "none" }, place, HEIGHT))
+                    @if let Some(uptime) = day.time.uptime.filter(|it| *it < 1.0) {
+                        (column("down", place, (HEIGHT * (1.0 - uptime) / (1.0 - floor)).max(1.5)))
+                    }
+                }
+                @if place % days.len().div_ceil(LABELS) == 0 {
+                    text x=((step * (place as f64 + 0.5)).round()) y=(HEIGHT + 15.0) text-anchor="middle" { (day.day) }
+                }
+            }
+        }
+        p class="legend" { i class="up" {} "up" i class="down" {} "down" i class="none" {} "no data" }
+    }
+}
+
+/// The days of one monitor. Those with an outage stand out.
+pub(super) fn strip(days: &[Option<f64>]) -> Markup {
+    let class =
+        |day: &Option<f64>| day.map_or("none", |uptime| if uptime < 1.0 { "down" } else { "up" });
+    let runs = days.chunk_by(|one, next| class(one) == class(next)).scan(0, |end, run| {
+        *end += run.len();
+        Some((class(&run[0]), *end - run.len(), run.len()))
+    });
+    html! {
+        svg class="strip" viewBox={ "0 0 " (days.len()) " 1" } preserveAspectRatio="none" aria-hidden="true" {
+            @for (class, x, width) in runs { rect class=(class) x=(x) width=(width) height="1" {} }
+        }
+    }
+}
+
+/// The budget that was left. The dashed line is where it is used up.
+pub(super) fn budget(curve: &[Option<f64>]) -> Markup {
+    let lowest = curve.iter().flatten().copied().fold(0.0, f64::min);
+    let y = |left: f64| 2.0 + 22.0 * (1.0 - left) / (1.0 - lowest);
+    let x = |place: usize| place * 120 / (curve.len() - 1).max(1);
+    let points = curve
+        .iter()
+        .enumerate()
+        .filter_map(|(place, left)| Some(format!("{},{:.1} ", x(place), y((*left)?))));
+    html! {
+        svg width="120" height="26" aria-hidden="true" {
+            path class="zero" d=(format!("M0 {:.1}h120", y(0.0))) {}
+            polyline points=(points.collect::<String>()) {}
+        }
+    }
+}
+
+/// Bars up to p50, p95 and p99, on a scale that ends at `slowest_ms`.
+pub(super) fn quantiles(checks: &ReportChecks, slowest_ms: f64) -> Markup {
+    html! {
+        svg class="quantiles" width="120" height="10" aria-hidden="true" {
+            @for ms in [checks.p99_ms, checks.p95_ms, checks.p50_ms].into_iter().flatten() {
+                rect width=((120.0 * ms / slowest_ms).ceil()) height="10" {}
+            }
+        }
+    }
+}

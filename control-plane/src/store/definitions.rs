@@ -1,0 +1,134 @@
+//! Tables of resources that are a name and a specification: objectives and report schedules.
+
+use super::{Record, Row, StoreError, Table, Tx, Value, json_text};
+use crate::{from_row, params};
+use hyperverge_control_core::objective::ObjectiveSpec;
+use hyperverge_control_core::report::ScheduleSpec;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use uuid::Uuid;
+
+/// A specification with its table.
+pub trait Spec: Serialize + DeserializeOwned + Clone + PartialEq + Send + Sync + 'static {
+    const TABLE: &'static Table<Definition<Self>>;
+    /// Deletes the row with the id `$2`.
+    const DELETE: &'static str;
+    /// Finds the rows whose specification is like `$2`.
+    const LIKE: &'static str;
+
+    fn name(&self) -> &str;
+    /// The monitors that it names.
+    fn monitors_mut(&mut self) -> &mut Vec<String>;
+}
+
+macro_rules! stored_in {
+    ($spec:ty, $table:literal) => {
+        impl Spec for $spec {
+            const TABLE: &'static Table<Definition<Self>> = &Table {
+                get: concat!("SELECT * FROM ", $table, " WHERE organisation_id = $1 AND id = $2"),
+                lock: concat!(
+                    "SELECT * FROM ",
+                    $table,
+                    " WHERE organisation_id = $1 AND id = $2 FOR UPDATE"
+                ),
+                list: concat!(
+                    "SELECT * FROM ",
+                    $table,
+                    " WHERE organisation_id = $1 AND id > $2 ORDER BY id LIMIT $3"
+                ),
+                newest_first: false,
+                count: concat!(
+                    "SELECT COUNT(*) AS found FROM ",
+                    $table,
+                    " WHERE organisation_id = $1"
+                ),
+                insert: concat!(
+                    "INSERT INTO ",
+                    $table,
+                    " (organisation_id, id, name, spec, revision, created_at, updated_at)
+                    VALUES ($1, $2, $3, $4, $5, $6, $7)"
+                ),
+                update: concat!(
+                    "UPDATE ",
+                    $table,
+                    " SET name = $3, spec = $4, revision = $5, created_at = $6, updated_at = $7
+                    WHERE organisation_id = $1 AND id = $2"
+                ),
+                read,
+            };
+            const DELETE: &'static str =
+                concat!("DELETE FROM ", $table, " WHERE organisation_id = $1 AND id = $2");
+            const LIKE: &'static str = concat!(
+                "SELECT * FROM ",
+                $table,
+                " WHERE organisation_id = $1 AND spec LIKE $2 ORDER BY id"
+            );
+
+            fn name(&self) -> &str {
+                &self.name
+            }
+
+            fn monitors_mut(&mut self) -> &mut Vec<String> {
+                &mut self.monitors
+            }
+        }
+    };
+}
+
+stored_in!(ObjectiveSpec, "objectives");
+stored_in!(ScheduleSpec, "report_schedules");
+
+/// A stored specification.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Definition<S> {
+    pub id: Uuid,
+    pub spec: S,
+    /// Starts at 1. It is also the ETag.
+    pub revision: i64,
+    pub created_at: i64,
+    pub updated_at: i64,
+}
+
+/// The rows that may have this name of a monitor or channel in them, or without a name, all rows.
+pub async fn find<S: Spec>(
+    tx: &mut Tx,
+    organisation: Uuid,
+    name: Option<&str>,
+) -> Result<Vec<Definition<S>>, StoreError> {
+    let pattern = name.map_or("%".to_owned(), super::references::pattern);
+    tx.fetch_all(S::LIKE, params![organisation, pattern]).await?.iter().map(read).collect()
+}
+
+pub async fn delete<S: Spec>(tx: &mut Tx, organisation: Uuid, id: Uuid) -> Result<(), StoreError> {
+    tx.execute(S::DELETE, params![organisation, id]).await.map(drop)
+}
+
+pub(super) fn read<S: Spec>(row: &Row) -> Result<Definition<S>, StoreError> {
+    Ok(from_row!(row => Definition { get: id, revision, created_at, updated_at; json: spec; }))
+}
+
+impl<S: Spec> Record for Definition<S> {
+    fn values(&self) -> Result<Vec<Value>, StoreError> {
+        let spec = json_text("spec", &self.spec)?;
+        Ok(params![
+            self.id,
+            self.spec.name(),
+            spec,
+            self.revision,
+            self.created_at,
+            self.updated_at
+        ])
+    }
+
+    fn revise(&mut self, now: i64) {
+        (self.revision, self.updated_at) = (self.revision + 1, now);
+    }
+
+    fn revision(&self) -> i64 {
+        self.revision
+    }
+
+    fn id(&self) -> Uuid {
+        self.id
+    }
+}

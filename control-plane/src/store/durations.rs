@@ -1,0 +1,95 @@
+//! Reads the durations of checks: one by one for objectives, and as histograms for reports.
+
+use super::segments::unreadable;
+use super::{StoreError, Tx, gather, gathered, rows_text};
+use crate::limits::SUMMARISED_SERIES;
+use crate::params;
+use hyperverge_control_core::latency::Timing;
+use hyperverge_control_core::series::{Histogram, PackedRange, day_of, packed_timings};
+use serde_json::json;
+use std::ops::Range;
+
+/// The scheduled checks of a series that were due within `range` (ms), in order.
+pub async fn timings(
+    tx: &mut Tx,
+    series: i64,
+    range: &Range<i64>,
+) -> Result<Vec<Timing>, StoreError> {
+    const SQL: &str = "SELECT body FROM segments WHERE series = $1 AND day BETWEEN $2 AND $3";
+    let mut found = unpacked(tx, series, range).await?;
+    let [first, last] = [range.start, range.end - 1].map(|at| day_of(at * 1_000));
+    for row in tx.fetch_all(SQL, params![series, first, last]).await? {
+        found.extend(packed_timings(&row.get::<Vec<u8>>("body")?, range).map_err(unreadable)?);
+    }
+    found.sort_by_key(|check| check.due_at);
+    Ok(found)
+}
+
+/// A histogram for each series with its range (ms), in the same order.
+pub async fn histograms(
+    tx: &mut Tx,
+    wanted: &[(i64, Range<i64>)],
+) -> Result<Vec<Histogram>, StoreError> {
+    let with_rows = crate::listed!(tx, "$1", [place bigint, series bigint, from_us bigint, until_us bigint],
+        "SELECT l.place FROM listed l WHERE (SELECT MIN(c.due_us) FROM checks c
+            WHERE c.series = l.series AND c.due_us >= l.from_us) < l.until_us");
+    let mut all = Vec::new();
+    for some in wanted.chunks(SUMMARISED_SERIES) {
+        let listed = rows_text(some.iter().enumerate().map(|(place, (series, range))| {
+            let (from_us, until_us) = (range.start * 1_000, range.end * 1_000);
+            json!({ "place": place, "series": series, "from_us": from_us, "until_us": until_us })
+        }));
+        let mut found = packed(tx, some, &listed).await?;
+        for row in tx.fetch_all(with_rows, params![listed]).await? {
+            let place = row.get::<i64>("place")? as usize;
+            let (series, range) = &some[place];
+            unpacked(tx, *series, range).await?.iter().for_each(|it| found[place].add_check(it));
+        }
+        all.extend(found);
+    }
+    Ok(all)
+}
+
+async fn packed(
+    tx: &mut Tx,
+    wanted: &[(i64, Range<i64>)],
+    listed: &str,
+) -> Result<Vec<Histogram>, StoreError> {
+    // A day needs its segment if the range begins or ends within one of its quarters.
+    let sql = crate::listed!(tx, "$1", [place bigint, series bigint, from_us bigint, until_us bigint],
+        "SELECT l.place, s.day, s.body AS summary,
+            CASE WHEN (s.day = l.from_us / 86400000000 AND l.from_us % 21600000000 > 0)
+                OR (s.day = l.until_us / 86400000000 AND l.until_us % 21600000000 > 0)
+            THEN (SELECT d.body FROM segments d WHERE d.series = s.series AND d.day = s.day) END AS segment
+        FROM listed l CROSS JOIN summaries s WHERE s.series = l.series
+            AND s.day BETWEEN l.from_us / 86400000000 AND (l.until_us - 1) / 86400000000");
+    let rows = tx.fetch_all(sql, params![listed]).await?;
+    let mut ranges =
+        Vec::from_iter(wanted.iter().map(|(_, range)| PackedRange::new(range.clone())));
+    let unpack = move || {
+        for row in rows {
+            let (summary, segment): (Vec<u8>, Option<Vec<u8>>) =
+                (row.get("summary")?, row.get("segment")?);
+            let range = &mut ranges[row.get::<i64>("place")? as usize];
+            range.add_day(row.get("day")?, &summary, segment.as_deref()).map_err(unreadable)?;
+        }
+        Ok(ranges.into_iter().map(|range| range.checks).collect())
+    };
+    let unpacked = tokio::task::spawn_blocking(unpack).await;
+    unpacked.map_err(|error| StoreError::Column { column: "body", source: Box::new(error) })?
+}
+
+async fn unpacked(tx: &mut Tx, series: i64, range: &Range<i64>) -> Result<Vec<Timing>, StoreError> {
+    let sql = gathered!(
+        tx,
+        "due_us, outcome,
+        CASE WHEN COALESCE(resolve_us, connect_us, tls_us, processing_us, transfer_us) IS NULL THEN total_us
+        ELSE COALESCE(resolve_us, 0) + COALESCE(connect_us, 0) + COALESCE(tls_us, 0)
+            + COALESCE(processing_us, 0) + COALESCE(transfer_us, 0) END",
+        bytes [],
+        uuids [],
+        "FROM checks WHERE series = $1 AND due_us >= $2 AND due_us < $3 AND burst_index = 0"
+    );
+    let rows = gather(tx, sql, params![series, range.start * 1_000, range.end * 1_000]).await?;
+    Ok(rows.into_iter().filter_map(|(due, outcome, us)| Timing::new(due, outcome, us)).collect())
+}

@@ -1,0 +1,111 @@
+//! Corrections of uptime by people. They refer to monitors by id.
+
+use super::{Record, Row, StoreError, Table, Tx, Value, json_text, listed_id, rows_text};
+use crate::{from_row, params};
+use hyperverge_control_core::notification::Labels;
+use hyperverge_control_core::uptime::ManualCorrection;
+use serde_json::json;
+use std::ops::Range;
+use uuid::Uuid;
+
+/// A correction, with the selection of its request.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct StoredCorrection {
+    pub correction: ManualCorrection,
+    pub monitors: Vec<String>,
+    pub labels: Labels,
+    pub monitor_count: i64,
+    pub created_by: Uuid,
+    pub created_at: i64,
+}
+
+pub const CORRECTIONS: Table<StoredCorrection> = Table {
+    get: "SELECT * FROM manual_corrections WHERE organisation_id = $1 AND id = $2",
+    lock: "SELECT * FROM manual_corrections WHERE organisation_id = $1 AND id = $2 FOR UPDATE",
+    list: "SELECT * FROM manual_corrections WHERE organisation_id = $1 AND id < $2
+        ORDER BY id DESC LIMIT $3",
+    newest_first: true,
+    count: "SELECT COUNT(*) AS found FROM manual_corrections WHERE organisation_id = $1",
+    insert: "INSERT INTO manual_corrections (organisation_id, id, kind, starts_at, ends_at, reason,
+            monitors, labels, monitor_count, created_by, created_at)
+        VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)",
+    // A correction never changes.
+    update: "",
+    read: |row| {
+        Ok(from_row!(row => StoredCorrection {
+            get: monitor_count, created_by, created_at;
+            json: monitors, labels;
+            .. correction: read(row)?
+        }))
+    },
+};
+
+/// Applies a correction to these monitors.
+pub async fn attach(
+    tx: &mut Tx,
+    organisation: Uuid,
+    correction: &ManualCorrection,
+    monitors: &[Uuid],
+) -> Result<(), StoreError> {
+    let sql = crate::listed!(tx, "$4", [id uuid],
+        "INSERT INTO corrected_monitors (organisation_id, monitor_id, correction_id, ends_at)
+        SELECT $1, l.id, $2, $3 FROM listed l");
+    let monitors = rows_text(monitors.iter().map(|id| json!({ "id": listed_id(*id) })));
+    tx.execute(sql, params![organisation, correction.id, correction.time.end, monitors])
+        .await
+        .map(drop)
+}
+
+pub async fn delete(tx: &mut Tx, organisation: Uuid, id: Uuid) -> Result<(), StoreError> {
+    for sql in [
+        "DELETE FROM manual_corrections WHERE organisation_id = $1 AND id = $2",
+        "DELETE FROM corrected_monitors WHERE organisation_id = $1 AND correction_id = $2",
+    ] {
+        tx.execute(sql, params![organisation, id]).await?;
+    }
+    Ok(())
+}
+
+/// The corrections that touch `range`, in order, once for each of these monitors that has them.
+pub(super) async fn of_monitors(
+    tx: &mut Tx,
+    organisation: Uuid,
+    monitors: Vec<Uuid>,
+    range: &Range<i64>,
+) -> Result<Vec<(Uuid, ManualCorrection)>, StoreError> {
+    let sql = crate::among!(tx, "SELECT m.monitor_id, c.id, c.kind, c.starts_at, c.ends_at, c.reason
+        FROM corrected_monitors m CROSS JOIN manual_corrections c
+        WHERE m.organisation_id = $1 AND c.organisation_id = $1 AND c.id = m.correction_id
+            AND c.ends_at > $2 AND c.starts_at < $3 AND m.monitor_id ", uuids "$4",
+        " ORDER BY c.starts_at, c.id");
+    let rows = tx.fetch_all(sql, params![organisation, range.start, range.end, monitors]).await?;
+    rows.iter().map(|row| Ok((row.get("monitor_id")?, read(row)?))).collect()
+}
+
+fn read(row: &Row) -> Result<ManualCorrection, StoreError> {
+    let time = row.get("starts_at")?..row.get("ends_at")?;
+    Ok(from_row!(row => ManualCorrection { get: id, reason; word: kind; .. time: time }))
+}
+
+impl Record for StoredCorrection {
+    fn id(&self) -> Uuid {
+        self.correction.id
+    }
+
+    fn revision(&self) -> i64 {
+        1
+    }
+
+    fn revise(&mut self, _: i64) {}
+
+    fn values(&self) -> Result<Vec<Value>, StoreError> {
+        let ManualCorrection { id, kind, time, reason } = &self.correction;
+        let mut values = params![id, kind.as_str(), time.start, time.end, reason];
+        values.extend(params![
+            json_text("monitors", &self.monitors)?,
+            json_text("labels", &self.labels)?
+        ]);
+        values.extend(params![self.monitor_count, self.created_by, self.created_at]);
+        Ok(values)
+    }
+}

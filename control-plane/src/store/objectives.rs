@@ -1,0 +1,95 @@
+//! The calculated states of objectives. `definitions.rs` has the objectives themselves.
+
+use super::definitions::{self, Definition};
+use super::incidents::Incident;
+use super::{StoreError, Tx, json_text};
+use crate::limits::OBJECTIVE_STATE_MS;
+use crate::params;
+use hyperverge_api_types::ObjectiveState;
+use hyperverge_control_core::objective::ObjectiveSpec;
+use hyperverge_control_core::subject::SubjectKind;
+use std::collections::BTreeMap;
+use uuid::Uuid;
+
+pub type StoredObjective = Definition<ObjectiveSpec>;
+
+/// The organisations that have an objective, or an open incident of a deleted one.
+pub async fn organisations(tx: &mut Tx) -> Result<Vec<Uuid>, StoreError> {
+    const SQL: &str = "SELECT organisation_id FROM objectives
+        UNION SELECT organisation_id FROM incidents
+            WHERE resolved_at IS NULL AND subject_kind <> 'monitor' AND subject_kind = 'objective'";
+    tx.fetch_all(SQL, params![]).await?.iter().map(|row| row.get("organisation_id")).collect()
+}
+
+/// The states of these objectives that are fresh, and belong to their present revisions.
+pub async fn states(
+    tx: &mut Tx,
+    organisation: Uuid,
+    objectives: &[StoredObjective],
+    now: i64,
+) -> Result<BTreeMap<Uuid, ObjectiveState>, StoreError> {
+    let sql = crate::among!(tx, "SELECT o.id, s.state FROM objectives o JOIN objective_states s
+            ON s.organisation_id = o.organisation_id AND s.objective_id = o.id AND s.revision = o.revision
+        WHERE o.organisation_id = $1 AND s.calculated_at > $2 AND o.id ", uuids "$3", "");
+    let ids = Vec::from_iter(objectives.iter().map(|it| it.id));
+    let rows = tx.fetch_all(sql, params![organisation, now - OBJECTIVE_STATE_MS, ids]).await?;
+    rows.iter().map(|row| Ok((row.get("id")?, row.json("state")?))).collect()
+}
+
+pub async fn save_state(
+    tx: &mut Tx,
+    organisation: Uuid,
+    objective: &StoredObjective,
+    state: &ObjectiveState,
+) -> Result<(), StoreError> {
+    const SQL: &str = "INSERT INTO objective_states
+            (organisation_id, objective_id, revision, calculated_at, state) VALUES ($1, $2, $3, $4, $5)
+        ON CONFLICT (organisation_id, objective_id) DO UPDATE SET revision = excluded.revision,
+            calculated_at = excluded.calculated_at, state = excluded.state";
+    let (at, state) = (state.at.0, json_text("state", state)?);
+    tx.execute(SQL, params![organisation, objective.id, objective.revision, at, state])
+        .await
+        .map(drop)
+}
+
+/// The objectives that some of these incidents are about, by subject.
+pub async fn of_incidents(
+    tx: &mut Tx,
+    organisation: Uuid,
+    incidents: &BTreeMap<Uuid, Incident>,
+) -> Result<BTreeMap<String, ObjectiveSpec>, StoreError> {
+    let about_one = incidents.values().filter(|it| it.subject_kind == SubjectKind::Objective);
+    let ids: Vec<Uuid> = about_one.filter_map(|it| it.subject_id.parse().ok()).collect();
+    if ids.is_empty() {
+        return Ok(BTreeMap::new());
+    }
+    let sql = crate::among!(tx, "SELECT * FROM objectives WHERE organisation_id = $1 AND id ", uuids "$2", "");
+    let rows = tx.fetch_all(sql, params![organisation, ids]).await?;
+    rows.iter().map(|row| definitions::read(row).map(|it| (it.id.to_string(), it.spec))).collect()
+}
+
+/// Gives the objective's present name to its open incident.
+pub async fn rename_incident(
+    tx: &mut Tx,
+    organisation: Uuid,
+    objective: &StoredObjective,
+) -> Result<(), StoreError> {
+    const SQL: &str = "UPDATE incidents SET subject_name = $3,
+            summary = CASE WHEN summary LIKE subject_name || ' was %'
+                THEN $3 || SUBSTR(summary, LENGTH(subject_name) + 1) ELSE summary END
+        WHERE organisation_id = $1 AND subject_kind = 'objective' AND subject_id = $2 AND resolved_at IS NULL";
+    let values = params![organisation, objective.id.to_string(), &objective.spec.name];
+    tx.execute(SQL, values).await.map(drop)
+}
+
+/// The names of up to `limit` objectives that notify this channel.
+pub async fn naming_channel(
+    tx: &mut Tx,
+    organisation: Uuid,
+    channel: &str,
+    limit: usize,
+) -> Result<Vec<String>, StoreError> {
+    let found: Vec<StoredObjective> = definitions::find(tx, organisation, Some(channel)).await?;
+    let naming = found.into_iter().filter(|it| it.spec.notify.iter().any(|name| name == channel));
+    Ok(naming.map(|it| it.spec.name).take(limit).collect())
+}

@@ -1,0 +1,102 @@
+//! Reads the past of monitors for history, status pages, objectives and reports.
+
+use super::{StoreError, Tx, manual_corrections, monitor_names, specs, suppressions, uptime};
+use crate::limits::IDENTITIES_READ;
+use crate::{from_row, params};
+use hyperverge_control_core::selection::KnownMonitor;
+use hyperverge_control_core::uptime::{MonitorPast, OutageIncident, Timeline};
+use hyperverge_protocol::monitor::MonitorSpec;
+use std::collections::BTreeMap;
+use std::ops::Range;
+use uuid::Uuid;
+
+/// The past of these monitors within `range`. One that has none may be missing.
+pub async fn read(
+    tx: &mut Tx,
+    organisation: Uuid,
+    ids: &[Uuid],
+    range: &Range<i64>,
+) -> Result<BTreeMap<Uuid, MonitorPast>, StoreError> {
+    let mut pasts: BTreeMap<Uuid, MonitorPast> = BTreeMap::new();
+    for (id, changes) in uptime::changes(tx, organisation, ids.to_vec(), range).await? {
+        pasts.entry(id).or_default().record = Timeline::of(&changes);
+    }
+    for (id, times) in suppressions::maintenance(tx, organisation, ids.to_vec(), range).await? {
+        pasts.entry(id).or_default().maintenance = times;
+    }
+    for (id, one) in manual_corrections::of_monitors(tx, organisation, ids.to_vec(), range).await? {
+        pasts.entry(id).or_default().corrections.push(one);
+    }
+    Ok(pasts)
+}
+
+/// Every monitor that has existed at `since` or later, with its names and labels from then on.
+pub async fn known(
+    tx: &mut Tx,
+    organisation: Uuid,
+    since: i64,
+) -> Result<Vec<KnownMonitor>, StoreError> {
+    const SQL: &str = "SELECT monitor_id, created_at AS deleted_at FROM monitor_revisions
+            WHERE organisation_id = $1 AND deleted AND created_at >= $2
+        UNION ALL SELECT id, NULL FROM monitors WHERE organisation_id = $1";
+    let mut known = Vec::new();
+    for row in tx.fetch_all(SQL, params![organisation, since]).await? {
+        let (id, deleted_at) = (row.get("monitor_id")?, row.get("deleted_at")?);
+        known.push(KnownMonitor { id, deleted_at, identities: Vec::new() });
+    }
+    for some in known.chunks_mut(IDENTITIES_READ) {
+        let ids = some.iter().map(|it| it.id).collect();
+        let mut found =
+            monitor_names::identities(tx, organisation, ids, &(since..i64::MAX)).await?;
+        some.iter_mut().for_each(|it| it.identities = found.remove(&it.id).unwrap_or_default());
+    }
+    Ok(known)
+}
+
+/// The specifications that these monitors had just before `until`.
+pub async fn specs_before(
+    tx: &mut Tx,
+    organisation: Uuid,
+    ids: &[Uuid],
+    until: i64,
+) -> Result<BTreeMap<Uuid, MonitorSpec>, StoreError> {
+    let sql = crate::among!(tx, "SELECT r.monitor_id, r.open_spec FROM (
+            SELECT monitor_id, MAX(revision) AS revision FROM monitor_revisions
+            WHERE organisation_id = $1 AND created_at < $2 AND monitor_id ", uuids "$3",
+        " GROUP BY monitor_id) n CROSS JOIN monitor_revisions r
+        WHERE r.organisation_id = $1 AND r.monitor_id = n.monitor_id AND r.revision = n.revision");
+    let rows = tx.fetch_all(sql, params![organisation, until, ids.to_vec()]).await?;
+    let readable = rows.iter().filter_map(|row| Some((row, specs::read(row).ok()?)));
+    readable.map(|(row, spec)| Ok((row.get("monitor_id")?, spec))).collect()
+}
+
+/// The incidents that touch `range` and in which these monitors were down, the oldest first.
+pub async fn outage_incidents(
+    tx: &mut Tx,
+    organisation: Uuid,
+    ids: &[Uuid],
+    range: &Range<i64>,
+) -> Result<BTreeMap<Uuid, Vec<OutageIncident>>, StoreError> {
+    // `+ 0` keeps SQLite from reading all incidents of the organisation by their starts.
+    let sql = crate::among!(tx, "SELECT i.id, i.subject_id, i.started_at, i.acknowledged_at, i.cause,
+            COALESCE(i.recovered_at, i.resolved_at) AS ended_at,
+            (i.paged OR i.group_id IS NOT NULL) AS is_notified,
+            ((i.resolved_at IS NULL AND i.verdict = 'down') OR EXISTS (SELECT 1 FROM page_intents p
+                WHERE p.organisation_id = $1 AND p.incident_id = i.id AND p.settled_at IS NULL
+                    AND p.kind = 'opened' AND NOT p.quiet)) AS is_open
+        FROM incidents i WHERE i.organisation_id = $1 AND i.subject_kind = 'monitor'
+            AND i.started_at + 0 < $3 AND COALESCE(i.resolved_at, $2) >= $2
+            AND EXISTS (SELECT 1 FROM incident_events e
+                WHERE e.organisation_id = $1 AND e.incident_id = i.id AND e.verdict = 'down')
+            AND i.subject_id ", texts "$4", " ORDER BY i.subject_id, i.id");
+    let subjects = Vec::from_iter(ids.iter().map(Uuid::to_string));
+    let mut found: BTreeMap<Uuid, Vec<OutageIncident>> = BTreeMap::new();
+    for row in &tx.fetch_all(sql, params![organisation, range.start, range.end, subjects]).await? {
+        let time = row.get("started_at")?..row.get::<Option<i64>>("ended_at")?.unwrap_or(i64::MAX);
+        found.entry(row.word("subject_id")?).or_default().push(from_row!(row => OutageIncident {
+            get: id, acknowledged_at, cause, is_notified, is_open;
+            .. time: time
+        }));
+    }
+    Ok(found)
+}

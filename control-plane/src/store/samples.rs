@@ -1,0 +1,74 @@
+//! Samples of an organisation's monitors, where reading all of them would take too long.
+
+use super::{StoreError, Tx, monitors};
+use crate::limits::{SAMPLED_FAILURES, SAMPLED_MONITORS, SAMPLED_OF_AGENT, UNSAMPLED_MONITORS};
+use crate::params;
+use uuid::Uuid;
+
+/// How long a confirmation is recent, ms.
+const RECENT_MS: i64 = 60_000;
+
+/// Monitors that are spread evenly over an organisation.
+#[derive(Debug, Clone)]
+pub struct Sample {
+    pub ids: Vec<Uuid>,
+    /// How many monitors each stands for. With 1, the sample has all of them.
+    pub weight: u32,
+}
+
+/// All monitors of a small organisation. Of a large one, each second has another sample.
+pub async fn draw(tx: &mut Tx, organisation_id: Uuid, now: i64) -> Result<Sample, StoreError> {
+    let count = monitors::count(tx, organisation_id).await?;
+    let weight = if count > UNSAMPLED_MONITORS { count / SAMPLED_MONITORS } else { 1 };
+    let ids = one_in(tx, organisation_id, weight, now / 1_000 % (count + 1)).await?;
+    Ok(Sample { ids, weight: u32::try_from(weight).unwrap_or(u32::MAX) })
+}
+
+/// All monitors.
+pub async fn all(tx: &mut Tx, organisation_id: Uuid) -> Result<Vec<Uuid>, StoreError> {
+    one_in(tx, organisation_id, 1, 0).await
+}
+
+async fn one_in(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    weight: i64,
+    shift: i64,
+) -> Result<Vec<Uuid>, StoreError> {
+    // Steps of the golden ratio follow no pattern that generated monitors may have.
+    const SQL: &str = "SELECT id FROM (SELECT id, ROW_NUMBER() OVER (ORDER BY id) AS place
+            FROM monitors WHERE organisation_id = $1) AS numbered
+        WHERE (place + $3) * 2654435761 % 4294967296 < 4294967296 / $2";
+    tx.fetch_as(SQL, params![organisation_id, weight, shift], |row| row.get("id")).await
+}
+
+/// Monitors that show a faulty agent sooner than a sample: some of each agent, and the newest
+/// failures.
+pub async fn witnesses(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    now: i64,
+) -> Result<Vec<Uuid>, StoreError> {
+    const OF_AGENTS: &str = "WITH RECURSIVE firsts (agent_id, monitor_id, place) AS (
+            SELECT id, $2, 0 FROM agents WHERE organisation_id = $1 AND state = 'enrolled'
+            UNION ALL SELECT f.agent_id, (SELECT a.monitor_id FROM assignments a
+                    WHERE a.organisation_id = $1 AND a.agent_id = f.agent_id
+                        AND a.ended_at IS NULL AND a.monitor_id > f.monitor_id
+                    ORDER BY a.monitor_id LIMIT 1), f.place + 1
+                FROM firsts f WHERE f.monitor_id IS NOT NULL AND f.place < $3)
+        SELECT DISTINCT monitor_id FROM firsts WHERE monitor_id > $2";
+    const CONFIRMED: &str = "SELECT monitor_id FROM bursts
+        WHERE organisation_id = $1 AND asked_at >= $2 ORDER BY asked_at DESC LIMIT $3";
+    const OPENED: &str = "SELECT subject_id FROM incidents
+        WHERE organisation_id = $1 AND subject_kind || '' = 'monitor' AND resolved_at IS NULL
+        ORDER BY id DESC LIMIT $2";
+    let values = params![organisation_id, SAMPLED_FAILURES];
+    let mut ids: Vec<Uuid> = tx.fetch_as(OPENED, values, |row| row.word("subject_id")).await?;
+    for (sql, values) in [
+        (OF_AGENTS, params![organisation_id, Uuid::nil(), SAMPLED_OF_AGENT]),
+        (CONFIRMED, params![organisation_id, now - RECENT_MS, SAMPLED_FAILURES]),
+    ] {
+        ids.extend(tx.fetch_as(sql, values, |row| row.get::<Uuid>("monitor_id")).await?);
+    }
+    Ok(ids)
+}

@@ -1,0 +1,72 @@
+//! The times in which monitors were slower than a limit, by UTC day.
+
+use super::{StoreError, Tx, json_text};
+use crate::{from_row, params};
+use hyperverge_control_core::uptime::Timeline;
+use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
+use uuid::Uuid;
+
+/// A monitor, and the limit of an objective.
+#[derive(Debug, Clone, Copy)]
+pub struct SlowKey {
+    pub organisation: Uuid,
+    pub monitor: Uuid,
+    pub limit_ms: i64,
+}
+
+/// The slow times of one day.
+#[derive(Debug, Clone)]
+pub struct SlowDay {
+    pub day: i64,
+    /// How many checks were stored when it was calculated.
+    pub checks: i64,
+    pub timeline: Timeline,
+}
+
+/// Those of these days that are stored.
+pub async fn read(
+    tx: &mut Tx,
+    key: SlowKey,
+    days: &RangeInclusive<i64>,
+) -> Result<BTreeMap<i64, SlowDay>, StoreError> {
+    const SQL: &str = "SELECT day, checks, timeline FROM slow_days
+        WHERE organisation_id = $1 AND monitor_id = $2 AND limit_ms = $3 AND day BETWEEN $4 AND $5";
+    let values = params![key.organisation, key.monitor, key.limit_ms, *days.start(), *days.end()];
+    let rows = tx.fetch_all(SQL, values).await?;
+    rows.iter()
+        .map(|row| {
+            Ok((row.get("day")?, from_row!(row => SlowDay { get: day, checks; json: timeline; })))
+        })
+        .collect()
+}
+
+/// How many checks of the monitor are stored for each of these days, packed or not.
+pub async fn check_counts(
+    tx: &mut Tx,
+    key: SlowKey,
+    days: &RangeInclusive<i64>,
+) -> Result<BTreeMap<i64, i64>, StoreError> {
+    const SQL: &str = "SELECT day, CAST(SUM(checks) AS BIGINT) AS checks FROM (
+            SELECT d.day, d.checks FROM series s CROSS JOIN segments d
+            WHERE s.organisation_id = $1 AND s.monitor_id = $2 AND d.series = s.id
+                AND d.day BETWEEN $3 AND $4
+            UNION ALL SELECT c.due_us / 86400000000, 1 FROM series s CROSS JOIN checks c
+            WHERE s.organisation_id = $1 AND s.monitor_id = $2 AND c.series = s.id
+                AND c.due_us >= $3 * 86400000000 AND c.due_us < ($4 + 1) * 86400000000
+        ) AS counted GROUP BY day";
+    let values = params![key.organisation, key.monitor, *days.start(), *days.end()];
+    let rows = tx.fetch_all(SQL, values).await?;
+    rows.iter().map(|row| Ok((row.get("day")?, row.get("checks")?))).collect()
+}
+
+pub async fn put(tx: &mut Tx, key: SlowKey, day: &SlowDay) -> Result<(), StoreError> {
+    const SQL: &str =
+        "INSERT INTO slow_days (organisation_id, monitor_id, limit_ms, day, checks, timeline)
+        VALUES ($1, $2, $3, $4, $5, $6) ON CONFLICT (organisation_id, monitor_id, limit_ms, day)
+        DO UPDATE SET checks = excluded.checks, timeline = excluded.timeline";
+    let timeline = json_text("timeline", &day.timeline)?;
+    let values =
+        params![key.organisation, key.monitor, key.limit_ms, day.day, day.checks, timeline];
+    tx.execute(SQL, values).await.map(drop)
+}

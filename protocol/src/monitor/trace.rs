@@ -1,0 +1,61 @@
+//! `trace` and `trace_url`: checks that join the traces of their target.
+
+use super::{Kind, MonitorSpec, Problems};
+use crate::limits::TARGET_BYTES;
+use crate::trace_context::TRACEPARENT;
+use serde::Deserialize;
+
+/// The placeholder of `trace_url`, also as a browser's address bar shows it.
+const PLACEHOLDERS: [&str; 3] = ["{trace_id}", "%7Btrace_id%7D", "%7btrace_id%7d"];
+
+/// Fills a monitor's `trace_url`.
+pub fn trace_link(template: &str, trace_id: &str) -> String {
+    PLACEHOLDERS.iter().fold(template.to_owned(), |link, form| link.replace(form, trace_id))
+}
+
+/// Whether a specification's JSON has `trace: true`. Agents learn that beside the specification,
+/// where older ones ignore it and go on checking.
+pub fn sends_traceparent(json: &str) -> bool {
+    #[derive(Deserialize)]
+    struct Traced {
+        trace: bool,
+    }
+    json.contains("\"trace\"") && serde_json::from_str(json).is_ok_and(|it: Traced| it.trace)
+}
+
+pub(super) fn check(spec: &MonitorSpec, found: &mut Problems) {
+    if let Some(template) = &spec.trace_url {
+        check_template(template, found);
+    }
+    if !spec.trace {
+        return;
+    }
+    found.unless(
+        matches!(spec.kind, Kind::Http | Kind::Flow | Kind::Grpc | Kind::Websocket),
+        "trace",
+        "must be false unless kind is http, flow, grpc or websocket",
+    );
+    let steps = spec.flow.steps.iter().map(|step| &step.headers);
+    let headers = steps.chain([&spec.http.headers, &spec.websocket.headers, &spec.grpc.metadata]);
+    found.unless(
+        !headers.flatten().any(|(name, _)| name.eq_ignore_ascii_case(TRACEPARENT)),
+        "trace",
+        "must be false if the monitor sets its own traceparent header",
+    );
+}
+
+fn check_template(template: &str, found: &mut Problems) {
+    let link = trace_link(template, "0");
+    let url = url::Url::parse(&link).ok().filter(|url| matches!(url.scheme(), "http" | "https"));
+    let fits = template.len() <= TARGET_BYTES && !template.contains(char::is_control);
+    found.unless(
+        fits && url.is_some() && link != template && !link.contains("{0}"),
+        "trace_url",
+        "must be a link with {trace_id} in single braces, such as https://jaeger.example.com/trace/{trace_id}",
+    );
+    found.unless(
+        url.is_none_or(|url| url.password().is_none()),
+        "trace_url",
+        "must not contain a password, because viewers see it",
+    );
+}

@@ -1,0 +1,73 @@
+"""rotel, an independent OTLP collector. It passes the spans that it accepts on to the test."""
+
+import gzip
+import sysconfig
+from collections.abc import Mapping
+from dataclasses import dataclass
+from pathlib import Path
+
+from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import (
+    ExportTraceServiceRequest,
+)
+from timeline.clock import wait_for
+from timeline.programs import free_address
+from timeline.servers import Servers
+
+from .bed import DEADLINE, Bed
+from .servers import listens
+
+ROTEL = Path(sysconfig.get_path("platlib")) / "rotel" / "rotel-agent"
+
+
+@dataclass(frozen=True)
+class Span:
+    service: str
+    name: str
+    trace: str
+    id: str
+    parent: str
+    is_error: bool
+    attributes: Mapping[str, str | int]
+
+
+class Collector:
+    def __init__(self, bed: Bed) -> None:
+        self.spans: list[Span] = []
+        self.bodies: list[bytes] = []
+        address = free_address(bed.host)
+        self.url = f"http://{address}"
+        options = {
+            "otlp-http-endpoint": address,
+            "otlp-grpc-endpoint": f"{bed.host}:0",
+            "exporter": "otlp",
+            "otlp-exporter-endpoint": f"http://{Servers().listen(bed.host, self.receive)}",
+            "otlp-exporter-protocol": "http",
+            "otlp-exporter-compression": "gzip",
+        }
+        bed.spawn([ROTEL, "start", *(f"--{name}={value}" for name, value in options.items())], bed.folder / "rotel.log")
+        wait_for("rotel", lambda: listens(address), DEADLINE)
+
+    async def receive(self, _headers: Mapping[str, str], body: bytes) -> int:
+        body = gzip.decompress(body)
+        self.bodies.append(body)
+        for group in ExportTraceServiceRequest.FromString(body).resource_spans:
+            service = next(one.value.string_value for one in group.resource.attributes if one.key == "service.name")
+            for span in (span for scope in group.scope_spans for span in scope.spans):
+                ids = span.trace_id.hex(), span.span_id.hex(), span.parent_span_id.hex()
+                attributes = {one.key: one.value.string_value or one.value.int_value for one in span.attributes}
+                is_error = span.status.code == span.status.STATUS_CODE_ERROR
+                self.spans.append(Span(service, span.name, *ids, is_error, attributes))
+        return 200
+
+    def find(self, **fields: object) -> Span:
+        """Waits for the first span with these fields."""
+
+        def matches() -> list[Span]:
+            return [span for span in self.spans if all(getattr(span, name) == fields[name] for name in fields)]
+
+        wait_for(f"a span with {fields}", matches, DEADLINE)
+        return matches()[0]
+
+    def ancestry(self, span: Span) -> list[Span]:
+        """The way from the root of its trace to `span`."""
+        return [*self.ancestry(self.find(trace=span.trace, id=span.parent)), span] if span.parent else [span]

@@ -1,0 +1,19 @@
+"""Objectives, reports and corrections in the console."""
+
+from timeline.programs import free_address
+
+from .bed import Bed
+from .browser import Browser
+
+
+class ReportPages(Bed):
+    def test_an_added_outage_reaches_objective_and_report(self):
+        # No mail server listens, so the mail of a report fails.
+        self.open({"mail.smtp_url": f"smtp://{free_address(self.host)}"})
+        browser = Browser(self, "reports.mjs")
+        self.join(self.token("eu-west"))
+        monitor = self.monitor("shop-origin", title="Shop <b>EU</b>", interval="4s", timeout="4s")
+        self.monitor("paused", enabled=False)
+        self.api.create("objectives", {"name": "archive", "monitors": ["paused"], "target": 99})
+        self.flows(monitor, 10, "the first result")
+        browser.expect({"monitor": monitor, "target": self.target})

@@ -1,0 +1,1 @@
+"""Large installations: a storm of failures, bulk changes, and the move to PostgreSQL."""

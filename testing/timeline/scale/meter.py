@@ -1,0 +1,67 @@
+"""Measures the phases of a storm: CPU time, memory, and how long a person waits for answers."""
+
+import time
+from collections import defaultdict
+from collections.abc import Callable
+from dataclasses import dataclass
+from functools import partial
+from statistics import median
+
+from ..clock import sleep
+from ..installation import Installation
+from .site import Replica, cpu_seconds, peak_megabytes, seconds_of
+
+READS = ("incidents?state=unresolved", "groups?state=open", "monitors?state=down")
+# The console asks for changes of the board this often.
+ASK_EVERY = 2
+
+
+@dataclass(frozen=True)
+class Phase:
+    seconds: float
+    cores: float
+    slowest: float
+
+
+@dataclass
+class Meter:
+    site: Installation
+    postgres: str | None
+    replicas: list[Replica]
+    notifications: list[bytes]
+    board: str = "board"
+
+    def megabytes(self) -> list[int]:
+        return [peak_megabytes(one.program) for one in self.replicas]
+
+    def cpu_seconds(self) -> list[float]:
+        """Of each replica, and last of PostgreSQL."""
+        own = [one.program.cpu_seconds() for one in self.replicas]
+        return [*own, cpu_seconds(self.site, self.postgres) - own[0]]
+
+    def follow_board(self) -> None:
+        self.board = f"board?since={self.site.api.call('GET', self.board)['next']}"
+
+    def ask(self) -> dict[str, float]:
+        call, edit = self.site.api.call, {"labels": {"at": str(int(time.time()))}}
+        requests: dict[str, Callable[[], object]] = {"whole board" if self.board == "board" else "board": self.follow_board}
+        requests |= {path.partition("?")[0]: partial(call, "GET", path) for path in READS}
+        requests["edit"] = partial(call, "PATCH", "monitors/idle", edit)
+        return {name: seconds_of(request) for name, request in requests.items()}
+
+    def phase(self, name: str, seconds: float, asks: bool = True, until: Callable[[], bool] = bool, pause: float = 0.5) -> Phase:
+        """With `asks`, a person opens the console and stays."""
+        before, began, self.board = self.cpu_seconds(), time.monotonic(), "board"
+        waits: dict[str, list[float]] = defaultdict(list)
+        while time.monotonic() - began < seconds and not until():
+            for request, waited in (self.ask() if asks else {}).items():
+                waits[request].append(waited)
+            sleep(ASK_EVERY if asks else pause)
+        self.site.require_alive()
+        took = time.monotonic() - began
+        cores = [(after - one) / took for one, after in zip(before, self.cpu_seconds(), strict=True)]
+        used = f"{sum(cores):.1%} of a core ({' + '.join(f'{one:.1%}' for one in cores)}), {self.megabytes()} MB"
+        print(f"{name}: {took:.0f} s, {used}, {len(self.notifications)} notifications", flush=True)
+        if waits:
+            print("  median/slowest s:", ", ".join(f"{it} {median(s):.2f}/{max(s):.2f}" for it, s in waits.items()), flush=True)
+        return Phase(took, sum(cores), max(map(max, waits.values()), default=0))

@@ -1,0 +1,84 @@
+"""A PostgreSQL primary with a synchronous standby, on loopback. The two change places at each failover."""
+
+import os
+import shutil
+import signal
+import subprocess
+import tempfile
+from collections.abc import Iterator
+from contextlib import closing, contextmanager
+from pathlib import Path
+
+from ..clock import Broken, wait_for
+from ..limits import START_DEADLINE, STOP_DEADLINE
+from ..programs import free_address
+from .site import query
+
+WITH_POSTGRES = Path(__file__).parents[3] / "scripts" / "with-postgres"
+# A promoted server also waits for a standby, so every commit is on two servers. Only processes crash, which needs no fsync.
+SETTINGS = ("synchronous_standby_names=*", "wal_keep_size=256MB", "fsync=off", "max_connections=300")
+
+
+def url_of(*addresses: str) -> str:
+    return f"postgres://postgres@{','.join(addresses)}/postgres"
+
+
+class PostgresPair:
+    def __init__(self, folder: Path) -> None:
+        self.folder = folder
+        self.programs = Path(subprocess.check_output([WITH_POSTGRES, "--find"], text=True).strip())
+        # PostgreSQL refuses to run as root.
+        self.user = "postgres" if os.getuid() == 0 else None
+        self.primary, self.standby = free_address("127.0.0.1"), free_address("127.0.0.2")
+        self.url = f"{url_of(self.primary, self.standby)}?target_session_attrs=read-write"
+        self.servers: dict[str, subprocess.Popen[bytes]] = {}
+
+    def open(self) -> None:
+        if self.user:
+            shutil.chown(self.folder, self.user)
+        self.create(self.primary, "initdb", "--username=postgres", "--auth=trust", "--encoding=UTF8", "--locale=C")
+        self.add_standby()
+
+    def close(self) -> None:
+        for address in list(self.servers):
+            self.crash(address)
+
+    def fail_over(self) -> None:
+        self.crash(self.primary)
+        self.primary, self.standby = self.standby, self.primary
+        if query(url_of(self.primary), "SELECT pg_promote()") != "t":
+            raise Broken("the standby was not promoted")
+        shutil.rmtree(self.folder / self.standby)
+        self.add_standby()
+
+    def crash(self, address: str) -> None:
+        """SIGQUIT ends the server and its children at once, without a checkpoint."""
+        server = self.servers.pop(address)
+        server.send_signal(signal.SIGQUIT)
+        server.wait(STOP_DEADLINE)
+
+    def add_standby(self) -> None:
+        source, state = url_of(self.primary), "SELECT sync_state FROM pg_stat_replication"
+        self.create(self.standby, "pg_basebackup", "--write-recovery-conf", "--checkpoint=fast", "--dbname", source)
+        wait_for("a synchronous standby", lambda: query(source, state) == "sync", START_DEADLINE)
+
+    def create(self, address: str, program: str, *options: str) -> None:
+        """Lets the program fill a data folder, and starts a server on it."""
+        if self.spawn(program, *options, "--no-sync", "-D", address).wait(START_DEADLINE) != 0:
+            raise Broken(f"{program} failed: {(self.folder / 'log').read_text()[-1_000:]}")
+        host, _, port = address.partition(":")
+        place = ("-h", host, "-p", port)
+        self.servers[address] = self.spawn("postgres", "-D", address, *place, "-k", "", *(f"--{one}" for one in SETTINGS))
+        wait_for("PostgreSQL", lambda: self.spawn("pg_isready", *place).wait() == 0, START_DEADLINE)
+
+    def spawn(self, program: str, *arguments: str) -> "subprocess.Popen[bytes]":
+        with (self.folder / "log").open("ab") as log:
+            command = [str(self.programs / program), *arguments]
+            return subprocess.Popen(command, stdout=log, stderr=log, cwd=self.folder, user=self.user, env={})
+
+
+@contextmanager
+def postgres_pair() -> Iterator[PostgresPair]:
+    with tempfile.TemporaryDirectory(prefix="hyperverge-pair-") as folder, closing(PostgresPair(Path(folder))) as pair:
+        pair.open()
+        yield pair
