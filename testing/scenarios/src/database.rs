@@ -24,9 +24,18 @@ pub async fn raise_lanes(path: &Path, by: i64) -> Result<()> {
 
 /// Ends every lease, so that the next control plane works at once and does not wait for one that was killed.
 pub async fn end_leases(path: &Path) -> Result<()> {
+    execute(path, "UPDATE leases SET held_until = 0").await
+}
+
+/// Marks every agent as lost. A control plane with only the role `api` never does that.
+pub async fn lose_agents(path: &Path) -> Result<()> {
+    execute(path, "UPDATE agents SET lost_at = last_heartbeat_at WHERE lost_at IS NULL").await
+}
+
+async fn execute(path: &Path, sql: &'static str) -> Result<()> {
     let options = SqliteConnectOptions::new().filename(path).busy_timeout(BUSY_TIMEOUT);
     let mut database = sqlx::SqliteConnection::connect_with(&options).await?;
-    sqlx::query("UPDATE leases SET held_until = 0").execute(&mut database).await?;
+    sqlx::query(sql).execute(&mut database).await?;
     Ok(database.close().await?)
 }
 

@@ -8,6 +8,7 @@
 //! no notifications, and no agent runs.
 
 use anyhow::{Context, Result, bail};
+use hyperverge_e2e::database::lose_agents;
 use hyperverge_e2e::installation::{self, API_ONLY};
 use hyperverge_e2e::{OWNER, python_tool, say};
 use std::env::var;
@@ -33,6 +34,8 @@ async fn every_answer_to_generated_data_is_documented() -> Result<()> {
     bed.control_plane.set_roles(Some(API_ONLY));
     // The hooks send wrong passwords as another client, so that the test can always sign in again.
     bed.control_plane.set_variable("HYPERVERGE_SERVER__TRUSTED_PROXIES", "127.0.0.1");
+    // Otherwise a request for a check waits for the stored agents, which do not run.
+    lose_agents(&bed.control_plane.database()).await?;
     bed.control_plane.start().await?;
 
     let folder = tempfile::tempdir()?;
