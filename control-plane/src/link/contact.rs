@@ -4,10 +4,10 @@
 //! refuses new ones, which makes agents of every version try their next address.
 
 use crate::clock;
-use crate::limits::GATEWAY_CUT_OFF;
-use crate::store::Dialect;
+use crate::limits::{GATEWAY_CUT_OFF, GATEWAY_POLL};
+use crate::store::{Dialect, Store, leases};
 use std::sync::{Mutex, PoisonError};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 /// When the database last took a write of this gateway.
 #[derive(Debug)]
@@ -26,8 +26,24 @@ impl Contact {
         *self.last.lock().unwrap_or_else(PoisonError::into_inner) = clock::monotonic();
     }
 
+    /// Tests the database whenever no write has succeeded for a while. In a large outage, results
+    /// and heartbeats can wait for locks, and they would wait at every other gateway too.
+    pub(super) async fn probe(&self, store: &Store) {
+        loop {
+            tokio::time::sleep(GATEWAY_POLL).await;
+            let is_due = self.has_replicas && self.age() > GATEWAY_CUT_OFF / 3;
+            if is_due && leases::probe(store).await.is_ok() {
+                self.note();
+            }
+        }
+    }
+
+    fn age(&self) -> Duration {
+        self.last.lock().unwrap_or_else(PoisonError::into_inner).elapsed()
+    }
+
     pub(super) fn is_lost(&self) -> bool {
-        self.last.lock().unwrap_or_else(PoisonError::into_inner).elapsed() > GATEWAY_CUT_OFF
+        self.age() > GATEWAY_CUT_OFF
     }
 
     /// With SQLite there is no other gateway, so agents stay.

@@ -163,6 +163,7 @@ impl Gateway {
             () = stop.cancelled() => {}
             () = gateway.accept(&sessions, &stop) => {}
             () = gateway.accept_websockets(upgrades, &sessions, &stop) => {}
+            () = gateway.contact.probe(&gateway.shared.store) => {}
             () = gateway.send_away() => {}
         }
         // Refuse new connections and keep the existing ones.

@@ -12,10 +12,9 @@
 use super::stuck::Stuck;
 use crate::clock;
 use crate::limits::{READY_BEHIND_BULK, READY_PROBE};
-use crate::params;
 use crate::roles::Roles;
 use crate::shared::Shared;
-use crate::store::{BulkWrites, Store, StoreError};
+use crate::store::{BulkWrites, Store, leases};
 use crate::telemetry;
 use axum::Json;
 use axum::extract::State;
@@ -26,7 +25,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 use tokio::sync::Mutex;
-use uuid::Uuid;
 
 const PROBE_KEPT: Duration = Duration::from_secs(1);
 
@@ -66,7 +64,7 @@ impl Readiness {
         };
         let written = tokio::select! {
             biased;
-            written = write(store) => Some(Ok(written)),
+            written = leases::probe(store) => Some(Ok(written)),
             () = behind_bulk => None,
             () = patience() => Some(Err(())),
         };
@@ -97,20 +95,6 @@ async fn patience() {
     for _ in 0..STEPS {
         tokio::time::sleep(READY_PROBE / STEPS).await;
     }
-}
-
-/// Writes a lease that has already ended, only to test the database.
-pub(super) async fn write(store: &Store) -> Result<(), StoreError> {
-    let mut tx = store.begin().await?;
-    let now = tx.now().await?;
-    tx.execute(
-        "INSERT INTO leases (organisation_id, name, holder, fence, held_until)
-         VALUES ($1, 'readiness', $1, 0, $2)
-         ON CONFLICT (organisation_id, name) DO UPDATE SET held_until = excluded.held_until",
-        params![Uuid::nil(), now],
-    )
-    .await?;
-    tx.commit().await
 }
 
 #[derive(Clone)]

@@ -4,10 +4,9 @@
 //! `/live` fails in one case: the database has refused each write of this process for minutes, but
 //! accepts the same write over new connections.
 
-use super::health::write;
 use crate::clock;
 use crate::limits::{STUCK_AFTER, STUCK_CHECK};
-use crate::store::{Store, StoreError};
+use crate::store::{Store, StoreError, leases};
 use crate::telemetry;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
@@ -37,7 +36,7 @@ impl Stuck {
 
     /// Writes once. `failing` is when writes began to fail, and `after` how long they may fail.
     pub async fn check(&self, store: &Store, failing: &mut Option<Instant>, after: Duration) {
-        let error = match write(store).await {
+        let error = match leases::probe(store).await {
             Ok(()) => {
                 *failing = None;
                 return self.0.store(false, Ordering::Relaxed);
@@ -60,7 +59,7 @@ impl Stuck {
 
 async fn takes_writes(store: &Store) -> Result<(), StoreError> {
     let anew = store.connect_anew().await?;
-    let written = write(&anew).await;
+    let written = leases::probe(&anew).await;
     anew.close().await;
     written
 }

@@ -4,7 +4,7 @@
 //! it. To commit work under a lease, call [`guard`] in the same transaction. Then a process that
 //! was suspended for too long cannot overwrite the work of its successor.
 
-use super::{StoreError, Tx};
+use super::{Store, StoreError, Tx};
 use crate::params;
 use uuid::Uuid;
 
@@ -59,4 +59,18 @@ pub async fn guard(tx: &mut Tx, lease: &Lease) -> Result<bool, StoreError> {
 pub async fn release(tx: &mut Tx, holder: Uuid) -> Result<(), StoreError> {
     tx.execute("UPDATE leases SET held_until = 0 WHERE holder = $1", params![holder]).await?;
     Ok(())
+}
+
+/// Writes a lease that has already ended, only to test the database.
+pub async fn probe(store: &Store) -> Result<(), StoreError> {
+    let mut tx = store.begin().await?;
+    let now = tx.now().await?;
+    tx.execute(
+        "INSERT INTO leases (organisation_id, name, holder, fence, held_until)
+         VALUES ($1, 'readiness', $1, 0, $2)
+         ON CONFLICT (organisation_id, name) DO UPDATE SET held_until = excluded.held_until",
+        params![Uuid::nil(), now],
+    )
+    .await?;
+    tx.commit().await
 }

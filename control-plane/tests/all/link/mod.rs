@@ -9,6 +9,7 @@ mod ahead;
 mod bursts;
 mod enrolment;
 mod fake_agent;
+mod locks;
 mod results;
 mod sessions;
 mod sets;
