@@ -52,6 +52,7 @@ pub async fn migrate_to(args: MigrateArgs) -> Result<String> {
         );
         return Ok(format!("The copy is already complete.\n{next_step}\n"));
     }
+    require_usable(&mut target).await?;
     require_alone_at(url).await?;
     target.begin().await.context("the new database")?;
     let rows = copy_all(&mut source, &mut target).await?;
@@ -63,6 +64,15 @@ pub async fn migrate_to(args: MigrateArgs) -> Result<String> {
     );
     target.finish().await?;
     Ok(format!("Copied and verified {rows} rows. {} is unchanged.\n{next_step}\n", file.display()))
+}
+
+async fn require_usable(target: &mut Target) -> Result<()> {
+    let (encoding, may_create) = target.properties().await?;
+    // SQL_ASCII stores any bytes.
+    let holds_any_text = ["UTF8", "SQL_ASCII"].contains(&encoding.as_str());
+    ensure!(holds_any_text, "the new database has the encoding {encoding}; create it with UTF8");
+    ensure!(may_create, "this user cannot create tables in the new database; make it the owner");
+    Ok(())
 }
 
 /// Returns the number of rows.

@@ -15,7 +15,7 @@ from ..programs import scratch_database
 from ..regions.past import DAY, create_monitors, draw_plan, generate
 from ..report_speed.copies import copy_pasts
 from .answers import answer, paths
-from .site import large_installation
+from .site import large_installation, query
 
 # The other monitors get copies of these pasts, which is much faster than generating them.
 GENERATED = 4
@@ -28,6 +28,16 @@ def command(site: Installation, *arguments: str) -> list[str]:
 def expect(site: Installation, arguments: tuple[str, ...], status: int, text: str) -> None:
     done = subprocess.run(command(site, *arguments), check=False, capture_output=True, text=True, env={}, timeout=3_600)
     assert (done.returncode, text in done.stdout + done.stderr) == (status, True), done.stdout + done.stderr
+
+
+def refuse_unusable(site: Installation, url: str) -> None:
+    name = f"{urlsplit(url).path[1:]}_latin"
+    query(url, f"CREATE DATABASE {name} ENCODING LATIN1 LOCALE 'C' TEMPLATE template0")
+    try:
+        expect(site, ("migrate-to", urlsplit(url)._replace(path=name).geturl()), 1, "has the encoding LATIN1")
+    finally:
+        query(url, f"DROP DATABASE {name} WITH (FORCE)")
+    expect(site, ("migrate-to", f"{url}?options=-crole%3Dpg_monitor"), 1, "cannot create tables")
 
 
 def start_api(site: Installation) -> None:
@@ -88,6 +98,7 @@ def run(programs: Path, postgres: str | None, count: int, interval: int, days: i
         generate(site, replace(plan, monitors=plan.monitors[:GENERATED]))
         expect(site, migrate, 1, "stop the control plane first")
         plane.stop(kill=False)
+        refuse_unusable(site, url)
         today = int(time.time()) // DAY
         copy_pasts(file, range(today - days, today + 1))
         kill_a_copy(site, url)

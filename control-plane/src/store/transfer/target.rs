@@ -38,6 +38,13 @@ impl Target {
             && sqlx::query_scalar(ROWS).fetch_one(&mut self.server).await?)
     }
 
+    /// Its encoding, and whether this user may create tables.
+    pub(crate) async fn properties(&mut self) -> sqlx::Result<(String, bool)> {
+        const SQL: &str = "SELECT current_setting('server_encoding'),
+            COALESCE(has_schema_privilege(current_schema(), 'CREATE'), FALSE)";
+        sqlx::query_as(SQL).fetch_one(&mut self.server).await
+    }
+
     /// Creates the tables, and marks the database as unfinished.
     pub(crate) async fn begin(&mut self) -> Result<(), StoreError> {
         const SQL: &str = "CREATE TABLE IF NOT EXISTS unfinished_copy ()";
