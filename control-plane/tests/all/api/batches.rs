@@ -42,3 +42,15 @@ async fn batches_keep_names_unique_and_parents_present() {
     let left = app.get("/api/v1/monitors", &owner).await.expect(200).json();
     assert_eq!(left["items"].as_array().unwrap().len(), 2);
 }
+
+#[tokio::test]
+async fn refused_parent_is_not_called_missing() {
+    let app = App::new().await;
+    let (_, owner) = app.organisation().await;
+    let body =
+        json!({ "source": "git", "resources": [monitor("a", &["gone"]), monitor("b", &["a"])] });
+    let answer = app.post("/api/v1/apply", &owner, body).await.expect(200).json();
+    let rule = |item: usize| &answer["items"][item]["errors"][0]["rule"];
+    assert_eq!(rule(0), "names a monitor that does not exist");
+    assert_eq!(rule(1), "names a new monitor that has an error, or that depends on this one");
+}

@@ -8,9 +8,11 @@ use super::order::parents_first;
 use super::prune::prune;
 use super::request::Resource;
 use crate::api::Problem;
+use crate::api::v1::monitors::unknown_parent;
 use crate::api::v1::secrets::pass_on;
 use crate::limits::BULK_BATCH;
 use crate::store::Tx;
+use hyperverge_protocol::limits::PARENTS;
 use hyperverge_protocol::problem::FieldProblem;
 use std::collections::BTreeSet;
 use strum::VariantArray;
@@ -47,7 +49,11 @@ pub(super) async fn all(
                     let rule = "is the name of another resource of this kind in these files";
                     answer.refuse(index, resource, vec![FieldProblem::new("name", rule)])?;
                 }
-                Err(problem) => answer.refuse(index, resource, problem.into_errors()?)?,
+                Err(problem) => {
+                    let mut errors = problem.into_errors()?;
+                    explain_parents(&mut errors, resource, resources);
+                    answer.refuse(index, resource, errors)?;
+                }
             }
             // A resource may need no query, and then nothing else lets other requests run.
             tokio::task::yield_now().await;
@@ -65,6 +71,19 @@ pub(super) async fn all(
         }
     }
     Ok(())
+}
+
+/// Says why a parent does not exist although the files have it.
+fn explain_parents(errors: &mut [FieldProblem], resource: &Resource, all: &[Resource]) {
+    for (index, parent) in resource.depends_on.iter().enumerate().take(PARENTS) {
+        let unknown = unknown_parent(index);
+        if let Some(error) = errors.iter_mut().find(|error| **error == unknown)
+            && all.iter().any(|other| other.name == *parent && other.kind == resource.kind)
+        {
+            error.rule =
+                "names a new monitor that has an error, or that depends on this one".into();
+        }
+    }
 }
 
 /// The positions of all resources in their order, in batches of one kind.

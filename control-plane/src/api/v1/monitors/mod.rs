@@ -50,6 +50,7 @@ pub(super) use applied::Monitors;
 pub(super) use new_monitors::NewMonitors;
 pub(super) use patch::merge;
 pub(super) use prune::{Pruned, prune};
+pub(super) use references::unknown_parent;
 pub(super) use referrers::Referrers;
 
 pub(super) fn router() -> OpenApiRouter<Api> {

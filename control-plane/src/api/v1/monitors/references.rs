@@ -42,11 +42,14 @@ pub(super) async fn require(
         // After a rename, no monitor has the old name.
         let is_given_up = stored.is_some_and(|stored| stored.name == *name && spec.name != *name);
         if is_given_up || monitors::by_name(tx, organisation, name).await?.is_none() {
-            let rule = "names a monitor that does not exist";
-            problems.push(FieldProblem::new(format!("depends_on[{index}]"), rule));
+            problems.push(unknown_parent(index));
         }
     }
     draft.judge(problems).map_err(Problem::invalid)
+}
+
+pub(in crate::api::v1) fn unknown_parent(index: usize) -> FieldProblem {
+    FieldProblem::new(format!("depends_on[{index}]"), "names a monitor that does not exist")
 }
 
 /// The valid names. The draft already has an error for each other one.
