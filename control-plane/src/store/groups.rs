@@ -7,6 +7,7 @@
 use super::{Row, StoreError, Tx, listed_id, rows_text};
 use crate::limits::NOTES_AT_ONCE;
 use crate::{from_row, params};
+use hyperverge_control_core::incident::says_stopped;
 use hyperverge_control_core::notification::seen_by;
 use hyperverge_control_core::paging::{Cause, GroupMember, GroupMembers, TimelineNote};
 use serde_json::json;
@@ -167,7 +168,7 @@ pub async fn members(
 ) -> Result<GroupMembers, StoreError> {
     let sql = crate::among!(tx, "SELECT group_id, id, subject_name, started_at,
             COALESCE(recovered_at, resolved_at) AS resolved_at, paged, told_quietly, cause, regions,
-            verdict
+            verdict, summary
         FROM incidents WHERE organisation_id = $1 AND group_id ", uuids "$2", "");
     let mut members = GroupMembers::default();
     for row in &tx.fetch_all(sql, params![organisation_id, ids]).await? {
@@ -177,6 +178,7 @@ pub async fn members(
             resolved_at: row.get("resolved_at")?,
             notified: row.get("paged")? || row.get("told_quietly")?,
             is_degraded: row.get::<String>("verdict")? == "degraded",
+            is_stopped: says_stopped(&row.get::<String>("summary")?),
             seen: seen_by(
                 row.get::<Option<String>>("cause")?.as_deref(),
                 &row.json::<Vec<_>>("regions")?,
@@ -287,8 +289,8 @@ pub async fn note(
         [incident_id uuid, paged boolean, told_quietly boolean],
         "UPDATE incidents SET last_event = incidents.last_event + 1, paged = incidents.paged OR l.paged,
             told_quietly = incidents.told_quietly OR l.told_quietly
-        FROM listed l WHERE incidents.organisation_id = $1 AND incidents.id = l.incident_id
-            AND incidents.id IN (SELECT incident_id FROM listed)");
+        FROM listed l WHERE incidents.organisation_id = $1 AND incidents.id = l.incident_id",
+        hint "incidents.id IN (SELECT incident_id FROM listed)");
     let event = crate::listed!(tx, "$2",
         [incident_id uuid, kind text, summary text, evidence text],
         "INSERT INTO incident_events

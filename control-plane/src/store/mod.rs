@@ -167,15 +167,17 @@ macro_rules! among {
 /// `bigint`, `text`, `bytea` and `boolean`.
 ///
 /// SQLite takes an organisation for a few rows, and would read all of them. Join with `CROSS JOIN`,
-/// which fixes its order, and add `AND id IN (SELECT id FROM listed)` to an `UPDATE`.
+/// which fixes its order, and end an `UPDATE` with `hint "id IN (SELECT id FROM listed)"`.
+/// PostgreSQL does not get the hint, because it would then read the list again for each row.
 #[macro_export]
 macro_rules! listed {
-    ($tx:expr, $list:literal, [$first:ident $kind:ident $(, $name:ident $kinds:ident)*], $rest:literal) => {
+    ($tx:expr, $list:literal, [$first:ident $kind:ident $(, $name:ident $kinds:ident)*], $rest:literal
+        $(, hint $hint:literal)?) => {
         match $tx.dialect() {
             $crate::store::Dialect::Sqlite => concat!(
                 "WITH listed AS MATERIALIZED (SELECT ", $crate::listed!(@column $first $kind),
                 $(", ", $crate::listed!(@column $name $kinds),)*
-                " FROM json_each(", $list, ")) ", $rest
+                " FROM json_each(", $list, ")) ", $rest $(, " AND ", $hint)?
             ),
             $crate::store::Dialect::Postgres => concat!(
                 "WITH listed AS (SELECT * FROM jsonb_to_recordset(CAST(", $list, " AS jsonb)) AS r(",

@@ -58,6 +58,7 @@ pub use plan::{Ending, end, plan, recovered_at};
 pub use region::{
     back_online, fall_silent, hear_again, is_absence, quarantine, stay_offline, stay_silent,
 };
+pub use sentence::says_stopped;
 pub use severity::{SEVERITY_LABEL, severity};
 pub use stored::Incident;
 

@@ -12,6 +12,12 @@ pub(super) const UP_AGAIN: &str = " is up again after ";
 /// The same if a region that saw the failure has no data.
 pub(super) const UNSEEN: &str = " is no longer seen failing after ";
 
+/// Whether the summary says that the incident ended because its monitor was deleted or disabled.
+pub fn says_stopped(summary: &str) -> bool {
+    let after_name = summary.split_once(' ').map_or("", |(_, rest)| rest);
+    ["was deleted while ", "was disabled while "].iter().any(|words| after_name.starts_with(words))
+}
+
 /// `checkout-api is down in 3 of 3 regions: connection refused`.
 pub(super) fn failure(name: &str, finding: Finding, evaluation: &Evaluation) -> String {
     let seats = evaluation.seats;

@@ -173,7 +173,13 @@ fn lead(notice: &Notice) -> String {
         (Some(group), NoticeKind::Resolved, Some(lasted)) => {
             let late = notice.summary.find(FOUND_LATE).map(|at| clean(&notice.summary[at..]));
             let late = late.map(|late| format!(". {late}")).unwrap_or_default();
-            format!("{}: all of it is over after {lasted}{late}", clean(&group.title))
+            let title = clean(&group.title);
+            let stopped = match group.stopped_count {
+                0 => return format!("{title}: all of it is over after {lasted}{late}"),
+                1 => "1 monitor was".to_owned(),
+                count => format!("{count} monitors were"),
+            };
+            format!("{title}: {stopped} deleted or disabled, so the failure may go on{late}")
         }
         (Some(group), NoticeKind::Widened, _) => match newcomers(notice, group) {
             Some(news) => format!("{news}. {}", clean(&group.summary)),
@@ -222,7 +228,8 @@ fn member_line(member: &NoticeMember) -> String {
     match (&member.seen, member.resolved_at_ms) {
         (_, Some(at)) => {
             let after = elapsed(at.saturating_sub(member.started_at_ms));
-            format!("{name}: recovered at {} after {after}", utc(at))
+            let end = if member.is_stopped { "deleted or disabled" } else { "recovered" };
+            format!("{name}: {end} at {} after {after}", utc(at))
         }
         (Some(seen), None) => format!("{name}: {}, since {since}", clean(seen)),
         (None, None) => format!("{name}: since {since}"),

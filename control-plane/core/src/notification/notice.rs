@@ -233,6 +233,9 @@ pub struct NoticeGroup {
     /// How many new members there are.
     #[serde(default)]
     pub news_count: usize,
+    /// How many members were deleted or disabled while they failed.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub stopped_count: usize,
     /// When the first member began to fail. Older versions did not store it.
     #[serde(default)]
     pub started_at_ms: Option<i64>,
@@ -249,6 +252,13 @@ pub struct NoticeMember {
     pub seen: Option<String>,
     pub started_at_ms: i64,
     pub resolved_at_ms: Option<i64>,
+    /// It was deleted or disabled while it failed.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub is_stopped: bool,
+}
+
+fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
 }
 
 #[cfg(test)]

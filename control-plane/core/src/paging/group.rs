@@ -3,7 +3,7 @@
 use super::cause::shared_verdict;
 use super::{Cause, CauseKind, Group};
 use crate::correlation::Verdict;
-use crate::incident::Incident;
+use crate::incident::{Incident, says_stopped};
 use crate::notification::limits::NOTICE_MEMBERS;
 use crate::notification::{NoticeGroup, NoticeMember};
 use crate::words::words;
@@ -79,6 +79,8 @@ pub struct GroupMember {
     /// Somebody was notified of it. The others are only listed.
     pub notified: bool,
     pub is_degraded: bool,
+    /// Its monitor was deleted or disabled, so nobody saw a recovery.
+    pub is_stopped: bool,
     /// What was seen, in a few words.
     pub seen: Option<String>,
 }
@@ -91,6 +93,7 @@ impl From<&Incident> for GroupMember {
             resolved_at: incident.ended_at(),
             notified: incident.is_notified(),
             is_degraded: incident.verdict == Verdict::Degraded,
+            is_stopped: says_stopped(&incident.summary),
             seen: incident.seen(),
         }
     }
@@ -103,6 +106,7 @@ impl GroupMember {
             seen: self.seen.clone(),
             started_at_ms: self.started_at,
             resolved_at_ms: self.resolved_at,
+            is_stopped: self.is_stopped,
         }
     }
 }
@@ -173,6 +177,7 @@ impl GroupMembers {
             details: order.iter().take(NOTICE_MEMBERS).map(|(_, _, it)| it.detail()).collect(),
             news: Vec::new(),
             news_count: 0,
+            stopped_count: members.values().filter(|member| member.is_stopped).count(),
             started_at_ms: all.values().filter(|it| it.notified).map(|it| it.started_at).min(),
             resolved_at_ms: notified.iter().filter_map(|it| it.resolved_at).max().filter(|_| over),
         })

@@ -22,6 +22,7 @@ mod replay;
 mod report_mails;
 mod restored;
 mod retention;
+mod stopped_members;
 mod teams;
 mod told;
 mod upgraded;
