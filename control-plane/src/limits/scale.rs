@@ -35,8 +35,10 @@ pub const SAMPLED_FAILURES: i64 = 100;
 /// Incidents that one decision about follow-ups reads, unless a single group has more.
 pub const FOLLOWED_INCIDENTS: i64 = 1_000;
 
-/// A board with more monitors is read in the background, and only so many unchanged ones a second.
+/// A board with more monitors is read in the background, in pages of this size.
 pub const BOARD_MONITORS: usize = 1_000;
+/// Pages that are read at the same time.
+pub const BOARD_READERS: usize = 2;
 /// The largest board is read completely within this time.
 pub const BOARD_CYCLE: Duration = Duration::from_secs(120);
 /// A request waits for the next reading if the last one ended this long ago.

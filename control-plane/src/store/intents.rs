@@ -163,8 +163,8 @@ pub async fn settle(
     let sql = crate::listed!(tx, "$3", [incident_id uuid, event_number bigint, outcome text],
         "UPDATE page_intents SET settled_at = $2, outcome = l.outcome FROM listed l
         WHERE page_intents.organisation_id = $1 AND page_intents.incident_id = l.incident_id
-            AND page_intents.event_number = l.event_number AND COALESCE(page_intents.settled_at, -1) < 0
-            AND page_intents.incident_id IN (SELECT incident_id FROM listed)");
+            AND page_intents.event_number = l.event_number AND COALESCE(page_intents.settled_at, -1) < 0",
+        hint "page_intents.incident_id IN (SELECT incident_id FROM listed)");
     let rows = settled.iter().map(|one| {
         json!({
             "incident_id": listed_id(one.incident_id),
@@ -185,8 +185,8 @@ pub async fn postpone(
         [incident_id uuid, event_number bigint, due_at bigint, reason text],
         "UPDATE page_intents SET due_at = l.due_at, hold_reason = l.reason FROM listed l
         WHERE page_intents.organisation_id = $1 AND page_intents.incident_id = l.incident_id
-            AND page_intents.event_number = l.event_number AND COALESCE(page_intents.settled_at, -1) < 0
-            AND page_intents.incident_id IN (SELECT incident_id FROM listed)");
+            AND page_intents.event_number = l.event_number AND COALESCE(page_intents.settled_at, -1) < 0",
+        hint "page_intents.incident_id IN (SELECT incident_id FROM listed)");
     let rows = postponed.iter().map(|one| {
         json!({
             "incident_id": listed_id(one.incident_id),

@@ -16,8 +16,8 @@ pub(crate) async fn set_traceparents(
     let sql = crate::listed!(tx, "$2", [incident_id uuid, number bigint, traceparent text],
         "UPDATE incident_events SET traceparent = l.traceparent FROM listed l
         WHERE incident_events.organisation_id = $1 AND incident_events.incident_id = l.incident_id
-            AND incident_events.number = l.number
-            AND incident_events.incident_id IN (SELECT incident_id FROM listed)");
+            AND incident_events.number = l.number",
+        hint "incident_events.incident_id IN (SELECT incident_id FROM listed)");
     let rows = events.iter().map(|(event, traceparent)| {
         let incident_id = listed_id(event.incident_id);
         json!({ "incident_id": incident_id, "number": event.number, "traceparent": traceparent })

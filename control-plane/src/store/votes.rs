@@ -27,8 +27,8 @@ pub async fn note_abilities(
             has_refused = (assignments.has_refused OR l.able_at IS NULL)
         FROM listed l WHERE assignments.organisation_id = $1
             AND assignments.monitor_id = l.monitor_id AND assignments.region_id = $2
-            AND assignments.revision = l.revision AND assignments.agent_id = $3
-            AND assignments.monitor_id IN (SELECT monitor_id FROM listed)");
+            AND assignments.revision = l.revision AND assignments.agent_id = $3",
+        hint "assignments.monitor_id IN (SELECT monitor_id FROM listed)");
     let rows = shown.iter().map(|((monitor_id, revision), able_at)| {
         json!({ "monitor_id": listed_id(*monitor_id), "revision": revision, "able_at": able_at })
     });

@@ -59,7 +59,7 @@ class Meter:
             sleep(ASK_EVERY if asks else pause)
         self.site.require_alive()
         took = time.monotonic() - began
-        cores = [(after - one) / took for one, after in zip(before, self.cpu_seconds(), strict=True)]
+        cores = [(after - one) / max(took, pause) for one, after in zip(before, self.cpu_seconds(), strict=True)]
         used = f"{sum(cores):.1%} of a core ({' + '.join(f'{one:.1%}' for one in cores)}), {self.megabytes()} MB"
         print(f"{name}: {took:.0f} s, {used}, {len(self.notifications)} notifications", flush=True)
         if waits:

@@ -53,7 +53,8 @@ pub async fn end(
     let sql = crate::listed!(tx, "$2", [monitor uuid, region uuid, slot bigint],
         "UPDATE assignments SET ended_at = $3, last_slot = l.slot FROM listed l
         WHERE organisation_id = $1 AND monitor_id = l.monitor AND region_id = l.region
-            AND ended_at IS NULL AND monitor_id IN (SELECT monitor FROM listed)");
+            AND ended_at IS NULL",
+        hint "monitor_id IN (SELECT monitor FROM listed)");
     let rows = all.iter().map(|(monitor, region, slot)| {
         json!({ "monitor": listed_id(*monitor), "region": listed_id(*region), "slot": slot })
     });

@@ -21,9 +21,10 @@ pub async fn note_refusals(
         "UPDATE assignments SET refusal = CASE WHEN l.refuses THEN 'current' END
         FROM listed l WHERE assignments.organisation_id = $1
             AND assignments.monitor_id = l.monitor_id
-            AND assignments.monitor_id IN (SELECT monitor_id FROM listed) AND assignments.region_id = $2
+            AND assignments.region_id = $2
             AND assignments.agent_id = $3 AND (assignments.revision = l.revision
-                OR (NOT l.refuses AND assignments.revision < l.revision AND refusal IS NOT NULL))");
+                OR (NOT l.refuses AND assignments.revision < l.revision AND refusal IS NOT NULL))",
+        hint "assignments.monitor_id IN (SELECT monitor_id FROM listed)");
     let plan = crate::listed!(tx, "$2", [monitor_id uuid, refuses boolean],
         "INSERT INTO unplanned_monitors (organisation_id, monitor_id, revision)
         SELECT organisation_id, id, revision FROM monitors

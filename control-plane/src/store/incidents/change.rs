@@ -202,8 +202,8 @@ async fn update(
             resolved_at = l.resolved_at, last_event = last_event + 1,
             state = CASE WHEN l.resolved_at IS NULL THEN state ELSE 'resolved' END,
             started_at = l.started_at, flaps = l.flaps, recovered_at = l.recovered_at
-        FROM listed l WHERE incidents.organisation_id = $1 AND incidents.id = l.id
-            AND incidents.id IN (SELECT id FROM listed)");
+        FROM listed l WHERE incidents.organisation_id = $1 AND incidents.id = l.id",
+        hint "incidents.id IN (SELECT id FROM listed)");
     let mut rows = Vec::new();
     for one in changes.iter().filter(|one| one.of.incident.is_some()) {
         let mut row = one.columns()?;

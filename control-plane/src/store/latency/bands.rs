@@ -103,7 +103,8 @@ pub async fn save(tx: &mut Tx, visits: &[(i64, &Baseline, i64)]) -> Result<(), S
         "UPDATE bands SET visit_at = l.visit_at, read_until_us = l.read_until_us,
             target_revision = l.target_revision, limit_us = l.limit_us,
             certificate_expires_s = l.expires_s, certificate_since = l.since
-        FROM listed l WHERE bands.series = l.series AND bands.series IN (SELECT series FROM listed)");
+        FROM listed l WHERE bands.series = l.series",
+        hint "bands.series IN (SELECT series FROM listed)");
     let detectors = crate::listed!(tx, "$1", [series bigint, body bytea],
         "INSERT INTO detectors (series, body) SELECT l.series, l.body FROM listed l CROSS JOIN bands b
         WHERE b.series = l.series ON CONFLICT (series) DO UPDATE SET body = excluded.body");

@@ -36,8 +36,8 @@ pub async fn finish(
     let update = crate::listed!(tx, "$3", [id uuid, cause text, from_at bigint, marked_at bigint, due_at bigint],
         "UPDATE outdated_records SET cause = l.cause, from_at = l.from_at, marked_at = l.marked_at,
             due_at = l.due_at, is_claimed = FALSE
-        FROM listed l WHERE organisation_id = $1 AND is_upgrade = $2 AND monitor_id = l.id
-            AND monitor_id IN (SELECT id FROM listed)");
+        FROM listed l WHERE organisation_id = $1 AND is_upgrade = $2 AND monitor_id = l.id",
+        hint "monitor_id IN (SELECT id FROM listed)");
     let (mut done, mut rows) = (Vec::new(), Vec::new());
     for (id, remainder) in remainders {
         match remainder {

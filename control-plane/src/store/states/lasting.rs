@@ -21,8 +21,8 @@ pub async fn set_unchanged(
     }
     let sql = crate::listed!(tx, "$2", [id uuid, until_at bigint],
         "UPDATE monitor_states SET unchanged_until = l.until_at FROM listed l
-        WHERE organisation_id = $1 AND monitor_id = l.id AND unchanged_until <> l.until_at
-            AND monitor_id IN (SELECT id FROM listed)");
+        WHERE organisation_id = $1 AND monitor_id = l.id AND unchanged_until <> l.until_at",
+        hint "monitor_id IN (SELECT id FROM listed)");
     let rows =
         monitors.iter().map(|(id, until)| json!({ "id": listed_id(*id), "until_at": until }));
     tx.execute(sql, params![organisation_id, rows_text(rows)]).await.map(drop)

@@ -110,8 +110,8 @@ pub async fn set_verdicts(
             scope = l.scope, since = l.since, turns = l.turns, hold_until = l.hold_until,
             recovered_at = l.recovered_at, recheck = l.recheck, unchanged_until = 0
         FROM listed l WHERE monitor_states.organisation_id = $1
-            AND monitor_states.monitor_id = l.monitor_id
-            AND monitor_states.monitor_id IN (SELECT monitor_id FROM listed)");
+            AND monitor_states.monitor_id = l.monitor_id",
+        hint "monitor_states.monitor_id IN (SELECT monitor_id FROM listed)");
     for some in states.chunks(ROWS) {
         let mut rows = Vec::with_capacity(some.len());
         for state in some {

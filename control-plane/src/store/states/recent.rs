@@ -28,8 +28,8 @@ pub async fn set_recent(
     let sql = crate::listed!(tx, "$2", [monitor_id uuid, recent_checks text, is_watched bigint],
         "UPDATE monitor_states SET recent_checks = l.recent_checks, is_watched = (l.is_watched = 1)
         FROM listed l WHERE monitor_states.organisation_id = $1
-            AND monitor_states.monitor_id = l.monitor_id
-            AND monitor_states.monitor_id IN (SELECT monitor_id FROM listed)");
+            AND monitor_states.monitor_id = l.monitor_id",
+        hint "monitor_states.monitor_id IN (SELECT monitor_id FROM listed)");
     for some in monitors.chunks(super::ROWS) {
         let mut rows = Vec::with_capacity(some.len());
         for (monitor_id, recent) in some {

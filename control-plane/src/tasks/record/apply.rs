@@ -4,7 +4,7 @@ use super::compute::{Computed, Step};
 use super::repair::Repairer;
 use crate::evaluation::EvaluationSummary;
 use crate::store::record::{self, Claimed};
-use crate::store::{StoreError, Tx, states};
+use crate::store::{StoreError, Tx, incidents, states};
 use hyperverge_control_core::record::Mark;
 
 /// Writes the steps of one organisation, which are in the order of their monitors.
@@ -31,13 +31,16 @@ pub(super) async fn apply(
         }
     }
     record::write(tx, *organisation_id, &records, now).await?;
-    let incidents = record::known_incidents(tx, *organisation_id, &outages).await?;
+    let known = record::known_incidents(tx, *organisation_id, &outages).await?;
+    let ids = known.values().flatten().map(|incident| incident.id).collect();
+    let stored = incidents::these(tx, *organisation_id, ids).await?;
+    let stored = &stored.into_iter().map(|incident| (incident.id, incident)).collect();
     let (mut complete, mut remainders) = (Vec::new(), Vec::new());
     for (claimed, step) in steps {
-        let known = incidents.get(&claimed.monitor_id).map(Vec::as_slice).unwrap_or_default();
+        let known = known.get(&claimed.monitor_id).map(Vec::as_slice).unwrap_or_default();
         if let Step::Preview(computed) = step {
             let summary = &mut summary;
-            Repairer { claimed, computed, group_wait_ms, now, summary }
+            Repairer { claimed, computed, stored, group_wait_ms, now, summary }
                 .repair_ended(tx, known)
                 .await?;
             complete.push((claimed.monitor_id, i64::MAX));
@@ -52,7 +55,7 @@ pub(super) async fn apply(
             Step::Computed(computed) => {
                 let Computed { window, rewrite, .. } = &**computed;
                 let summary = &mut summary;
-                Repairer { claimed, computed, group_wait_ms, now, summary }
+                Repairer { claimed, computed, stored, group_wait_ms, now, summary }
                     .repair(tx, known)
                     .await?;
                 let due = |rest: &Mark| if window.is_last() { rest.retry_at(now) } else { now };

@@ -13,12 +13,15 @@ use hyperverge_control_core::incident::{
 use hyperverge_control_core::record::{Cause, KnownIncident, Outage, Repair, repairs};
 use hyperverge_control_core::subject::SubjectKind;
 use serde_json::{Value, json};
+use std::collections::BTreeMap;
 use std::ops::Range;
 use uuid::Uuid;
 
 pub(super) struct Repairer<'a> {
     pub(super) claimed: &'a Claimed,
     pub(super) computed: &'a Computed,
+    /// The known incidents, as they were before the repairs.
+    pub(super) stored: &'a BTreeMap<Uuid, Incident>,
     pub(super) group_wait_ms: i64,
     pub(super) now: i64,
     pub(super) summary: &'a mut EvaluationSummary,
@@ -67,7 +70,7 @@ impl Repairer<'_> {
         (started_at, recovered_at): (Option<i64>, Option<i64>),
     ) -> Result<(), StoreError> {
         let Claimed { organisation_id, mark, .. } = *self.claimed;
-        let Some(incident) = incidents::get(tx, organisation_id, id).await? else { return Ok(()) };
+        let Some(incident) = self.stored.get(&id) else { return Ok(()) };
         if let Some(at) = recovered_at.filter(|_| incident.resolved_at.is_none()) {
             record::set_recovered(tx, self.claimed, at).await?;
         }
@@ -75,13 +78,13 @@ impl Repairer<'_> {
         let delay = self.delay(tx, &span).await?;
         let mut outages = self.computed.outages.iter();
         let is_all_up = outages.any(|it| it.ended_at == recovered_at && it.all_up_at.is_some());
-        let Some(mut span) = corrected(&incident, (started_at, recovered_at), is_all_up, delay)
+        let Some(mut span) = corrected(incident, (started_at, recovered_at), is_all_up, delay)
         else {
             return Ok(());
         };
         if mark.cause == Cause::Upgrade {
             // An older incident only gains its end.
-            let (started_at, summary) = (incident.started_at, incident.summary);
+            let (started_at, summary) = (incident.started_at, incident.summary.clone());
             let recovered_at = span.recovered_at.filter(|at| *at > started_at);
             span = CorrectedSpan { started_at, recovered_at, summary, event: None };
         }

@@ -2,16 +2,17 @@
 //! the others, for the newest checks of their regions.
 
 use crate::api::Timestamp;
-use crate::limits::{BOARD_CYCLE, BOARD_MONITORS};
+use crate::limits::{BOARD_CYCLE, BOARD_MONITORS, BOARD_READERS};
 use crate::store::states::{self, MonitorRegions, RegionItem, Stamp};
 use crate::store::{Store, StoreError, regions, suppressions};
+use futures_util::{StreamExt, TryStreamExt, stream};
 use hyperverge_api_types as types;
 use hyperverge_control_core::notification::suppression::Suppression;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use uuid::Uuid;
 
-/// What one snapshot of the database changes on a board.
+/// What one reading changes on a board.
 pub(super) struct Reading {
     pub(super) now: i64,
     pub(super) regions: Vec<String>,
@@ -48,11 +49,11 @@ impl Reader {
         let due = due
             .filter(|(place, (id, stamp))| is_next(*place) || self.stamps.get(id) != Some(stamp));
         let due: Vec<Uuid> = due.map(|(_, (id, _))| *id).collect();
-        let mut items = Vec::with_capacity(due.len());
-        for ids in due.chunks(BOARD_MONITORS) {
-            let seen = states::overview(&mut tx, organisation, ids, now).await?;
-            items.extend(seen.into_iter().map(|seen| item(seen, &regions)));
-        }
+        drop(tx);
+        // A monitor that changes meanwhile gets another stamp, so the next reading has it again.
+        let page = |ids| items(store, organisation, ids, &regions, now);
+        let pages: Vec<_> = due.chunks(BOARD_MONITORS).map(page).collect();
+        let items = stream::iter(pages).buffer_unordered(BOARD_READERS).try_concat().await?;
         let gone = self.stamps.keys().filter(|id| !stamps.contains_key(id)).copied().collect();
         *self =
             Self { at: now, regions: regions.clone(), stamps, next: (self.next + turn) % count };
@@ -62,8 +63,19 @@ impl Reader {
 
 /// How many of `count` monitors have their turn after `age`.
 fn unchanged_to_read(count: usize, age: Duration) -> usize {
-    let each_second = (count as f64 / BOARD_CYCLE.as_secs_f64()).max(BOARD_MONITORS as f64);
-    count.min((each_second * age.as_secs_f64().max(1.0)) as usize)
+    let share = age.div_duration_f64(BOARD_CYCLE);
+    ((count as f64 * share) as usize).max(BOARD_MONITORS).min(count)
+}
+
+async fn items(
+    store: &Store,
+    organisation: Uuid,
+    ids: &[Uuid],
+    regions: &[String],
+    now: i64,
+) -> Result<Vec<types::BoardItem>, StoreError> {
+    let seen = states::overview(&mut store.read().await?, organisation, ids, now).await?;
+    Ok(seen.into_iter().map(|seen| item(seen, regions)).collect())
 }
 
 fn item(seen: MonitorRegions, regions: &[String]) -> types::BoardItem {
