@@ -9,7 +9,7 @@ use super::registry::{Ending, Reporter};
 use crate::limits::{ABSENCE_MS, CONFIRMATION_ORDERS_READ, GATEWAY_POLL};
 use crate::roles::Role;
 use crate::store::confirmations::{self, OpenOrder};
-use crate::store::{StoreError, Tx, agents, assignments, presence, record, traces, trials};
+use crate::store::{StoreError, agents, assignments, presence, record, traces, trials};
 use crate::{clock, telemetry};
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -94,17 +94,16 @@ async fn write<'r>(
     reporters: &'r [Reporter],
     sign: &mut GatewayHeartbeat,
 ) -> Result<Vec<&'r Reporter>, StoreError> {
-    let mut stale = Vec::new();
     let mut tx = gateway.shared.store.begin().await?;
     let now = tx.now().await?;
     let last_heard = presence::hear(&mut tx, Role::Gateway, sign.run, now).await?;
-    for reporter in reporters {
-        if !write_one(&mut tx, reporter, now).await? {
-            stale.push(reporter);
-        }
-    }
+    let reports: Vec<_> = reporters.iter().map(session_report).collect();
+    let newest = agents::store_reports(&mut tx, &reports, now).await?;
     // Ingest also locks agents before orders. In another order, the two could deadlock.
     for Reporter { agent_id, organisation_id, report, .. } in reporters {
+        if let Some(trusted) = &report.trusted_keys {
+            agents::trust(&mut tx, agent_id, trusted).await?;
+        }
         if !report.sent_confirmations.is_empty() {
             let ids = report.sent_confirmations.clone();
             confirmations::sent(&mut tx, *organisation_id, agent_id, ids, now).await?;
@@ -116,22 +115,16 @@ async fn write<'r>(
     tx.commit().await?;
     sign.given = Some(clock::monotonic());
     gateway.contact.note();
-    Ok(stale)
+    Ok(reporters.iter().filter(|reporter| !newest.contains(&reporter.session_id)).collect())
 }
 
-async fn write_one(tx: &mut Tx, reporter: &Reporter, now: i64) -> Result<bool, StoreError> {
-    let Reporter { agent_id, organisation_id, session_id, report } = reporter;
-    let mut newest = true;
-    if let Some(skew) = report.heartbeat_skew_ms {
-        newest &= agents::heartbeat(tx, *organisation_id, agent_id, *session_id, skew, now).await?;
+fn session_report(reporter: &Reporter) -> agents::SessionReport<'_> {
+    agents::SessionReport {
+        agent_id: &reporter.agent_id,
+        session_id: reporter.session_id,
+        wall_skew_ms: reporter.report.heartbeat_skew_ms,
+        accepted_version: reporter.report.accepted_set,
     }
-    if let Some(version) = report.accepted_set {
-        newest &= agents::accept_set(tx, *organisation_id, agent_id, *session_id, version).await?;
-    }
-    if let Some(trusted) = &report.trusted_keys {
-        agents::trust(tx, agent_id, trusted).await?;
-    }
-    Ok(newest)
 }
 
 /// Reads which agents are revoked or quarantined, which have newer keys or sets, and which orders are open.

@@ -8,6 +8,7 @@ mod keys;
 mod lanes;
 mod leaving;
 mod presence;
+mod reports;
 
 use super::{Row, StoreError, Tx};
 use crate::keys::Fingerprints;
@@ -21,9 +22,10 @@ pub use keys::{
 pub use lanes::{Batch, LaneMark, find_batch, lanes, raise_lane};
 pub use leaving::{leave, set_draining};
 pub use presence::{
-    Heartbeat, Hello, accept_set, begin_session, heartbeat, heartbeats, lose_trust, mark_found,
-    mark_lost, regain_trust, standings,
+    Heartbeat, Hello, begin_session, heartbeats, lose_trust, mark_found, mark_lost, regain_trust,
+    standings,
 };
+pub use reports::{SessionReport, store_reports};
 
 /// Whether an agent may take part.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::VariantArray)]

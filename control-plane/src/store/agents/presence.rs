@@ -51,35 +51,6 @@ pub async fn begin_session(
     Ok(tx.execute(SQL, values).await? == 1)
 }
 
-/// Stores a heartbeat. Returns false if the session must end, because the agent has a newer one or
-/// may not take part.
-pub async fn heartbeat(
-    tx: &mut Tx,
-    organisation_id: Uuid,
-    agent_id: &str,
-    session_id: Uuid,
-    wall_skew_ms: i64,
-    now: i64,
-) -> Result<bool, StoreError> {
-    const SQL: &str = "UPDATE agents SET last_heartbeat_at = $4, wall_skew_ms = $5
-        WHERE organisation_id = $1 AND id = $2 AND session_id = $3 AND state = 'enrolled'";
-    let values = params![organisation_id, agent_id, session_id, now, wall_skew_ms];
-    Ok(tx.execute(SQL, values).await? == 1)
-}
-
-/// Stores which set the agent works from.
-pub async fn accept_set(
-    tx: &mut Tx,
-    organisation_id: Uuid,
-    agent_id: &str,
-    session_id: Uuid,
-    version: i64,
-) -> Result<bool, StoreError> {
-    const SQL: &str = "UPDATE agents SET accepted_version = $4
-        WHERE organisation_id = $1 AND id = $2 AND session_id = $3";
-    Ok(tx.execute(SQL, params![organisation_id, agent_id, session_id, version]).await? == 1)
-}
-
 /// Marks the agent as offline from `now` on.
 pub async fn mark_lost(
     tx: &mut Tx,

@@ -36,10 +36,10 @@ async fn a_key_enrols_once_and_only_its_newest_session_speaks_for_it() {
             };
             assert!(agents::begin_session(&mut tx, organisation, id, &hello, 100).await.unwrap());
         }
-        assert!(!agents::heartbeat(&mut tx, organisation, id, old, 0, 200).await.unwrap());
-        assert!(agents::heartbeat(&mut tx, organisation, id, new, 7, 300).await.unwrap());
-        assert!(!agents::accept_set(&mut tx, organisation, id, old, 1).await.unwrap());
-        assert!(agents::accept_set(&mut tx, organisation, id, new, 9).await.unwrap());
+        assert!(!report(&mut tx, (id, old), Some(0), None, 200).await);
+        assert!(report(&mut tx, (id, new), Some(7), None, 300).await);
+        assert!(!report(&mut tx, (id, old), None, Some(1), 400).await);
+        assert!(report(&mut tx, (id, new), None, Some(9), 400).await);
         let agent = agents::find(&mut tx, id).await.unwrap().unwrap();
         assert_eq!((agent.region.as_str(), agent.host_name.as_str()), ("region-0", "renamed"));
         assert_eq!((agent.last_heartbeat_at, agent.wall_skew_ms), (Some(300), Some(7)));
@@ -76,9 +76,7 @@ async fn a_barred_agent_is_found_and_a_revoked_one_stays_revoked() {
             ]
         );
         let session_id = new_id();
-        assert!(
-            !agents::heartbeat(&mut tx, organisation, revoked, session_id, 0, 1).await.unwrap()
-        );
+        assert!(!report(&mut tx, (revoked, session_id), Some(0), None, 1).await);
         let agent = agents::find(&mut tx, revoked).await.unwrap().unwrap();
         assert_eq!(agent.state_reason.as_deref(), Some("why"));
     })
@@ -137,4 +135,15 @@ async fn an_agent_is_lost_once_and_found_once() {
         assert!(agents::mark_found(&mut tx, organisation, id).await.unwrap());
     })
     .await;
+}
+
+async fn report(
+    tx: &mut hyperverge_control_plane::store::Tx,
+    (agent_id, session_id): (&str, uuid::Uuid),
+    wall_skew_ms: Option<i64>,
+    accepted_version: Option<i64>,
+    now: i64,
+) -> bool {
+    let report = agents::SessionReport { agent_id, session_id, wall_skew_ms, accepted_version };
+    agents::store_reports(tx, &[report], now).await.unwrap().contains(&session_id)
 }
