@@ -18,6 +18,7 @@ PRESENT = {
     "board": {"next"},
     "heartbeat": {"due_at"},
     "history": {"uptime"},
+    "region-comparison": {"next_cursor"},
 }
 ITEMS = 50
 

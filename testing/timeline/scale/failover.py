@@ -12,7 +12,7 @@ from pathlib import Path
 from random import Random
 
 from ..checks.history import largest_error
-from ..clock import Broken, sleep_until, wait_for
+from ..clock import Broken, sleep, sleep_until, wait_for
 from ..draw import MonitorPlan, RoundPlan
 from ..limits import (
     PRINTED_FAILURES,
@@ -26,6 +26,7 @@ from ..report import failure
 from ..rounds import Round
 from ..spans import Span
 from . import ledger
+from .database import number
 from .postgres_pair import PostgresPair, postgres_pair
 from .site import Replica, large_installation, replicas
 
@@ -52,7 +53,7 @@ def are_ready(running: list[Replica]) -> bool:
 
 def play(played: Round, running: list[Replica], pair: PostgresPair, kills: int, failovers: int) -> None:
     site, chance, start, events = played.installation, played.plan.random("events"), time.time(), kills + failovers
-    crashes = {int((number + 0.5) * events / failovers) for number in range(failovers)}
+    crashes = {int((place + 0.5) * events / failovers) for place in range(failovers)}
     for event in range(events):
         break_targets(played, chance)
         # Agents send once a second. The random pause lets events hit each phase of that.
@@ -76,7 +77,18 @@ def play(played: Round, running: list[Replica], pair: PostgresPair, kills: int, 
     sleep_until(played.span.end)
 
 
+def wait_for_backlog(played: Round) -> None:
+    """Comparing all monitors again and again would stall the targets, which run in this process."""
+    end = int(played.span.end * 1000)
+    behind = f"""SELECT (SELECT count(*) FROM agents WHERE complete_through < {end})
+        + (SELECT count(*) FROM outdated_records WHERE from_at < {end})"""
+    while number(played.installation, behind) and time.time() < played.span.end + SETTLE_DEADLINE:
+        sleep(1)
+    print(f"waited {time.time() - played.span.end:.0f} s for the backlog and its history", flush=True)
+
+
 def compare_with_truth(played: Round) -> Iterator[str]:
+    wait_for_backlog(played)
     played.compare_until_right(list(played.monitors), SETTLE_DEADLINE)
     findings = played.findings.values()
     for finding in [one for one in findings if one.problems][:PRINTED_FAILURES]:
@@ -110,7 +122,7 @@ def run(programs: Path, count: int, planes: int, kills: int, failovers: int, see
         for agent in site.agents.values():
             ledger.log_acknowledgements(agent)
             agent.start()
-        plans = [MonitorPlan(Settings(f"m{number}"), faults=()) for number in range(count)]
+        plans = [MonitorPlan(Settings(f"m{place}"), faults=()) for place in range(count)]
         played = Round(site, RoundPlan(seed, number=0, event="failover", event_at=0, monitors=plans))
         played.create(plans)
         wait_for("the first checks", lambda: all(one.is_warm() for one in played.monitors), START_DEADLINE)
