@@ -100,14 +100,16 @@ pub const ROLLBACK: Duration = Duration::from_secs(10);
 pub const POSTGRES_LOOK: Duration = Duration::from_secs(1);
 /// Attempts of a transaction that conflicts with another.
 pub const TRANSACTION_ATTEMPTS: u32 = 5;
-/// Result batches of one session between arrival and answer.
-pub const SESSION_BATCHES: usize = 4;
+/// Result batches of one session between arrival and answer. An agent's 8 live batches and its
+/// [`BACKLOG_CREDIT`] stay below it, so its heartbeats are read during a slow commit.
+pub const SESSION_BATCHES: usize = 13;
 /// The highest number of a batch that a Hello may name. At ten batches a second an agent
 /// needs 28 million years to get there.
 pub const HELLO_BATCH_NUMBER: u64 = 1 << 53;
-/// Unacknowledged backlog batches that an agent may send. The rest of [`SESSION_BATCHES`] is left
-/// for new results.
-pub const BACKLOG_CREDIT: u32 = 2;
+/// Unacknowledged backlog batches that the agents of a gateway share.
+pub const BACKLOG_CREDITS: usize = 32;
+/// The smallest and the largest share of an agent. The answers to its new results wait behind them.
+pub const BACKLOG_CREDIT: (usize, usize) = (2, 4);
 /// Connections whose handshake or first frame is under way.
 pub const PENDING_SESSIONS: usize = 4_096;
 /// The same for WebSockets, each of which takes a file descriptor.
@@ -284,12 +286,14 @@ pub const GROUP_MEMBERS_IN_LIST: i64 = 20;
 pub const POST_MORTEM_EVENTS: i64 = 1_000;
 /// Batches that wait for a commit; sessions wait while it is full.
 pub const INGEST_QUEUE_BATCHES: usize = 256;
-/// Batches, and about how many rows, of one commit.
+/// Batches, and about how many rows, that one commit takes from each lane.
 pub const INGEST_GROUP_BATCHES: usize = 256;
 /// See [`INGEST_GROUP_BATCHES`].
-pub const INGEST_GROUP_ROWS: usize = 20_000;
-/// About how many of these rows come from backlogs. An alert needs several commits in a row, and on
-/// SQLite each waits for the one before.
+pub const INGEST_GROUP_ROWS: usize = 12_000;
+/// A row that is no plain success counts as this many, because its monitor is evaluated.
+pub const INGEST_FAILURE_ROWS: usize = 8;
+/// About how many rows a commit adds from backlogs, unless it has more live rows. An alert needs
+/// several commits in a row, and on SQLite each waits for the one before.
 pub const INGEST_BACKLOG_ROWS: usize = 1_000;
 /// Attempts of an ingest transaction that conflicts with another.
 pub const INGEST_ATTEMPTS: u32 = 4;

@@ -1,10 +1,11 @@
-//! Chooses the batches of the next commit: new results first, and a small part of the backlog.
+//! Chooses the batches of the next commit: new results first, and a part of the backlog.
 
 use super::Waiting;
 use crate::limits::{
-    INGEST_BACKLOG_ROWS, INGEST_GROUP_BATCHES, INGEST_GROUP_ROWS, INGEST_QUEUE_BATCHES,
+    INGEST_BACKLOG_ROWS, INGEST_FAILURE_ROWS, INGEST_GROUP_BATCHES, INGEST_GROUP_ROWS,
+    INGEST_QUEUE_BATCHES,
 };
-use hyperverge_protocol::wire::Lane;
+use hyperverge_protocol::wire::{Lane, Outcome};
 use std::collections::VecDeque;
 use tokio::sync::mpsc;
 
@@ -37,17 +38,21 @@ impl WaitingBatches {
 
     /// A backlog always gets its part, so that it ends under any load.
     pub(super) fn next_group(&mut self) -> Vec<Waiting> {
-        let mut group = take(&mut self.live, INGEST_GROUP_ROWS);
-        group.extend(take(&mut self.backlog, INGEST_BACKLOG_ROWS));
+        let mut group = take(&mut self.live, usize::MAX);
+        let live_rows = group.iter().map(|it| it.sealed.batch.rows.len()).sum();
+        group.extend(take(&mut self.backlog, INGEST_BACKLOG_ROWS.max(live_rows)));
         group
     }
 }
 
 fn take(lane: &mut VecDeque<Waiting>, most_rows: usize) -> Vec<Waiting> {
-    let (mut taken, mut rows) = (Vec::new(), 0);
-    while taken.len() < INGEST_GROUP_BATCHES && rows < most_rows {
+    let (mut taken, mut rows, mut weight) = (Vec::new(), 0, 0);
+    while taken.len() < INGEST_GROUP_BATCHES && rows < most_rows && weight < INGEST_GROUP_ROWS {
         let Some(next) = lane.pop_front() else { break };
-        rows += next.sealed.batch.rows.len();
+        for row in &next.sealed.batch.rows {
+            rows += 1;
+            weight += if row.outcome() == Outcome::Ok { 1 } else { INGEST_FAILURE_ROWS };
+        }
         taken.push(next);
     }
     taken

@@ -15,9 +15,6 @@ use hyperverge_protocol::outcome::Outcome;
 use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
-/// An agent that has reported only up to this long ago is sending a backlog, ms.
-const BEHIND_MS: i64 = 180_000;
-
 /// A region of an organisation.
 type Place = (Uuid, Uuid);
 /// A monitor and its revision.
@@ -153,9 +150,7 @@ impl GroupReports {
                 .filter(|id| !eventful.contains_key(id))
                 .collect();
             let plain = plain.into_iter().collect();
-            unsteady.extend(
-                states::unsteady(tx, organisation_id, *region_id, plain, now - BEHIND_MS).await?,
-            );
+            unsteady.extend(states::unsteady(tx, organisation_id, *region_id, plain, now).await?);
             unsteady.extend(eventful.into_keys());
             by_region.push((*region_id, questions));
         }

@@ -20,6 +20,8 @@ pub const SUSPICIOUS_FAILURES: i64 = 500;
 pub const NOTES_AT_ONCE: usize = 50;
 /// The longest pause of the correlator after a slow round.
 pub const CORRELATOR_PAUSE: Duration = Duration::from_secs(2);
+/// The same while results are late.
+pub const CORRELATOR_PAUSE_BEHIND: Duration = Duration::from_secs(8);
 /// Postponed notifications that one decision reads, and incidents that need none.
 pub const CORRELATED_BYSTANDERS: i64 = 250;
 
@@ -34,15 +36,19 @@ pub const SAMPLED_FAILURES: i64 = 100;
 
 /// Incidents that one decision about follow-ups reads, unless a single group has more.
 pub const FOLLOWED_INCIDENTS: i64 = 1_000;
+/// A round of follow-ups ends when it has found nothing due for this many incidents.
+pub const FOLLOWED_IN_VAIN: i64 = 5_000;
 
 /// A board with more monitors is read in the background, in pages of this size.
 pub const BOARD_MONITORS: usize = 1_000;
 /// Pages that are read at the same time.
 pub const BOARD_READERS: usize = 2;
-/// The largest board is read completely within this time.
+/// A board is read completely within this time.
 pub const BOARD_CYCLE: Duration = Duration::from_secs(120);
 /// A request waits for the next reading if the last one ended this long ago.
 pub const BOARD_OLDEST: Duration = Duration::from_secs(10);
+/// With more monitors than this, both times grow in proportion.
+pub const BOARD_FULL_SPEED: usize = 25_000;
 /// How long a reading waits for the one before it.
 pub const BOARD_QUEUE: Duration = Duration::from_secs(30);
 

@@ -21,7 +21,7 @@ use super::set_delivery::SetDelivery;
 use super::{BatchSource, Submit};
 use crate::clock;
 use crate::keys::{Fingerprints, KeyChanges};
-use crate::limits::{BACKLOG_CREDIT, FAREWELL, SESSION_BATCHES, SESSION_SILENCE};
+use crate::limits::{BACKLOG_CREDIT, BACKLOG_CREDITS, FAREWELL, SESSION_BATCHES, SESSION_SILENCE};
 use crate::settings::Settings;
 use crate::store::agents;
 use ed25519_dalek::VerifyingKey;
@@ -194,10 +194,11 @@ impl<'g> Session<'g> {
         let now = self.gateway.clock.now_ms();
         let skew = heartbeat.wall_time_ms.saturating_sub(now);
         self.note(|report| report.heartbeat_skew_ms = Some(skew));
+        let share = BACKLOG_CREDITS / self.gateway.registry.len().max(1);
         let reply = HeartbeatReply {
             boot_time_ms: heartbeat.boot_time_ms,
             control_time_ms: now,
-            backlog_credit: BACKLOG_CREDIT,
+            backlog_credit: share.clamp(BACKLOG_CREDIT.0, BACKLOG_CREDIT.1) as u32,
         };
         Ok(self.send.write(Body::Heartbeat(reply)).await?)
     }

@@ -19,8 +19,8 @@ pub async fn open_and_failing(
     tx.fetch_as(SQL, params![organisation_id, limit, recent], read).await
 }
 
-/// Those of [`open_and_failing`] that others may form a group with, and of each open group a member
-/// that people know to be down.
+/// Those of [`open_and_failing`] that others may form a group with, and of each notified group a
+/// member that people know to be down.
 pub async fn influential(
     tx: &mut Tx,
     organisation_id: Uuid,
@@ -40,7 +40,7 @@ pub async fn influential(
                     AND 0 = (SELECT COUNT(*) - COUNT(p.settled_at) FROM page_intents p
                         WHERE p.organisation_id = $1 AND p.incident_id = i.id)
                 LIMIT 1), g.lead_incident_id)
-            FROM incident_groups g WHERE g.organisation_id = $1 AND g.state = 'open'";
+            FROM incident_groups g WHERE g.organisation_id = $1 AND g.state = 'open' AND g.paged";
     tx.fetch_as(SQL, params![organisation_id, limit, recent], |row| row.get("id")).await
 }
 

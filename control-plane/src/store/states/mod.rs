@@ -20,7 +20,7 @@ use std::collections::BTreeMap;
 use uuid::Uuid;
 
 pub use delays::delayed_until;
-pub use due::{due_for_evaluation, nth_after};
+pub use due::{due_for_evaluation, nth_after, unsteady};
 pub use hyperverge_control_core::evaluation::{MonitorState, WatchedMonitor};
 pub use lasting::{rows_in, set_unchanged};
 pub(in crate::store) use overview::phases;
@@ -133,32 +133,6 @@ pub async fn set_verdicts(
         tx.execute(sql, params![organisation_id, rows]).await?;
     }
     Ok(())
-}
-
-/// Those of these monitors that successes in `region_id` may still change: the region has a row, or
-/// the verdict is not steadily up. Successes end no `unknown` while the region's agent has reported
-/// only up to three intervals before `behind`.
-pub async fn unsteady(
-    tx: &mut Tx,
-    organisation_id: Uuid,
-    region_id: Uuid,
-    monitor_ids: Vec<Uuid>,
-    behind: i64,
-) -> Result<Vec<Uuid>, StoreError> {
-    let sql = crate::among!(tx, "SELECT m.monitor_id FROM monitor_states m
-        WHERE m.organisation_id = $1
-            AND ((m.verdict <> 'up' AND (m.verdict <> 'unknown' OR NOT EXISTS (SELECT 1
-                    FROM assignments a JOIN agents g
-                        ON g.organisation_id = a.organisation_id AND g.id = a.agent_id
-                    WHERE a.organisation_id = m.organisation_id AND a.monitor_id = m.monitor_id
-                        AND a.region_id = $2 AND a.ended_at IS NULL AND g.complete_through < $4 - 3 * a.interval_ms)))
-                OR m.hold_until IS NOT NULL OR m.scope IS NOT NULL OR m.is_watched
-                OR EXISTS (SELECT 1 FROM region_states r
-                WHERE r.organisation_id = m.organisation_id AND r.monitor_id = m.monitor_id
-                    AND r.region_id = $2))
-            AND m.monitor_id ", uuids "$3", " ORDER BY m.monitor_id");
-    let rows = tx.fetch_all(sql, params![organisation_id, region_id, monitor_ids, behind]).await?;
-    rows.iter().map(|row| row.get("monitor_id")).collect()
 }
 
 /// Those of these monitors whose stored verdict is up, by id.

@@ -6,7 +6,7 @@
 use super::apply;
 use super::threads::{ENDED_MS, snapshot};
 use crate::clock;
-use crate::limits::{CORRELATED_ORGANISATIONS, FOLLOWED_INCIDENTS};
+use crate::limits::{CORRELATED_ORGANISATIONS, FOLLOWED_IN_VAIN, FOLLOWED_INCIDENTS};
 use crate::shared::Shared;
 use crate::store::{StoreError, follow_ups, incidents, states};
 use crate::tasks::reconcile;
@@ -64,6 +64,7 @@ async fn organisation(
     let threads = follow_ups::threads(&mut tx, organisation_id, now - ENDED_MS).await?;
     drop(tx);
     let is_large = threads.iter().map(|thread| thread.incidents).sum::<i64>() > FOLLOWED_INCIDENTS;
+    let mut in_vain = 0;
     for page in agenda.pages(threads, FOLLOWED_INCIDENTS, now) {
         let mut tx = shared.store.read().await?;
         let now = tx.now().await?;
@@ -76,6 +77,10 @@ async fn organisation(
             send(shared, organisation_id, &page, &due).await?;
         } else if is_large {
             agenda.postpone(&page, idle_until(snapshot, now));
+            in_vain += page.iter().map(|thread| thread.incidents).sum::<i64>();
+            if in_vain >= FOLLOWED_IN_VAIN {
+                break;
+            }
         }
     }
     Ok(())

@@ -18,6 +18,7 @@ mod fleet;
 pub mod follow_ups;
 mod load;
 mod offline;
+pub mod pause;
 mod routers;
 mod surroundings;
 mod threads;
@@ -59,12 +60,14 @@ pub struct Correlator {
     holder: Uuid,
     /// When each organisation's agents were compared, and for how many ms that is valid.
     compared: BTreeMap<Uuid, (i64, i64)>,
+    /// The longest pause that an organisation needs after its last round.
+    pause: Duration,
 }
 
 impl Correlator {
     /// Creates a correlator that holds its leases as `holder`.
     pub fn new(holder: Uuid) -> Self {
-        Self { holder, compared: BTreeMap::new() }
+        Self { holder, compared: BTreeMap::new(), pause: Duration::ZERO }
     }
 }
 
@@ -72,10 +75,9 @@ impl Correlator {
 pub async fn run(shared: Arc<Shared>, stop: CancellationToken) {
     let correlator = Mutex::new(Correlator::new(shared.run));
     reconcile("correlator", &shared, &shared.wake.correlator, PERIOD, stop.clone(), || async {
-        let began = clock::monotonic();
-        round(&shared, &mut *correlator.lock().await).await?;
-        // A round of a large outage holds locks that results need, and the next one is due at once.
-        let pause = (2 * began.elapsed()).saturating_sub(PERIOD).min(limits::CORRELATOR_PAUSE);
+        let mut correlator = correlator.lock().await;
+        round(&shared, &mut correlator).await?;
+        let pause = std::mem::take(&mut correlator.pause);
         stop.run_until_cancelled(tokio::time::sleep(pause)).await;
         Ok::<_, StoreError>(())
     })
@@ -126,7 +128,7 @@ async fn organisation(
             shared.wake.correlator.notify_one();
             Ok(())
         }
-        settled => settled,
+        settled => settled.map(|pause| correlator.pause = correlator.pause.max(pause)),
     }
 }
 
@@ -168,13 +170,18 @@ fn good_for(last: Option<(i64, i64)>, now: i64) -> Option<i64> {
 }
 
 /// Runs one round of an organisation in one transaction. Writes nothing if another process has the lease.
-/// Compares the agents if `suspicious`.
-pub async fn settle(shared: &Shared, lease: &Lease, suspicious: bool) -> Result<(), StoreError> {
+/// Compares the agents if `suspicious`. Returns how long the next round should wait.
+pub async fn settle(
+    shared: &Shared,
+    lease: &Lease,
+    suspicious: bool,
+) -> Result<Duration, StoreError> {
+    let began = clock::monotonic();
     let organisation_id = lease.organisation_id;
     let wait = shared.settings().correlator.group_wait_ms();
     let mut tx = shared.store.begin().await?;
     if leases::acquire(&mut tx, organisation_id, LEASE, lease.holder, LEASE_MS).await?.is_none() {
-        return Ok(());
+        return Ok(Duration::ZERO);
     }
     let now = tx.now().await?;
     let mut seen = LazyFleet::default();
@@ -195,12 +202,13 @@ pub async fn settle(shared: &Shared, lease: &Lease, suspicious: bool) -> Result<
     let url = &shared.settings().server.public_url;
     let (changes, delivered) =
         notify(&mut tx, organisation_id, &monitors, &mut seen, url, now).await?;
+    let pause = pause::reserve(&mut tx, lease, began.elapsed()).await?;
     tx.commit().await?;
     tell(shared, &compared, &turned, &changes);
     if delivered > 0 {
         shared.wake.delivery.notify_one();
     }
-    Ok(())
+    Ok(pause)
 }
 
 /// Decides about all pending notifications and writes the result. Returns how many deliveries it

@@ -2,6 +2,7 @@
 //! Every story runs on both back ends.
 
 mod backtest;
+mod behind;
 mod bursts;
 mod correlation;
 mod explain;

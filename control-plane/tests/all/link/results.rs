@@ -43,15 +43,15 @@ async fn answers_come_in_order_and_heartbeats_do_not_wait_for_commits() {
     let site = Site::with_submit(gated(gate.clone(), sender)).await;
     let agent = site.enrolled_agent("eu-west").await;
     let (mut link, _) = agent.session().await;
-    for number in 1..=3 {
+    for number in 1..=12 {
         let batch = agent.batch(Lane::Live, number);
         link.send(agent_frame::Body::ResultBatch(batch)).await;
         assert_eq!(soon("the batch", seen.recv()).await, Some(number));
     }
     link.send(agent_frame::Body::Heartbeat(Heartbeat::default())).await;
     assert!(matches!(link.receive().await, Some(Body::Heartbeat(_))));
-    gate.add_permits(3);
-    for number in 1..=3 {
+    gate.add_permits(12);
+    for number in 1..=12 {
         let Some(Body::Acknowledged(answer)) = link.receive().await else { panic!() };
         assert_eq!((answer.lane(), answer.number), (Lane::Live, number));
     }

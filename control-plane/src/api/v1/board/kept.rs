@@ -4,7 +4,7 @@
 //! Its times come from the database. So a console misses nothing if another process answers next.
 
 use super::Shown;
-use super::read::Reading;
+use super::read::{Reading, for_size};
 use crate::api::{Problem, Timestamp};
 use crate::limits::{BOARD_FRESH, BOARD_MONITORS, BOARD_OLDEST, BOARD_REMEMBERED_MS};
 use hyperverge_api_types as types;
@@ -32,14 +32,18 @@ impl Board {
     /// Whether to read the board again. After a slow reading, the next one waits longer.
     pub(super) fn is_stale(&self) -> bool {
         self.read_at.is_none_or(|(at, took)| {
-            at.elapsed() >= (took * 10).clamp(BOARD_FRESH, BOARD_OLDEST / 3)
+            at.elapsed() >= (took * 10).clamp(BOARD_FRESH, self.oldest() / 3)
         })
     }
 
     /// Whether a request gets the board as it is, while it is read again.
     pub(super) fn answers_meanwhile(&self) -> bool {
         self.items.len() > BOARD_MONITORS
-            && self.read_at.is_some_and(|(at, _)| at.elapsed() < BOARD_OLDEST)
+            && self.read_at.is_some_and(|(at, _)| at.elapsed() < self.oldest())
+    }
+
+    fn oldest(&self) -> Duration {
+        for_size(BOARD_OLDEST, self.items.len())
     }
 
     pub(super) fn renew(&mut self, Reading { now, regions, suppressions, items, gone }: Reading) {

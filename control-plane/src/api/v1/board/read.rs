@@ -2,7 +2,7 @@
 //! the others, for the newest checks of their regions.
 
 use crate::api::Timestamp;
-use crate::limits::{BOARD_CYCLE, BOARD_MONITORS, BOARD_READERS};
+use crate::limits::{BOARD_CYCLE, BOARD_FULL_SPEED, BOARD_MONITORS, BOARD_READERS};
 use crate::store::states::{self, MonitorRegions, RegionItem, Stamp};
 use crate::store::{Store, StoreError, regions, suppressions};
 use futures_util::{StreamExt, TryStreamExt, stream};
@@ -61,9 +61,14 @@ impl Reader {
     }
 }
 
+/// Stretches `time` for a board of `count` monitors, so that its share of the database is bounded.
+pub(super) fn for_size(time: Duration, count: usize) -> Duration {
+    time.mul_f64(count.max(BOARD_FULL_SPEED) as f64 / BOARD_FULL_SPEED as f64)
+}
+
 /// How many of `count` monitors have their turn after `age`.
 fn unchanged_to_read(count: usize, age: Duration) -> usize {
-    let share = age.div_duration_f64(BOARD_CYCLE);
+    let share = age.div_duration_f64(for_size(BOARD_CYCLE, count));
     ((count as f64 * share) as usize).max(BOARD_MONITORS).min(count)
 }
 
