@@ -9,11 +9,13 @@ from statistics import median
 
 from ..clock import sleep
 from ..installation import Installation
+from .database import number
 from .site import Replica, cpu_seconds, peak_megabytes, seconds_of
 
 READS = ("incidents?state=unresolved", "groups?state=open", "monitors?state=down")
 # The console asks for changes of the board this often.
 ASK_EVERY = 2
+COMPLETE_THROUGH = "SELECT coalesce(min(complete_through), 0) FROM agents"
 
 
 @dataclass(frozen=True)
@@ -39,6 +41,10 @@ class Meter:
         own = [one.program.cpu_seconds() for one in self.replicas]
         return [*own, cpu_seconds(self.site, self.postgres) - own[0]]
 
+    def lag(self) -> float:
+        """For how many seconds the results of the slowest agent are incomplete."""
+        return time.time() - number(self.site, COMPLETE_THROUGH) / 1000
+
     def follow_board(self) -> None:
         self.board = f"board?since={self.site.api.call('GET', self.board)['next']}"
 
@@ -61,7 +67,7 @@ class Meter:
         took = time.monotonic() - began
         cores = [(after - one) / max(took, pause) for one, after in zip(before, self.cpu_seconds(), strict=True)]
         used = f"{sum(cores):.1%} of a core ({' + '.join(f'{one:.1%}' for one in cores)}), {self.megabytes()} MB"
-        print(f"{name}: {took:.0f} s, {used}, {len(self.notifications)} notifications", flush=True)
+        print(f"{name}: {took:.0f} s, {used}, {len(self.notifications)} notifications, {self.lag():.0f} s behind", flush=True)
         if waits:
             print("  median/slowest s:", ", ".join(f"{it} {median(s):.2f}/{max(s):.2f}" for it, s in waits.items()), flush=True)
         return Phase(took, sum(cores), max(map(max, waits.values()), default=0))
