@@ -16,7 +16,8 @@
 //! | `set_delivery`, `addresses` | repeat a set until it is accepted, and say where the gateways are |
 //! | `contact` | sends agents away while the database is lost |
 //! | `registry` | lists the sessions of this gateway |
-//! | `rounds` | writes heartbeats and reads revocations and newer sets, once a second |
+//! | `reports` | writes the heartbeats of all sessions, once a second |
+//! | `rounds` | reads revocations and newer sets, once a second |
 //! | `clock` | keeps control-plane time between two queries |
 //! | `refusal` | builds the refusals that agents receive |
 //! | `input` | checks what an agent says about itself |
@@ -40,6 +41,7 @@ mod frames;
 mod input;
 mod refusal;
 mod registry;
+mod reports;
 mod reset;
 mod rounds;
 mod session;

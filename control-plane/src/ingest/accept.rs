@@ -43,7 +43,8 @@ pub(super) async fn accept(
                         reports.add_late(source, fit.row.monitor_id, check.started_at);
                     }
                 }
-                reports.add(source, fit.row.monitor_id, fit.row.revision, fit.report);
+                let report = fit.report.filter(|it| !it.is_history(now));
+                reports.add(source, fit.row.monitor_id, fit.row.revision, report);
                 accepted.rows.push(fit.row);
             }
             Err(rejected) => {

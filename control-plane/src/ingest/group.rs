@@ -27,7 +27,7 @@ pub(super) async fn run(
     mut queue: mpsc::Receiver<Waiting>,
     stop: CancellationToken,
 ) {
-    let mut lanes = WaitingBatches::default();
+    let mut lanes = WaitingBatches::new();
     loop {
         if lanes.is_empty() {
             let first = tokio::select! {
@@ -46,7 +46,9 @@ pub(super) async fn run(
             queue.close();
         }
         lanes.fill_from(&mut queue);
+        let began = clock::monotonic();
         store(&shared, lanes.next_group()).await;
+        lanes.note_commit(began.elapsed());
     }
 }
 

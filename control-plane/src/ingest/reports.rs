@@ -38,7 +38,7 @@ pub(super) struct GroupReports {
 }
 
 impl GroupReports {
-    /// Adds the report of one row, unless its time is unknown.
+    /// Adds the report of one row, if it has one that counts.
     pub(super) fn add(
         &mut self,
         source: &Source,

@@ -12,6 +12,13 @@ pub const BULK_BATCH: usize = 200;
 /// The size of the new ones among them, bytes.
 pub const BULK_BATCH_BYTES: usize = 128 * 1024;
 
+/// While heartbeats wait this long for the database, no agent is marked lost.
+pub const REPORTS_DELAYED: Duration = Duration::from_secs(8);
+/// After a slower commit of results, the next one takes half as many,
+pub const INGEST_SLOW_COMMIT: Duration = Duration::from_secs(3);
+/// but about this many at least.
+pub const INGEST_FEWEST_ROWS: usize = 3_000;
+
 /// From this many failing monitors on, those that only stay down are not evaluated each second.
 pub const LARGE_OUTAGE: usize = 50;
 /// From this many failing regions of monitors on, agents are compared without counting whose they are.

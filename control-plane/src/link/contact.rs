@@ -4,7 +4,7 @@
 //! refuses new ones, which makes agents of every version try their next address.
 
 use crate::clock;
-use crate::limits::{GATEWAY_CUT_OFF, GATEWAY_POLL};
+use crate::limits::{GATEWAY_CUT_OFF, GATEWAY_POLL, REPORTS_DELAYED};
 use crate::store::{Dialect, Store, leases};
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -13,12 +13,15 @@ use std::time::{Duration, Instant};
 #[derive(Debug)]
 pub(super) struct Contact {
     last: Mutex<Instant>,
+    /// When the reports of its sessions were last written, or none was waiting.
+    reported: Mutex<Instant>,
     has_replicas: bool,
 }
 
 impl Contact {
     pub(super) fn new(dialect: Dialect) -> Self {
-        Self { last: Mutex::new(clock::monotonic()), has_replicas: dialect == Dialect::Postgres }
+        let now = || Mutex::new(clock::monotonic());
+        Self { last: now(), reported: now(), has_replicas: dialect == Dialect::Postgres }
     }
 
     /// A write has succeeded.
@@ -26,8 +29,16 @@ impl Contact {
         *self.last.lock().unwrap_or_else(PoisonError::into_inner) = clock::monotonic();
     }
 
-    /// Tests the database whenever no write has succeeded for a while. In a large outage, results
-    /// and heartbeats can wait for locks, and they would wait at every other gateway too.
+    pub(super) fn note_reports(&self) {
+        *self.reported.lock().unwrap_or_else(PoisonError::into_inner) = clock::monotonic();
+    }
+
+    pub(super) fn are_reports_delayed(&self) -> bool {
+        self.reported.lock().unwrap_or_else(PoisonError::into_inner).elapsed() > REPORTS_DELAYED
+    }
+
+    /// Tests the database whenever no write has succeeded for a while. A round that marks the
+    /// records of all monitors takes seconds, and it would at every other gateway too.
     pub(super) async fn probe(&self, store: &Store) {
         loop {
             tokio::time::sleep(GATEWAY_POLL).await;

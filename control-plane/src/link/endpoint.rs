@@ -157,7 +157,12 @@ impl Gateway {
         let after_sessions = CancellationToken::new();
         let rounds = tokio::spawn({
             let (gateway, stop) = (gateway.clone(), after_sessions.clone());
-            async move { rounds::run(&gateway, stop).await }
+            async move {
+                tokio::join!(
+                    rounds::run(&gateway, stop.clone()),
+                    super::reports::run(&gateway, stop)
+                )
+            }
         });
         tokio::select! {
             () = stop.cancelled() => {}

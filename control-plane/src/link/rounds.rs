@@ -1,11 +1,10 @@
-//! Once a second, writes what all sessions of this gateway reported, and reads what concerns them.
+//! Once a second, writes that this gateway is running, and reads what concerns its sessions.
 //!
-//! One transaction writes all heartbeats of the second, and that this gateway was running to
-//! receive them. Another reads revocations, newer sets and open orders. So the load on the database
-//! does not grow with the number of frames. A signal on `wake.gateway` starts a round early.
+//! One transaction reads revocations, newer sets and open orders for all of them. A round waits for
+//! no lock of an agent. A signal on `wake.gateway` starts one early.
 
 use super::endpoint::Gateway;
-use super::registry::{Ending, Reporter};
+use super::registry::Ending;
 use crate::limits::{ABSENCE_MS, CONFIRMATION_ORDERS_READ, GATEWAY_POLL};
 use crate::roles::Role;
 use crate::store::confirmations::{self, OpenOrder};
@@ -19,14 +18,14 @@ use uuid::Uuid;
 /// A round reads about each session, so the shortest pause after it grows with their number.
 const PAUSE_PER_SESSION: Duration = Duration::from_micros(400);
 
-/// Runs until `stop`, and then once more for the last reports.
+/// Runs until `stop`, and then once more.
 pub(super) async fn run(gateway: &Gateway, stop: CancellationToken) {
     let mut failing = false;
     let mut sign = GatewayHeartbeat { run: clock::new_id(), given: None };
     loop {
         let last = stop.is_cancelled();
         let outcome = round(gateway, &mut sign).await;
-        // Logged once for each outage. The reports of the sessions are kept.
+        // Logged once for each outage.
         match (&outcome, failing) {
             (Err(error), false) => {
                 let error = telemetry::chain(error);
@@ -71,60 +70,27 @@ impl GatewayHeartbeat {
 
 async fn round(gateway: &Gateway, sign: &mut GatewayHeartbeat) -> Result<(), StoreError> {
     gateway.clock.look(&gateway.shared.store).await?;
-    let reporters = gateway.registry.take_reports();
-    if !reporters.is_empty() || sign.is_due() {
-        match write(gateway, &reporters, sign).await {
-            Ok(stale) => stale.into_iter().for_each(|reporter| {
-                let session = Some(reporter.session_id);
-                gateway.registry.end(&reporter.agent_id, session, Ending::Superseded);
-            }),
-            Err(error) => {
-                gateway.registry.return_reports(reporters);
-                return Err(error);
-            }
-        }
+    if sign.is_due() {
+        write(gateway, sign).await?;
     }
     look(gateway).await
 }
 
-/// Writes the reports and this gateway's heartbeat. Returns the reports of sessions that are no
-/// longer the newest of their agent.
-async fn write<'r>(
-    gateway: &Gateway,
-    reporters: &'r [Reporter],
-    sign: &mut GatewayHeartbeat,
-) -> Result<Vec<&'r Reporter>, StoreError> {
+/// Writes this gateway's heartbeat.
+async fn write(gateway: &Gateway, sign: &mut GatewayHeartbeat) -> Result<(), StoreError> {
     let mut tx = gateway.shared.store.begin().await?;
     let now = tx.now().await?;
     let last_heard = presence::hear(&mut tx, Role::Gateway, sign.run, now).await?;
-    let reports: Vec<_> = reporters.iter().map(session_report).collect();
-    let newest = agents::store_reports(&mut tx, &reports, now).await?;
-    // Ingest also locks agents before orders. In another order, the two could deadlock.
-    for Reporter { agent_id, organisation_id, report, .. } in reporters {
-        if let Some(trusted) = &report.trusted_keys {
-            agents::trust(&mut tx, agent_id, trusted).await?;
-        }
-        if !report.sent_confirmations.is_empty() {
-            let ids = report.sent_confirmations.clone();
-            confirmations::sent(&mut tx, *organisation_id, agent_id, ids, now).await?;
-        }
-    }
     if let Some(absent_since) = last_heard.filter(|at| now - at > ABSENCE_MS) {
         record::mark_all(&mut tx, absent_since, now).await?;
+    }
+    if gateway.contact.are_reports_delayed() {
+        presence::note_delay(&mut tx).await?;
     }
     tx.commit().await?;
     sign.given = Some(clock::monotonic());
     gateway.contact.note();
-    Ok(reporters.iter().filter(|reporter| !newest.contains(&reporter.session_id)).collect())
-}
-
-fn session_report(reporter: &Reporter) -> agents::SessionReport<'_> {
-    agents::SessionReport {
-        agent_id: &reporter.agent_id,
-        session_id: reporter.session_id,
-        wall_skew_ms: reporter.report.heartbeat_skew_ms,
-        accepted_version: reporter.report.accepted_set,
-    }
+    Ok(())
 }
 
 /// Reads which agents are revoked or quarantined, which have newer keys or sets, and which orders are open.

@@ -61,16 +61,25 @@ pub async fn release(tx: &mut Tx, holder: Uuid) -> Result<(), StoreError> {
     Ok(())
 }
 
-/// Writes a lease that has already ended, only to test the database.
+/// Writes to the database, only to test it.
 pub async fn probe(store: &Store) -> Result<(), StoreError> {
     let mut tx = store.begin().await?;
-    let now = tx.now().await?;
-    tx.execute(
-        "INSERT INTO leases (organisation_id, name, holder, fence, held_until)
-         VALUES ($1, 'readiness', $1, 0, $2)
-         ON CONFLICT (organisation_id, name) DO UPDATE SET held_until = excluded.held_until",
-        params![Uuid::nil(), now],
-    )
-    .await?;
+    stamp(&mut tx, "readiness").await?;
     tx.commit().await
+}
+
+/// Stores the present time, as a lease that has already ended.
+pub(super) async fn stamp(tx: &mut Tx, name: &str) -> Result<(), StoreError> {
+    const SQL: &str = "INSERT INTO leases (organisation_id, name, holder, fence, held_until)
+        VALUES ($1, $2, $1, 0, $3)
+        ON CONFLICT (organisation_id, name) DO UPDATE SET held_until = excluded.held_until";
+    let now = tx.now().await?;
+    tx.execute(SQL, params![Uuid::nil(), name, now]).await.map(drop)
+}
+
+/// The time of the last [`stamp`].
+pub(super) async fn stamped_at(tx: &mut Tx, name: &str) -> Result<Option<i64>, StoreError> {
+    const SQL: &str = "SELECT held_until FROM leases WHERE organisation_id = $1 AND name = $2";
+    let row = tx.fetch_optional(SQL, params![Uuid::nil(), name]).await?;
+    row.map(|row| row.get("held_until")).transpose()
 }

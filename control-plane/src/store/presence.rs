@@ -1,6 +1,6 @@
 //! When gateways were running to receive results, and the API to receive the reports of jobs.
 
-use super::{Row, StoreError, Tx};
+use super::{Row, StoreError, Tx, leases};
 use crate::roles::Role;
 use crate::{from_row, params};
 use hyperverge_control_core::liveness::{self, Listener, PAUSE_MS};
@@ -11,6 +11,7 @@ use uuid::Uuid;
 const RUNS: i64 = 10_000;
 /// How far back it matters since when gateways are running, ms.
 const RECENT_MS: i64 = 86_400_000;
+const DELAY: &str = "delayed_heartbeats";
 
 /// Stores that this run of a service works at `now`. After a pause, or if the clock was set back,
 /// its time starts again. Then this returns when any run of the service was last heard.
@@ -27,6 +28,18 @@ pub async fn hear(tx: &mut Tx, role: Role, run: Uuid, now: i64) -> Result<Option
     let last = tx.fetch_optional(LAST, params![role.as_str(), now + PAUSE_MS]).await?;
     tx.execute(BEGIN, params![role.as_str(), run, now]).await?;
     last.map_or(Ok(None), |row| row.get("at"))
+}
+
+/// Stores that a gateway has heartbeats which it could not write yet.
+pub async fn note_delay(tx: &mut Tx) -> Result<(), StoreError> {
+    leases::stamp(tx, DELAY).await
+}
+
+/// Since when heartbeats are written without a delay, if gateways are running `since` then.
+pub async fn undelayed_since(tx: &mut Tx, since: i64, now: i64) -> Result<i64, StoreError> {
+    // A time in the future comes from before the clock was set back.
+    let delayed_at = leases::stamped_at(tx, DELAY).await?.filter(|at| *at <= now + PAUSE_MS);
+    Ok(delayed_at.map_or(since, |at| at.min(now).max(since)))
 }
 
 /// The recent runs of gateways.

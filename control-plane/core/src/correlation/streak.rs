@@ -136,6 +136,12 @@ impl SlotReport {
         self.check().is_some_and(|it| it.outcome == Outcome::Ok && it.confirmation.is_none())
     }
 
+    /// Whether it is a scheduled check that is too old to change a state.
+    pub fn is_history(&self, now: i64) -> bool {
+        self.check()
+            .is_some_and(|it| it.confirmation.is_none() && now - it.started_at > HISTORY_AFTER_MS)
+    }
+
     /// The check, unless slots were missed.
     pub fn check(&self) -> Option<&CheckReport> {
         match self {

@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use uuid::Uuid;
 
 /// The monitors for which no new mark has come since the claim. Locks their marks until the commit.
+/// A locked mark is about to be renewed, and waiting for it could deadlock.
 pub async fn still_claimed(
     tx: &mut Tx,
     organisation_id: Uuid,
@@ -18,7 +19,7 @@ pub async fn still_claimed(
         "SELECT monitor_id FROM outdated_records WHERE organisation_id = $1 AND is_upgrade = $2
             AND is_claimed AND monitor_id IN (SELECT unhex(value) FROM json_each($3))",
         "SELECT monitor_id FROM outdated_records WHERE organisation_id = $1 AND is_upgrade = $2
-            AND is_claimed AND monitor_id = ANY($3) ORDER BY monitor_id FOR UPDATE",
+            AND is_claimed AND monitor_id = ANY($3) FOR UPDATE SKIP LOCKED",
     );
     let rows = tx.fetch_all(sql, params![organisation_id, is_upgrade, monitor_ids]).await?;
     rows.iter().map(|row| row.get("monitor_id")).collect()

@@ -23,6 +23,7 @@ pub async fn delayed_until(
     let since = listening_since(&presence::listeners(tx, now).await?, now);
     // Without any gateway, the results are missing for good.
     if since < now {
+        let since = presence::undelayed_since(tx, since, now).await?;
         found.extend(monitor_ids.iter().map(|id| (*id, since)));
     }
     let sql = crate::among!(tx, "SELECT a.monitor_id, MAX(b.received_at) AS at FROM assignments a

@@ -11,6 +11,7 @@
 //! Only jobs are judged before some gateway has run for the grace period. After a start, a pause or
 //! an outage of the database, the control plane itself missed the heartbeats. Each gateway stores
 //! once a second that it is running, so it does not matter whether this process was.
+//! While heartbeats wait for locks, no agent is marked lost, but old results still become unknown.
 
 mod differences;
 mod fleet;
@@ -71,6 +72,7 @@ pub async fn everywhere(
         let mut tx = shared.store.read().await?;
         let now = tx.now().await?;
         let since = listening_since(&presence::listeners(&mut tx, now).await?, now);
+        let undelayed = presence::undelayed_since(&mut tx, since, now).await?;
         drop(tx);
         if lease.held_until - now < LEASE_MS / 2 {
             match renewed(shared, &lease).await? {
@@ -78,7 +80,8 @@ pub async fn everywhere(
                 None => return failed,
             }
         }
-        failed = failed.and(fleet::round(shared, &lease, organisation_id, settings, since).await);
+        failed =
+            failed.and(fleet::round(shared, &lease, organisation_id, settings, undelayed).await);
         failed = failed.and(jobs::round(shared, &lease, organisation_id).await);
         if settings.may_judge(since, now) {
             failed = failed.and(stale::round(shared, &lease, organisation_id, cursor).await);

@@ -3,7 +3,7 @@
 use super::fleet::{Fleet, row};
 use crate::support::back_ends::on_both;
 use hyperverge_control_core::correlation::Verdict;
-use hyperverge_control_plane::store::{leases, states};
+use hyperverge_control_plane::store::{Dialect, leases, record, states};
 use hyperverge_control_plane::tasks::correlator::pause;
 use hyperverge_control_plane::{clock, params};
 use hyperverge_protocol::wire::{Lane, Outcome, ResultBatch};
@@ -73,6 +73,31 @@ async fn correlator_keeps_its_lease_during_a_pause() {
             let held = tx.fetch_all(sql, params![holder, now + seconds as i64 * 1_000]).await;
             assert_eq!(held.unwrap().len(), 1);
         }
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn record_task_skips_a_mark_that_is_being_renewed() {
+    on_both(async |store| {
+        let mut fleet = Fleet::new(store.clone(), 1).await;
+        let monitor = fleet.monitor("shop").await;
+        fleet.report(0, vec![row(monitor, fleet.slot, Outcome::Ok)]).await;
+        fleet.execute("UPDATE outdated_records SET is_claimed = TRUE").await;
+        let claimed = async || {
+            let mut tx = store.begin().await.unwrap();
+            let found =
+                record::still_claimed(&mut tx, fleet.organisation, false, vec![monitor]).await;
+            tx.commit().await.unwrap();
+            found.unwrap().len()
+        };
+        assert_eq!(claimed().await, 1);
+        let mut renewal = store.begin().await.unwrap();
+        record::mark_all(&mut renewal, 0, clock::wall_ms()).await.unwrap();
+        if renewal.dialect() == Dialect::Sqlite {
+            renewal.commit().await.unwrap();
+        }
+        assert_eq!(claimed().await, 0);
     })
     .await;
 }

@@ -1,9 +1,10 @@
 //! A gateway whose writes wait for locks.
 
-use crate::link::site::{Site, acknowledge_all};
+use crate::link::site::{Site, acknowledge_all, eventually};
 use crate::support::back_ends::on_both;
 use hyperverge_control_plane::clock;
 use hyperverge_control_plane::limits::{GATEWAY_CUT_OFF, GATEWAY_POLL};
+use hyperverge_control_plane::store::Dialect;
 use hyperverge_control_plane::store::agents::lock_lanes;
 use hyperverge_protocol::wire::{Heartbeat, agent_frame, control_frame::Body};
 
@@ -21,6 +22,12 @@ async fn locked_agent_keeps_its_session() {
             link.send(agent_frame::Body::Heartbeat(Heartbeat::default())).await;
             let reply = link.receive().await;
             assert!(matches!(reply, Some(Body::Heartbeat(_))), "{reply:?}");
+        }
+        // SQLite has one writer, so the whole gateway waits there.
+        if tx.dialect() == Dialect::Postgres {
+            let noted = "SELECT COUNT(*) AS n FROM presence, leases
+                WHERE heard_at - since > 7000 AND name = 'delayed_heartbeats'";
+            eventually("the delay is noted", async || site.number(noted).await == Some(1)).await;
         }
     })
     .await;

@@ -92,6 +92,35 @@ async fn silence_is_ours_for_a_minute_and_unknown_after() {
     .await;
 }
 
+#[tokio::test]
+async fn delayed_heartbeats_keep_the_agent_but_not_an_old_verdict() {
+    on_both(async |store| {
+        let fixture = Fixture::new(store).await;
+        let (holder, mut cursor) = (clock::new_id(), Cursor::default());
+        fixture.monitor("checkout").await;
+        planner::round(&fixture.shared, holder).await.unwrap();
+        fixture.run("UPDATE monitor_states SET verdict = 'up'", params![]).await;
+        fixture.run("UPDATE assignments SET first_slot = first_slot - 100", params![]).await;
+        fixture
+            .run("UPDATE agents SET complete_through = last_heartbeat_at - 600000", params![])
+            .await;
+        fixture.age_heartbeat(65_000).await;
+        fixture.listened(700_000, 0).await;
+        let mut tx = fixture.shared.store.begin().await.unwrap();
+        presence::note_delay(&mut tx).await.unwrap();
+        tx.commit().await.unwrap();
+
+        round(&fixture.shared, holder, &mut cursor).await.unwrap();
+        assert_eq!(fixture.text(VERDICT).await.as_deref(), Some("unknown"));
+        assert_eq!(fixture.text(LOST).await, None);
+
+        fixture.run("UPDATE leases SET held_until = held_until - 61000", params![]).await;
+        round(&fixture.shared, holder, &mut cursor).await.unwrap();
+        assert_eq!(fixture.text(LOST).await.as_deref(), Some(fixture.agent.as_str()));
+    })
+    .await;
+}
+
 /// With the roles in processes of their own the scheduler goes on while no gateway is there.
 #[tokio::test]
 async fn nobody_is_late_while_no_gateway_is_there_to_hear() {
