@@ -126,10 +126,34 @@ impl Resource for Objective {
         let is_behind = budget
             .achieved
             .is_some_and(|share| (share * 1e6).round() < (self.target * 1e4).round());
-        let status = match is_behind && budget.status.is(ObjectiveStatus::Met) {
-            true => "below target so far".to_owned(),
-            false => budget.status.to_string(),
+        let status = match budget.status.is(ObjectiveStatus::Met) {
+            true if state.monitors_without_data == state.monitors => "no data now".to_owned(),
+            true if is_behind => "below target so far".to_owned(),
+            _ => budget.status.to_string(),
         };
         row![self.name, target, self.window, status, achieved, left, monitors]
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn objective_without_data_is_not_listed_as_met() {
+        let status = |(monitors, without_data): (u32, u32)| {
+            let at = "2026-01-01T00:00:00Z";
+            let budget = json!({ "status": "met", "achieved": 1, "allowed_seconds": 1,
+                "bad_seconds": 0, "good_seconds": 100, "unknown_seconds": 0 });
+            let state = json!({ "at": at, "from": at, "to": at, "budget": budget, "curve": [],
+                "burn_rates": {}, "monitors": monitors, "monitors_without_data": without_data });
+            let objective = json!({ "id": "0".repeat(32), "name": "shop", "monitors": [],
+                "labels": {}, "target": 99, "window": "30d", "count_maintenance": false,
+                "alerts": true, "notify": [], "state": state, "revision": 1,
+                "created_at": at, "updated_at": at });
+            serde_json::from_value::<Objective>(objective).unwrap().row().remove(3)
+        };
+        assert_eq!([(2, 0), (2, 2), (0, 0)].map(status), ["met", "no data now", "no data now"]);
     }
 }
