@@ -65,7 +65,11 @@ pub fn evaluate(
     (next.settle_until, next.turns) = (settle_until, turns);
     if change.as_ref().is_some_and(|change| change.kind == EventKind::Resolved) {
         changes.recovered_at = Some(recovered_at(&input, now));
-        changes.is_recovery_uncertain = was_edited(monitor, now);
+        let has_no_time = changes.recovered_at == Some(now)
+            && !reports.is_empty()
+            && input.evaluation.silent == 0
+            && incident.as_ref().is_some_and(|open| open.widest_down.is_some());
+        changes.is_recovery_uncertain = has_no_time || was_edited(monitor, now);
         changes.has_warning_left = incident.as_ref().is_some_and(|open| {
             open.is_above_warning || (open.is_outage() && input.evaluation.scope.is_some())
         });

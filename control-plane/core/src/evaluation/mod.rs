@@ -111,7 +111,7 @@ pub struct MonitorChanges {
     pub change: Option<Change>,
     /// When the failure ended, if `change` resolves the incident.
     pub recovered_at: Option<i64>,
-    /// An edit may have hidden that time, so its notification waits for the record.
+    /// An edit or a backlog may have hidden that time, so its notification waits for the record.
     pub is_recovery_uncertain: bool,
     /// An outage has ended, and a warning is open or due. Evaluate the monitor again for that.
     pub has_warning_left: bool,

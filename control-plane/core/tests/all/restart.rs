@@ -5,7 +5,8 @@
 use hyperverge_control_core::assignment::Slots;
 use hyperverge_control_core::correlation::{Scope, Seat, SeatAssignment, Verdict};
 use hyperverge_control_core::evaluation::{
-    MonitorChanges, MonitorSnapshot, MonitorState, Outdated, WatchedMonitor, evaluate, plan_recheck,
+    MonitorChanges, MonitorSnapshot, MonitorState, Outdated, RegionReports, WatchedMonitor,
+    evaluate, plan_recheck,
 };
 use hyperverge_protocol::monitor::MonitorSpec;
 use serde_json::json;
@@ -99,6 +100,25 @@ fn recovery_without_a_time_waits_for_the_record() {
     let changes = evaluate(&mut stalled, &[], 0, now);
     assert_eq!(changes.recovered_at, Some(now));
     assert_eq!(changes.outdated, Some(Outdated { from: 90_000, is_late: true }));
+}
+
+#[test]
+fn recovery_without_a_time_is_uncertain_after_any_verdict() {
+    let now = EDITED_AT + 600_000;
+    let is_uncertain = |(verdict, recovered_at)| {
+        let mut stalled = snapshot(now, true);
+        (stalled.state.verdict, stalled.state.recovered_at) = (verdict, recovered_at);
+        stalled.incident.as_mut().unwrap().widest_down = Some(Scope::Global);
+        let batch = RegionReports {
+            region_id: Uuid::nil(),
+            reports: Vec::new(),
+            newest_before: None,
+            failing_agent: None,
+        };
+        evaluate(&mut stalled, &[batch], 0, now).is_recovery_uncertain
+    };
+    let before = [(Verdict::Down, None), (Verdict::Up, None), (Verdict::Up, Some(now - 5_000))];
+    assert_eq!(before.map(is_uncertain), [true, true, false]);
 }
 
 #[test]
