@@ -14,9 +14,9 @@ pub const BULK_BATCH_BYTES: usize = 128 * 1024;
 
 /// While heartbeats wait this long for the database, no agent is marked lost.
 pub const REPORTS_DELAYED: Duration = Duration::from_secs(8);
-/// After a slower commit of results, the next one takes half as many,
+/// If a commit of results takes longer, the next one takes half as many rows.
 pub const INGEST_SLOW_COMMIT: Duration = Duration::from_secs(3);
-/// but about this many at least.
+/// Slow commits do not lower the limit of rows below this.
 pub const INGEST_FEWEST_ROWS: usize = 3_000;
 
 /// From this many failing monitors on, those that only stay down are not evaluated each second.

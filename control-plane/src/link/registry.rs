@@ -2,7 +2,7 @@
 //!
 //! The gateway speaks to a session through its [`Line`]: it announces newer sets and open orders,
 //! and ends the session. A session reports heartbeats, accepted sets and sent orders to the
-//! registry. [`super::rounds`] writes these reports together once a second.
+//! registry. [`super::reports`] writes these reports together once a second.
 
 use crate::keys::Fingerprints;
 use crate::store::agents::AgentState;

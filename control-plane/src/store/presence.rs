@@ -35,7 +35,7 @@ pub async fn note_delay(tx: &mut Tx) -> Result<(), StoreError> {
     leases::stamp(tx, DELAY).await
 }
 
-/// Since when heartbeats are written without a delay, if gateways are running `since` then.
+/// The later of `since` and the last delay of heartbeats.
 pub async fn undelayed_since(tx: &mut Tx, since: i64, now: i64) -> Result<i64, StoreError> {
     // A time in the future comes from before the clock was set back.
     let delayed_at = leases::stamped_at(tx, DELAY).await?.filter(|at| *at <= now + PAUSE_MS);

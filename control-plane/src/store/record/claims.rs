@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use uuid::Uuid;
 
 /// The monitors for which no new mark has come since the claim. Locks their marks until the commit.
-/// A locked mark is about to be renewed, and waiting for it could deadlock.
+/// Skips a mark that another transaction renews, because waiting for it could deadlock.
 pub async fn still_claimed(
     tx: &mut Tx,
     organisation_id: Uuid,
