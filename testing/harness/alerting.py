@@ -5,7 +5,6 @@ notifies nobody and changes no severity. A note for an alert that is not open is
 """
 
 import json
-import subprocess
 import threading
 import time
 from collections.abc import Mapping
@@ -13,13 +12,13 @@ from contextlib import suppress
 from dataclasses import dataclass
 from http.client import HTTPException
 from math import inf
-from pathlib import Path
 
+from .addresses import free_address
 from .api import Api
 from .clock import INTERRUPTED, Broken, wait_for
+from .http_servers import PATH
+from .installation import Installation
 from .limits import START_DEADLINE
-from .programs import free_address
-from .servers import PATH, Servers
 
 TEAMS = ("red", "blue")
 SERVICES = ("pagerduty", "opsgenie", "alertmanager")
@@ -42,18 +41,17 @@ def channels_of(team: str) -> list[str]:
 
 
 class Alerting:
-    def __init__(self, servers: Servers, host: str, folder: Path) -> None:
+    def __init__(self, installation: Installation) -> None:
+        """Starts the receivers and creates their channels. Only monitors that name them use them."""
         self.alerts: list[Alert] = []
-        self.address = servers.listen(host, self.handle)
-        self.manager = Api(free_address(host))
-        config = folder / "alertmanager.yml"
-        config.write_text("route: { receiver: nobody }\nreceivers: [{ name: nobody }]\n")
-        options = [f"--config.file={config}", f"--storage.path={folder}/alertmanager", "--cluster.listen-address="]
+        self.address = installation.servers.listen(installation.host, self.handle)
+        self.manager = Api(free_address(installation.host))
+        folder = installation.folder
+        file = folder / "alertmanager.yml"
+        file.write_text("route: { receiver: nobody }\nreceivers: [{ name: nobody }]\n")
+        options = [f"--config.file={file}", f"--storage.path={folder}/alertmanager", "--cluster.listen-address="]
         options += [f"--web.listen-address={self.manager.address}", "--log.level=error"]
-        self.process = subprocess.Popen(["prometheus-alertmanager", *options], stdin=subprocess.DEVNULL)
-
-    def connect(self, api: Api) -> None:
-        """Creates the channels. Only monitors that name them use them."""
+        self.process = installation.spawn(["prometheus-alertmanager", *options], "alertmanager.log")
         wait_for("Alertmanager", lambda: self.manager.accepts("/-/ready"), START_DEADLINE)
         threading.Thread(target=self.watch_alertmanager, daemon=True).start()
         configs = {"alertmanager": {"url": f"http://{self.manager.address}"}}
@@ -62,11 +60,8 @@ class Alerting:
             configs[f"pagerduty-{team}"] = {"url": url, "routing_key": "k" * 32}
             configs[f"opsgenie-{team}"] = {"url": url, "api_key": "k" * 32}
         for name, config in configs.items():
-            api.create("channels", {"name": name, "kind": name.split("-")[0], "config": config, "default": False})
-
-    def close(self) -> None:
-        self.process.kill()
-        self.process.wait()
+            channel = {"name": name, "kind": name.split("-")[0], "config": config, "default": False}
+            installation.api.create("channels", channel)
 
     def open_alerts(self) -> list[Alert]:
         return [alert for alert in list(self.alerts) if alert.closed_at == inf]

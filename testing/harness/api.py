@@ -51,6 +51,7 @@ class Api:
         return next((float(line.split()[-1]) for line in lines if line.startswith(series)), 0.0)
 
     def register(self) -> None:
+        self.token = ""
         self.call("POST", "auth/register", OWNER)
 
     def log_in(self) -> None:

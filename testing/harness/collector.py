@@ -9,12 +9,11 @@ from pathlib import Path
 from opentelemetry.proto.collector.trace.v1.trace_service_pb2 import (
     ExportTraceServiceRequest,
 )
-from timeline.clock import wait_for
-from timeline.programs import free_address
-from timeline.servers import Servers
 
-from .bed import DEADLINE, Bed
-from .servers import listens
+from .addresses import free_address, listens
+from .clock import wait_for
+from .installation import Installation
+from .limits import START_DEADLINE
 
 ROTEL = Path(sysconfig.get_path("platlib")) / "rotel" / "rotel-agent"
 
@@ -31,21 +30,21 @@ class Span:
 
 
 class Collector:
-    def __init__(self, bed: Bed) -> None:
+    def __init__(self, installation: Installation) -> None:
         self.spans: list[Span] = []
         self.bodies: list[bytes] = []
-        address = free_address(bed.host)
+        address = free_address(installation.host)
         self.url = f"http://{address}"
         options = {
             "otlp-http-endpoint": address,
-            "otlp-grpc-endpoint": f"{bed.host}:0",
+            "otlp-grpc-endpoint": f"{installation.host}:0",
             "exporter": "otlp",
-            "otlp-exporter-endpoint": f"http://{Servers().listen(bed.host, self.receive)}",
+            "otlp-exporter-endpoint": f"http://{installation.servers.listen(installation.host, self.receive)}",
             "otlp-exporter-protocol": "http",
             "otlp-exporter-compression": "gzip",
         }
-        bed.spawn([ROTEL, "start", *(f"--{name}={value}" for name, value in options.items())], bed.folder / "rotel.log")
-        wait_for("rotel", lambda: listens(address), DEADLINE)
+        installation.spawn([ROTEL, "start", *(f"--{name}={value}" for name, value in options.items())], "rotel.log")
+        wait_for("rotel", lambda: listens(address), START_DEADLINE)
 
     async def receive(self, _headers: Mapping[str, str], body: bytes) -> int:
         body = gzip.decompress(body)
@@ -65,7 +64,7 @@ class Collector:
         def matches() -> list[Span]:
             return [span for span in self.spans if all(getattr(span, name) == fields[name] for name in fields)]
 
-        wait_for(f"a span with {fields}", matches, DEADLINE)
+        wait_for(f"a span with {fields}", lambda: bool(matches()), START_DEADLINE)
         return matches()[0]
 
     def ancestry(self, span: Span) -> list[Span]:

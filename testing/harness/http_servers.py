@@ -1,4 +1,4 @@
-"""The targets and the webhook receiver. They share one thread, and listen only on loopback."""
+"""Small HTTP servers for targets and receivers. They share one thread."""
 
 import asyncio
 import json
@@ -6,12 +6,10 @@ import threading
 import time
 from collections.abc import Awaitable, Callable, Mapping
 from contextlib import suppress
-from random import Random
 
 from .answers import Notification
-from .limits import REQUEST_DEADLINE, SLOW_ANSWER, STALL
-from .log import MonitorLog, Request
-from .spans import Span, State
+from .limits import REQUEST_DEADLINE, STALL
+from .spans import Span
 
 # Takes the headers and the body of a request, and returns the status of the answer.
 Handler = Callable[[Mapping[str, str], bytes], Awaitable[int]]
@@ -48,26 +46,6 @@ class Servers:
 
         starting = asyncio.run_coroutine_threadsafe(asyncio.start_server(serve, host, 0), self.loop)
         return f"{host}:{starting.result(REQUEST_DEADLINE).sockets[0].getsockname()[1]}"
-
-
-def target(log: MonitorLog) -> Handler:
-    """Answers as the faults in the log say, and adds each check to the log."""
-    chance = Random(0)
-
-    async def handle(headers: Mapping[str, str], _body: bytes) -> int:
-        now = time.time()
-        _monitor, region, _slot = headers["x-hyperverge-check"].split("/")
-        answer: State = "up"
-        for fault in log.faults:
-            is_hit = fault.span.contains(now) and (fault.regions is None or region in fault.regions)
-            if is_hit and chance.random() < fault.share:
-                answer = fault.answer
-        log.requests.append(Request(now, region, answer))
-        if answer == "degraded":
-            await asyncio.sleep(SLOW_ANSWER)
-        return 500 if answer == "down" else 200
-
-    return handle
 
 
 def receiver(notifications: dict[str, Notification]) -> Handler:

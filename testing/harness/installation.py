@@ -1,76 +1,133 @@
-"""A control plane with its agents and its receivers. Each action on it is written to the log of the round."""
+"""An installation on loopback: control planes, agents, and a webhook that is the default channel.
+
+    with new_installation(programs) as installation:
+        installation.connect_agent("east")
+        installation.api.create("monitors", {"name": "shop", "target": url})
+"""
 
 import secrets
+import subprocess
+import tempfile
 import threading
-import time
-from collections.abc import Iterator
-from contextlib import contextmanager
-from itertools import cycle
+from collections.abc import Iterator, Sequence
+from contextlib import ExitStack, closing, contextmanager
+from itertools import count, cycle
 from pathlib import Path
+from typing import Any
 
-from .alerting import Alerting
+from .addresses import free_address, split
 from .answers import Notification
 from .api import Api
 from .clock import duration, wait_for
-from .limits import GROUP_WAIT, LIVENESS_GRACE, REGIONS, START_DEADLINE
-from .log import InstallationLog, Note
-from .programs import Program, free_address
-from .servers import Servers, receiver
-from .spans import Span
+from .database import scratch_database
+from .http_servers import Handler, Servers, receiver
+from .limits import GROUP_WAIT, LIVENESS_GRACE, START_DEADLINE
+from .programs import Agent, Config, ControlPlane
 
-LOOPBACK = '["127.0.0.0/8"]'
+# Shorter than the defaults, so that a notification comes within seconds.
+SHORT_WAITS: Config = {"correlator.group_wait": duration(GROUP_WAIT), "liveness.grace": duration(LIVENESS_GRACE)}
 
 
 class Installation:
-    def __init__(self, programs: Path, folder: Path, database: str, servers: Servers) -> None:
-        self.programs, self.folder, self.servers = programs, folder, servers
-        self.log = InstallationLog()
-        self.notifications: dict[str, Notification] = {}
-        self.agents: dict[str, Program] = {}
-        # Held during an edit and during an absence, so that no edit has an uncertain result.
-        self.present = threading.Lock()
-        network = f"127.{100 + secrets.randbelow(150)}"
+    """`open` starts the control plane, and `close` ends every process. Logs and state are in `folder`."""
+
+    def __init__(
+        self, programs: Path, folder: Path, settings: Config, host: str | None = None, receive: Handler | None = None
+    ) -> None:
+        """With `receive`, the webhook passes its requests there instead of filling `notifications`."""
+        self.programs, self.folder = programs.resolve(), folder
+        self.cleanup, self.servers = ExitStack(), Servers()
+        self.network = f"127.{100 + secrets.randbelow(150)}"
+        self.host = host or f"{self.network}.0.1"
         # Each target has a network of its own. Otherwise its incidents would be grouped with others.
-        self.target_hosts = cycle(f"{network}.{number}.1" for number in range(1, 256))
-        self.webhook = servers.listen(f"{network}.0.1", receiver(self.notifications))
-        self.alerting = Alerting(servers, f"{network}.0.1", folder)
-        self.api = Api(free_address(f"{network}.0.1"))
-        config = folder / "control-plane.toml"
-        config.write_text(f"""
-            server = {{ listen = "{self.api.address}", public_url = "http://{self.api.address}" }}
-            link = {{ listen = "{self.api.address}", advertise = ["{self.api.address}"] }}
-            database.url = "{database}"
-            keys.dir = "{folder}/keys"
-            mail.smtp_url = "smtp://{self.webhook}"
-            egress.allow = {LOOPBACK}
-            correlator.group_wait = "{duration(GROUP_WAIT)}"
-            liveness.grace = "{duration(LIVENESS_GRACE)}"
-        """)
-        self.control_plane = Program(programs / "hyperverge-control-plane", "serve", config)
+        self.target_hosts = cycle(f"{self.network}.{number}.1" for number in range(1, 256))
+        self.notifications: dict[str, Notification] = {}
+        self.webhook = self.servers.listen(self.host, receive or receiver(self.notifications))
+        # The agents that must stay alive, usually by their region.
+        self.agents: dict[str, Agent] = {}
+        self.agent_numbers = count()
+        # The timeline holds it during an edit and during an absence, so that no edit has an uncertain result.
+        self.present = threading.Lock()
+        self.settings: Config = {
+            "database.url": f"sqlite://{folder}/control-plane.db",
+            "keys.dir": f"{folder}/keys",
+            "mail.smtp_url": f"smtp://{self.webhook}",
+            "egress.allow": ["127.0.0.0/8"],
+            **settings,
+        }
+        self.address = free_address(self.host)
+        self.api, self.control_plane = Api(self.address), self.new_control_plane(self.address)
 
     def open(self) -> None:
-        self.start_control_plane()
+        self.control_plane.start_and_wait()
+        self.sign_in()
+
+    def close(self) -> None:
+        self.cleanup.close()
+
+    def sign_in(self) -> None:
+        """Registers the owner, and creates the channel `hook`."""
         self.api.register()
         self.api.log_in()
         self.api.create("channels", {"name": "hook", "kind": "webhook", "config": {"url": f"http://{self.webhook}/"}})
-        self.alerting.connect(self.api)
 
-    def close(self) -> None:
-        self.alerting.close()
-        for program in [*self.agents.values(), self.control_plane]:
-            program.stop(kill=True)
+    def new_control_plane(self, address: str, settings: Config | None = None) -> ControlPlane:
+        """A replica with the same address for HTTP and QUIC. It does not run yet."""
+        own = {"server.listen": address, "server.public_url": f"http://{address}", "link.listen": address}
+        config = self.folder / f"control-plane-{split(address)[1]}.toml"
+        merged = {**own, "link.advertise": [address], **self.settings, **(settings or {})}
+        control_plane = ControlPlane(self.programs / "hyperverge-control-plane", config, merged)
+        self.cleanup.callback(control_plane.stop, kill=True)
+        return control_plane
 
-    def begin_round(self) -> InstallationLog:
-        """Returns to one agent in each of the usual regions, and starts a new log."""
-        self.log = InstallationLog()
-        self.api.log_in()
-        for region in sorted(self.agents.keys() - set(REGIONS)):
-            self.revoke(region)
-        for region in sorted(set(REGIONS) - self.agents.keys()):
-            self.add_agent(region)
+    @contextmanager
+    def control_plane_absent(self, kill: bool) -> Iterator[None]:
+        self.control_plane.stop(kill)
+        yield
+        self.control_plane.start_and_wait()
+
+    def new_agent(self, settings: Config | None = None, prefix: Sequence[str] = ()) -> Agent:
+        """It is not enrolled, and does not run yet."""
+        number = next(self.agent_numbers)
+        state, listen = self.folder / f"agent-{number}", free_address(f"{self.network}.0.{2 + number % 250}")
+        usual = {"state_dir": str(state), "server.listen": listen, "egress.allow": self.settings["egress.allow"]}
+        agent = Agent(self.programs / "hyperverge-agent", state.with_suffix(".toml"), {**usual, **(settings or {})}, prefix)
+        self.cleanup.callback(agent.stop, kill=True)
+        return agent
+
+    def token(self, region: str, **more: object) -> str:
+        return str(self.api.call("POST", "enrollment-tokens", {"region": region, **more})["token"])
+
+    def enrol_agent(self, region: str, settings: Config | None = None) -> Agent:
+        """It does not run yet."""
+        agent = self.agents[region] = self.new_agent(settings)
+        agent.enrol(self.token(region))
+        return agent
+
+    def join(self, token: str, settings: Config | None = None, prefix: Sequence[str] = ()) -> Agent:
+        """Enrols and starts an agent, and waits for its first heartbeat."""
+        agent = self.new_agent(settings, prefix)
+        agent.enrol(token)
+        agent.start()
+        wait_for("the agent to connect", lambda: self.shown(agent).get("last_heartbeat_at"), START_DEADLINE)
+        return agent
+
+    def connect_agent(self, region: str, settings: Config | None = None, prefix: Sequence[str] = ()) -> Agent:
+        agent = self.agents[region] = self.join(self.token(region), settings, prefix)
+        return agent
+
+    def connect_agents(self, regions: Sequence[str]) -> None:
+        """Starts them all before it waits."""
+        for region in regions:
+            self.enrol_agent(region).start()
         wait_for("the agents to connect", self.agents_are_online, START_DEADLINE)
-        self.log = InstallationLog()
-        return self.log
+
+    def shown(self, agent: Agent) -> Any:
+        """What the API says about an agent."""
+        return self.api.call("GET", f"agents/{agent.id}")
+
+    def revoke(self, agent: Agent) -> None:
+        self.api.call("POST", f"agents/{agent.id}/revoke")
 
     def agents_are_online(self) -> bool:
         self.require_alive()
@@ -81,92 +138,20 @@ class Installation:
         for program in [self.control_plane, *self.agents.values()]:
             program.require_alive()
 
-    def note(self, start: float, text: str) -> Span:
-        span = Span(start, time.time())
-        self.log.notes.append(Note(span, text))
-        return span
+    def spawn(self, command: Sequence[str | Path], log: str) -> subprocess.Popen[bytes]:
+        """Starts another program, such as a proxy. `log` is the name of its log."""
+        with (self.folder / log).open("ab") as file:
+            process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=file, stderr=file)
+        self.cleanup.callback(self.cleanup.enter_context(process).kill)
+        return process
 
-    def start_control_plane(self) -> None:
-        def is_ready() -> bool:
-            self.control_plane.require_alive()
-            return self.api.accepts("/ready")
 
-        self.control_plane.start()
-        wait_for("the control plane to be ready", is_ready, START_DEADLINE)
-
-    @contextmanager
-    def control_plane_absent(self, kill: bool) -> Iterator[None]:
-        with self.present:
-            start = time.time()
-            self.control_plane.stop(kill)
-            yield
-            self.start_control_plane()
-            self.log.absences.append(self.note(start, f"the control plane is {'killed' if kill else 'stopped'}"))
-
-    @contextmanager
-    def agents_absent(self, regions: tuple[str, ...], kill: bool) -> Iterator[None]:
-        start = time.time()
-        for region in regions:
-            self.agents[region].stop(kill)
-            self.log.agent_stops.append((region, Span(start, time.time())))
-        yield
-        for region in regions:
-            self.agents[region].start()
-        self.note(start, f"{'killed' if kill else 'stopped'}: the agent of {', '.join(regions)}")
-
-    def enrol_agent(self, region: str, may_check: bool = True, transport: str = "") -> Program:
-        config = self.folder / f"agent-{region}-{secrets.token_hex(2)}.toml"
-        config.write_text(f"""
-            state_dir = "{config.with_suffix("")}"
-            server.listen = "127.0.0.1:0"
-            egress.allow = {LOOPBACK if may_check else "[]"}
-            {f'link.transport = "{transport}"' if transport else ""}
-        """)
-        agent = self.agents[region] = Program(self.programs / "hyperverge-agent", "run", config)
-        agent.run("enroll", self.api.call("POST", "enrollment-tokens", {"region": region})["token"])
-        return agent
-
-    def add_agent(self, region: str, may_check: bool = True, transport: str = "") -> None:
-        start = time.time()
-        self.enrol_agent(region, may_check, transport).start()
-        self.note(start, f"an agent is added in {region}{'' if may_check else ', which may not reach the targets'}")
-
-    def replace_agent(self, region: str, transport: str, drains: bool) -> None:
-        """No check is missed, so the truth does not change."""
-        start, old = time.time(), self.agents[region]
-        [shown] = self.api.items("agents", region=region, state="enrolled")
-        path = f"agents/{shown['id']}"
-        self.add_agent(region, transport=transport)
-        try:
-            wait_for("the new agent to connect", self.agents_are_online, START_DEADLINE)
-            if drains:
-                self.api.call("POST", f"{path}/drain")
-                wait_for("the draining", lambda: not self.api.call("GET", path)["monitors"], START_DEADLINE)
-        finally:
-            old.stop(kill=False)
-        self.api.call("POST", f"{path}/revoke")
-        self.note(start, f"the agent of {region} is {'drained and ' if drains else ''}replaced by one on {transport}")
-
-    def rotate_keys(self, region: str) -> None:
-        """Replaces each key of the control plane but that of our session, and the key of one agent."""
-        start, kinds = time.time(), ("link", "assignment", "wrapping")
-        for kind in kinds:
-            self.control_plane.run("keys", "rotate", kind)
-        self.agents[region].run("rotate-key")
-
-        def all_have_learned() -> bool:
-            return not any(agent["old_keys"] for agent in self.api.items("agents", state="enrolled"))
-
-        wait_for("the agents to learn the keys", all_have_learned, START_DEADLINE)
-        for kind in kinds:
-            self.control_plane.run("keys", "retire", kind)
-        self.note(start, f"the keys of the control plane and of the agent of {region} are replaced")
-
-    def revoke(self, region: str) -> None:
-        agents = [one for one in self.api.items("agents") if one["region"] == region and one["state"] == "enrolled"]
-        start = time.time()
-        for agent in agents:
-            self.api.call("POST", f"agents/{agent['id']}/revoke")
-        self.log.revocations[region] = call = self.note(start, f"the agent of {region} is revoked")
-        self.log.agent_stops.append((region, call))
-        self.agents.pop(region).stop(kill=True)
+@contextmanager
+def new_installation(programs: Path, postgres: str | None = None, settings: Config = SHORT_WAITS) -> Iterator[Installation]:
+    """An open installation in a temporary folder. It uses a scratch database on `postgres`, or else SQLite."""
+    with ExitStack() as stack:
+        folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="hyperverge-")))
+        database = {"database.url": stack.enter_context(scratch_database(postgres))} if postgres else {}
+        installation = stack.enter_context(closing(Installation(programs, folder, {**settings, **database})))
+        installation.open()
+        yield installation

@@ -1,31 +1,9 @@
-"""The settings of the installations, and the limits of the test. Times are in seconds."""
+"""The regions of an installation, and how long tests wait. Times are in seconds."""
 
 REGIONS = ("east", "north", "west")
-STALE_AFTER = 10.0
 LIVENESS_GRACE = 5.0
 GROUP_WAIT = 5.0
-JOB_INTERVAL = 12.0
-JOB_GRACE = 4.0
-# A monitor with a slow outage warns at the first value, and its slow target takes the second.
-WARN_LATENCY = 0.7
-SLOW_ANSWER = 0.9
-
-# 1,000 outages give each event of the installation a round.
-OUTAGES_PER_ROUND = 67
-# Three targets that fail only for one agent can make it distrusted.
-LOCAL_OUTAGES_PER_REGION = 2
-# The time after the last outage of a round, in which all regions see the recovery.
-QUIET_END = 8.0
-
-# The largest error of a figure, in intervals.
-TOLERANCE = 2
-# A deadline is exact, so the figures of a job have the tolerance of this interval instead of its own.
-JOB_PRECISION = 2.0
-# Two places that show the same figure may differ by this much.
-SAME_FIGURE = 0.1
-# An agent that ends may lose the results of this time.
-UNSENT_RESULTS = 2.5
-# A longer pause of the targets delays checks, so it adds to the tolerance.
+# A longer pause of the targets delays checks, so the timeline adds it to its tolerance.
 STALL = 0.5
 
 REQUEST_DEADLINE = 30.0
@@ -34,6 +12,3 @@ STOP_DEADLINE = 40.0
 # An agent needs up to a minute to notice a killed control plane and connect again. The correction follows.
 SETTLE_DEADLINE = 120.0
 POLL = 0.2
-SETTLE_POLL = 3.0
-
-PRINTED_FAILURES = 5

@@ -1,86 +1,114 @@
-"""The processes of an installation, their ports and their database."""
+"""The control plane and the agent as processes."""
 
+import json
 import os
-import secrets
-import socket
 import subprocess
-from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+import time
+from collections.abc import Mapping, Sequence
 from pathlib import Path
-from urllib.parse import urlsplit
+from typing import Any
 
-from .clock import Broken
+from .api import Api
+from .clock import Broken, wait_for
 from .limits import START_DEADLINE, STOP_DEADLINE
 
-# Below the ports that the kernel hands out, so that nobody takes one while its program is stopped.
-FIXED_PORTS = range(20_000, 30_000)
-PORT_ATTEMPTS = 100
+# Keys of a configuration file, such as `server.listen`, with their values.
+Config = Mapping[str, object]
+
+
+def environment() -> dict[str, str]:
+    """Without the variables that would override a configuration file."""
+    return {name: value for name, value in os.environ.items() if not name.startswith("HYPERVERGE_")}
 
 
 class Program:
-    """A program with its configuration. Its log is beside that file."""
+    """A program with its configuration file and its log. `prefix` is a command that wraps it, such as `nsenter`."""
 
-    def __init__(self, path: Path, verb: str, config: Path) -> None:
-        self.path, self.verb, self.config = path, verb, config
+    verb: str
+
+    def __init__(self, path: Path, config: Path, settings: Config, prefix: Sequence[str] = ()) -> None:
+        self.path, self.config, self.prefix = path, config, prefix
+        self.log = config.with_suffix(".log")
         self.process: subprocess.Popen[bytes] | None = None
+        self.settings: dict[str, object] = {}
+        self.configure(settings)
 
-    def spawn(self, *arguments: str) -> "subprocess.Popen[bytes]":
-        environment = {name: value for name, value in os.environ.items() if not name.startswith("HYPERVERGE_")}
-        with self.config.with_suffix(".log").open("ab") as log:
-            command = [str(self.path), *arguments, "--config", str(self.config)]
-            return subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=environment)
+    def configure(self, settings: Config) -> None:
+        """Adds or replaces settings. A running program reads them at its next start."""
+        self.settings.update(settings)
+        self.config.write_text("".join(f"{key} = {json.dumps(value)}\n" for key, value in self.settings.items()))
 
-    def run(self, *arguments: str) -> None:
-        if self.spawn(*arguments).wait(START_DEADLINE) != 0:
-            raise Broken(f"{self.path.name} {arguments[0]} failed: see {self.config.with_suffix('.log')}")
+    def command(self, *arguments: str | Path) -> list[str]:
+        return [*self.prefix, str(self.path), *map(str, arguments), "--config", str(self.config)]
 
-    def start(self) -> None:
-        self.process = self.spawn(self.verb)
+    def call(self, *arguments: str | Path, seconds: float = START_DEADLINE) -> subprocess.CompletedProcess[str]:
+        """Runs a command to its end, whatever its exit code."""
+        command, stdin = self.command(*arguments), subprocess.DEVNULL
+        return subprocess.run(command, stdin=stdin, capture_output=True, text=True, env=environment(), check=False, timeout=seconds)
 
-    def stop(self, kill: bool) -> None:
-        if self.process is not None:
-            self.process.kill() if kill else self.process.terminate()
-            self.process.wait(STOP_DEADLINE)
-            self.process = None
+    def run(self, *arguments: str | Path, code: int = 0, seconds: float = START_DEADLINE) -> str:
+        """Runs a command that must exit with `code`, and returns all its output."""
+        done = self.call(*arguments, seconds=seconds)
+        if done.returncode != code:
+            raise Broken(f"{self.path.name} {arguments[0]} exits with {done.returncode}, not {code}: {done.stdout}{done.stderr}")
+        return done.stdout + done.stderr
+
+    def start(self, *options: str) -> None:
+        with self.log.open("ab") as log:
+            command = self.command(self.verb, *options)
+            self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=environment())
+
+    def stop(self, kill: bool) -> int | None:
+        """Returns the exit code, if the program was started."""
+        if self.process is None:
+            return None
+        self.process.kill() if kill else self.process.terminate()
+        code, self.process = self.process.wait(STOP_DEADLINE), None
+        return code
+
+    def shut_down(self) -> None:
+        """Stops the program, which must exit with 0."""
+        if (code := self.stop(kill=False)) != 0:
+            raise Broken(f"{self.path.name} exits with {code}: see {self.log}")
+
+    @property
+    def pid(self) -> int:
+        assert self.process is not None
+        return self.process.pid
 
     def cpu_seconds(self) -> float:
-        """The time of all threads, in user space and in the kernel."""
-        assert self.process is not None
-        fields = Path(f"/proc/{self.process.pid}/stat").read_text().rpartition(")")[2].split()
-        return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+        """The time of all threads, from Linux's CPU clock of the process. The ticks of /proc are too coarse."""
+        return time.clock_gettime(~self.pid << 3 | 2)
 
     def require_alive(self) -> None:
         if self.process is not None and self.process.poll() is not None:
-            raise Broken(f"{self.path.name} ended by itself: see {self.config.with_suffix('.log')}")
+            raise Broken(f"{self.path.name} ended by itself: see {self.log}")
 
 
-def free_address(host: str) -> str:
-    """A `host:port` that is free for TCP and UDP."""
-    for _ in range(PORT_ATTEMPTS):
-        port = secrets.choice(FIXED_PORTS)
-        with suppress(OSError), socket.socket() as tcp, socket.socket(type=socket.SOCK_DGRAM) as udp:
-            tcp.bind((host, port))
-            udp.bind((host, port))
-            return f"{host}:{port}"
-    raise Broken(f"{host} has no free port")
+class ControlPlane(Program):
+    verb = "serve"
+
+    def is_ready(self) -> bool:
+        self.require_alive()
+        return Api(str(self.settings["server.listen"])).accepts("/ready")
+
+    def start_and_wait(self, *options: str) -> None:
+        self.start(*options)
+        wait_for("the control plane to be ready", self.is_ready, START_DEADLINE)
 
 
-@contextmanager
-def scratch_database(postgres: str | None, folder: Path) -> Iterator[str]:
-    """The URL of an empty database: on the PostgreSQL server, or else SQLite in the folder."""
-    if postgres is None:
-        yield f"sqlite://{folder}/control-plane.db"
-        return
+class Agent(Program):
+    verb = "run"
 
-    def execute(statement: str) -> None:
-        command = ["psql", "--no-psqlrc", "--command", statement, postgres]
-        done = subprocess.run(command, check=False, capture_output=True, text=True)
-        if done.returncode != 0:
-            raise Broken(f"{statement}: {done.stderr}")
+    @property
+    def state(self) -> Path:
+        return Path(str(self.settings["state_dir"]))
 
-    name = f"timeline_{secrets.token_hex(6)}"
-    execute(f"CREATE DATABASE {name}")
-    try:
-        yield urlsplit(postgres)._replace(path=f"/{name}").geturl()
-    finally:
-        execute(f"DROP DATABASE {name} WITH (FORCE)")
+    def enrol(self, token: str) -> None:
+        self.run("enroll", token)
+        self.id: str = json.loads((self.state / "enrollment.json").read_text())["agent_id"]
+
+    def status(self) -> Any:
+        """What the running agent says about itself. It is empty while the agent does not answer."""
+        answer = self.call("status", "--json").stdout
+        return json.loads(answer) if answer.startswith("{") else {}

@@ -8,18 +8,16 @@ import argparse
 import selectors
 import socket
 import sys
-import tempfile
 import threading
 import time
-from contextlib import closing, suppress
+from contextlib import suppress
 from datetime import datetime
 from pathlib import Path
 
-from .api import STORED
-from .clock import sleep, wait_for
-from .installation import Installation
-from .limits import REGIONS
-from .servers import Servers
+from harness.api import STORED
+from harness.clock import sleep, wait_for
+from harness.installation import Installation, new_installation
+from harness.limits import REGIONS
 
 RESULTS = 60
 LONGEST_DELAY = 10.0
@@ -84,8 +82,7 @@ def oldest_heartbeat(installation: Installation) -> float:
 
 
 def measure(installation: Installation, monitors: int, interval: int) -> bool:
-    installation.open()
-    installation.begin_round()
+    installation.connect_agents(REGIONS)
     cpu_seconds = installation.control_plane.cpu_seconds
     targets, rate = listen(installation), monitors * len(REGIONS) / interval
     witnesses = [Witness(installation, number) for number in range(WITNESSES)]
@@ -118,15 +115,13 @@ def measure(installation: Installation, monitors: int, interval: int) -> bool:
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(prog="python3 -m timeline.backlog", description=__doc__)
+    parser = argparse.ArgumentParser(prog="python3 -m harness.benchmarks.backlog", description=__doc__)
     parser.add_argument("programs", type=Path, help="the folder with the control plane and the agent")
     parser.add_argument("--monitors", type=int, default=10_000 - WITNESSES)
     parser.add_argument("--interval", type=int, default=60, help="seconds")
     options = parser.parse_args()
-    with tempfile.TemporaryDirectory(prefix="hyperverge-backlog-") as folder:
-        database = f"sqlite://{folder}/control-plane.db"
-        with closing(Installation(options.programs.resolve(), Path(folder), database, Servers())) as installation:
-            return 0 if measure(installation, options.monitors, options.interval) else 1
+    with new_installation(options.programs) as installation:
+        return 0 if measure(installation, options.monitors, options.interval) else 1
 
 
 sys.exit(main())

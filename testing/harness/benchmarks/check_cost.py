@@ -6,17 +6,15 @@ The exit code is 1 if a check takes more CPU time than its goal, or if a check f
 import argparse
 import json
 import sys
-import tempfile
 from collections import Counter
 from collections.abc import Mapping
-from contextlib import closing
 from pathlib import Path
 
-from .api import Api
-from .clock import sleep, wait_for
-from .installation import Installation
-from .limits import START_DEADLINE
-from .servers import PATH, Servers
+from harness.api import Api
+from harness.clock import sleep, wait_for
+from harness.http_servers import PATH, Servers
+from harness.installation import Installation, new_installation
+from harness.limits import START_DEADLINE
 
 # Each form of the check has a region of its name. A goal is a multiple of the CPU time of `plain`.
 GOALS = {"plain": 1.0, "token": 1.1, "schema": 3.0}
@@ -107,8 +105,11 @@ def start_checks(installation: Installation, target: Target, count: int) -> None
     apply_monitors(installation.api, target, 1)
     wait_for("the first checks", all_are_up, START_DEADLINE)
     # A development build of the control plane cannot store the results of the full rate.
-    with installation.agents_absent(tuple(GOALS), kill=False):
-        apply_monitors(installation.api, target, count)
+    for agent in installation.agents.values():
+        agent.stop(kill=False)
+    apply_monitors(installation.api, target, count)
+    for agent in installation.agents.values():
+        agent.start()
     wait_for("a check of every monitor", lambda: len(target.paths) == count * len(GOALS), START_DEADLINE)
     installation.control_plane.stop(kill=True)
 
@@ -140,19 +141,14 @@ def measure(installation: Installation, monitors: int, seconds: int) -> bool:
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(prog="python3 -m timeline.check_cost", description=__doc__)
+    parser = argparse.ArgumentParser(prog="python3 -m harness.benchmarks.check_cost", description=__doc__)
     parser.add_argument("programs", type=Path, help="the folder with the control plane and a release build of the agent")
     parser.add_argument("--monitors", type=int, default=200, help="for each agent, checked every second")
     parser.add_argument("--seconds", type=int, default=30)
     options = parser.parse_args()
-    with tempfile.TemporaryDirectory(prefix="hyperverge-check-cost-") as folder:
-        database = f"sqlite://{folder}/control-plane.db"
-        with closing(Installation(options.programs.resolve(), Path(folder), database, Servers())) as installation:
-            installation.open()
-            for form in GOALS:
-                installation.add_agent(form)
-            wait_for("the agents to connect", installation.agents_are_online, START_DEADLINE)
-            return 0 if measure(installation, options.monitors, options.seconds) else 1
+    with new_installation(options.programs) as installation:
+        installation.connect_agents(list(GOALS))
+        return 0 if measure(installation, options.monitors, options.seconds) else 1
 
 
 sys.exit(main())

@@ -2,18 +2,14 @@
 
 import csv
 import json
-import tempfile
 from collections import defaultdict
 from collections.abc import Iterator
-from contextlib import closing, contextmanager
+from contextlib import contextmanager
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from random import Random
 
-from ..clock import Broken
-from ..installation import Installation
-from ..programs import scratch_database
-from ..servers import Servers
+from harness.installation import Installation, new_installation
 
 REGIONS = ("ap-south", "ap-tokyo", "eu-north", "eu-west", "us-east")
 HOUR = 3_600
@@ -78,14 +74,9 @@ def draw_plan(monitors: int, regions: tuple[str, ...], days: int) -> Plan:
 
 
 @contextmanager
-def new_installation(programs: Path, postgres: str | None, regions: tuple[str, ...]) -> Iterator[Installation]:
+def idle_installation(programs: Path, postgres: str | None, regions: tuple[str, ...]) -> Iterator[Installation]:
     """An installation whose agents are enrolled, but do not run."""
-    with (
-        tempfile.TemporaryDirectory(prefix="hyperverge-regions-") as folder,
-        scratch_database(postgres, Path(folder)) as database,
-        closing(Installation(programs, Path(folder), database, Servers())) as installation,
-    ):
-        installation.open()
+    with new_installation(programs, postgres) as installation:
         for region in regions:
             installation.enrol_agent(region)
         yield installation
@@ -106,10 +97,7 @@ def generate(installation: Installation, plan: Plan, *options: str) -> None:
     """Raises `Broken` with the command's message if it refuses."""
     file = installation.folder / "past.json"
     file.write_text(json.dumps(asdict(plan)))
-    control_plane = installation.control_plane
-    if control_plane.spawn("generate-past", str(file), *options).wait(GENERATION_DEADLINE) != 0:
-        lines = control_plane.config.with_suffix(".log").read_text().splitlines()
-        raise Broken([line for line in lines if line.startswith(control_plane.path.name)][-1])
+    installation.control_plane.run("generate-past", file, *options, seconds=GENERATION_DEADLINE)
 
 
 def generate_logged(installation: Installation, plan: Plan) -> Checks:

@@ -7,18 +7,20 @@ The exit code is 1 if control plane and agent together take more than the goal.
 import argparse
 import os
 import sys
+import tempfile
 import time
 from collections.abc import Mapping
-from contextlib import ExitStack
+from contextlib import ExitStack, closing
 from dataclasses import dataclass
+from pathlib import Path
 from statistics import geometric_mean
 
-from timeline.api import STORED
-from timeline.clock import sleep, wait_for
-from timeline.servers import PATH
-
-from .bed import DEADLINE, Bed
-from .collector import Collector
+from harness.api import STORED
+from harness.clock import sleep, wait_for
+from harness.collector import Collector
+from harness.http_servers import PATH
+from harness.installation import Installation, new_installation
+from harness.limits import START_DEADLINE
 
 GOAL = 1.03
 INTERVAL = 5
@@ -39,29 +41,24 @@ class Usage:
         return Usage(self.control_plane - before.control_plane, self.agent - before.agent, self.checks - before.checks)
 
 
-def cpu_seconds(pid: int) -> float:
-    """Reads Linux's CPU clock of a process. The ticks of /proc are too coarse for a hundredth."""
-    return time.clock_gettime(~pid << 3 | 2)
+class Side:
+    """An installation with one agent and a target. `variables` configure its export."""
 
-
-class Side(Bed):
-    def start(self, variables: Mapping[str, str]) -> None:
+    def __init__(self, stack: ExitStack, programs: Path, variables: Mapping[str, str]) -> None:
         self.paths: set[str] = set()
         self.headers = 0
-        self.setUp()
         for name in [name for name in os.environ if name.startswith("OTEL_")]:
             del os.environ[name]
         os.environ.update(variables)
-        self.open()
-        self.join(self.token("eu"))
+        installation = stack.enter_context(new_installation(programs, settings={}))
+        self.api, self.control_plane = installation.api, installation.control_plane
+        self.target = installation.servers.listen(installation.host, self.answer)
+        self.agent = installation.connect_agent("eu")
 
     def apply(self, monitors: int, trace: bool) -> None:
         shared = {"kind": "Monitor", "interval": f"{INTERVAL}s", "trace": trace}
         resources = [shared | {"name": f"m-{n}", "target": f"http://{self.target}/{n}"} for n in range(monitors)]
         assert self.api.call("POST", "apply", {"source": "cost", "resources": resources})["applied"]
-
-    def print_logs(self) -> None:
-        """This is no test case, so it has no outcome to ask."""
 
     async def answer(self, headers: Mapping[str, str], _body: bytes) -> int:
         self.paths.add(headers[PATH])
@@ -69,25 +66,21 @@ class Side(Bed):
         return 200
 
     def usage(self) -> Usage:
-        times = (cpu_seconds(program.process.pid) for program in (self.plane, self.agents[0]))
-        return Usage(*times, self.api.metric(STORED))
+        return Usage(self.control_plane.cpu_seconds(), self.agent.cpu_seconds(), self.api.metric(STORED))
 
 
-def measure(monitors: int, seconds: int, ratio: float, is_traced_first: bool) -> tuple[Usage, Usage]:
+def measure(programs: Path, monitors: int, seconds: int, ratio: float, is_traced_first: bool) -> tuple[Usage, Usage]:
     """The usage without tracing, and with it."""
-    host, plain, traced = Side(), Side(), Side()
     with ExitStack() as stack:
-        for side in (host, plain, traced):
-            stack.callback(side.doCleanups)
-        host.setUp()
-        collector = Collector(host)
+        folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="hyperverge-collector-")))
+        collector = Collector(stack.enter_context(closing(Installation(programs, folder, {}))))
         sampler = {"OTEL_TRACES_SAMPLER": "parentbased_traceidratio", "OTEL_TRACES_SAMPLER_ARG": str(ratio)}
-        order = (traced, plain) if is_traced_first else (plain, traced)
-        for side in order:
-            side.start(sampler | {"OTEL_EXPORTER_OTLP_ENDPOINT": collector.url} if side is traced else {})
+        export = sampler | {"OTEL_EXPORTER_OTLP_ENDPOINT": collector.url}
+        order = [Side(stack, programs, export if exports else {}) for exports in (is_traced_first, not is_traced_first)]
+        plain, traced = order[::-1] if is_traced_first else order
         for side in order:
             side.apply(monitors, trace=side is traced)
-        wait_for("a check of every monitor", lambda: len(plain.paths) == len(traced.paths) == monitors, DEADLINE)
+        wait_for("a check of every monitor", lambda: len(plain.paths) == len(traced.paths) == monitors, START_DEADLINE)
         sleep(WARM_UP)
         before, end = (plain.usage(), traced.usage()), time.time() + seconds
         while time.time() < end:
@@ -104,12 +97,13 @@ def measure(monitors: int, seconds: int, ratio: float, is_traced_first: bool) ->
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(prog="scripts/campaigns/tracing", description=__doc__)
+    parser = argparse.ArgumentParser(prog="python3 -m harness.benchmarks.tracing_cost", description=__doc__)
+    parser.add_argument("programs", type=Path, help="the folder with the control plane and the agent")
     parser.add_argument("--monitors", type=int, default=1_000, help=f"of each installation, every {INTERVAL} s")
     parser.add_argument("--seconds", type=int, default=75, help="of each half")
     parser.add_argument("--ratio", type=float, default=0.01, help="the share of traces that are exported")
     options = parser.parse_args()
-    halves = [measure(options.monitors, options.seconds, options.ratio, first) for first in (False, True)]
+    halves = [measure(options.programs, options.monitors, options.seconds, options.ratio, first) for first in (False, True)]
 
     def report(*programs: str) -> float:
         # Both sides have the same schedule. Their counts differ only by a batch that is under way.

@@ -6,9 +6,9 @@ import subprocess
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-from .clock import Broken, wait_for
-from .limits import SETTLE_DEADLINE, STOP_DEADLINE
-from .programs import free_address
+from harness.addresses import free_address
+from harness.clock import Broken, wait_for
+from harness.limits import SETTLE_DEADLINE, STOP_DEADLINE
 
 
 class Cluster:

@@ -6,12 +6,13 @@ import time
 from contextlib import closing
 from pathlib import Path
 
-from .clock import sleep, wait_for
+from harness.clock import sleep, wait_for
+from harness.limits import SETTLE_DEADLINE
+
 from .cluster import Cluster
 from .discoverer import Discoverer, run_with_installation
-from .limits import SETTLE_DEADLINE
 
-CHART = Path(__file__).resolve().parents[2] / "deploy/helm/hyperverge"
+CHART = Path(__file__).resolve().parents[3] / "deploy/helm/hyperverge"
 GOAL = 30.0
 # New Ingresses are spread over the default interval of `discover`.
 INTERVAL = 10.0

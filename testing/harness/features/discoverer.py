@@ -2,17 +2,16 @@
 
 import argparse
 import subprocess
-import tempfile
 import time
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import closing, contextmanager
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
-from .clock import wait_for
-from .installation import Installation
-from .limits import SETTLE_DEADLINE, START_DEADLINE, STOP_DEADLINE
-from .servers import PATH, Servers
+from harness.clock import wait_for
+from harness.http_servers import PATH
+from harness.installation import Installation, new_installation
+from harness.limits import SETTLE_DEADLINE, STOP_DEADLINE
 
 
 class Discoverer:
@@ -71,12 +70,7 @@ class Discoverer:
 def run_with_installation(play: Callable[[Discoverer], None], description: str | None) -> None:
     parser = argparse.ArgumentParser(description=description)
     parser.add_argument("programs", type=Path, help="the folder with the three programs")
-    programs: Path = parser.parse_args().programs.resolve()
-    with (
-        tempfile.TemporaryDirectory(prefix="hyperverge-discovery-") as folder,
-        closing(Installation(programs, Path(folder), f"sqlite://{folder}/control-plane.db", Servers())) as installation,
-    ):
-        installation.open()
-        installation.add_agent("east")
-        wait_for("the agent to connect", installation.agents_are_online, START_DEADLINE)
+    programs: Path = parser.parse_args().programs
+    with new_installation(programs) as installation:
+        installation.connect_agent("east")
         play(Discoverer(installation))

@@ -7,20 +7,20 @@
 import argparse
 import json
 import sys
-import tempfile
 import time
 from collections.abc import Mapping
-from contextlib import closing
 from math import inf
 from pathlib import Path
 
-from .alerting import SERVICES, TEAMS, channels_of
-from .clock import Broken, duration, sleep_until, wait_for
-from .installation import Installation
-from .limits import SETTLE_DEADLINE, WARN_LATENCY
-from .log import Fault, MonitorLog
-from .servers import PATH, Servers, target
-from .spans import Span, State
+from harness.alerting import SERVICES, TEAMS, Alerting, channels_of
+from harness.clock import Broken, duration, sleep_until, wait_for
+from harness.http_servers import PATH
+from harness.installation import Installation, new_installation
+from harness.limits import REGIONS, SETTLE_DEADLINE
+from harness.spans import Span, State
+from harness.timeline.limits import WARN_LATENCY
+from harness.timeline.log import Fault, MonitorLog
+from harness.timeline.target import target
 
 # Seconds after the first notification. The last step must not happen.
 STEPS = (3.0, 25.0, 30.0, 40.0)
@@ -43,7 +43,7 @@ class Service:
 
 
 def teams(installation: Installation) -> None:
-    host, alerting = next(installation.target_hosts), installation.alerting
+    host, alerting = next(installation.target_hosts), Alerting(installation)
     warn = {"latency": duration(WARN_LATENCY)}
     services = {
         team: Service(installation, team, host, {"notify": channels_of(team), "labels": {"owner": team}, "warn": warn})
@@ -105,16 +105,13 @@ def escalation(installation: Installation) -> None:
 
 def main() -> int:
     plays = {"teams": teams, "escalation": escalation}
-    parser = argparse.ArgumentParser(prog="python3 -m timeline.on_call", description=__doc__)
+    parser = argparse.ArgumentParser(prog="python3 -m harness.features.on_call", description=__doc__)
     parser.add_argument("programs", type=Path, help="the folder with the control plane and the agent")
     parser.add_argument("play", choices=plays)
     options = parser.parse_args()
-    with tempfile.TemporaryDirectory(prefix="hyperverge-on-call-") as folder:
-        database = f"sqlite://{folder}/control-plane.db"
-        with closing(Installation(options.programs.resolve(), Path(folder), database, Servers())) as installation:
-            installation.open()
-            installation.begin_round()
-            plays[options.play](installation)
+    with new_installation(options.programs) as installation:
+        installation.connect_agents(REGIONS)
+        plays[options.play](installation)
     return 0
 
 

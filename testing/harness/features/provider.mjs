@@ -3,7 +3,7 @@ import { createServer } from "node:http";
 import { createRequire } from "node:module";
 import { pathToFileURL } from "node:url";
 
-const require = createRequire(new URL("../../control-plane/console/package.json", import.meta.url));
+const require = createRequire(new URL("../../../control-plane/console/package.json", import.meta.url));
 const { Provider } = await import(pathToFileURL(require.resolve("oidc-provider")));
 const [address, secret] = process.argv.slice(2);
 const issuer = new URL(`http://${address}`);

@@ -4,18 +4,14 @@ The exit code is 1 if a check fails or is missing, or if the agent asks for more
 """
 
 import argparse
-import subprocess
 import sys
-import tempfile
-from contextlib import ExitStack, closing
 from pathlib import Path
 
-from .api import Api
-from .clock import sleep, wait_for
-from .installation import Installation
-from .limits import START_DEADLINE
-from .programs import free_address
-from .servers import Servers
+from harness.addresses import free_address
+from harness.api import Api
+from harness.clock import sleep, wait_for
+from harness.installation import Installation, new_installation
+from harness.limits import START_DEADLINE
 
 MONITORS = 200
 INTERVAL = 10
@@ -45,21 +41,15 @@ def play(installation: Installation, provider: Api, minutes: int) -> None:
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(prog="python3 -m timeline.provider", description=__doc__)
+    parser = argparse.ArgumentParser(prog="python3 -m harness.features.provider", description=__doc__)
     parser.add_argument("programs", type=Path, help="the folder with the control plane and the agent")
     parser.add_argument("--minutes", type=int, default=10)
     options = parser.parse_args()
-    with ExitStack() as stack:
-        folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="hyperverge-provider-")))
-        installation = Installation(options.programs.resolve(), folder, f"sqlite://{folder}/control-plane.db", Servers())
-        stack.enter_context(closing(installation))
+    with new_installation(options.programs) as installation:
         provider = Api(free_address(next(installation.target_hosts)))
-        command = ["node", str(Path(__file__).with_suffix(".mjs")), provider.address, SECRET]
-        stack.callback(stack.enter_context(subprocess.Popen(command)).kill)
+        installation.spawn(["node", Path(__file__).with_suffix(".mjs"), provider.address, SECRET], "provider.log")
         wait_for("the provider", lambda: provider.accepts("/log"), START_DEADLINE)
-        installation.open()
-        installation.add_agent("east")
-        wait_for("the agent to connect", installation.agents_are_online, START_DEADLINE)
+        installation.connect_agent("east")
         play(installation, provider, options.minutes)
     return 0
 

@@ -12,21 +12,18 @@ from collections.abc import Callable
 from contextlib import ExitStack, closing
 from pathlib import Path
 
-from .clock import sleep, wait_for
-from .installation import Installation
-from .limits import SETTLE_DEADLINE, START_DEADLINE
+from harness.clock import sleep, wait_for
+from harness.installation import SHORT_WAITS, Installation
+from harness.limits import SETTLE_DEADLINE
+
 from .secret_target import SecretTarget
-from .servers import Servers
 from .vault_and_moto import Moto, Vault
 
 REFRESH = 2
 CHANGE_DEADLINE = 10
 # Long enough for a second notification, which takes five refreshes and the wait for a group.
 REPEAT_WAIT = 10 * REFRESH
-SETTINGS = f"""
-    secrets.allow = ["vault:secret/data/monitoring/", "aws:monitoring/"]
-    secrets.refresh = "{REFRESH}s"
-"""
+SETTINGS = {"secrets.allow": ["vault:secret/data/monitoring/", "aws:monitoring/"], "secrets.refresh": f"{REFRESH}s"}
 
 
 def refuse_other_paths(installation: Installation, sources: list[str]) -> None:
@@ -74,13 +71,8 @@ def seal_vault(installation: Installation, vault: Vault) -> None:
     print(f"sealed: a warning after {warning:.1f} s, an all-clear after {all_clear:.1f} s; {target.stop_monitors()}")
 
 
-def connect_agent(installation: Installation, region: str) -> None:
-    installation.add_agent(region)
-    wait_for("the agent to connect", installation.agents_are_online, START_DEADLINE)
-
-
 def main() -> int:
-    parser = argparse.ArgumentParser(prog="python3 -m timeline.secret_rotation", description=__doc__)
+    parser = argparse.ArgumentParser(prog="python3 -m harness.features.secret_rotation", description=__doc__)
     parser.add_argument("programs", type=Path, help="the folder with the control plane and the agent")
     parser.add_argument("--released", type=Path, help="the folder with a released agent, which is tested too")
     options = parser.parse_args()
@@ -92,25 +84,24 @@ def main() -> int:
 
         database = folder / "named-by-vault.db"
         database_source = vault.write("control-plane", f"sqlite://{database}")
-        installation = Installation(options.programs.resolve(), folder, "{{" + database_source + "}}", Servers())
-        stack.enter_context(closing(installation))
-        with installation.control_plane.config.open("a") as config:
-            config.write(SETTINGS + vault.settings() + moto.settings())
+        settings = {**SHORT_WAITS, **SETTINGS, **vault.settings(), **moto.settings(), "database.url": "{{" + database_source + "}}"}
+        installation = stack.enter_context(closing(Installation(options.programs, folder, settings)))
         installation.open()
         assert database.exists(), "the control plane uses another database"
         print("the control plane has started with database.url from Vault")
 
         outside = [database_source, vault.write("monitoring-other", "made-up"), moto.write("billing/key", "made-up")]
         refuse_other_paths(installation, outside)
-        connect_agent(installation, "east")
+        installation.connect_agent("east")
         rotate_in_manager(installation, "vault", vault)
         rotate_in_manager(installation, "moto", moto)
         rotate_through_api(installation, "api")
         seal_vault(installation, vault)
         if options.released:
-            installation.revoke("east")
+            installation.revoke(installation.agents["east"])
+            installation.agents.pop("east").stop(kill=True)
             installation.programs = options.released.resolve()
-            connect_agent(installation, "west")
+            installation.connect_agent("west")
             rotate_through_api(installation, "released-agent")
     return 0
 

@@ -5,10 +5,10 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from itertools import pairwise
 
-from .clock import sleep, sleep_until, wait_for
-from .installation import Installation
-from .limits import START_DEADLINE
-from .servers import PATH
+from harness.clock import sleep, sleep_until, wait_for
+from harness.http_servers import PATH
+from harness.installation import Installation
+from harness.limits import START_DEADLINE
 
 MONITORS = 50
 INTERVAL = 2

@@ -3,21 +3,21 @@
 import argparse
 import json
 import sys
-import tempfile
 import threading
-from contextlib import closing
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
-from .alerting import SERVICES, channels_of
-from .clock import wait_for
-from .installation import Installation
-from .limits import SETTLE_DEADLINE
-from .log import MonitorLog
-from .servers import Servers, target
+from harness.alerting import SERVICES, Alerting, channels_of
+from harness.clock import wait_for
+from harness.installation import Installation, new_installation
+from harness.limits import REGIONS, SETTLE_DEADLINE
+from harness.timeline.log import MonitorLog
+from harness.timeline.target import target
 
 # The monitors lose their data one after the other.
 INTERVALS = ("1s", "2s", "5s", "9s")
+# Three of the longest intervals. By default, each monitor would keep its last state for 90 s.
+POLICY = {"stale_after": "27s"}
 IS_BROKEN = threading.Event()
 
 
@@ -34,6 +34,7 @@ class TokenServer(BaseHTTPRequestHandler):
 
 def play(installation: Installation) -> None:
     api, host = installation.api, next(installation.target_hosts)
+    alerting = Alerting(installation)
     server = ThreadingHTTPServer((host, 0), TokenServer)
     threading.Thread(target=server.serve_forever, daemon=True).start()
     address = f"{host}:{server.server_port}"
@@ -41,7 +42,7 @@ def play(installation: Installation) -> None:
     for interval in INTERVALS:
         url = f"http://{installation.servers.listen(next(installation.target_hosts), target(MonitorLog()))}/"
         shared = {"http": {"auth": {"oauth2": client}}, "notify": ["hook", *channels_of("red")]}
-        api.create("monitors", {"name": f"api-{interval}", "target": url, "interval": interval, **shared})
+        api.create("monitors", {"name": f"api-{interval}", "target": url, "interval": interval, "policy": POLICY, **shared})
 
     def all_are(verdict: str) -> bool:
         return all(one["state"]["verdict"] == verdict for one in api.items("monitors"))
@@ -52,7 +53,6 @@ def play(installation: Installation) -> None:
 
     wait_for("the first checks", lambda: all_are("up"), SETTLE_DEADLINE)
     IS_BROKEN.set()
-    alerting = installation.alerting
     wait_for("the alerts", lambda: all_are_notified() and len(alerting.alerts) >= len(SERVICES), SETTLE_DEADLINE)
     assert all_are("unknown"), "a monitor without a token has a verdict"
     IS_BROKEN.clear()
@@ -68,15 +68,12 @@ def play(installation: Installation) -> None:
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(prog="python3 -m timeline.tokens", description=__doc__)
+    parser = argparse.ArgumentParser(prog="python3 -m harness.features.tokens", description=__doc__)
     parser.add_argument("programs", type=Path, help="the folder with the control plane and the agent")
     programs: Path = parser.parse_args().programs
-    with tempfile.TemporaryDirectory(prefix="hyperverge-tokens-") as folder:
-        database = f"sqlite://{folder}/control-plane.db"
-        with closing(Installation(programs.resolve(), Path(folder), database, Servers())) as installation:
-            installation.open()
-            installation.begin_round()
-            play(installation)
+    with new_installation(programs) as installation:
+        installation.connect_agents(REGIONS)
+        play(installation)
     return 0
 
 

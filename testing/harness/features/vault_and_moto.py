@@ -9,10 +9,11 @@ from contextlib import closing
 from http.client import HTTPConnection
 from pathlib import Path
 
-from .api import Api
-from .clock import Broken, wait_for
-from .limits import REQUEST_DEADLINE, START_DEADLINE
-from .programs import free_address
+from harness.addresses import free_address
+from harness.api import Api
+from harness.clock import Broken, wait_for
+from harness.limits import REQUEST_DEADLINE, START_DEADLINE
+from harness.programs import Config
 
 VAULT_TOKEN = "made-up-token"
 AWS_REGION = "eu-west-1"
@@ -45,11 +46,11 @@ class Vault(Server):
     def wait_until_ready(self) -> None:
         wait_for("Vault", lambda: self.api.accepts("/v1/secret/config") and bool(self.unseal_keys()), START_DEADLINE)
 
-    def settings(self) -> str:
-        return f"""
-            secrets.vault_url = "http://{self.api.address}"
-            secrets.vault_token = "{VAULT_TOKEN}"
-        """
+    def settings(self) -> Config:
+        return {
+            "secrets.vault_url": f"http://{self.api.address}",
+            "secrets.vault_token": VAULT_TOKEN,
+        }
 
     def write(self, path: str, value: str) -> str:
         """Stores a value, and returns its source."""
@@ -78,13 +79,13 @@ class Moto(Server):
     def wait_until_ready(self) -> None:
         wait_for("moto", lambda: self.api.accepts("/moto-api/"), START_DEADLINE)
 
-    def settings(self) -> str:
-        return f"""
-            secrets.aws_url = "http://{self.api.address}"
-            secrets.aws_region = "{AWS_REGION}"
-            secrets.aws_access_key_id = "{AWS_KEY_ID}"
-            secrets.aws_secret_access_key = "{AWS_KEY}"
-        """
+    def settings(self) -> Config:
+        return {
+            "secrets.aws_url": f"http://{self.api.address}",
+            "secrets.aws_region": AWS_REGION,
+            "secrets.aws_access_key_id": AWS_KEY_ID,
+            "secrets.aws_secret_access_key": AWS_KEY,
+        }
 
     def write(self, name: str, value: str) -> str:
         """Stores a value, and returns its source."""

@@ -6,40 +6,30 @@ import subprocess
 import threading
 from contextlib import suppress
 
-from timeline.clock import wait_for
-from timeline.programs import free_address
+from harness.addresses import free_address, listens, split
+from harness.clock import wait_for
 
-from .bed import DEADLINE
-
-
-def split(address):
-    host, _, port = address.rpartition(":")
-    return host, int(port)
+from .case import DEADLINE
 
 
-def listens(address):
-    with socket.socket() as client:
-        return client.connect_ex(split(address)) == 0
-
-
-def tinyproxy(bed, host):
+def tinyproxy(site, host):
     """Returns the URL of a proxy with a password, and its log."""
-    address, log = free_address(host), bed.folder / "tinyproxy.log"
-    config = bed.folder / "tinyproxy.conf"
+    address, log = free_address(host), site.folder / "tinyproxy.log"
+    config = site.folder / "tinyproxy.conf"
     config.write_text(f"Listen {host}\nPort {split(address)[1]}\nBasicAuth agent secret\nLogLevel Connect\n")
-    bed.spawn(["stdbuf", "-oL", "tinyproxy", "-d", "-c", str(config)], log)
+    site.spawn(["stdbuf", "-oL", "tinyproxy", "-d", "-c", str(config)], log.name)
     wait_for("tinyproxy", lambda: listens(address), DEADLINE)
     return f"http://agent:secret@{address}", log
 
 
-def nginx(bed, address, upstream):
+def nginx(site, address, upstream):
     """Ends TLS with a certificate that nobody trusts, as docs/operations.md configures it."""
-    key, certificate, config = (bed.folder / f"nginx.{ending}" for ending in ("key", "pem", "conf"))
+    key, certificate, config = (site.folder / f"nginx.{ending}" for ending in ("key", "pem", "conf"))
     request = ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes"]
     subprocess.run([*request, "-subj", "/CN=x", "-keyout", key, "-out", certificate], check=True, capture_output=True)
-    temporary = "".join(f"{kind}_temp_path {bed.folder};" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
+    temporary = "".join(f"{kind}_temp_path {site.folder};" for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
     config.write_text(f"""
-        daemon off; master_process off; user root; pid {bed.folder}/nginx.pid; events {{}}
+        daemon off; master_process off; user root; pid {site.folder}/nginx.pid; events {{}}
         http {{ access_log off; {temporary}
             server {{
                 listen {address} ssl; ssl_certificate {certificate}; ssl_certificate_key {key};
@@ -52,7 +42,7 @@ def nginx(bed, address, upstream):
                 }}
             }}
         }}""")
-    bed.spawn(["nginx", "-e", "stderr", "-c", str(config)], bed.folder / "nginx.log")
+    site.spawn(["nginx", "-e", "stderr", "-c", str(config)], "nginx.log")
     wait_for("nginx", lambda: listens(address), DEADLINE)
 
 

@@ -4,7 +4,7 @@ The test runs in an empty network namespace (`unshare --user --map-root-user --n
 
     open_host()
     chain = Chain(self.enterContext(ExitStack()), 1)
-    self.join(self.token("far"), prefix=chain.agent.prefix)
+    self.site.connect_agent("far", prefix=chain.agent.prefix)
     chain.routers[2].drop(port)    # chain.routers[1].address is then the last that answers
 """
 
@@ -13,7 +13,7 @@ import subprocess
 from contextlib import ExitStack
 from ipaddress import ip_address
 
-from timeline.clock import wait_for
+from harness.clock import wait_for
 
 HOST, HOST_V6 = "10.8.0.1", "fd08::1"
 DEADLINE = 30

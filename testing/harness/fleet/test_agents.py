@@ -2,20 +2,20 @@
 
 import shutil
 
-from timeline.clock import wait_for
-from timeline.programs import free_address
+from harness.addresses import free_address
+from harness.clock import wait_for
 
-from .bed import DEADLINE, Bed
+from .case import DEADLINE, FleetCase
 
 
-class Agents(Bed):
+class Agents(FleetCase):
     def test_revoked_agent_says_so_and_wipes_its_assignments(self):
         self.open()
-        agent, shop = self.join(self.token("here")), self.monitor("shop")
+        agent, shop = self.site.connect_agent("here"), self.monitor("shop")
         wait_for("a result", lambda: self.results(shop), DEADLINE)
         self.assertRegex(agent.call("doctor").stdout, r"ok +standing")
         self.assertEqual(agent.call("status").returncode, 0)
-        self.api.call("POST", f"agents/{agent.id}/revoke")
+        self.site.revoke(agent)
         wait_for("the refusal", lambda: "this agent is revoked" in agent.call("status").stdout, DEADLINE)
         self.assertFalse((agent.state / "assignments").exists())
         self.assertRegex(agent.call("doctor").stdout, r"FAIL standing +this agent is revoked.*new token")
@@ -24,52 +24,50 @@ class Agents(Bed):
 
     def test_quarantine_is_notified_at_once(self):
         self.open()
-        agent = self.join(self.token("here"))
-        agent.stop()
-        twin = self.agent()
+        agent = self.site.connect_agent("here")
+        agent.shut_down()
+        twin = self.site.new_agent()
         shutil.copytree(agent.state, twin.state)
         self.monitor("shop")
         agent.start()
         twin.start()
-        wait_for("the quarantine", lambda: agent.shown()["state"] == "quarantined", DEADLINE)
+        wait_for("the quarantine", lambda: self.site.shown(agent)["state"] == "quarantined", DEADLINE)
         wait_for("its notification", lambda: "is quarantined" in str(self.notifications), 30)
         self.assertRegex(agent.call("doctor").stdout, r"FAIL standing +this agent is quarantined.*two hosts")
 
     def test_set_that_could_not_be_stored_comes_again(self):
         self.open()
-        agent = self.agent()
-        agent.enrol(self.token("here"))
+        agent = self.site.new_agent()
+        agent.enrol(self.site.token("here"))
         obstacle = agent.state / "assignments/current.new"
         obstacle.mkdir(parents=True)
         shop = self.monitor("shop")
         agent.start()
-        log = agent.config.with_suffix(".log")
-        wait_for("its assignment", lambda: agent.shown()["monitors"], DEADLINE)
-        seen = log.read_text().count("cannot store")
-        wait_for("another attempt", lambda: log.read_text().count("cannot store") > max(seen, 1), DEADLINE)
+        wait_for("its assignment", lambda: self.site.shown(agent)["monitors"], DEADLINE)
+        seen = agent.log.read_text().count("cannot store")
+        wait_for("another attempt", lambda: agent.log.read_text().count("cannot store") > max(seen, 1), DEADLINE)
         obstacle.rmdir()
         wait_for("a result", lambda: self.results(shop), DEADLINE)
 
     def test_agent_follows_the_control_plane_to_a_new_address(self):
         self.open()
-        agent, shop = self.join(self.token("here")), self.monitor("shop")
+        agent, shop = self.site.connect_agent("here"), self.monitor("shop")
         new = free_address(self.host)
         self.plane.stop(kill=False)
-        plane = self.control_plane(self.address, {"link.advertise": [new], "server.public_url": f"http://{new}"})
+        self.plane.configure({"link.advertise": [new], "server.public_url": f"http://{new}"})
+        self.plane.start()
         wait_for("the statement", lambda: new in (agent.state / "enrollment.json").read_text(), DEADLINE)
-        agent.stop()
+        agent.shut_down()
         agent.start()
         self.flows(shop, 20, "the last address serves until the new one works")
-        plane.stop(kill=False)
-        self.control_plane(new)
+        self.plane.stop(kill=False)
+        self.site.new_control_plane(new).start_and_wait()
         self.api.address = new
-        wait_for("the control plane", lambda: self.api.accepts("/ready"), DEADLINE)
         self.flows(shop, 20, "the new address")
 
     def test_watchdog_is_withheld_without_results(self):
-        self.open({"watchdog.url": f"http://{self.webhook}/watchdog"})
-        agent, shop = self.join(self.token("here")), self.monitor("shop")
+        self.open({"watchdog.url": f"http://{self.site.webhook}/watchdog"})
+        agent, shop = self.site.connect_agent("here"), self.monitor("shop")
         wait_for("a result and a call", lambda: self.results(shop) and "/watchdog" in self.notifications, DEADLINE)
         agent.process.kill()
-        log = self.plane.config.with_suffix(".log")
-        wait_for("it to be withheld", lambda: "no results of any agent" in log.read_text(), 200)
+        wait_for("it to be withheld", lambda: "no results of any agent" in self.plane.log.read_text(), 200)

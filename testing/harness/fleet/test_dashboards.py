@@ -7,13 +7,12 @@ from contextlib import ExitStack
 from string import Template
 from urllib.parse import urlencode
 
-from timeline.api import Api
-from timeline.clock import wait_for
-from timeline.programs import free_address
-from timeline.servers import Servers
+from harness.addresses import free_address
+from harness.api import Api
+from harness.clock import wait_for
 
-from .bed import DEADLINE, Bed
 from .browser import ROOT
+from .case import DEADLINE, FleetCase
 from .edge import DOMAIN, Authority, Edge, Treatment
 
 DASHBOARDS = [json.loads(file.read_text()) for file in sorted((ROOT / "deploy/grafana").glob("*.json"))]
@@ -36,20 +35,20 @@ def queries(chosen):
             yield Template(query).substitute(BUILT_IN | defaults | chosen)
 
 
-class Dashboards(Bed):
+class Dashboards(FleetCase):
     def start_prometheus(self, agent):
         """With the jobs of docs/metrics.md."""
-        own = {"job_name": "hyperverge", "static_configs": [{"targets": [self.address, agent.settings["server.listen"]]}]}
+        own = {"job_name": "hyperverge", "static_configs": [{"targets": [self.site.address, agent.settings["server.listen"]]}]}
         probes = {
             "job_name": "hyperverge-probes",
             "metrics_path": "/api/v1/metrics/probes",
             "authorization": {"credentials": self.api.token},
-            "static_configs": [{"targets": [self.address]}],
+            "static_configs": [{"targets": [self.site.address]}],
         }
         config, self.prometheus = self.folder / "prometheus.yml", Api(free_address(self.host))
         config.write_text(json.dumps({"global": {"scrape_interval": "1s"}, "scrape_configs": [own, probes]}))
         files = [f"--config.file={config}", f"--storage.tsdb.path={self.folder}/series"]
-        self.spawn(["prometheus", *files, f"--web.listen-address={self.prometheus.address}"], config.with_suffix(".log"))
+        self.site.spawn(["prometheus", *files, f"--web.listen-address={self.prometheus.address}"], "prometheus.log")
 
     def ask(self, query):
         """The options of a variable, or the labels of the series that have a number."""
@@ -63,8 +62,8 @@ class Dashboards(Bed):
         self.open()
         authority, edge = Authority(self.folder), Edge(self.enterContext(ExitStack()), self.host, dns_port=0)
         edge.clients[self.host] = Treatment(self.host, authority.issue("shop", 90))
-        self.start_prometheus(self.join(self.token("eu-west"), {"tls.ca_file": str(authority.pem)}))
-        self.target = Servers().listen(self.host, self.answer, b'{"orders": 42}')
+        self.start_prometheus(self.site.connect_agent("eu-west", {"tls.ca_file": str(authority.pem)}))
+        self.target = self.site.servers.listen(self.host, self.answer, b'{"orders": 42}')
         team = {"labels": {"team": "payments"}}
         self.monitor("tls", kind="tls", target=f"{self.host}:{edge.port}", tls={"server_name": f"www.{DOMAIN}"}, **team)
         self.monitor("failing", notify=["hook"], **team)

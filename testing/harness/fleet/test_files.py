@@ -10,9 +10,10 @@ from pathlib import Path
 from unittest.mock import patch
 
 import jsonschema
-from timeline.clock import to_text, wait_for
 
-from .bed import DEADLINE, IS_CAMPAIGN, PROGRAMS, Bed
+from harness.clock import to_text
+
+from .case import DEADLINE, IS_CAMPAIGN, PROGRAMS, FleetCase
 from .files import ADDRESS, resources
 
 SEED = int(os.environ.get("HYPERVERGE_TEST_SEED", "1"))
@@ -21,7 +22,7 @@ DAY = 86_400
 LISTS = ("monitors", "channels", "routes", "maintenance-windows", "status-pages")
 
 
-class Files(Bed):
+class Files(FleetCase):
     def setUp(self):
         super().setUp()
         self.draw, self.environment = random.Random(SEED), {}
@@ -35,7 +36,7 @@ class Files(Bed):
 
     def use_role(self, role):
         token = self.api.call("POST", "api-tokens", {"name": role, "role": role})["token"]
-        self.environment = {"HYPERVERGE_URL": f"http://{self.address}", "HYPERVERGE_TOKEN": token}
+        self.environment = {"HYPERVERGE_URL": f"http://{self.site.address}", "HYPERVERGE_TOKEN": token}
 
     def call(self, *arguments, codes=(0,), **variables):
         environment = {"HOME": str(self.folder)} | self.environment | variables
@@ -69,8 +70,7 @@ class Files(Bed):
         self.plane.stop(kill=False)
         [library] = Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1")
         with patch.dict(os.environ, LD_PRELOAD=str(library), FAKETIME="+31d", FAKETIME_DONT_FAKE_MONOTONIC="1"):
-            self.plane.start()
-        wait_for("the control plane", lambda: self.api.accepts("/ready"), DEADLINE)
+            self.plane.start_and_wait()
         self.api.log_in()
         self.assertNotIn("name: once", self.call("export").stdout, "the window is over")
         before = self.revisions()
@@ -160,7 +160,7 @@ class Files(Bed):
         hook = {"kind": "Channel", "name": "hook", "type": "slack_webhook", "config": {"url": "${HOOK}"}}
         secret = {"kind": "Secret", "name": "KEY", "hosts": "127.0.0.1", "value": "${KEY}"}
         path = self.write("all.json", [shop, hook, secret])
-        self.apply(path, KEY="correct-horse", HOOK=f"http://{self.webhook}/services/key")
+        self.apply(path, KEY="correct-horse", HOOK=f"http://{self.site.webhook}/services/key")
         self.use_role("viewer")
         self.assertIn("no variable KEY", self.call("diff", "-f", path, codes=[1]).stderr)
         self.assertIn("not compared: HOOK, KEY", self.call("diff", "-f", path, "--allow-unset", KEY="").stderr)
@@ -174,7 +174,7 @@ class Files(Bed):
         editor = jsonschema.Draft202012Validator(schema)
         defaults = {"kind": "defaults", "monitor": {"timeout": "${WAIT:-5s}", "enabled": "${ON:-true}"}, "Route": {"channels": "a"}}
         hook = {"kind": "Channel", "name": "b", "type": "${TYPE:-webhook}", "config": {"url": "{{secret.HOOK}}"}}
-        secret = {"kind": "Secret", "name": "HOOK", "hosts": "127.0.0.1", "value": f"http://{self.webhook}/hook"}
+        secret = {"kind": "Secret", "name": "HOOK", "hosts": "127.0.0.1", "value": f"http://{self.site.webhook}/hook"}
         drawn = [*resources(self.draw, "a", MONITORS), hook, secret, {"kind": "Route", "name": "b", "renamed_from": "c"}]
         for name, content in {"_defaults.json": defaults, "all.json": drawn}.items():
             self.write(name, content)

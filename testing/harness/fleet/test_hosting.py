@@ -6,26 +6,22 @@ import re
 import subprocess
 from http.client import HTTPConnection
 
-from timeline.api import OWNER
-from timeline.clock import wait_for
-from timeline.programs import free_address
+from harness.api import OWNER
 
-from .bed import DEADLINE, PROGRAMS, Bed
+from .case import PROGRAMS, FleetCase
 
 HEADERS = {"content-type": "application/json", "x-forwarded-for": "192.0.2.1"}
 
 
-class Hosting(Bed):
+class Hosting(FleetCase):
     def request(self, path, body=None):
-        connection = HTTPConnection(self.address)
+        connection = HTTPConnection(self.site.address)
         self.addCleanup(connection.close)
         connection.request("POST" if body else "GET", path, body, HEADERS)
         return connection.getresponse()
 
     def test_everything_works_below_the_path_of_public_url(self):
-        self.address = free_address(self.host)
-        self.control_plane(self.address, {"server.public_url": f"http://{self.address}/ops/hv"})
-        self.sign_in(self.address)
+        self.open({"server.public_url": f"http://{self.site.address}/ops/hv"})
         self.assertEqual(self.request("/ops/hv").getheader("location"), "/ops/hv/ui/")
         files = re.findall(r'(?:src|href)="([^"]+)"', self.request("/ops/hv/ui/regions").read().decode())
         self.assertEqual({(file.startswith("/ops/hv/assets/"), self.request(file).status) for file in files}, {(True, 200)})
@@ -34,9 +30,9 @@ class Hosting(Bed):
         self.assertIn("Path=/ops/hv/api/v1/auth;", login.getheader("set-cookie"))
         statuses = [self.request(path).status for path in ("/metrics", "//metrics", "/ops/hv/metrics", "/ops/hvx/ready")]
         self.assertEqual(statuses, [200, 404, 404, 404])
-        agent = self.join(self.token("here"), {"link.transport": "websocket"})
+        agent = self.site.connect_agent("here", {"link.transport": "websocket"})
         self.flows(self.monitor("shop"), 10, "a result")
-        self.assertEqual(agent.status()["address"], f"http://{self.address}/ops/hv")
+        self.assertEqual(agent.status()["address"], f"http://{self.site.address}/ops/hv")
 
     def test_backup_on_standard_output_can_be_restored(self):
         self.open()
@@ -50,7 +46,6 @@ class Hosting(Bed):
         self.monitor("later")
         self.plane.stop(kill=False)
         subprocess.run([program, "restore", self.folder / "copy", "--replace", *config], env=environment, check=True)
-        self.plane.start()
-        wait_for("the control plane", lambda: self.api.accepts("/ready"), DEADLINE)
+        self.plane.start_and_wait()
         self.api.log_in()
         self.assertEqual([monitor["name"] for monitor in self.api.items("monitors")], ["shop"])

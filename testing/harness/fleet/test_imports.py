@@ -11,11 +11,11 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from socketserver import BaseRequestHandler, ThreadingTCPServer, UDPServer
 from urllib.parse import urlencode
 
-from timeline.api import Api
-from timeline.clock import wait_for
-from timeline.programs import free_address
+from harness.addresses import free_address
+from harness.api import Api
+from harness.clock import wait_for
 
-from .bed import DEADLINE, PROGRAMS, Bed
+from .case import DEADLINE, PROGRAMS, FleetCase
 
 JSON_TYPE = {"header": "Content-Type", "regexp": "json"}
 DEBUG = {"header": "X-Debug", "regexp": "."}
@@ -97,7 +97,7 @@ def cases():
     return modules
 
 
-class Imports(Bed):
+class Imports(FleetCase):
     def serve(self, kind, handler, context=None):
         server = kind((self.host, 0), handler)
         server.daemon_threads, server.handle_error = True, lambda *_: None
@@ -121,7 +121,7 @@ class Imports(Bed):
         }
 
     def cli(self, *arguments):
-        settings = {"HOME": str(self.folder), "HYPERVERGE_URL": f"http://{self.address}", "HYPERVERGE_TOKEN": self.api.token}
+        settings = {"HOME": str(self.folder), "HYPERVERGE_URL": f"http://{self.site.address}", "HYPERVERGE_TOKEN": self.api.token}
         command = [PROGRAMS / "hyperverge", *arguments]
         return subprocess.run(command, env=os.environ | settings, capture_output=True, text=True, check=False, timeout=DEADLINE)
 
@@ -147,12 +147,12 @@ class Imports(Bed):
         old, count = self.write_configuration(self.start_targets())
         exporter = Api(free_address(self.host))
         options = [f"--config.file={old}/blackbox.yml", f"--web.listen-address={exporter.address}"]
-        self.spawn(["prometheus-blackbox-exporter", *options], self.folder / "exporter.log")
+        self.site.spawn(["prometheus-blackbox-exporter", *options], "exporter.log")
         new = self.folder / "new"
         for arguments in ("import", "blackbox", old, "--into", new), ("apply", "-f", new, "--source", "old", "--yes"):
             done = self.cli(*arguments)
             self.assertEqual(done.returncode, 0, done.stderr)
-        self.join(self.token("here"))
+        self.site.connect_agent("here")
         wait_for("the exporter", lambda: exporter.accepts("/-/healthy"), DEADLINE)
         theirs, ours = {}, {}
         for monitor in self.api.items("monitors"):

@@ -3,10 +3,10 @@
 import time
 from contextlib import ExitStack
 
-from timeline.programs import free_address
+from harness.addresses import free_address
 
-from .bed import IS_CAMPAIGN, Bed
 from .browser import Browser
+from .case import IS_CAMPAIGN, FleetCase
 from .edge import DOMAIN, Authority, Edge, Treatment
 
 # Six columns are the most that fit beside the uptime.
@@ -14,7 +14,7 @@ REGIONS = ("ap-south", "eu-west", "eu-north", "sa-east", "us-east", "us-west")[:
 RECORD = "192.0.2.7"
 
 
-class Lists(Bed):
+class Lists(FleetCase):
     async def answer(self, headers, _body):
         monitor, region, _ = headers["x-hyperverge-check"].split("/")
         return 503 if (monitor, region) == ("partly", REGIONS[0]) else 200
@@ -30,7 +30,7 @@ class Lists(Bed):
         authority, edge = Authority(self.folder), Edge(self.enterContext(ExitStack()), self.host, dns_port=0)
         edge.clients[self.host] = Treatment(RECORD, authority.issue("soon", 5))
         for region in REGIONS:
-            self.join(self.token(region), {"tls.ca_file": str(authority.pem)})
+            self.site.connect_agent(region, {"tls.ca_file": str(authority.pem)})
         begin = time.time()
         self.monitor("partly")
         secure = {"kind": "tls", "target": f"{self.host}:{edge.port}", "tls": {"server_name": f"www.{DOMAIN}"}}

@@ -3,11 +3,11 @@
 import os
 import subprocess
 
-from timeline.clock import wait_for
-from timeline.programs import free_address
+from harness.addresses import free_address
+from harness.clock import wait_for
 
-from .bed import DEADLINE, Bed, within
-from .servers import nginx, tinyproxy
+from .case import DEADLINE, FleetCase, within
+from .proxies import nginx, tinyproxy
 
 NEAR, AGENT, FAR = "10.8.0.1", "10.8.0.2", "10.9.0.1"
 
@@ -16,7 +16,7 @@ def ip(arguments, prefix=()):
     subprocess.run([*prefix, "ip", *arguments.split()], check=True)
 
 
-class Networks(Bed):
+class Networks(FleetCase):
     """The agent reaches NEAR. It has no route to FAR."""
 
     host = NEAR
@@ -39,14 +39,14 @@ class Networks(Bed):
         super().setUp()
 
     def start(self, what, settings=None, environment=()):
-        token, agent = self.token("here"), self.agent(settings, [*self.inside, "env", *environment])
+        token, agent = self.site.token("here"), self.site.new_agent(settings, [*self.inside, "env", *environment])
         monitor = self.monitor("shop")
 
         def reports():
             if not hasattr(agent, "id"):
                 agent.enrol(token)
                 agent.start()
-            return agent.shown()["complete_through"]
+            return self.site.shown(agent)["complete_through"]
 
         within(f"{what}: enrolled and reporting", reports, 10)
         self.flows(monitor, 10, "the first result")
@@ -68,8 +68,8 @@ class Networks(Bed):
     def test_only_a_proxy_and_nginx_lead_to_the_control_plane(self):
         public = free_address(FAR)
         self.open({"server.public_url": f"https://{public}", "link.advertise": [public]})
-        nginx(self, public, self.address)
-        proxy, log = tinyproxy(self, NEAR)
+        nginx(self.site, public, self.site.address)
+        proxy, log = tinyproxy(self.site, NEAR)
         settings = {"egress.proxy": proxy}
         agent, monitor = self.start("only a proxy", settings, [f"HTTPS_PROXY={proxy}", "NO_PROXY=", "no_proxy="])
         self.assertEqual(agent.status()["address"], f"https://{public}")

@@ -6,11 +6,11 @@ import subprocess
 from contextlib import ExitStack
 from typing import Any
 
-from timeline.clock import wait_for
+from harness.addresses import split
+from harness.clock import wait_for
 
-from .bed import DEADLINE, PROGRAMS, Bed
+from .case import DEADLINE, PROGRAMS, FleetCase
 from .routers import HOST, HOST_V6, Chain, open_host
-from .servers import split
 
 UNPRIVILEGED = ("setpriv", "--bounding-set=-all", "--inh-caps=-all", "--no-new-privs")
 EVERYWHERE = {"egress.allow": ["10.0.0.0/8", "fd08::/16"]}
@@ -20,7 +20,7 @@ def hops(path: Any) -> list[str]:
     return [hop["address"] or ("*" if hop["round_trip_ms"] is None else "hidden") for hop in path["hops"]]
 
 
-class Paths(Bed):
+class Paths(FleetCase):
     host = HOST
 
     def setUp(self) -> None:
@@ -30,13 +30,13 @@ class Paths(Bed):
         self.stack = self.enterContext(ExitStack())
 
     def region(self, name: str, settings: dict[str, Any]) -> Chain:
-        chain = Chain(self.stack, len(self.agents) + 1)
-        self.join(self.token(name), settings, (*chain.agent.prefix, *UNPRIVILEGED))
+        chain = Chain(self.stack, len(self.site.agents) + 1)
+        self.site.connect_agent(name, settings, (*chain.agent.prefix, *UNPRIVILEGED))
         return chain
 
     def checked(self, name: str, **more: Any) -> str:
         monitor: str = self.monitor(name, **more)
-        wait_for("results", lambda: len({one["region"] for one in self.results(monitor)}) == len(self.agents), DEADLINE)
+        wait_for("results", lambda: len({one["region"] for one in self.results(monitor)}) == len(self.site.agents), DEADLINE)
         return monitor
 
     def test_incident_and_notification_name_the_last_router(self) -> None:
@@ -83,7 +83,7 @@ class Paths(Bed):
         chain.routers[1].reject(port)
         self.assertEqual(trace(), ("unreachable", routers[:2]))
 
-        environment = os.environ | {"HYPERVERGE_URL": f"http://{self.address}", "HYPERVERGE_TOKEN": self.api.token}
+        environment = os.environ | {"HYPERVERGE_URL": f"http://{self.site.address}", "HYPERVERGE_TOKEN": self.api.token}
         command = [str(PROGRAMS / "hyperverge"), "monitors", "trace", "db"]
         printed = subprocess.run(command, env=environment, capture_output=True, text=True, check=True).stdout
         self.assertIn(f"The last router that answered is {routers[1]} (hop 2)", printed)

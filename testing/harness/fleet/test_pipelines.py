@@ -12,15 +12,14 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from xml.etree import ElementTree
 
-from timeline.api import OWNER
-from timeline.clock import wait_for
-from timeline.programs import free_address
-from timeline.servers import PATH, Servers
+from harness.addresses import free_address, listens
+from harness.api import OWNER
+from harness.clock import wait_for
+from harness.http_servers import PATH, Servers
 
-from .bed import DEADLINE, IS_CAMPAIGN, PROGRAMS, Bed
-from .servers import listens
+from .case import DEADLINE, IS_CAMPAIGN, PROGRAMS, FleetCase
 
-MANUAL = Path(__file__).parents[2] / "docs/deployments.md"
+MANUAL = Path(__file__).parents[3] / "docs/deployments.md"
 REGIONS = ("eu", "us", "asia")
 GATE_MONITORS = 200 if IS_CAMPAIGN else 30
 GATE_GOAL = 15
@@ -61,16 +60,15 @@ class Redirector(BaseHTTPRequestHandler):
         pass
 
 
-class Pipelines(Bed):
+class Pipelines(FleetCase):
     def prepare(self, regions: tuple[str, ...] = ()) -> None:
         self.open()
-        for region in regions:
-            self.join(self.token(region))
+        self.site.connect_agents(regions)
         self.environment = {
             "PATH": f"{PROGRAMS}:{os.environ['PATH']}:/usr/sbin",
             "HOME": str(self.folder),
             "NGINX_DIR": str(self.folder),
-            "HYPERVERGE_URL": f"http://{self.address}",
+            "HYPERVERGE_URL": f"http://{self.site.address}",
             # A token from a file often has a line end.
             "HYPERVERGE_TOKEN": self.api.call("POST", "api-tokens", {"name": "ci", "role": "admin"})["token"] + "\n",
         }
@@ -103,7 +101,7 @@ class Pipelines(Bed):
                 {block("nginx")}
                 server {{ listen {address}; location / {{ proxy_pass http://shop; }} }}
             }}""")
-        nginx = self.spawn(["nginx", "-e", "stderr", "-c", f"{folder}/nginx.conf"], folder / "nginx.log")
+        nginx = self.site.spawn(["nginx", "-e", "stderr", "-c", f"{folder}/nginx.conf"], "nginx.log")
         # Killing it would leave its worker.
         self.addCleanup(lambda: (nginx.terminate(), nginx.wait()))
         wait_for("nginx", lambda: listens(address), DEADLINE)
@@ -218,7 +216,7 @@ class Pipelines(Bed):
 
         self.shell(f"hyperverge channels create pager --type webhook --set config.url={broken} | grep whsec_")
         self.shell("hyperverge channels test pager", 8)
-        self.shell(f"hyperverge channels edit pager --set config.url=http://{self.webhook}/ && hyperverge channels test pager")
+        self.shell(f"hyperverge channels edit pager --set config.url=http://{self.site.webhook}/ && hyperverge channels test pager")
         self.shell("hyperverge channels disable pager && hyperverge channels show pager | grep 'enabled: false'")
         self.shell("hyperverge audit-log list --kind channel --limit 1 | grep 'token ci.*pager.*enabled'")
         wait_for("a delivery", lambda: self.api.items("deliveries", state="delivered"), DEADLINE)

@@ -4,10 +4,10 @@ import time
 from contextlib import ExitStack
 from subprocess import check_output
 
-from timeline.clock import wait_for
+from harness.clock import wait_for
 
-from .bed import DEADLINE, IS_CAMPAIGN, Bed
 from .browser import Browser
+from .case import DEADLINE, IS_CAMPAIGN, FleetCase
 from .edge import DOMAIN, Authority, Edge, Treatment
 from .routers import HOST, Chain, ip, open_host
 
@@ -24,7 +24,7 @@ USUAL_DELAY = 0.3
 AS_USUAL = rf"for {len(MONITORS)} monitors\. Other regions are as usual"
 
 
-class RegionFaults(Bed):
+class RegionFaults(FleetCase):
     """Each agent is behind routers of its own, and asks the name server of the edge."""
 
     host = HOST
@@ -42,7 +42,7 @@ class RegionFaults(Bed):
         for number, region in enumerate(REGIONS, 1):
             self.chains[region] = Chain(stack, number)
             self.treatments[region] = self.edge.clients[f"10.{100 + number}.0.2"] = Treatment(HOST, certificate, answer_delay=USUAL_DELAY)
-            self.join(self.token(region), {"tls.ca_file": str(self.authority.pem)}, [*self.chains[region].agent.prefix, *own_resolver])
+            self.site.connect_agent(region, {"tls.ca_file": str(self.authority.pem)}, [*self.chains[region].agent.prefix, *own_resolver])
         self.faulty = self.treatments[FAULTY]
         # Chromium aborts its requests when the host gains an address.
         wait_for("the host's addresses", lambda: not check_output(["ip", "address", "show", "tentative"]), DEADLINE)

@@ -5,10 +5,10 @@ import math
 import time
 from random import Random
 
-from timeline.clock import from_text, wait_for
+from harness.clock import from_text, wait_for
 
-from .bed import DEADLINE, Bed
 from .browser import Browser
+from .case import DEADLINE, FleetCase
 
 REGIONS = [f"region-{number:02}" for number in range(30)]
 SLOW, DEAD = REGIONS[27], REGIONS[28]
@@ -19,7 +19,7 @@ CHECKS = 22
 QUANTILES = {"p50": 0.5, "p95": 0.95, "p99": 0.99}
 
 
-class RegionPages(Bed):
+class RegionPages(FleetCase):
     async def answer(self, headers, _body):
         monitor, region, _ = headers["x-hyperverge-check"].split("/")
         self.checks.append((monitor, region))
@@ -41,7 +41,7 @@ class RegionPages(Bed):
     def test_thirty_regions(self):
         self.is_slow, self.chance = False, Random(0)
         self.open()
-        agents = {region: self.join(self.token(region)) for region in REGIONS}
+        agents = {region: self.site.connect_agent(region) for region in REGIONS}
         begin = time.time()
         monitor = self.monitor(WATCHED, interval="4s", timeout="4s", warn={"latency": "1s"}, labels={"team": "shop"})
         for name in MONITORS[1:]:
@@ -51,7 +51,7 @@ class RegionPages(Bed):
             return {one["region"]: one for one in self.api.items("region-comparison", monitor=monitor)[0]["regions"]}
 
         wait_for("enough checks", lambda: min(self.checks.count((WATCHED, region)) for region in REGIONS) >= CHECKS, 2 * DEADLINE)
-        agents[DEAD].stop()
+        agents[DEAD].shut_down()
         self.is_slow, slow_since = True, time.time()
         wait_for("the slowdown", lambda: figures()[SLOW]["slowdowns"], DEADLINE)
         end = math.floor(time.time() / 5) * 5

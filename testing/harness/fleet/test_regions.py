@@ -3,12 +3,12 @@
 import time
 from collections import defaultdict
 
-from timeline.clock import Broken, to_text, wait_for
+from harness.clock import Broken, to_text, wait_for
 
-from .bed import DEADLINE, IS_CAMPAIGN, Bed
+from .case import DEADLINE, IS_CAMPAIGN, FleetCase
 
 
-class Regions(Bed):
+class Regions(FleetCase):
     def setUp(self):
         super().setUp()
         self.open()
@@ -18,7 +18,7 @@ class Regions(Bed):
         self.api.call("POST", "apply", {"source": "fleet", "resources": [usual | {"name": f"m-{n}"} for n in range(count)]})
 
     def shares(self, *agents):
-        return [agent.shown()["monitors"] for agent in agents]
+        return [self.site.shown(agent)["monitors"] for agent in agents]
 
     def wait_for_round(self, count):
         seen = len(self.checks)
@@ -26,14 +26,14 @@ class Regions(Bed):
 
     def test_replacing_each_agent_misses_no_check(self):
         count, interval = (1_000, "10s") if IS_CAMPAIGN else (30, "3s")
-        token = self.token("here", uses=6, ephemeral=True, expires_in="365d")
-        old = [self.join(token) for _ in range(3)]
+        token = self.site.token("here", uses=6, ephemeral=True, expires_in="365d")
+        old = [self.site.join(token) for _ in range(3)]
         self.apply(count, interval)
         self.wait_for_round(count)
         new = []
         for agent in old:
-            new.append(self.join(token))
-            agent.stop()
+            new.append(self.site.join(token))
+            agent.shut_down()
             self.assertEqual(self.shares(agent), [0])
         wait_for("the monitors to spread", lambda: min(self.shares(*new)) > 0, DEADLINE)
         self.wait_for_round(count)
@@ -44,15 +44,15 @@ class Regions(Bed):
         gaps = sum(len(set(all)) <= max(all) - min(all) for all in wrong.values())
         print(f"{count} monitors, {len(self.checks)} checks, {gaps} with a gap, {len(wrong) - gaps} only with a double check")
         self.assertEqual((wrong, self.notifications), ({}, []))
-        self.assertIn("used by 6 agents", self.agent().call("enroll", token).stdout)
+        self.assertIn("used by 6 agents", self.site.new_agent().call("enroll", token).stdout)
 
     def test_monitors_move_to_the_agent_that_may_check_and_leave_a_draining_one(self):
-        token = self.token("here", uses=3)
-        unable, able = self.join(token, {"egress.ports": [1]}), self.join(token)
+        token = self.site.token("here", uses=3)
+        unable, able = self.site.join(token, {"egress.ports": [1]}), self.site.join(token)
         self.apply(16, "2s")
         self.wait_for_round(16)
         self.assertEqual(self.shares(unable, able), [0, 16])
-        third = self.join(token)
+        third = self.site.join(token)
         self.assertTrue(self.api.call("POST", f"agents/{able.id}/drain")["draining"])
         wait_for("the draining", lambda: self.shares(unable, able, third) == [0, 0, 16], DEADLINE)
         self.api.call("POST", f"agents/{able.id}/resume")
@@ -60,8 +60,8 @@ class Regions(Bed):
         self.assertEqual(self.notifications, [])
 
     def test_private_region_keeps_its_outage_through_a_rename(self):
-        self.join(self.token("public"))
-        private = self.join(self.token("customer", private=True))
+        self.site.connect_agent("public")
+        private = self.site.join(self.site.token("customer", private=True))
         everywhere = self.monitor("everywhere", http={"headers": {"Authorization": "Bearer only-for-public"}})
         named = self.monitor("named", regions=["customer"])
         wait_for("both", lambda: self.results(everywhere) and self.results(named), DEADLINE)

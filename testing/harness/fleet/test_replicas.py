@@ -4,19 +4,18 @@ import os
 import signal
 from urllib.parse import urlsplit
 
-from timeline.api import Api
-from timeline.clock import wait_for
-from timeline.programs import free_address, scratch_database
-from timeline.scale.site import query
+from harness.addresses import free_address
+from harness.clock import wait_for
+from harness.database import query, scratch_database
 
-from .bed import DEADLINE, Bed
-from .servers import Relay
+from .case import DEADLINE, FleetCase
+from .proxies import Relay
 
 
-class Replicas(Bed):
+class Replicas(FleetCase):
     def setUp(self):
+        url = urlsplit(self.enterContext(scratch_database(os.environ["HYPERVERGE_TEST_POSTGRES_URL"])))
         super().setUp()
-        url = urlsplit(self.enterContext(scratch_database(os.environ["HYPERVERGE_TEST_POSTGRES_URL"], self.folder)))
         self.database = url.geturl()
         addresses = [free_address(self.host) for _ in range(2)]
         self.relays = {address: Relay((url.hostname, url.port)) for address in addresses}
@@ -25,13 +24,15 @@ class Replicas(Bed):
             self.addCleanup(relay.server.close)
             database = url._replace(netloc=f"{url.netloc.rpartition('@')[0]}@{relay.address}").geturl()
             settings = {"database.url": database, "link.advertise": addresses}
-            self.planes[address] = plane = self.control_plane(address, settings)
-            log = plane.config.with_suffix(".log")
-            wait_for("it to wait", lambda log=log: "waiting for the database" in log.read_text(), DEADLINE)
+            self.planes[address] = plane = self.site.new_control_plane(address, settings)
+            plane.start()
+            wait_for("it to wait", lambda log=plane.log: "waiting for the database" in log.read_text(), DEADLINE)
             relay.is_open.set()
-            wait_for("it to start", lambda log=log: '"listening"' in log.read_text(), DEADLINE)
-        self.sign_in(addresses[0])
-        self.only = self.join(self.token("here"), {"link.transport": "quic"})
+            wait_for("it to start", lambda log=plane.log: '"listening"' in log.read_text(), DEADLINE)
+        self.api.address = addresses[0]
+        wait_for("the first replica", self.planes[addresses[0]].is_ready, DEADLINE)
+        self.site.sign_in()
+        self.only = self.site.connect_agent("here", {"link.transport": "quic"})
         self.shop = self.monitor("shop")
         self.flows(self.shop, 10, "the first result")
         self.used = self.only.status()["address"]
@@ -64,14 +65,13 @@ class Replicas(Bed):
 
     def test_replicas_work_and_restart_after_a_compatible_migration(self):
         self.migrate(9001, "columns compatible")
-        for address, plane in self.planes.items():
+        for plane in self.planes.values():
             plane.stop(kill=False)
-            plane.start()
-            wait_for("it to start", lambda address=address: Api(address).accepts("/ready"), DEADLINE)
+            plane.start_and_wait()
             self.flows(self.shop, 20, "a replica has restarted: results flow")
         self.assert_each_check_is_stored_once(self.shop)
         self.migrate(9002, "not for older programs")
         plane.stop(kill=False)
         plane.start()
         self.assertEqual(plane.process.wait(DEADLINE), 1)
-        self.assertIn("another version", plane.config.with_suffix(".log").read_text())
+        self.assertIn("another version", plane.log.read_text())

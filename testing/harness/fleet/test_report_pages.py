@@ -1,17 +1,17 @@
 """Objectives, reports and corrections in the console."""
 
-from timeline.programs import free_address
+from harness.addresses import free_address
 
-from .bed import Bed
 from .browser import Browser
+from .case import FleetCase
 
 
-class ReportPages(Bed):
+class ReportPages(FleetCase):
     def test_an_added_outage_reaches_objective_and_report(self):
         # No mail server listens, so the mail of a report fails.
         self.open({"mail.smtp_url": f"smtp://{free_address(self.host)}"})
         browser = Browser(self, "reports.mjs")
-        self.join(self.token("eu-west"))
+        self.site.connect_agent("eu-west")
         monitor = self.monitor("shop-origin", title="Shop <b>EU</b>", interval="4s", timeout="4s")
         self.monitor("paused", enabled=False)
         self.api.create("objectives", {"name": "archive", "monitors": ["paused"], "target": 99})

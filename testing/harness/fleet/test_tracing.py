@@ -15,12 +15,13 @@ from opentelemetry.propagate import extract
 from opentelemetry.sdk.resources import Resource
 from opentelemetry.sdk.trace import TracerProvider
 from opentelemetry.sdk.trace.export import SimpleSpanProcessor
-from timeline.api import OWNER
-from timeline.clock import wait_for
-from timeline.servers import Servers
 
-from .bed import DEADLINE, PROGRAMS, Bed
-from .collector import Collector
+from harness.api import OWNER
+from harness.clock import wait_for
+from harness.collector import Collector
+from harness.http_servers import Servers
+
+from .case import DEADLINE, PROGRAMS, FleetCase
 
 SECRET = "pl4nted-s3cret"
 PAGE = "https://traces.example.com/trace/"
@@ -34,7 +35,7 @@ class Service:
         provider = TracerProvider(resource=Resource({"service.name": name}))
         provider.add_span_processor(SimpleSpanProcessor(OTLPSpanExporter(f"{collector.url}/v1/traces")))
         self.tracer, self.status = provider.get_tracer(name), status
-        self.url = f"http://{Servers().listen(Bed.host, self.answer, SECRET.encode())}/{SECRET}?key={SECRET}"
+        self.url = f"http://{Servers().listen(FleetCase.host, self.answer, SECRET.encode())}/{SECRET}?key={SECRET}"
 
     async def answer(self, headers: Mapping[str, str], _body: bytes) -> int:
         status = self.status
@@ -57,7 +58,7 @@ class Recorder(health_pb2_grpc.HealthServicer):
         return health_pb2.HealthCheckResponse(status="SERVING")
 
 
-class Tracing(Bed):
+class Tracing(FleetCase):
     def setUp(self) -> None:
         super().setUp()
         for name in [name for name in os.environ if name.startswith(("OTEL_", "ROTEL_"))]:
@@ -66,21 +67,21 @@ class Tracing(Bed):
     def open_with(self, endpoint: str, **variables: str) -> None:
         os.environ.update(OTEL_EXPORTER_OTLP_ENDPOINT=endpoint, OTEL_BSP_SCHEDULE_DELAY="100", **variables)
         self.open({"log.level": "info,hyperverge_control_plane::api=debug"})
-        self.join(self.token("eu"))
+        self.site.connect_agent("eu")
 
     def is_logged(self, *texts: str) -> bool:
-        lines = self.plane.config.with_suffix(".log").read_text().splitlines()
+        lines = self.plane.log.read_text().splitlines()
         return any(all(text in line for text in texts) for line in lines)
 
     def assert_links(self, monitor: str, trace: str) -> None:
         (result,) = (one for one in self.results(monitor) if one["trace_id"] == trace)
         self.assertEqual((result["outcome"], result["trace_url"]), ("fail", PAGE + trace))
-        environment = {"HYPERVERGE_URL": f"http://{self.address}", "HYPERVERGE_TOKEN": self.api.token}
+        environment = {"HYPERVERGE_URL": f"http://{self.site.address}", "HYPERVERGE_TOKEN": self.api.token}
         command = [PROGRAMS / "hyperverge", "monitors", "results", monitor, "--limit=200"]
         self.assertIn(PAGE + trace, subprocess.check_output(command, env=environment, text=True))
 
     def test_one_trace_leads_from_check_to_webhook_across_a_restart(self) -> None:
-        collector = Collector(self)
+        collector = Collector(self.site)
         shop, receiver = Service("shop", collector, 500), Service("receiver", collector, 503)
         rarely = {"OTEL_TRACES_SAMPLER": "traceidratio", "OTEL_TRACES_SAMPLER_ARG": "1e-9"}
         self.open_with(collector.url, OTEL_EXPORTER_OTLP_COMPRESSION="gzip", **rarely)
@@ -112,14 +113,14 @@ class Tracing(Bed):
         self.assertNotIn(SECRET.encode(), b"".join(collector.bodies))
 
     def test_request_joins_its_caller_and_shows_no_secret(self) -> None:
-        collector = Collector(self)
+        collector = Collector(self.site)
         self.open_with(collector.url)
         self.monitor("plain", target=f"http://{self.target}/{SECRET}")
         collector.find(name="check", is_error=False)
         self.api.exchange("GET", f"/{SECRET}/{SECRET}")
         unsampled, sampled, parent = "1" * 32, "2" * 32, "3" * 16
         for header in ("nonsense", f"00-{unsampled}-{parent}-00", f"00-{sampled}-{parent}-01"):
-            connection = HTTPConnection(self.address, timeout=DEADLINE)
+            connection = HTTPConnection(self.site.address, timeout=DEADLINE)
             self.addCleanup(connection.close)
             connection.request("GET", f"/api/v1/monitors/{SECRET}?key={SECRET}", headers={"traceparent": header})
             self.assertEqual(connection.getresponse().status, 401)
@@ -152,7 +153,7 @@ class Tracing(Bed):
         self.assertFalse(self.is_logged(SECRET))
 
     def test_each_kind_sends_its_trace_even_without_export(self) -> None:
-        self.open_with(f"http://{self.webhook}", OTEL_EXPORTER_OTLP_PROTOCOL="grpc")
+        self.open_with(f"http://{self.site.webhook}", OTEL_EXPORTER_OTLP_PROTOCOL="grpc")
         self.assertTrue(self.is_logged("must be http/protobuf"))
         recorder, server = Recorder(), grpc.server(ThreadPoolExecutor(1))
         health_pb2_grpc.add_HealthServicer_to_server(recorder, server)

@@ -11,10 +11,10 @@ from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
-from timeline.clock import wait_for
-from timeline.programs import free_address
+from harness.addresses import free_address
+from harness.clock import wait_for
 
-ROOT = Path(__file__).resolve().parents[2]
+ROOT = Path(__file__).resolve().parents[3]
 EXAMPLES = Path(os.environ["HYPERVERGE_TEST_BIN_DIR"]) / "examples"
 CONDA = ROOT / ".test/tools/conda"
 # MySQL never blocks 127.0.0.1, so the campaign gives its network namespace another address.
@@ -54,7 +54,7 @@ def free_port():
     return int(free_address(HOST).rpartition(":")[2])
 
 
-class Site(unittest.TestCase):
+class ServerCase(unittest.TestCase):
     def setUp(self):
         self.folder = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="hyperverge-servers-")))
         self.folder.chmod(0o777)

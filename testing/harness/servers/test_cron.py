@@ -7,7 +7,7 @@ from zoneinfo import ZoneInfo
 
 from cronsim import CronSim
 
-from .site import EXAMPLES, run
+from .case import EXAMPLES, run
 
 ZONES = ("Europe/Berlin", "America/New_York", "Australia/Sydney", "Europe/London", "Asia/Kathmandu")
 # Clocks change at midnight, and by half an hour. For lines with `*`, cronsim there skips times that match, and adds

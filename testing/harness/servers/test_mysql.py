@@ -2,12 +2,22 @@
 
 from itertools import product
 
-from .site import CONDA, HOST, PASSWORD, WRONG, Form, Site, free_port, run, succeeds
+from .case import (
+    CONDA,
+    HOST,
+    PASSWORD,
+    WRONG,
+    Form,
+    ServerCase,
+    free_port,
+    run,
+    succeeds,
+)
 
 SECURITIES = ("none", "starttls")
 
 
-class Mysql(Site):
+class Mysql(ServerCase):
     def open(self, server, client, options, plugins):
         """`plugins` has the words after IDENTIFIED, by name. Each has a user for each security."""
         self.port, socket = free_port(), self.folder / "socket"

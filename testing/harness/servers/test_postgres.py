@@ -5,14 +5,14 @@ import shutil
 from itertools import product
 from pathlib import Path
 
-from .site import (
+from .case import (
     CONDA,
     HOST,
     PASSWORD,
     ROOT,
     WRONG,
     Form,
-    Site,
+    ServerCase,
     free_port,
     listens,
     succeeds,
@@ -24,7 +24,7 @@ METHODS = {"scram": "scram-sha-256", "unicode": "scram-sha-256", "forbidden": "s
 METHODS |= {"md5": "md5", "plain": "password", "trusted": "trust"}
 
 
-class Postgres(Site):
+class Postgres(ServerCase):
     def open(self, programs):
         """PostgreSQL refuses to run as root."""
         self.programs, self.port, data = programs, free_port(), self.folder / "data"

@@ -1,9 +1,19 @@
 """Valkey and Redis, with a password and with users."""
 
-from .site import CONDA, HOST, PASSWORD, WRONG, Form, Site, free_port, listens, run
+from .case import (
+    CONDA,
+    HOST,
+    PASSWORD,
+    WRONG,
+    Form,
+    ServerCase,
+    free_port,
+    listens,
+    run,
+)
 
 
-class Redis(Site):
+class Redis(ServerCase):
     def forms(self, server, client, password):
         plain, secure = free_port(), free_port()
         users = ["--user", "monitor", "on", f">{PASSWORD}", "+ping", "--user", "bare", "on", "nopass", "+ping"]

@@ -9,12 +9,12 @@ import websockets
 from grpc_health.v1 import health_pb2, health_pb2_grpc
 from websockets.sync.client import connect
 
-from .site import HOST, ROOT, Form, Site, free_port, listens
+from .case import HOST, ROOT, Form, ServerCase, free_port, listens
 
 TOKEN = {"authorization": "Bearer s3cret-token"}
 
 
-class Sockets(Site):
+class Sockets(ServerCase):
     def peers(self):
         ports = [free_port() for _ in range(6)]
         script = ROOT / "agent/tests/all/conformance/servers/peers.py"

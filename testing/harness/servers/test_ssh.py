@@ -3,14 +3,14 @@
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from .site import CHECKS, CONDA, HOST, Form, Site, free_port, listens, run
+from .case import CHECKS, CONDA, HOST, Form, ServerCase, free_port, listens, run
 
 KEYS = {"ed25519": ("ed25519", 256), "p256": ("ecdsa", 256), "p384": ("ecdsa", 384), "p521": ("ecdsa", 521)}
 KEYS |= {"rsa": ("rsa", 3072), "short-rsa": ("rsa", 1024)}
 EXCHANGES = ["ecdh-sha2-nistp256", "ecdh-sha2-nistp384", "ecdh-sha2-nistp521", "sntrup761x25519-sha512@openssh.com"]
 
 
-class Ssh(Site):
+class Ssh(ServerCase):
     def setUp(self):
         super().setUp()
         # Where each OpenSSH gives up its rights.

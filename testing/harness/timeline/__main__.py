@@ -10,17 +10,19 @@ import time
 import traceback
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor, as_completed
-from contextlib import closing
+from contextlib import ExitStack, closing
 from pathlib import Path
 
+from harness.alerting import Alerting
+from harness.clock import INTERRUPTED
+from harness.database import scratch_database
+from harness.installation import SHORT_WAITS, Installation
+from harness.limits import SETTLE_DEADLINE
+
 from . import installation_events, monitor_events, report
-from .clock import INTERRUPTED
 from .draw import RoundPlan, draw
-from .installation import Installation
-from .limits import PRINTED_FAILURES, SETTLE_DEADLINE
-from .programs import scratch_database
+from .limits import PRINTED_FAILURES
 from .rounds import Round
-from .servers import Servers
 
 
 class Options(argparse.Namespace):
@@ -38,7 +40,7 @@ class Options(argparse.Namespace):
 
 
 def parse_options() -> Options:
-    parser = argparse.ArgumentParser(prog="python3 -m timeline", description=__doc__)
+    parser = argparse.ArgumentParser(prog="python3 -m harness.timeline", description=__doc__)
     add = parser.add_argument
     add("programs", type=Path, help="the folder with the control plane and the agent")
     add("--seed", type=int, default=1)
@@ -54,17 +56,17 @@ def parse_options() -> Options:
     return parser.parse_args(namespace=Options())
 
 
-def play(options: Options, plans: Sequence[RoundPlan], folder: Path, servers: Servers, played: list[Round]) -> None:
+def play(options: Options, plans: Sequence[RoundPlan], folder: Path, played: list[Round]) -> None:
     """Plays rounds on one installation. After each, it compares the earlier ones again."""
     folder.mkdir()
     rounds: list[Round] = []
-    with (
-        scratch_database(options.postgres, folder) as database,
-        closing(Installation(options.programs.resolve(), folder, database, servers)) as installation,
-    ):
+    with ExitStack() as stack:
+        database = {"database.url": stack.enter_context(scratch_database(options.postgres))} if options.postgres else {}
+        installation = stack.enter_context(closing(Installation(options.programs, folder, {**SHORT_WAITS, **database})))
         installation.open()
+        alerting = Alerting(installation)
         for plan in plans:
-            current = Round(installation, plan)
+            current = Round(installation, alerting, plan)
             current.play()
             current.settle(options.deadline)
             played.append(current)
@@ -83,10 +85,10 @@ def play(options: Options, plans: Sequence[RoundPlan], folder: Path, servers: Se
 
 def play_all(options: Options, plans: Sequence[RoundPlan], folder: Path, played: list[Round]) -> bool:
     """Returns whether every round was played."""
-    servers, count = Servers(), min(options.installations, len(plans))
+    count = min(options.installations, len(plans))
     with ThreadPoolExecutor(count) as threads:
         shares = [
-            threads.submit(play, options, plans[index::count], folder / f"installation-{index + 1}", servers, played)
+            threads.submit(play, options, plans[index::count], folder / f"installation-{index + 1}", played)
             for index in range(count)
         ]
         for share in as_completed(shares):

@@ -3,9 +3,10 @@
 from collections.abc import Sequence
 from math import inf
 
+from harness.spans import Span, State, Track
+
 from .limits import STALE_AFTER, UNSENT_RESULTS
 from .log import InstallationLog, MonitorLog, Reading, Request, Settings
-from .spans import Span, State, Track
 
 SEVERITY: Sequence[State] = ("up", "degraded", "down")
 # The target and the agent date a check a little differently, which matters for a gap near `stale_after`.

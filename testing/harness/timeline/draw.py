@@ -6,10 +6,12 @@ from math import ceil, inf
 from random import Random
 from typing import Literal
 
-from .limits import JOB_INTERVAL, LOCAL_OUTAGES_PER_REGION, OUTAGES_PER_ROUND, REGIONS
+from harness.limits import REGIONS
+from harness.spans import Span
+
+from .limits import JOB_INTERVAL, LOCAL_OUTAGES_PER_REGION, OUTAGES_PER_ROUND
 from .log import Fault, Settings
 from .monitor_events import EVENTS
-from .spans import Span
 
 FAULT_WEIGHTS = {"all-regions": 10, "quorum": 4, "below-quorum": 2, "slow": 2}
 QUORUMS: Sequence[int | Literal["majority", "all"]] = ("majority",) * 6 + (2, "all")

@@ -7,11 +7,13 @@ from collections.abc import Callable, Mapping
 from functools import partial
 from random import Random
 
-from .clock import sleep
-from .installation import Installation
-from .limits import REGIONS
+from harness.clock import sleep
+from harness.limits import REGIONS
+from harness.programs import Config
 
-Event = Callable[[Installation, Random], None]
+from .stage import Stage
+
+Event = Callable[[Stage, Random], None]
 # In seconds: well below `stale_after`, and long enough to contain an outage.
 SHORT = (0.0, 3.0)
 LONG = (22.0, 28.0)
@@ -19,43 +21,43 @@ LONG = (22.0, 28.0)
 AROUND_OFFLINE = (24.0, 40.0)
 
 
-def nothing(_installation: Installation, _random: Random) -> None:
+def nothing(_stage: Stage, _random: Random) -> None:
     pass
 
 
-def agent_away(installation: Installation, random: Random, seconds: tuple[float, float], kill: bool) -> None:
-    with installation.agents_absent((random.choice(REGIONS),), kill):
+def agent_away(stage: Stage, random: Random, seconds: tuple[float, float], kill: bool) -> None:
+    with stage.agents_absent((random.choice(REGIONS),), kill):
         sleep(random.uniform(*seconds))
 
 
-def all_agents_killed(installation: Installation, random: Random) -> None:
-    with installation.agents_absent(REGIONS, kill=True):
+def all_agents_killed(stage: Stage, random: Random) -> None:
+    with stage.agents_absent(REGIONS, kill=True):
         sleep(random.uniform(*LONG))
 
 
-def agent_revoked(installation: Installation, random: Random) -> None:
-    installation.revoke(random.choice(REGIONS))
+def agent_revoked(stage: Stage, random: Random) -> None:
+    stage.revoke(random.choice(REGIONS))
 
 
-def agent_replaced(installation: Installation, random: Random, transport: str, drains: bool) -> None:
-    installation.replace_agent(random.choice(REGIONS), transport, drains)
+def agent_replaced(stage: Stage, random: Random, transport: str, drains: bool) -> None:
+    stage.replace_agent(random.choice(REGIONS), transport, drains)
 
 
-def keys_rotated(installation: Installation, random: Random) -> None:
-    installation.rotate_keys(random.choice(REGIONS))
+def keys_rotated(stage: Stage, random: Random) -> None:
+    stage.rotate_keys(random.choice(REGIONS))
 
 
-def region_added(installation: Installation, random: Random, may_check: bool) -> None:
-    installation.add_agent(f"new-{random.randrange(1000)}", may_check)
+def region_added(stage: Stage, random: Random, settings: Config) -> None:
+    stage.add_agent(f"new-{random.randrange(1000)}", settings)
 
 
-def control_plane_away(installation: Installation, random: Random, seconds: tuple[float, float], kill: bool) -> None:
-    with installation.control_plane_absent(kill):
+def control_plane_away(stage: Stage, random: Random, seconds: tuple[float, float], kill: bool) -> None:
+    with stage.control_plane_absent(kill):
         sleep(random.uniform(*seconds))
 
 
-def everything_stopped(installation: Installation, random: Random) -> None:
-    with installation.agents_absent(REGIONS, kill=False), installation.control_plane_absent(kill=False):
+def everything_stopped(stage: Stage, random: Random) -> None:
+    with stage.agents_absent(REGIONS, kill=False), stage.control_plane_absent(kill=False):
         sleep(random.uniform(*LONG))
 
 
@@ -68,8 +70,8 @@ EVENTS: Mapping[str, Event] = {
     "agent-replaced-without-udp": partial(agent_replaced, transport="websocket", drains=False),
     "agent-drained": partial(agent_replaced, transport="auto", drains=True),
     "keys-rotated": keys_rotated,
-    "region-added": partial(region_added, may_check=True),
-    "forbidden-region-added": partial(region_added, may_check=False),
+    "region-added": partial(region_added, settings={}),
+    "forbidden-region-added": partial(region_added, settings={"egress.allow": []}),
     "control-plane-stopped-briefly": partial(control_plane_away, seconds=SHORT, kill=False),
     "control-plane-killed-briefly": partial(control_plane_away, seconds=SHORT, kill=True),
     "control-plane-stopped": partial(control_plane_away, seconds=LONG, kill=False),

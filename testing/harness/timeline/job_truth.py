@@ -3,9 +3,10 @@
 from bisect import bisect_right
 from math import ceil
 
+from harness.spans import Span, State, Track
+
 from .limits import JOB_GRACE, JOB_INTERVAL
 from .log import InstallationLog, MonitorLog, Reading
-from .spans import Span, State, Track
 
 # The control plane is back up to this long before the test sees that it is ready.
 RETURN_DOUBT = 2.0

@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 from enum import Enum
 from typing import Literal
 
-from .spans import Span, State
+from harness.spans import Span, State
 
 
 class Reading(Enum):

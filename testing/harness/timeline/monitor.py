@@ -6,14 +6,16 @@ import zlib
 from dataclasses import replace
 from urllib.parse import urlsplit
 
-from .alerting import TEAMS, channels_of
+from harness.alerting import TEAMS, channels_of
+from harness.clock import INTERRUPTED, duration, to_text
+from harness.installation import Installation
+from harness.limits import REGIONS
+from harness.spans import Span
+
 from .check_truth import is_assigned
-from .clock import INTERRUPTED, duration, to_text
-from .installation import Installation
-from .limits import JOB_GRACE, REGIONS, STALE_AFTER, WARN_LATENCY
+from .limits import JOB_GRACE, STALE_AFTER, WARN_LATENCY
 from .log import MonitorLog, Note, Revision, Settings, Suppression
-from .servers import target
-from .spans import Span
+from .target import target
 
 # The good checks that each region makes before a round begins.
 WARM_UP_CHECKS = 2

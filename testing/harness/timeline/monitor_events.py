@@ -9,11 +9,12 @@ from functools import partial
 from random import Random
 from typing import Literal
 
-from .clock import sleep
-from .limits import REGIONS
+from harness.clock import sleep
+from harness.limits import REGIONS
+from harness.spans import Span
+
 from .log import Settings, Suppression
 from .monitor import Monitor
-from .spans import Span
 
 PAUSE_SECONDS = (4.0, 9.0)
 

@@ -5,12 +5,13 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from random import Random
 
-from .clock import sleep, to_text
-from .installation import Installation
+from harness.clock import sleep, to_text
+from harness.installation import Installation
+from harness.spans import Span
+
 from .limits import SETTLE_POLL
 from .log import Fault, InstallationLog, Settings
 from .monitor import Monitor
-from .spans import Span
 
 # Shares that are surely a rate within the time of the fault.
 SHARES = (1 / 3, 0.5, 0.8)

@@ -4,10 +4,11 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from itertools import groupby
 
+from harness.spans import Span
+
 from .checks.history import largest_error
 from .log import Note, Reading
 from .rounds import Finding, Round
-from .spans import Span
 
 LETTERS = {"up": "ok", "degraded": "slow", "down": "failed"}
 

@@ -7,15 +7,19 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
 from math import inf
 
+from harness.alerting import Alerting
+from harness.answers import Answers, History, Incident, Page, PageView, ReportedMonitor
+from harness.clock import sleep, sleep_until, wait_for
+from harness.installation import Installation
+from harness.limits import START_DEADLINE
+from harness.spans import Span
+
 from . import checks, installation_events, monitor_events, partial
-from .answers import Answers, History, Incident, Page, PageView, ReportedMonitor
 from .checks import alerts
-from .clock import sleep, sleep_until, wait_for
 from .draw import MonitorPlan, RoundPlan
-from .installation import Installation
-from .limits import QUIET_END, SETTLE_POLL, START_DEADLINE
+from .limits import QUIET_END, SETTLE_POLL
 from .monitor import Monitor
-from .spans import Span
+from .stage import Stage
 from .truth import Truth
 
 # The time for each monitor to prepare its events, such as windows, before the round begins.
@@ -34,9 +38,10 @@ class Finding:
 
 
 class Round:
-    def __init__(self, installation: Installation, plan: RoundPlan) -> None:
+    def __init__(self, installation: Installation, alerting: Alerting, plan: RoundPlan) -> None:
         self.installation, self.api, self.plan = installation, installation.api, plan
-        self.log = installation.begin_round()
+        self.alerting, self.stage = alerting, Stage(installation)
+        self.log = self.stage.log
         self.monitors: dict[Monitor, MonitorPlan] = {}
         self.page_names: dict[Monitor, str] = {}
         self.page_ids: list[str] = []
@@ -86,7 +91,7 @@ class Round:
 
     def prepare(self, start: float) -> list[tuple[float, Callable[[], None]]]:
         """Sets the faults of targets and jobs, and returns the events with their times."""
-        play = functools.partial(installation_events.EVENTS[self.plan.event], self.installation, self.plan.random("installation"))
+        play = functools.partial(installation_events.EVENTS[self.plan.event], self.stage, self.plan.random("installation"))
         actions: list[tuple[float, Callable[[], None]]] = [(start + self.plan.event_at, play)]
         for monitor, plan in self.monitors.items():
             monitor.log.faults = [replace(fault, span=fault.span.shifted(start)) for fault in plan.faults]
@@ -163,7 +168,7 @@ class Round:
                 page, page.parts[monitor.first_name], self.api.history(monitor.id, lifetime) if exists else None
             )
         answers = Answers(history, incidents, notifications, open_groups, timelines, view, report)
-        of_team = [one for one in list(self.installation.alerting.alerts) if one.team == monitor.team]
+        of_team = [one for one in list(self.alerting.alerts) if one.team == monitor.team]
         problems = [("alert", problem) for problem in alerts.problems(truth, answers, of_team)]
         return Finding(self.monitors[monitor], truth, answers, checks.problems(truth, answers) + problems)
 

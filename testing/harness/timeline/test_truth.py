@@ -1,11 +1,12 @@
-"""Examples of the calculated truth: `python3 -m unittest timeline.test_truth`."""
+"""Examples of the calculated truth: `python3 -m unittest harness.timeline.test_truth`."""
 
 from collections.abc import Mapping
 from dataclasses import replace
 from unittest import TestCase
 
+from harness.spans import Bounds, Span, State, time_in
+
 from .log import InstallationLog, MonitorLog, Request, Revision, Settings, Suppression
-from .spans import Bounds, Span, State, time_in
 from .truth import Truth
 
 ANSWERS: Mapping[str, State] = {".": "up", "s": "degraded", "x": "down"}

@@ -4,10 +4,11 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from itertools import pairwise
 
+from harness.spans import Bounds, Span, State, Track, split
+
 from . import check_truth, job_truth
 from .limits import JOB_PRECISION, TOLERANCE
 from .log import InstallationLog, MonitorLog, Reading
-from .spans import Bounds, Span, State, Track, split
 
 # The time that a result may need to reach the control plane and open an incident.
 DELIVERY = 3.0

@@ -1,4 +1,4 @@
-// Reads the lists as the owner and as a viewer. testing/fleet/test_lists.py writes the truth to standard input.
+// Reads the lists as the owner and as a viewer. testing/harness/fleet/test_lists.py writes the truth to standard input.
 import assert from "node:assert/strict";
 import { json } from "node:stream/consumers";
 import { BASE, WITHIN, finish, inspectBothSizes, open, openAs } from "./browser.mjs";

@@ -1,6 +1,6 @@
 // Reads region, start and cause of a fault within two clicks from the start page, on a desktop and on a phone.
 //
-// testing/fleet/test_region_faults.py makes the fault, and then writes the truth to standard input.
+// testing/harness/fleet/test_region_faults.py makes the fault, and then writes the truth to standard input.
 import assert from "node:assert/strict";
 import { json } from "node:stream/consumers";
 import { NARROW, finish, inspect, open } from "./browser.mjs";

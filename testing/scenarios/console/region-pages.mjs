@@ -1,4 +1,4 @@
-// Reads the pages that compare regions. testing/fleet/test_region_pages.py writes the truth to standard input.
+// Reads the pages that compare regions. testing/harness/fleet/test_region_pages.py writes the truth to standard input.
 import assert from "node:assert/strict";
 import { json } from "node:stream/consumers";
 import { BASE, NARROW, WITHIN, finish, inspect, open } from "./browser.mjs";

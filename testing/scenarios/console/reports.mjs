@@ -1,4 +1,4 @@
-// Adds an outage, and finds it in an objective and a report. testing/fleet/test_report_pages.py starts this.
+// Adds an outage, and finds it in an objective and a report. testing/harness/fleet/test_report_pages.py starts this.
 import assert from "node:assert/strict";
 import { json, text } from "node:stream/consumers";
 import { BASE, WITHIN, finish, inspectBothSizes, open, openAs } from "./browser.mjs";

@@ -85,7 +85,7 @@ def measure(program: Path, data: DataSet, files: list[Series]) -> bool:
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(prog="python3 -m timeline.latency", description=__doc__)
+    parser = argparse.ArgumentParser(prog="python3 -m harness.benchmarks.latency", description=__doc__)
     parser.add_argument("program", type=Path, help="the example `slowdowns` of the control plane's core")
     parser.add_argument("series", type=Path, help="the folder with `round-trips` and `api-latency`")
     options = parser.parse_args()

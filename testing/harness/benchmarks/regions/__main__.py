@@ -4,9 +4,16 @@ import argparse
 import sys
 from pathlib import Path
 
-from ..clock import sleep
+from harness.benchmarks.past import (
+    REGIONS,
+    create_monitors,
+    draw_plan,
+    generate_logged,
+    idle_installation,
+)
+from harness.clock import sleep
+
 from . import consistency, quantiles, speed
-from .past import REGIONS, create_monitors, draw_plan, generate_logged, new_installation
 
 # A few seconds in a development build.
 SMALL = {"compared": 2, "regions": 3, "days": 2, "interval": 120, "monitors": 0}
@@ -15,7 +22,7 @@ SMALL = {"compared": 2, "regions": 3, "days": 2, "interval": 120, "monitors": 0}
 def measure_quantiles(options: argparse.Namespace) -> bool:
     regions = REGIONS[: options.regions]
     plan = draw_plan(options.compared, regions, options.days)
-    with new_installation(options.programs, options.postgres, regions) as installation:
+    with idle_installation(options.programs, options.postgres, regions) as installation:
         create_monitors(installation, plan, options.interval)
         consistency.refuse_unlabelled_monitor(installation, plan)
         checks = generate_logged(installation, plan)
@@ -27,7 +34,7 @@ def measure_quantiles(options: argparse.Namespace) -> bool:
 def measure_speed(options: argparse.Namespace) -> bool:
     regions = REGIONS[: options.regions]
     plan = draw_plan(options.monitors, regions, options.days)
-    with new_installation(options.programs, options.postgres, regions) as installation:
+    with idle_installation(options.programs, options.postgres, regions) as installation:
         speed.prepare(installation, plan, options.interval)
         return speed.measure_opening(installation.api, plan, options.days)
 
@@ -36,8 +43,8 @@ def measure_learning(options: argparse.Namespace) -> bool:
     regions = REGIONS[: options.regions]
     plan = draw_plan(options.monitors, regions, days=1)
     with (
-        new_installation(options.programs, options.postgres, regions) as learning,
-        new_installation(options.programs, options.postgres, regions) as other,
+        idle_installation(options.programs, options.postgres, regions) as learning,
+        idle_installation(options.programs, options.postgres, regions) as other,
     ):
         speed.prepare(learning, plan, options.interval)
         speed.prepare(other, plan, options.interval, learns=False)
@@ -46,7 +53,7 @@ def measure_learning(options: argparse.Namespace) -> bool:
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(prog="python3 -m timeline.regions", description=__doc__)
+    parser = argparse.ArgumentParser(prog="python3 -m harness.benchmarks.regions", description=__doc__)
     parser.add_argument("programs", type=lambda path: Path(path).resolve(), help="the folder with the programs")
     parser.add_argument("--postgres", metavar="URL", help="of a superuser; the default is SQLite")
     parser.add_argument("--compared", type=int, default=10, help="monitors whose quantiles are compared")

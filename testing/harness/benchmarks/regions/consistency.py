@@ -2,11 +2,11 @@
 
 from dataclasses import replace
 
-from ..api import Api
-from ..clock import Broken, from_text
-from ..installation import Installation
-from ..spans import Span
-from .past import DAY, Checks, MonitorPlan, Plan, generate
+from harness.api import Api
+from harness.benchmarks.past import DAY, Checks, MonitorPlan, Plan, generate
+from harness.clock import Broken, from_text
+from harness.installation import Installation
+from harness.spans import Span
 
 # Times in the API have milliseconds.
 SAME_TIME = 0.01

@@ -6,10 +6,10 @@ from dataclasses import dataclass
 from typing import Any
 from urllib.parse import urlencode
 
-from ..api import Api
-from ..clock import from_text, to_text
-from ..spans import Span
-from .past import DAY, HOUR, Check, Checks
+from harness.api import Api
+from harness.benchmarks.past import DAY, HOUR, Check, Checks
+from harness.clock import from_text, to_text
+from harness.spans import Span
 
 GOAL = 0.02
 PERCENTS = (50, 95, 99)

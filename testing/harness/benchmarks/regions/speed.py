@@ -4,11 +4,11 @@ import time
 from statistics import median
 from urllib.parse import urlencode
 
-from ..api import STORED, Api
-from ..clock import sleep, to_text, wait_for
-from ..installation import Installation
-from ..limits import SETTLE_DEADLINE, START_DEADLINE
-from .past import DAY, Plan, create_monitors, generate
+from harness.api import STORED, Api
+from harness.benchmarks.past import DAY, Plan, create_monitors, generate
+from harness.clock import sleep, to_text, wait_for
+from harness.installation import Installation
+from harness.limits import SETTLE_DEADLINE, START_DEADLINE
 
 OPENING_GOAL = 1.0
 LEARNING_GOAL = 0.1
@@ -23,8 +23,7 @@ def prepare(installation: Installation, plan: Plan, interval: int, learns: bool 
     # Otherwise it would wait for SQLite's only writer.
     with installation.control_plane_absent(kill=False):
         generate(installation, plan)
-        config = installation.control_plane.config
-        config.write_text(f"latency.learn = {str(learns).lower()}\n{config.read_text()}")
+        installation.control_plane.configure({"latency.learn": learns})
     for agent in installation.agents.values():
         agent.start()
     api.log_in()

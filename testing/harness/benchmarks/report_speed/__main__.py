@@ -10,10 +10,9 @@ from pathlib import Path
 from statistics import median
 from urllib.parse import urlencode
 
-from ..api import Api
-from ..clock import to_text, wait_for
-from ..limits import START_DEADLINE
-from ..regions.past import (
+from harness.api import Api
+from harness.benchmarks.copies import copy_pasts
+from harness.benchmarks.past import (
     DAY,
     HOUR,
     REGIONS,
@@ -21,9 +20,9 @@ from ..regions.past import (
     create_monitors,
     draw_plan,
     generate_logged,
-    new_installation,
+    idle_installation,
 )
-from .copies import copy_pasts
+from harness.clock import to_text
 
 SMALL = {"monitors": [4], "generated": 2, "days": 2, "interval": 300}
 GOAL = 3.0
@@ -61,7 +60,7 @@ def measure(options: argparse.Namespace, monitors: int) -> list[float]:
     """The median time of each period."""
     regions, medians = REGIONS[: options.regions], []
     plan = draw_plan(monitors, regions, options.days + 2)
-    with new_installation(options.programs, None, regions) as installation:
+    with idle_installation(options.programs, None, regions) as installation:
         api, control_plane = installation.api, installation.control_plane
         create_monitors(installation, plan, options.interval)
         api.create("objectives", {"name": "all", "labels": {"past": "generated"}, "target": 99.9})
@@ -73,8 +72,7 @@ def measure(options: argparse.Namespace, monitors: int) -> list[float]:
         start = end - options.days * DAY
         copy_pasts(installation.folder / "control-plane.db", [at // DAY for at in (start, end, now)])
         # No agent runs, so a scheduler would open an incident for every monitor.
-        control_plane.process = control_plane.spawn(control_plane.verb, "--roles", "api")
-        wait_for("the API", lambda: api.accepts("/ready"), START_DEADLINE)
+        control_plane.start_and_wait("--roles", "api")
         api.log_in()
         for name, until in ("a month that is over", end), ("a month until now", now):
             query = urlencode({"from": to_text(start), "to": to_text(until), "time_zone": "Europe/Berlin"})
@@ -86,7 +84,7 @@ def measure(options: argparse.Namespace, monitors: int) -> list[float]:
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(prog="python3 -m timeline.report_speed", description=__doc__)
+    parser = argparse.ArgumentParser(prog="python3 -m harness.benchmarks.report_speed", description=__doc__)
     parser.add_argument("programs", type=lambda path: Path(path).resolve(), help="the folder with the programs")
     parser.add_argument("--monitors", type=int, nargs="+", default=[1_000, 10_000])
     parser.add_argument("--generated", type=int, default=10, help="monitors whose past the others copy")

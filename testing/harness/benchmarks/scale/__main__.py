@@ -21,7 +21,7 @@ ONLY_POSTGRES = ("failover", "migration")
 
 
 def parse_options() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(prog="timeline.scale", description=__doc__)
+    parser = argparse.ArgumentParser(prog="python3 -m harness.benchmarks.scale", description=__doc__)
     parser.add_argument("part", choices=SIZES)
     parser.add_argument("--programs", type=Path, default=os.environ.get("HYPERVERGE_TEST_BIN_DIR"))
     parser.add_argument("--database", choices=("sqlite", "postgres"), help="by default both")
@@ -52,6 +52,7 @@ def run(options: argparse.Namespace, database: str) -> list[str]:
         case "return":
             return returning.run(programs, postgres, options.agents, interval)
         case _:
+            assert postgres is not None
             return migration.run(programs, postgres, monitors, interval, options.days)
 
 

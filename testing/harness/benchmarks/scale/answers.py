@@ -6,8 +6,8 @@ from collections.abc import Iterator
 from contextlib import suppress
 from urllib.parse import urlencode
 
-from ..api import Api
-from ..clock import sleep, to_text
+from harness.api import Api
+from harness.clock import sleep, to_text
 
 # These describe the database itself, or send a browser to a provider.
 LEFT_OUT = ("capacity", "auth/oidc/begin", "auth/oidc/callback")

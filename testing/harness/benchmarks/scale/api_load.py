@@ -5,13 +5,14 @@ import os
 import subprocess
 from pathlib import Path
 
-from ..clock import Broken, sleep, wait_for
-from ..limits import REGIONS, START_DEADLINE
+from harness.clock import Broken, sleep, wait_for
+from harness.limits import REGIONS, START_DEADLINE
+
 from .database import number
-from .site import large_installation
+from .large import large_installation
 from .storm import furnish, is_at_rest, targets
 
-SCRIPT = Path(__file__).parents[3] / "deploy" / "k6" / "api.js"
+SCRIPT = Path(__file__).parents[4] / "deploy" / "k6" / "api.js"
 GOAL_MS = 50
 DURATION = "http_req_duration"
 # The exit status of k6 after a complete run that missed a threshold.

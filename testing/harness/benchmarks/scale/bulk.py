@@ -5,8 +5,10 @@ from dataclasses import dataclass
 from pathlib import Path
 from urllib.parse import urlsplit
 
-from ..clock import Broken
-from .site import cpu_seconds, large_installation, seconds_of
+from harness.clock import Broken
+
+from .large import large_installation
+from .usage import cpu_seconds, seconds_of
 
 GROWTH = 12
 LONGEST_WAIT = 1.0

@@ -11,24 +11,22 @@ from math import ceil
 from pathlib import Path
 from random import Random
 
-from ..checks.history import largest_error
-from ..clock import Broken, sleep, sleep_until, wait_for
-from ..draw import MonitorPlan, RoundPlan
-from ..limits import (
-    PRINTED_FAILURES,
-    QUIET_END,
-    REGIONS,
-    SETTLE_DEADLINE,
-    START_DEADLINE,
-)
-from ..log import Fault, Settings
-from ..report import failure
-from ..rounds import Round
-from ..spans import Span
+from harness.alerting import Alerting
+from harness.clock import Broken, sleep, sleep_until, wait_for
+from harness.limits import REGIONS, SETTLE_DEADLINE, START_DEADLINE
+from harness.programs import ControlPlane
+from harness.spans import Span
+from harness.timeline.checks.history import largest_error
+from harness.timeline.draw import MonitorPlan, RoundPlan
+from harness.timeline.limits import PRINTED_FAILURES, QUIET_END
+from harness.timeline.log import Fault, Settings
+from harness.timeline.report import failure
+from harness.timeline.rounds import Round
+
 from . import ledger
 from .database import number
+from .large import large_installation, start_replicas
 from .postgres_pair import PostgresPair, postgres_pair
-from .site import Replica, large_installation, replicas
 
 SECONDS_PER_EVENT = 1.2
 # At each event, this share of the targets begins to fail.
@@ -45,13 +43,7 @@ def break_targets(played: Round, chance: Random) -> None:
         log.faults.append(Fault("all-regions", Span(now, now + chance.uniform(*FAULT_SECONDS)), "down"))
 
 
-def are_ready(running: list[Replica]) -> bool:
-    for replica in running:
-        replica.program.require_alive()
-    return all(replica.api.accepts("/ready") for replica in running)
-
-
-def play(played: Round, running: list[Replica], pair: PostgresPair, kills: int, failovers: int) -> None:
+def play(played: Round, running: list[ControlPlane], pair: PostgresPair, kills: int, failovers: int) -> None:
     site, chance, start, events = played.installation, played.plan.random("events"), time.time(), kills + failovers
     crashes = {int((place + 0.5) * events / failovers) for place in range(failovers)}
     for event in range(events):
@@ -62,13 +54,13 @@ def play(played: Round, running: list[Replica], pair: PostgresPair, kills: int, 
         if event in crashes:
             pair.fail_over()
         else:
-            victim = chance.choice(running).program
+            victim = chance.choice(running)
             victim.require_alive()
             victim.stop(kill=True)
             victim.start()
-        wait_for("all replicas", lambda: are_ready(running), START_DEADLINE)
+        wait_for("all replicas", lambda: all(one.is_ready() for one in running), START_DEADLINE)
         if event in crashes:
-            print(f"failover: all replicas are ready after {site.note(began, 'failover').length:.1f} s", flush=True)
+            print(f"failover: all replicas are ready after {played.stage.note(began, 'failover').length:.1f} s", flush=True)
     sessions, results = len(list(ledger.logged(site, "session established"))), ledger.acknowledged(site).total()
     print(f"{kills} kills and {failovers} failovers took {time.time() - start:.0f} s")
     print(f"until then: {sessions} sessions, {results} results acknowledged, {len(site.notifications)} notifications", flush=True)
@@ -118,12 +110,13 @@ def judge(played: Round) -> list[str]:
 
 def run(programs: Path, count: int, planes: int, kills: int, failovers: int, seed: int) -> list[str]:
     """Returns the goals that it missed."""
-    with postgres_pair() as pair, large_installation(programs, pair.url, REGIONS) as site, replicas(site, planes) as running:
+    with postgres_pair() as pair, large_installation(programs, pair.url, REGIONS) as site:
+        alerting, running = Alerting(site), start_replicas(site, planes)
         for agent in site.agents.values():
             ledger.log_acknowledgements(agent)
             agent.start()
         plans = [MonitorPlan(Settings(f"m{place}"), faults=()) for place in range(count)]
-        played = Round(site, RoundPlan(seed, number=0, event="failover", event_at=0, monitors=plans))
+        played = Round(site, alerting, RoundPlan(seed, number=0, event="failover", event_at=0, monitors=plans))
         played.create(plans)
         wait_for("the first checks", lambda: all(one.is_warm() for one in played.monitors), START_DEADLINE)
         play(played, running, pair, kills, failovers)

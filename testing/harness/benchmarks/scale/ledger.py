@@ -5,9 +5,10 @@ from collections import Counter
 from collections.abc import Collection, Iterable, Iterator
 from typing import Any
 
-from ..installation import Installation
-from ..monitor import Monitor
-from ..programs import Program
+from harness.installation import Installation
+from harness.programs import Program
+from harness.timeline.monitor import Monitor
+
 from .database import rows
 
 Tally = Counter[tuple[str, ...]]
@@ -22,14 +23,13 @@ SENT = "SELECT d.id FROM deliveries d JOIN channels c ON c.id = d.channel_id WHE
 
 
 def log_acknowledgements(agent: Program) -> None:
-    with agent.config.open("a") as config:
-        config.write('log.level = "info,hyperverge_agent::spool=debug"\n')
+    agent.configure({"log.level": "info,hyperverge_agent::spool=debug"})
 
 
 def logged(site: Installation, message: str) -> Iterator[tuple[str, Any]]:
     """The agents' log lines with this message, each with its region."""
     for region, agent in site.agents.items():
-        with agent.config.with_suffix(".log").open() as lines:
+        with agent.log.open() as lines:
             yield from ((region, json.loads(line)) for line in lines if f'"{message}"' in line and line.endswith("\n"))
 
 

@@ -7,10 +7,12 @@ from dataclasses import dataclass
 from functools import partial
 from statistics import median
 
-from ..clock import sleep
-from ..installation import Installation
+from harness.clock import sleep
+from harness.installation import Installation
+from harness.programs import ControlPlane
+
 from .database import number
-from .site import Replica, cpu_seconds, peak_megabytes, seconds_of
+from .usage import cpu_seconds, peak_megabytes, seconds_of
 
 READS = ("incidents?state=unresolved", "groups?state=open", "monitors?state=down")
 # The console asks for changes of the board this often.
@@ -29,16 +31,16 @@ class Phase:
 class Meter:
     site: Installation
     postgres: str | None
-    replicas: list[Replica]
+    replicas: list[ControlPlane]
     notifications: list[bytes]
     board: str = "board"
 
     def megabytes(self) -> list[int]:
-        return [peak_megabytes(one.program) for one in self.replicas]
+        return [peak_megabytes(one) for one in self.replicas]
 
     def cpu_seconds(self) -> list[float]:
         """Of each replica, and last of PostgreSQL."""
-        own = [one.program.cpu_seconds() for one in self.replicas]
+        own = [one.cpu_seconds() for one in self.replicas]
         return [*own, cpu_seconds(self.site, self.postgres) - own[0]]
 
     def lag(self) -> float:

@@ -8,26 +8,25 @@ from dataclasses import replace
 from pathlib import Path
 from urllib.parse import urlsplit
 
-from ..clock import to_text, wait_for
-from ..installation import Installation
-from ..limits import REGIONS, START_DEADLINE
-from ..programs import scratch_database
-from ..regions.past import DAY, create_monitors, draw_plan, generate
-from ..report_speed.copies import copy_pasts
+from harness.alerting import Alerting
+from harness.benchmarks.copies import copy_pasts
+from harness.benchmarks.past import DAY, create_monitors, draw_plan, generate
+from harness.clock import to_text, wait_for
+from harness.database import query, scratch_database
+from harness.installation import Installation
+from harness.limits import REGIONS, START_DEADLINE
+
 from .answers import answer, paths
-from .site import large_installation, query
+from .large import large_installation
 
 # The other monitors get copies of these pasts, which is much faster than generating them.
 GENERATED = 4
-
-
-def command(site: Installation, *arguments: str) -> list[str]:
-    return [str(site.control_plane.path), *arguments, "--config", str(site.control_plane.config)]
+COPY_DEADLINE = 3_600
 
 
 def expect(site: Installation, arguments: tuple[str, ...], status: int, text: str) -> None:
-    done = subprocess.run(command(site, *arguments), check=False, capture_output=True, text=True, env={}, timeout=3_600)
-    assert (done.returncode, text in done.stdout + done.stderr) == (status, True), done.stdout + done.stderr
+    output = site.control_plane.run(*arguments, code=status, seconds=COPY_DEADLINE)
+    assert text in output, output
 
 
 def refuse_unusable(site: Installation, url: str) -> None:
@@ -42,14 +41,13 @@ def refuse_unusable(site: Installation, url: str) -> None:
 
 def start_api(site: Installation) -> None:
     """This role changes nothing by itself."""
-    site.control_plane.process = site.control_plane.spawn("serve", "--roles", "api")
-    wait_for("the API", lambda: site.api.accepts("/ready"), START_DEADLINE)
+    site.control_plane.start_and_wait("--roles", "api")
 
 
 def furnish(site: Installation) -> str:
     """Adds one of each resource. Returns the path at which a job reports."""
     api = site.api
-    api.create("secrets", {"name": "token", "value": "a-named-secret", "hosts": [site.webhook.partition(":")[0]]})
+    api.create("secrets", {"name": "token", "value": "a-named-secret", "hosts": [site.host]})
     api.create("routes", {"name": "all", "channels": ["hook"]})
     api.create("silences", {"comment": "\\N 'ü' €", "matchers": {"monitors": ["job"]}, "ends_at": to_text(time.time() + DAY)})
     job = api.create("monitors", {"name": "job", "kind": "heartbeat", "target": "backup", "interval": "1d"})
@@ -60,7 +58,7 @@ def furnish(site: Installation) -> str:
 
 
 def kill_a_copy(site: Installation, url: str) -> None:
-    with subprocess.Popen(command(site, "migrate-to", url), stderr=subprocess.PIPE, text=True, env={}) as first:
+    with subprocess.Popen(site.control_plane.command("migrate-to", url), stderr=subprocess.PIPE, text=True, env={}) as first:
         assert any("] monitors:" in line for line in first.stderr or ()), "it ended before the monitors"
         first.kill()
 
@@ -76,23 +74,24 @@ def go_on(site: Installation, ping: str) -> None:
     async def healthy(_headers: object, _body: bytes) -> int:
         return 200
 
-    site.start_control_plane()
+    site.control_plane.start_and_wait()
     site.api.log_in()
     assert site.api.accepts(ping)
     site.agents[REGIONS[0]].start()
-    site.add_agent("new")
-    target = site.servers.listen(site.webhook.partition(":")[0], healthy)
+    site.enrol_agent("new").start()
+    target = site.servers.listen(site.host, healthy)
     http = {"auth": {"bearer": "{{secret.token}}"}}
     site.api.create("monitors", {"name": "new", "target": f"http://{target}/", "interval": "1s", "timeout": "1s", "http": http})
     wait_for("results", lambda: len({one["region"] for one in site.api.items("monitors/new/results")}) == 2, START_DEADLINE)
 
 
-def run(programs: Path, postgres: str | None, count: int, interval: int, days: int) -> list[str]:
+def run(programs: Path, postgres: str, count: int, interval: int, days: int) -> list[str]:
     """Returns the answers that differ."""
-    with scratch_database(postgres, Path()) as url, large_installation(programs, None, REGIONS) as site:
+    with scratch_database(postgres) as url, large_installation(programs, None, REGIONS) as site:
         plane, file, migrate = site.control_plane, site.folder / "control-plane.db", ("migrate-to", url)
-        old = plane.config.read_text()
-        new = old.replace(f"sqlite://{file}", url)
+        old, new = {"database.url": f"sqlite://{file}"}, {"database.url": url}
+        # Its channels have secrets, which the copy must keep.
+        Alerting(site)
         plan = draw_plan(count, REGIONS, days)
         create_monitors(site, plan, interval)
         generate(site, replace(plan, monitors=plan.monitors[:GENERATED]))
@@ -102,10 +101,10 @@ def run(programs: Path, postgres: str | None, count: int, interval: int, days: i
         today = int(time.time()) // DAY
         copy_pasts(file, range(today - days, today + 1))
         kill_a_copy(site, url)
-        plane.config.write_text(new)
+        plane.configure(new)
         expect(site, ("serve",), 1, "unfinished copy")
 
-        plane.config.write_text(old)
+        plane.configure(old)
         start_api(site)
         ping = furnish(site)
         before = {path: answer(site.api, path) for path in paths(site.api, time.time() - days * DAY, time.time())}
@@ -117,7 +116,7 @@ def run(programs: Path, postgres: str | None, count: int, interval: int, days: i
         expect(site, migrate, 0, "already complete")
         assert digest(file) == content, "the source has changed"
 
-        plane.config.write_text(new)
+        plane.configure(new)
         start_api(site)
         different = []
         for path, text in before.items():
@@ -126,6 +125,6 @@ def run(programs: Path, postgres: str | None, count: int, interval: int, days: i
         print(f"compared {len(before)} answers", flush=True)
         plane.stop(kill=False)
         go_on(site, ping)
-        plane.config.write_text(old)
+        plane.configure(old)
         expect(site, migrate, 1, "already has an installation")
     return different

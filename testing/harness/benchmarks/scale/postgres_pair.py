@@ -9,12 +9,12 @@ from collections.abc import Iterator
 from contextlib import closing, contextmanager
 from pathlib import Path
 
-from ..clock import Broken, wait_for
-from ..limits import START_DEADLINE, STOP_DEADLINE
-from ..programs import free_address
-from .site import query
+from harness.addresses import free_address
+from harness.clock import Broken, wait_for
+from harness.database import query
+from harness.limits import START_DEADLINE, STOP_DEADLINE
 
-WITH_POSTGRES = Path(__file__).parents[3] / "scripts" / "with-postgres"
+WITH_POSTGRES = Path(__file__).parents[4] / "scripts" / "with-postgres"
 # A promoted server also waits for a standby, so every commit is on two servers. Only processes crash, which needs no fsync.
 SETTINGS = ("synchronous_standby_names=*", "wal_keep_size=256MB", "fsync=off", "max_connections=300")
 

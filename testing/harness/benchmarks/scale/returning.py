@@ -9,13 +9,14 @@ from itertools import count as count_up
 from math import ceil, inf
 from pathlib import Path
 
-from ..clock import Broken, sleep
-from ..installation import LOOPBACK, Installation
-from ..limits import START_DEADLINE
-from ..programs import Program
+from harness.clock import Broken, sleep
+from harness.installation import Installation
+from harness.limits import START_DEADLINE
+
 from .database import number
-from .site import cpu_seconds, large_installation, peak_megabytes
+from .large import large_installation
 from .storm import targets
+from .usage import cpu_seconds, peak_megabytes
 
 GOAL = 30.0
 REGION_COUNT = 10
@@ -40,14 +41,12 @@ SERVED = {"are connected": CONNECTED, "have their newest assignments": ASSIGNED,
 
 
 def start_agents(site: Installation, states: Path, count: int) -> None:
-    requests = ({"region": f"region-{region}", "uses": count} for region in range(min(count, REGION_COUNT)))
-    tokens = [site.api.call("POST", "enrollment-tokens", request)["token"] for request in requests]
+    tokens = [site.token(f"region-{region}", uses=count) for region in range(min(count, REGION_COUNT))]
 
     def start(place: int) -> None:
-        state, config = states / f"agent-{place}", site.folder / f"agent-{place}.toml"
-        agent = site.agents[state.name] = Program(site.programs / "hyperverge-agent", "run", config)
-        config.write_text(f'state_dir = "{state}"\nserver.listen = "127.0.0.1:0"\negress.allow = {LOOPBACK}\n')
-        agent.run("enroll", tokens[place % len(tokens)])
+        state = states / f"agent-{place}"
+        agent = site.agents[state.name] = site.new_agent({"state_dir": str(state), "server.listen": "127.0.0.1:0"})
+        agent.enrol(tokens[place % len(tokens)])
         agent.start()
 
     # A process inherits the niceness of the thread that starts it.

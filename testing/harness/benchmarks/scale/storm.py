@@ -5,13 +5,14 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from ..clock import wait_for
-from ..installation import Installation
-from ..limits import REGIONS, START_DEADLINE
-from ..programs import free_address
+from harness.addresses import free_address
+from harness.clock import wait_for
+from harness.installation import Installation
+from harness.limits import REGIONS, START_DEADLINE
+
 from .database import number
+from .large import large_installation, start_replicas
 from .meter import Meter
-from .site import large_installation, replicas
 
 HOSTS = 200
 APPLIED_AT_ONCE = 500
@@ -79,7 +80,8 @@ def is_at_rest(site: Installation) -> bool:
 
 def run(programs: Path, postgres: str | None, count: int, interval: int, planes: int) -> list[str]:
     """Returns the goals that it missed."""
-    with large_installation(programs, postgres, REGIONS) as site, replicas(site, planes) as running, targets(site) as addresses:
+    with large_installation(programs, postgres, REGIONS) as site, targets(site) as addresses:
+        running = start_replicas(site, planes)
         api, notifications = site.api, furnish(site, addresses, count, interval)
         meter = Meter(site, postgres, running, notifications)
 

@@ -6,7 +6,8 @@ The round asks again until no check has a problem, or until its deadline.
 
 from collections.abc import Callable, Iterator, Mapping
 
-from ..answers import Answers
+from harness.answers import Answers
+
 from ..truth import Truth
 from . import history, incidents, notifications, reports, status_page
 

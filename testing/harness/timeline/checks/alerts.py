@@ -3,8 +3,9 @@
 from collections.abc import Iterator, Sequence
 from math import inf
 
-from ..alerting import ALERTMANAGER_POLL, SERVICES, Alert
-from ..answers import Answers
+from harness.alerting import ALERTMANAGER_POLL, SERVICES, Alert
+from harness.answers import Answers
+
 from ..truth import DELIVERY, Truth
 from .incidents import incidents_of
 from .notifications import OPENED, RESOLVED

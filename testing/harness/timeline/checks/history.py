@@ -2,8 +2,9 @@
 
 from collections.abc import Iterator
 
-from ..answers import Answers
-from ..spans import State, time_in
+from harness.answers import Answers
+from harness.spans import State, time_in
+
 from ..truth import Truth
 
 COMPARED: tuple[State, ...] = ("down", "degraded", "unknown", "maintenance", "up")

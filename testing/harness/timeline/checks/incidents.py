@@ -2,9 +2,10 @@
 
 from collections.abc import Iterator
 
-from ..answers import Answers, Incident
+from harness.answers import Answers, Incident
+from harness.spans import time_in
+
 from ..limits import SAME_FIGURE
-from ..spans import time_in
 from ..truth import DELIVERY, Outage, Truth
 
 

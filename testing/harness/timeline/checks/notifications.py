@@ -3,9 +3,11 @@
 import re
 from collections.abc import Iterator
 
-from ..answers import Answers, Incident
-from ..limits import GROUP_WAIT, STALE_AFTER
-from ..spans import Span, time_in
+from harness.answers import Answers, Incident
+from harness.limits import GROUP_WAIT
+from harness.spans import Span, time_in
+
+from ..limits import STALE_AFTER
 from ..truth import DELIVERY, Outage, Truth
 from .incidents import incidents_of
 

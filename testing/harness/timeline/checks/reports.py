@@ -2,9 +2,10 @@
 
 from collections.abc import Iterator
 
-from ..answers import Answers
+from harness.answers import Answers
+from harness.spans import Bounds, time_in
+
 from ..limits import SAME_FIGURE
-from ..spans import Bounds, time_in
 from ..truth import Truth
 from .history import COMPARED
 

@@ -2,7 +2,8 @@
 
 from collections.abc import Iterator
 
-from ..answers import Answers
+from harness.answers import Answers
+
 from ..limits import SAME_FIGURE
 from ..truth import Truth
 

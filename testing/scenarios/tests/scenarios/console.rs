@@ -118,17 +118,17 @@ async fn form_takes_curl_oauth_and_measurements() -> Result<()> {
 /// `make campaign NAME=region-faults` runs all six faults.
 #[test]
 fn start_page_names_slow_tls() -> Result<()> {
-    crate::timeline::run_module(&["fleet", "region_faults"])
+    crate::timeline::run_module(&["harness.fleet", "region_faults"])
 }
 
 #[test]
 fn lists_name_the_trouble_and_follow_the_zoom() -> Result<()> {
-    crate::timeline::run_module(&["fleet", "lists"])
+    crate::timeline::run_module(&["harness.fleet", "lists"])
 }
 
 #[test]
 fn an_added_outage_reaches_objective_and_report() -> Result<()> {
-    crate::timeline::run_module(&["fleet", "report_pages"])
+    crate::timeline::run_module(&["harness.fleet", "report_pages"])
 }
 
 /// Runs a script of the folder `console` as the owner.

@@ -1,60 +1,60 @@
-//! Networks, replicas and agents that change. `testing/fleet/` has the cases, and `make campaign NAME=fleet` runs
-//! all of them.
+//! Networks, replicas and agents that change. `testing/harness/fleet/` has the cases, and
+//! `make campaign NAME=fleet` runs all of them.
 
 use crate::timeline::run_module;
 use anyhow::Result;
 
 #[test]
 fn link_works_without_udp() -> Result<()> {
-    run_module(&["fleet", "networks"])
+    run_module(&["harness.fleet", "networks"])
 }
 
 #[test]
 fn traces_name_the_last_router() -> Result<()> {
-    run_module(&["fleet", "paths"])
+    run_module(&["harness.fleet", "paths"])
 }
 
 #[test]
 fn agent_leaves_a_replica_that_fails() -> Result<()> {
-    run_module(&["fleet", "replicas"])
+    run_module(&["harness.fleet", "replicas"])
 }
 
 #[test]
 fn monitors_move_between_the_agents_of_a_region() -> Result<()> {
-    run_module(&["fleet", "regions"])
+    run_module(&["harness.fleet", "regions"])
 }
 
 #[test]
 fn agents_name_their_trouble_and_recover() -> Result<()> {
-    run_module(&["fleet", "agents"])
+    run_module(&["harness.fleet", "agents"])
 }
 
 #[test]
 fn control_plane_works_below_a_path_and_streams_its_backup() -> Result<()> {
-    run_module(&["fleet", "hosting"])
+    run_module(&["harness.fleet", "hosting"])
 }
 
 #[test]
 fn keys_rotate_while_running_and_lost_ones_are_replaced() -> Result<()> {
-    run_module(&["fleet", "keys"])
+    run_module(&["harness.fleet", "keys"])
 }
 
 #[test]
 fn gate_rolls_a_canary_back_and_scripts_get_true_answers() -> Result<()> {
-    run_module(&["fleet", "pipelines"])
+    run_module(&["harness.fleet", "pipelines"])
 }
 
 #[test]
 fn files_apply_again_and_sources_keep_their_resources() -> Result<()> {
-    run_module(&["fleet", "files"])
+    run_module(&["harness.fleet", "files"])
 }
 
 #[test]
 fn imported_monitors_agree_with_blackbox_exporter() -> Result<()> {
-    run_module(&["fleet", "imports"])
+    run_module(&["harness.fleet", "imports"])
 }
 
 #[test]
 fn collector_receives_one_trace_from_check_to_webhook() -> Result<()> {
-    run_module(&["fleet", "tracing"])
+    run_module(&["harness.fleet", "tracing"])
 }

@@ -72,7 +72,7 @@ async fn prometheus_scrapes_what_blackbox_exporter_would_say() -> Result<()> {
 
 #[test]
 fn each_query_of_the_dashboards_has_an_answer() -> Result<()> {
-    crate::timeline::run_module(&["fleet", "dashboards"])
+    crate::timeline::run_module(&["harness.fleet", "dashboards"])
 }
 
 /// As `docs/metrics.md` shows it.

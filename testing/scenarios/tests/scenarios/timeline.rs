@@ -1,6 +1,6 @@
 //! Drawn outages and edits are played against real processes, while the control plane is stopped for a time.
 //!
-//! `testing/timeline/` does the work, in Python, so that its truth shares no code with the product.
+//! `testing/harness/` does the work, in Python, so that its truth shares no code with the product.
 //! `make campaign NAME=timeline` plays 1,000 outages with all events.
 
 use anyhow::{Result, ensure};
@@ -22,53 +22,63 @@ pub(crate) fn run_module(arguments: &[&str]) -> Result<()> {
 fn all_places_report_what_the_targets_saw() -> Result<()> {
     let programs = variable("HYPERVERGE_TEST_BIN_DIR")?;
     let event = "--event=control-plane-stopped";
-    run_module(&["timeline", &programs, "--seed", SEED, "--outages=20", event])
+    run_module(&["harness.timeline", &programs, "--seed", SEED, "--outages=20", event])
 }
 
 #[test]
 fn truth_matches_its_examples() -> Result<()> {
-    run_module(&["unittest", "timeline.test_truth"])
+    run_module(&["unittest", "harness.timeline.test_truth"])
 }
 
 #[test]
 fn each_team_holds_the_alerts_of_its_own_monitors() -> Result<()> {
-    run_module(&["timeline.on_call", &variable("HYPERVERGE_TEST_BIN_DIR")?, "teams"])
+    run_module(&["harness.features.on_call", &variable("HYPERVERGE_TEST_BIN_DIR")?, "teams"])
 }
 
 #[test]
 fn escalation_survives_a_kill_and_stops_at_the_acknowledgement() -> Result<()> {
-    run_module(&["timeline.on_call", &variable("HYPERVERGE_TEST_BIN_DIR")?, "escalation"])
+    run_module(&["harness.features.on_call", &variable("HYPERVERGE_TEST_BIN_DIR")?, "escalation"])
 }
 
 #[test]
 fn failing_token_server_is_one_critical_alert() -> Result<()> {
-    run_module(&["timeline.tokens", &variable("HYPERVERGE_TEST_BIN_DIR")?])
+    run_module(&["harness.features.tokens", &variable("HYPERVERGE_TEST_BIN_DIR")?])
 }
 
 #[test]
 fn discovery_follows_lists_of_targets() -> Result<()> {
-    run_module(&["timeline.discovery", &variable("HYPERVERGE_TEST_BIN_DIR")?])
+    run_module(&["harness.features.discovery", &variable("HYPERVERGE_TEST_BIN_DIR")?])
 }
 
 #[test]
 fn quantiles_and_events_match_the_generated_checks() -> Result<()> {
-    run_module(&["timeline.regions", &variable("HYPERVERGE_TEST_BIN_DIR")?, "--small"])
+    run_module(&["harness.benchmarks.regions", &variable("HYPERVERGE_TEST_BIN_DIR")?, "--small"])
 }
 
 #[test]
 fn report_matches_the_generated_checks() -> Result<()> {
-    run_module(&["timeline.report_speed", &variable("HYPERVERGE_TEST_BIN_DIR")?, "--small"])
+    run_module(&[
+        "harness.benchmarks.report_speed",
+        &variable("HYPERVERGE_TEST_BIN_DIR")?,
+        "--small",
+    ])
 }
 
 #[test]
 fn installation_answers_the_same_after_its_move_to_postgresql() -> Result<()> {
-    run_module(&["timeline.scale", "migration", "--monitors=2", "--days=2", "--interval=300"])
+    run_module(&[
+        "harness.benchmarks.scale",
+        "migration",
+        "--monitors=2",
+        "--days=2",
+        "--interval=300",
+    ])
 }
 
 #[test]
 fn killed_replicas_and_a_failover_lose_nothing() -> Result<()> {
     run_module(&[
-        "timeline.scale",
+        "harness.benchmarks.scale",
         "failover",
         "--monitors=6",
         "--replicas=2",

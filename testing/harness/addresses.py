@@ -1,0 +1,32 @@
+"""Addresses in the form `host:port`."""
+
+import secrets
+import socket
+from contextlib import suppress
+
+from .clock import Broken
+
+# Below the ports that the kernel hands out, so that nobody takes one while its program is stopped.
+FIXED_PORTS = range(20_000, 30_000)
+PORT_ATTEMPTS = 100
+
+
+def free_address(host: str) -> str:
+    """A `host:port` that is free for TCP and UDP."""
+    for _ in range(PORT_ATTEMPTS):
+        port = secrets.choice(FIXED_PORTS)
+        with suppress(OSError), socket.socket() as tcp, socket.socket(type=socket.SOCK_DGRAM) as udp:
+            tcp.bind((host, port))
+            udp.bind((host, port))
+            return f"{host}:{port}"
+    raise Broken(f"{host} has no free port")
+
+
+def split(address: str) -> tuple[str, int]:
+    host, _, port = address.rpartition(":")
+    return host, int(port)
+
+
+def listens(address: str) -> bool:
+    with socket.socket() as client:
+        return client.connect_ex(split(address)) == 0

@@ -1,0 +1,1 @@
+"""Each program follows one feature through a real installation and the services that it needs."""

@@ -1,0 +1,27 @@
+"""The settings of the monitors, and the tolerances of the timeline. Times are in seconds."""
+
+STALE_AFTER = 10.0
+JOB_INTERVAL = 12.0
+JOB_GRACE = 4.0
+# A monitor with a slow outage warns at the first value, and its slow target takes the second.
+WARN_LATENCY = 0.7
+SLOW_ANSWER = 0.9
+
+# 1,000 outages give each event of the installation a round.
+OUTAGES_PER_ROUND = 67
+# Three targets that fail only for one agent can make it distrusted.
+LOCAL_OUTAGES_PER_REGION = 2
+# The time after the last outage of a round, in which all regions see the recovery.
+QUIET_END = 8.0
+
+# The largest error of a figure, in intervals.
+TOLERANCE = 2
+# A deadline is exact, so the figures of a job have the tolerance of this interval instead of its own.
+JOB_PRECISION = 2.0
+# Two places that show the same figure may differ by this much.
+SAME_FIGURE = 0.1
+# An agent that ends may lose the results of this time.
+UNSENT_RESULTS = 2.5
+
+SETTLE_POLL = 3.0
+PRINTED_FAILURES = 5

@@ -1,0 +1,90 @@
+"""Acts on an installation during one round, and writes each action to the log of that round."""
+
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+from harness.clock import wait_for
+from harness.installation import Installation
+from harness.limits import REGIONS, START_DEADLINE
+from harness.programs import Config
+from harness.spans import Span
+
+from .log import InstallationLog, Note
+
+
+class Stage:
+    def __init__(self, installation: Installation) -> None:
+        """Returns to one agent in each of the usual regions, and starts a new log."""
+        self.installation, self.api, self.agents = installation, installation.api, installation.agents
+        self.api.log_in()
+        for region in sorted(self.agents.keys() - set(REGIONS)):
+            installation.revoke(self.agents[region])
+            self.agents.pop(region).stop(kill=True)
+        installation.connect_agents(sorted(set(REGIONS) - self.agents.keys()))
+        self.log = InstallationLog()
+
+    def note(self, start: float, text: str) -> Span:
+        span = Span(start, time.time())
+        self.log.notes.append(Note(span, text))
+        return span
+
+    @contextmanager
+    def control_plane_absent(self, kill: bool) -> Iterator[None]:
+        with self.installation.present:
+            start = time.time()
+            with self.installation.control_plane_absent(kill):
+                yield
+            self.log.absences.append(self.note(start, f"the control plane is {'killed' if kill else 'stopped'}"))
+
+    @contextmanager
+    def agents_absent(self, regions: tuple[str, ...], kill: bool) -> Iterator[None]:
+        start = time.time()
+        for region in regions:
+            self.agents[region].stop(kill)
+            self.log.agent_stops.append((region, Span(start, time.time())))
+        yield
+        for region in regions:
+            self.agents[region].start()
+        self.note(start, f"{'killed' if kill else 'stopped'}: the agent of {', '.join(regions)}")
+
+    def add_agent(self, region: str, settings: Config) -> None:
+        start = time.time()
+        self.installation.enrol_agent(region, settings).start()
+        self.note(start, f"an agent is added in {region}, with the settings {settings}")
+
+    def replace_agent(self, region: str, transport: str, drains: bool) -> None:
+        """No check is missed, so the truth does not change."""
+        start, old, installation = time.time(), self.agents[region], self.installation
+        self.add_agent(region, {"link.transport": transport})
+        try:
+            wait_for("the new agent to connect", installation.agents_are_online, START_DEADLINE)
+            if drains:
+                self.api.call("POST", f"agents/{old.id}/drain")
+                wait_for("the draining", lambda: not installation.shown(old)["monitors"], START_DEADLINE)
+        finally:
+            old.stop(kill=False)
+        installation.revoke(old)
+        self.note(start, f"the agent of {region} is {'drained and ' if drains else ''}replaced by one on {transport}")
+
+    def rotate_keys(self, region: str) -> None:
+        """Replaces each key of the control plane but that of our session, and the key of one agent."""
+        start, kinds = time.time(), ("link", "assignment", "wrapping")
+        for kind in kinds:
+            self.installation.control_plane.run("keys", "rotate", kind)
+        self.agents[region].run("rotate-key")
+
+        def all_have_learned() -> bool:
+            return not any(agent["old_keys"] for agent in self.api.items("agents", state="enrolled"))
+
+        wait_for("the agents to learn the keys", all_have_learned, START_DEADLINE)
+        for kind in kinds:
+            self.installation.control_plane.run("keys", "retire", kind)
+        self.note(start, f"the keys of the control plane and of the agent of {region} are replaced")
+
+    def revoke(self, region: str) -> None:
+        start = time.time()
+        self.installation.revoke(self.agents[region])
+        self.log.revocations[region] = call = self.note(start, f"the agent of {region} is revoked")
+        self.log.agent_stops.append((region, call))
+        self.agents.pop(region).stop(kill=True)
