@@ -18,6 +18,9 @@ use tokio_util::sync::CancellationToken;
 
 const RENEWED: &str = "new connections use the renewed certificate";
 
+/// What the server uses for each new connection. `None` means plain HTTP.
+type Acceptor = watch::Sender<Option<TlsAcceptor>>;
+
 /// What a process needs to follow its configuration.
 #[derive(Debug)]
 pub struct Reload {
@@ -32,26 +35,28 @@ pub struct Reload {
 impl Reload {
     /// Follows signals and certificate files until `stop`. New connections of the server use the
     /// certificate in `tls`.
-    pub async fn run(
-        mut self,
-        shared: Arc<Shared>,
-        tls: watch::Sender<Option<TlsAcceptor>>,
-        stop: CancellationToken,
-    ) {
+    pub async fn run(mut self, shared: Arc<Shared>, tls: Acceptor, stop: CancellationToken) {
         loop {
             tokio::select! {
                 () = stop.cancelled() => return,
-                Some(()) = self.hangups.recv() => self.reload(&shared),
-                () = tokio::time::sleep(CERTIFICATE_LOOK) => self.renew_certificate(),
+                Some(()) = self.hangups.recv() => self.reload(&shared, &tls),
+                () = tokio::time::sleep(CERTIFICATE_LOOK) => self.renew_certificate(&tls),
             }
-            tls.send_replace(self.certificate.as_ref().map(Certificate::acceptor));
         }
     }
 
-    fn renew_certificate(&mut self) {
+    /// Call it before the change is logged, because scripts connect as soon as they read that line.
+    fn serve_certificate(&self, tls: &Acceptor) {
+        tls.send_replace(self.certificate.as_ref().map(Certificate::acceptor));
+    }
+
+    fn renew_certificate(&mut self, tls: &Acceptor) {
         match self.certificate.as_mut().and_then(Certificate::renew) {
             None => {}
-            Some(Ok(())) => tracing::info!("{RENEWED}"),
+            Some(Ok(())) => {
+                self.serve_certificate(tls);
+                tracing::info!("{RENEWED}");
+            }
             Some(Err(error)) => {
                 let error = telemetry::chain(&error);
                 tracing::warn!(error, "the renewed certificate is not usable; the old one stays");
@@ -59,7 +64,7 @@ impl Reload {
         }
     }
 
-    fn reload(&mut self, shared: &Shared) {
+    fn reload(&mut self, shared: &Shared, tls: &Acceptor) {
         let new = match startup::configure(self.source.clone()) {
             Ok(new) => new,
             Err(error) => {
@@ -73,12 +78,11 @@ impl Reload {
         }
         let changed = changed_keys(&self.settings, &settings).join(", ");
         let waiting = changed_keys(&settings, &new.settings).join(", ");
-        if let (Some(old), Some(new)) = (&self.certificate, &new.certificate)
-            && old.differs_from(new)
-        {
+        let old = std::mem::replace(&mut self.certificate, new.certificate);
+        self.serve_certificate(tls);
+        if old.zip(self.certificate.as_ref()).is_some_and(|(old, new)| old.differs_from(new)) {
             tracing::info!("{RENEWED}");
         }
-        self.certificate = new.certificate;
         shared.change_roots(new.roots.with_host_store());
         shared.change_settings(self.bound.complete(settings.clone(), &new.sources));
         self.settings = settings;
