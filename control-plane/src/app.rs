@@ -34,6 +34,7 @@ use crate::tasks::{
 };
 use anyhow::{Context, bail};
 use futures_util::FutureExt;
+use hyperverge_logging::{error, info, warn};
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 use tokio::net::TcpListener;
@@ -66,7 +67,7 @@ pub async fn serve(
         if roles.has(Role::Scheduler)
             && let Err(error) = release_leases(&app.shared).await
         {
-            tracing::warn!(%error, "the next process must wait until the leases of this one end");
+            warn!(%error, "the next process must wait until the leases of this one end");
         }
     })
     .await;
@@ -74,11 +75,11 @@ pub async fn serve(
     match (early, finished) {
         (Some(name), _) => bail!("the {name} task stopped unexpectedly"),
         (None, Err(_)) => {
-            tracing::warn!(waited = ?limits::SHUTDOWN, "stopped before all work was finished");
+            warn!(waited = ?limits::SHUTDOWN, "stopped before all work was finished");
             Ok(())
         }
         (None, Ok(())) => {
-            tracing::info!("stopped");
+            info!("stopped");
             Ok(())
         }
     }
@@ -116,7 +117,7 @@ impl App {
         known_keys::require_known(&store, &keys).await?;
         let sealed = sealing::seal_stored(&store, &keys).await?;
         if sealed > 0 {
-            tracing::info!(rows = sealed, "stored secrets are encrypted");
+            info!(rows = sealed, "stored secrets are encrypted");
         }
         let has_upkeep = store.can_overwrite_unused().await?;
         if has_upkeep {
@@ -124,7 +125,7 @@ impl App {
         }
         let lacks_console = roles.has(Role::Api) && !console::IS_BUILT;
         if let Some(advice) = startup::advice_on_build(lacks_console, !has_upkeep) {
-            tracing::info!("{advice}");
+            info!("{advice}");
         }
         let listen = match sources.is_set("server.listen") {
             true => settings.server.listen.clone(),
@@ -139,7 +140,7 @@ impl App {
         };
         let (link, link_address) = link.unzip();
         if let Some(address) = link_address {
-            tracing::info!(%address, "the link listens");
+            info!(%address, "the link listens");
         }
         let bound = Bound { server, link: link_address };
         let readiness = Arc::new(Readiness::new(roles));
@@ -148,7 +149,7 @@ impl App {
         shared.change_roots(roots.with_host_store());
         collector::start(&shared);
         shared.metrics.describe_process(&roles.words());
-        tracing::info!(
+        info!(
             address = %server,
             roles = roles.words().join(","),
             version = env!("CARGO_PKG_VERSION"),
@@ -195,7 +196,7 @@ impl App {
             let delivering = notify::run(shared.clone(), tasks.stop.clone());
             tasks.spawn("delivery", async {
                 if let Err(error) = delivering.await {
-                    tracing::error!(%error, "notifications cannot be delivered");
+                    error!(%error, "notifications cannot be delivered");
                 }
             });
         }
@@ -249,11 +250,7 @@ impl Tasks {
         self.set.spawn(async move {
             let ended = AssertUnwindSafe(task).catch_unwind().await;
             if ended.is_err() || !stop.is_cancelled() {
-                tracing::error!(
-                    task = name,
-                    panicked = ended.is_err(),
-                    "a task stopped unexpectedly"
-                );
+                error!(task = name, panicked = ended.is_err(), "a task stopped unexpectedly");
             }
             name
         });

@@ -12,6 +12,7 @@ use hyperverge_control_plane::store::Store;
 use hyperverge_control_plane::{
     api, app, clock, generation, limits, rotation, server, startup, telemetry, tenants,
 };
+use hyperverge_logging::{info, warn};
 use rand::RngExt;
 use std::io::{BufRead, IsTerminal, Read, Write};
 use std::path::PathBuf;
@@ -186,10 +187,10 @@ async fn on_signals(mut terminate: Signal, mut interrupt: Signal, stop: Cancella
         tokio::select! { _ = terminate.recv() => "SIGTERM", _ = interrupt.recv() => "SIGINT" }
     };
     let signal = next().await;
-    tracing::info!(signal, "stopping; another signal stops at once");
+    info!(signal, "stopping; another signal stops at once");
     stop.cancel();
     let signal = next().await;
-    tracing::warn!(signal, "stopping at once");
+    warn!(signal, "stopping at once");
     hyperverge_logging::finish();
     std::process::exit(KILLED);
 }

@@ -9,6 +9,7 @@ use crate::settings::{Bound, Settings, Source};
 use crate::shared::Shared;
 use crate::startup;
 use crate::telemetry;
+use hyperverge_logging::{error, info, warn};
 use serde_json::Value;
 use std::sync::Arc;
 use tokio::signal::unix::Signal;
@@ -55,11 +56,11 @@ impl Reload {
             None => {}
             Some(Ok(())) => {
                 self.serve_certificate(tls);
-                tracing::info!("{RENEWED}");
+                info!("{RENEWED}");
             }
             Some(Err(error)) => {
                 let error = telemetry::chain(&error);
-                tracing::warn!(error, "the renewed certificate is not usable; the old one stays");
+                warn!(error, "the renewed certificate is not usable; the old one stays");
             }
         }
     }
@@ -68,27 +69,27 @@ impl Reload {
         let new = match startup::configure(self.source.clone()) {
             Ok(new) => new,
             Err(error) => {
-                tracing::error!(%error, "the new configuration has errors; the old one stays");
+                error!(%error, "the new configuration has errors; the old one stays");
                 return;
             }
         };
         let settings = at_run_time(&self.settings, new.settings.clone());
         if let Err(error) = hyperverge_logging::set_level(&settings.log.level) {
-            tracing::warn!(%error, "the log level stays as it was");
+            warn!(%error, "the log level stays as it was");
         }
         let changed = changed_keys(&self.settings, &settings).join(", ");
         let waiting = changed_keys(&settings, &new.settings).join(", ");
         let old = std::mem::replace(&mut self.certificate, new.certificate);
         self.serve_certificate(tls);
         if old.zip(self.certificate.as_ref()).is_some_and(|(old, new)| old.differs_from(new)) {
-            tracing::info!("{RENEWED}");
+            info!("{RENEWED}");
         }
         shared.change_roots(new.roots.with_host_store());
         shared.change_settings(self.bound.complete(settings.clone(), &new.sources));
         self.settings = settings;
-        tracing::info!(changed, "the configuration was read again");
+        info!(changed, "the configuration was read again");
         if !waiting.is_empty() {
-            tracing::warn!(keys = waiting, "these changed keys need a restart");
+            warn!(keys = waiting, "these changed keys need a restart");
         }
     }
 }

@@ -1,12 +1,6 @@
 //! Logs: structured, one line for each event, to standard error.
 //!
-//! | level | means |
-//! |---|---|
-//! | ERROR | somebody must act |
-//! | WARN | somebody may have to act |
-//! | INFO | a change that an operator may want to find later |
-//! | DEBUG | a request or an event of a session |
-//!
+//! Log with the macros of [`hyperverge_logging`], which say what each level means.
 //! Log ids instead of whole structs. Never log secrets or bodies.
 
 use crate::settings::{LogFormat, LogSettings};

@@ -9,8 +9,13 @@
 
 mod filter;
 mod output;
+mod target;
 
 pub use filter::{LevelError, filter};
+pub use target::Target;
+#[doc(hidden)]
+pub use tracing;
+pub use tracing::Instrument;
 
 use output::Output;
 use std::backtrace::{Backtrace, BacktraceStatus};

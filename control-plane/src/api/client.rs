@@ -7,6 +7,7 @@ use http::HeaderMap;
 use http::header::{AsHeaderName, FORWARDED};
 use http::request::Parts;
 use hyperverge_control_core::client_address::{Network, ProxyHeaders, client_address};
+use hyperverge_logging::warn;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::sync::Once;
 
@@ -71,7 +72,7 @@ pub(super) fn warn_of_ignored_headers(settings: &ServerSettings, headers: &Heade
     static WARNED: Once = Once::new();
     if settings.trusted_proxies.is_empty() && names_client(headers) {
         WARNED.call_once(|| {
-            tracing::warn!(
+            warn!(
                 "Forwarded and X-Forwarded-For are ignored: to use them, name your reverse proxy \
                  in server.trusted_proxies"
             );

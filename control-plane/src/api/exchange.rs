@@ -12,7 +12,7 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use http::header::{CACHE_CONTROL, CONTENT_LENGTH, CONTENT_TYPE, HeaderName, LINK};
 use http::{HeaderMap, HeaderValue, Method, StatusCode};
-use tracing::Instrument;
+use hyperverge_logging::{Instrument, debug, error, info_span, warn};
 
 const REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
 const REQUEST_ID_BYTES: usize = 64;
@@ -50,7 +50,7 @@ pub(super) async fn exchange(State(api): State<Api>, request: Request, next: Nex
         .to_owned();
     let traced = RequestSpan::start(api.shared.spans.get(), request.headers());
     let trace_id = traced.as_ref().map(|it| it.context.trace_id_hex());
-    let span = tracing::info_span!("request", request_id = %id, method = loggable(&method), route, trace_id);
+    let span = info_span!("request", request_id = %id, method = loggable(&method), route, trace_id);
     let settings = api.shared.settings();
     client::warn_of_ignored_headers(&settings.server, request.headers());
     let allowed = Origins::of(&settings.server).allow(request.headers());
@@ -85,7 +85,7 @@ pub(super) async fn exchange(State(api): State<Api>, request: Request, next: Nex
             traced.end(loggable(&method), &route, &id, response.status(), took);
         }
         let status = response.status().as_u16();
-        tracing::debug!(status, took_ms = took.as_secs_f64() * 1e3, "answered");
+        debug!(status, took_ms = took.as_secs_f64() * 1e3, "answered");
         response
     }
     .instrument(span)
@@ -138,9 +138,9 @@ fn write_problem(mut response: Response, id: &str) -> Response {
     };
     match (status, problem.causes()) {
         (StatusCode::INTERNAL_SERVER_ERROR, causes) => {
-            tracing::error!(error = causes.unwrap_or_default(), "a request failed internally");
+            error!(error = causes.unwrap_or_default(), "a request failed internally");
         }
-        (_, Some(causes)) => tracing::warn!(error = causes, "a request could not be served"),
+        (_, Some(causes)) => warn!(error = causes, "a request could not be served"),
         (_, None) => {}
     }
     let (mut parts, _) = response.into_parts();

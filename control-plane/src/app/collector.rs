@@ -8,6 +8,7 @@ use crate::shared::Shared;
 use crate::spans::{Exporter, export_timeout};
 use bytes::Bytes;
 use http::{Request, Response};
+use hyperverge_logging::{error, info, warn};
 use opentelemetry_http::{HttpClient, HttpError};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Weak};
@@ -21,10 +22,10 @@ pub(super) fn start(shared: &Arc<Shared>) {
     match Exporter::from_environment(client, shared.run) {
         Ok(Some(exporter)) => {
             shared.spans.get_or_init(|| exporter);
-            tracing::info!("spans are exported by OTLP");
+            info!("spans are exported by OTLP");
         }
         Ok(None) => {}
-        Err(error) => tracing::error!(%error, "spans are not exported"),
+        Err(error) => error!(%error, "spans are not exported"),
     }
 }
 
@@ -69,8 +70,8 @@ impl HttpClient for CollectorClient {
             Err(error) => Some(error.to_string()),
         };
         match (self.is_failing.swap(error.is_some(), Ordering::Relaxed), error) {
-            (false, Some(error)) => tracing::warn!(error, "the collector takes no spans"),
-            (true, None) => tracing::info!("the collector takes spans again"),
+            (false, Some(error)) => warn!(error, "the collector takes no spans"),
+            (true, None) => info!("the collector takes spans again"),
             _ => {}
         }
         answer

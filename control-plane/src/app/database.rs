@@ -2,6 +2,7 @@
 
 use crate::limits::DATABASE_WAIT;
 use crate::store::{Store, StoreError};
+use hyperverge_logging::warn;
 use tokio_util::sync::CancellationToken;
 
 /// Waits until a server answers. Returns `None` if the process is stopped before.
@@ -9,7 +10,7 @@ pub(super) async fn open(url: &str, stop: &CancellationToken) -> Result<Option<S
     let mut pause = DATABASE_WAIT.0;
     loop {
         match Store::open(url).await {
-            Err(StoreError::NoServer(why)) => tracing::warn!(why, "waiting for the database"),
+            Err(StoreError::NoServer(why)) => warn!(why, "waiting for the database"),
             opened => return opened.map(Some),
         }
         if stop.run_until_cancelled(tokio::time::sleep(pause)).await.is_none() {

@@ -5,6 +5,7 @@ use crate::store::incidents::{self, Subject};
 use crate::store::{StoreError, Tx, deliveries};
 use hyperverge_control_core::incident::{CHANNEL_FAILS_MS, channel_fails, channel_works};
 use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_logging::warn;
 use serde_json::json;
 
 /// Resolves the incident of a channel that is being deleted.
@@ -36,7 +37,7 @@ pub(crate) async fn evaluate_channel(
         _ => return Ok(false),
     };
     let subject = Subject { kind, id, name: name.clone() };
-    tracing::warn!(summary = change.summary, "a channel");
+    warn!(summary = change.summary, "a channel");
     incidents::record(tx, organisation, &subject, known.as_ref(), &change, &json!({}), now).await?;
     Ok(true)
 }

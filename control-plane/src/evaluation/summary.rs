@@ -4,6 +4,7 @@ use crate::metrics::Metrics;
 use crate::spans::IncidentEvent;
 use hyperverge_control_core::correlation::Scope;
 use hyperverge_control_core::incident::{Change, EventKind};
+use hyperverge_logging::info;
 
 /// What one or more evaluations changed.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -34,7 +35,7 @@ impl EvaluationSummary {
     pub(crate) fn note(&mut self, subject: &str, change: &Change) {
         self.opened.extend((change.kind == EventKind::Opened).then_some(change.scope));
         self.intents += usize::from(change.intent.is_some());
-        tracing::info!(
+        info!(
             subject, kind = %change.kind, verdict = %change.verdict, scope = %change.scope,
             summary = change.summary, "incident changed"
         );

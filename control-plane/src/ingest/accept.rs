@@ -9,6 +9,7 @@ use crate::store::{StoreError, Tx, confirmations, votes};
 use hyperverge_control_core::correlation::SlotReport;
 use hyperverge_control_core::record::LATE_AFTER_MS;
 use hyperverge_control_core::results::{ConfirmationOrder, NewMissed, NewResult, RowValidator};
+use hyperverge_logging::warn;
 use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
@@ -69,7 +70,7 @@ pub(super) async fn accept(
         }
     }
     if let Some(rejected) = first {
-        tracing::warn!(
+        warn!(
             agent = source.agent_id, lane = ?sealed.lane, number = sealed.number,
             refused = accepted.refused, first = %rejected, "rows refused"
         );

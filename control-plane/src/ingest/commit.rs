@@ -5,6 +5,7 @@ use super::sealed::Sealed;
 use super::{Answer, BatchOutcome, IngestRefusal, write};
 use crate::store::agents::{self, AgentState, Batch, LockedLane};
 use crate::store::{StoreError, Tx};
+use hyperverge_logging::warn;
 use hyperverge_protocol::wire::RefusalCode;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -109,7 +110,7 @@ async fn again(tx: &mut Tx, sealed: &Sealed) -> Result<Settled, StoreError> {
             let reason = format!("sent two different batches as number {number} of lane {lane}");
             let state = AgentState::Quarantined;
             agents::set_state(tx, organisation_id, agent_id, state, &reason).await?;
-            tracing::warn!(
+            warn!(
                 target: "audit", organisation = %organisation_id, agent = agent_id, reason,
                 "agent quarantined"
             );

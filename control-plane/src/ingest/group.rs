@@ -13,6 +13,7 @@ use crate::metrics::labels::{self, Retrying, Stored};
 use crate::shared::Shared;
 use crate::spans::StoredChecks;
 use crate::store::StoreError;
+use hyperverge_logging::{error, warn};
 use hyperverge_protocol::wire::RefusalCode;
 use std::sync::Arc;
 use std::time::Duration;
@@ -69,7 +70,7 @@ async fn store(shared: &Shared, mut group: Vec<Waiting>) {
         report(&failed);
         return refuse(group, &failed);
     }
-    tracing::warn!(batches = group.len(), "a group was not stored; trying batch by batch");
+    warn!(batches = group.len(), "a group was not stored; trying batch by batch");
     for waiting in group {
         let alone = [waiting];
         match attempt(shared, &alone).await {
@@ -221,5 +222,5 @@ fn report(failed: &Failed) {
         causes.push(cause.to_string());
         source = cause.source();
     }
-    tracing::error!(error = %failed, causes = causes.join(": "), "results were not stored");
+    error!(error = %failed, causes = causes.join(": "), "results were not stored");
 }

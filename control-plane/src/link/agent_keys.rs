@@ -5,6 +5,7 @@ use crate::keys::{Fingerprints, KeyKind, Keys};
 use crate::store::agents::{self, Agent, AgentState};
 use crate::store::{Store, StoreError};
 use ed25519_dalek::VerifyingKey;
+use hyperverge_logging::info;
 use hyperverge_protocol::envelope::{self, Purpose};
 use hyperverge_protocol::identity::{self, Fingerprint};
 use hyperverge_protocol::problem::FieldProblem;
@@ -29,7 +30,7 @@ pub(super) async fn identify(
         let mut tx = store.begin().await?;
         agents::use_next_key(&mut tx, &agent, key.as_bytes()).await?;
         tx.commit().await?;
-        tracing::info!(agent = agent.id, key = key_id, "agent has a new key");
+        info!(agent = agent.id, key = key_id, "agent has a new key");
     }
     Ok(Ok(agent))
 }

@@ -9,6 +9,7 @@
 //! nothing.
 
 use crate::store::{StoreError, Tx, agents, assignments};
+use hyperverge_logging::warn;
 use hyperverge_protocol::wire::{Hello, Lane};
 use uuid::Uuid;
 
@@ -60,7 +61,7 @@ impl Ahead {
     /// Logs what is lost. Call this after the commit.
     pub(super) fn log(&self, agent: &str) {
         for Lost { lane, from, to } in &self.lost {
-            tracing::warn!(
+            warn!(
                 agent,
                 lane = word(*lane),
                 from,
@@ -70,7 +71,7 @@ impl Ahead {
             );
         }
         if let Some(version) = self.set_version {
-            tracing::warn!(
+            warn!(
                 agent,
                 version,
                 "the agent's assignment set is unknown, because the database was restored from a \

@@ -16,6 +16,7 @@ use crate::limits::{FAREWELL, FIRST_FRAME, HEARTBEAT_INTERVAL};
 use crate::metrics::labels::Enrolment;
 use crate::store::agents::Agent;
 use ed25519_dalek::VerifyingKey;
+use hyperverge_logging::{debug, info};
 use hyperverge_protocol::identity::Fingerprint;
 use hyperverge_protocol::problem::FieldProblem;
 use hyperverge_protocol::wire::{
@@ -50,7 +51,7 @@ pub(super) async fn receive(
             }
         },
     };
-    tracing::debug!(agent = agent.short(), %end, "connection ends");
+    debug!(agent = agent.short(), %end, "connection ends");
     part(gateway, quic, send, &end).await;
 }
 
@@ -147,7 +148,7 @@ async fn enroll(
         Outcome::Enrolled { agent_id, region, new } => {
             count(if new { Enrolment::Enrolled } else { Enrolment::Again });
             if new {
-                tracing::info!(agent = agent_id, region, "agent enrolled");
+                info!(agent = agent_id, region, "agent enrolled");
                 shared.wake.planner.notify_one();
             }
             Ok(enrolled(&agent_id, region))
@@ -188,12 +189,7 @@ async fn welcomed(
     let agent = &admitted.agent;
     let session_id = admitted.session_id;
     let (presence, line) = Presence::begin(gateway, admitted, &key);
-    tracing::info!(
-        agent = agent.id,
-        region = agent.region,
-        version = hello.version,
-        "agent connected"
-    );
+    info!(agent = agent.id, region = agent.region, version = hello.version, "agent connected");
     let set_version = i64::try_from(hello.set_version).unwrap_or(i64::MAX);
     if set_version > 0 {
         gateway.registry.note(&agent.id, session_id, |r| r.accepted_set = Some(set_version));
@@ -219,7 +215,7 @@ async fn welcomed(
         }
     };
     drop(presence);
-    tracing::info!(agent = agent.id, end = %outcome.0, "agent disconnected");
+    info!(agent = agent.id, end = %outcome.0, "agent disconnected");
     outcome
 }
 
@@ -263,6 +259,6 @@ async fn tell(gateway: &Gateway, send: &mut Writer, refusal: Refusal) {
     gateway.count_refusal(&refusal);
     let written = tokio::time::timeout(FAREWELL, send.write(Body::Refusal(refusal)));
     if !matches!(written.await, Ok(Ok(()))) {
-        tracing::debug!("a refusal could not be delivered");
+        debug!("a refusal could not be delivered");
     }
 }

@@ -20,6 +20,7 @@ use crate::metrics::labels::{self, Handshake};
 use crate::shared::Shared;
 use crate::store::StoreError;
 use hyper_util::rt::TokioIo;
+use hyperverge_logging::{debug, error, warn};
 use hyperverge_protocol::wire::Refusal;
 use quinn::crypto::rustls::QuicServerConfig;
 use quinn::udp::UdpSocketState;
@@ -88,7 +89,7 @@ pub fn bind(listen: &str, keys: &Keys) -> Result<(Endpoint, SocketAddr), BindErr
     let socket = UdpSocket::bind(address).map_err(failed)?;
     let state = UdpSocketState::new((&socket).into()).map_err(failed)?;
     if let Err(error) = state.set_recv_buffer_size((&socket).into(), SOCKET_BYTES) {
-        tracing::debug!(%error, "the link keeps the default receive buffer");
+        debug!(%error, "the link keeps the default receive buffer");
     }
     let (config, server) = (reset::endpoint_config(&keys.link()), server_config(keys)?);
     let endpoint =
@@ -177,11 +178,11 @@ impl Gateway {
         sessions.wait().await;
         after_sessions.cancel();
         if let Err(error) = rounds.await {
-            tracing::error!(%error, "the gateway's polling task failed");
+            error!(%error, "the gateway's polling task failed");
         }
         gateway.endpoint.close(VarInt::from_u32(0), b"the control plane is stopping");
         if tokio::time::timeout(SHUTDOWN / 2, gateway.endpoint.wait_idle()).await.is_err() {
-            tracing::debug!("some agents did not confirm that the link closed");
+            debug!("some agents did not confirm that the link closed");
         }
     }
 
@@ -196,7 +197,7 @@ impl Gateway {
             if under_way > RETRY_ABOVE && !incoming.remote_address_validated() {
                 self.count_handshake(Handshake::Retry);
                 if let Err(error) = incoming.retry() {
-                    tracing::debug!(%error, "a retry was not possible");
+                    debug!(%error, "a retry was not possible");
                 }
                 continue;
             }
@@ -237,7 +238,7 @@ impl Gateway {
             tokio::time::sleep(GATEWAY_POLL / 2).await;
             let agents = self.contact.sends_away().then(|| self.registry.agent_ids());
             let Some(agents) = agents.filter(|agents| !agents.is_empty()) else { continue };
-            tracing::warn!(agents = agents.len(), "the database is lost, so agents are sent away");
+            warn!(agents = agents.len(), "the database is lost, so agents are sent away");
             agents.iter().for_each(|agent| self.registry.end(agent, None, Ending::CutOff));
         }
     }
@@ -266,7 +267,7 @@ impl Gateway {
         self.count_handshake(match &ended {
             Ok(Ok(_)) => Handshake::Ok,
             Ok(Err(error)) => {
-                tracing::debug!(%error, "a handshake on the link failed");
+                debug!(%error, "a handshake on the link failed");
                 Handshake::Failed
             }
             Err(_) => Handshake::Slow,

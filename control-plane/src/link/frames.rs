@@ -3,6 +3,7 @@
 use crate::limits::{FAREWELL, FRAME_WRITE};
 use bytes::BytesMut;
 use futures_util::future::BoxFuture;
+use hyperverge_logging::trace;
 use hyperverge_protocol::frame::{self, FrameError};
 use hyperverge_protocol::wire::{AgentFrame, ControlFrame, agent_frame, control_frame};
 use std::io;
@@ -99,6 +100,6 @@ impl Writer {
             }
         };
         let received = tokio::time::timeout(FAREWELL, finishing).await;
-        tracing::trace!(received = received.is_ok(), "farewell");
+        trace!(received = received.is_ok(), "farewell");
     }
 }

@@ -4,6 +4,7 @@ use super::frames::ReadError;
 use crate::store::StoreError;
 use crate::store::agents::AgentState;
 use crate::telemetry;
+use hyperverge_logging::error;
 use hyperverge_protocol::frame::FrameError;
 use hyperverge_protocol::problem::FieldProblem;
 use hyperverge_protocol::wire::{Refusal, RefusalCode};
@@ -38,7 +39,7 @@ pub(super) fn barred(state: AgentState, reason: Option<&str>) -> Refusal {
 
 /// The control plane failed. The log has the error; the agent learns only that it must retry.
 pub(super) fn internal(error: &StoreError) -> Refusal {
-    tracing::error!(error = telemetry::chain(error), "the link cannot query the database");
+    error!(error = telemetry::chain(error), "the link cannot query the database");
     let wait = Duration::from_secs(5);
     Refusal {
         code: RefusalCode::Internal.into(),

@@ -7,6 +7,7 @@ use super::registry::{Ending, Reporter};
 use crate::limits::GATEWAY_POLL;
 use crate::store::{Store, StoreError, agents, confirmations};
 use crate::telemetry;
+use hyperverge_logging::warn;
 use std::collections::BTreeSet;
 use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
@@ -28,7 +29,7 @@ pub(super) async fn run(gateway: &Gateway, stop: CancellationToken) {
             Err(error) => {
                 if !std::mem::replace(&mut is_failing, true) {
                     let error = telemetry::chain(&error);
-                    tracing::warn!(error, "the heartbeats of agents wait for the database");
+                    warn!(error, "the heartbeats of agents wait for the database");
                 }
                 gateway.registry.return_reports(reporters);
             }

@@ -10,6 +10,7 @@ use crate::roles::Role;
 use crate::store::confirmations::{self, OpenOrder};
 use crate::store::{StoreError, agents, assignments, presence, record, traces, trials};
 use crate::{clock, telemetry};
+use hyperverge_logging::{error, info};
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 use tokio_util::sync::CancellationToken;
@@ -29,9 +30,9 @@ pub(super) async fn run(gateway: &Gateway, stop: CancellationToken) {
         match (&outcome, failing) {
             (Err(error), false) => {
                 let error = telemetry::chain(error);
-                tracing::error!(error, "the gateway cannot poll the database");
+                error!(error, "the gateway cannot poll the database");
             }
-            (Ok(()), true) => tracing::info!("the gateway can poll the database again"),
+            (Ok(()), true) => info!("the gateway can poll the database again"),
             _ => {}
         }
         failing = outcome.is_err();

@@ -28,6 +28,7 @@ use ed25519_dalek::VerifyingKey;
 use futures_util::StreamExt;
 use futures_util::future::BoxFuture;
 use futures_util::stream::FuturesOrdered;
+use hyperverge_logging::debug;
 use hyperverge_protocol::ADDRESSES_CAPABILITY;
 use hyperverge_protocol::problem::FieldProblem;
 use hyperverge_protocol::wire::{
@@ -268,7 +269,7 @@ impl<'g> Session<'g> {
             }
         };
         if tokio::time::timeout(FAREWELL, answers).await.is_err() {
-            tracing::debug!("a session ended before all its batches were answered");
+            debug!("a session ended before all its batches were answered");
         }
     }
 }

@@ -9,6 +9,7 @@ use crate::settings::Settings;
 use crate::shared::Shared;
 use crate::store::users::User;
 use hyperverge_control_core::notification::{AttemptResult, Content, Message, Outgoing};
+use hyperverge_logging::warn;
 use hyperverge_trust::Roots;
 use std::sync::Arc;
 
@@ -41,7 +42,7 @@ pub(crate) fn send_account_mail_later(shared: &Arc<Shared>, mail: AccountMail) {
     let (shared, subject) = (shared.clone(), mail.subject);
     tokio::spawn(async move {
         if let Err(why) = send_account_mail(&shared.settings(), shared.roots(), mail).await {
-            tracing::warn!(subject, why, "a mail about an account was not sent");
+            warn!(subject, why, "a mail about an account was not sent");
         }
     });
 }

@@ -18,6 +18,7 @@ use hyperverge_control_core::notification::{
     AfterAttempt, AttemptResult, ChannelKind, Circumstances, Content, Next, Notice, Outgoing,
     compose, in_time_zone,
 };
+use hyperverge_logging::{error, info, warn};
 use serde_json::Value;
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
@@ -193,7 +194,7 @@ async fn keep_lease(shared: &Shared, claimed: &Claimed, lease: Duration) {
             Ok(true) => {}
             Ok(false) => return,
             Err(error) => {
-                tracing::warn!(error = error_chain(&error), "cannot renew a delivery's lease");
+                warn!(error = error_chain(&error), "cannot renew a delivery's lease");
             }
         }
     }
@@ -251,11 +252,11 @@ async fn record(
             after.quiet
         }
         Ok(None) => {
-            tracing::warn!(delivery = %delivery.id, "a delivery's lease was lost before its outcome was recorded");
+            warn!(delivery = %delivery.id, "a delivery's lease was lost before its outcome was recorded");
             None
         }
         Err(_) => {
-            tracing::error!(delivery = %delivery.id, "the outcome of a delivery could not be recorded; it will be sent again under the same id");
+            error!(delivery = %delivery.id, "the outcome of a delivery could not be recorded; it will be sent again under the same id");
             None
         }
     }
@@ -272,13 +273,13 @@ fn tell(shared: &Shared, attempt: &Attempt, label: &str, after: &AfterAttempt, n
             let delay = u64::try_from(delay).unwrap_or(0);
             let seconds = Duration::from_millis(delay).as_secs_f64();
             shared.metrics.notifier_page_delay_seconds.observe(seconds);
-            tracing::info!(delivery = %delivery.id, incident = %delivery.notice.incident_id, trace_id, kind, attempts = delivery.attempts, "delivered");
+            info!(delivery = %delivery.id, incident = %delivery.notice.incident_id, trace_id, kind, attempts = delivery.attempts, "delivered");
         }
         Next::RetryAt(at) => {
-            tracing::warn!(delivery = %delivery.id, incident = %delivery.notice.incident_id, trace_id, kind, attempts = delivery.attempts, label, error, again_in_ms = at.saturating_sub(now), "a delivery failed and will be tried again");
+            warn!(delivery = %delivery.id, incident = %delivery.notice.incident_id, trace_id, kind, attempts = delivery.attempts, label, error, again_in_ms = at.saturating_sub(now), "a delivery failed and will be tried again");
         }
         Next::Dead => {
-            tracing::error!(delivery = %delivery.id, incident = %delivery.notice.incident_id, trace_id, kind, attempts = delivery.attempts, label, error, "a delivery is a dead letter");
+            error!(delivery = %delivery.id, incident = %delivery.notice.incident_id, trace_id, kind, attempts = delivery.attempts, label, error, "a delivery is a dead letter");
         }
     }
 }
@@ -291,7 +292,7 @@ async fn give_back(shared: &Shared, claimed: &Claimed) {
     };
     if let Err(error) = release.await {
         let error = error_chain(&error);
-        tracing::warn!(delivery = %claimed.delivery.id, error, "cannot release a delivery; its lease will expire");
+        warn!(delivery = %claimed.delivery.id, error, "cannot release a delivery; its lease will expire");
     }
 }
 

@@ -17,6 +17,7 @@ use crate::store::deliveries::{self, Claim, Claimed};
 use crate::store::{StoreError, Tx};
 use futures_util::FutureExt;
 use hyperverge_control_core::notification::{AfterAttempt, Next};
+use hyperverge_logging::{error, warn};
 use std::collections::BTreeMap;
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
@@ -105,7 +106,7 @@ impl Notifier {
     pub async fn run(mut self, cancel: CancellationToken) {
         while !cancel.is_cancelled() {
             if let Err(error) = self.look().await {
-                tracing::warn!(error = error_chain(&error), "the outbox cannot be read");
+                warn!(error = error_chain(&error), "the outbox cannot be read");
             }
             self.wait(&cancel).await;
         }
@@ -151,7 +152,7 @@ impl Notifier {
         }
         match Senders::new(&settings.borrow_and_update(), self.shared.roots()) {
             Ok(senders) => self.senders = Arc::new(senders),
-            Err(error) => tracing::error!(%error, "notifications use the old settings"),
+            Err(error) => error!(%error, "notifications use the old settings"),
         }
     }
 
@@ -186,7 +187,7 @@ impl Notifier {
             // A row that cannot be read must not delay the other channels.
             if let Err(error) = self.start(channel).await {
                 let error = error_chain(&error);
-                tracing::warn!(channel = %channel.1, error, "deliveries of a channel cannot be claimed");
+                warn!(channel = %channel.1, error, "deliveries of a channel cannot be claimed");
                 is_stalled = true;
             }
         }
@@ -261,7 +262,7 @@ impl Notifier {
             Some(_) => return Ok(channel),
         };
         let buried = deliveries::bury_channel(tx, key.0, key.1, &why, now).await?;
-        tracing::warn!(channel = %key.1, buried, why, "deliveries of a channel became dead letters");
+        warn!(channel = %key.1, buried, why, "deliveries of a channel became dead letters");
         Ok(None)
     }
 
@@ -281,7 +282,7 @@ impl Notifier {
             };
             // Release the channel's place even if the attempt panics.
             AssertUnwindSafe(run).catch_unwind().await.unwrap_or_else(|_| {
-                tracing::error!(channel = %key.1, "an attempt had an internal error; it is repeated when its lease ends");
+                error!(channel = %key.1, "an attempt had an internal error; it is repeated when its lease ends");
                 Ended { channel: key, quiet: None }
             })
         });
@@ -300,7 +301,7 @@ impl Notifier {
                     self.quiet.insert(ended.channel, clock::monotonic() + quiet);
                 }
             }
-            Err(error) => tracing::error!(%error, "an attempt was ended from outside"),
+            Err(error) => error!(%error, "an attempt was ended from outside"),
         }
     }
 }

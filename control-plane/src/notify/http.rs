@@ -22,6 +22,7 @@ use hyper_util::rt::TokioIo;
 use hyperverge_control_core::notification::{
     AttemptResult, ChannelConfig, HttpAnswer, HttpRequest, Outgoing, redact_answer,
 };
+use hyperverge_logging::debug;
 use hyperverge_protocol::egress::parse_url;
 use std::time::Duration;
 use tokio_util::task::AbortOnDropHandle;
@@ -177,7 +178,7 @@ async fn connect(connector: &Connector, url: &Url) -> Result<Link, String> {
     let (sender, connection) = handshake.map_err(|error| format!("no HTTP: {error}"))?;
     let driver = AbortOnDropHandle::new(tokio::spawn(async move {
         if let Err(error) = connection.await {
-            tracing::debug!(%error, "a receiver's connection ended with an error");
+            debug!(%error, "a receiver's connection ended with an error");
         }
     }));
     Ok(Link { sender, _driver: driver, may_quote, proxy_login: proxy_login.map(Secret::new) })

@@ -7,6 +7,7 @@ use crate::shared::Shared;
 use crate::store::deliveries::{self, Claimed};
 use crate::store::{StoreError, channels};
 use hyperverge_control_core::notification::{AfterAttempt, AttemptResult, Next, after_attempt};
+use hyperverge_logging::warn;
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -87,7 +88,7 @@ impl Outcomes {
 
 fn not_yet(outcomes: &[Outcome], error: &StoreError) -> Option<Recorded> {
     for outcome in outcomes {
-        tracing::warn!(delivery = %outcome.claimed.delivery.id, error = error_chain(error), "the outcome of a delivery is not recorded yet");
+        warn!(delivery = %outcome.claimed.delivery.id, error = error_chain(error), "the outcome of a delivery is not recorded yet");
     }
     None
 }

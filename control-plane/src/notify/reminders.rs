@@ -7,6 +7,7 @@ use crate::clock;
 use crate::shared::Shared;
 use crate::store::{StoreError, channels, deliveries, organisations};
 use hyperverge_control_core::notification::AttemptResult;
+use hyperverge_logging::warn;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio_util::sync::CancellationToken;
@@ -22,7 +23,7 @@ const CALL: Duration = Duration::from_secs(20);
 pub(super) async fn run(shared: Arc<Shared>, stop: CancellationToken) {
     while stop.run_until_cancelled(tokio::time::sleep(PERIOD)).await.is_some() {
         if let Err(error) = remind(&shared).await {
-            tracing::warn!(%error, "cannot refresh alerts in channels where they expire");
+            warn!(%error, "cannot refresh alerts in channels where they expire");
         }
     }
 }
@@ -52,7 +53,7 @@ pub async fn remind(shared: &Shared) -> Result<(), StoreError> {
     let senders = match Senders::new(&shared.settings(), shared.roots()) {
         Ok(senders) => senders,
         Err(error) => {
-            tracing::warn!(%error, "cannot refresh alerts in channels where they expire");
+            warn!(%error, "cannot refresh alerts in channels where they expire");
             return Ok(());
         }
     };
@@ -64,9 +65,9 @@ pub async fn remind(shared: &Shared) -> Result<(), StoreError> {
             match tokio::time::timeout(CALL, post).await {
                 Ok(AttemptResult::Accepted) => {}
                 Ok(result) => {
-                    tracing::warn!(channel = name, ?result, "cannot refresh a channel's alerts");
+                    warn!(channel = name, ?result, "cannot refresh a channel's alerts");
                 }
-                Err(_) => tracing::warn!(channel = name, "refreshing a channel's alerts timed out"),
+                Err(_) => warn!(channel = name, "refreshing a channel's alerts timed out"),
             }
         }
     });

@@ -8,6 +8,7 @@ use crate::limits::FOLLOW_UP;
 use crate::settings::Settings;
 use crate::settings::smtp_url::SmtpUrlRule;
 use hyperverge_control_core::notification::{AttemptResult, Outgoing, Payload};
+use hyperverge_logging::info;
 use hyperverge_protocol::trace_context::{TRACEPARENT, TraceContext};
 use hyperverge_trust::Roots;
 use serde_json::Value;
@@ -109,11 +110,9 @@ impl Senders {
         let sending = http::send(&self.connector, channel, outgoing.id, request, &progress);
         match tokio::time::timeout(FOLLOW_UP, sending).await {
             Ok(AttemptResult::Accepted) => {}
-            result => tracing::info!(
-                channel = outgoing.channel_name,
-                ?result,
-                "cannot update an earlier message"
-            ),
+            result => {
+                info!(channel = outgoing.channel_name, ?result, "cannot update an earlier message")
+            }
         }
     }
 

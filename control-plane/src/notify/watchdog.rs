@@ -11,6 +11,7 @@ use crate::clock;
 use crate::shared::Shared;
 use crate::store::{StoreError, pulse};
 use hyperverge_control_core::watchdog::{Pulse, obstacle};
+use hyperverge_logging::warn;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio_util::sync::CancellationToken;
@@ -30,7 +31,7 @@ pub(super) async fn run(shared: Arc<Shared>, stop: CancellationToken) {
         pause = match beat(&shared).await {
             Ok(()) => PERIOD,
             Err(why) => {
-                tracing::warn!(why, "the watchdog was not called");
+                warn!(why, "the watchdog was not called");
                 AGAIN
             }
         };

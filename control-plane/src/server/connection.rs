@@ -17,6 +17,7 @@ use hyper::body::{Frame, Incoming, SizeHint};
 use hyper_util::rt::{TokioExecutor, TokioIo};
 use hyper_util::server::conn::auto;
 use hyper_util::service::TowerToHyperService;
+use hyperverge_logging::debug;
 use std::io::{self, IoSlice};
 use std::net::SocketAddr;
 use std::pin::{Pin, pin};
@@ -75,7 +76,7 @@ pub(super) async fn serve<S>(
         }
     };
     if let Err(error) = ended {
-        tracing::debug!(error = %error, "connection ended");
+        debug!(error = %error, "connection ended");
     }
 }
 

@@ -20,6 +20,7 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
+use hyperverge_logging::{error, warn};
 use serde_json::json;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -72,14 +73,11 @@ impl Readiness {
             None => last.is_none_or(|(_, writable)| writable),
             Some(Ok(Ok(()))) => true,
             Some(Ok(Err(error))) => {
-                tracing::warn!(
-                    error = telemetry::chain(&error),
-                    "the database does not accept writes"
-                );
+                warn!(error = telemetry::chain(&error), "the database does not accept writes");
                 false
             }
             Some(Err(())) => {
-                tracing::warn!(waited = ?READY_PROBE, "the database does not answer");
+                warn!(waited = ?READY_PROBE, "the database does not answer");
                 false
             }
         };
@@ -132,7 +130,7 @@ pub(super) async fn metrics(State(health): State<Health>) -> Response {
             (kind, text).into_response()
         }
         Err(error) => {
-            tracing::error!(error = telemetry::chain(&error), "metrics cannot be written");
+            error!(error = telemetry::chain(&error), "metrics cannot be written");
             StatusCode::INTERNAL_SERVER_ERROR.into_response()
         }
     }

@@ -7,6 +7,7 @@ use super::connection;
 use super::connection_limit::{Place, Room};
 use crate::limits::{HTTP_CONNECTIONS, HTTP_IDLE};
 use axum::Router;
+use hyperverge_logging::{debug, warn};
 use rustix::process::{Resource, getrlimit};
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -39,7 +40,7 @@ pub async fn serve(
         let (stream, peer) = match accepted {
             Ok(accepted) => accepted,
             Err(error) => {
-                tracing::warn!(%error, "a connection could not be accepted");
+                warn!(%error, "a connection could not be accepted");
                 room.close_longest_waiting();
                 tokio::time::sleep(ACCEPT_PAUSE).await;
                 continue;
@@ -73,18 +74,18 @@ async fn begin(
     stop: CancellationToken,
 ) {
     if let Err(error) = stream.set_nodelay(true) {
-        tracing::debug!(%error, "TCP_NODELAY was not set");
+        debug!(%error, "TCP_NODELAY was not set");
     }
     let Some(tls) = tls else {
         return connection::serve(stream, peer, router, place, stop).await;
     };
     let handshake = tokio::select! {
         () = stop.cancelled() => return,
-        () = place.given_up(HTTP_IDLE) => return tracing::debug!("TLS handshake took too long"),
+        () = place.given_up(HTTP_IDLE) => return debug!("TLS handshake took too long"),
         handshake = tls.accept(stream) => handshake,
     };
     match handshake {
         Ok(stream) => connection::serve(stream, peer, router, place, stop).await,
-        Err(error) => tracing::debug!(%error, "TLS handshake failed"),
+        Err(error) => debug!(%error, "TLS handshake failed"),
     }
 }

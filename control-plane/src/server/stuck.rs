@@ -8,6 +8,7 @@ use crate::clock;
 use crate::limits::{STUCK_AFTER, STUCK_CHECK};
 use crate::store::{Store, StoreError, leases};
 use crate::telemetry;
+use hyperverge_logging::error;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 use tokio_util::sync::CancellationToken;
@@ -52,7 +53,7 @@ impl Stuck {
         let stuck = takes_writes(store).await.is_ok();
         if stuck && !self.0.swap(true, Ordering::Relaxed) {
             let error = telemetry::chain(&error);
-            tracing::error!(error, "the database works, but not for this process; restart it");
+            error!(error, "the database works, but not for this process; restart it");
         }
     }
 }

@@ -9,6 +9,7 @@ use crate::store::results::Origin;
 use crate::store::{Store, StoreError, history, spans};
 use hyperverge_api_types::Word;
 use hyperverge_control_core::results::NewResult;
+use hyperverge_logging::debug;
 use hyperverge_protocol::outcome::Outcome;
 use hyperverge_protocol::trace_context::TraceContext;
 use opentelemetry::trace::SpanKind;
@@ -58,7 +59,7 @@ impl Exporter {
             return;
         }
         let names = names(store, &checks).await.unwrap_or_else(|error| {
-            tracing::debug!(%error, "spans lack the names of monitors and regions");
+            debug!(%error, "spans lack the names of monitors and regions");
             Names::new()
         });
         // A full queue drops the last ones.

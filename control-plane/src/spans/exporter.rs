@@ -3,6 +3,7 @@
 
 use super::check::WaitingChecks;
 use crate::limits::{SPAN_EXPORT, SPAN_FLUSH, SPAN_QUEUE};
+use hyperverge_logging::warn;
 use opentelemetry::trace::{SpanKind, TraceId};
 use opentelemetry::{Context, KeyValue};
 use opentelemetry_http::HttpClient;
@@ -85,7 +86,7 @@ impl Exporter {
     /// Sends the waiting spans. Blocks for at most [`SPAN_FLUSH`].
     pub(crate) fn shut_down(&self) {
         if self.processor.shutdown_with_timeout(SPAN_FLUSH).is_err() {
-            tracing::warn!("the last spans were not exported");
+            warn!("the last spans were not exported");
         }
     }
 }

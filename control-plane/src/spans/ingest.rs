@@ -9,6 +9,7 @@ use crate::store::{StoreError, Tx, spans};
 use hyperverge_control_core::correlation::{Scope, Verdict};
 use hyperverge_control_core::incident::EventKind;
 use hyperverge_control_core::results::NewResult;
+use hyperverge_logging::info;
 use hyperverge_protocol::trace_context::{TraceContext, TraceSeed};
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -111,7 +112,7 @@ impl StoredChecks {
                     continue;
                 }
                 for event in &events {
-                    tracing::info!(
+                    info!(
                         trace_id = context.trace_id_hex(), monitor = %row.monitor_id,
                         incident = %event.key.incident_id, kind = %event.kind,
                         "a check changed an incident"

@@ -6,6 +6,7 @@
 use crate::keys::{KeyFileError, KeyKind, KeyState, Keys, KnownKey, NextKey};
 use crate::settings::Settings;
 use crate::store::{Store, StoreError, key_fingerprints};
+use hyperverge_logging::{info, warn};
 
 /// Why the keys are not accepted.
 #[derive(Debug, thiserror::Error)]
@@ -83,9 +84,9 @@ pub async fn after_rotation(
     let next = NextKey::find(settings)?.filter(|next| known == Some(next.fingerprint()));
     let Some(next) = next else { return Ok(keys) };
     if next.put_in_place(settings)? {
-        tracing::info!("the rotation of the wrapping key is finished");
+        info!("the rotation of the wrapping key is finished");
     } else {
-        tracing::warn!(
+        warn!(
             file = %next.path().display(),
             "keys.wrapping is the key before the last rotation; put the text of this file in its place"
         );

@@ -11,6 +11,7 @@ use bytes::Bytes;
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use hyperverge_control_core::status_page::{Standing, StatusPage};
+use hyperverge_logging::warn;
 use sha2::{Digest, Sha256};
 use std::collections::HashMap;
 use std::io::Write;
@@ -112,7 +113,7 @@ impl PageCache {
             Ok(made) => made,
             Err(error) => match entry.last() {
                 Some((old, _)) => {
-                    tracing::warn!(%error, page = name, "a status page shows older data");
+                    warn!(%error, page = name, "a status page shows older data");
                     old
                 }
                 None => return Err(error),

@@ -7,6 +7,7 @@
 use super::StoreError;
 use crate::clock;
 use crate::limits::{OLDER_GRACE, OLDER_REMINDER, OLDER_WAIT};
+use hyperverge_logging::warn;
 use std::time::{Duration, Instant};
 
 /// The newest migration that encrypts secrets.
@@ -35,10 +36,7 @@ impl Wait {
         let is_due = self.named.is_none_or(|named| named.elapsed() > OLDER_REMINDER);
         if is_due && self.began.elapsed() > OLDER_GRACE {
             self.named = Some(clock::monotonic());
-            tracing::warn!(
-                who,
-                "the upgrade waits for control planes of an older version; stop them"
-            );
+            warn!(who, "the upgrade waits for control planes of an older version; stop them");
         }
         tokio::time::sleep(LOOK_AGAIN).await;
         Ok(())

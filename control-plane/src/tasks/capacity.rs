@@ -7,6 +7,7 @@ use crate::store::{StoreError, leases, organisations, size};
 use hyperverge_control_core::capacity::{Measured, NOTIFIED_DAYS};
 use hyperverge_control_core::incident::{fills_up, has_room};
 use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_logging::warn;
 use serde_json::json;
 use std::sync::Arc;
 use std::time::Duration;
@@ -68,7 +69,7 @@ async fn notify(
     incidents::record(&mut tx, organisation, &subject, known.as_ref(), &change, &evidence, now)
         .await?;
     tx.commit().await?;
-    tracing::warn!(summary = change.summary, "the database's disk");
+    warn!(summary = change.summary, "the database's disk");
     shared.wake.correlator.notify_one();
     Ok(())
 }

@@ -14,6 +14,7 @@ use crate::store::leases::{self, Lease};
 use crate::store::{StoreError, Tx, history, monitors, results, uptime};
 use hyperverge_control_core::correlation::Thresholds;
 use hyperverge_control_core::uptime::{VerdictChange, rebuild};
+use hyperverge_logging::info;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use tokio::sync::Notify;
@@ -116,7 +117,7 @@ async fn convert(
         if progress.monitor.take().is_some() {
             let results = std::mem::take(&mut progress.converted);
             shared.metrics.conversion_monitors_left.set(0);
-            tracing::info!(results, "all results of the older version are converted");
+            info!(results, "all results of the older version are converted");
         }
         return Ok(false);
     };
@@ -150,11 +151,7 @@ async fn convert(
         progress.monitor = Some(monitor_id);
         shared.metrics.conversion_monitors_left.set(monitors);
         let results = std::mem::take(&mut progress.converted);
-        tracing::info!(
-            results,
-            monitors_left = monitors,
-            "converting results of the older version"
-        );
+        info!(results, monitors_left = monitors, "converting results of the older version");
     }
     Ok(true)
 }

@@ -11,6 +11,7 @@ use crate::shared::Shared;
 use crate::startup::known_keys::KeyMismatch;
 use crate::store::key_holders::{self, KeyHolder};
 use crate::store::{StoreError, key_fingerprints};
+use hyperverge_logging::{debug, info};
 use std::sync::Arc;
 use std::time::Instant;
 use tokio::sync::{Mutex, Notify};
@@ -32,7 +33,7 @@ pub async fn run(shared: Arc<Shared>, with_assignment: bool, stop: CancellationT
         tx.commit().await
     };
     if !matches!(tokio::time::timeout(KEYS_POLL, leave).await, Ok(Ok(()))) {
-        tracing::debug!("a key rotation may wait a minute for this process");
+        debug!("a key rotation may wait a minute for this process");
     }
 }
 
@@ -49,7 +50,7 @@ async fn round(
     let arranged = shared.keys.arrange(files.and_then(Result::ok).as_ref(), &known);
     let after = holder(shared);
     if after != before {
-        tracing::info!("the keys of the installation have changed");
+        info!("the keys of the installation have changed");
         shared.wake.planner.notify_one();
     }
     store(shared, after, &known, stored).await?;

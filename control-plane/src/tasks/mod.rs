@@ -35,6 +35,7 @@ pub mod upkeep;
 
 use crate::clock;
 use crate::shared::Shared;
+use hyperverge_logging::error;
 use std::time::Duration;
 use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
@@ -64,7 +65,7 @@ async fn reconcile<F, E>(
                 .set(clock::wall_ms() as f64 / 1_000.0),
             Err(error) => {
                 let cause = error.source().map(ToString::to_string);
-                tracing::error!(task = name, %error, cause, "task failed; the next round tries again");
+                error!(task = name, %error, cause, "task failed; the next round tries again");
             }
         }
         tokio::select! {

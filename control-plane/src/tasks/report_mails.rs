@@ -10,6 +10,7 @@ use crate::store::definitions::Spec;
 use crate::store::report_mails::{self, QueuedMail};
 use hyperverge_control_core::notification::AttemptResult;
 use hyperverge_control_core::report::{ScheduleSpec, retry_at};
+use hyperverge_logging::warn;
 use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
@@ -57,7 +58,7 @@ pub async fn round(shared: &Shared) -> Result<(), StoreError> {
             Err(_) => retry("the mail server did not answer in time".to_owned()),
         };
         if let Err((why, _)) = &sent {
-            tracing::warn!(schedule = %mail.schedule_id, why, "a report was not mailed");
+            warn!(schedule = %mail.schedule_id, why, "a report was not mailed");
         }
         report_mails::finish(&mut tx, &mail, sent).await?;
         tx.commit().await?;

@@ -10,6 +10,7 @@ use crate::store::{Record, StoreError, leases, organisations};
 use hyperverge_control_core::incident::secret::{StaleSecret, plan};
 use hyperverge_control_core::secrets::source::{Manager, SecretSource};
 use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_logging::warn;
 use serde_json::json;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -82,7 +83,7 @@ async fn store(
     let now = tx.now().await?;
     let is_new = value.is_ok_and(|value| row.set_value(&shared.keys, organisation, value, now));
     if let (Err(why), None) = (value, row.failing_since) {
-        tracing::warn!(secret = row.name, why, "the secret cannot be refreshed; its value stays");
+        warn!(secret = row.name, why, "the secret cannot be refreshed; its value stays");
     }
     row.failure = value.err().cloned();
     row.failing_since = row.failure.as_ref().and(row.failing_since.or(Some(now)));

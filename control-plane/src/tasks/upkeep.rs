@@ -8,6 +8,7 @@ use super::reconcile;
 use crate::clock;
 use crate::shared::Shared;
 use crate::store::{Overwritten, Store, StoreError};
+use hyperverge_logging::info;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use tokio::sync::Notify;
@@ -30,7 +31,7 @@ pub async fn begin(store: &Store) {
             Err(_) => break,
         }
     }
-    tracing::info!("removing what deleted rows left in the database file, in the background");
+    info!("removing what deleted rows left in the database file, in the background");
 }
 
 /// Runs until stopped.
@@ -49,11 +50,7 @@ async fn round(store: &Store, more: &Notify, total: &Mutex<Overwritten>) -> Resu
         more.notify_one();
     } else if total.pages_read > 0 {
         let Overwritten { pages_read, pages_overwritten, .. } = std::mem::take(&mut *total);
-        tracing::info!(
-            pages_read,
-            pages_overwritten,
-            "removed what deleted rows left in the database file"
-        );
+        info!(pages_read, pages_overwritten, "removed what deleted rows left in the database file");
     }
     Ok(())
 }

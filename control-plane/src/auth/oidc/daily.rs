@@ -12,6 +12,7 @@ use crate::store::identities::{self, Identity, sealed_refresh_place};
 use crate::store::users::{self, User};
 use crate::store::{StoreError, Tx, organisations};
 use hyperverge_control_core::people::{Decision, Membership};
+use hyperverge_logging::warn;
 use openidconnect::OAuth2TokenResponse;
 use std::sync::Arc;
 use tokio_util::sync::CancellationToken;
@@ -41,11 +42,11 @@ pub async fn round(shared: &Arc<Shared>, stop: &CancellationToken) -> Result<(),
 async fn check(provider: &Provider, mut identity: Identity) -> Result<(), StoreError> {
     let (shared, person) = (&provider.shared, identity.user_id);
     let failed = |error: String| {
-        tracing::warn!(%person, error, "the sign-in provider did not confirm a person; their access stays");
+        warn!(%person, error, "the sign-in provider did not confirm a person; their access stays");
         Ok(())
     };
     let Some(token) = refresh_token(provider, &identity) else {
-        tracing::warn!(%person, "a refresh token is not usable; the person is not checked until they sign in");
+        warn!(%person, "a refresh token is not usable; the person is not checked until they sign in");
         let Some((mut tx, _, mut identity)) = lock(shared, &identity).await? else { return Ok(()) };
         identity.forget_refresh_token();
         identities::put(&mut tx, &identity).await?;

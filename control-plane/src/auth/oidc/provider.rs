@@ -7,6 +7,7 @@ use crate::notify::{FetchError, fetch};
 use crate::settings::OidcSettings;
 use crate::shared::Shared;
 use crate::telemetry::chain;
+use hyperverge_logging::warn;
 use openidconnect::core::{CoreAuthenticationFlow, CoreClient, CoreProviderMetadata};
 use openidconnect::{
     AuthorizationCode, ClientId, ClientSecret, CsrfToken, EndpointMaybeSet, EndpointNotSet,
@@ -64,11 +65,7 @@ impl Provider {
         let settings = all.oidc.clone();
         let failed = |error: &dyn std::error::Error| {
             let error = chain(error);
-            tracing::warn!(
-                issuer = settings.issuer,
-                error,
-                "discovery of the sign-in provider failed"
-            );
+            warn!(issuer = settings.issuer, error, "discovery of the sign-in provider failed");
             format!("the sign-in provider: {error}")
         };
         let issuer = IssuerUrl::new(settings.issuer.clone()).map_err(|error| failed(&error))?;
@@ -131,7 +128,7 @@ impl Provider {
         let refresh_token = refresh_token.filter(|token| super::statement::lasts(token));
         if refresh_token.is_none() && self.settings.scopes.iter().any(|one| one == "offline_access")
         {
-            tracing::warn!(
+            warn!(
                 "the sign-in provider gave no lasting refresh token, so it cannot be asked daily; \
                  it may need `[oidc] parameters = [\"prompt=consent\"]`"
             );

@@ -9,6 +9,7 @@ use crate::telemetry::chain;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use hyperverge_control_core::people::{Claims, Groups, Proof};
+use hyperverge_logging::warn;
 use openidconnect::core::{CoreIdToken, CoreTokenResponse};
 use openidconnect::{
     Nonce, NonceVerifier, OAuth2TokenResponse, RefreshToken, RequestTokenError, TokenResponse,
@@ -70,7 +71,7 @@ impl Provider {
             match self.user_info(url.as_str(), answer.access_token().secret(), subject).await {
                 Ok(info) => sources.push(info),
                 Err(error) => {
-                    tracing::warn!(error, "UserInfo of the sign-in provider failed");
+                    warn!(error, "UserInfo of the sign-in provider failed");
                     is_complete = false;
                 }
             }

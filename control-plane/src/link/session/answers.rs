@@ -4,6 +4,7 @@ use super::Session;
 use crate::store::{StoreError, traces, trials};
 use crate::telemetry;
 use hyperverge_control_core::trace::Path;
+use hyperverge_logging::warn;
 use hyperverge_protocol::wire::{TraceAnswer, TrialAnswer};
 use uuid::Uuid;
 
@@ -41,6 +42,6 @@ impl Session<'_> {
 
 fn log_loss(order: Uuid, kept: Result<(), StoreError>) {
     if let Err(error) = kept {
-        tracing::warn!(%order, error = telemetry::chain(&error), "the answer of an agent is lost");
+        warn!(%order, error = telemetry::chain(&error), "the answer of an agent is lost");
     }
 }

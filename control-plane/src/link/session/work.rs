@@ -5,6 +5,7 @@ use crate::clock;
 use crate::link::frames::WriteError;
 use crate::store::assignments::{self, StoredSet};
 use crate::store::confirmations::OrderKind;
+use hyperverge_logging::debug;
 use hyperverge_protocol::frame::FrameError;
 use hyperverge_protocol::wire::{Envelope, SetManifest, SetPart, control_frame::Body};
 use prost::Message;
@@ -27,7 +28,7 @@ impl Session<'_> {
         }
         self.sets.handle_sent(version, bytes, clock::monotonic());
         self.gateway.shared.metrics.link_sets_sent_total.inc();
-        tracing::debug!(version, bytes, "set sent");
+        debug!(version, bytes, "set sent");
         Ok(())
     }
 

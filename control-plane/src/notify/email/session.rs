@@ -9,6 +9,7 @@ use crate::notify::connect::{ConnectError, Connector, Stream, is_untrusted};
 use crate::notify::sender::Progress;
 use crate::settings::smtp_url::{SmtpServer, Tls};
 use hyperverge_control_core::notification::AttemptResult;
+use hyperverge_logging::debug;
 use hyperverge_trust::Roots;
 use lettre::Message;
 use lettre::transport::smtp::authentication::{Credentials, Mechanism};
@@ -84,7 +85,7 @@ pub(super) async fn send(
     match answer {
         Ok(_) => {
             if tokio::time::timeout(QUIT_WAIT, connection.command(Quit)).await.is_err() {
-                tracing::debug!("the mail server did not answer QUIT");
+                debug!("the mail server did not answer QUIT");
             }
             AttemptResult::Accepted
         }

@@ -14,6 +14,7 @@ use crate::shared::Shared;
 use crate::store::StoreError;
 use crate::store::status_subscribers::{self, Queue};
 use hyperverge_control_core::status_page::{PageKey, Places, SubscriberKind};
+use hyperverge_logging::warn;
 use std::sync::Arc;
 use tokio::sync::Notify;
 use tokio::task::{AbortHandle, JoinSet};
@@ -54,7 +55,7 @@ impl Dispatcher<'_> {
             self.running.retain(|(attempt, _)| !attempt.is_finished());
             if let Err(error) = self.start_due().await {
                 let error = error_chain(&error);
-                tracing::warn!(error, "subscribers of status pages are not notified yet");
+                warn!(error, "subscribers of status pages are not notified yet");
             }
             tokio::select! {
                 Some(_) = self.attempts.join_next() => {}

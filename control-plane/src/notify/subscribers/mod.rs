@@ -23,6 +23,7 @@ use crate::store::status_subscribers::{self, Letter};
 use crate::store::{StoreError, Tx};
 use hyperverge_control_core::notification::{AttemptResult, Next, after_attempt};
 use hyperverge_control_core::status_page::{StatusPage, SubscriberKind};
+use hyperverge_logging::warn;
 use message::ToSubscriber;
 use std::sync::Arc;
 
@@ -61,7 +62,7 @@ async fn attempt(
     let result = tokio::time::timeout(STATUS_LETTER, message.send(&senders)).await;
     let late = |_| AttemptResult::Unknown { why: "no answer in time".to_owned() };
     if let Err(error) = record(&shared, &letter, result.unwrap_or_else(late)).await {
-        tracing::warn!(error = error_chain(&error), "a subscriber may be notified twice");
+        warn!(error = error_chain(&error), "a subscriber may be notified twice");
     }
 }
 
@@ -91,7 +92,7 @@ async fn record(shared: &Shared, letter: &Letter, result: AttemptResult) -> Resu
         Next::Delivered => status_subscribers::settle(&mut tx, letter, None).await?,
         Next::RetryAt(at) => status_subscribers::settle(&mut tx, letter, Some(at)).await?,
         Next::Dead => {
-            tracing::warn!(subscriber = %subscriber.id, reason, "a subscriber of a status page is not notified");
+            warn!(subscriber = %subscriber.id, reason, "a subscriber of a status page is not notified");
             status_subscribers::settle(&mut tx, letter, None).await?;
         }
     }

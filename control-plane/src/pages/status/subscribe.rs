@@ -18,6 +18,7 @@ use axum::response::Response;
 use axum::{Router, routing::get};
 use http::StatusCode;
 use hyperverge_control_core::status_page::SubscriberKind;
+use hyperverge_logging::warn;
 use maud::{Markup, html};
 use serde::Deserialize;
 use uuid::Uuid;
@@ -106,7 +107,7 @@ async fn subscribe(
     let life = i64::try_from(STATUS_CONFIRM.as_millis()).unwrap_or(i64::MAX);
     let asked = PendingSubscription { page: stored.id, address, until: clock::wall_ms() + life };
     if let Err(why) = ask(&api.shared, &stored.page, kind, &asked).await {
-        tracing::warn!(page = name, why, "a visitor's address was not reached");
+        warn!(page = name, why, "a visitor's address was not reached");
         let why = "We could not reach this address. Try again later.";
         return Ok(refused(StatusCode::BAD_GATEWAY, why));
     }

@@ -3,6 +3,7 @@
 use crate::params;
 use crate::store::{StoreError, Tx, regions, specs};
 use hyperverge_control_core::history::Revision;
+use hyperverge_logging::warn;
 use std::collections::BTreeMap;
 use uuid::Uuid;
 
@@ -44,7 +45,7 @@ pub async fn revisions_of(
                 deleted: row.get("deleted")?,
             }),
             Err(error) => {
-                tracing::warn!(monitor = %monitor_id, revision = number, %error, "left out");
+                warn!(monitor = %monitor_id, revision = number, %error, "left out");
             }
         }
     }

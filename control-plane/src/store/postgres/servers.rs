@@ -11,6 +11,7 @@ use crate::limits::{
 };
 use crate::store::StoreError;
 use crate::telemetry;
+use hyperverge_logging::{debug, warn};
 use sqlx::postgres::{PgConnectOptions, PgPool, PgPoolOptions};
 use sqlx::{ConnectOptions, Connection, PgConnection};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -138,7 +139,7 @@ impl Servers {
         let number = current.number + 1;
         let next = Current { pool: pool(server), number, server: server.clone() };
         let old = std::mem::replace(&mut *current, next.clone());
-        tracing::warn!(server = name(server), "reconnecting to the database");
+        warn!(server = name(server), "reconnecting to the database");
         // Open transactions finish on the old connections.
         tokio::spawn(end(old.pool));
         next
@@ -149,7 +150,7 @@ impl Servers {
 /// connection.
 async fn end(pool: PgPool) {
     if tokio::time::timeout(POSTGRES_STATEMENT, pool.close()).await.is_err() {
-        tracing::debug!("connections to the database were abandoned");
+        debug!("connections to the database were abandoned");
     }
 }
 

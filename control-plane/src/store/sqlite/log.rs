@@ -6,6 +6,7 @@
 //! A copy holds the writer's turn. Beside a writer it would never reach the end of the log, so the log would grow.
 
 use crate::limits::{SQLITE_LOG_COMMITS, SQLITE_PAUSE};
+use hyperverge_logging::debug;
 use sqlx::SqlitePool;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -34,7 +35,7 @@ impl Log {
         tokio::spawn(async move {
             tokio::time::sleep(SQLITE_PAUSE).await;
             if let Err(error) = self.copy_if_idle(commits).await {
-                tracing::debug!(%error, "SQLite's log is not copied; its commits are safe in it");
+                debug!(%error, "SQLite's log is not copied; its commits are safe in it");
             }
         });
     }

@@ -9,6 +9,7 @@ use hyperverge_control_core::assignment::seat_names;
 use hyperverge_control_core::correlation::{Ability, Seat, SeatAssignment, StateRow, without_vote};
 use hyperverge_control_core::evaluation::WatchedMonitor;
 use hyperverge_control_core::heartbeat::{Reported, seat, standing};
+use hyperverge_logging::error;
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -167,7 +168,7 @@ async fn revised_specs(
         }
         match crate::store::specs::read(row) {
             Ok(spec) => specs.push((id, row.get("revision")?, spec)),
-            Err(error) => tracing::error!(monitor = %id, %error, "specification cannot be read"),
+            Err(error) => error!(monitor = %id, %error, "specification cannot be read"),
         }
     }
     Ok((specs, revised))

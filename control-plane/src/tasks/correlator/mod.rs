@@ -37,6 +37,7 @@ use fleet::LazyFleet;
 use hyperverge_control_core::correlation::DISTRUSTED;
 use hyperverge_control_core::paging::{self, PagingChanges, decide};
 use hyperverge_control_core::vantage::{TrustChanges, UNRELATED};
+use hyperverge_logging::warn;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
@@ -266,7 +267,7 @@ fn tell(
     turned.count(metrics);
     for fault in &compared.plan.open {
         metrics.vantage_faults_total.with_label_values(&[fault.subject.as_str()]).inc();
-        tracing::warn!(
+        warn!(
             subject = %fault.subject, id = fault.id, arithmetic = fault.arithmetic(),
             "an agent or a region is distrusted"
         );

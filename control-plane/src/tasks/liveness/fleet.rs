@@ -15,6 +15,7 @@ use hyperverge_control_core::incident::{
 };
 use hyperverge_control_core::liveness::{Agent, Input, Plan, Settings, SilentRegion, plan};
 use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_logging::{info, warn};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use uuid::Uuid;
@@ -46,12 +47,12 @@ pub(super) async fn round(
     let opened = write(&mut tx, &decided, &plan, wait).await?;
     tx.commit().await?;
     for region in opened {
-        tracing::warn!(region = %region.region_id, agents = region.agents, "a region is offline");
+        warn!(region = %region.region_id, agents = region.agents, "a region is offline");
         EvaluationSummary { opened: vec![Scope::Regional], ..EvaluationSummary::default() }
             .count(&shared.metrics);
     }
     if !plan.lost.is_empty() || !plan.found.is_empty() {
-        tracing::info!(lost = ?plan.lost, found = ?plan.found, "agents changed");
+        info!(lost = ?plan.lost, found = ?plan.found, "agents changed");
         shared.wake.planner.notify_one();
     }
     Ok(())

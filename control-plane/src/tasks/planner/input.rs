@@ -5,6 +5,7 @@ use crate::store::assignments::{self, Assignment, Fleet, PlannedMonitor};
 use crate::store::{StoreError, Tx};
 use crate::telemetry;
 use hyperverge_control_core::assignment::{Agent, Current, Ended, Input, Monitor};
+use hyperverge_logging::error;
 use hyperverge_protocol::monitor::MonitorSpec;
 use uuid::Uuid;
 
@@ -41,7 +42,7 @@ pub(super) fn agents(fleet: &Fleet, now: i64) -> Vec<Agent> {
 fn monitor(keys: &Keys, organisation_id: Uuid, row: &PlannedMonitor) -> Option<Monitor> {
     let spec = row.whole_spec(keys, organisation_id).inspect_err(|error| {
         let error = telemetry::chain(error);
-        tracing::error!(monitor = %row.id, error, "the stored secrets cannot be read");
+        error!(monitor = %row.id, error, "the stored secrets cannot be read");
     });
     match MonitorSpec::from_json(spec.ok()?.as_bytes()) {
         Ok(spec) => {
@@ -51,7 +52,7 @@ fn monitor(keys: &Keys, organisation_id: Uuid, row: &PlannedMonitor) -> Option<M
             Some(monitor)
         }
         Err(problems) => {
-            tracing::error!(monitor = %row.id, ?problems, "stored specification cannot be read");
+            error!(monitor = %row.id, ?problems, "stored specification cannot be read");
             None
         }
     }

@@ -8,6 +8,7 @@ use crate::store::assignments::{self, Fleet, Unplanned};
 use crate::store::leases::{self, Lease};
 use crate::store::{StoreError, Tx, states};
 use hyperverge_control_core::assignment::{Input, Plan, monitors_without_votes, plan};
+use hyperverge_logging::info;
 use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
@@ -120,7 +121,7 @@ impl Site<'_> {
         let assigned = plan.assigns.len() as u64;
         shared.metrics.scheduler_jobs_scheduled_total.inc_by(assigned);
         if !plan.is_empty() || *turned != EvaluationSummary::default() {
-            tracing::info!(
+            info!(
                 organisation = %organisation_id, ended = plan.ends.len(), assigned, sets = signed,
                 verdicts = turned.verdicts, "assignments changed"
             );

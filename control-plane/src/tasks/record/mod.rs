@@ -19,6 +19,7 @@ use crate::store::leases;
 use crate::store::record::{self, Claimed};
 use crate::telemetry;
 use compute::Step;
+use hyperverge_logging::error;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio_util::sync::CancellationToken;
@@ -91,7 +92,7 @@ async fn compute_some(
             Err(StoreError::Column { .. }) if at_once > 1 => at_once = 1,
             Err(error @ StoreError::Column { .. }) => {
                 let error = telemetry::chain(&error);
-                tracing::error!(monitor = %first.monitor_id, error, "history cannot be computed");
+                error!(monitor = %first.monitor_id, error, "history cannot be computed");
                 steps.push((*first, Step::Waits));
             }
             some => steps.extend(some?),

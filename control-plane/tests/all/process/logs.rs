@@ -1,4 +1,4 @@
-//! Standard error that fails or hangs neither ends nor blocks the program.
+//! Logs keep their targets. Standard error that fails or hangs neither ends nor blocks the program.
 
 use crate::process::program::{Place, Program};
 use std::fs::File;
@@ -17,6 +17,17 @@ fn make_it_log(program: &Program) {
         stream.write_all(request).unwrap();
         assert!(stream.read(&mut answer).unwrap() > 0);
     }
+}
+
+#[test]
+fn released_directive_selects_lines_with_released_target() {
+    let place = Place::new();
+    let level = "log.level=warn,hyperverge_control_plane=info,hyperverge_control_plane::api=debug";
+    let mut program = place.serve(&["--set", level]);
+    assert_eq!(program.get("/api/v1/monitors").0, 401);
+    assert_eq!(program.wait_for("answered")["target"], "hyperverge_control_plane::api::exchange");
+    program.signal("-TERM");
+    assert_eq!(program.wait_for("stopped")["target"], "hyperverge_control_plane::app");
 }
 
 #[test]

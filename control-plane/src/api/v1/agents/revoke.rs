@@ -7,6 +7,7 @@ use crate::store::audit;
 use axum::Json;
 use axum::extract::{Path, State};
 use hyperverge_api_types as types;
+use hyperverge_logging::info;
 
 /// Blocks the key of an agent for ever. Its connections end within 5 seconds, and other agents of
 /// its region take over. To use the machine again, enrol it with a new key and a new token.
@@ -31,6 +32,6 @@ pub(super) async fn revoke(
     tx.commit().await?;
     api.shared.wake.gateway.notify_one();
     api.shared.wake.planner.notify_one();
-    tracing::info!(agent = id, by = %caller.user, "an agent was revoked");
+    info!(agent = id, by = %caller.user, "an agent was revoked");
     Ok(Json(agent))
 }

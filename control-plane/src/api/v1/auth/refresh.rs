@@ -10,6 +10,7 @@ use axum::extract::State;
 use axum::response::Response;
 use http::HeaderMap;
 use hyperverge_api_types as types;
+use hyperverge_logging::warn;
 
 /// Two tabs of a browser share one cookie, so both may use it within this time, in milliseconds.
 const SAME_MOMENT_MS: i64 = 30_000;
@@ -44,7 +45,7 @@ pub(super) async fn refresh(
         Use::Again(session) => {
             login_sessions::end_family(&mut tx, session.organisation, session.family, now).await?;
             tx.commit().await?;
-            tracing::warn!(user = %session.user, family = %session.family,
+            warn!(user = %session.user, family = %session.family,
                 "a refresh token was used twice, so its session was ended");
             return Err(ended());
         }

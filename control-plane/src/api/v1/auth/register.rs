@@ -12,6 +12,7 @@ use axum::extract::State;
 use http::StatusCode;
 use hyperverge_api_types as types;
 use hyperverge_control_core::people::{Role, email};
+use hyperverge_logging::info;
 use serde::Serialize;
 use uuid::Uuid;
 
@@ -42,7 +43,7 @@ pub(super) async fn register(
     let password_hash = api.passwords.hash(credentials.password).await?;
     let owner = become_owner(&api, &origin.account, &password_hash).await?;
     api.throttle.succeeded(&origin);
-    tracing::info!(user = %owner.id, "the first owner registered");
+    info!(user = %owner.id, "the first owner registered");
     let registered = Registered {
         id: owner.id,
         email: origin.account,

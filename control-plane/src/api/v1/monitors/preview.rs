@@ -5,6 +5,7 @@ use crate::store::trials::previews;
 use crate::telemetry;
 use hyperverge_api_types as types;
 use hyperverge_control_core::secrets::redact_answer;
+use hyperverge_logging::warn;
 use hyperverge_protocol::limits::PREVIEW_BYTES;
 use hyperverge_protocol::outcome::{AnswerHeader, Outcome};
 use hyperverge_protocol::probes::flow::STEPS;
@@ -83,7 +84,7 @@ impl Drop for PreviewReader {
             };
             if let Err(error) = deleted.await {
                 let error = telemetry::chain(&error);
-                tracing::warn!(trial = %id, error, "a preview stays until its trial is deleted");
+                warn!(trial = %id, error, "a preview stays until its trial is deleted");
             }
         });
     }

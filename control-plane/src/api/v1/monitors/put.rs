@@ -22,6 +22,7 @@ use hyperverge_api_types as types;
 use hyperverge_control_core::audit::changes;
 use hyperverge_control_core::incident::Ending;
 use hyperverge_control_core::people::Caller;
+use hyperverge_logging::error;
 use hyperverge_protocol::json::Draft;
 use hyperverge_protocol::monitor::MonitorSpec;
 use uuid::Uuid;
@@ -88,7 +89,7 @@ pub(super) async fn revise(
     let (id, organisation, keys) = (monitor.id, caller.organisation, &api.shared.keys);
     let present = monitor.whole_spec(keys, organisation).inspect_err(|error| {
         let error = telemetry::chain(error);
-        tracing::error!(monitor = %id, error, "the stored secrets cannot be decrypted; enter them again");
+        error!(monitor = %id, error, "the stored secrets cannot be decrypted; enter them again");
     });
     let present = present.ok();
     let draft = judge(change(&monitor.spec)?, present.as_ref());

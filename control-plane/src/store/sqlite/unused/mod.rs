@@ -17,6 +17,7 @@ use crate::clock;
 use crate::limits::{UNUSED_LOOK, UNUSED_TRUNCATE, UNUSED_TURN};
 use crate::params;
 use crate::store::{StoreError, Tx};
+use hyperverge_logging::debug;
 use sqlx::ConnectOptions;
 use sqlx::sqlite::SqlitePoolOptions;
 use std::time::{Duration, Instant};
@@ -136,7 +137,7 @@ impl Database {
         };
         tx.commit().await?;
         let waited = limit.0.elapsed();
-        tracing::debug!(?waited, overwritten, "overwrote unused bytes");
+        debug!(?waited, overwritten, "overwrote unused bytes");
         sqlx::query("PRAGMA wal_checkpoint(PASSIVE)").execute(&self.writer).await?;
         tokio::time::sleep(waited).await;
         Ok(overwritten)

@@ -14,6 +14,7 @@ use axum::response::{IntoResponse, Redirect, Response};
 use http::HeaderMap;
 use hyperverge_control_core::client_address::Network;
 use hyperverge_control_core::people::Refusal;
+use hyperverge_logging::warn;
 use serde::Deserialize;
 use uuid::Uuid;
 
@@ -51,7 +52,7 @@ pub(in crate::api::v1) async fn callback(
     match finish(&api, network, &headers, journey, returned).await? {
         Ok(session) => Ok((session, Redirect::to(page)).into_response()),
         Err(why) => {
-            tracing::warn!(why, "a sign-in through the provider failed");
+            warn!(why, "a sign-in through the provider failed");
             let why = url::form_urlencoded::byte_serialize(why.as_bytes()).collect::<String>();
             Ok(Redirect::to(&format!("{page}?refused={why}")).into_response())
         }

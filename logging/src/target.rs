@@ -1,0 +1,144 @@
+//! The target of a log line.
+//!
+//! Operators filter by target, as in `hyperverge_control_plane::api=debug`. So a target stays the
+//! same when its code moves to another crate. The macros here replace those of `tracing`, and look
+//! up the target at compile time.
+
+/// The start of a module's path, and the start of its target. The first match counts.
+const TARGETS: [(&str, &str); 7] = [
+    ("hyperverge_control_api::pages", "hyperverge_control_plane::pages"),
+    ("hyperverge_control_api", "hyperverge_control_plane::api"),
+    ("hyperverge_control_base", "hyperverge_control_plane"),
+    ("hyperverge_control_gateway", "hyperverge_control_plane"),
+    ("hyperverge_control_scheduler", "hyperverge_control_plane::tasks"),
+    ("hyperverge_control_services", "hyperverge_control_plane"),
+    ("hyperverge_control_store", "hyperverge_control_plane::store"),
+];
+
+/// A longer target does not compile.
+const TARGET_BYTES: usize = 96;
+
+/// The target of one module.
+#[derive(Debug)]
+pub struct Target {
+    bytes: [u8; TARGET_BYTES],
+    length: usize,
+}
+
+impl Target {
+    /// Finds the target of a `module_path!()`. A module that the table lacks is its own target.
+    pub const fn of(module: &str) -> Self {
+        let empty = Self { bytes: [0; TARGET_BYTES], length: 0 };
+        let mut row = 0;
+        while row < TARGETS.len() {
+            let (path, target) = TARGETS[row];
+            if let Some(rest) = strip_prefix(module.as_bytes(), path.as_bytes()) {
+                return empty.append(target.as_bytes()).append(rest);
+            }
+            row += 1;
+        }
+        empty.append(module.as_bytes())
+    }
+
+    pub const fn as_str(&self) -> &str {
+        match str::from_utf8(self.bytes.split_at(self.length).0) {
+            Ok(text) => text,
+            Err(_) => panic!("a target is joined from whole texts"),
+        }
+    }
+
+    const fn append(mut self, text: &[u8]) -> Self {
+        let free = self.bytes.split_at_mut(self.length).1;
+        free.split_at_mut(text.len()).0.copy_from_slice(text);
+        self.length += text.len();
+        self
+    }
+}
+
+/// The one of the standard library cannot run at compile time.
+const fn strip_prefix<'a>(text: &'a [u8], prefix: &[u8]) -> Option<&'a [u8]> {
+    match (text, prefix) {
+        (_, []) => Some(text),
+        ([first, text @ ..], [wanted, prefix @ ..]) if *first == *wanted => {
+            strip_prefix(text, prefix)
+        }
+        _ => None,
+    }
+}
+
+/// The target of the calling module.
+#[macro_export]
+macro_rules! target {
+    () => {{
+        const TARGET: &$crate::Target = &$crate::Target::of(module_path!());
+        TARGET.as_str()
+    }};
+}
+
+#[doc(hidden)]
+#[macro_export]
+macro_rules! event {
+    ($level:ident, target: $target:expr, $($fields:tt)+) => {
+        $crate::tracing::event!(target: $target, $crate::tracing::Level::$level, $($fields)+)
+    };
+    ($level:ident, $($fields:tt)+) => {
+        $crate::event!($level, target: $crate::target!(), $($fields)+)
+    };
+}
+
+/// Logs that somebody must act.
+#[macro_export]
+macro_rules! error {
+    ($($fields:tt)+) => { $crate::event!(ERROR, $($fields)+) };
+}
+
+/// Logs that somebody may have to act.
+#[macro_export]
+macro_rules! warn {
+    ($($fields:tt)+) => { $crate::event!(WARN, $($fields)+) };
+}
+
+/// Logs a change that an operator may want to find later.
+#[macro_export]
+macro_rules! info {
+    ($($fields:tt)+) => { $crate::event!(INFO, $($fields)+) };
+}
+
+/// Logs a request, or an event of a session.
+#[macro_export]
+macro_rules! debug {
+    ($($fields:tt)+) => { $crate::event!(DEBUG, $($fields)+) };
+}
+
+/// Logs a detail that only a developer needs.
+#[macro_export]
+macro_rules! trace {
+    ($($fields:tt)+) => { $crate::event!(TRACE, $($fields)+) };
+}
+
+/// Makes a span, whose fields appear in each line that is logged within it.
+#[macro_export]
+macro_rules! info_span {
+    ($($fields:tt)+) => { $crate::tracing::info_span!(target: $crate::target!(), $($fields)+) };
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn libraries_of_the_control_plane_log_under_its_name() {
+        for (module, target) in [
+            ("hyperverge_control_api::page", "hyperverge_control_plane::api::page"),
+            ("hyperverge_control_api::pages::action", "hyperverge_control_plane::pages::action"),
+            ("hyperverge_control_base::keys", "hyperverge_control_plane::keys"),
+            ("hyperverge_control_gateway::link", "hyperverge_control_plane::link"),
+            ("hyperverge_control_scheduler", "hyperverge_control_plane::tasks"),
+            ("hyperverge_control_services::notify", "hyperverge_control_plane::notify"),
+            ("hyperverge_control_store::older", "hyperverge_control_plane::store::older"),
+            ("hyperverge_control_plane::app", "hyperverge_control_plane::app"),
+        ] {
+            assert_eq!(Target::of(module).as_str(), target);
+        }
+    }
+}
