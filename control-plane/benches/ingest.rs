@@ -27,16 +27,15 @@
 
 use criterion::{BenchmarkId, Criterion, Throughput, criterion_group, criterion_main};
 use ed25519_dalek::SigningKey;
-use hyperverge_control_plane::clock;
-use hyperverge_control_plane::ingest::{IngestHandle, Source, ingest};
-use hyperverge_control_plane::keys::Keys;
-use hyperverge_control_plane::params;
-use hyperverge_control_plane::settings::Settings;
-use hyperverge_control_plane::shared::Shared;
-use hyperverge_control_plane::store::agents::{self, NewAgent};
-use hyperverge_control_plane::store::assignments::{self, Assignment};
-use hyperverge_control_plane::store::results::{self, NewResult, Origin};
-use hyperverge_control_plane::store::{Store, monitors, organisations, regions};
+use hyperverge_control_base::clock;
+use hyperverge_control_base::keys::Keys;
+use hyperverge_control_base::settings::Settings;
+use hyperverge_control_gateway::ingest::{IngestHandle, Source, ingest};
+use hyperverge_control_services::shared::Shared;
+use hyperverge_control_store::agents::{self, NewAgent};
+use hyperverge_control_store::assignments::{self, Assignment};
+use hyperverge_control_store::results::{self, NewResult, Origin};
+use hyperverge_control_store::{Store, monitors, organisations, params, regions};
 use hyperverge_protocol::envelope::{Purpose, seal};
 use hyperverge_protocol::identity::Fingerprint;
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -272,7 +271,7 @@ impl Bench {
 }
 
 async fn enrol(
-    tx: &mut hyperverge_control_plane::store::Tx,
+    tx: &mut hyperverge_control_store::Tx,
     organisation_id: Uuid,
     index: usize,
 ) -> Agent {
@@ -297,7 +296,7 @@ async fn enrol(
 }
 
 async fn assign(
-    tx: &mut hyperverge_control_plane::store::Tx,
+    tx: &mut hyperverge_control_store::Tx,
     agent: &Agent,
     monitor_id: Uuid,
     first_slot: i64,

@@ -10,16 +10,16 @@
     reason = "a benchmark fails by panicking, and prints"
 )]
 
+use hyperverge_control_base::clock;
 use hyperverge_control_core::history::Through;
 use hyperverge_control_core::results::NewResult;
 use hyperverge_control_core::series::{DAY_US, Day, StoredCheck, day_of};
 use hyperverge_control_core::uptime::Timeline;
-use hyperverge_control_plane::store::results::{self, Origin};
-use hyperverge_control_plane::store::segments::{self, PackedDay};
-use hyperverge_control_plane::store::{
-    Dialect, Store, Tx, charts, compaction, regions, series, uptime,
+use hyperverge_control_store::results::{self, Origin};
+use hyperverge_control_store::segments::{self, PackedDay};
+use hyperverge_control_store::{
+    Dialect, Store, Tx, charts, compaction, params, regions, series, uptime,
 };
-use hyperverge_control_plane::{clock, params};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use sqlx::sqlite::{SqliteConnectOptions, SqliteSynchronous};
@@ -171,7 +171,7 @@ async fn fill(
             serde_json::json!({ "since": since, "verdict": verdict })
         });
         let rows = serde_json::Value::Array(verdicts.collect()).to_string();
-        let sql = hyperverge_control_plane::listed!(tx, "$3", [since bigint, verdict text],
+        let sql = hyperverge_control_store::listed!(tx, "$3", [since bigint, verdict text],
             "INSERT INTO verdicts (organisation_id, monitor_id, since, verdict)
             SELECT $1, $2, l.since, l.verdict FROM listed l WHERE TRUE");
         tx.execute(sql, params![organisation, *monitor, rows]).await.unwrap();

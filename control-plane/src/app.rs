@@ -12,28 +12,27 @@ mod database;
 mod link;
 mod routes;
 
-pub use routes::api_router;
+pub use routes::CONSOLE;
 
-use crate::console;
-use crate::ingest::{self, IngestHandle};
-use crate::keys::{self, Absent};
 use crate::limits;
-use crate::link::{Gateway, Submit, bind};
-use crate::notify;
 use crate::reload::Reload;
-use crate::roles::{Role, Roles};
 use crate::server::{self, Certificate, Readiness};
-use crate::settings::{Bound, with_port};
-use crate::shared::Shared;
 use crate::startup::{self, Configured, known_keys};
-use crate::store::{Dialect, Store, StoreError, leases, sealing};
-use crate::tasks::{
+use anyhow::{Context, bail};
+use futures_util::FutureExt;
+use hyperverge_control_base::keys::{self, Absent};
+use hyperverge_control_base::roles::{Role, Roles};
+use hyperverge_control_base::settings::{Bound, with_port};
+use hyperverge_control_gateway::ingest::{self, IngestHandle};
+use hyperverge_control_gateway::link::{Gateway, Submit, bind};
+use hyperverge_control_scheduler::{
     capacity, census, certificates, channels, compaction, confirmations, correlator, latency,
     liveness, objectives, planner, presence, provider, record, report_mails, retention, secrets,
     statistics, status_pages, traces, trials, upkeep,
 };
-use anyhow::{Context, bail};
-use futures_util::FutureExt;
+use hyperverge_control_services::notify;
+use hyperverge_control_services::shared::Shared;
+use hyperverge_control_store::{Dialect, Store, StoreError, leases, sealing};
 use hyperverge_logging::{error, info, warn};
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
@@ -123,7 +122,7 @@ impl App {
         if has_upkeep {
             upkeep::begin(&store).await;
         }
-        let lacks_console = roles.has(Role::Api) && !console::IS_BUILT;
+        let lacks_console = roles.has(Role::Api) && CONSOLE.is_empty();
         if let Some(advice) = startup::advice_on_build(lacks_console, !has_upkeep) {
             info!("{advice}");
         }
@@ -161,8 +160,11 @@ impl App {
 
     async fn spawn(&mut self, roles: &Roles, tasks: &mut Tasks) -> anyhow::Result<()> {
         let shared = &self.shared;
-        let keys =
-            crate::tasks::keys::run(shared.clone(), roles.signs_assignments(), tasks.stop.clone());
+        let keys = hyperverge_control_scheduler::keys::run(
+            shared.clone(),
+            roles.signs_assignments(),
+            tasks.stop.clone(),
+        );
         tasks.spawn("keys", keys);
         if roles.has(Role::Api) {
             // Jobs must not be judged before this absence is stored. The task logs a failure.

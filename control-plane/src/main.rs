@@ -4,14 +4,14 @@ mod people_command;
 
 use anyhow::Context;
 use clap::{CommandFactory, Parser, Subcommand};
+use hyperverge_control_api as api;
+use hyperverge_control_base::roles::{Role, Roles};
+use hyperverge_control_base::settings::{Settings, SettingsArgs};
+use hyperverge_control_base::{clock, telemetry};
 use hyperverge_control_plane::backup::{self, commands};
-use hyperverge_control_plane::roles::{Role, Roles};
-use hyperverge_control_plane::secrets::load_settings;
-use hyperverge_control_plane::settings::{Settings, SettingsArgs};
-use hyperverge_control_plane::store::Store;
-use hyperverge_control_plane::{
-    api, app, clock, generation, limits, rotation, server, startup, telemetry, tenants,
-};
+use hyperverge_control_plane::{app, generation, limits, rotation, server, startup, tenants};
+use hyperverge_control_services::secrets::load_settings;
+use hyperverge_control_store::Store;
 use hyperverge_logging::{info, warn};
 use rand::RngExt;
 use std::io::{BufRead, IsTerminal, Read, Write};
@@ -218,7 +218,7 @@ fn openapi() -> anyhow::Result<()> {
 }
 
 fn metrics() -> anyhow::Result<()> {
-    print(&hyperverge_control_plane::metrics::documentation())
+    print(&hyperverge_control_services::metrics::documentation())
 }
 
 async fn organisation(command: OrganisationCommand) -> anyhow::Result<()> {

@@ -2,9 +2,9 @@
 
 use super::{open_existing, password, print};
 use clap::Subcommand;
+use hyperverge_control_base::settings::SettingsArgs;
 use hyperverge_control_plane::recovery;
-use hyperverge_control_plane::secrets::load_settings;
-use hyperverge_control_plane::settings::SettingsArgs;
+use hyperverge_control_services::secrets::load_settings;
 
 #[derive(Debug, Subcommand)]
 pub(super) enum PeopleCommand {

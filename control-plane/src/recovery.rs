@@ -1,14 +1,14 @@
 //! `hyperverge-control-plane people`: what an operator does on the host when no admin can.
 
-use crate::auth::password::{self, Passwords};
-use crate::auth::{methods, oidc};
-use crate::notify::{AccountMail, send_account_mail};
-use crate::settings::Settings;
-use crate::store::audit::{self, Author, fields};
-use crate::store::users::{self, User};
-use crate::store::{Store, Tx, access, organisations, second_factors};
 use anyhow::{Context, Result, anyhow, ensure};
+use hyperverge_control_base::settings::Settings;
 use hyperverge_control_core::people::email;
+use hyperverge_control_services::auth::password::{self, Passwords};
+use hyperverge_control_services::auth::{methods, oidc};
+use hyperverge_control_services::notify::{AccountMail, send_account_mail};
+use hyperverge_control_store::audit::{self, Author, fields};
+use hyperverge_control_store::users::{self, User};
+use hyperverge_control_store::{Store, Tx, access, organisations, second_factors};
 use hyperverge_trust::Roots;
 use std::sync::Arc;
 

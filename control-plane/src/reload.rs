@@ -5,10 +5,10 @@
 
 use crate::limits::CERTIFICATE_LOOK;
 use crate::server::Certificate;
-use crate::settings::{Bound, Settings, Source};
-use crate::shared::Shared;
 use crate::startup;
-use crate::telemetry;
+use hyperverge_control_base::settings::{Bound, Settings, Source};
+use hyperverge_control_base::telemetry;
+use hyperverge_control_services::shared::Shared;
 use hyperverge_logging::{error, info, warn};
 use serde_json::Value;
 use std::sync::Arc;

@@ -26,9 +26,9 @@ pub use probe::{ProbeError, probe};
 pub use stuck::Stuck;
 pub use tls::{Certificate, TlsError};
 
-use crate::shared::Shared;
 use axum::Router;
 use axum::routing::get;
+use hyperverge_control_services::shared::Shared;
 use std::sync::Arc;
 
 /// The routes for health and metrics.

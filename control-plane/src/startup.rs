@@ -10,11 +10,11 @@ mod missing_parts;
 
 pub use missing_parts::advice_on_build;
 
-use crate::keys::KeyFileError;
-use crate::roles::{Role, Roles};
 use crate::server::{Certificate, TlsError};
-use crate::settings::{LoadError, Loaded, Settings, Source, Sources};
-use crate::telemetry::chain;
+use hyperverge_control_base::keys::KeyFileError;
+use hyperverge_control_base::roles::{Role, Roles};
+use hyperverge_control_base::settings::{LoadError, Loaded, Settings, Source, Sources};
+use hyperverge_control_base::telemetry::chain;
 use hyperverge_trust::{CaFileError, Roots};
 use sqlx::sqlite::SqliteConnectOptions;
 use std::net::{IpAddr, SocketAddr, TcpListener};
@@ -90,7 +90,8 @@ fn judge(
     source: Source,
     more: impl FnOnce(&Settings, &Sources) -> Vec<StartupError>,
 ) -> Result<Configured, StartupError> {
-    let Loaded { settings, sources, problems } = crate::secrets::read_settings(&source)?;
+    let Loaded { settings, sources, problems } =
+        hyperverge_control_services::secrets::read_settings(&source)?;
     let mut problems: Vec<_> = problems.into_iter().map(StartupError::from).collect();
     let certificate = Certificate::load(&settings.server).unwrap_or_else(|source| {
         let place = sources.of("server.tls_cert").to_owned();

@@ -4,11 +4,11 @@
 //! The first organisation claims the installation, like the first registration. So after a setup
 //! from the command line, nobody else can register as the owner.
 
-use crate::auth::password::{self, PasswordError, Passwords};
-use crate::clock;
-use crate::store::users::{self, User};
-use crate::store::{Store, StoreError, organisations};
+use hyperverge_control_base::clock;
 use hyperverge_control_core::people::{Role, email, organisation_name};
+use hyperverge_control_services::auth::password::{self, PasswordError, Passwords};
+use hyperverge_control_store::users::{self, User};
+use hyperverge_control_store::{Store, StoreError, organisations};
 use hyperverge_protocol::problem::FieldProblem;
 use uuid::Uuid;
 

@@ -15,11 +15,11 @@
 mod beside;
 mod neighbours;
 mod receiver;
-#[path = "../../tests/all/notify/stage.rs"]
+#[path = "../../services/tests/all/notify/stage.rs"]
 #[expect(dead_code, reason = "it does more than this needs")]
 mod stage;
 
-use hyperverge_control_plane::clock;
+use hyperverge_control_base::clock;
 use std::time::{Duration, Instant};
 
 /// Events are made this often, as many at a time as the rate asks for.

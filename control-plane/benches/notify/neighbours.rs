@@ -4,7 +4,7 @@ use crate::beside::commit;
 use crate::receiver::{bad, good};
 use crate::stage::Stage;
 use crate::{Load, Measured};
-use hyperverge_control_plane::notify::Pace;
+use hyperverge_control_services::notify::Pace;
 use std::time::Duration;
 
 const RATE: usize = 50;

@@ -6,7 +6,7 @@ use axum::extract::State;
 use axum::response::Response;
 use axum::routing::post;
 use futures_util::stream;
-use hyperverge_control_plane::clock;
+use hyperverge_control_base::clock;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 

@@ -3,11 +3,11 @@
 //! They take the way of other outgoing requests, with `[egress] proxy` and `[tls] ca_file`.
 
 use crate::limits::SPAN_ROUND;
-use crate::notify;
-use crate::shared::Shared;
-use crate::spans::{Exporter, export_timeout};
 use bytes::Bytes;
 use http::{Request, Response};
+use hyperverge_control_services::notify;
+use hyperverge_control_services::shared::Shared;
+use hyperverge_control_services::spans::{Exporter, export_timeout};
 use hyperverge_logging::{error, info, warn};
 use opentelemetry_http::{HttpClient, HttpError};
 use std::sync::atomic::{AtomicBool, Ordering};

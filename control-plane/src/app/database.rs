@@ -1,7 +1,7 @@
 //! Opens the database at the start. PostgreSQL may start later than the control plane.
 
 use crate::limits::DATABASE_WAIT;
-use crate::store::{Store, StoreError};
+use hyperverge_control_store::{Store, StoreError};
 use hyperverge_logging::warn;
 use tokio_util::sync::CancellationToken;
 

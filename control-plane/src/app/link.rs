@@ -1,13 +1,13 @@
 //! The route at which agents without UDP reach the gateway.
 
-use crate::api::client::client_behind;
-use crate::link::Entrance;
-use crate::shared::Shared;
 use axum::Router;
 use axum::extract::{ConnectInfo, Request};
 use axum::response::IntoResponse;
 use axum::routing::get;
 use http::StatusCode;
+use hyperverge_control_api::client::client_behind;
+use hyperverge_control_gateway::link::Entrance;
+use hyperverge_control_services::shared::Shared;
 use hyperverge_protocol::LINK_PATH;
 use std::net::SocketAddr;
 use std::sync::Arc;

@@ -1,13 +1,15 @@
 //! Joins the HTTP routes: health and metrics, the REST API, the console and the public pages.
 
-use crate::link::Entrance;
-use crate::roles::{Role, Roles};
 use crate::server::{self, Readiness};
-use crate::shared::Shared;
-use crate::store::BulkWrites;
-use crate::{api, console, pages};
 use axum::Router;
+use hyperverge_control_api::{self as api, ConsoleFiles};
+use hyperverge_control_base::roles::{Role, Roles};
+use hyperverge_control_gateway::link::Entrance;
+use hyperverge_control_services::shared::Shared;
 use std::sync::Arc;
+
+/// The console, as `build.rs` found it.
+pub const CONSOLE: ConsoleFiles = include!(concat!(env!("OUT_DIR"), "/console.rs"));
 
 /// Everything that this process serves over TCP.
 pub(super) fn router(
@@ -20,19 +22,8 @@ pub(super) fn router(
     let operations =
         server::operations(shared, readiness).merge(super::link::router(shared.clone(), entrance));
     let router = match roles.has(Role::Api) {
-        true => operations.merge(api_routes(shared, bulk_writes)),
+        true => operations.merge(api::routes(shared.clone(), bulk_writes, CONSOLE)),
         false => operations,
     };
     api::around(router, shared)
-}
-
-/// All HTTP routes except health and metrics. Serve it with
-/// `into_make_service_with_connect_info::<SocketAddr>()`, because the limits on sign-ins need the
-/// client's address.
-pub fn api_router(shared: &Arc<Shared>) -> Router {
-    api::around(api_routes(shared, Arc::default()), shared)
-}
-
-fn api_routes(shared: &Arc<Shared>, bulk_writes: Arc<BulkWrites>) -> Router {
-    api::routes(shared.clone(), bulk_writes, console::router().merge(pages::router()))
 }

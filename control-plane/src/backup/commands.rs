@@ -1,9 +1,9 @@
 //! The commands `backup`, `restore` and `rotate-wrapping-key`: their options and output.
 
 use super::{Passphrase, Unsent};
-use crate::secrets::load_settings;
-use crate::settings::SettingsArgs;
 use clap::Args;
+use hyperverge_control_base::settings::SettingsArgs;
+use hyperverge_control_services::secrets::load_settings;
 use std::io::IsTerminal;
 use std::path::PathBuf;
 

@@ -2,7 +2,7 @@
 
 use super::place::sqlite_file;
 use super::{BackupError, database_error, facts, postgres};
-use crate::keys::{KeyKind, Keys};
+use hyperverge_control_base::keys::{KeyKind, Keys};
 use sqlx::Connection;
 use std::path::Path;
 

@@ -4,9 +4,9 @@
 //! belong to the format of the file. To change them, raise `facts::FORMAT`.
 
 use super::Passphrase;
-use crate::clock;
-use crate::keys::{KeyTexts, SealError, seal};
 use argon2::{Algorithm, Argon2, Params, Version};
+use hyperverge_control_base::clock;
+use hyperverge_control_base::keys::{KeyTexts, SealError, seal};
 use rand::RngExt;
 
 const MEMORY_KIB: u32 = 64 * 1_024;
@@ -52,7 +52,7 @@ fn key(passphrase: &Passphrase, salt: &[u8]) -> [u8; 32] {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::keys::Keys;
+    use hyperverge_control_base::keys::Keys;
 
     #[test]
     fn the_keys_open_only_with_their_passphrase() {

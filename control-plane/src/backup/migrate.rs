@@ -4,12 +4,12 @@
 //! differ. So it is also right if the control plane ran in between.
 
 use super::other_sessions::{Watch, labelled, require_alone_at};
-use crate::clock;
 use crate::limits::COPY_PROGRESS;
-use crate::secrets::load_settings;
-use crate::settings::SettingsArgs;
-use crate::store::transfer::{Checksum, Source, TableSchema, Target};
 use anyhow::{Context, Result, ensure};
+use hyperverge_control_base::clock;
+use hyperverge_control_base::settings::SettingsArgs;
+use hyperverge_control_services::secrets::load_settings;
+use hyperverge_control_store::transfer::{Checksum, Source, TableSchema, Target};
 use std::io::Write;
 
 /// Options of `migrate-to`.

@@ -46,8 +46,8 @@ pub use restore::{Restored, restore};
 pub use rotate::{Rotated, rotate_wrapping_key};
 pub use settle::{Settled, Unsent, settle};
 
-use crate::keys::KeyFileError;
-use crate::store::StoreError;
+use hyperverge_control_base::keys::KeyFileError;
+use hyperverge_control_store::StoreError;
 use std::io;
 use std::path::{Path, PathBuf};
 

@@ -5,11 +5,10 @@
 
 use super::place::sqlite_file;
 use super::{BackupError, io_error, postgres};
-use crate::clock;
 use crate::limits::SESSIONS_END;
-use crate::params;
-use crate::settings::{Settings, postgres_urls};
-use crate::store::{Tx, sqlite_user};
+use hyperverge_control_base::clock;
+use hyperverge_control_base::settings::{Settings, postgres_urls};
+use hyperverge_control_store::{Tx, params, sqlite_user};
 use sqlx::postgres::PgConnection;
 use sqlx::{Connection, Row};
 use std::fs::File;

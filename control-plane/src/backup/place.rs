@@ -3,7 +3,7 @@
 //! Nothing is deleted. Earlier files are kept beside the new ones as `….before-restore-<time>`.
 
 use super::{BackupError, io_error};
-use crate::keys::KeyFile;
+use hyperverge_control_base::keys::KeyFile;
 use rustix::fs::statvfs;
 use sqlx::sqlite::SqliteConnectOptions;
 use std::fs::{self, DirBuilder, File, OpenOptions, TryLockError};

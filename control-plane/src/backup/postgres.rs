@@ -1,9 +1,9 @@
 //! The commands for `pg_dump` and `pg_restore`, and queries to a server without creating tables, as
-//! [`crate::store::Store::open`] would.
+//! [`hyperverge_control_store::Store::open`] would.
 
 use super::{BackupError, database_error};
-use crate::settings::postgres_urls;
-use crate::store::writable_postgres;
+use hyperverge_control_base::settings::postgres_urls;
+use hyperverge_control_store::writable_postgres;
 use sqlx::Connection;
 use sqlx::postgres::PgConnection;
 use std::path::Path;

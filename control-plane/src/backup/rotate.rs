@@ -8,11 +8,10 @@ use super::other_sessions::{Watch, labelled, require_alone, require_no_sessions}
 use super::place::{give, make_parent, sqlite_file};
 use super::sealed::{Rekey, everything};
 use super::{BackupError, Resealed};
-use crate::keys::{self, Absent, KeyKind, NextKey};
-use crate::params;
-use crate::settings::Settings;
 use crate::startup::known_keys;
-use crate::store::{Dialect, Store, Tx, key_fingerprints, sealing};
+use hyperverge_control_base::keys::{self, Absent, KeyKind, NextKey};
+use hyperverge_control_base::settings::Settings;
+use hyperverge_control_store::{Dialect, Store, Tx, key_fingerprints, params, sealing};
 use std::path::PathBuf;
 
 /// What [`rotate_wrapping_key`] did.
@@ -26,8 +25,9 @@ pub struct Rotated {
 
 /// Creates a new wrapping key and encrypts everything with it.
 pub async fn rotate_wrapping_key(settings: &Settings) -> Result<Rotated, BackupError> {
-    let refused =
-        |error: &dyn std::error::Error| BackupError::Refused(crate::telemetry::chain(error));
+    let refused = |error: &dyn std::error::Error| {
+        BackupError::Refused(hyperverge_control_base::telemetry::chain(error))
+    };
     require_alone(settings).await?;
     let file = sqlite_file(settings.database.url.expose());
     let watch = file.filter(|file| file.exists()).map(|file| Watch::sqlite(&file)).transpose()?;

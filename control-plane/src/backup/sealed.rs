@@ -4,20 +4,21 @@
 //! To encrypt another column, add a [`Column`], or a function like [`answers`], to [`everything`].
 
 use super::{Resealed, SecretKind, Unreadable};
-use crate::api::create::sealed_answer_place;
-use crate::keys::{Keys, SealError};
-use crate::notify::{sealed_previous_place, sealed_secret_place, sealed_signer_place};
-use crate::params;
-use crate::store::assignments::sealed_part_place;
-use crate::store::channel_secrets::sealed_config_place;
-use crate::store::heartbeats::sealed_key_place;
-use crate::store::identities::sealed_refresh_place;
-use crate::store::named_secrets::sealed_value_place;
-use crate::store::second_factors::sealed_factor_place;
-use crate::store::specs::sealed_spec_place;
-use crate::store::{StoreError, Tx, status_subscribers};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use hyperverge_control_api::create::sealed_answer_place;
+use hyperverge_control_base::keys::{Keys, SealError};
+use hyperverge_control_services::notify::{
+    sealed_previous_place, sealed_secret_place, sealed_signer_place,
+};
+use hyperverge_control_store::assignments::sealed_part_place;
+use hyperverge_control_store::channel_secrets::sealed_config_place;
+use hyperverge_control_store::heartbeats::sealed_key_place;
+use hyperverge_control_store::identities::sealed_refresh_place;
+use hyperverge_control_store::named_secrets::sealed_value_place;
+use hyperverge_control_store::second_factors::sealed_factor_place;
+use hyperverge_control_store::specs::sealed_spec_place;
+use hyperverge_control_store::{StoreError, Tx, params, status_subscribers};
 use uuid::Uuid;
 
 /// The old and the new wrapping key.

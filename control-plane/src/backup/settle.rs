@@ -13,16 +13,16 @@
 //!
 //! Running it twice does no harm.
 
-use crate::evaluation;
 use crate::limits::UNSENT_PRINTED;
-use crate::store::incidents::{self, Subject};
-use crate::store::restored::{self, UnnotifiedIncident};
-use crate::store::{Store, StoreError, Tx, monitors};
 use hyperverge_control_core::incident::is_absence;
 use hyperverge_control_core::incident::{Change, Ending, EventKind};
 use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_control_services::evaluation;
+use hyperverge_control_store::incidents::{self, Subject};
+use hyperverge_control_store::restored::{self, UnnotifiedIncident};
+use hyperverge_control_store::{Store, StoreError, Tx, monitors};
 
-pub use crate::store::restored::Unsent;
+pub use hyperverge_control_store::restored::Unsent;
 
 /// The error of such a dead letter.
 const WHY: &str =

@@ -17,10 +17,10 @@ mod verdicts;
 mod writing;
 
 use crate::limits::PAST_PLAN_BYTES;
-use crate::store::{Store, generated, organisations};
 use anyhow::{Context, Result, ensure};
 use futures_util::StreamExt;
 use hyperverge_control_core::generated::PastPlan;
+use hyperverge_control_store::{Store, generated, organisations};
 use std::fs::File;
 use std::io::{Read, Write};
 use std::path::Path;

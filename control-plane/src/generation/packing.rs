@@ -1,10 +1,10 @@
 //! Generates the checks of a monitor, and packs them day by day.
 
 use super::subject::Subject;
-use crate::store::segments::PackedDay;
 use hyperverge_control_core::latency::{Baseline, Rule, Slowdown};
 use hyperverge_control_core::results::NewResult;
 use hyperverge_control_core::series::{DAY_US, Day, StoredCheck, day_of};
+use hyperverge_control_store::segments::PackedDay;
 use hyperverge_protocol::monitor::Kind;
 use rand::SeedableRng;
 use rand::rngs::SmallRng;

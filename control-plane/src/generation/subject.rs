@@ -1,11 +1,11 @@
 //! Finds the monitors, regions and agents of a plan, before anything is written.
 
-use crate::store::agents::{self, Agent, AgentFilter, AgentState};
-use crate::store::{Tx, history, monitors, regions};
 use anyhow::{Context, Result, ensure};
 use hyperverge_control_core::assignment::{Slots, seat_names};
 use hyperverge_control_core::generated::{LABEL, MonitorPlan, PastPlan, Period, SeriesGenerator};
 use hyperverge_control_core::history::Revision;
+use hyperverge_control_store::agents::{self, Agent, AgentFilter, AgentState};
+use hyperverge_control_store::{Tx, history, monitors, regions};
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 use std::collections::BTreeMap;
 use std::net::SocketAddr;

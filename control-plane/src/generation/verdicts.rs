@@ -2,14 +2,13 @@
 //! stored checks, so all three agree.
 
 use super::subject::{Subject, interval_ms};
-use crate::store::incidents::{self, NewChange};
-use crate::store::record;
-use crate::store::{Tx, history, uptime};
 use anyhow::{Context, Result};
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::incident::{Change, FoundOutage, Track, found_late};
 use hyperverge_control_core::record::{Outage, Record, Window, record};
 use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_control_store::incidents::{self, NewChange};
+use hyperverge_control_store::{Tx, history, record, uptime};
 use hyperverge_protocol::monitor::MonitorSpec;
 use serde_json::json;
 use std::ops::Range;

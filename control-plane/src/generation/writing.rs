@@ -3,10 +3,10 @@
 use super::packing::PackedMonitor;
 use super::subject::Subject;
 use super::verdicts;
-use crate::store::latency::{bands, slowdowns};
-use crate::store::results::Origin;
-use crate::store::{Store, generated, segments, series};
 use anyhow::{Result, ensure};
+use hyperverge_control_store::latency::{bands, slowdowns};
+use hyperverge_control_store::results::Origin;
+use hyperverge_control_store::{Store, generated, segments, series};
 
 pub(super) async fn write(store: &Store, packed: PackedMonitor) -> Result<()> {
     let subject = &packed.subject;

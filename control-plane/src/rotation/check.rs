@@ -1,11 +1,11 @@
 //! Tells `check-config` whether the keys of this host are those of the database.
 
 use crate::backup::fingerprints;
-use crate::keys::{self, KeyKind, NextKey};
 use crate::limits::KEYS_CHECK;
-use crate::settings::Settings;
-use crate::telemetry;
 use anyhow::ensure;
+use hyperverge_control_base::keys::{self, KeyKind, NextKey};
+use hyperverge_control_base::settings::Settings;
+use hyperverge_control_base::telemetry;
 
 /// Fails if a start would refuse the keys. Returns a warning if the database does not answer.
 pub async fn check(settings: &Settings, with_assignment: bool) -> anyhow::Result<Option<String>> {

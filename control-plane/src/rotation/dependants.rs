@@ -1,10 +1,10 @@
 //! The agents and enrolment tokens that know only old keys.
 
 use super::short;
-use crate::keys::{Fingerprints, KeyKind};
-use crate::store::agents::{self, Agent};
-use crate::store::tokens::{self, EnrollmentToken};
-use crate::store::{StoreError, Tx, key_fingerprints, organisations};
+use hyperverge_control_base::keys::{Fingerprints, KeyKind};
+use hyperverge_control_store::agents::{self, Agent};
+use hyperverge_control_store::tokens::{self, EnrollmentToken};
+use hyperverge_control_store::{StoreError, Tx, key_fingerprints, organisations};
 use uuid::Uuid;
 
 /// Who stops working when the old keys are retired.

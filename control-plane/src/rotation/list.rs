@@ -2,8 +2,8 @@
 
 use super::dependants::Dependants;
 use super::{in_state, short};
-use crate::keys::{KeyKind, KeyState};
-use crate::store::{Store, key_fingerprints, key_holders};
+use hyperverge_control_base::keys::{KeyKind, KeyState};
+use hyperverge_control_store::{Store, key_fingerprints, key_holders};
 use hyperverge_protocol::date::utc;
 
 pub(super) async fn list(store: &Store) -> anyhow::Result<Vec<String>> {

@@ -3,7 +3,7 @@
 //! A rotation has three steps, and the control planes run during all of them:
 //!
 //! 1. `rotate` adds a next key. It becomes current when every running process has it
-//!    ([`crate::tasks::keys`]).
+//!    ([`hyperverge_control_scheduler::keys`]).
 //! 2. Agents learn it, and report that. `list` shows who knows only old keys.
 //! 3. `retire` ends the old keys.
 //!
@@ -18,14 +18,14 @@ mod rotate;
 
 pub use check::check;
 
-use crate::clock;
-use crate::keys::{KeyKind, KeyState, KnownKey};
 use crate::limits::{KEYS_FOLLOWED, KEYS_POLL};
-use crate::secrets::load_settings;
-use crate::settings::{Settings, SettingsArgs};
-use crate::store::{Store, StoreError, key_fingerprints, key_holders};
 use anyhow::{Context, ensure};
 use clap::Subcommand;
+use hyperverge_control_base::clock;
+use hyperverge_control_base::keys::{KeyKind, KeyState, KnownKey};
+use hyperverge_control_base::settings::{Settings, SettingsArgs};
+use hyperverge_control_services::secrets::load_settings;
+use hyperverge_control_store::{Store, StoreError, key_fingerprints, key_holders};
 
 /// The commands.
 #[derive(Debug, Subcommand)]

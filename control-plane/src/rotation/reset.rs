@@ -7,10 +7,14 @@ use super::dependants::Dependants;
 use crate::backup::place::write_keys;
 use crate::backup::sealed::{Rekey, everything};
 use crate::backup::{SecretKind, Unreadable};
-use crate::keys::{self, KeyFile, KeyFileError, KeyKind, KeyState, Keys, KnownKey, NextKey, Seed};
-use crate::settings::Settings;
-use crate::store::{Store, StoreError, Tx, key_fingerprints, second_factors, status_subscribers};
-use crate::{clock, params};
+use hyperverge_control_base::clock;
+use hyperverge_control_base::keys::{
+    self, KeyFile, KeyFileError, KeyKind, KeyState, Keys, KnownKey, NextKey, Seed,
+};
+use hyperverge_control_base::settings::Settings;
+use hyperverge_control_store::{
+    Store, StoreError, Tx, key_fingerprints, params, second_factors, status_subscribers,
+};
 use rand::RngExt;
 
 pub(super) async fn reset(

@@ -4,11 +4,11 @@ use super::dependants::Dependants;
 use super::{file_names, in_state, short, wait_for_processes};
 use crate::backup::place::write_keys;
 use crate::backup::sealed::{Rekey, everything};
-use crate::keys::{self, Absent, KeyFile, KeyKind, KeyState, KnownKey};
-use crate::settings::Settings;
-use crate::startup::known_keys::KeyMismatch;
-use crate::store::{Store, Tx, key_fingerprints};
 use anyhow::{Context, bail, ensure};
+use hyperverge_control_base::keys::{self, Absent, KeyFile, KeyKind, KeyState, KnownKey};
+use hyperverge_control_base::settings::Settings;
+use hyperverge_control_store::key_fingerprints::{self, KeyMismatch};
+use hyperverge_control_store::{Store, Tx};
 
 pub(super) async fn retire(
     store: &Store,

@@ -2,11 +2,11 @@
 
 use super::{file_names, short, wait_for_processes};
 use crate::backup::place::write_keys;
-use crate::clock;
-use crate::keys::{self, KeyFile, KeyKind, KeyState, Seed, hexadecimal_lines};
-use crate::settings::Settings;
-use crate::store::{Store, key_fingerprints, key_holders};
 use anyhow::{Context, ensure};
+use hyperverge_control_base::clock;
+use hyperverge_control_base::keys::{self, KeyFile, KeyKind, KeyState, Seed, hexadecimal_lines};
+use hyperverge_control_base::settings::Settings;
+use hyperverge_control_store::{Store, key_fingerprints, key_holders};
 use hyperverge_protocol::identity::KEYS_OF_A_KIND;
 use rand::RngExt;
 

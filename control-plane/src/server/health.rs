@@ -10,16 +10,15 @@
 //! kept for a second, so that frequent requests do not load the database.
 
 use super::stuck::Stuck;
-use crate::clock;
 use crate::limits::{READY_BEHIND_BULK, READY_PROBE};
-use crate::roles::Roles;
-use crate::shared::Shared;
-use crate::store::{BulkWrites, Store, leases};
-use crate::telemetry;
 use axum::Json;
 use axum::extract::State;
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
+use hyperverge_control_base::roles::Roles;
+use hyperverge_control_base::{clock, telemetry};
+use hyperverge_control_services::shared::Shared;
+use hyperverge_control_store::{BulkWrites, Store, leases};
 use hyperverge_logging::{error, warn};
 use serde_json::json;
 use std::sync::Arc;

@@ -1,12 +1,12 @@
 //! Counts requests for health and metrics, which the API's own layer does not see. Paths are not
 //! labels, because anybody can invent paths.
 
-use crate::clock;
-use crate::shared::Shared;
 use axum::Router;
 use axum::extract::{Request, State};
 use axum::middleware::{self, Next};
 use axum::response::Response;
+use hyperverge_control_base::clock;
+use hyperverge_control_services::shared::Shared;
 use std::sync::Arc;
 
 /// Adds the layer to `router`.

@@ -4,10 +4,9 @@
 //! `/live` fails in one case: the database has refused each write of this process for minutes, but
 //! accepts the same write over new connections.
 
-use crate::clock;
 use crate::limits::{STUCK_AFTER, STUCK_CHECK};
-use crate::store::{Store, StoreError, leases};
-use crate::telemetry;
+use hyperverge_control_base::{clock, telemetry};
+use hyperverge_control_store::{Store, StoreError, leases};
 use hyperverge_logging::error;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};

@@ -4,7 +4,7 @@
 //! broken one is reported once.
 
 use crate::limits::CERTIFICATE_BYTES;
-use crate::settings::ServerSettings;
+use hyperverge_control_base::settings::ServerSettings;
 use rustls_pki_types::pem::Error::NoItemsFound;
 use rustls_pki_types::pem::{self, PemObject};
 use rustls_pki_types::{CertificateDer, PrivateKeyDer};

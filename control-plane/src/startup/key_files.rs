@@ -2,8 +2,8 @@
 //! creates it, and only the database knows whether this is the first.
 
 use super::StartupError;
-use crate::keys::{self, KeyFileError, KeyKind};
-use crate::settings::Settings;
+use hyperverge_control_base::keys::{self, KeyFileError, KeyKind};
+use hyperverge_control_base::settings::Settings;
 
 /// Every key that cannot be used, each read as `serve` reads it. `with_assignment` is false for a
 /// process that needs only the public half of that key.

@@ -3,39 +3,11 @@
 //! A replica with other keys must not start. Its tokens would not work, agents would refuse its
 //! sets, and it could not decrypt secrets.
 
-use crate::keys::{KeyFileError, KeyKind, KeyState, Keys, KnownKey, NextKey};
-use crate::settings::Settings;
-use crate::store::{Store, StoreError, key_fingerprints};
+use hyperverge_control_base::keys::{KeyFileError, KeyKind, KeyState, Keys, NextKey};
+use hyperverge_control_base::settings::Settings;
+use hyperverge_control_store::key_fingerprints::{self, KeyMismatch};
+use hyperverge_control_store::{Store, StoreError};
 use hyperverge_logging::{info, warn};
-
-/// Why the keys are not accepted.
-#[derive(Debug, thiserror::Error)]
-pub enum KeyMismatch {
-    #[error(
-        "the {name} key is not this installation's: its fingerprint is {ours}, the database knows {known}; \
-         give this process the same keys as the others ([keys] dir). \
-         If they are lost, run `hyperverge-control-plane keys reset`"
-    )]
-    Differs { name: &'static str, ours: String, known: String },
-    #[error(
-        "the old {name} key {known} is missing, and is not retired yet; put it back beside the \
-         current one. If it is lost, run `hyperverge-control-plane keys reset`"
-    )]
-    LacksOld { name: &'static str, known: String },
-    #[error(transparent)]
-    Store(#[from] StoreError),
-}
-
-impl KeyMismatch {
-    /// The process with `keys` lacks this one.
-    pub fn of(missing: &KnownKey, keys: &Keys) -> Self {
-        let (name, known) = (missing.kind.name(), missing.fingerprint.clone());
-        match missing.state {
-            KeyState::Old => Self::LacksOld { name, known },
-            _ => Self::Differs { name, ours: keys.current(missing.kind), known },
-        }
-    }
-}
 
 /// Whether this installation has keys.
 pub async fn are_known(store: &Store) -> Result<bool, StoreError> {

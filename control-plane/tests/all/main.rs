@@ -1,15 +1,12 @@
-//! The tests of the control plane through its public interface and its program.
+//! The tests of the program, and of what only its library has.
 //!
 //! They are one program, because each further program is linked again after every change.
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
-mod api;
-mod ingest;
-mod link;
-mod notify;
+mod console;
+mod database_recovery;
+mod known_keys;
 mod process;
+mod restored;
 mod shipped_configuration;
-mod store;
-mod support;
-mod tasks;

@@ -1,6 +1,6 @@
 //! The packaged `control-plane.toml`, in which every key stands commented with its default.
 
-use hyperverge_control_plane::settings::Settings;
+use hyperverge_control_base::settings::Settings;
 use hyperverge_protocol::settings::layered;
 use serde_json::Value;
 

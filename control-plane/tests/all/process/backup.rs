@@ -1,12 +1,11 @@
 //! `backup` and `restore` as an operator uses them.
 
 use crate::process::program::{Output, Place};
-use crate::support::back_ends::fresh_postgres;
-use hyperverge_control_plane::keys::{self, Absent, Keys};
-use hyperverge_control_plane::params;
-use hyperverge_control_plane::settings::{Secret, Settings};
+use hyperverge_control_base::keys::{self, Absent, Keys};
+use hyperverge_control_base::settings::{Secret, Settings};
 use hyperverge_control_plane::startup::known_keys;
-use hyperverge_control_plane::store::Store;
+use hyperverge_control_store::{Store, params};
+use hyperverge_test_servers::back_ends::fresh_postgres;
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
@@ -73,7 +72,7 @@ async fn write_all_the_time(url: String, stop: Arc<AtomicBool>) -> i64 {
     let store = Store::open(&url).await.unwrap();
     let mut written = 0;
     while !stop.load(Relaxed) {
-        let id = hyperverge_control_plane::clock::new_id();
+        let id = hyperverge_control_base::clock::new_id();
         let mut tx = store.begin().await.unwrap();
         for sql in [
             "INSERT INTO organisations (organisation_id, name, created_at) VALUES ($1, 'load', 1)",

@@ -3,15 +3,15 @@
 //! `make test` kills it a few times, `make campaign NAME=notifications` as often as `HYPERVERGE_TEST_KILLS` says.
 
 use crate::process::program::{Place, Program};
-use crate::support::receiver::Receiver;
+use hyperverge_control_base::clock;
 use hyperverge_control_core::notification::{
     ChannelConfig, Notice, NoticeKind, NoticeSubject, WebhookConfig,
 };
-use hyperverge_control_plane::notify::SigningSecret;
-use hyperverge_control_plane::store::Store;
-use hyperverge_control_plane::store::channels::{self, Channel};
-use hyperverge_control_plane::store::deliveries::{self, NewDelivery};
-use hyperverge_control_plane::{clock, params};
+use hyperverge_control_services::notify::SigningSecret;
+use hyperverge_control_store::channels::{self, Channel};
+use hyperverge_control_store::deliveries::{self, NewDelivery};
+use hyperverge_control_store::{Store, params};
+use hyperverge_test_servers::receiver::Receiver;
 use rand::RngExt;
 use std::collections::BTreeMap;
 use uuid::Uuid;

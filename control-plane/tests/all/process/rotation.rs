@@ -1,22 +1,21 @@
 //! `rotate-wrapping-key`: stored credentials stay readable, whenever it is killed.
 
 use crate::process::program::Place;
-use crate::support::back_ends::fresh_postgres;
+use hyperverge_control_base::clock;
+use hyperverge_control_base::keys::{self, Absent, Keys};
+use hyperverge_control_base::settings::Settings;
 use hyperverge_control_core::notification::{ChannelConfig, WebhookConfig};
 use hyperverge_control_core::people::Role;
 use hyperverge_control_core::status_page::SubscriberKind;
-use hyperverge_control_plane::keys::{self, Absent, Keys};
-use hyperverge_control_plane::notify::SigningSecret;
-use hyperverge_control_plane::settings::Settings;
 use hyperverge_control_plane::startup::known_keys;
-use hyperverge_control_plane::store::Store;
-use hyperverge_control_plane::store::channels::{self, Channel};
-use hyperverge_control_plane::store::identities::{self, Identity, sealed_refresh_place};
-use hyperverge_control_plane::store::status_subscribers::{self, Subscriber};
-use hyperverge_control_plane::store::users::{self, User};
-use hyperverge_control_plane::store::{heartbeats, monitors};
-use hyperverge_control_plane::{clock, params};
+use hyperverge_control_services::notify::SigningSecret;
+use hyperverge_control_store::channels::{self, Channel};
+use hyperverge_control_store::identities::{self, Identity, sealed_refresh_place};
+use hyperverge_control_store::status_subscribers::{self, Subscriber};
+use hyperverge_control_store::users::{self, User};
+use hyperverge_control_store::{Store, heartbeats, monitors, params};
 use hyperverge_protocol::monitor::MonitorSpec;
+use hyperverge_test_servers::back_ends::fresh_postgres;
 use std::fs;
 use uuid::Uuid;
 

@@ -2,8 +2,8 @@
 
 use crate::process::program::{Place, Program};
 use crate::process::tls::self_signed;
-use crate::support::python::SmtpServer;
-use crate::support::receiver::Receiver;
+use hyperverge_test_servers::python::SmtpServer;
+use hyperverge_test_servers::receiver::Receiver;
 use rcgen::{CertifiedKey, KeyPair};
 use rustls_pki_types::{PrivateKeyDer, PrivatePkcs8KeyDer};
 use serde_json::{Value, json};

@@ -1,7 +1,7 @@
 //! `kill -9` while remains of deleted rows are removed from the database file.
 
 use crate::process::program::{Place, Program};
-use crate::support::remains::Remains;
+use hyperverge_test_servers::remains::Remains;
 use sqlx::sqlite::SqliteAutoVacuum;
 use std::time::Duration;
 

@@ -1,7 +1,7 @@
 //! The outgoing heartbeat of a real process.
 
 use crate::process::program::{Place, Program};
-use crate::support::receiver::Receiver;
+use hyperverge_test_servers::receiver::Receiver;
 use std::time::Duration;
 
 fn serve(place: &Place, watchdog: &Receiver, roles: &str) -> Program {

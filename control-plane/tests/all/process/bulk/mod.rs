@@ -5,7 +5,7 @@ mod shapes;
 
 use crate::process::client::{Answer, Client, Site};
 use crate::process::program::{Program, limited};
-use hyperverge_control_plane::clock;
+use hyperverge_control_base::clock;
 use serde_json::{Value, json};
 use shapes::Shape;
 use std::io::Write;

@@ -1,0 +1,131 @@
+//! Admits a request, or refuses it with 429. Each process counts for itself.
+//!
+//! A request with a valid token counts for this token. Every other request counts for its address.
+//! So made-up tokens gain nothing, and a flood from an address does not stop the tokens there.
+//!
+//! A new route is limited unless [`Counting::of`] lists it.
+
+mod memory;
+mod tokens;
+
+pub(super) use memory::Memory;
+
+use super::client::ClientNetwork;
+use super::{Api, Problem};
+use crate::limits::{RATE_BURST, RATE_CLIENTS, REQUESTS_MEMORY};
+use axum::extract::{MatchedPath, Request, State};
+use axum::middleware::Next;
+use axum::response::Response;
+use http::StatusCode;
+use hyperverge_control_base::clock;
+use hyperverge_control_core::client_address::Network;
+use hyperverge_control_core::rate_limit::{Buckets, Budget, Rate};
+use hyperverge_control_services::metrics::Metrics;
+use hyperverge_control_services::metrics::labels::RequestLimit;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+use tokens::KnownTokens;
+use uuid::Uuid;
+
+/// What the clients of this process have used.
+#[derive(Debug)]
+pub(super) struct Admission {
+    began: Instant,
+    known: KnownTokens,
+    tokens: Mutex<Buckets<Uuid>>,
+    addresses: Mutex<Buckets<Network>>,
+    /// By organisation. Requests without a valid token have none.
+    memory: Mutex<Budget<Option<Uuid>>>,
+}
+
+impl Default for Admission {
+    fn default() -> Self {
+        Self {
+            began: clock::monotonic(),
+            known: KnownTokens::default(),
+            tokens: Mutex::new(Buckets::new(RATE_CLIENTS)),
+            addresses: Mutex::new(Buckets::new(RATE_CLIENTS)),
+            memory: Mutex::new(Budget::new(REQUESTS_MEMORY)),
+        }
+    }
+}
+
+/// Which requests of a route count.
+enum Counting {
+    All,
+    /// The reports of known jobs are never refused.
+    UnknownKeys,
+    /// The answers come from memory, and many visitors may share the address of a cache.
+    Never,
+}
+
+impl Counting {
+    fn of(route: &str) -> Self {
+        match route {
+            "/" | "/ui" | "/ui/" | "/ui/{*page}" | "/assets/{file}" => Self::Never,
+            "/pages.css" | "/status/{file}" => Self::Never,
+            _ if route.starts_with("/ping/") => Self::UnknownKeys,
+            _ => Self::All,
+        }
+    }
+}
+
+/// The layer. It gives each request its [`Memory`].
+pub(super) async fn admit(
+    State(api): State<Api>,
+    ClientNetwork(network): ClientNetwork,
+    request: Request,
+    next: Next,
+) -> Result<Response, Problem> {
+    let route = request.extensions().get::<MatchedPath>().map_or("", MatchedPath::as_str);
+    let counting = Counting::of(route);
+    let (mut parts, body) = request.into_parts();
+    let mut organisation = None;
+    if let Counting::All = counting {
+        match api.admission.known.holder(&api, &mut parts).await? {
+            Some(holder) => {
+                count_token(&api, holder.id)?;
+                organisation = Some(holder.organisation);
+            }
+            None => count_address(&api, network)?,
+        }
+    }
+    let memory = Memory::new(&api, organisation);
+    parts.extensions.insert(memory.clone());
+    let response = next.run(Request::from_parts(parts, body)).await;
+    drop(memory);
+    if matches!(counting, Counting::UnknownKeys) && response.status() == StatusCode::NOT_FOUND {
+        count_address(&api, network)?;
+    }
+    Ok(response)
+}
+
+fn count_token(api: &Api, token: Uuid) -> Result<(), Problem> {
+    let per_second = api.shared.settings().limits.token_requests_per_second;
+    let (rate, now) = (Rate::per_second(per_second, RATE_BURST), api.admission.began.elapsed());
+    let taken = lock(&api.admission.tokens).take(token, rate, now);
+    taken.map_err(|wait| refusal(&api.shared.metrics, RequestLimit::Token, wait))
+}
+
+fn count_address(api: &Api, network: Network) -> Result<(), Problem> {
+    let per_second = api.shared.settings().limits.address_requests_per_second;
+    let (rate, now) = (Rate::per_second(per_second, RATE_BURST), api.admission.began.elapsed());
+    let taken = lock(&api.admission.addresses).take(network, rate, now);
+    taken.map_err(|wait| refusal(&api.shared.metrics, RequestLimit::Address, wait))
+}
+
+/// Counts a refusal, and returns its answer.
+fn refusal(metrics: &Metrics, limit: RequestLimit, wait: Duration) -> Problem {
+    metrics.http_requests_limited_total.with_label_values(&[limit.as_ref()]).inc();
+    let cause = match limit {
+        RequestLimit::Token => "too many requests with this token",
+        RequestLimit::Address => "too many requests without a valid token from this address",
+        RequestLimit::Memory => "too many large requests at once",
+    };
+    Problem::limited(cause, wait)
+}
+
+/// No code panics while it holds one of these locks, so a poisoned one has valid counts.
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

@@ -1,0 +1,127 @@
+//! The caller of a request, from its `Authorization: Bearer` header: a person with an access token,
+//! or a program with an API token.
+//!
+//! Each request's [`Caller`] is checked against the database. So a changed role, a changed password
+//! or a sign-out takes effect at once, on every replica. Handlers name the role that they need in
+//! their signature: [`Viewer`], [`Editor`] or [`Admin`].
+
+use crate::client::ClientNetwork;
+use crate::{Api, Problem};
+use axum::extract::FromRequestParts;
+use http::header::AUTHORIZATION;
+use http::request::Parts;
+use hyperverge_control_core::client_address::Network;
+use hyperverge_control_core::people::{Caller, Role};
+use hyperverge_control_services::auth::access::AccessError;
+use hyperverge_control_services::auth::opaque;
+use hyperverge_control_store::{api_tokens, login_sessions};
+use uuid::Uuid;
+
+/// A signed-in person.
+#[derive(Debug, Clone, Copy)]
+pub struct SignedIn {
+    pub caller: Caller,
+    pub family: Uuid,
+}
+
+/// A caller who may read.
+#[derive(Debug, Clone, Copy)]
+pub struct Viewer(pub Caller);
+/// A caller who may change monitors and channels.
+#[derive(Debug, Clone, Copy)]
+pub struct Editor(pub Caller);
+/// A caller who may change regions, agents and enrolment tokens.
+#[derive(Debug, Clone, Copy)]
+pub struct Admin(pub Caller);
+
+impl FromRequestParts<Api> for Caller {
+    type Rejection = Problem;
+
+    async fn from_request_parts(parts: &mut Parts, api: &Api) -> Result<Self, Problem> {
+        let Ok(ClientNetwork(network)) = ClientNetwork::from_request_parts(parts, api).await;
+        let token = bearer(parts).ok_or_else(|| {
+            Problem::unauthenticated("an access token is needed: Authorization: Bearer …")
+        })?;
+        if opaque::API.is_one(token) {
+            return program(api, token, network).await;
+        }
+        let claims = api.access.read(token).map_err(|error| match error {
+            AccessError::Expired => Problem::unauthenticated("the access token has expired"),
+            AccessError::Invalid | AccessError::Encode(_) => {
+                Problem::unauthenticated("the access token is not valid here")
+            }
+        })?;
+        let mut tx = api.shared.store.read().await?;
+        let standing =
+            login_sessions::standing(&mut tx, claims.org, claims.sub, claims.sid).await?;
+        match standing {
+            Some((role, generation)) if generation == claims.generation => {
+                let (organisation, user, family) = (claims.org, claims.sub, Some(claims.sid));
+                Ok(Self { organisation, user, role, family, network })
+            }
+            Some(_) | None => Err(Problem::unauthenticated("the session has ended")),
+        }
+    }
+}
+
+async fn program(api: &Api, token: &str, network: Network) -> Result<Caller, Problem> {
+    let refused =
+        || Problem::unauthenticated("the API token is not valid, has expired or is revoked");
+    let hash = opaque::API.hash_of(token).ok_or_else(refused)?;
+    let mut tx = api.shared.store.read().await?;
+    let now = tx.now().await?;
+    let found = api_tokens::by_hash(&mut tx, hash, now).await?;
+    drop(tx);
+    let (organisation, token) = found.ok_or_else(refused)?;
+    let role = token.present_role().ok_or_else(|| {
+        Problem::unauthenticated("the person of this API token is suspended or was removed; an admin can take the token over")
+    })?;
+    if api_tokens::is_news(&token, now) {
+        let mut tx = api.shared.store.begin().await?;
+        api_tokens::used(&mut tx, organisation, token.id, now).await?;
+        tx.commit().await?;
+    }
+    Ok(Caller { organisation, user: token.id, role, family: None, network })
+}
+
+impl FromRequestParts<Api> for SignedIn {
+    type Rejection = Problem;
+
+    async fn from_request_parts(parts: &mut Parts, api: &Api) -> Result<Self, Problem> {
+        let caller = Caller::from_request_parts(parts, api).await?;
+        let why = "this is about a person's account, and an API token has none";
+        let family = caller.family.ok_or_else(|| Problem::forbidden(why))?;
+        Ok(Self { caller, family })
+    }
+}
+
+fn bearer(parts: &Parts) -> Option<&str> {
+    let (scheme, token) = parts.headers.get(AUTHORIZATION)?.to_str().ok()?.split_once(' ')?;
+    scheme.eq_ignore_ascii_case("bearer").then(|| token.trim())
+}
+
+fn at_least(caller: Caller, role: Role) -> Result<Caller, Problem> {
+    if caller.role >= role {
+        return Ok(caller);
+    }
+    Err(Problem::forbidden(format!(
+        "this needs the role {} and yours is {}",
+        role.as_str(),
+        caller.role.as_str()
+    )))
+}
+
+macro_rules! role_extractor {
+    ($($name:ident)*) => {$(
+        impl FromRequestParts<Api> for $name {
+            type Rejection = Problem;
+
+            async fn from_request_parts(parts: &mut Parts, api: &Api) -> Result<Self, Problem> {
+                let caller = Caller::from_request_parts(parts, api).await?;
+                at_least(caller, Role::$name).map(Self)
+            }
+        }
+    )*};
+}
+
+role_extractor! { Viewer Editor Admin }

@@ -1,0 +1,57 @@
+//! Serves the built console (`control-plane/console/`). The program embeds it, so that a new console does
+//! not compile this crate again.
+//!
+//! Files under `/assets/` have a hash of their content in their name, so browsers keep them for a
+//! year. Every other path under `/ui/` is a page, and the console's script shows the one in the
+//! address.
+
+use crate::{Api, Problem, base_path};
+use axum::Router;
+use axum::extract::Path;
+use axum::response::{IntoResponse, Redirect, Response};
+use axum::routing::get;
+use http::header::{CACHE_CONTROL, CONTENT_TYPE};
+
+const ABSENT: &str = "<!doctype html><title>HyperVerge</title><p>This program was built without the console. \
+    The API and the command line work. For the console, install a package, or run <code>scripts/console</code> in a clone of the source \
+    and build there.";
+const HTML: &str = "text/html; charset=utf-8";
+
+/// The path and the content of each file of the console. Empty if it was not built.
+pub type ConsoleFiles = &'static [(&'static str, &'static [u8])];
+
+/// The console's routes.
+pub(crate) fn router(files: ConsoleFiles) -> Router<Api> {
+    let page = get(async move || page(files));
+    Router::new()
+        // Links in notifications end in `#incident-…`. Browsers keep that part in a redirect.
+        .route("/", get(async || Redirect::to("/ui/")))
+        .route("/ui", page.clone())
+        .route("/ui/", page.clone())
+        .route("/ui/{*page}", page)
+        .route("/assets/{file}", get(async move |Path(name): Path<String>| asset(files, &name)))
+}
+
+fn page(files: ConsoleFiles) -> Response {
+    let page = content(files, "index.html").map_or(ABSENT.into(), String::from_utf8_lossy);
+    let page = page.replace("\"./assets/", &format!("\"{}/assets/", base_path()));
+    ([(CONTENT_TYPE, HTML), (CACHE_CONTROL, "no-cache")], page).into_response()
+}
+
+fn asset(files: ConsoleFiles, name: &str) -> Result<Response, Problem> {
+    let found =
+        content(files, &format!("assets/{name}")).ok_or_else(|| Problem::not_found("file"))?;
+    let kind = match name.rsplit('.').next().unwrap_or_default() {
+        "js" => "text/javascript; charset=utf-8",
+        "css" => "text/css; charset=utf-8",
+        "svg" => "image/svg+xml",
+        "woff2" => "font/woff2",
+        _ => "application/octet-stream",
+    };
+    let headers = [(CONTENT_TYPE, kind), (CACHE_CONTROL, "public, max-age=31536000, immutable")];
+    Ok((headers, found).into_response())
+}
+
+fn content(files: ConsoleFiles, name: &str) -> Option<&'static [u8]> {
+    files.iter().find(|(path, _)| *path == name).map(|(_, content)| *content)
+}

@@ -1,0 +1,182 @@
+//! Requests that create something, with or without an `Idempotency-Key`.
+//!
+//! The handler calls [`Create::begin`]. If the same request was made before, it gets the stored
+//! answer. Otherwise it gets a transaction, does its work, and calls [`Create::finish`]. Stored
+//! answers are encrypted with the wrapping key, because some contain a secret.
+
+use super::precondition::etag;
+use super::{Api, Problem};
+use axum::extract::FromRequestParts;
+use axum::response::{IntoResponse, Response};
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use http::header::{CONTENT_TYPE, ETAG, HeaderName, LOCATION};
+use http::request::Parts;
+use http::{HeaderValue, StatusCode};
+use hyperverge_control_core::audit::changes;
+use hyperverge_control_core::people::Caller;
+use hyperverge_control_store::audit::{self, Act};
+use hyperverge_control_store::{Tx, idempotency};
+use serde::Serialize;
+use serde_json::Value;
+use sha2::{Digest, Sha256};
+use uuid::Uuid;
+
+const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
+const REPLAYED: HeaderName = HeaderName::from_static("idempotent-replayed");
+const KEY_BYTES: usize = 255;
+
+/// The request's `Idempotency-Key`, if it has one, and its path.
+#[derive(Debug, Clone)]
+pub struct CreateRequest {
+    key: Option<String>,
+    path: String,
+}
+
+impl FromRequestParts<Api> for CreateRequest {
+    type Rejection = Problem;
+
+    async fn from_request_parts(parts: &mut Parts, _: &Api) -> Result<Self, Problem> {
+        let path = parts
+            .extensions
+            .get::<axum::extract::OriginalUri>()
+            .map_or_else(|| parts.uri.path(), |uri| uri.path())
+            .to_owned();
+        let Some(value) = parts.headers.get(IDEMPOTENCY_KEY) else {
+            return Ok(Self { key: None, path });
+        };
+        let fits = |key: &&str| (1..=KEY_BYTES).contains(&key.len());
+        let key = value.to_str().ok().filter(fits).ok_or_else(|| {
+            Problem::field("Idempotency-Key", "must be 1 to 255 visible ASCII characters")
+        })?;
+        Ok(Self { key: Some(key.to_owned()), path })
+    }
+}
+
+/// A request that creates something, and is not finished.
+#[derive(Debug)]
+pub struct Create {
+    /// The transaction for the work.
+    pub tx: Tx,
+    /// The time of the database, in milliseconds.
+    pub now: i64,
+    caller: Caller,
+    request: CreateRequest,
+}
+
+/// A new request, or the stored answer of an earlier one.
+#[derive(Debug)]
+pub enum Begun {
+    Fresh(Create),
+    Replayed(Response),
+}
+
+impl Create {
+    /// Begins. `body` is the unchanged body of the request.
+    pub async fn begin(
+        api: &Api,
+        caller: Caller,
+        request: CreateRequest,
+        body: &[u8],
+    ) -> Result<Begun, Problem> {
+        let mut tx = api.shared.store.begin().await?;
+        let now = tx.now().await?;
+        if let Some(key) = &request.key {
+            let hash = request_hash(&caller, &request.path, body);
+            let organisation = caller.organisation;
+            if !idempotency::claim(&mut tx, organisation, key, hash.clone(), now).await? {
+                drop(tx);
+                return replay(api, caller, &request, key, &hash).await.map(Begun::Replayed);
+            }
+        }
+        Ok(Begun::Fresh(Self { tx, now, caller, request }))
+    }
+
+    /// Commits, and answers 201 with `body`. Its `id` becomes `Location`, and its `revision`
+    /// becomes `ETag`.
+    pub async fn finish(mut self, api: &Api, body: &impl Serialize) -> Result<Response, Problem> {
+        let view = serde_json::to_value(body).map_err(Problem::internal)?;
+        record(&mut self.tx, &self.caller, &self.request.path, &view).await?;
+        let json = serde_json::to_string(body).map_err(Problem::internal)?;
+        if let Some(key) = &self.request.key {
+            let place = sealed_answer_place(self.caller.organisation, key);
+            let sealed = api.shared.keys.seal(place.as_bytes(), json.as_bytes());
+            let status = StatusCode::CREATED.as_u16();
+            let text = STANDARD.encode(sealed);
+            idempotency::settle(&mut self.tx, self.caller.organisation, key, status, &text).await?;
+        }
+        self.tx.commit().await?;
+        Ok(created(&self.request.path, json))
+    }
+}
+
+/// Writes the new resource to the audit log. Its kind comes from the path.
+async fn record(tx: &mut Tx, caller: &Caller, path: &str, view: &Value) -> Result<(), Problem> {
+    let kind = path.trim_end_matches('/').rsplit('/').next().unwrap_or_default();
+    let text = |name: &str| view[name].as_str().unwrap_or_default().to_owned();
+    let names = ["name", "comment", "region", "text", "reason"].map(text);
+    let name = names.iter().find(|name| !name.is_empty()).cloned().unwrap_or_default();
+    let act = Act {
+        action: "created",
+        kind: kind.strip_suffix('s').unwrap_or(kind),
+        id: text("id"),
+        name: &name,
+        changes: changes(&Value::Null, view),
+    };
+    Ok(audit::record(tx, caller, act).await?)
+}
+
+async fn replay(
+    api: &Api,
+    caller: Caller,
+    request: &CreateRequest,
+    key: &str,
+    hash: &[u8],
+) -> Result<Response, Problem> {
+    let mut tx = api.shared.store.read().await?;
+    let answered = idempotency::find(&mut tx, caller.organisation, key)
+        .await?
+        .ok_or_else(|| Problem::unavailable("the first request with this key failed; try again"))?;
+    if answered.request_hash != hash {
+        let rule = "was used for another request; use a new key for each request";
+        return Err(Problem::field("Idempotency-Key", rule));
+    }
+    let sealed = STANDARD.decode(&answered.body).map_err(Problem::internal)?;
+    let place = sealed_answer_place(caller.organisation, key);
+    let json = api.shared.keys.open_sealed(place.as_bytes(), &sealed).map_err(Problem::internal)?;
+    let json = String::from_utf8(json).map_err(Problem::internal)?;
+    let mut response = created(&request.path, json);
+    response.headers_mut().insert(REPLAYED, HeaderValue::from_static("true"));
+    Ok(response)
+}
+
+/// A hash of the request and its author, to recognise the same request again.
+fn request_hash(caller: &Caller, path: &str, body: &[u8]) -> Vec<u8> {
+    let mut hash = Sha256::new();
+    hash.update(caller.user.as_bytes());
+    hash.update(path.as_bytes());
+    hash.update(b"\0");
+    hash.update(body);
+    hash.finalize().to_vec()
+}
+
+/// The name that binds an encrypted answer to its key and organisation.
+pub fn sealed_answer_place(organisation: Uuid, key: &str) -> String {
+    format!("idempotency/{organisation}/{key}")
+}
+
+fn created(path: &str, json: String) -> Response {
+    let made: Value = serde_json::from_str(&json).unwrap_or_default();
+    let mut response = (StatusCode::CREATED, json).into_response();
+    let headers = response.headers_mut();
+    headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
+    if let Some(id) = made["id"].as_str()
+        && let Ok(location) = HeaderValue::from_str(&format!("{path}/{id}"))
+    {
+        headers.insert(LOCATION, location);
+    }
+    if let Some(revision) = made["revision"].as_i64() {
+        headers.insert(ETAG, etag(revision));
+    }
+    response
+}

@@ -1,0 +1,166 @@
+//! Adds to every request: an id, headers, the body of errors, metrics, and a log entry.
+
+use super::caching::ClientTags;
+use super::cors::Origins;
+use super::page::NextCursor;
+use super::{Api, Problem, client};
+use axum::body::Body;
+use axum::extract::{MatchedPath, Request, State};
+use axum::middleware::Next;
+use axum::response::{IntoResponse, Response};
+use http::header::{CACHE_CONTROL, CONTENT_LENGTH, CONTENT_TYPE, HeaderName, LINK};
+use http::{HeaderMap, HeaderValue, Method, StatusCode};
+use hyperverge_control_services::spans::RequestSpan;
+use hyperverge_control_services::status::{BADGE_TYPE, PagePolicy};
+use hyperverge_logging::{Instrument, debug, error, info_span, warn};
+
+const REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
+const REQUEST_ID_BYTES: usize = 64;
+
+const CROSS_SITE: &str = "pages of other sites may not send this request, unless \
+    `[server] cors_origins` lists their origin";
+const CROSS_ORIGIN_RESOURCE_POLICY: HeaderName =
+    HeaderName::from_static("cross-origin-resource-policy");
+
+const CONTENT_SECURITY_POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; \
+    img-src 'self' data:; font-src 'self'; connect-src 'self'; frame-ancestors 'none'; base-uri 'none'; \
+    form-action 'self'";
+const SECURITY_HEADERS: [(&str, &str); 7] = [
+    ("content-security-policy", CONTENT_SECURITY_POLICY),
+    ("x-content-type-options", "nosniff"),
+    ("x-frame-options", "DENY"),
+    ("referrer-policy", "no-referrer"),
+    ("cross-origin-opener-policy", "same-origin"),
+    ("cross-origin-resource-policy", "same-origin"),
+    ("permissions-policy", "camera=(), geolocation=(), microphone=(), payment=(), usb=()"),
+];
+/// Two years. Sent only if `public_url` uses HTTPS.
+const HSTS: (&str, &str) = ("strict-transport-security", "max-age=63072000; includeSubDomains");
+
+/// The outermost layer of the API.
+pub(super) async fn exchange(State(api): State<Api>, request: Request, next: Next) -> Response {
+    let started = hyperverge_control_base::clock::monotonic();
+    let id = request_id(request.headers());
+    let method = request.method().clone();
+    let uri = request.uri().clone();
+    let route = request
+        .extensions()
+        .get::<MatchedPath>()
+        .map_or("unmatched", MatchedPath::as_str)
+        .to_owned();
+    let traced = RequestSpan::start(api.shared.spans.get(), request.headers());
+    let trace_id = traced.as_ref().map(|it| it.context.trace_id_hex());
+    let span = info_span!("request", request_id = %id, method = loggable(&method), route, trace_id);
+    let settings = api.shared.settings();
+    client::warn_of_ignored_headers(&settings.server, request.headers());
+    let allowed = Origins::of(&settings.server).allow(request.headers());
+    let kept = ClientTags::of(&method, request.headers());
+    async {
+        let mut response = match cross_site(&request) && !allowed {
+            true => Problem::forbidden(CROSS_SITE).into_response(),
+            false => next.run(request).await,
+        };
+        response = write_problem(response, &id);
+        response = kept.answer(response).await;
+        add_headers(response.headers_mut(), &id, api.is_https());
+        if let Some(policy) = response.extensions_mut().remove::<PagePolicy>() {
+            policy.apply(CONTENT_SECURITY_POLICY, response.headers_mut());
+        }
+        // Other sites may show a badge.
+        let kind = response.headers().get(CONTENT_TYPE);
+        if allowed || kind.is_some_and(|kind| kind == BADGE_TYPE) {
+            let any = HeaderValue::from_static("cross-origin");
+            response.headers_mut().insert(CROSS_ORIGIN_RESOURCE_POLICY, any);
+        }
+        if let Some(next) = response.extensions_mut().remove::<NextCursor>()
+            && let Some(link) = next.link(&uri)
+        {
+            response.headers_mut().insert(LINK, link);
+        }
+        let took = started.elapsed();
+        let metrics = &api.shared.metrics;
+        metrics.http_requests_total.with_label_values(&[response.status().as_str()]).inc();
+        metrics.http_request_duration_seconds.observe(took.as_secs_f64());
+        if let Some(traced) = traced {
+            traced.end(loggable(&method), &route, &id, response.status(), took);
+        }
+        let status = response.status().as_u16();
+        debug!(status, took_ms = took.as_secs_f64() * 1e3, "answered");
+        response
+    }
+    .instrument(span)
+    .await
+}
+
+/// The method, or `other` if a client invented it.
+fn loggable(method: &Method) -> &str {
+    const KNOWN: [Method; 7] = [
+        Method::GET,
+        Method::HEAD,
+        Method::POST,
+        Method::PUT,
+        Method::PATCH,
+        Method::DELETE,
+        Method::OPTIONS,
+    ];
+    if KNOWN.contains(method) { method.as_str() } else { "other" }
+}
+
+/// The request id of the client if it is a plain word, or a new one. It connects both logs.
+fn request_id(headers: &HeaderMap) -> String {
+    let plain = |id: &&str| {
+        (1..=REQUEST_ID_BYTES).contains(&id.len())
+            && id.bytes().all(|b| b.is_ascii_alphanumeric() || b"-_.".contains(&b))
+    };
+    let given = headers.get(REQUEST_ID).and_then(|value| value.to_str().ok()).filter(plain);
+    given.map_or_else(|| hyperverge_control_base::clock::new_id().to_string(), str::to_owned)
+}
+
+/// Whether a browser says that a page of another site sent a request that changes something. Such
+/// a request has no session, because the cookie is `SameSite=Strict`. This is a second protection.
+fn cross_site(request: &Request) -> bool {
+    let safe = matches!(*request.method(), Method::GET | Method::HEAD | Method::OPTIONS);
+    let site = request.headers().get("sec-fetch-site").and_then(|value| value.to_str().ok());
+    !safe && matches!(site, Some("cross-site" | "same-site"))
+}
+
+/// Writes the body of every error in the same form, and logs internal causes.
+fn write_problem(mut response: Response, id: &str) -> Response {
+    let status = response.status();
+    let problem = match response.extensions_mut().remove::<Problem>() {
+        Some(problem) => problem,
+        // HTML pages explain their errors themselves.
+        None if is_html(response.headers()) => return response,
+        None if status.is_client_error() || status.is_server_error() => {
+            Problem::from_status(status)
+        }
+        None => return response,
+    };
+    match (status, problem.causes()) {
+        (StatusCode::INTERNAL_SERVER_ERROR, causes) => {
+            error!(error = causes.unwrap_or_default(), "a request failed internally");
+        }
+        (_, Some(causes)) => warn!(error = causes, "a request could not be served"),
+        (_, None) => {}
+    }
+    let (mut parts, _) = response.into_parts();
+    parts.headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/problem+json"));
+    parts.headers.remove(CONTENT_LENGTH);
+    let body = serde_json::to_vec(&problem.body(id)).map_or_else(|_| Body::empty(), Body::from);
+    Response::from_parts(parts, body)
+}
+
+fn is_html(headers: &HeaderMap) -> bool {
+    let kind = headers.get(CONTENT_TYPE).and_then(|kind| kind.to_str().ok());
+    kind.is_some_and(|kind| kind.starts_with("text/html"))
+}
+
+fn add_headers(headers: &mut HeaderMap, id: &str, https: bool) {
+    for (name, value) in SECURITY_HEADERS.into_iter().chain(https.then_some(HSTS)) {
+        headers.insert(HeaderName::from_static(name), HeaderValue::from_static(value));
+    }
+    headers.entry(CACHE_CONTROL).or_insert(HeaderValue::from_static("no-store"));
+    if let Ok(value) = HeaderValue::from_str(id) {
+        headers.insert(REQUEST_ID, value);
+    }
+}

@@ -1,0 +1,75 @@
+//! Ignores a slash at the end of a path, and compresses answers for clients that accept it. This
+//! applies to every path of the HTTP listener, including health and metrics.
+//!
+//! It compresses only answers to GET. Other answers may contain a secret beside text that an
+//! attacker chose. Their compressed size would then reveal something about the secret.
+
+use super::base_path::below_base_path;
+use crate::limits::COMPRESSED_FROM;
+use axum::Router;
+use axum::body::Body;
+use axum::extract::{OriginalUri, Request};
+use axum::middleware::{Next, from_fn, from_fn_with_state};
+use axum::response::Response;
+use http::header::{CONTENT_ENCODING, CONTENT_LENGTH, ETAG};
+use http::{HeaderValue, Method, StatusCode};
+use hyperverge_control_services::shared::Shared;
+use hyperverge_control_services::status::at_own_host;
+use std::sync::Arc;
+use tower::{Layer, ServiceExt};
+use tower_http::compression::CompressionLayer;
+use tower_http::compression::predicate::{NotForContentType, Predicate, SizeAbove};
+use tower_http::normalize_path::NormalizePath;
+
+/// Adds both to `router`, and serves the path of `public_url` and the hosts of status pages.
+pub fn around(router: Router, shared: &Arc<Shared>) -> Router {
+    let (state, shared) = (shared.clone(), shared.clone());
+    let router = router.map_request(move |request| {
+        at_own_host(&shared.status_pages, &shared.settings().server, forget_original_uri(request))
+    });
+    Router::new()
+        .fallback_service(NormalizePath::trim_trailing_slash(router))
+        .layer(from_fn(compress))
+        .layer(from_fn_with_state(state, below_base_path))
+}
+
+/// Removes the original path, which may have a slash at its end. `Location` and idempotency keys
+/// need the path without it.
+fn forget_original_uri(mut request: Request) -> Request {
+    request.extensions_mut().remove::<OriginalUri>();
+    request
+}
+
+async fn compress(mut request: Request, next: Next) -> Response {
+    if !matches!(*request.method(), Method::GET | Method::HEAD) {
+        return next.run(request).await;
+    }
+    // HEAD must return the headers of GET.
+    let head = std::mem::replace(request.method_mut(), Method::GET) == Method::HEAD;
+    let which = SizeAbove::new(COMPRESSED_FROM).and(NotForContentType::IMAGES);
+    let service = CompressionLayer::new().compress_when(which).layer(next);
+    let mut response = match service.oneshot(request).await {
+        Ok(response) => response.map(Body::new),
+        Err(never) => match never {},
+    };
+    if response.headers().contains_key(CONTENT_ENCODING) {
+        weaken(&mut response);
+    }
+    if response.status() == StatusCode::NOT_MODIFIED {
+        // The length is that of the whole answer, which is not sent.
+        response.headers_mut().remove(CONTENT_LENGTH);
+    }
+    if head {
+        *response.body_mut() = Body::empty();
+    }
+    response
+}
+
+/// Makes the tag weak. A strong tag identifies the exact bytes, and compression changes them.
+fn weaken(response: &mut Response) {
+    let tag = response.headers().get(ETAG).and_then(|tag| tag.to_str().ok());
+    let strong = tag.filter(|tag| !tag.starts_with("W/"));
+    if let Some(weak) = strong.and_then(|tag| HeaderValue::from_str(&format!("W/{tag}")).ok()) {
+        response.headers_mut().insert(ETAG, weak);
+    }
+}

@@ -1,0 +1,51 @@
+//! The id of the resource in a path. A resource with a name can be given by that too.
+
+use super::input::Named;
+use super::{Api, Problem};
+use axum::extract::{FromRequestParts, MatchedPath};
+use http::request::Parts;
+use hyperverge_control_core::people::Caller;
+use hyperverge_control_store::names::{self, Names};
+use uuid::Uuid;
+
+/// The part of a path before `{id}`, what errors call such a resource, and how to find it.
+pub(super) const NAMED: [(&str, &str, &Names); 10] = [
+    ("/monitors/", "monitor", &names::MONITORS),
+    ("/channels/", "channel", &names::CHANNELS),
+    ("/routes/", "route", &names::ROUTES),
+    ("/status-pages/", "status page", &names::STATUS_PAGES),
+    ("/maintenance-windows/", "maintenance window", &names::MAINTENANCE_WINDOWS),
+    ("/objectives/", "objective", &names::OBJECTIVES),
+    ("/report-schedules/", "report schedule", &names::REPORT_SCHEDULES),
+    ("/regions/", "region", &names::REGIONS),
+    ("/secrets/", "secret", &names::SECRETS),
+    ("/people/", "person", &names::PEOPLE),
+];
+
+/// The id in a path, or that of the name in it. A text that looks like an id is one.
+#[derive(Debug, Clone, Copy)]
+pub struct Id(pub Uuid);
+
+impl FromRequestParts<Api> for Id {
+    type Rejection = Problem;
+
+    async fn from_request_parts(parts: &mut Parts, api: &Api) -> Result<Self, Problem> {
+        let Named(text) = Named::from_request_parts(parts, api).await?;
+        if let Ok(id) = text.parse() {
+            return Ok(Self(id));
+        }
+        let route = parts.extensions.get::<MatchedPath>().map_or("", MatchedPath::as_str);
+        let Some((_, noun, names)) = NAMED.iter().find(|(before, ..)| is_named(route, before))
+        else {
+            return Err(Problem::not_found("id: an id is a UUID, as lists show it"));
+        };
+        let organisation = Caller::from_request_parts(parts, api).await?.organisation;
+        let id = names.id(&mut api.shared.store.read().await?, organisation, &text).await?;
+        id.map(Self).ok_or_else(|| Problem::not_found(noun))
+    }
+}
+
+/// Whether the `{id}` of a route follows `before`.
+pub(super) fn is_named(route: &str, before: &str) -> bool {
+    route.split_once("{id}").is_some_and(|(start, _)| start.ends_with(before))
+}

@@ -1,0 +1,226 @@
+//! The REST API. The console and the public pages use its state and layers too.
+//!
+//! A simple resource is one file under `v1/`, and uses the handlers of `resource`. Other resources are a
+//! folder, with a file for each endpoint. `#[utoipa::path]` has the path and the documentation of an
+//! endpoint. The OpenAPI document `docs/openapi.json` is made from it.
+//!
+//! To add an endpoint:
+//!
+//! 1. Write the handler, and add it to the `router()` of its resource. If the command line calls it,
+//!    its request and its answer belong in `api-types/`.
+//! 2. Add a row to the matrix in `tests/all/tenancy.rs`.
+//! 3. Run `hyperverge-control-plane openapi > docs/openapi.json`.
+//!
+//! [`caller`] checks who may call a handler. These modules do the rest:
+//!
+//! | module | gives |
+//! |---|---|
+//! | [`input`] | JSON body, id in the path, query parameters |
+//! | [`client`] | the client's address, also behind a proxy |
+//! | [`page`] | the pages of a list |
+//! | [`precondition`] | `ETag` and `If-Match` |
+//! | [`create`] | `Idempotency-Key` |
+//! | [`problem`] | errors |
+//! | `resource` | complete handlers of simple resources |
+//! | [`returned`] | requests that repeat fields of an answer |
+//!
+//! Every request passes `front` (slash at the end of the path, compression), then `exchange` (request id,
+//! errors, headers, log, and `caching`), then `cors`, then `admission` (rate limit and memory), and
+//! then reaches its handler.
+
+mod admission;
+mod base_path;
+mod body;
+mod caching;
+pub mod caller;
+pub mod client;
+mod console;
+mod cors;
+pub mod create;
+mod documentation;
+mod exchange;
+mod from_stored;
+mod front;
+mod id;
+pub mod input;
+pub mod limits;
+pub mod page;
+mod pages;
+mod ping;
+pub mod precondition;
+pub mod problem;
+mod resource;
+pub mod returned;
+mod v1;
+mod weight;
+
+pub(crate) use base_path::base_path;
+pub use console::ConsoleFiles;
+pub use documentation::{openapi, openapi_text};
+pub use front::around;
+pub use hyperverge_api_types::Timestamp;
+pub use problem::Problem;
+
+use axum::Router;
+use axum::middleware::from_fn_with_state;
+use axum::response::{IntoResponse, Response};
+use http::StatusCode;
+use hyperverge_control_services::auth::access::AccessTokens;
+use hyperverge_control_services::auth::password::Passwords;
+use hyperverge_control_services::auth::recent::RecentPasswords;
+use hyperverge_control_services::auth::throttle::Throttle;
+use hyperverge_control_services::shared::Shared;
+use hyperverge_control_store::BulkWrites;
+use std::any::Any;
+use std::sync::Arc;
+use std::time::Duration;
+use tower_http::catch_panic::CatchPanicLayer;
+use tower_http::timeout::TimeoutLayer;
+
+/// The state that every handler can use.
+#[derive(Debug, Clone)]
+pub struct Api {
+    pub shared: Arc<Shared>,
+    pub(crate) access: Arc<AccessTokens>,
+    pub(crate) passwords: Arc<Passwords>,
+    pub(crate) throttle: Arc<Throttle>,
+    /// For programs that send a password with every request. It is separate, so that a program
+    /// with an old password does not slow down people who sign in.
+    pub(crate) scrapes: Arc<Throttle>,
+    /// For mails that people request without a session.
+    pub(crate) mails: Arc<Throttle>,
+    pub(crate) recent_passwords: Arc<RecentPasswords>,
+    boards: Arc<v1::Boards>,
+    differences: Arc<v1::DifferenceCache>,
+    admission: Arc<admission::Admission>,
+    bulk_writes: Arc<BulkWrites>,
+}
+
+impl Api {
+    fn new(shared: Arc<Shared>) -> Self {
+        let access = AccessTokens::new(shared.keys.clone());
+        Self {
+            shared,
+            access: Arc::new(access),
+            passwords: Arc::default(),
+            throttle: Arc::default(),
+            scrapes: Arc::default(),
+            mails: Arc::default(),
+            recent_passwords: Arc::default(),
+            boards: Arc::default(),
+            differences: Arc::default(),
+            admission: Arc::default(),
+            bulk_writes: Arc::default(),
+        }
+    }
+
+    fn is_https(&self) -> bool {
+        self.shared.settings().server.public_url.starts_with("https://")
+    }
+}
+
+/// The routes of the API, the console and the public pages. [`around`] is still missing, so that more
+/// routes can be added first. The limits on sign-ins need `ConnectInfo<SocketAddr>` in each request.
+pub fn routes(shared: Arc<Shared>, bulk_writes: Arc<BulkWrites>, console: ConsoleFiles) -> Router {
+    let (routes, _) = v1::routes().split_for_parts();
+    let others = console::router(console).merge(pages::router());
+    layered(
+        Api { bulk_writes, ..Api::new(shared) },
+        routes.merge(others).merge(ping::router()),
+        limits::REQUEST,
+    )
+}
+
+/// Adds the layers of every route, the innermost first. A request may take `longest`.
+fn layered(api: Api, routes: Router<Api>, longest: Duration) -> Router {
+    let given_up = StatusCode::SERVICE_UNAVAILABLE;
+    routes
+        .fallback(|| async { StatusCode::NOT_FOUND })
+        .layer(from_fn_with_state(api.clone(), admission::admit))
+        .layer(TimeoutLayer::with_status_code(given_up, longest))
+        .layer(CatchPanicLayer::custom(panicked))
+        .layer(from_fn_with_state(api.clone(), cors::cors))
+        .layer(from_fn_with_state(api.clone(), exchange::exchange))
+        .with_state(api)
+}
+
+/// The message of a panic in a handler.
+#[derive(Debug, thiserror::Error)]
+#[error("a handler panicked: {0}")]
+struct Panicked(String);
+
+fn panicked(payload: Box<dyn Any + Send + 'static>) -> Response {
+    let text = payload
+        .downcast_ref::<&str>()
+        .map(|text| (*text).to_owned())
+        .or_else(|| payload.downcast_ref::<String>().cloned())
+        .unwrap_or_default();
+    Problem::internal(Panicked(text)).into_response()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use axum::body::Body;
+    use axum::routing::get;
+    use http::Request;
+    use http_body_util::BodyExt;
+    use hyperverge_control_base::keys::Keys;
+    use hyperverge_control_base::settings::Settings;
+    use hyperverge_control_store::Store;
+    use tower::ServiceExt;
+
+    /// The answer of `routes` under the layers, as status, headers and text.
+    async fn answer(
+        public_url: &str,
+        routes: Router<Api>,
+    ) -> (StatusCode, http::HeaderMap, String) {
+        let dir = tempfile::tempdir().expect("a folder");
+        let url = format!("sqlite://{}", dir.path().join("api.db").display());
+        let store = Store::open(&url).await.expect("a database");
+        let mut settings = Settings::default();
+        settings.server.public_url = public_url.to_owned();
+        let shared = Shared::new(
+            store,
+            Keys::generate(&mut hyperverge_control_base::clock::rng()),
+            settings,
+        );
+        let longest = Duration::from_millis(200);
+        let router = layered(Api::new(Arc::new(shared)), routes, longest);
+        let request = Request::get("/").body(Body::empty()).expect("a request");
+        let response = router.oneshot(request).await.expect("infallible");
+        let (parts, body) = response.into_parts();
+        let bytes = body.collect().await.expect("a body").to_bytes();
+        (parts.status, parts.headers, String::from_utf8_lossy(&bytes).into_owned())
+    }
+
+    fn panicking() -> StatusCode {
+        panic!("the secret is hunter2")
+    }
+
+    #[tokio::test]
+    async fn a_panic_is_a_problem_that_tells_nothing() {
+        let routes = Router::new().route("/", get(async || panicking()));
+        let (status, headers, text) = answer("http://a.example", routes).await;
+        assert_eq!(status, StatusCode::INTERNAL_SERVER_ERROR);
+        assert_eq!(headers["content-type"], "application/problem+json");
+        assert!(text.contains("urn:hyperverge:problem:internal") && !text.contains("hunter2"));
+    }
+
+    #[tokio::test]
+    async fn a_request_that_hangs_is_given_up() {
+        let routes = Router::new().route("/", get(std::future::pending::<StatusCode>));
+        let (status, _, text) = answer("http://a.example", routes).await;
+        assert_eq!(status, StatusCode::SERVICE_UNAVAILABLE);
+        assert!(text.contains("took too long"), "{text}");
+    }
+
+    #[tokio::test]
+    async fn browsers_are_held_to_tls_where_the_public_url_is() {
+        let routes = || Router::new().route("/", get(async || "hello"));
+        let (_, headers, _) = answer("https://a.example", routes()).await;
+        assert!(headers.contains_key("strict-transport-security"));
+        let (_, headers, _) = answer("http://a.example", routes()).await;
+        assert!(!headers.contains_key("strict-transport-security"));
+    }
+}

@@ -1,0 +1,10 @@
+//! Limits of accounts, tokens and the sign-in provider.
+
+/// Characters of a browser's or program's name that a session stores.
+pub const CLIENT_CHARS: usize = 200;
+/// The lifetime of a password reset link, ms.
+pub const RESET_LIFE_MS: i64 = 3_600_000;
+/// The lifetime of an invitation, ms.
+pub const INVITATION_LIFE_MS: i64 = 7 * 86_400_000;
+/// API tokens of an organisation.
+pub const API_TOKENS: usize = 1_000;

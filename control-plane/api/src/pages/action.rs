@@ -1,0 +1,75 @@
+//! Carries out the buttons of [`super::incident_link`], in the name of the channel whose
+//! notification had the link.
+
+use super::incident_link::{Chosen, Linked, NAME_CHARS};
+use crate::{Api, Problem};
+use hyperverge_control_core::notification::suppression::{Matchers, Suppression, SuppressionKind};
+use hyperverge_control_store::suppressions::{SILENCES, StoredSuppression};
+use hyperverge_control_store::{audit, incidents, monitors};
+
+const HOUR_MS: i64 = 3_600_000;
+
+/// The name that the person entered.
+fn given_name(chosen: &Chosen) -> Option<String> {
+    let printable = |c: char| if c.is_control() { ' ' } else { c };
+    let name: String = chosen.name.trim().chars().take(NAME_CHARS).map(printable).collect();
+    Some(name).filter(|name| !name.trim().is_empty())
+}
+
+/// The person's name in a timeline, with the channel of the link.
+fn name(linked: &Linked, chosen: &Chosen) -> String {
+    let name = given_name(chosen).unwrap_or_else(|| "somebody".to_owned());
+    format!("{name} (by a link in {})", linked.channel.name)
+}
+
+pub(super) async fn acknowledge(api: &Api, linked: Linked, chosen: &Chosen) -> Result<(), Problem> {
+    let who = name(&linked, chosen);
+    let Linked { caller, incident, named, .. } = linked;
+    let mut tx = api.shared.store.begin().await?;
+    let (now, name) = (tx.now().await?, given_name(chosen));
+    let by = incidents::Acknowledger { id: caller.user, description: &who, name: name.as_deref() };
+    incidents::acknowledge_as(&mut tx, caller.organisation, named, by, now).await?;
+    let about = ("incident", incident.id, incident.subject_name.as_str());
+    audit::note(&mut tx, &caller, "acknowledged", about).await?;
+    Ok(tx.commit().await?)
+}
+
+pub(super) async fn silence(
+    api: &Api,
+    linked: Linked,
+    chosen: &Chosen,
+    hours: u32,
+) -> Result<(), Problem> {
+    let who = name(&linked, chosen);
+    let Linked { caller, incident, .. } = linked;
+    let mut tx = api.shared.store.begin().await?;
+    let now = tx.now().await?;
+    // A resolved incident keeps the name of its time, which another monitor may have now.
+    let monitor = match incident.monitor_id() {
+        Some(id) => monitors::get(&mut tx, caller.organisation, id).await?,
+        None => None,
+    };
+    let monitors = vec![monitor.map_or_else(|| incident.subject_name.clone(), |one| one.spec.name)];
+    let suppression = Suppression {
+        id: hyperverge_control_base::clock::new_id(),
+        kind: SuppressionKind::Silence,
+        text: format!("{}, silenced by {who}", incident.summary),
+        matchers: Matchers { labels: Default::default(), monitors },
+        starts_at: now,
+        ends_at: now.saturating_add(i64::from(hours) * HOUR_MS),
+    };
+    let (id, created_by) = (suppression.id, caller.user);
+    let row = StoredSuppression {
+        suppression,
+        repeats: None,
+        name_changes: Default::default(),
+        revision: 1,
+        created_by,
+        created_at: now,
+    };
+    SILENCES.insert(&mut tx, caller.organisation, &row).await?;
+    audit::note(&mut tx, &caller, "created", ("silence", id, &incident.subject_name)).await?;
+    tx.commit().await?;
+    api.shared.wake.correlator.notify_one();
+    Ok(())
+}

@@ -1,0 +1,49 @@
+//! Pages for people without an account. They are rendered here and work without scripts.
+
+mod action;
+mod incident_link;
+mod status;
+
+use crate::Api;
+use crate::limits::FORM_BYTES;
+use axum::Router;
+use axum::extract::DefaultBodyLimit;
+use axum::response::{Html, IntoResponse, Response};
+use axum::routing::get;
+use http::StatusCode;
+use http::header::{CACHE_CONTROL, CONTENT_TYPE};
+use maud::{DOCTYPE, Markup, html};
+
+const STYLE: &str = include_str!("pages.css");
+
+pub(crate) fn router() -> Router<Api> {
+    Router::new()
+        .route("/pages.css", get(style))
+        .merge(incident_link::router())
+        .merge(status::router())
+        .layer(DefaultBodyLimit::max(FORM_BYTES))
+}
+
+async fn style() -> impl IntoResponse {
+    let kind = (CONTENT_TYPE, "text/css; charset=utf-8");
+    ([kind, (CACHE_CONTROL, "public, max-age=3600")], STYLE)
+}
+
+/// A complete page. Values in the markup are escaped.
+fn page(status: StatusCode, title: &str, body: &Markup) -> Response {
+    let page = html! {
+        (DOCTYPE)
+        html lang="en" {
+            head {
+                meta charset="utf-8";
+                meta name="viewport" content="width=device-width, initial-scale=1";
+                meta name="robots" content="noindex";
+                title { (title) }
+                link rel="icon" href="data:,";
+                link rel="stylesheet" href={ (crate::base_path()) "/pages.css" };
+            }
+            body { main { (body) } }
+        }
+    };
+    (status, Html(page.into_string())).into_response()
+}

@@ -1,0 +1,195 @@
+//! Pages with which visitors subscribe, confirm and unsubscribe.
+//!
+//! Mail programs and scanners open every link, so only a button changes something. Mail programs
+//! also press the one that unsubscribes, when their users ask for it (RFC 8058).
+
+use super::super::page;
+use super::nowhere;
+use crate::client::{ClientAddress, ClientNetwork};
+use crate::limits::{STATUS_CONFIRM, STATUS_SUBSCRIBERS};
+use crate::{Api, Problem};
+use axum::extract::{Form, Path, State};
+use axum::response::Response;
+use axum::{Router, routing::get};
+use http::StatusCode;
+use hyperverge_control_base::clock;
+use hyperverge_control_core::status_page::SubscriberKind;
+use hyperverge_control_services::auth::throttle::Origin;
+use hyperverge_control_services::notify::{Leaving, PendingSubscription, ask};
+use hyperverge_control_store::status_pages::{self, StoredPage};
+use hyperverge_control_store::status_subscribers::{self, Subscriber};
+use hyperverge_logging::warn;
+use maud::{Markup, html};
+use serde::Deserialize;
+use uuid::Uuid;
+
+/// What a visitor entered.
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+struct Typed {
+    address: String,
+}
+
+pub(super) fn router() -> Router<Api> {
+    Router::new()
+        .route("/status/{name}/subscribe", get(form).post(subscribe))
+        .route("/status/{name}/confirm/{token}", get(question).post(confirm))
+        .route("/status/{name}/unsubscribe/{token}", get(leaving).post(leave))
+}
+
+/// The published page, if this visitor may see it.
+async fn find(
+    api: &Api,
+    ClientAddress(visitor): ClientAddress,
+    name: &str,
+) -> Result<Option<(Uuid, StoredPage)>, Problem> {
+    let mut tx = api.shared.store.read().await?;
+    let found = status_pages::by_name(&mut tx, name).await?;
+    Ok(found.filter(|(_, stored)| stored.page.published && stored.page.admits(visitor)))
+}
+
+fn said(title: &str, text: &str) -> Response {
+    page(StatusCode::OK, title, &html! { h1 { (title) } p { (text) } })
+}
+
+fn expired() -> Response {
+    let title = "This link no longer works";
+    page(StatusCode::GONE, title, &html! { h1 { (title) } })
+}
+
+fn asking(stored: &StoredPage, typed: &str, problem: Option<&str>) -> Markup {
+    let title = &stored.page.title;
+    html! {
+        h1 { "Get updates from " (title) }
+        @if let Some(problem) = problem { p role="alert" { b { (problem) } } }
+        form method="post" {
+            label {
+                "Your e-mail address"
+                input name="address" value=(typed) autocomplete="email" required;
+                small { "Or the URL of a webhook, which gets the same as JSON." }
+            }
+            button { "Subscribe" }
+        }
+        p { small { "You hear of incidents and planned work, and can stop it with one click." } }
+    }
+}
+
+async fn form(
+    State(api): State<Api>,
+    visitor: ClientAddress,
+    Path(name): Path<String>,
+) -> Result<Response, Problem> {
+    let Some((_, stored)) = find(&api, visitor, &name).await? else { return Ok(nowhere()) };
+    Ok(page(StatusCode::OK, "Get updates", &asking(&stored, "", None)))
+}
+
+async fn subscribe(
+    State(api): State<Api>,
+    visitor: ClientAddress,
+    ClientNetwork(network): ClientNetwork,
+    Path(name): Path<String>,
+    Form(typed): Form<Typed>,
+) -> Result<Response, Problem> {
+    let Some((_, stored)) = find(&api, visitor, &name).await? else { return Ok(nowhere()) };
+    let refused = |status, why: &str| {
+        page(status, "Get updates", &asking(&stored, &typed.address, Some(why)))
+    };
+    let Some((kind, address)) = SubscriberKind::read(&typed.address) else {
+        let why = "This is neither an e-mail address nor a URL.";
+        return Ok(refused(StatusCode::UNPROCESSABLE_ENTITY, why));
+    };
+    // Somebody else's address must not get many of these mails.
+    let origin = Origin { account: address.clone(), network, is_known: false };
+    if let Err(wait) = api.mails.attempt(&origin, clock::monotonic()) {
+        let why = format!("Too many requests. Try again in {} s.", wait.as_secs() + 1);
+        return Ok(refused(StatusCode::TOO_MANY_REQUESTS, &why));
+    }
+    let life = i64::try_from(STATUS_CONFIRM.as_millis()).unwrap_or(i64::MAX);
+    let asked = PendingSubscription { page: stored.id, address, until: clock::wall_ms() + life };
+    if let Err(why) = ask(&api.shared, &stored.page, kind, &asked).await {
+        warn!(page = name, why, "a visitor's address was not reached");
+        let why = "We could not reach this address. Try again later.";
+        return Ok(refused(StatusCode::BAD_GATEWAY, why));
+    }
+    Ok(match kind {
+        SubscriberKind::Email => {
+            said("Check your mail", "Open the link in it, and you are subscribed.")
+        }
+        SubscriberKind::Webhook => said(
+            "Look at what your webhook got",
+            "Open its confirm_url, and the webhook is subscribed.",
+        ),
+    })
+}
+
+/// The request in a link, if it is for this page and still valid.
+async fn asked(
+    api: &Api,
+    visitor: ClientAddress,
+    (name, token): &(String, String),
+) -> Result<Option<(Uuid, StoredPage, PendingSubscription)>, Problem> {
+    let Some(asked) = PendingSubscription::open(&api.shared.keys, token) else { return Ok(None) };
+    let found = find(api, visitor, name).await?;
+    let found = found.filter(|(_, page)| page.id == asked.page && clock::wall_ms() < asked.until);
+    Ok(found.map(|(organisation, page)| (organisation, page, asked)))
+}
+
+async fn question(
+    State(api): State<Api>,
+    visitor: ClientAddress,
+    Path(link): Path<(String, String)>,
+) -> Result<Response, Problem> {
+    let Some((_, stored, asked)) = asked(&api, visitor, &link).await? else {
+        return Ok(expired());
+    };
+    let body = html! {
+        h1 { "Get updates from " (stored.page.title) }
+        p { "To " b { (asked.address) } }
+        form method="post" { button { "Confirm" } }
+    };
+    Ok(page(StatusCode::OK, "Get updates", &body))
+}
+
+async fn confirm(
+    State(api): State<Api>,
+    visitor: ClientAddress,
+    Path(link): Path<(String, String)>,
+) -> Result<Response, Problem> {
+    let found = asked(&api, visitor, &link).await?;
+    let read = found.and_then(|(organisation, stored, asked)| {
+        SubscriberKind::read(&asked.address).map(|read| (organisation, stored, read))
+    });
+    let Some((organisation_id, stored, (kind, address))) = read else { return Ok(expired()) };
+    let mut tx = api.shared.store.begin().await?;
+    if status_subscribers::count(&mut tx, organisation_id, stored.id).await? >= STATUS_SUBSCRIBERS {
+        let title = "This page has too many subscribers";
+        return Ok(page(StatusCode::CONFLICT, title, &html! { h1 { (title) } }));
+    }
+    let created_at = tx.now().await?;
+    let (id, page_id) = (clock::new_id(), stored.id);
+    let new = Subscriber { organisation_id, id, page_id, kind, address, created_at };
+    status_subscribers::add(&mut tx, &api.shared.keys, &new).await?;
+    tx.commit().await?;
+    Ok(said("You are subscribed", &format!("You hear of what {} writes.", stored.page.title)))
+}
+
+async fn leaving(State(api): State<Api>, Path((_, token)): Path<(String, String)>) -> Response {
+    if Leaving::open(&api.shared.keys, &token).is_none() {
+        return expired();
+    }
+    let title = "Stop these messages?";
+    let body = html! { h1 { (title) } form method="post" { button { "Unsubscribe" } } };
+    page(StatusCode::OK, title, &body)
+}
+
+async fn leave(
+    State(api): State<Api>,
+    Path((_, token)): Path<(String, String)>,
+) -> Result<Response, Problem> {
+    let Some(leaving) = Leaving::open(&api.shared.keys, &token) else { return Ok(expired()) };
+    let mut tx = api.shared.store.begin().await?;
+    // Unsubscribing twice does no harm.
+    status_subscribers::remove(&mut tx, leaving.organisation, leaving.subscriber).await?;
+    tx.commit().await?;
+    Ok(said("You are unsubscribed", "No more messages follow."))
+}

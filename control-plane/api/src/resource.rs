@@ -1,0 +1,311 @@
+//! Handlers of simple resources: rows that people create, read and change one by one.
+//!
+//! A resource implements [`View`] for its answer. Its endpoints parse the request, and call the
+//! function with the same name here.
+
+use super::create::{Begun, Create, CreateRequest};
+use super::page::{Page, PageQuery, Paged};
+use super::precondition::{IfMatch, etag};
+use super::returned::ClientRevision;
+use super::v1::Put;
+use super::{Api, Problem};
+use axum::Json;
+use axum::response::{IntoResponse, Response};
+use http::HeaderValue;
+use http::header::ETAG;
+use hyperverge_control_core::audit::changes;
+use hyperverge_control_core::people::Caller;
+use hyperverge_control_store::audit::{self, Act, Changes};
+use hyperverge_control_store::{Record, StoreError, Table, Tx, Value, sources};
+use hyperverge_protocol::json::{Draft, joined};
+use hyperverge_protocol::problem::FieldProblem;
+use serde::Serialize;
+use serde_json::Value as JsonValue;
+use std::collections::BTreeMap;
+use uuid::Uuid;
+
+/// The transaction, the caller and the time of a request.
+pub(super) struct Context<'a> {
+    pub tx: &'a mut Tx,
+    pub caller: Caller,
+    pub now: i64,
+}
+
+impl Context<'_> {
+    /// The sources of these rows. `kind` is their kind in files.
+    pub(super) async fn owners<R: Record>(
+        &mut self,
+        kind: &str,
+        rows: &[R],
+    ) -> Result<BTreeMap<Uuid, String>, StoreError> {
+        sources::owners(self.tx, self.caller.organisation, kind, rows.iter().map(R::id).collect())
+            .await
+    }
+}
+
+/// A simple resource as answers show it, with its rules.
+pub(super) trait View: Serialize + Send + Sized {
+    type Row: Record;
+    /// The body of a request that creates one.
+    type New: Send;
+    /// The body of a request that changes one.
+    type Change: Send;
+
+    const TABLE: &'static Table<Self::Row>;
+    /// Its name in errors.
+    const NAME: &'static str;
+    /// The most that an organisation may have, and the plural for errors.
+    const LIMIT: (i64, &'static str);
+
+    /// Converts a request to a new row.
+    fn create(
+        at: &mut Context<'_>,
+        new: Self::New,
+    ) -> impl Future<Output = Result<Self::Row, Problem>> + Send;
+
+    /// Changes the row. Returns errors for fields that cannot change.
+    fn change(
+        row: &mut Self::Row,
+        change: Self::Change,
+        now: i64,
+    ) -> Result<Vec<FieldProblem>, Problem>;
+
+    /// Returns every rule that a new or changed row breaks.
+    fn check(
+        at: &mut Context<'_>,
+        row: &Self::Row,
+    ) -> impl Future<Output = Result<Vec<FieldProblem>, StoreError>> + Send;
+
+    /// Converts rows to answers, in the same order.
+    fn show(
+        at: &mut Context<'_>,
+        rows: Vec<Self::Row>,
+    ) -> impl Future<Output = Result<Vec<Self>, StoreError>> + Send;
+
+    /// Changes what refers to a new or changed row, in the same transaction.
+    fn follow(
+        _at: &mut Context<'_>,
+        _before: Option<&Self::Row>,
+        _row: &Self::Row,
+    ) -> impl Future<Output = Result<(), StoreError>> + Send {
+        async { Ok(()) }
+    }
+
+    /// Wakes the tasks that a committed change concerns.
+    fn committed(api: &Api) {
+        api.shared.wake.correlator.notify_one();
+    }
+
+    /// The filter of [`Table::count`].
+    fn counted(_now: i64) -> Vec<Value> {
+        Vec::new()
+    }
+
+    /// The tag of this answer. It begins with the revision, and differs if anything differs.
+    fn etag(&self) -> HeaderValue;
+}
+
+pub(super) async fn get<V: View>(api: &Api, caller: Caller, id: Uuid) -> Result<Response, Problem> {
+    let mut tx = api.shared.store.read().await?;
+    let now = tx.now().await?;
+    let row = V::TABLE.get(&mut tx, caller.organisation, id).await?;
+    let view: V = show(&mut Context { tx: &mut tx, caller, now }, row).await?;
+    Ok(([(ETAG, view.etag())], Json(view)).into_response())
+}
+
+/// Returns a page. `filter` gets the present time, and returns the filter for [`Table::list`].
+pub(super) async fn list<V: View>(
+    api: &Api,
+    caller: Caller,
+    query: &PageQuery,
+    filter: impl FnOnce(i64) -> Vec<Value>,
+) -> Result<Paged<V>, Problem> {
+    let (after, limit) = (query.after_id()?, query.rows()?);
+    let mut tx = api.shared.store.read().await?;
+    let now = tx.now().await?;
+    let rows = V::TABLE.list(&mut tx, caller.organisation, after, limit, filter(now)).await?;
+    let Page { items, next_cursor } = Paged::new(rows, query, |row| row.id().to_string())?.0;
+    let items = V::show(&mut Context { tx: &mut tx, caller, now }, items).await?;
+    Ok(Paged(Page { items, next_cursor }))
+}
+
+pub(super) async fn create<V: View>(
+    api: &Api,
+    caller: Caller,
+    request: CreateRequest,
+    body: &[u8],
+    new: Draft<V::New>,
+) -> Result<Response, Problem> {
+    let mut create = match Create::begin(api, caller, request, body).await? {
+        Begun::Fresh(create) => create,
+        Begun::Replayed(response) => return Ok(response),
+    };
+    let now = create.now;
+    let view: V = add(&mut Context { tx: &mut create.tx, caller, now }, new).await?;
+    let response = create.finish(api, &view).await?;
+    V::committed(api);
+    Ok(response)
+}
+
+/// Applies a resource of a file: creates a row, or changes the `present` one.
+pub(super) async fn put<V: View>(
+    (tx, caller): (&mut Tx, Caller),
+    name: String,
+    present: Option<V::Row>,
+    body: (
+        impl FnOnce() -> Result<Draft<V::New>, Problem>,
+        impl FnOnce(Uuid) -> Result<Draft<V::Change>, Problem>,
+    ),
+) -> Result<Put, Problem> {
+    let now = tx.now().await?;
+    let mut at = Context { tx, caller, now };
+    let Some(present) = present else {
+        let view = add::<V>(&mut at, body.0()?).await?;
+        let view = serde_json::to_value(view).map_err(Problem::internal)?;
+        let changes = changes(&JsonValue::Null, &view);
+        record(at.tx, &caller, "created", V::NAME, &view, changes.clone()).await?;
+        let id = view["id"].as_str().and_then(|id| id.parse().ok());
+        return Ok(Put { id, name, is_new: true, changes });
+    };
+    let id = present.id();
+    let (_, changes) = revise::<V>(&mut at, present, body.1(id)?).await?;
+    Ok(Put { id: Some(id), name, is_new: false, changes })
+}
+
+/// Stores a new row.
+pub(super) async fn add<V: View>(at: &mut Context<'_>, new: Draft<V::New>) -> Result<V, Problem> {
+    let organisation = at.caller.organisation;
+    let row = V::create(at, new.value).await?;
+    require::<V>(at, &row, new.problems).await?;
+    let (limit, counted) = V::LIMIT;
+    if V::TABLE.count(at.tx, organisation, V::counted(at.now)).await? >= limit {
+        let detail = format!("an organisation may have at most {limit} {counted}");
+        return Err(Problem::conflict(detail));
+    }
+    V::TABLE.insert(at.tx, organisation, &row).await.map_err(name_taken::<V>)?;
+    V::follow(at, None, &row).await?;
+    show(at, Some(row)).await
+}
+
+/// Changes a row. If nothing changes, the revision stays.
+pub(super) async fn change<V: View>(
+    api: &Api,
+    caller: Caller,
+    id: Uuid,
+    preconditions: &IfMatch,
+    (seen, change): (ClientRevision, Draft<V::Change>),
+) -> Result<Response, Problem> {
+    let mut tx = api.shared.store.begin().await?;
+    let before = lock::<V>(&mut tx, caller, id, preconditions).await?;
+    seen.require(before.revision())?;
+    let now = tx.now().await?;
+    let mut at = Context { tx: &mut tx, caller, now };
+    let (row, _) = revise::<V>(&mut at, before, change).await?;
+    let tag = etag(row.revision());
+    let view: V = show(&mut at, Some(row)).await?;
+    tx.commit().await?;
+    V::committed(api);
+    Ok(([(ETAG, tag)], Json(view)).into_response())
+}
+
+/// Changes a locked row. Returns the new row and the changed fields.
+pub(super) async fn revise<V: View>(
+    at: &mut Context<'_>,
+    before: V::Row,
+    change: Draft<V::Change>,
+) -> Result<(V::Row, Changes), Problem> {
+    let mut row = before.clone();
+    let mut problems = change.problems;
+    problems.extend(V::change(&mut row, change.value, at.now)?);
+    if row == before && problems.is_empty() {
+        return Ok((row, Changes::new()));
+    }
+    require::<V>(at, &row, problems).await?;
+    save::<V>(at, before, row).await
+}
+
+/// Stores the next revision of a locked row without checking it, and writes the audit log.
+pub(super) async fn save<V: View>(
+    at: &mut Context<'_>,
+    before: V::Row,
+    mut row: V::Row,
+) -> Result<(V::Row, Changes), Problem> {
+    row.revise(at.now);
+    let caller = at.caller;
+    V::TABLE.update(at.tx, caller.organisation, &row).await.map_err(name_taken::<V>)?;
+    V::follow(at, Some(&before), &row).await?;
+    let (old, new) = (json::<V>(at, before).await?, json::<V>(at, row.clone()).await?);
+    let changes = changes(&old, &new);
+    record(at.tx, &caller, "changed", V::NAME, &old, changes.clone()).await?;
+    Ok((row, changes))
+}
+
+/// Locks the row until the commit. Returns 412 if the client names another revision.
+pub(super) async fn lock<V: View>(
+    tx: &mut Tx,
+    caller: Caller,
+    id: Uuid,
+    preconditions: &IfMatch,
+) -> Result<V::Row, Problem> {
+    let row = V::TABLE.lock(tx, caller.organisation, id).await?;
+    let row = row.ok_or_else(|| Problem::not_found(V::NAME))?;
+    preconditions.require(row.revision())?;
+    Ok(row)
+}
+
+/// Writes a change of `view` to the audit log.
+pub(super) async fn record(
+    tx: &mut Tx,
+    caller: &Caller,
+    action: &'static str,
+    kind: &str,
+    view: &JsonValue,
+    changes: Changes,
+) -> Result<(), StoreError> {
+    let text = |name: &str| view[name].as_str().unwrap_or_default();
+    let name = ["name", "comment", "reason"].into_iter().map(text).find(|it| !it.is_empty());
+    let name = name.unwrap_or_default();
+    let kind = kind.replace(' ', "-");
+    audit::record(tx, caller, Act { action, kind: &kind, id: text("id").to_owned(), name, changes })
+        .await
+}
+
+/// Writes the deletion of a locked row to the audit log.
+pub(super) async fn record_end<V: View>(
+    tx: &mut Tx,
+    caller: Caller,
+    row: V::Row,
+) -> Result<(), Problem> {
+    let now = tx.now().await?;
+    let view = json::<V>(&mut Context { tx, caller, now }, row).await?;
+    Ok(record(tx, &caller, "deleted", V::NAME, &view, Changes::new()).await?)
+}
+
+async fn json<V: View>(at: &mut Context<'_>, row: V::Row) -> Result<JsonValue, Problem> {
+    let view: V = show(at, Some(row)).await?;
+    serde_json::to_value(view).map_err(Problem::internal)
+}
+
+async fn show<V: View>(at: &mut Context<'_>, row: Option<V::Row>) -> Result<V, Problem> {
+    let views = V::show(at, row.into_iter().collect()).await?;
+    views.into_iter().next().ok_or_else(|| Problem::not_found(V::NAME))
+}
+
+/// Returns an error if the request or the row breaks a rule.
+async fn require<V: View>(
+    at: &mut Context<'_>,
+    row: &V::Row,
+    problems: Vec<FieldProblem>,
+) -> Result<(), Problem> {
+    let problems = joined(problems, V::check(at, row).await?);
+    if problems.is_empty() { Ok(()) } else { Err(Problem::invalid(problems)) }
+}
+
+fn name_taken<V: View>(error: StoreError) -> Problem {
+    match error {
+        StoreError::Conflict => {
+            Problem::taken("name", format!("is the name of another {}", V::NAME))
+        }
+        other => other.into(),
+    }
+}

@@ -1,0 +1,57 @@
+//! `GET /agents`.
+
+use crate::caller::Viewer;
+use crate::input::Params;
+use crate::page::{Page, PageQuery, Paged};
+use crate::v1::named;
+use crate::{Api, Problem};
+use axum::extract::State;
+use hyperverge_api_types as types;
+use hyperverge_control_store::agents::{self, AgentFilter, AgentState};
+use serde::Deserialize;
+use strum::VariantArray;
+
+/// The parameters of the list.
+#[derive(Debug, Deserialize, utoipa::IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub(super) struct AgentQuery {
+    /// The number of items on a page, 1 to 200.
+    #[param(default = 50, minimum = 1, maximum = 200)]
+    limit: Option<i64>,
+    /// The `next_cursor` of the previous page. Leave it out to get the first page.
+    cursor: Option<String>,
+    /// Only agents in these states, separated by commas: `enrolled`, `quarantined`, `revoked`.
+    #[param(example = "enrolled,quarantined")]
+    state: Option<String>,
+    /// Only agents of the region with this name.
+    region: Option<String>,
+}
+
+/// Lists agents by id. Without a filter, it includes revoked ones.
+#[utoipa::path(get, path = "/agents", tag = "fleet", operation_id = "list_agents",
+    params(AgentQuery), responses((status = 200, body = Page<types::Agent>)))]
+pub(super) async fn list(
+    State(api): State<Api>,
+    Viewer(caller): Viewer,
+    Params(AgentQuery { limit, cursor, state, region }): Params<AgentQuery>,
+) -> Result<Paged<types::Agent>, Problem> {
+    let query = PageQuery { limit, cursor };
+    let after = query.after()?;
+    let mut tx = api.shared.store.read().await?;
+    let (organisation, limit) = (caller.organisation, query.rows()?);
+    let region = named::region(&mut tx, organisation, region.as_deref()).await?;
+    let filter =
+        AgentFilter { states: states(state.as_deref())?, region: region.map(|it| it.name) };
+    let mut items = Vec::new();
+    for agent in agents::list(&mut tx, organisation, &filter, after.as_deref(), limit).await? {
+        items.push(super::view(&mut tx, agent).await?);
+    }
+    Paged::new(items, &query, |agent| agent.id.clone())
+}
+
+fn states(text: Option<&str>) -> Result<Vec<AgentState>, Problem> {
+    let Some(text) = text else { return Ok(AgentState::VARIANTS.to_vec()) };
+    let states: Result<_, _> = text.split(',').map(|it| it.trim().to_lowercase().parse()).collect();
+    states.map_err(|_| Problem::field("state", "must be enrolled, quarantined or revoked"))
+}

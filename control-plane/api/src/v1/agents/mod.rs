@@ -1,0 +1,52 @@
+//! Agents, the programs that check targets. They enrol themselves, so the API cannot create them.
+
+mod drain;
+mod get;
+mod list;
+mod revoke;
+mod versions;
+
+use crate::{Api, Timestamp};
+use hyperverge_api_types as types;
+use hyperverge_control_store::agents::{Agent, AgentState};
+use hyperverge_control_store::{StoreError, Tx, assignments, key_fingerprints};
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+pub(super) fn router() -> OpenApiRouter<Api> {
+    OpenApiRouter::default()
+        .routes(routes!(list::list))
+        .routes(routes!(get::get))
+        .routes(routes!(versions::versions))
+        .routes(routes!(drain::drain))
+        .routes(routes!(drain::resume))
+        .routes(routes!(revoke::revoke))
+}
+
+async fn view(tx: &mut Tx, agent: Agent) -> Result<types::Agent, StoreError> {
+    let keys = key_fingerprints::all(tx).await?;
+    let has_old_keys = agent.trusted_keys.lacks(&keys).next().is_some();
+    Ok(types::Agent {
+        old_keys: has_old_keys,
+        key_id: agent.key_id.unwrap_or_else(|| agent.id.clone()),
+        monitors: assignments::count_of(tx, agent.organisation_id, &agent.id).await?,
+        draining: agent.is_draining,
+        ephemeral: agent.is_ephemeral,
+        id: agent.id,
+        region: agent.region,
+        state: types::Word::Known(match agent.state {
+            AgentState::Enrolled => types::AgentState::Enrolled,
+            AgentState::Quarantined => types::AgentState::Quarantined,
+            AgentState::Revoked => types::AgentState::Revoked,
+        }),
+        state_reason: agent.state_reason,
+        host_name: agent.host_name,
+        version: agent.version,
+        capabilities: agent.capabilities,
+        enrolled_at: Timestamp(agent.enrolled_at),
+        last_heartbeat_at: agent.last_heartbeat_at.map(Timestamp),
+        lost_at: agent.lost_at.map(Timestamp),
+        wall_skew_ms: agent.wall_skew_ms,
+        complete_through: agent.complete_through.map(Timestamp),
+    })
+}

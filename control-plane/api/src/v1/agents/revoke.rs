@@ -1,0 +1,37 @@
+//! `POST /agents/{id}/revoke`.
+
+use crate::caller::Admin;
+use crate::{Api, Problem};
+use axum::Json;
+use axum::extract::{Path, State};
+use hyperverge_api_types as types;
+use hyperverge_control_store::agents::{self, AgentState};
+use hyperverge_control_store::audit;
+use hyperverge_logging::info;
+
+/// Blocks the key of an agent for ever. Its connections end within 5 seconds, and other agents of
+/// its region take over. To use the machine again, enrol it with a new key and a new token.
+#[utoipa::path(post, path = "/agents/{id}/revoke", tag = "fleet", operation_id = "revoke_agent",
+    params(("id" = String, Path, description = "The agent's fingerprint")),
+    responses((status = 200, body = types::Agent)))]
+pub(super) async fn revoke(
+    State(api): State<Api>,
+    Admin(caller): Admin,
+    Path(id): Path<String>,
+) -> Result<Json<types::Agent>, Problem> {
+    let organisation = caller.organisation;
+    let missing = || Problem::not_found("agent");
+    let mut tx = api.shared.store.begin().await?;
+    let reason = "revoked by an administrator";
+    let known = agents::find(&mut tx, &id).await?;
+    known.filter(|agent| agent.organisation_id == organisation).ok_or_else(missing)?;
+    agents::set_state(&mut tx, organisation, &id, AgentState::Revoked, reason).await?;
+    let agent = agents::find(&mut tx, &id).await?.ok_or_else(missing)?;
+    audit::note(&mut tx, &caller, "revoked", ("agent", &id, &agent.host_name)).await?;
+    let agent = super::view(&mut tx, agent).await?;
+    tx.commit().await?;
+    api.shared.wake.gateway.notify_one();
+    api.shared.wake.planner.notify_one();
+    info!(agent = id, by = %caller.user, "an agent was revoked");
+    Ok(Json(agent))
+}

@@ -1,0 +1,53 @@
+//! `GET /agents/versions`.
+
+use crate::caller::Viewer;
+use crate::limits::{VERSION_FAILURES, VERSION_MONITORS};
+use crate::{Api, Problem};
+use axum::Json;
+use axum::extract::State;
+use hyperverge_api_types as types;
+use hyperverge_control_core::assignment::{Monitor, VersionInput, compare_versions};
+use hyperverge_control_store::{assignments, monitors};
+use std::collections::{BTreeMap, BTreeSet};
+use uuid::Uuid;
+
+/// Compares the versions of the agents: what each cannot run, and what only it fails. Use it after
+/// upgrading one agent, before the others follow.
+#[utoipa::path(get, path = "/agents/versions", tag = "fleet", operation_id = "compare_agent_versions",
+    responses((status = 200, body = types::AgentVersions)))]
+pub(super) async fn versions(
+    State(api): State<Api>,
+    Viewer(caller): Viewer,
+) -> Result<Json<types::AgentVersions>, Problem> {
+    let organisation = caller.organisation;
+    let mut tx = api.shared.store.read().await?;
+    let now = tx.now().await?;
+    let fleet = assignments::fleet(&mut tx, organisation).await?;
+    let specs = monitors::enabled(&mut tx, organisation).await?;
+    let results = assignments::of_failing(&mut tx, organisation, VERSION_FAILURES).await?;
+    drop(tx);
+    let connected = fleet.agents.iter().filter(|it| it.takes_part() && !it.capabilities.is_empty());
+    let agents: Vec<_> = connected.map(|it| (it.version.clone(), it.at(now))).collect();
+    let monitors: Vec<_> = specs.iter().map(|(id, it)| Monitor::of(*id, 0, &it.spec)).collect();
+    let input = VersionInput {
+        agents: &agents,
+        regions: &fleet.regions,
+        monitors: &monitors,
+        results: &results,
+    };
+    let names: BTreeMap<Uuid, &str> = specs.iter().map(|(id, it)| (*id, &*it.spec.name)).collect();
+    let named = |ids: &BTreeSet<Uuid>| {
+        let all: BTreeSet<&str> = ids.iter().filter_map(|id| names.get(id).copied()).collect();
+        let monitors = all.iter().take(VERSION_MONITORS).map(|name| (*name).to_owned()).collect();
+        types::SomeMonitors { count: all.len(), monitors }
+    };
+    let items = compare_versions(&input).into_iter().map(|group| types::AgentVersion {
+        cannot_run: named(&group.cannot_run),
+        fails_alone: named(&group.fails_alone),
+        lacks: group.lacks.into_iter().map(str::to_owned).collect(),
+        version: group.version,
+        agents: group.agents,
+    });
+    let control_plane = env!("CARGO_PKG_VERSION").to_owned();
+    Ok(Json(types::AgentVersions { control_plane, items: items.collect() }))
+}

@@ -1,0 +1,66 @@
+//! `POST /api-tokens`.
+
+use crate::caller::Admin;
+use crate::create::{Begun, Create, CreateRequest};
+use crate::input::JsonBody;
+use crate::limits::API_TOKENS;
+use crate::v1::people::Grantor;
+use crate::{Api, Problem};
+use axum::extract::State;
+use axum::response::Response;
+use hyperverge_api_types as types;
+use hyperverge_control_services::auth::opaque;
+use hyperverge_control_store::api_tokens::{self, ApiToken};
+
+/// How many characters of a token lists show. They help to recognise a leaked token.
+const PREFIX_CHARS: usize = 11;
+const NAME_CHARS: usize = 100;
+
+/// Creates an API token. It can do what its role allows, but never more than you can.
+#[utoipa::path(post, path = "/api-tokens", tag = "people", operation_id = "create_api_token",
+    params(("Idempotency-Key" = Option<String>, Header, description = "The same key and body get the same answer for a day")),
+    request_body = types::NewApiToken, responses((status = 201, body = types::CreatedApiToken)))]
+pub(super) async fn create(
+    State(api): State<Api>,
+    Admin(caller): Admin,
+    request: CreateRequest,
+    body: JsonBody,
+) -> Result<Response, Problem> {
+    let types::NewApiToken { name, role, expires_at } = body.read()?;
+    let name = name.trim().to_owned();
+    if name.is_empty() || name.chars().count() > NAME_CHARS || name.chars().any(char::is_control) {
+        let rule = format!("must be 1 to {NAME_CHARS} characters of one line");
+        return Err(Problem::field("name", rule));
+    }
+    let mut create = match Create::begin(&api, caller, request, &body.0).await? {
+        Begun::Fresh(create) => create,
+        Begun::Replayed(response) => return Ok(response),
+    };
+    let (tx, now) = (&mut create.tx, create.now);
+    let grantor = Grantor::lock(tx, &caller).await?;
+    grantor.require_at_most(role)?;
+    if expires_at.is_some_and(|at| at.0 <= now) {
+        return Err(Problem::field("expires_at", "must be in the future"));
+    }
+    if api_tokens::all(tx, caller.organisation).await?.len() >= API_TOKENS {
+        let detail = format!("an organisation may have at most {API_TOKENS} API tokens");
+        return Err(Problem::conflict(detail));
+    }
+    let (text, hash) = opaque::API.mint(&mut hyperverge_control_base::clock::rng());
+    let token = ApiToken {
+        id: hyperverge_control_base::clock::new_id(),
+        name: name.clone(),
+        role,
+        prefix: text.chars().take(PREFIX_CHARS).collect(),
+        created_by: caller.user,
+        person_id: grantor.person,
+        person_role: None,
+        created_at: now,
+        expires_at: expires_at.map(|at| at.0),
+        used_at: None,
+    };
+    api_tokens::insert(tx, caller.organisation, &token, hash).await?;
+    let made =
+        types::CreatedApiToken { id: token.id, name, role: role.into(), token: text, expires_at };
+    create.finish(&api, &made).await
+}

@@ -1,0 +1,78 @@
+//! API tokens, with which pipelines, scripts and the command line sign in.
+
+mod create;
+mod take_over;
+
+use crate::caller::Admin;
+use crate::input::Id;
+use crate::{Api, Problem, Timestamp};
+use axum::Json;
+use axum::extract::State;
+use http::StatusCode;
+use hyperverge_api_types as types;
+use hyperverge_control_store::api_tokens::{self, ApiToken};
+use hyperverge_control_store::{Tx, audit, users};
+use std::collections::BTreeMap;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+use uuid::Uuid;
+
+pub(super) fn router() -> OpenApiRouter<Api> {
+    OpenApiRouter::default()
+        .routes(routes!(list, create::create))
+        .routes(routes!(revoke))
+        .routes(routes!(take_over::take_over))
+}
+
+/// Lists API tokens that are not revoked, the newest first.
+#[utoipa::path(get, path = "/api-tokens", tag = "people", operation_id = "list_api_tokens",
+    responses((status = 200, body = types::ApiTokens)))]
+async fn list(
+    State(api): State<Api>,
+    Admin(caller): Admin,
+) -> Result<Json<types::ApiTokens>, Problem> {
+    let mut tx = api.shared.store.read().await?;
+    let tokens = api_tokens::all(&mut tx, caller.organisation).await?;
+    Ok(Json(types::ApiTokens { items: views(&mut tx, caller.organisation, tokens).await? }))
+}
+
+/// Adds the names of people to tokens.
+pub(super) async fn views(
+    tx: &mut Tx,
+    organisation: Uuid,
+    tokens: Vec<ApiToken>,
+) -> Result<Vec<types::ApiToken>, Problem> {
+    let ids = tokens.iter().flat_map(|token| [token.created_by, token.person_id]).collect();
+    let names: BTreeMap<Uuid, String> =
+        users::emails(tx, organisation, ids).await?.into_iter().collect();
+    let view = |token: ApiToken| types::ApiToken {
+        id: token.id,
+        role: token.present_role().unwrap_or(token.role).into(),
+        created_at: Timestamp(token.created_at),
+        created_by: names.get(&token.created_by).cloned(),
+        person: names.get(&token.person_id).cloned(),
+        paused: token.person_role.is_none(),
+        expires_at: token.expires_at.map(Timestamp),
+        used_at: token.used_at.map(Timestamp),
+        name: token.name,
+        prefix: token.prefix,
+    };
+    Ok(tokens.into_iter().map(view).collect())
+}
+
+/// Revokes an API token. It stops working at once.
+#[utoipa::path(delete, path = "/api-tokens/{id}", tag = "people", operation_id = "revoke_api_token",
+    params(("id" = Uuid, Path, description = "The token")), responses((status = 204)))]
+async fn revoke(
+    State(api): State<Api>,
+    Admin(caller): Admin,
+    Id(id): Id,
+) -> Result<StatusCode, Problem> {
+    let mut tx = api.shared.store.begin().await?;
+    let now = tx.now().await?;
+    let name = api_tokens::revoke(&mut tx, caller.organisation, id, now).await?;
+    let name = name.ok_or_else(|| Problem::not_found("API token"))?;
+    audit::note(&mut tx, &caller, "revoked", ("api-token", id, &name)).await?;
+    tx.commit().await?;
+    Ok(StatusCode::NO_CONTENT)
+}

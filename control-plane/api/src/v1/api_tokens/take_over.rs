@@ -1,0 +1,41 @@
+//! `POST /api-tokens/{id}/take-over`.
+
+use crate::caller::Admin;
+use crate::input::Id;
+use crate::v1::people::Grantor;
+use crate::{Api, Problem};
+use axum::extract::State;
+use http::StatusCode;
+use hyperverge_control_core::audit::changes;
+use hyperverge_control_store::audit::{self, Act};
+use hyperverge_control_store::{api_tokens, users};
+use serde_json::json;
+
+/// Makes you the person of an API token, so that it goes on when its person leaves. Its secret and
+/// its present role stay. Anybody who has a copy can still use it.
+#[utoipa::path(post, path = "/api-tokens/{id}/take-over", tag = "people", operation_id = "take_over_api_token",
+    params(("id" = Uuid, Path, description = "The token")), responses((status = 204)))]
+pub(super) async fn take_over(
+    State(api): State<Api>,
+    Admin(caller): Admin,
+    Id(id): Id,
+) -> Result<StatusCode, Problem> {
+    let organisation = caller.organisation;
+    let mut tx = api.shared.store.begin().await?;
+    let grantor = Grantor::lock(&mut tx, &caller).await?;
+    let token = api_tokens::get(&mut tx, organisation, id).await?;
+    let token = token.ok_or_else(|| Problem::not_found("API token"))?;
+    // A demoted person may have a copy, so the token does not get its earlier role back.
+    let before = users::get(&mut tx, organisation, token.person_id).await?;
+    let role = before.as_ref().map_or(token.role, |person| person.role.min(token.role));
+    grantor.require_to_govern(role)?;
+    api_tokens::hand_over(&mut tx, organisation, &token, grantor.person, role).await?;
+    let after = users::get(&mut tx, organisation, grantor.person).await?;
+    let [before, after] =
+        [before, after].map(|person| json!({ "person": person.map(|one| one.email) }));
+    let (id, changes) = (id.to_string(), changes(&before, &after));
+    let act = Act { action: "took over", kind: "api-token", id, name: &token.name, changes };
+    audit::record(&mut tx, &caller, act).await?;
+    tx.commit().await?;
+    Ok(StatusCode::NO_CONTENT)
+}

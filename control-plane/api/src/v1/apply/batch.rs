@@ -1,0 +1,101 @@
+//! Applies monitors in batches, because SQLite stores no result while a request writes.
+//!
+//! Most monitors of a large request are new or unchanged, and these share a few statements.
+//! `one.rs` applies each other resource.
+
+use super::one::{self, Work};
+use super::request::Resource;
+use super::{Kind, Put};
+use crate::Problem;
+use crate::limits::BULK_BATCH_BYTES;
+use crate::v1::monitors::{Monitors, NewMonitors};
+use hyperverge_control_store::Tx;
+use hyperverge_control_store::monitors::{self, Monitor};
+use hyperverge_control_store::sources::{self, Owner};
+use hyperverge_protocol::names::{is_slug, to_slug};
+use std::collections::BTreeMap;
+
+pub(super) struct Batch<'a> {
+    work: Work<'a>,
+    /// By name: a monitor that came from the same files, or `None` if the name is free.
+    known: BTreeMap<String, Option<Monitor>>,
+    new: NewMonitors,
+    /// The size of the new monitors in the request.
+    bytes: usize,
+}
+
+impl<'a> Batch<'a> {
+    pub(super) fn new(work: Work<'a>) -> Self {
+        Self { work, known: BTreeMap::new(), new: NewMonitors::default(), bytes: 0 }
+    }
+
+    /// Reads what is stored under the names of the next resources.
+    pub(super) async fn read(
+        &mut self,
+        tx: &mut Tx,
+        kind: Kind,
+        next: Vec<&Resource>,
+    ) -> Result<(), Problem> {
+        self.known.clear();
+        // A rename changes other monitors too.
+        if kind != Kind::Monitor || next.iter().any(|one| one.renamed_from.is_some()) {
+            return Ok(());
+        }
+        let Work { caller, wanted, .. } = self.work;
+        let names = next.iter().map(|one| to_slug(one.name.clone()));
+        let names: Vec<String> = names.filter(|name| is_slug(name)).collect();
+        let ids = monitors::ids_of(tx, caller.organisation, names.clone()).await?;
+        let free = names.into_iter().filter(|name| !ids.contains_key(name));
+        self.known.extend(free.map(|name| (name, None)));
+        let (resources, owner) = ((kind.as_ref(), ids.into_values().collect()), self.owner());
+        let own =
+            sources::unmoved(tx, caller.organisation, resources, (&owner, &wanted.paths)).await?;
+        let own = monitors::these(tx, caller.organisation, own).await?;
+        self.known.extend(own.into_iter().map(|it| (it.spec.name.clone(), Some(it))));
+        Ok(())
+    }
+
+    /// Creates or changes a resource. A new monitor waits for [`Self::write`].
+    pub(super) async fn put(
+        &mut self,
+        tx: &mut Tx,
+        kind: Kind,
+        resource: &Resource,
+    ) -> Result<Put, Problem> {
+        let Work { api, caller, .. } = self.work;
+        if let Some(stored) = self.known.remove(&to_slug(resource.name.clone())) {
+            let draft = Monitors::draft(&resource.body()?)?;
+            let Some(monitor) = stored else {
+                if self.bytes > BULK_BATCH_BYTES || self.new.has_parent_of(&draft.value) {
+                    self.write(tx).await?;
+                }
+                self.bytes += resource.size();
+                return self.new.add(tx, api, caller, draft).await;
+            };
+            if let Some(put) = Monitors::unchanged(api, caller, monitor, draft) {
+                return Ok(put);
+            }
+        }
+        self.write(tx).await?;
+        let put = one::put(tx, self.work, kind, resource).await?;
+        if put.is_new {
+            // Its count of the monitors lacks this one.
+            self.new = NewMonitors::default();
+        }
+        Ok(put)
+    }
+
+    /// Stores the new monitors.
+    pub(super) async fn write(&mut self, tx: &mut Tx) -> Result<(), Problem> {
+        let Work { api, caller, wanted, .. } = self.work;
+        let ids = self.new.write(tx, api, caller).await?;
+        self.bytes = 0;
+        let (resources, owner) = ((Kind::Monitor.as_ref(), &*ids), self.owner());
+        Ok(sources::set(tx, caller.organisation, resources, (&owner, &wanted.paths)).await?)
+    }
+
+    fn owner(&self) -> Owner {
+        let wanted = self.work.wanted;
+        Owner { source: wanted.source.clone(), repository: wanted.repository.clone() }
+    }
+}

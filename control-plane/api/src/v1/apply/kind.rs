@@ -1,0 +1,146 @@
+//! The kinds of resources that files can describe.
+
+use super::one::Work;
+use super::{Applied, Put};
+use crate::Problem;
+use crate::input::JsonBody;
+use crate::limits::{
+    CHANNELS, MAINTENANCE_WINDOWS, OBJECTIVES, REPORT_SCHEDULES, ROUTES, SECRETS, STATUS_PAGES,
+};
+use crate::v1::channels::Channels;
+use crate::v1::definitions;
+use crate::v1::maintenance_windows::MaintenanceWindows;
+use crate::v1::monitors::Monitors;
+use crate::v1::routes::Routes;
+use crate::v1::secrets::Secrets;
+use crate::v1::status_pages::StatusPages;
+use hyperverge_api_types::{Objective, ReportSchedule};
+use hyperverge_control_base::settings::LimitsSettings;
+use hyperverge_control_core::people::Caller;
+use hyperverge_control_store::names::{self, Names};
+use hyperverge_control_store::{Tx, suppressions};
+use strum::{AsRefStr, EnumString, VariantArray};
+use uuid::Uuid;
+
+/// Kinds that others name come first.
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, AsRefStr, EnumString, VariantArray,
+)]
+pub(super) enum Kind {
+    Secret,
+    Channel,
+    Monitor,
+    Route,
+    MaintenanceWindow,
+    StatusPage,
+    Objective,
+    ReportSchedule,
+}
+
+impl Kind {
+    /// How many of them one request may have: as many as an organisation.
+    pub(super) fn most(self, limits: &LimitsSettings) -> usize {
+        let most = match self {
+            Self::Secret => SECRETS,
+            Self::Channel => CHANNELS,
+            // An organisation keeps its monitors when the operator lowers the limit.
+            Self::Monitor => limits.monitors.max(LimitsSettings::default().monitors).into(),
+            Self::Route => ROUTES,
+            Self::MaintenanceWindow => MAINTENANCE_WINDOWS,
+            Self::StatusPage => STATUS_PAGES,
+            Self::Objective => OBJECTIVES,
+            Self::ReportSchedule => REPORT_SCHEDULES,
+        };
+        usize::try_from(most).unwrap_or(0)
+    }
+
+    /// The kind that a file means, whatever its case and separators.
+    pub(super) fn written(text: &str) -> Option<Self> {
+        let word = text.replace(['-', '_', ' '], "");
+        Self::VARIANTS.iter().copied().find(|kind| kind.as_ref().eq_ignore_ascii_case(&word))
+    }
+
+    pub(super) fn in_audit_log(self) -> &'static str {
+        match self {
+            Self::Secret => "secret",
+            Self::Channel => "channel",
+            Self::Monitor => "monitor",
+            Self::Route => "route",
+            Self::MaintenanceWindow => "maintenance-window",
+            Self::StatusPage => "status-page",
+            Self::Objective => "objective",
+            Self::ReportSchedule => "report-schedule",
+        }
+    }
+
+    pub(super) fn names(self) -> &'static Names {
+        match self {
+            Self::Secret => &names::SECRETS,
+            Self::Channel => &names::CHANNELS,
+            Self::Monitor => &names::MONITORS,
+            Self::Route => &names::ROUTES,
+            Self::MaintenanceWindow => &names::MAINTENANCE_WINDOWS,
+            Self::StatusPage => &names::STATUS_PAGES,
+            Self::Objective => &names::OBJECTIVES,
+            Self::ReportSchedule => &names::REPORT_SCHEDULES,
+        }
+    }
+
+    /// The resource with this name. A maintenance window that is over has given up its name.
+    pub(super) async fn find(
+        self,
+        tx: &mut Tx,
+        organisation: Uuid,
+        name: &str,
+    ) -> Result<Option<Uuid>, Problem> {
+        let id = self.names().id(tx, organisation, name).await?;
+        if self != Self::MaintenanceWindow {
+            return Ok(id);
+        }
+        let window = suppressions::MAINTENANCE_WINDOWS.lock_some(tx, organisation, id).await?;
+        let now = tx.now().await?;
+        Ok(id.filter(|_| window.is_some_and(|window| window.over_at() > now)))
+    }
+
+    pub(super) async fn put(
+        self,
+        tx: &mut Tx,
+        work: Work<'_>,
+        body: JsonBody,
+        present: Option<Uuid>,
+    ) -> Result<Put, Problem> {
+        let Work { api, caller, values, .. } = work;
+        match self {
+            Self::Secret => Secrets::put(tx, api, caller, body, (present, values)).await,
+            Self::Channel => Channels::put(tx, api, caller, body, present).await,
+            Self::Monitor => Monitors::put(tx, api, caller, body, present).await,
+            Self::Route => Routes::put(tx, api, caller, body, present).await,
+            Self::MaintenanceWindow => {
+                MaintenanceWindows::put(tx, api, caller, body, present).await
+            }
+            Self::Objective => definitions::put::<_, Objective>((tx, caller), body, present).await,
+            Self::ReportSchedule => {
+                definitions::put::<_, ReportSchedule>((tx, caller), body, present).await
+            }
+            Self::StatusPage => StatusPages::put(tx, api, caller, body, present).await,
+        }
+    }
+
+    pub(super) async fn end(
+        self,
+        tx: &mut Tx,
+        caller: Caller,
+        id: Uuid,
+    ) -> Result<Option<String>, Problem> {
+        match self {
+            Self::Secret => Secrets::end(tx, caller, id).await,
+            Self::Channel => Channels::end(tx, caller, id).await,
+            Self::Monitor => Monitors::end(tx, caller, id).await,
+            Self::Route => Routes::end(tx, caller, id).await,
+            Self::MaintenanceWindow => MaintenanceWindows::end(tx, caller, id).await,
+            Self::Objective => definitions::end::<_, Objective>(tx, caller, id).await,
+            Self::ReportSchedule => definitions::end::<_, ReportSchedule>(tx, caller, id).await,
+            Self::StatusPage => StatusPages::end(tx, caller, id).await,
+        }
+    }
+}

@@ -1,0 +1,85 @@
+//! Applies one resource, unless another source owns it.
+
+use super::request::Resource;
+use super::{ApplyOptions, Kind, Put};
+use crate::{Api, Problem};
+use hyperverge_control_core::people::{Caller, Role};
+use hyperverge_control_services::secrets::SourceValues;
+use hyperverge_control_store::Tx;
+use hyperverge_control_store::audit::{self, Act, Changes};
+use hyperverge_control_store::sources::{self, Owner};
+use serde_json::json;
+
+/// What all resources of a request share.
+#[derive(Clone, Copy)]
+pub(super) struct Work<'a> {
+    pub(super) api: &'a Api,
+    pub(super) caller: Caller,
+    pub(super) wanted: &'a ApplyOptions,
+    /// The values of the secrets that come from managers.
+    pub(super) values: &'a SourceValues,
+}
+
+/// Creates or changes a resource, and makes it one of this source.
+pub(super) async fn put(
+    tx: &mut Tx,
+    work: Work<'_>,
+    kind: Kind,
+    resource: &Resource,
+) -> Result<Put, Problem> {
+    let (Work { caller, wanted, .. }, body) = (work, resource.body()?);
+    let mut present = kind.find(tx, caller.organisation, &resource.name).await?;
+    if let (None, Some(former)) = (present, &resource.renamed_from) {
+        present = kind.find(tx, caller.organisation, former).await?;
+    }
+    let owner = match present {
+        Some(id) => sources::owner(tx, caller.organisation, kind.as_ref(), id).await?,
+        None => None,
+    };
+    let rival = owner.as_ref().and_then(|owner| rival(owner, wanted));
+    if let Some((noun, other, _)) = rival.filter(|_| wanted.take_over == Some(false)) {
+        let rule = format!(
+            "belongs to the {noun} {other}; choose another name, or take it with --take-over"
+        );
+        return Err(Problem::field("name", rule));
+    }
+    let mut put = kind.put(tx, work, body, present).await?;
+    if caller.role < Role::Editor {
+        put.changes.retain(|_, change| *change != audit::new_value().1);
+    }
+    let Some(id) = put.id else { return Ok(put) };
+    // A client that names no repository leaves the resource with the one that it has.
+    let kept = owner.as_ref().filter(|_| rival.is_none()).and_then(|it| it.repository.clone());
+    let new =
+        Owner { source: wanted.source.clone(), repository: wanted.repository.clone().or(kept) };
+    sources::set(tx, caller.organisation, (kind.as_ref(), &[id]), (&new, &wanted.paths)).await?;
+    if present.is_some() && (owner.is_none() || rival.is_some()) {
+        let change = rival.map_or(json!([null, wanted.source]), |(_, from, to)| json!([from, to]));
+        let changes = Changes::from_iter([("applied_by".to_owned(), change)]);
+        put.changes.extend(changes.clone());
+        let (kind, id) = (kind.in_audit_log(), id.to_string());
+        audit::record(tx, &caller, Act { action: "changed", kind, id, name: &put.name, changes })
+            .await?;
+    }
+    Ok(put)
+}
+
+/// If `owner` is somebody else: what differs, its value there, and its value in the request.
+fn rival<'a>(
+    owner: &'a Owner,
+    wanted: &'a ApplyOptions,
+) -> Option<(&'static str, &'a str, &'a str)> {
+    if owner.source != wanted.source {
+        return Some(("source", &owner.source, &wanted.source));
+    }
+    let (other, own) = other_repository(owner.repository.as_deref(), wanted)?;
+    Some(("repository", other, own))
+}
+
+/// The stored repository and that of the request, if both are known and differ.
+pub(super) fn other_repository<'a>(
+    stored: Option<&'a str>,
+    wanted: &'a ApplyOptions,
+) -> Option<(&'a str, &'a str)> {
+    stored.zip(wanted.repository.as_deref()).filter(|(other, own)| other != own)
+}

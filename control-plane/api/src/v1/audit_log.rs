@@ -1,0 +1,184 @@
+//! `GET /audit-log`: lists who changed what, or exports it as a file.
+
+use crate::caller::Admin;
+use crate::input::Params;
+use crate::limits::{AUDIT_EXPORT, PAGE_MAX};
+use crate::page::{Page, PageQuery, Paged};
+use crate::{Api, Problem, Timestamp};
+use axum::body::Body;
+use axum::extract::State;
+use axum::response::{IntoResponse, Response};
+use futures_util::{StreamExt, stream};
+use http::header::{CONTENT_DISPOSITION, CONTENT_TYPE, ETAG};
+use hyperverge_control_core::audit::cell;
+use hyperverge_control_store::StoreError;
+use hyperverge_control_store::audit::{self, Entry, Filter};
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+use uuid::Uuid;
+
+pub(super) fn router() -> OpenApiRouter<Api> {
+    OpenApiRouter::default().routes(routes!(list)).routes(routes!(export))
+}
+
+/// The page and the filters of a list.
+#[derive(Debug, Deserialize, utoipa::IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+struct AuditQuery {
+    /// The number of items on a page, 1 to 200.
+    #[param(default = 50, minimum = 1, maximum = 200)]
+    limit: Option<i64>,
+    /// The `next_cursor` of the previous page. Leave it out to get the first page.
+    cursor: Option<String>,
+    /// Only changes by this person or token: an e-mail address, or `token ` and its name.
+    actor: Option<String>,
+    /// Only changes of this kind of resource, such as `monitor`.
+    kind: Option<String>,
+    /// Only changes of the resource with this id or name.
+    subject: Option<String>,
+    /// Only changes from this time.
+    from: Option<Timestamp>,
+    /// Only changes up to this time.
+    to: Option<Timestamp>,
+}
+
+/// The form and the filters of an export.
+#[derive(Debug, Deserialize, utoipa::IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+struct ExportQuery {
+    /// `jsonl` (a line of JSON for each entry) or `csv`.
+    #[param(default = "jsonl")]
+    format: Option<String>,
+    /// Only changes by this person or token: an e-mail address, or `token ` and its name.
+    actor: Option<String>,
+    /// Only changes of this kind of resource, such as `monitor`.
+    kind: Option<String>,
+    /// Only changes of the resource with this id or name.
+    subject: Option<String>,
+    /// Only changes from this time.
+    from: Option<Timestamp>,
+    /// Only changes up to this time.
+    to: Option<Timestamp>,
+}
+
+/// A change that a person or a program made.
+#[derive(Serialize, utoipa::ToSchema)]
+#[schema(as = AuditEntry)]
+struct EntryView {
+    id: Uuid,
+    at: Timestamp,
+    /// The e-mail address of the person, or `token ` and the token's name, at that time.
+    actor: String,
+    /// The network that the request came from. Empty for the sign-in provider and the host.
+    origin: String,
+    #[schema(example = "changed")]
+    action: String,
+    #[schema(example = "monitor")]
+    kind: String,
+    subject_id: String,
+    subject: String,
+    /// The fields that changed, each as `[before, after]`. Secrets are left out.
+    #[schema(value_type = Object, example = json!({"interval": ["60s", "30s"]}))]
+    changes: Map<String, Value>,
+}
+
+/// Lists who changed what, the newest first.
+#[utoipa::path(get, path = "/audit-log", tag = "people", operation_id = "list_audit_log",
+    params(AuditQuery), responses((status = 200, body = Page<EntryView>)))]
+async fn list(
+    State(api): State<Api>,
+    Admin(caller): Admin,
+    Params(query): Params<AuditQuery>,
+) -> Result<Paged<EntryView>, Problem> {
+    let page = PageQuery { limit: query.limit, cursor: query.cursor };
+    let before = page.after_id()?.unwrap_or(Uuid::max());
+    let filter = filter(query.actor, query.kind, query.subject, (query.from, query.to));
+    let mut tx = api.shared.store.read().await?;
+    let rows = audit::page(&mut tx, caller.organisation, &filter, before, page.rows()?).await?;
+    Ok(Paged::new(rows, &page, |entry| entry.id.to_string())?.map(EntryView::from))
+}
+
+/// Exports the audit log as a file with at most 100,000 entries, the newest first.
+#[utoipa::path(get, path = "/audit-log/export", tag = "people", operation_id = "export_audit_log",
+    params(ExportQuery), responses((status = 200, body = String, content_type = "text/plain")))]
+async fn export(
+    State(api): State<Api>,
+    Admin(caller): Admin,
+    Params(query): Params<ExportQuery>,
+) -> Result<Response, Problem> {
+    let (kind, write): (_, fn(&EntryView) -> String) = match query.format.as_deref() {
+        None | Some("jsonl") => ("jsonl", line),
+        Some("csv") => ("csv", row),
+        Some(_) => return Err(Problem::field("format", "must be jsonl or csv")),
+    };
+    let filter = filter(query.actor, query.kind, query.subject, (query.from, query.to));
+    let mut tx = api.shared.store.read().await?;
+    let newest = audit::page(&mut tx, caller.organisation, &filter, Uuid::max(), 1).await?;
+    // Entries never change, so the newest one stands for the whole file.
+    let newest = newest.first().map(|entry| entry.id).unwrap_or_default();
+    drop(tx);
+    let head = if kind == "csv" { HEAD } else { "" };
+    // The entries leave in parts, so that an export needs little memory.
+    let parts = stream::try_unfold((Uuid::max(), AUDIT_EXPORT), move |(before, left)| {
+        let (shared, filter) = (api.shared.clone(), filter.clone());
+        async move {
+            let mut tx = shared.store.read().await?;
+            let rows = left.min(PAGE_MAX);
+            let entries = audit::page(&mut tx, caller.organisation, &filter, before, rows).await?;
+            let next = entries.last().map(|last| (last.id, left - rows));
+            let text: String = entries.into_iter().map(|entry| write(&entry.into())).collect();
+            Ok::<_, StoreError>(next.map(|next| (text, next)))
+        }
+    });
+    let headers = [
+        (CONTENT_TYPE, "text/plain; charset=utf-8".to_owned()),
+        (CONTENT_DISPOSITION, format!("attachment; filename=audit-log.{kind}")),
+        (ETAG, format!("\"{newest}\"")),
+    ];
+    let body = stream::iter([Ok(head.to_owned())]).chain(parts);
+    Ok((headers, Body::from_stream(body)).into_response())
+}
+
+const HEAD: &str = "at,actor,origin,action,kind,subject_id,subject,changes\r\n";
+
+fn line(entry: &EntryView) -> String {
+    serde_json::to_string(entry).map(|line| line + "\n").unwrap_or_default()
+}
+
+fn row(entry: &EntryView) -> String {
+    let at = serde_json::to_value(entry.at).unwrap_or_default();
+    let changes = Value::Object(entry.changes.clone()).to_string();
+    let cells = [
+        at.as_str().unwrap_or_default(),
+        &entry.actor,
+        &entry.origin,
+        &entry.action,
+        &entry.kind,
+        &entry.subject_id,
+        &entry.subject,
+        &changes,
+    ];
+    cells.map(cell).join(",") + "\r\n"
+}
+
+fn filter(
+    actor: Option<String>,
+    kind: Option<String>,
+    subject: Option<String>,
+    (from, to): (Option<Timestamp>, Option<Timestamp>),
+) -> Filter {
+    let (from, to) = (from.map_or(0, |at| at.0), to.map_or(i64::MAX, |at| at.0));
+    Filter { actor, kind, subject, from, to }
+}
+
+impl From<Entry> for EntryView {
+    fn from(entry: Entry) -> Self {
+        let Entry { id, at, actor, origin, action, kind, subject_id, subject, changes } = entry;
+        let at = Timestamp(at);
+        Self { id, at, actor, origin, action, kind, subject_id, subject, changes }
+    }
+}

@@ -1,0 +1,63 @@
+//! Checks the second factor of a sign-in.
+
+use crate::{Api, Problem};
+use hyperverge_control_core::people::second_factor::recovery_hash;
+use hyperverge_control_services::auth::throttle::Origin;
+use hyperverge_control_store::second_factors;
+use hyperverge_control_store::users::User;
+use std::net::{IpAddr, Ipv4Addr};
+
+/// The result of the check.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(in crate::v1) enum Code {
+    /// The code is correct, or the account needs none.
+    Good,
+    Missing,
+    Wrong,
+}
+
+/// Checks a code of the authenticator or a recovery code. Each code works once.
+pub(in crate::v1) async fn require(
+    api: &Api,
+    user: &User,
+    code: Option<&str>,
+) -> Result<Code, Problem> {
+    let whose = (user.organisation, user.id);
+    let mut tx = api.shared.store.read().await?;
+    let factor = second_factors::get(&mut tx, &api.shared.keys, whose).await?;
+    drop(tx);
+    let Some((factor, Some(_))) = factor else { return Ok(Code::Good) };
+    let Some(code) = code.filter(|code| !code.trim().is_empty()) else { return Ok(Code::Missing) };
+    let attempt = count_code(api, user)?;
+    let mut tx = api.shared.store.begin().await?;
+    let is_good = match factor.step(code, hyperverge_control_base::clock::wall_ms()) {
+        Some(step) => second_factors::used(&mut tx, whose, step).await?,
+        None => second_factors::take_code(&mut tx, whose, recovery_hash(code)).await?,
+    };
+    tx.commit().await?;
+    if !is_good {
+        return Ok(Code::Wrong);
+    }
+    api.throttle.succeeded(&attempt);
+    Ok(Code::Good)
+}
+
+/// Counts an attempt with a code, which is wrong until the caller says that it succeeded. All
+/// networks and endpoints share the delay, and a correct password does not end it.
+pub(in crate::v1) fn count_code(api: &Api, user: &User) -> Result<Origin, Problem> {
+    let network = IpAddr::from(Ipv4Addr::UNSPECIFIED).into();
+    let origin = Origin { account: format!("code of {}", user.id), network, is_known: true };
+    api.throttle
+        .attempt(&origin, hyperverge_control_base::clock::monotonic())
+        .map_err(Problem::too_many_requests)?;
+    Ok(origin)
+}
+
+pub(super) fn missing() -> Problem {
+    let rule = "is needed: the six digits of your authenticator, or a recovery code";
+    Problem::unauthenticated_field("code", rule)
+}
+
+pub(super) fn wrong() -> Problem {
+    Problem::unauthenticated_field("code", "is wrong, or was used before")
+}

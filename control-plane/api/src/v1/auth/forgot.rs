@@ -1,0 +1,81 @@
+//! `POST /auth/forgot`: mails a link to choose a new password.
+
+use crate::client::ClientNetwork;
+use crate::input::JsonBody;
+use crate::limits::RESET_LIFE_MS;
+use crate::{Api, Problem};
+use axum::extract::State;
+use http::StatusCode;
+use hyperverge_control_core::people::email;
+use hyperverge_control_services::auth::throttle::Origin;
+use hyperverge_control_services::auth::{methods, opaque};
+use hyperverge_control_services::notify::{AccountMail, send_account_mail_later};
+use hyperverge_control_store::links::{self, Link, RESET};
+use hyperverge_control_store::users;
+use serde::Deserialize;
+
+/// The account with the forgotten password.
+#[derive(Deserialize, utoipa::ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Forgotten {
+    #[schema(format = "email", max_length = 254, example = "ann@example.com")]
+    email: String,
+}
+
+/// Mails a link to choose a new password. If there is no such account, it sends nothing, and the
+/// answer is the same. An account of the sign-in provider gets no link.
+#[utoipa::path(post, path = "/auth/forgot", tag = "auth", operation_id = "forgot_password", security(()),
+    request_body = Forgotten, responses((status = 202, description = "A mail is sent if there is such an account")))]
+pub(super) async fn forgot(
+    State(api): State<Api>,
+    ClientNetwork(network): ClientNetwork,
+    body: JsonBody,
+) -> Result<StatusCode, Problem> {
+    let Forgotten { email } = body.read()?;
+    let account = email::normalise(&email).map_err(|problem| Problem::invalid(vec![problem]))?;
+    // The limits are those of wrong passwords, but mails count separately.
+    let origin = Origin { account, network, is_known: false };
+    let now = hyperverge_control_base::clock::monotonic();
+    api.mails.attempt(&origin, now).map_err(Problem::too_many_requests)?;
+    let mut tx = api.shared.store.begin().await?;
+    let Some((user, _)) = users::by_email(&mut tx, &origin.account).await? else {
+        return Ok(StatusCode::ACCEPTED);
+    };
+    // The answer does not wait for a mail, because its delay would reveal whether the account exists.
+    let settings = &api.shared.settings().oidc;
+    if !methods::may_reset_password(&mut tx, settings, &user).await? {
+        let lead = format!(
+            "Somebody, probably you, asked for a new password. Your account signs in through the \
+             sign-in provider: open HyperVerge and choose \"{}\". Nothing has changed.",
+            settings.name
+        );
+        let subject = "How to sign in to HyperVerge";
+        send_account_mail_later(
+            &api.shared,
+            AccountMail { to: user.email, subject, lead, path: "/ui/".into() },
+        );
+        return Ok(StatusCode::ACCEPTED);
+    }
+    let (token, hash) = opaque::LINK.mint(&mut hyperverge_control_base::clock::rng());
+    let now = tx.now().await?;
+    let link = Link {
+        organisation_id: user.organisation,
+        email: user.email.clone(),
+        role: user.role,
+        created_by: user.id,
+        created_at: now,
+        expires_at: now + RESET_LIFE_MS,
+    };
+    links::put(&mut tx, RESET, &link, hash).await?;
+    tx.commit().await?;
+    let mail = AccountMail {
+        to: user.email,
+        subject: "Choose a new password for HyperVerge",
+        lead: "Somebody, probably you, asked for a new password. The link works for an hour. If it was not \
+               you, ignore this mail: nothing has changed."
+            .to_owned(),
+        path: format!("/ui/reset#{token}"),
+    };
+    send_account_mail_later(&api.shared, mail);
+    Ok(StatusCode::ACCEPTED)
+}

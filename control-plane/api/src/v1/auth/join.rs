@@ -1,0 +1,77 @@
+//! `POST /auth/join`: accepts an invitation.
+
+use super::{client_of, issue};
+use crate::client::ClientNetwork;
+use crate::input::JsonBody;
+use crate::{Api, Problem};
+use axum::extract::State;
+use axum::response::Response;
+use http::HeaderMap;
+use hyperverge_api_types as types;
+use hyperverge_control_services::auth::{methods, opaque, password};
+use hyperverge_control_store::StoreError;
+use hyperverge_control_store::audit::{self, Author, fields};
+use hyperverge_control_store::links::{self, INVITATION};
+use hyperverge_control_store::users::{self, User};
+use serde::Deserialize;
+
+/// An invitation, and the password for the new account.
+#[derive(Deserialize, utoipa::ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Joining {
+    /// The token in the link of the invitation.
+    token: String,
+    #[schema(format = Password, min_length = 8, max_length = 1024)]
+    password: String,
+    /// `true` returns the refresh token as a cookie, as in `POST /auth/login`.
+    #[serde(default)]
+    cookie: bool,
+}
+
+/// Creates the account of an invitation, and signs in.
+#[utoipa::path(post, path = "/auth/join", tag = "auth", operation_id = "join", security(()),
+    request_body = Joining,
+    responses((status = 200, body = types::TokenPair), (status = 410, description = "The invitation is used, withdrawn or expired")))]
+pub(super) async fn join(
+    State(api): State<Api>,
+    ClientNetwork(network): ClientNetwork,
+    headers: HeaderMap,
+    body: JsonBody,
+) -> Result<Response, Problem> {
+    let joining: Joining = body.read()?;
+    password::check(&joining.password).map_err(|problem| Problem::invalid(vec![problem]))?;
+    let gone =
+        || Problem::gone("this invitation is used, withdrawn or expired; ask for another one");
+    let hash = opaque::LINK.hash_of(&joining.token).ok_or_else(gone)?;
+    // Check the link before the hash of the password, which takes much time.
+    let mut tx = api.shared.store.begin().await?;
+    let now = tx.now().await?;
+    let link = links::take(&mut tx, INVITATION, hash.clone(), now).await?.ok_or_else(gone)?;
+    if !methods::allows_passwords(&mut tx, &api.shared.settings().oidc, link.organisation_id)
+        .await?
+    {
+        return Err(Problem::forbidden(super::PASSWORDS_OFF));
+    }
+    drop(tx);
+    let password_hash = api.passwords.hash(joining.password).await?;
+    let user = User {
+        organisation: link.organisation_id,
+        id: hyperverge_control_base::clock::new_id(),
+        email: link.email,
+        role: link.role,
+        generation: 1,
+        created_at: now,
+    };
+    let mut tx = api.shared.store.begin().await?;
+    links::take(&mut tx, INVITATION, hash, now).await?.ok_or_else(gone)?;
+    users::insert(&mut tx, &user, &password_hash).await.map_err(|error| match error {
+        StoreError::Conflict => Problem::taken("email", "already has an account; sign in"),
+        other => other.into(),
+    })?;
+    let changes = fields([("role", user.role.as_str())]);
+    audit::about_person(&mut tx, &Author::person(&user, network), "joined", &user, changes).await?;
+    let family = hyperverge_control_base::clock::new_id();
+    let pair = issue(&mut tx, &api, &user, family, client_of(&headers)).await?;
+    tx.commit().await?;
+    Ok(super::answer(pair, &api, joining.cookie))
+}

@@ -1,0 +1,120 @@
+//! Signing in and out.
+
+mod cookie;
+mod factor;
+mod forgot;
+mod join;
+mod login;
+mod logout;
+mod oidc;
+mod recognise;
+mod refresh;
+mod register;
+mod reset;
+
+pub(super) use factor::{Code, count_code, require as require_code};
+pub(super) use oidc::begin_journey;
+pub(super) use recognise::{password_barrier, recognise};
+
+use crate::limits;
+use crate::{Api, Problem};
+use axum::Json;
+use axum::response::{IntoResponse, Response};
+use http::HeaderMap;
+use http::header::USER_AGENT;
+use hyperverge_api_types as types;
+use hyperverge_control_services::auth::password::PasswordError;
+use hyperverge_control_services::auth::{access, opaque};
+use hyperverge_control_store::Tx;
+use hyperverge_control_store::login_sessions::{self, LoginSession};
+use hyperverge_control_store::users::User;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+use uuid::Uuid;
+
+const PASSWORDS_OFF: &str = "passwords are turned off; sign in through the sign-in provider";
+
+pub(super) fn router() -> OpenApiRouter<Api> {
+    OpenApiRouter::default()
+        .routes(routes!(register::register))
+        .routes(routes!(login::login))
+        .routes(routes!(refresh::refresh))
+        .routes(routes!(logout::logout))
+}
+
+/// Paths that exist only with the prefix `/api/v1`.
+pub(super) fn account_router() -> OpenApiRouter<Api> {
+    OpenApiRouter::default()
+        .routes(routes!(join::join))
+        .routes(routes!(forgot::forgot))
+        .routes(routes!(reset::reset))
+        .routes(routes!(oidc::methods))
+        .routes(routes!(oidc::begin))
+        .routes(routes!(oidc::callback::callback))
+}
+
+/// The answer, with the refresh token in a cookie if the client wants that.
+fn answer(mut pair: types::TokenPair, api: &Api, in_cookie: bool) -> Response {
+    match in_cookie {
+        true => {
+            let token = std::mem::take(&mut pair.refresh_token);
+            (cookie::keep(&token, api.is_https()), Json(pair)).into_response()
+        }
+        false => Json(pair).into_response(),
+    }
+}
+
+/// Adds a refresh token to the session `family`, and signs an access token.
+///
+/// `client` is the name of the browser or program, for a new session.
+async fn issue(
+    tx: &mut Tx,
+    api: &Api,
+    user: &User,
+    family: Uuid,
+    client: Option<String>,
+) -> Result<types::TokenPair, Problem> {
+    let (text, hash) = opaque::REFRESH.mint(&mut hyperverge_control_base::clock::rng());
+    let now = tx.now().await?;
+    let lifetime_ms = i64::try_from(limits::REFRESH_LIFETIME.as_millis()).unwrap_or(i64::MAX);
+    let session = LoginSession {
+        organisation: user.organisation,
+        id: hyperverge_control_base::clock::new_id(),
+        family,
+        user: user.id,
+        generation: user.generation,
+        created_at: now,
+        expires_at: now.saturating_add(lifetime_ms),
+        used_at: None,
+        revoked_at: None,
+        client,
+    };
+    login_sessions::insert(tx, &session, hash).await?;
+    let wall = hyperverge_control_base::clock::wall_ms();
+    let access_token = api
+        .access
+        .issue(user.organisation, user.id, user.role, user.generation, family, wall)
+        .map_err(Problem::internal)?;
+    Ok(types::TokenPair {
+        token: access_token.clone(),
+        access_token,
+        refresh_token: text,
+        token_type: "Bearer".to_owned(),
+        expires_in: access::LIFETIME.as_secs(),
+    })
+}
+
+/// The name of the browser or program, from `User-Agent`.
+fn client_of(headers: &HeaderMap) -> Option<String> {
+    let text = headers.get(USER_AGENT)?.to_str().ok()?;
+    Some(text.chars().take(limits::CLIENT_CHARS).collect())
+}
+
+impl From<PasswordError> for Problem {
+    fn from(error: PasswordError) -> Self {
+        match error {
+            PasswordError::Busy => Self::unavailable("too many sign-ins at once; try again"),
+            PasswordError::Hash(_) | PasswordError::Interrupted(_) => Self::internal(error),
+        }
+    }
+}

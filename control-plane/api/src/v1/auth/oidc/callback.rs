@@ -1,0 +1,152 @@
+//! `GET /auth/oidc/callback`: the browser comes back from the provider.
+
+use super::super::{client_of, cookie, issue};
+use super::journey_of;
+use crate::client::ClientNetwork;
+use crate::input::Params;
+use crate::{Api, Problem};
+use axum::extract::State;
+use axum::response::{IntoResponse, Redirect, Response};
+use http::HeaderMap;
+use hyperverge_control_core::client_address::Network;
+use hyperverge_control_core::people::Refusal;
+use hyperverge_control_services::auth::oidc::{self, Arrival, Journey, Provider};
+use hyperverge_control_services::notify::send_account_mail_later;
+use hyperverge_control_store::audit::{self, Author, fields};
+use hyperverge_control_store::users::{self, User};
+use hyperverge_control_store::{Tx, login_sessions, organisations};
+use hyperverge_logging::warn;
+use serde::Deserialize;
+use uuid::Uuid;
+
+/// Error codes of RFC 6749, each in words.
+const REFUSALS: [(&str, &str); 4] = [
+    ("access_denied", "you or the provider denied access"),
+    ("server_error", "it has an internal error"),
+    ("temporarily_unavailable", "it is busy; try again"),
+    ("invalid_scope", "it does not know a scope of `[oidc] scopes`"),
+];
+
+/// The parameters that the provider adds when it sends a person back.
+#[derive(Deserialize, utoipa::IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(in crate::v1) struct Returned {
+    state: Option<String>,
+    code: Option<String>,
+    /// The error code if the sign-in failed.
+    error: Option<String>,
+}
+
+/// Completes the sign-in when the browser comes back from the provider, and opens the console.
+#[utoipa::path(get, path = "/auth/oidc/callback", tag = "auth", operation_id = "finish_oidc", security(()),
+    params(Returned),
+    responses((status = 303, description = "To the console, with the session or the reason for the failure")))]
+pub(in crate::v1) async fn callback(
+    State(api): State<Api>,
+    ClientNetwork(network): ClientNetwork,
+    headers: HeaderMap,
+    Params(returned): Params<Returned>,
+) -> Result<Response, Problem> {
+    let journey = journey_of(&api, &headers);
+    let is_linking = journey.as_ref().is_some_and(|journey| journey.linking.is_some());
+    let page = if is_linking { "/ui/settings" } else { "/ui/" };
+    match finish(&api, network, &headers, journey, returned).await? {
+        Ok(session) => Ok((session, Redirect::to(page)).into_response()),
+        Err(why) => {
+            warn!(why, "a sign-in through the provider failed");
+            let why = url::form_urlencoded::byte_serialize(why.as_bytes()).collect::<String>();
+            Ok(Redirect::to(&format!("{page}?refused={why}")).into_response())
+        }
+    }
+}
+
+async fn finish(
+    api: &Api,
+    network: Network,
+    headers: &HeaderMap,
+    journey: Option<Journey>,
+    returned: Returned,
+) -> Result<Result<HeaderMap, String>, Problem> {
+    let Returned { state: Some(state), code: Some(code), .. } = returned else {
+        // Anybody can send any text here, so only known codes are shown.
+        let why = returned.error.as_deref();
+        let known = REFUSALS.iter().find(|(word, _)| Some(*word) == why);
+        let words = known.map_or("it gave no known reason", |(_, words)| words);
+        return Ok(Err(format!("the sign-in provider refused: {words}")));
+    };
+    let Some(journey) = journey.filter(|journey| journey.is_answered_by(&state)) else {
+        return Ok(Err("this sign-in took too long or began in another browser".to_owned()));
+    };
+    let asking = async {
+        let provider = Provider::discover(&api.shared).await?;
+        Ok((provider.finish(&journey, code).await?, provider.settings))
+    };
+    let (statement, settings) = match asking.await {
+        Ok(answer) => answer,
+        Err(why) => return Ok(Err(why)),
+    };
+    let mut tx = api.shared.store.begin().await?;
+    let Some(organisation) = oidc::organisation(&mut tx, &settings).await? else {
+        let why = "the sign-in provider has no organisation: register first, or check that \
+                   `[oidc] organisation` names exactly one";
+        return Ok(Err(why.to_owned()));
+    };
+    organisations::lock(&mut tx, organisation).await?;
+    let linking = linking_person(&mut tx, journey.linking).await?;
+    if linking.is_none() && journey.linking.is_some() {
+        return Ok(Err("the session that asked for this link has ended".to_owned()));
+    }
+    let (shared, statement, settings) = (&api.shared, &statement, &settings);
+    let arrival = Arrival { shared, settings, organisation, statement, network, linking };
+    let mut mails = Vec::new();
+    let outcome = match oidc::sign_in(&mut tx, &arrival, &mut mails).await? {
+        Ok(user) => {
+            audit::sign_in(&mut tx, &user, network, "provider").await?;
+            let pair = issue(
+                &mut tx,
+                api,
+                &user,
+                hyperverge_control_base::clock::new_id(),
+                client_of(headers),
+            )
+            .await?;
+            Ok(cookie::keep(&pair.refresh_token, api.is_https()))
+        }
+        Err(why) => Err(record_refusal(&mut tx, &arrival, why).await?),
+    };
+    tx.commit().await?;
+    mails.into_iter().for_each(|mail| send_account_mail_later(shared, mail));
+    Ok(outcome)
+}
+
+/// The person who asked for a link, if their session goes on.
+async fn linking_person(
+    tx: &mut Tx,
+    linking: Option<(Uuid, Uuid, Uuid)>,
+) -> Result<Option<User>, Problem> {
+    let Some((organisation, user, family)) = linking else { return Ok(None) };
+    let standing = login_sessions::standing(tx, organisation, user, family).await?;
+    Ok(users::get(tx, organisation, user).await?.filter(|_| standing.is_some()))
+}
+
+/// Writes a refusal to the audit log, and returns its text for the person.
+async fn record_refusal(
+    tx: &mut Tx,
+    arrival: &Arrival<'_>,
+    why: Refusal,
+) -> Result<String, Problem> {
+    let subject = &arrival.statement.subject;
+    let name = arrival.address().unwrap_or_else(|| subject.clone());
+    let changes =
+        fields([("method", "provider"), ("reason", &why.to_string()), ("subject", subject)]);
+    audit::refused_sign_in(
+        tx,
+        &Author::visitor(arrival.organisation, name, arrival.network),
+        changes,
+    )
+    .await?;
+    Ok(match why {
+        Refusal::NotLinked => format!("{why} to the subject {subject}"),
+        _ => why.to_string(),
+    })
+}

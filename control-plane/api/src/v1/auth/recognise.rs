@@ -1,0 +1,89 @@
+//! Finds the account of an e-mail address and a password. Wrong passwords delay the next attempt.
+
+use super::factor::{self, Code};
+use crate::{Api, Problem};
+use hyperverge_api_types as types;
+use hyperverge_control_core::client_address::Network;
+use hyperverge_control_core::people::email;
+use hyperverge_control_services::auth::methods;
+use hyperverge_control_services::auth::throttle::{Origin, Throttle};
+use hyperverge_control_store::audit::{self, Author, fields};
+use hyperverge_control_store::users::{self, User};
+use hyperverge_control_store::{Tx, known_addresses};
+
+/// Returns the account if the password is correct, and remembers the network. `throttle` counts
+/// wrong passwords.
+pub(in crate::v1) async fn recognise(
+    api: &Api,
+    throttle: &Throttle,
+    network: Network,
+    credentials: types::Credentials,
+) -> Result<User, Problem> {
+    // An invalid address gets the same answer, after the same time, as an unknown one.
+    let account = email::normalise(&credentials.email).unwrap_or_default();
+    let mut tx = api.shared.store.read().await?;
+    let is_known = known_addresses::contains(&mut tx, &account, network).await?;
+    let (user, stored) = users::by_email(&mut tx, &account).await?.unzip();
+    let barrier = match &user {
+        Some(user) => password_barrier(api, &mut tx, user).await?,
+        None => None,
+    };
+    drop(tx);
+    let origin = Origin { account, network, is_known };
+    throttle
+        .attempt(&origin, hyperverge_control_base::clock::monotonic())
+        .map_err(Problem::too_many_requests)?;
+    let matches = api.passwords.matches(credentials.password, stored, is_known).await;
+    let matches = matches.inspect_err(|_| throttle.undecided(&origin))?;
+    let wrong = Problem::unauthenticated("e-mail or password is wrong");
+    let failed = |problem| {
+        throttle.failed(&origin, hyperverge_control_base::clock::monotonic());
+        Err(problem)
+    };
+    let Some(user) = user else { return failed(wrong) };
+    let (reason, problem) = match barrier {
+        _ if !matches => ("wrong password", wrong),
+        Some(why) => (why, Problem::forbidden(why)),
+        None => {
+            let code = factor::require(api, &user, credentials.code.as_deref()).await;
+            match code.inspect_err(|_| throttle.undecided(&origin))? {
+                Code::Good => {
+                    throttle.succeeded(&origin);
+                    return remember(api, user, network).await;
+                }
+                Code::Missing => {
+                    throttle.undecided(&origin);
+                    return Err(factor::missing());
+                }
+                Code::Wrong => ("wrong code", factor::wrong()),
+            }
+        }
+    };
+    let mut tx = api.shared.store.begin().await?;
+    let changes = fields([("method", "password"), ("reason", reason)]);
+    audit::refused_sign_in(&mut tx, &Author::person(&user, network), changes).await?;
+    tx.commit().await?;
+    failed(problem)
+}
+
+/// Why even the correct password does not sign this person in.
+pub(in crate::v1) async fn password_barrier(
+    api: &Api,
+    tx: &mut Tx,
+    user: &User,
+) -> Result<Option<&'static str>, Problem> {
+    if !methods::allows_passwords(tx, &api.shared.settings().oidc, user.organisation).await? {
+        return Ok(Some(super::PASSWORDS_OFF));
+    }
+    let why =
+        "the sign-in provider has suspended this account; sign in through it, or ask an admin";
+    Ok(users::present_role(tx, user.organisation, user.id).await?.is_none().then_some(why))
+}
+
+async fn remember(api: &Api, user: User, network: Network) -> Result<User, Problem> {
+    let mut tx = api.shared.store.begin().await?;
+    let now = tx.now().await?;
+    known_addresses::remember(&mut tx, user.organisation, user.id, network, now).await?;
+    tx.commit().await?;
+    Ok(user)
+}

@@ -1,0 +1,68 @@
+//! `POST /auth/refresh`: exchanges a refresh token for new tokens.
+
+use super::{cookie, issue};
+use crate::input::JsonBody;
+use crate::{Api, Problem};
+use axum::extract::State;
+use axum::response::Response;
+use http::HeaderMap;
+use hyperverge_api_types as types;
+use hyperverge_control_services::auth::{methods, opaque};
+use hyperverge_control_store::login_sessions::{self, Use};
+use hyperverge_control_store::users;
+use hyperverge_logging::warn;
+
+/// Two tabs of a browser share one cookie, so both may use it within this time, in milliseconds.
+const SAME_MOMENT_MS: i64 = 30_000;
+
+/// Exchanges a refresh token for new tokens. A refresh token works once. A second use ends the
+/// session, because the token may be stolen.
+#[utoipa::path(post, path = "/auth/refresh", tag = "auth", security(()),
+    request_body = types::RefreshRequest,
+    responses((status = 200, body = types::TokenPair), (status = 401, description = "The refresh token is invalid, used or expired")))]
+pub(super) async fn refresh(
+    State(api): State<Api>,
+    headers: HeaderMap,
+    body: JsonBody,
+) -> Result<Response, Problem> {
+    let request: types::RefreshRequest = body.read()?;
+    let in_cookie = request.refresh_token.is_none();
+    let token = request.refresh_token.or_else(|| cookie::read(&headers));
+    let ended =
+        || Problem::unauthenticated("the refresh token is not valid any more; sign in again");
+    let hash = token.and_then(|token| opaque::REFRESH.hash_of(&token)).ok_or_else(ended)?;
+    let mut tx = api.shared.store.begin().await?;
+    let now = tx.now().await?;
+    let session = match login_sessions::spend(&mut tx, hash, now).await? {
+        Use::First(session) => session,
+        Use::Again(session)
+            if in_cookie
+                && session.revoked_at.is_none()
+                && session.used_at.is_some_and(|at| now - at < SAME_MOMENT_MS) =>
+        {
+            session
+        }
+        Use::Again(session) => {
+            login_sessions::end_family(&mut tx, session.organisation, session.family, now).await?;
+            tx.commit().await?;
+            warn!(user = %session.user, family = %session.family,
+                "a refresh token was used twice, so its session was ended");
+            return Err(ended());
+        }
+        Use::Refused => return Err(ended()),
+    };
+    let user = users::get(&mut tx, session.organisation, session.user).await?;
+    let Some(user) = user.filter(|user| user.generation == session.generation) else {
+        return Err(ended());
+    };
+    // Without passwords, only sessions of linked accounts go on.
+    let settings = &api.shared.settings().oidc;
+    if !methods::allows_passwords(&mut tx, settings, user.organisation).await?
+        && !methods::is_linked(&mut tx, settings, &user).await?
+    {
+        return Err(ended());
+    }
+    let pair = issue(&mut tx, &api, &user, session.family, None).await?;
+    tx.commit().await?;
+    Ok(super::answer(pair, &api, in_cookie))
+}

@@ -1,0 +1,102 @@
+//! `POST /auth/register`: the first user to register becomes the owner.
+
+use crate::client::ClientNetwork;
+use crate::input::JsonBody;
+use crate::{Api, Problem, Timestamp};
+use axum::Json;
+use axum::extract::State;
+use http::StatusCode;
+use hyperverge_api_types as types;
+use hyperverge_control_core::people::{Role, email};
+use hyperverge_control_services::auth::password;
+use hyperverge_control_services::auth::throttle::Origin;
+use hyperverge_control_store::users::{self, User};
+use hyperverge_control_store::{StoreError, organisations};
+use hyperverge_logging::info;
+use serde::Serialize;
+use uuid::Uuid;
+
+/// The new account.
+#[derive(Serialize, utoipa::ToSchema)]
+pub(super) struct Registered {
+    id: Uuid,
+    email: String,
+    role: Role,
+    organisation_id: Uuid,
+    created_at: Timestamp,
+}
+
+/// Registers the owner of a new installation. After that, registration is closed.
+#[utoipa::path(post, path = "/auth/register", tag = "auth", security(()),
+    request_body = types::Credentials,
+    responses((status = 201, body = Registered), (status = 403, description = "Registration is closed")))]
+pub(super) async fn register(
+    State(api): State<Api>,
+    ClientNetwork(network): ClientNetwork,
+    body: JsonBody,
+) -> Result<(StatusCode, Json<Registered>), Problem> {
+    let credentials: types::Credentials = body.read()?;
+    let email = judge(&credentials)?;
+    require_open(&api).await?;
+    let origin = Origin { account: email, network, is_known: false };
+    api.throttle
+        .attempt(&origin, hyperverge_control_base::clock::monotonic())
+        .map_err(Problem::too_many_requests)?;
+    let password_hash = api.passwords.hash(credentials.password).await?;
+    let owner = become_owner(&api, &origin.account, &password_hash).await?;
+    api.throttle.succeeded(&origin);
+    info!(user = %owner.id, "the first owner registered");
+    let registered = Registered {
+        id: owner.id,
+        email: origin.account,
+        role: owner.role,
+        organisation_id: owner.organisation,
+        created_at: Timestamp(owner.created_at),
+    };
+    Ok((StatusCode::CREATED, Json(registered)))
+}
+
+fn judge(credentials: &types::Credentials) -> Result<String, Problem> {
+    let email = email::normalise(&credentials.email);
+    let password = password::check(&credentials.password);
+    match (email, password) {
+        (Ok(email), Ok(())) => Ok(email),
+        (email, password) => {
+            Err(Problem::invalid(email.err().into_iter().chain(password.err()).collect()))
+        }
+    }
+}
+
+async fn require_open(api: &Api) -> Result<(), Problem> {
+    let mut tx = api.shared.store.read().await?;
+    if organisations::is_installed(&mut tx).await? { Err(closed()) } else { Ok(()) }
+}
+
+fn closed() -> Problem {
+    Problem::forbidden("registration is closed, because there is an owner; sign in instead")
+}
+
+/// Creates the owner. If several people register at once, the first commit wins.
+async fn become_owner(api: &Api, email: &str, password_hash: &str) -> Result<User, Problem> {
+    let mut tx = api.shared.store.begin().await?;
+    let now = tx.now().await?;
+    let owner = User {
+        organisation: hyperverge_control_base::clock::new_id(),
+        id: hyperverge_control_base::clock::new_id(),
+        email: email.to_owned(),
+        role: Role::Owner,
+        generation: 1,
+        created_at: now,
+    };
+    let organisation = owner.organisation;
+    if !organisations::claim_installation(&mut tx, organisation, owner.id, now).await? {
+        return Err(closed());
+    }
+    organisations::insert(&mut tx, organisation, organisations::FIRST_NAME, now).await?;
+    users::insert(&mut tx, &owner, password_hash).await.map_err(|error| match error {
+        StoreError::Conflict => Problem::taken("email", "is taken"),
+        other => other.into(),
+    })?;
+    tx.commit().await?;
+    Ok(owner)
+}

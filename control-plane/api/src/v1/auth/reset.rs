@@ -1,0 +1,56 @@
+//! `POST /auth/reset`: sets a new password with the link of a mail.
+
+use crate::client::ClientNetwork;
+use crate::input::JsonBody;
+use crate::{Api, Problem};
+use axum::extract::State;
+use http::StatusCode;
+use hyperverge_control_services::auth::{methods, opaque, password};
+use hyperverge_control_services::notify::{AccountMail, send_account_mail_later};
+use hyperverge_control_store::audit::{self, Author, fields};
+use hyperverge_control_store::links::{self, RESET};
+use hyperverge_control_store::{access, users};
+use serde::Deserialize;
+
+/// The token in the link, and the new password.
+#[derive(Deserialize, utoipa::ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Reset {
+    token: String,
+    #[schema(format = Password, min_length = 8, max_length = 1024)]
+    password: String,
+}
+
+/// Sets a new password, and ends all sessions of the account. A second factor stays.
+#[utoipa::path(post, path = "/auth/reset", tag = "auth", operation_id = "reset_password", security(()),
+    request_body = Reset,
+    responses((status = 204), (status = 410, description = "The link was used or has expired")))]
+pub(super) async fn reset(
+    State(api): State<Api>,
+    ClientNetwork(network): ClientNetwork,
+    body: JsonBody,
+) -> Result<StatusCode, Problem> {
+    let Reset { token, password } = body.read()?;
+    password::check(&password).map_err(|problem| Problem::invalid(vec![problem]))?;
+    let gone = || Problem::gone("this link was used or has expired; ask for another");
+    let hash = opaque::LINK.hash_of(&token).ok_or_else(gone)?;
+    let mut tx = api.shared.store.begin().await?;
+    let now = tx.now().await?;
+    links::take(&mut tx, RESET, hash.clone(), now).await?.ok_or_else(gone)?;
+    drop(tx);
+    let password_hash = api.passwords.hash(password).await?;
+    let mut tx = api.shared.store.begin().await?;
+    let link = links::take(&mut tx, RESET, hash, now).await?.ok_or_else(gone)?;
+    // The address may have passed to another account since.
+    let user =
+        users::get(&mut tx, link.organisation_id, link.created_by).await?.ok_or_else(gone)?;
+    if !methods::may_reset_password(&mut tx, &api.shared.settings().oidc, &user).await? {
+        return Err(gone());
+    }
+    access::change_password(&mut tx, &user, &password_hash, None).await?;
+    let author = Author::person(&user, network);
+    audit::about_person(&mut tx, &author, "reset the password of", &user, fields([])).await?;
+    tx.commit().await?;
+    send_account_mail_later(&api.shared, AccountMail::about_new_password(&user));
+    Ok(StatusCode::NO_CONTENT)
+}

@@ -1,0 +1,148 @@
+//! `POST /backtests`.
+
+use super::views::view;
+use crate::caller::Viewer;
+use crate::input::JsonBody;
+use crate::limits;
+use crate::v1::monitors::merge;
+use crate::{Api, Problem};
+use axum::Json;
+use axum::extract::State;
+use hyperverge_api_types as types;
+use hyperverge_control_core::backtest::Question;
+use hyperverge_control_services::backtest::{BacktestError, backtest};
+use hyperverge_control_store::{Tx, history, monitors};
+use hyperverge_protocol::json::{Draft, joined};
+use hyperverge_protocol::monitor::{Kind, MonitorSpec};
+use hyperverge_protocol::names::to_slug;
+use hyperverge_protocol::problem::FieldProblem;
+use serde_json::json;
+use uuid::Uuid;
+
+const DAY_MS: i64 = 86_400_000;
+
+/// Runs stored results through a proposed policy, and compares its notifications with those that
+/// were sent. Changes and sends nothing.
+#[utoipa::path(post, path = "/backtests", tag = "monitors", operation_id = "create_backtest",
+    request_body = types::NewBacktest, responses((status = 200, body = types::Backtest)))]
+pub(super) async fn create(
+    State(api): State<Api>,
+    Viewer(caller): Viewer,
+    body: JsonBody,
+) -> Result<Json<types::Backtest>, Problem> {
+    let Draft { value: wanted, problems } = body.draft::<types::NewBacktest>()?;
+    let organisation = caller.organisation;
+    let mut tx = api.shared.store.read().await?;
+    let now = tx.now().await?;
+    let until = wanted.to.map_or(now, |time| time.0);
+    let from = wanted.from.map_or(until.saturating_sub(DAY_MS), |time| time.0);
+    let mut broken = Vec::from_iter(span_problem(from, until, now));
+    let Some((monitor_id, present)) = find(&mut tx, organisation, &wanted.monitor, now).await?
+    else {
+        broken.push(FieldProblem::new("monitor", "must be the id or the name of a monitor"));
+        return Err(Problem::invalid(joined(problems, broken)));
+    };
+    if present.kind == Kind::Heartbeat {
+        return Err(Problem::field("monitor", "must not be a job, because no region checks it"));
+    }
+    let proposed = propose(&present, wanted)?;
+    broken.extend(proposed.problems);
+    broken.extend(unknown_regions(&mut tx, organisation, &proposed.value).await?);
+    let problems = joined(problems, broken);
+    if !problems.is_empty() {
+        return Err(Problem::invalid(problems));
+    }
+    let proposed = proposed.value;
+    let group_wait = api.shared.settings().correlator.group_wait.as_millis();
+    let group_wait_ms = i64::try_from(group_wait).unwrap_or(i64::MAX);
+    let question = Question { proposed, present, from, until, group_wait_ms };
+    let answer = backtest(tx, organisation, monitor_id, question.clone()).await;
+    let report = answer.map_err(|error| match error {
+        BacktestError::Busy => Problem::unavailable("too many backtests are running; try again"),
+        BacktestError::TooMany => {
+            let most = limits::BACKTEST_RESULTS;
+            Problem::field("from", format!("must leave at most {most} results until to"))
+        }
+        BacktestError::Store(error) => error.into(),
+        BacktestError::Ended(error) => Problem::internal(error),
+    })?;
+    Ok(Json(view(monitor_id, &question, report)))
+}
+
+fn span_problem(from: i64, until: i64, now: i64) -> Option<FieldProblem> {
+    let longest = i64::try_from(limits::BACKTEST_RANGE.as_millis()).unwrap_or(i64::MAX);
+    let (field, rule) = if until > now {
+        ("to", "must not be in the future")
+    } else if from >= until {
+        ("from", "must be before to")
+    } else if until.saturating_sub(from) > longest {
+        ("from", "must be at most 31 days before to")
+    } else {
+        return None;
+    };
+    Some(FieldProblem::new(field, rule))
+}
+
+/// Finds the monitor. A deleted one is as it was before it was deleted.
+async fn find(
+    tx: &mut Tx,
+    organisation: Uuid,
+    monitor: &str,
+    now: i64,
+) -> Result<Option<(Uuid, MonitorSpec)>, Problem> {
+    let (id, found) = match monitor.parse() {
+        Ok(id) => (id, monitors::get(tx, organisation, id).await?),
+        Err(_) => {
+            let name = to_slug(monitor.to_owned());
+            let Some(found) = monitors::by_name(tx, organisation, &name).await? else {
+                return Ok(None);
+            };
+            (found.id, Some(found))
+        }
+    };
+    if let Some(found) = found {
+        return Ok(Some((id, found.spec)));
+    }
+    let last = history::revisions(tx, organisation, id, now).await?.pop();
+    Ok(last.map(|last| (id, last.spec)))
+}
+
+/// The present specification with the proposed policy and regions.
+fn propose(
+    present: &MonitorSpec,
+    wanted: types::NewBacktest,
+) -> Result<Draft<MonitorSpec>, Problem> {
+    let mut target = serde_json::to_value(present).map_err(Problem::internal)?;
+    merge(&mut target, json!({ "policy": wanted.policy }));
+    if let Some(regions) = wanted.regions {
+        merge(&mut target, json!({ "regions": regions }));
+    }
+    let mut proposed: Draft<MonitorSpec> = JsonBody(target.to_string().into()).draft()?;
+    proposed.problems = hyperverge_control_core::secrets::named::check_monitor(
+        &proposed.value,
+        Some(&proposed.value),
+        proposed.problems,
+    );
+    // The other fields are unchanged, but `__redacted__` in them would break rules.
+    proposed.problems.retain(|problem| {
+        ["policy", "regions"].iter().any(|section| problem.field.starts_with(section))
+    });
+    Ok(proposed)
+}
+
+/// Returns an error for each unknown region. Retired regions are allowed, because their results are
+/// stored.
+async fn unknown_regions(
+    tx: &mut Tx,
+    organisation: Uuid,
+    proposed: &MonitorSpec,
+) -> Result<Vec<FieldProblem>, Problem> {
+    let places = history::places(tx, organisation).await?;
+    let is_known = |name: &str| name == "*" || places.iter().any(|place| place.name == name);
+    let unknown = proposed.regions.iter().enumerate().filter(|(_, name)| !is_known(name));
+    Ok(unknown
+        .map(|(index, _)| {
+            FieldProblem::new(format!("regions[{index}]"), "names a region that never existed")
+        })
+        .collect())
+}

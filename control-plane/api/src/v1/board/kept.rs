@@ -1,0 +1,112 @@
+//! Caches the board of each organisation, with the time of each change.
+//!
+//! Reading all monitors for each console would need too much time, so all consoles share one cache.
+//! Its times come from the database. So a console misses nothing if another process answers next.
+
+use super::Shown;
+use super::read::{Reading, for_size};
+use crate::limits::{BOARD_FRESH, BOARD_MONITORS, BOARD_OLDEST, BOARD_REMEMBERED_MS};
+use crate::{Problem, Timestamp};
+use hyperverge_api_types as types;
+use hyperverge_control_core::correlation::{RegionState, Verdict};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+use uuid::Uuid;
+
+#[derive(Debug, Default)]
+pub(super) struct Board {
+    /// When the board was last read, and how long that took.
+    pub(super) read_at: Option<(Instant, Duration)>,
+    /// The database's times of the last and of the first reading.
+    now: i64,
+    first: i64,
+    regions: Vec<String>,
+    counts: types::BoardCounts,
+    /// Each monitor, with the time at which its last change was noticed.
+    items: BTreeMap<Uuid, (i64, Arc<types::BoardItem>)>,
+    gone: Vec<(i64, Uuid)>,
+}
+
+impl Board {
+    /// Whether to read the board again. After a slow reading, the next one waits longer.
+    pub(super) fn is_stale(&self) -> bool {
+        self.read_at.is_none_or(|(at, took)| {
+            at.elapsed() >= (took * 10).clamp(BOARD_FRESH, self.oldest() / 3)
+        })
+    }
+
+    /// Whether a request gets the board as it is, while it is read again.
+    pub(super) fn answers_meanwhile(&self) -> bool {
+        self.items.len() > BOARD_MONITORS
+            && self.read_at.is_some_and(|(at, _)| at.elapsed() < self.oldest())
+    }
+
+    fn oldest(&self) -> Duration {
+        for_size(BOARD_OLDEST, self.items.len())
+    }
+
+    pub(super) fn renew(&mut self, Reading { now, regions, suppressions, items, gone }: Reading) {
+        let held_until = |item: &types::BoardItem| {
+            let held =
+                suppressions.iter().filter(|it| it.matchers.take_monitor(&item.name, &item.labels));
+            held.map(|it| Timestamp(it.ends_at)).max()
+        };
+        for mut item in items {
+            item.held_until = held_until(&item);
+            // Replicas read a large board in different turns, so a console may have missed this.
+            let mut regions = item.seats.iter().flatten();
+            let repeats = self.items.len() > BOARD_MONITORS
+                && item.enabled
+                && regions.any(|region| region.state.known() != Some(RegionState::Up));
+            if repeats || self.items.get(&item.id).is_none_or(|(_, known)| **known != item) {
+                self.items.insert(item.id, (now, Arc::new(item)));
+            }
+        }
+        let forgotten = now - BOARD_REMEMBERED_MS;
+        self.gone.retain(|(at, _)| *at > forgotten);
+        for id in gone {
+            self.gone.extend(self.items.remove(&id).map(|_| (now, id)));
+        }
+        self.counts = types::BoardCounts::default();
+        for (changed_at, item) in self.items.values_mut() {
+            count(&mut self.counts, item);
+            let until = held_until(item);
+            if item.held_until != until {
+                (*changed_at, Arc::make_mut(item).held_until) = (now, until);
+            }
+        }
+        // Monitors that were deleted before the first reading are not known.
+        self.first = if self.first == 0 { now } else { self.first.max(forgotten) };
+        (self.regions, self.now) = (regions, now);
+    }
+
+    pub(super) fn answer(&self, since: Option<i64>) -> Result<types::Board<Shown>, Problem> {
+        // `since` may come from another process, and be slightly newer than this cache.
+        let known = self.first..self.now.saturating_add(BOARD_REMEMBERED_MS);
+        if since.is_some_and(|since| !known.contains(&since)) {
+            return Err(Problem::gone("`since` is too old; leave it out"));
+        }
+        let since = since.unwrap_or(i64::MIN);
+        let changed = self.items.values().filter(|(at, _)| *at > since);
+        let gone = self.gone.iter().filter(|(at, _)| *at > since && since > i64::MIN);
+        Ok(types::Board {
+            regions: self.regions.clone(),
+            counts: self.counts.clone(),
+            next: self.now,
+            gone: gone.map(|(_, id)| *id).collect(),
+            items: changed.map(|(_, item)| Shown(item.clone())).collect(),
+        })
+    }
+}
+
+fn count(counts: &mut types::BoardCounts, item: &types::BoardItem) {
+    let count = match (item.enabled, item.verdict.known()) {
+        (false, _) => &mut counts.disabled,
+        (_, Some(Verdict::Down)) => &mut counts.down,
+        (_, Some(Verdict::Degraded)) => &mut counts.degraded,
+        (_, Some(Verdict::Up)) => &mut counts.up,
+        _ => &mut counts.unknown,
+    };
+    *count += 1;
+}

@@ -1,0 +1,59 @@
+//! Reads a board again when a request finds it stale. One task reads at a time.
+
+use super::kept::Board;
+use super::read::Reader;
+use hyperverge_control_base::clock;
+use hyperverge_control_store::{Store, StoreError};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use tokio::sync::{Mutex, OwnedMutexGuard};
+use uuid::Uuid;
+
+/// The boards of this process, by organisation.
+#[derive(Debug, Default)]
+pub(crate) struct Boards(Mutex<BTreeMap<Uuid, SharedBoard>>);
+
+#[derive(Debug, Default, Clone)]
+struct SharedBoard {
+    board: Arc<Mutex<Board>>,
+    reader: Arc<Mutex<Reader>>,
+}
+
+impl Boards {
+    /// The organisation's board, once it is fresh enough.
+    pub(super) async fn of(
+        &self,
+        store: &Store,
+        organisation: Uuid,
+    ) -> Result<OwnedMutexGuard<Board>, StoreError> {
+        let shared = self.0.lock().await.entry(organisation).or_default().clone();
+        let board = shared.board.clone().lock_owned().await;
+        if !board.is_stale() || (board.answers_meanwhile() && shared.reader.try_lock().is_err()) {
+            return Ok(board);
+        }
+        // The task goes on if the client gives up, so that its next request succeeds.
+        let reading = tokio::spawn(shared.clone().refresh(store.clone(), organisation));
+        if board.answers_meanwhile() {
+            return Ok(board);
+        }
+        drop(board);
+        reading.await.map_err(|_| StoreError::Unavailable(sqlx::Error::WorkerCrashed))??;
+        Ok(shared.board.lock_owned().await)
+    }
+}
+
+impl SharedBoard {
+    async fn refresh(self, store: Store, organisation: Uuid) -> Result<(), StoreError> {
+        // Without a limit, tasks would queue up while the database does not answer.
+        let reader = tokio::time::timeout(crate::limits::BOARD_QUEUE, self.reader.lock()).await;
+        let mut reader = reader.map_err(|_| StoreError::Busy(sqlx::Error::PoolTimedOut))?;
+        if self.board.lock().await.is_stale() {
+            let began = clock::monotonic();
+            let reading = reader.read(&store, organisation).await?;
+            let mut board = self.board.lock().await;
+            board.renew(reading);
+            board.read_at = Some((clock::monotonic(), began.elapsed()));
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,114 @@
+//! `POST /channels`.
+
+use super::{name_problem, name_taken, time_problems};
+use crate::caller::Editor;
+use crate::create::{Begun, Create, CreateRequest};
+use crate::from_stored::FromStored;
+use crate::input::JsonBody;
+use crate::limits;
+use crate::{Api, Problem, returned};
+use axum::extract::State;
+use axum::response::Response;
+use hyperverge_api_types as types;
+use hyperverge_control_core::notification::{
+    ChannelConfig, ChannelKind, UnknownChannelKind, restore_channel,
+};
+use hyperverge_control_services::notify::renew_keys;
+use hyperverge_control_store::Tx;
+use hyperverge_control_store::channels::{self, Channel, DISABLED_BY_HAND, Signing};
+use hyperverge_protocol::json::{Draft, joined};
+use hyperverge_protocol::problem::FieldProblem;
+use serde::Serialize;
+use uuid::Uuid;
+
+/// The new channel.
+#[derive(Serialize, utoipa::ToSchema)]
+pub(super) struct CreatedChannel {
+    #[serde(flatten)]
+    pub(super) channel: types::Channel,
+    /// The signing secret of a webhook (`whsec_…`). It is shown only once.
+    secret: Option<String>,
+}
+
+/// Creates a channel. Only this answer has the signing secret of a webhook.
+#[utoipa::path(post, path = "/channels", tag = "notification", operation_id = "create_channel",
+    params(("Idempotency-Key" = Option<String>, Header, description = "The same key and body get the same answer for a day")),
+    request_body = types::NewChannel, responses((status = 201, body = CreatedChannel)))]
+pub(super) async fn create(
+    State(api): State<Api>,
+    Editor(caller): Editor,
+    request: CreateRequest,
+    body: JsonBody,
+) -> Result<Response, Problem> {
+    let draft = body.copied::<types::NewChannel>(&returned::CHANNEL)?;
+    let mut create = match Create::begin(&api, caller, request, &body.0).await? {
+        Begun::Fresh(create) => create,
+        Begun::Replayed(response) => return Ok(response),
+    };
+    let made = insert(&mut create.tx, &api, caller.organisation, draft).await?;
+    create.finish(&api, &made).await
+}
+
+/// Stores a new channel.
+pub(super) async fn insert(
+    tx: &mut Tx,
+    api: &Api,
+    organisation: Uuid,
+    draft: Draft<types::NewChannel>,
+) -> Result<CreatedChannel, Problem> {
+    let Draft { value: new, problems } = draft;
+    let (name, is_default) = (new.name.clone(), new.default);
+    let disabled = (!new.enabled).then(|| DISABLED_BY_HAND.to_owned());
+    let (templates, remind_every, time_zone) =
+        (new.templates.clone(), new.remind_every, new.time_zone.clone());
+    let config = judge(new, problems)?;
+    let config =
+        restore_channel(config, None).map_err(|problem| Problem::invalid(vec![problem]))?;
+    if channels::count(tx, organisation).await? >= limits::CHANNELS {
+        let detail = format!("an organisation may have at most {} channels", limits::CHANNELS);
+        return Err(Problem::conflict(detail));
+    }
+    let id = hyperverge_control_base::clock::new_id();
+    let is_signed = config.kind().info().is_signed;
+    let (config, sealed_config) =
+        super::secrets::seal(tx, &api.shared.keys, (organisation, id), &config, None).await?;
+    let mut channel = Channel {
+        organisation_id: organisation,
+        id,
+        name,
+        config,
+        sealed_config,
+        templates,
+        remind_every,
+        time_zone,
+        sealed_secret: None,
+        signing: Signing::default(),
+        is_default,
+        disabled,
+        failing_since: None,
+        revision: 1,
+        created_at: tx.now().await?,
+    };
+    let keys = &api.shared.keys;
+    let secret = is_signed
+        .then(|| renew_keys(keys, &mut channel, None, &mut hyperverge_control_base::clock::rng()));
+    let secret = secret.transpose().map_err(Problem::internal)?;
+    channels::insert(tx, &channel).await.map_err(name_taken)?;
+    let secret = secret.map(|secret| secret.reveal());
+    Ok(CreatedChannel { channel: FromStored::from_stored(channel), secret })
+}
+
+/// Checks all fields, and returns every broken rule in one error.
+fn judge(new: types::NewChannel, problems: Vec<FieldProblem>) -> Result<ChannelConfig, Problem> {
+    let mut broken: Vec<FieldProblem> = name_problem(&new.name).into_iter().collect();
+    broken.extend(new.templates.check());
+    broken.extend(time_problems(new.remind_every, new.time_zone.as_deref()));
+    let kind: Result<ChannelKind, UnknownChannelKind> = new.kind.parse();
+    let config = match kind {
+        Ok(kind) => ChannelConfig::read(kind, new.config),
+        Err(rule) => Err(vec![FieldProblem::new("kind", rule.to_string())]),
+    };
+    let config = config.map_err(|more| broken.extend(more));
+    let problems = joined(problems, broken);
+    config.ok().filter(|_| problems.is_empty()).ok_or_else(|| Problem::invalid(problems))
+}

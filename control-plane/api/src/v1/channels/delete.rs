@@ -1,0 +1,48 @@
+//! `DELETE /channels/{id}`.
+
+use super::{locked, require_unnamed};
+use crate::caller::Editor;
+use crate::input::Id;
+use crate::precondition::IfMatch;
+use crate::{Api, Problem};
+use axum::extract::State;
+use http::StatusCode;
+use hyperverge_control_core::people::Caller;
+use hyperverge_control_services::evaluation::report_no_more;
+use hyperverge_control_store::channels::{self, Channel};
+use hyperverge_control_store::named_secrets::uses;
+use hyperverge_control_store::{Tx, audit, deliveries};
+
+/// Deletes a channel with its waiting notifications and dead letters. Refused while a monitor or a
+/// route names it.
+#[utoipa::path(delete, path = "/channels/{id}", tag = "notification", operation_id = "delete_channel",
+    params(("id" = Uuid, Path, description = "The channel"),
+        ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
+    responses((status = 204)))]
+pub(super) async fn delete(
+    State(api): State<Api>,
+    Editor(caller): Editor,
+    Id(id): Id,
+    preconditions: IfMatch,
+) -> Result<StatusCode, Problem> {
+    let organisation = caller.organisation;
+    let mut tx = api.shared.store.begin().await?;
+    let channel = locked(&mut tx, organisation, id).await?;
+    preconditions.require(channel.revision)?;
+    end(&mut tx, &caller, &channel).await?;
+    tx.commit().await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Deletes a locked channel.
+pub(super) async fn end(tx: &mut Tx, caller: &Caller, channel: &Channel) -> Result<(), Problem> {
+    let (organisation, id) = (caller.organisation, channel.id);
+    require_unnamed(tx, channel, "deleted").await?;
+    let now = tx.now().await?;
+    report_no_more(tx, channel, now).await?;
+    deliveries::discard_channel(tx, organisation, id, now).await?;
+    uses::set(tx, organisation, id, &[]).await?;
+    channels::delete(tx, organisation, id).await?;
+    audit::note(tx, caller, "deleted", ("channel", id, &channel.name)).await?;
+    Ok(())
+}

@@ -1,0 +1,131 @@
+//! Channels, which send notifications.
+
+mod applied;
+mod create;
+mod delete;
+mod get;
+mod list;
+mod patch;
+mod preview;
+mod rotate_secret;
+mod secrets;
+mod test;
+
+pub(super) use applied::Channels;
+
+use crate::from_stored::FromStored;
+use crate::precondition::{etag, etag_in_state, with_source};
+use crate::{Api, Problem, Timestamp};
+use http::HeaderValue;
+use hyperverge_api_types as types;
+use hyperverge_control_core::notification::check_time_zone;
+use hyperverge_control_core::notification::escalation::check_reminder;
+use hyperverge_control_store::channels::{self, Channel};
+use hyperverge_control_store::{StoreError, Tx, objectives, routes, sources};
+use hyperverge_protocol::duration::Span;
+use hyperverge_protocol::names::{NAME_RULE, is_slug};
+use hyperverge_protocol::problem::FieldProblem;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+use uuid::Uuid;
+
+pub(super) fn router() -> OpenApiRouter<Api> {
+    OpenApiRouter::default()
+        .routes(routes!(list::list, create::create))
+        .routes(routes!(get::get, patch::patch, delete::delete))
+        .routes(routes!(test::test))
+        .routes(routes!(preview::preview))
+        .routes(routes!(rotate_secret::rotate_secret))
+}
+
+impl FromStored<Channel> for types::Channel {
+    fn from_stored(channel: Channel) -> Self {
+        Self {
+            id: channel.id,
+            source: None,
+            name: channel.name,
+            kind: channel.config.kind().into(),
+            config: channel.config.into(),
+            templates: channel.templates.into(),
+            remind_every: channel.remind_every,
+            time_zone: channel.time_zone,
+            public_key: channel.signing.public_key,
+            old_secret_until: channel.signing.previous_until.map(Timestamp),
+            default: channel.is_default,
+            enabled: channel.disabled.is_none(),
+            disabled_reason: channel.disabled,
+            failing_since: channel.failing_since.map(Timestamp),
+            revision: channel.revision,
+            created_at: Timestamp(channel.created_at),
+        }
+    }
+}
+
+/// The revision. While the channel fails, the tag also has `failing_since`, which changes
+/// without a new revision.
+fn etag_of(channel: &types::Channel) -> HeaderValue {
+    let tag = match channel.failing_since {
+        None => etag(channel.revision),
+        Some(since) => etag_in_state(channel.revision, &format!("failing-{}", since.0)),
+    };
+    with_source(tag, channel.source.as_ref())
+}
+
+/// The answers for these channels, with their sources.
+async fn show(
+    tx: &mut Tx,
+    organisation: Uuid,
+    rows: Vec<Channel>,
+) -> Result<Vec<types::Channel>, StoreError> {
+    let ids = rows.iter().map(|row| row.id).collect();
+    let mut owners = sources::owners(tx, organisation, "Channel", ids).await?;
+    let show = |row: Channel| types::Channel {
+        source: owners.remove(&row.id),
+        ..FromStored::from_stored(row)
+    };
+    Ok(rows.into_iter().map(show).collect())
+}
+
+/// Returns an error if the name breaks a rule.
+fn name_problem(name: &str) -> Option<FieldProblem> {
+    (!is_slug(name)).then(|| FieldProblem::new("name", NAME_RULE))
+}
+
+/// The rules that `remind_every` and `time_zone` break.
+fn time_problems(
+    remind_every: Option<Span>,
+    time_zone: Option<&str>,
+) -> impl Iterator<Item = FieldProblem> + use<> {
+    remind_every.and_then(check_reminder).into_iter().chain(time_zone.and_then(check_time_zone))
+}
+
+/// Converts a violated unique key to an error of the field `name`.
+fn name_taken(error: StoreError) -> Problem {
+    match error {
+        StoreError::Conflict => Problem::taken("name", "is the name of another channel"),
+        other => other.into(),
+    }
+}
+
+/// Locks the channel until the commit, and returns it.
+async fn locked(tx: &mut Tx, organisation: Uuid, id: Uuid) -> Result<Channel, Problem> {
+    channels::lock(tx, organisation, id).await?.ok_or_else(|| Problem::not_found("channel"))
+}
+
+/// Returns an error if monitors, routes or objectives name the channel, because they would notify nobody.
+async fn require_unnamed(tx: &mut Tx, channel: &Channel, what: &str) -> Result<(), Problem> {
+    const SHOWN: usize = 5;
+    let (organisation, name) = (channel.organisation_id, &channel.name);
+    let monitors = channels::monitors_naming(tx, organisation, name, SHOWN).await?;
+    let routes = routes::naming_channel(tx, organisation, name, SHOWN).await?;
+    let objectives = objectives::naming_channel(tx, organisation, name, SHOWN).await?;
+    for (naming, names) in [("monitors", monitors), ("routes", routes), ("objectives", objectives)]
+    {
+        if !names.is_empty() {
+            let names = names.join(", ");
+            let detail = format!("{naming} name this channel, so it cannot be {what}: {names}");
+            return Err(Problem::conflict(detail));
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,167 @@
+//! `PATCH /channels/{id}`.
+
+use super::{locked, name_problem, name_taken, require_unnamed, time_problems};
+use crate::caller::Editor;
+use crate::from_stored::FromStored;
+use crate::input::{Id, JsonBody, or_default};
+use crate::precondition::IfMatch;
+use crate::{Api, Problem, returned};
+use axum::Json;
+use axum::extract::State;
+use axum::response::{IntoResponse, Response};
+use http::header::ETAG;
+use hyperverge_api_types as types;
+use hyperverge_api_types::inputs;
+use hyperverge_control_base::keys::Keys;
+use hyperverge_control_core::audit::changes;
+use hyperverge_control_core::notification::{ChannelConfig, Templates, restore_channel};
+use hyperverge_control_core::people::Caller;
+use hyperverge_control_store::Tx;
+use hyperverge_control_store::audit::{self, Act, Changes};
+use hyperverge_control_store::channel_secrets::whole_config;
+use hyperverge_control_store::channels::{self, Channel, DISABLED_BY_HAND};
+use hyperverge_protocol::duration::Span;
+use hyperverge_protocol::json::{Draft, joined};
+use hyperverge_protocol::names::slugs;
+use hyperverge_protocol::problem::FieldProblem;
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+/// The fields to change. Others keep their values.
+#[derive(Deserialize, utoipa::ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct ChannelChange {
+    /// The new name. Refused while a monitor or a route names the channel.
+    #[schema(value_type = Option<inputs::Slug>)]
+    #[serde(default, deserialize_with = "slugs")]
+    name: Option<String>,
+    /// Cannot change. You can leave it out.
+    kind: Option<String>,
+    /// All settings of the kind. `__redacted__` keeps a secret, unless the host changes. The
+    /// signing secret of a webhook stays.
+    #[schema(value_type = Option<inputs::ChannelConfig>)]
+    config: Option<Value>,
+    /// Your own title and text. `{}` restores the usual ones.
+    #[schema(value_type = Option<inputs::Templates>)]
+    templates: Option<Templates>,
+    /// How often to remind of an outage that nobody acknowledges, 1m to 7d. Null: never.
+    #[schema(value_type = Option<Span>)]
+    #[serde(default, deserialize_with = "or_default")]
+    remind_every: Option<Option<Span>>,
+    /// The time zone of the times in its messages. Null: UTC.
+    #[schema(value_type = Option<String>, example = "Europe/Berlin")]
+    #[serde(default, deserialize_with = "or_default")]
+    time_zone: Option<Option<String>>,
+    default: Option<bool>,
+    /// `true` also enables a channel that was disabled because its receiver is gone (410).
+    enabled: Option<bool>,
+}
+
+/// Changes a channel.
+#[utoipa::path(patch, path = "/channels/{id}", tag = "notification", operation_id = "change_channel",
+    params(("id" = Uuid, Path, description = "The channel"),
+        ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
+    request_body = ChannelChange, responses((status = 200, body = types::Channel)))]
+pub(super) async fn patch(
+    State(api): State<Api>,
+    Editor(caller): Editor,
+    Id(id): Id,
+    preconditions: IfMatch,
+    body: JsonBody,
+) -> Result<Response, Problem> {
+    let (seen, change) = body.returned::<ChannelChange>(&returned::CHANNEL, id)?;
+    let mut tx = api.shared.store.begin().await?;
+    let present = locked(&mut tx, caller.organisation, id).await?;
+    preconditions.require(present.revision)?;
+    seen.require(present.revision)?;
+    let (channel, changes) = revise(&mut tx, &api, &caller, present, change).await?;
+    let view = super::show(&mut tx, caller.organisation, vec![channel]).await?.remove(0);
+    if !changes.is_empty() {
+        tx.commit().await?;
+        api.shared.wake.delivery.notify_one();
+    }
+    Ok(([(ETAG, super::etag_of(&view))], Json(view)).into_response())
+}
+
+/// Changes a locked channel. Returns the new channel and the changed fields.
+pub(super) async fn revise(
+    tx: &mut Tx,
+    api: &Api,
+    caller: &Caller,
+    present: Channel,
+    change: Draft<ChannelChange>,
+) -> Result<(Channel, Changes), Problem> {
+    if change.value.name.as_ref().is_some_and(|name| *name != present.name) {
+        require_unnamed(tx, &present, "renamed").await?;
+    }
+    let mut channel = apply(tx, &api.shared.keys, present.clone(), change).await?;
+    if channel == present {
+        return Ok((channel, Changes::new()));
+    }
+    channel.revision += 1;
+    channels::update(tx, &channel, present.revision).await.map_err(name_taken)?;
+    let json = |channel: Channel| serde_json::to_value(types::Channel::from_stored(channel));
+    let before = json(present).map_err(Problem::internal)?;
+    let mut changes = changes(&before, &json(channel.clone()).map_err(Problem::internal)?);
+    if changes.is_empty() {
+        // The answers before and after the change have the same `__redacted__`.
+        changes.insert("config".to_owned(), json!(["a secret", "another secret"]));
+    }
+    let (id, name) = (channel.id.to_string(), channel.name.as_str());
+    let act = Act { action: "changed", kind: "channel", id, name, changes: changes.clone() };
+    audit::record(tx, caller, act).await?;
+    Ok((channel, changes))
+}
+
+async fn apply(
+    tx: &mut Tx,
+    keys: &Keys,
+    mut channel: Channel,
+    change: Draft<ChannelChange>,
+) -> Result<Channel, Problem> {
+    let Draft { value: change, problems: known } = change;
+    let mut problems = Vec::new();
+    if change.kind.is_some_and(|kind| kind.parse() != Ok(channel.kind())) {
+        problems.push(FieldProblem::new("kind", "cannot change; create another channel"));
+    }
+    if let Some(name) = change.name {
+        problems.extend(name_problem(&name));
+        channel.name = name;
+    }
+    if let Some(config) = change.config {
+        // If the stored configuration cannot be decrypted, a new one can replace it.
+        let stored = whole_config(keys, &channel).ok();
+        let config = ChannelConfig::read(channel.kind(), config)
+            .and_then(|config| restore_channel(config, stored.as_ref()).map_err(|one| vec![one]));
+        match config {
+            // Do not encrypt the same configuration again, because the bytes would differ.
+            Ok(config) if stored.as_ref() == Some(&config) => {}
+            Ok(config) => {
+                let key = (channel.organisation_id, channel.id);
+                (channel.config, channel.sealed_config) =
+                    super::secrets::seal(tx, keys, key, &config, stored.as_ref()).await?;
+            }
+            Err(more) => problems.extend(more),
+        }
+    }
+    if let Some(templates) = change.templates {
+        problems.extend(templates.check());
+        channel.templates = templates;
+    }
+    channel.remind_every = change.remind_every.unwrap_or(channel.remind_every);
+    channel.time_zone = change.time_zone.unwrap_or(channel.time_zone);
+    problems.extend(time_problems(channel.remind_every, channel.time_zone.as_deref()));
+    let problems = joined(known, problems);
+    if !problems.is_empty() {
+        return Err(Problem::invalid(problems));
+    }
+    channel.is_default = change.default.unwrap_or(channel.is_default);
+    match change.enabled {
+        Some(true) => channel.disabled = None,
+        Some(false) if channel.disabled.is_none() => {
+            channel.disabled = Some(DISABLED_BY_HAND.to_owned());
+        }
+        Some(false) | None => {}
+    }
+    Ok(channel)
+}

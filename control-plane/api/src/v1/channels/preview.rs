@@ -1,0 +1,76 @@
+//! `POST /channels/preview`.
+
+use crate::caller::Editor;
+use crate::input::JsonBody;
+use crate::{Api, Problem};
+use axum::Json;
+use axum::extract::State;
+use hyperverge_api_types::inputs;
+use hyperverge_control_core::notification::{
+    ChannelConfig, ChannelKind, NoticeKind, Preview, Templates, UnknownChannelKind, previews,
+    with_stand_ins,
+};
+use hyperverge_protocol::problem::FieldProblem;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+/// The settings of a channel, which does not need to exist.
+#[derive(Deserialize, utoipa::ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Draft {
+    #[schema(value_type = inputs::ChannelKind, example = "email")]
+    kind: String,
+    #[schema(value_type = inputs::ChannelConfig)]
+    config: Value,
+    #[serde(default)]
+    #[schema(value_type = inputs::Templates)]
+    templates: Templates,
+}
+
+/// Examples of the channel's notifications.
+#[derive(Serialize, utoipa::ToSchema)]
+pub(super) struct ChannelPreview {
+    items: Vec<PreviewView>,
+}
+
+/// A notification of an invented incident.
+#[derive(Serialize, utoipa::ToSchema)]
+pub(super) struct PreviewView {
+    /// `opened`, `widened` or `resolved`.
+    #[schema(value_type = String, example = "opened")]
+    event: NoticeKind,
+    title: String,
+    text: String,
+    /// The JSON that the receiver would get. Null for a mail.
+    #[schema(value_type = Option<Object>)]
+    body: Option<Value>,
+}
+
+/// Shows a channel's notifications when an incident begins, gets worse and ends. Sends nothing.
+#[utoipa::path(post, path = "/channels/preview", tag = "notification", operation_id = "preview_channel",
+    request_body = Draft, responses((status = 200, body = ChannelPreview)))]
+pub(super) async fn preview(
+    State(_api): State<Api>,
+    Editor(_caller): Editor,
+    body: JsonBody,
+) -> Result<Json<ChannelPreview>, Problem> {
+    let Draft { kind, config, templates } = body.read()?;
+    let kind: Result<ChannelKind, UnknownChannelKind> = kind.parse();
+    let config = match kind {
+        Ok(kind) => ChannelConfig::read(kind, config),
+        Err(rule) => Err(vec![FieldProblem::new("kind", rule.to_string())]),
+    };
+    let mut problems = templates.check();
+    let config = config.map_err(|more| problems.extend(more)).ok();
+    let Some(config) = config.filter(|_| problems.is_empty()) else {
+        return Err(Problem::invalid(problems));
+    };
+    let items = previews(
+        &with_stand_ins(&config),
+        &templates,
+        "preview",
+        hyperverge_control_base::clock::wall_ms(),
+    );
+    let view = |Preview { event, title, text, body }| PreviewView { event, title, text, body };
+    Ok(Json(ChannelPreview { items: items.into_iter().map(view).collect() }))
+}

@@ -1,0 +1,66 @@
+//! `POST /channels/{id}/rotate-secret`.
+
+use super::locked;
+use crate::caller::Editor;
+use crate::input::{Id, Params};
+use crate::limits;
+use crate::{Api, Problem};
+use axum::Json;
+use axum::extract::State;
+use hyperverge_api_types as types;
+use hyperverge_control_services::notify::renew_keys;
+use hyperverge_control_store::{audit, channels};
+use hyperverge_protocol::duration::Span;
+use hyperverge_protocol::problem::FieldProblem;
+use serde::Deserialize;
+
+/// How to replace the secret.
+#[derive(Debug, Deserialize, utoipa::IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub(super) struct Rotation {
+    /// How long to sign with the old secret too, so that you can change your receiver. At most 30
+    /// days.
+    #[param(value_type = Option<String>, example = "24h")]
+    keep_old: Option<Span>,
+}
+
+/// Replaces the signing secret of a webhook. Without `keep_old`, the old secret stops working at
+/// once. Notifications that the receiver refuses until it knows the new one are sent again.
+#[utoipa::path(post, path = "/channels/{id}/rotate-secret", tag = "notification", operation_id = "rotate_channel_secret",
+    params(("id" = Uuid, Path, description = "The channel"), Rotation),
+    responses((status = 200, body = types::NewSecret)))]
+pub(super) async fn rotate_secret(
+    State(api): State<Api>,
+    Editor(caller): Editor,
+    Id(id): Id,
+    Params(rotation): Params<Rotation>,
+) -> Result<Json<types::NewSecret>, Problem> {
+    let keep_ms =
+        rotation.keep_old.map(|span| i64::try_from(span.0.as_millis()).unwrap_or(i64::MAX));
+    if keep_ms.is_some_and(|ms| ms > limits::OLD_SECRET_MS) {
+        let problem = FieldProblem::new("keep_old", "must be at most 30 days");
+        return Err(Problem::invalid(vec![problem]));
+    }
+    let organisation = caller.organisation;
+    let mut tx = api.shared.store.begin().await?;
+    let mut channel = locked(&mut tx, organisation, id).await?;
+    if !channel.kind().info().is_signed {
+        return Err(Problem::conflict("only a webhook has a signing secret"));
+    }
+    let now = tx.now().await?;
+    let until = keep_ms.filter(|ms| *ms > 0).map(|ms| now.saturating_add(ms));
+    let secret = renew_keys(
+        &api.shared.keys,
+        &mut channel,
+        until,
+        &mut hyperverge_control_base::clock::rng(),
+    )
+    .map_err(Problem::internal)?;
+    let was = channel.revision;
+    channel.revision += 1;
+    channels::update(&mut tx, &channel, was).await?;
+    audit::note(&mut tx, &caller, "made a new secret for", ("channel", id, &channel.name)).await?;
+    tx.commit().await?;
+    Ok(Json(types::NewSecret { secret: secret.reveal() }))
+}

@@ -1,0 +1,40 @@
+//! `POST /channels/{id}/test`.
+
+use crate::caller::Editor;
+use crate::input::Id;
+use crate::{Api, Problem};
+use axum::Json;
+use axum::extract::State;
+use hyperverge_api_types as types;
+use hyperverge_control_services::notify::{self, TestError};
+use hyperverge_control_store::channels;
+
+/// Sends a test message, and returns the result within 20 seconds. This also works for a disabled
+/// channel.
+#[utoipa::path(post, path = "/channels/{id}/test", tag = "notification", operation_id = "test_channel",
+    params(("id" = Uuid, Path, description = "The channel")),
+    responses((status = 200, body = types::ChannelTest)))]
+pub(super) async fn test(
+    State(api): State<Api>,
+    Editor(caller): Editor,
+    Id(id): Id,
+) -> Result<Json<types::ChannelTest>, Problem> {
+    let mut tx = api.shared.store.read().await?;
+    let channel = channels::get(&mut tx, caller.organisation, id)
+        .await?
+        .ok_or_else(|| Problem::not_found("channel"))?;
+    drop(tx);
+    let tested = notify::send_test(&api.shared, &channel).await.map_err(|error| match error {
+        TestError::Busy => Problem::unavailable("too many tests are running; try again"),
+        TestError::Configuration(error) => Problem::internal(error),
+    })?;
+    let results: Vec<_> = tested
+        .into_iter()
+        .map(|one| types::ChannelTestResult {
+            recipient: one.recipient,
+            accepted: one.accepted,
+            error: one.error,
+        })
+        .collect();
+    Ok(Json(types::ChannelTest { accepted: results.iter().all(|one| one.accepted), results }))
+}

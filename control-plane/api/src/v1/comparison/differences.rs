@@ -1,0 +1,122 @@
+//! `GET /region-differences`.
+
+use crate::caller::Viewer;
+use crate::input::Params;
+use crate::limits::{DIFFERING_MONITORS, LISTED_DIFFERING_MONITORS, UNCACHED_DIFFERING_MONITORS};
+use crate::page::{Page, PageQuery, Paged};
+use crate::v1::monitors::filter::labels;
+use crate::v1::named;
+use crate::{Api, Problem, Timestamp};
+use axum::extract::State;
+use hyperverge_api_types as types;
+use hyperverge_control_core::differences::{ComparedMonitor, Difference, differences};
+use hyperverge_control_store::latency::compared;
+use hyperverge_control_store::monitors_found::has_labels;
+use hyperverge_control_store::{Store, StoreError};
+use serde::Deserialize;
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::sync::Arc;
+use tokio::sync::Mutex;
+use uuid::Uuid;
+
+/// The page and the filters.
+#[derive(Debug, Deserialize, utoipa::IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub(super) struct DifferencesQuery {
+    /// The number of items on a page, 1 to 200.
+    #[param(default = 50, minimum = 1, maximum = 200)]
+    limit: Option<i64>,
+    /// The `next_cursor` of the previous page. Leave it out to get the first page.
+    cursor: Option<String>,
+    /// Only what differs in this region, or is slow there and in all others.
+    region: Option<String>,
+    /// Only this monitor, by name or id.
+    monitor: Option<String>,
+    /// Only monitors with these labels, such as `team:payments`, separated by commas.
+    #[param(example = "team:payments")]
+    label: Option<String>,
+}
+
+/// Lists what differs between regions now: failures, unusual latency, and old certificates, in this
+/// order. Monitors with the same region and cause are one item.
+#[utoipa::path(get, path = "/region-differences", tag = "fleet", operation_id = "list_region_differences",
+    params(DifferencesQuery), responses((status = 200, body = Page<types::RegionDifference>)))]
+pub(super) async fn list(
+    State(api): State<Api>,
+    Viewer(caller): Viewer,
+    Params(query): Params<DifferencesQuery>,
+) -> Result<Paged<types::RegionDifference>, Problem> {
+    let page = PageQuery { limit: query.limit, cursor: query.cursor };
+    let (skipped, rows) = (page.after_number()?, page.rows()? as usize);
+    let wanted = query.label.as_deref().map(labels).transpose()?.unwrap_or_default();
+    let mut tx = api.shared.store.read().await?;
+    let region = named::region(&mut tx, caller.organisation, query.region.as_deref()).await?;
+    let only = named::monitor(&mut tx, caller.organisation, query.monitor.as_deref()).await?;
+    drop(tx);
+    let is_asked = |id: Uuid| region.as_ref().is_none_or(|region| region.id == id);
+    let monitors = api.differences.read(&api.shared.store, caller.organisation).await?;
+    let mut found = differences(monitors.iter().filter(|it| {
+        only.is_none_or(|id| id == it.id)
+            && has_labels(&it.labels, &wanted)
+            && it.regions.iter().any(|region| is_asked(region.id))
+    }));
+    found.retain(|it| it.typical.region.is_none_or(|region| is_asked(region.id)));
+    let numbered = (1..).zip(found).filter(|(number, _)| *number > skipped).take(rows).collect();
+    Ok(Paged::new(numbered, &page, |(number, _)| number.to_string())?.map(|(_, it)| view(it)))
+}
+
+fn view(difference: Difference<'_>) -> types::RegionDifference {
+    let summary = difference.summary();
+    let Difference { typical, findings } = difference;
+    let monitors =
+        findings.iter().take(LISTED_DIFFERING_MONITORS).map(|it| types::DifferingMonitor {
+            id: it.monitor.id,
+            name: it.monitor.name.clone(),
+            since: Timestamp(it.since),
+            what: it.detail.clone(),
+        });
+    types::RegionDifference {
+        region: typical.region.map(|region| region.name.clone()),
+        kind: typical.kind.to_string(),
+        cause: typical.cause.map(str::to_owned),
+        since: Timestamp(typical.since),
+        what: typical.what,
+        elsewhere: typical.elsewhere.sentence().to_owned(),
+        summary,
+        monitor_count: findings.len() as u64,
+        monitors: monitors.collect(),
+    }
+}
+
+/// Every open console asks for the differences. If many monitors differ, the consoles of an
+/// organisation share one reading, which then uses at most a tenth of a core.
+#[derive(Debug, Default)]
+pub(crate) struct DifferenceCache(Mutex<BTreeMap<Uuid, Arc<Mutex<Reading>>>>);
+
+#[derive(Debug, Default)]
+struct Reading {
+    valid: Range<i64>,
+    monitors: Arc<[ComparedMonitor]>,
+}
+
+impl DifferenceCache {
+    async fn read(
+        &self,
+        store: &Store,
+        organisation: Uuid,
+    ) -> Result<Arc<[ComparedMonitor]>, StoreError> {
+        let reading = self.0.lock().await.entry(organisation).or_default().clone();
+        let mut reading = reading.lock().await;
+        let mut tx = store.read().await?;
+        let now = tx.now().await?;
+        if reading.monitors.len() <= UNCACHED_DIFFERING_MONITORS || !reading.valid.contains(&now) {
+            let began = hyperverge_control_base::clock::wall_ms();
+            let ids = compared::differing(&mut tx, organisation, DIFFERING_MONITORS).await?;
+            reading.monitors = compared::monitors(&mut tx, organisation, &ids, now).await?.into();
+            reading.valid = now..now + 10 * (hyperverge_control_base::clock::wall_ms() - began);
+        }
+        Ok(reading.monitors.clone())
+    }
+}

@@ -1,0 +1,119 @@
+//! `GET /region-comparison`.
+
+use super::figures;
+use crate::caller::Viewer;
+use crate::input::Params;
+use crate::limits::COMPARED_SERIES;
+use crate::page::{Page, PageQuery, Paged};
+use crate::v1::monitors::filter::{labels, search_text};
+use crate::v1::named;
+use crate::{Api, Problem, Timestamp};
+use axum::extract::State;
+use hyperverge_api_types as types;
+use hyperverge_control_store::latency::compared;
+use hyperverge_control_store::monitors_found::{self, Filter};
+use hyperverge_control_store::{Tx, monitors, states};
+use hyperverge_protocol::monitor::Kind;
+use serde::Deserialize;
+use uuid::Uuid;
+
+const DAY_MS: i64 = 86_400_000;
+/// The rank of monitors without an incident or a slowdown.
+const LAST_RANK: u8 = 2;
+
+/// The range, the page and the filters. A monitor must match all filters.
+#[derive(Debug, Deserialize, utoipa::IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub(super) struct ComparisonQuery {
+    /// The start. The default is a day before `to`.
+    from: Option<Timestamp>,
+    /// The end. The default is now.
+    to: Option<Timestamp>,
+    /// The most monitors on a page, 1 to 200. With many regions, a page has fewer.
+    #[param(default = 50, minimum = 1, maximum = 200)]
+    limit: Option<i64>,
+    /// The `next_cursor` of the previous page. Leave it out to get the first page.
+    cursor: Option<String>,
+    /// Only this monitor, by name or id.
+    monitor: Option<String>,
+    /// Part of the name, the target or the value of a label. Upper and lower case are equal.
+    text: Option<String>,
+    /// Labels such as `team:payments`, or `team` for any value, separated by commas.
+    #[param(example = "team:payments")]
+    label: Option<String>,
+    /// Only monitors that this region checks. They still have all their regions.
+    region: Option<String>,
+}
+
+/// Compares the regions of monitors over a range. Durations are exact to 2 %. Monitors with an open
+/// incident or slowdown come first, then those that had one in the range, then the others, each by
+/// name. Jobs have no regions, and are left out.
+#[utoipa::path(get, path = "/region-comparison", tag = "fleet", operation_id = "compare_regions",
+    params(ComparisonQuery), responses((status = 200, body = Page<types::MonitorComparison>)))]
+pub(super) async fn compare(
+    State(api): State<Api>,
+    Viewer(caller): Viewer,
+    Params(query): Params<ComparisonQuery>,
+) -> Result<Paged<types::MonitorComparison>, Problem> {
+    let organisation = caller.organisation;
+    let page = PageQuery { limit: query.limit, cursor: query.cursor.clone() };
+    let limit = page.limit()? as usize;
+    let mut tx = api.shared.store.read().await?;
+    let now = tx.now().await?;
+    // All pages use the time of the first one, so that no monitor changes its place.
+    let (at, after) = page.after()?.map_or(Ok((now, String::new())), |key| position(&key, now))?;
+    let to = query.to.map_or(at, |to| to.0.min(at));
+    let range = query.from.map_or(to - DAY_MS, |from| from.0).max(0)..to;
+    if range.is_empty() {
+        return Err(Problem::field("from", "must be before `to`, and before now"));
+    }
+    let found = query.find(&mut tx, organisation).await?;
+    let ranks = match found.len() > 1 || !after.is_empty() {
+        true => compared::ranks(&mut tx, organisation, &range, at).await?,
+        false => Default::default(),
+    };
+    let keyed = |(id, name)| (format!("{}{name}", ranks.get(&id).unwrap_or(&LAST_RANK)), id);
+    let mut left: Vec<(String, Uuid)> =
+        found.into_iter().map(keyed).filter(|(key, _)| *key > after).collect();
+    left.sort_unstable();
+
+    let ids: Vec<Uuid> = left.iter().take(limit).map(|(_, id)| *id).collect();
+    let watched = states::watched(&mut tx, organisation, &ids).await?;
+    let (mut shown, mut series, mut taken) = (Vec::new(), 0, 0);
+    while taken < ids.len() && series < COMPARED_SERIES {
+        let monitor = watched.iter().find(|it| it.monitor_id == ids[taken]);
+        shown.extend(monitor.filter(|it| it.spec.kind != Kind::Heartbeat));
+        series += monitor.map_or(0, |it| it.seats.len());
+        taken += 1;
+    }
+    let next = (taken < left.len()).then(|| format!("{at} {}", left[taken - 1].0));
+    Ok(Paged::continued(figures::read(&mut tx, organisation, &shown, &range, now).await?, next))
+}
+
+fn position(key: &str, now: i64) -> Result<(i64, String), Problem> {
+    let read =
+        |(at, after): (&str, &str)| Some((at.parse::<i64>().ok()?.clamp(0, now), after.to_owned()));
+    let problem = || Problem::field("cursor", "must be the next_cursor of the previous page");
+    key.split_once(' ').and_then(read).ok_or_else(problem)
+}
+
+impl ComparisonQuery {
+    /// The ids and names of all monitors that match.
+    async fn find(self, tx: &mut Tx, organisation: Uuid) -> Result<Vec<(Uuid, String)>, Problem> {
+        let filter = Filter {
+            text: search_text(self.text)?,
+            labels: self.label.as_deref().map(labels).transpose()?.unwrap_or_default(),
+            region: named::region(tx, organisation, self.region.as_deref()).await?,
+            ..Filter::default()
+        };
+        let only = named::monitor(tx, organisation, self.monitor.as_deref()).await?;
+        if let Some(id) = only.filter(|_| filter.is_empty()) {
+            let monitor = monitors::get(tx, organisation, id).await?;
+            return Ok(monitor.map(|it| (id, it.spec.name)).into_iter().collect());
+        }
+        let mut found = monitors_found::names(tx, organisation, &filter, "", usize::MAX).await?;
+        found.retain(|(id, _)| only.is_none_or(|only| only == *id));
+        Ok(found)
+    }
+}

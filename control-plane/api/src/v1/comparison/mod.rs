@@ -1,0 +1,15 @@
+//! Compares regions: figures over a range, and what differs now.
+
+mod differences;
+mod figures;
+mod list;
+
+pub(crate) use differences::DifferenceCache;
+
+use crate::Api;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+pub(super) fn router() -> OpenApiRouter<Api> {
+    OpenApiRouter::default().routes(routes!(list::compare)).routes(routes!(differences::list))
+}

@@ -1,0 +1,19 @@
+//! `DELETE /dead-letters/{id}`: the same as `discard`.
+
+use crate::caller::Editor;
+use crate::input::Id;
+use crate::{Api, Problem};
+use axum::extract::State;
+use http::StatusCode;
+
+/// Discards a dead letter, so that it is not sent again.
+#[utoipa::path(delete, path = "/dead-letters/{id}", tag = "notification", operation_id = "delete_dead_letter",
+    params(("id" = Uuid, Path, description = "The dead letter")), responses((status = 204)))]
+pub(super) async fn delete(
+    State(api): State<Api>,
+    Editor(caller): Editor,
+    Id(id): Id,
+) -> Result<StatusCode, Problem> {
+    super::end(&api, caller, id).await?;
+    Ok(StatusCode::NO_CONTENT)
+}

@@ -1,0 +1,19 @@
+//! `POST /dead-letters/{id}/discard`.
+
+use crate::caller::Editor;
+use crate::input::Id;
+use crate::{Api, Problem};
+use axum::extract::State;
+use http::StatusCode;
+
+/// Discards a dead letter, so that it is not sent again.
+#[utoipa::path(post, path = "/dead-letters/{id}/discard", tag = "notification", operation_id = "discard_dead_letter",
+    params(("id" = Uuid, Path, description = "The dead letter")), responses((status = 204)))]
+pub(super) async fn discard(
+    State(api): State<Api>,
+    Editor(caller): Editor,
+    Id(id): Id,
+) -> Result<StatusCode, Problem> {
+    super::end(&api, caller, id).await?;
+    Ok(StatusCode::NO_CONTENT)
+}

@@ -1,0 +1,40 @@
+//! `GET /dead-letters`.
+
+use super::channel_of;
+use crate::caller::Viewer;
+use crate::input::Params;
+use crate::page::{Page, PageQuery, Paged};
+use crate::{Api, Problem};
+use axum::extract::State;
+use hyperverge_api_types as types;
+use hyperverge_control_store::channels::Channel;
+use hyperverge_control_store::deliveries;
+use std::collections::BTreeMap;
+use uuid::Uuid;
+
+/// Lists notifications that could not be delivered, the oldest first.
+#[utoipa::path(get, path = "/dead-letters", tag = "notification", operation_id = "list_dead_letters",
+    params(PageQuery), responses((status = 200, body = Page<types::DeadLetter>)))]
+pub(super) async fn list(
+    State(api): State<Api>,
+    Viewer(caller): Viewer,
+    Params(query): Params<PageQuery>,
+) -> Result<Paged<types::DeadLetter>, Problem> {
+    let mut tx = api.shared.store.read().await?;
+    let after = query.after_id()?;
+    let rows = deliveries::dead_letters(&mut tx, caller.organisation, after, query.rows()?).await?;
+    let mut channels: BTreeMap<Uuid, Channel> = BTreeMap::new();
+    for row in &rows {
+        if !channels.contains_key(&row.channel_id)
+            && let Some(channel) = channel_of(&mut tx, row).await?
+        {
+            channels.insert(channel.id, channel);
+        }
+    }
+    let page = Paged::new(rows, &query, |delivery| delivery.id.to_string())?.0;
+    let items = page.items.into_iter().filter_map(|delivery| {
+        let channel = channels.get(&delivery.channel_id)?;
+        Some(super::view(delivery, channel))
+    });
+    Ok(Paged(Page { items: items.collect(), next_cursor: page.next_cursor }))
+}

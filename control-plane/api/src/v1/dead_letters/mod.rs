@@ -1,0 +1,66 @@
+//! Dead letters: notifications that could not be delivered. People resend or discard them.
+
+mod delete;
+mod discard;
+mod list;
+mod replay;
+mod replay_all;
+
+use crate::{Api, Problem, Timestamp};
+use hyperverge_api_types as types;
+use hyperverge_control_core::people::Caller;
+use hyperverge_control_store::channels::{self, Channel};
+use hyperverge_control_store::deliveries::{self, Delivery};
+use hyperverge_control_store::{StoreError, Tx, audit};
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+use uuid::Uuid;
+
+pub(super) fn router() -> OpenApiRouter<Api> {
+    OpenApiRouter::default()
+        .routes(routes!(list::list))
+        .routes(routes!(delete::delete))
+        .routes(routes!(replay::replay))
+        .routes(routes!(replay_all::replay_all))
+        .routes(routes!(discard::discard))
+}
+
+fn view(delivery: Delivery, channel: &Channel) -> types::DeadLetter {
+    types::DeadLetter {
+        id: delivery.id,
+        incident_id: delivery.notice.incident_id,
+        kind: delivery.notice.kind.into(),
+        subject: delivery.notice.subject.name,
+        summary: delivery.notice.summary,
+        channel_id: delivery.channel_id,
+        channel: channel.name.clone(),
+        recipient: delivery.recipient,
+        state: delivery.state.to_string(),
+        attempts: delivery.attempts,
+        last_error: delivery.last_error,
+        may_have_arrived: delivery.outcome_unknown,
+        created_at: Timestamp(delivery.created_at),
+        dead_at: delivery.settled_at.map(Timestamp),
+        replayed_at: delivery.replayed_at.map(Timestamp),
+    }
+}
+
+/// The channel of a dead letter. Deleting a channel discards its dead letters.
+async fn channel_of(tx: &mut Tx, delivery: &Delivery) -> Result<Option<Channel>, StoreError> {
+    channels::get(tx, delivery.organisation_id, delivery.channel_id).await
+}
+
+fn not_found() -> Problem {
+    Problem::not_found("dead letter")
+}
+
+/// Discards a dead letter.
+async fn end(api: &Api, caller: Caller, id: Uuid) -> Result<(), Problem> {
+    let mut tx = api.shared.store.begin().await?;
+    let now = tx.now().await?;
+    if !deliveries::discard(&mut tx, caller.organisation, id, now).await? {
+        return Err(not_found());
+    }
+    audit::note(&mut tx, &caller, "discarded", ("dead-letter", id, "")).await?;
+    Ok(tx.commit().await?)
+}

@@ -1,0 +1,39 @@
+//! `POST /dead-letters/{id}/replay`.
+
+use super::{channel_of, not_found};
+use crate::caller::Editor;
+use crate::input::Id;
+use crate::{Api, Problem};
+use axum::Json;
+use axum::extract::State;
+use hyperverge_api_types as types;
+use hyperverge_control_store::{audit, deliveries};
+
+/// Resends a dead letter. It keeps its id, gets all attempts again, and says how late it is and how
+/// the incident stands now.
+#[utoipa::path(post, path = "/dead-letters/{id}/replay", tag = "notification", operation_id = "replay_dead_letter",
+    params(("id" = Uuid, Path, description = "The dead letter")),
+    responses((status = 200, body = types::DeadLetter), (status = 409, description = "The channel is disabled")))]
+pub(super) async fn replay(
+    State(api): State<Api>,
+    Editor(caller): Editor,
+    Id(id): Id,
+) -> Result<Json<types::DeadLetter>, Problem> {
+    let organisation = caller.organisation;
+    let mut tx = api.shared.store.begin().await?;
+    let letter = deliveries::dead_letter(&mut tx, organisation, id).await?.ok_or_else(not_found)?;
+    let channel = channel_of(&mut tx, &letter).await?.ok_or_else(not_found)?;
+    if let Some(why) = &channel.disabled {
+        let detail = format!("the channel {} is disabled ({why}); enable it first", channel.name);
+        return Err(Problem::conflict(detail));
+    }
+    let now = tx.now().await?;
+    if !deliveries::replay(&mut tx, organisation, id, now).await? {
+        return Err(not_found());
+    }
+    let replayed = deliveries::get(&mut tx, organisation, id).await?.ok_or_else(not_found)?;
+    audit::note(&mut tx, &caller, "resent", ("dead-letter", id, &channel.name)).await?;
+    tx.commit().await?;
+    api.shared.wake.delivery.notify_one();
+    Ok(Json(super::view(replayed, &channel)))
+}

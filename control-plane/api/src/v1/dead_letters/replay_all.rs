@@ -1,0 +1,47 @@
+//! `POST /dead-letters/replay`.
+
+use crate::caller::Editor;
+use crate::input::JsonBody;
+use crate::{Api, Problem};
+use axum::Json;
+use axum::extract::State;
+use hyperverge_api_types as types;
+use hyperverge_control_store::audit::{self, Act};
+use hyperverge_control_store::{channels, deliveries};
+use hyperverge_protocol::problem::FieldProblem;
+use serde_json::json;
+
+/// Resends many dead letters.
+#[utoipa::path(post, path = "/dead-letters/replay", tag = "notification", operation_id = "replay_dead_letters",
+    request_body = types::ResendRequest, responses((status = 200, body = types::ResendResult)))]
+pub(super) async fn replay_all(
+    State(api): State<Api>,
+    Editor(caller): Editor,
+    body: JsonBody,
+) -> Result<Json<types::ResendResult>, Problem> {
+    let types::ResendRequest { channel: name, from, to } = body.read()?;
+    let organisation = caller.organisation;
+    let mut tx = api.shared.store.begin().await?;
+    let now = tx.now().await?;
+    let channel = match &name {
+        None => None,
+        Some(name) => {
+            let unknown = || Problem::invalid(vec![FieldProblem::new("channel", "is not known")]);
+            let found = channels::by_name(&mut tx, organisation, name.trim()).await?;
+            Some(found.ok_or_else(unknown)?.id)
+        }
+    };
+    let dead_at = from.map_or(0, |at| at.0)..to.map_or(i64::MAX, |at| at.0);
+    let replayed = deliveries::replay_all(&mut tx, organisation, channel, dead_at, now).await?;
+    let known = channels::all(&mut tx, organisation).await?.into_iter();
+    let disabled = known
+        .filter(|one| one.disabled.is_some() && channel.is_none_or(|channel| channel == one.id));
+    let disabled_channels = disabled.map(|channel| channel.name).collect();
+    let changes = [("replayed".to_owned(), json!([null, replayed]))].into_iter().collect();
+    let (kind, name) = ("dead-letter", name.as_deref().unwrap_or_default());
+    let act = Act { action: "resent", kind, id: String::new(), name, changes };
+    audit::record(&mut tx, &caller, act).await?;
+    tx.commit().await?;
+    api.shared.wake.delivery.notify_one();
+    Ok(Json(types::ResendResult { replayed, disabled_channels }))
+}

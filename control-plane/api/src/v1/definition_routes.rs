@@ -1,0 +1,92 @@
+//! The six operations of a resource of `definitions.rs`. Each needs a function of its own for the
+//! OpenAPI document.
+
+/// Defines `operations::router()`. Each operation is given as its description and its id.
+macro_rules! definition_routes {
+    (
+        $spec:ident => $view:ident at $all:tt, $one:tt;
+        #[doc = $list_text:tt] $list:ident,
+        #[doc = $create_text:tt] $create:ident,
+        #[doc = $get_text:tt] $get:ident,
+        #[doc = $put_text:tt] $put:ident,
+        #[doc = $patch_text:tt] $patch:ident,
+        #[doc = $delete_text:tt] $delete:ident,
+    ) => {
+        mod operations {
+            use super::{$spec, $view};
+            use axum::{extract::State, response::Response};
+            use utoipa_axum::{router::OpenApiRouter, routes};
+            use $crate::caller::{Editor, Viewer};
+            use $crate::input::{Id, JsonBody, Params};
+            use $crate::page::{Page, PageQuery, Paged};
+            use $crate::v1::definitions::{self, SpecChange};
+            use $crate::{Api, Problem, resource, returned};
+            use $crate::{create::CreateRequest, precondition::IfMatch};
+
+            pub(super) fn router() -> OpenApiRouter<Api> {
+                let router = OpenApiRouter::default().routes(routes!($list, $create));
+                router.routes(routes!($get, $put, $patch, $delete))
+            }
+
+            #[doc = $list_text]
+            #[utoipa::path(get, path = $all, tag = "reports", params(PageQuery),
+                responses((status = 200, body = Page<$view>)))]
+            async fn $list(
+                State(api): State<Api>, Viewer(caller): Viewer, Params(query): Params<PageQuery>,
+            ) -> Result<Paged<$view>, Problem> {
+                resource::list(&api, caller, &query, |_| Vec::new()).await
+            }
+
+            #[doc = $create_text]
+            #[utoipa::path(post, path = $all, tag = "reports",
+                params(("Idempotency-Key" = Option<String>, Header, description = "The same key and body get the same answer for a day")),
+                request_body = $spec, responses((status = 201, body = $view)))]
+            async fn $create(
+                State(api): State<Api>, Editor(caller): Editor, request: CreateRequest, body: JsonBody,
+            ) -> Result<Response, Problem> {
+                let new = body.copied(&returned::DEFINITION)?;
+                resource::create::<$view>(&api, caller, request, &body.0, new).await
+            }
+
+            #[doc = $get_text]
+            #[utoipa::path(get, path = $one, tag = "reports", params(("id" = Uuid, Path, description = "The resource")),
+                responses((status = 200, body = $view, headers(("ETag" = String, description = "For If-Match and If-None-Match")))))]
+            async fn $get(
+                State(api): State<Api>, Viewer(caller): Viewer, Id(id): Id,
+            ) -> Result<Response, Problem> {
+                resource::get::<$view>(&api, caller, id).await
+            }
+
+            #[doc = $put_text]
+            #[utoipa::path(put, path = $one, tag = "reports", params(("id" = Uuid, Path, description = "The resource"),
+                    ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
+                request_body = $spec, responses((status = 200, body = $view)))]
+            async fn $put(
+                State(api): State<Api>, Editor(caller): Editor, Id(id): Id, seen: IfMatch, body: JsonBody,
+            ) -> Result<Response, Problem> {
+                definitions::change::<_, $view, _>((&api, caller), (id, seen, body), SpecChange::Whole).await
+            }
+
+            #[doc = $patch_text]
+            #[utoipa::path(patch, path = $one, tag = "reports", params(("id" = Uuid, Path, description = "The resource"),
+                    ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
+                request_body = Object, responses((status = 200, body = $view)))]
+            async fn $patch(
+                State(api): State<Api>, Editor(caller): Editor, Id(id): Id, seen: IfMatch, body: JsonBody,
+            ) -> Result<Response, Problem> {
+                definitions::change::<_, $view, _>((&api, caller), (id, seen, body), SpecChange::Fields).await
+            }
+
+            #[doc = $delete_text]
+            #[utoipa::path(delete, path = $one, tag = "reports", params(("id" = Uuid, Path, description = "The resource"),
+                    ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
+                responses((status = 204)))]
+            async fn $delete(
+                State(api): State<Api>, Editor(caller): Editor, Id(id): Id, seen: IfMatch,
+            ) -> Result<http::StatusCode, Problem> {
+                definitions::delete::<_, $view>((&api, caller), id, seen).await
+            }
+        }
+    };
+}
+pub(super) use definition_routes;

@@ -1,0 +1,106 @@
+//! `GET /deliveries`: lists the notifications of all incidents.
+
+use crate::caller::Viewer;
+use crate::input::Params;
+use crate::page::{Page, PageQuery, Paged};
+use crate::v1::named;
+use crate::{Api, Problem, Timestamp};
+use axum::extract::State;
+use hyperverge_control_core::notification::{DeliveryState, NoticeKind};
+use hyperverge_control_store::deliveries::{self, Delivery, DeliveryFilter};
+use serde::{Deserialize, Serialize};
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+use uuid::Uuid;
+
+pub(super) fn router() -> OpenApiRouter<Api> {
+    OpenApiRouter::default().routes(routes!(list))
+}
+
+/// The page and the filters of the list. A delivery must match all filters.
+#[derive(Debug, Deserialize, utoipa::IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+struct DeliveriesQuery {
+    /// The number of items on a page, 1 to 200.
+    #[param(default = 50, minimum = 1, maximum = 200)]
+    limit: Option<i64>,
+    /// The `next_cursor` of the previous page. Leave it out to get the first page.
+    cursor: Option<String>,
+    /// Only notifications of the channel with this id.
+    channel: Option<Uuid>,
+    /// `pending`, `delivered`, `dead`, `discarded` or `superseded`.
+    state: Option<String>,
+    /// Only notifications that were created at this time or later.
+    since: Option<Timestamp>,
+}
+
+/// A notification to one recipient.
+#[derive(Serialize, utoipa::ToSchema)]
+#[schema(as = Delivery)]
+struct DeliveryView {
+    id: Uuid,
+    channel_id: Uuid,
+    /// The address of the recipient. Empty for channels with a single recipient.
+    recipient: String,
+    incident_id: Uuid,
+    /// What the incident is about.
+    subject: String,
+    /// `opened`, `widened` or `resolved`.
+    #[schema(value_type = String, example = "opened")]
+    kind: NoticeKind,
+    /// `pending`, `delivered`, `dead` (not delivered), `discarded`, or `superseded` (a later
+    /// notification covers it).
+    state: String,
+    /// The number of attempts since it was created or resent.
+    attempts: u32,
+    last_error: Option<String>,
+    created_at: Timestamp,
+    /// When it was delivered, or got another final state.
+    settled_at: Option<Timestamp>,
+}
+
+/// Lists notifications with their recipients, the newest first.
+#[utoipa::path(get, path = "/deliveries", tag = "notification", operation_id = "list_deliveries",
+    params(DeliveriesQuery), responses((status = 200, body = Page<DeliveryView>)))]
+async fn list(
+    State(api): State<Api>,
+    Viewer(caller): Viewer,
+    Params(query): Params<DeliveriesQuery>,
+) -> Result<Paged<DeliveryView>, Problem> {
+    let states = [
+        ("pending", DeliveryState::Pending),
+        ("delivered", DeliveryState::Delivered),
+        ("dead", DeliveryState::Dead),
+        ("discarded", DeliveryState::Discarded),
+        ("superseded", DeliveryState::Superseded),
+    ];
+    let filter = DeliveryFilter {
+        channel: query.channel,
+        state: named::word("state", query.state.as_deref(), &states)?,
+        since: query.since.map(|since| since.0),
+    };
+    let page = PageQuery { limit: query.limit, cursor: query.cursor };
+    let (before, rows) = (page.after_id()?, page.rows()?);
+    let mut tx = api.shared.store.read().await?;
+    let found = deliveries::page(&mut tx, caller.organisation, &filter, before, rows).await?;
+    Ok(Paged::new(found, &page, |one| one.id.to_string())?.map(DeliveryView::from))
+}
+
+impl From<Delivery> for DeliveryView {
+    fn from(delivery: Delivery) -> Self {
+        Self {
+            id: delivery.id,
+            channel_id: delivery.channel_id,
+            recipient: delivery.recipient,
+            incident_id: delivery.notice.incident_id,
+            subject: delivery.notice.subject.name,
+            kind: delivery.notice.kind,
+            state: delivery.state.to_string(),
+            attempts: delivery.attempts,
+            last_error: delivery.last_error,
+            created_at: Timestamp(delivery.created_at),
+            settled_at: delivery.settled_at.map(Timestamp),
+        }
+    }
+}

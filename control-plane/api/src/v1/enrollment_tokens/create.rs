@@ -1,0 +1,128 @@
+//! `POST /enrollment-tokens`.
+
+use crate::caller::Admin;
+use crate::create::{Begun, Create, CreateRequest};
+use crate::input::JsonBody;
+use crate::limits;
+use crate::v1::people::Grantor;
+use crate::{Api, Problem, Timestamp};
+use axum::extract::State;
+use axum::response::Response;
+use hyperverge_api_types as types;
+use hyperverge_control_base::keys::TokenKeys;
+use hyperverge_control_store::Tx;
+use hyperverge_control_store::regions::{self, Region};
+use hyperverge_control_store::tokens::{self, NewToken};
+use hyperverge_protocol::json::Draft;
+use hyperverge_protocol::names::{NAME_RULE, is_slug};
+use hyperverge_protocol::problem::FieldProblem;
+use hyperverge_protocol::token::{EnrollmentToken, SECRET_BYTES, secret_hash};
+use rand::RngExt;
+use std::time::Duration;
+use uuid::Uuid;
+
+/// Creates a token that enrols one agent, or as many as `uses` says.
+#[utoipa::path(post, path = "/enrollment-tokens", tag = "fleet", operation_id = "create_enrollment_token",
+    params(("Idempotency-Key" = Option<String>, Header, description = "The same key and body get the same answer for a day")),
+    request_body = types::NewEnrollmentToken, responses((status = 201, body = types::CreatedEnrollmentToken)))]
+pub(super) async fn create(
+    State(api): State<Api>,
+    Admin(caller): Admin,
+    request: CreateRequest,
+    body: JsonBody,
+) -> Result<Response, Problem> {
+    let wanted: Draft<types::NewEnrollmentToken> = body.draft()?;
+    let life = wanted.value.expires_in.map_or(limits::ENROLLMENT_TOKEN_DEFAULT, |span| span.0);
+    let broken = judge(&wanted.value, life);
+    let wanted = wanted.judge(broken).map_err(Problem::invalid)?;
+    let life_ms = i64::try_from(life.as_millis()).unwrap_or(i64::MAX);
+    let mut create = match Create::begin(&api, caller, request, &body.0).await? {
+        Begun::Fresh(create) => create,
+        Begun::Replayed(response) => return Ok(response),
+    };
+    let (tx, now) = (&mut create.tx, create.now);
+    Grantor::lock(tx, &caller).await?;
+    if tokens::count_open(tx, caller.organisation, now).await? >= limits::OPEN_ENROLLMENT_TOKENS {
+        return Err(Problem::conflict("there are 1000 unused tokens; delete some first"));
+    }
+    let region = region(tx, caller.organisation, &wanted, now).await?;
+    let secret: [u8; SECRET_BYTES] = hyperverge_control_base::clock::rng().random();
+    let keys = api.shared.keys.for_token();
+    let made = types::CreatedEnrollmentToken {
+        id: hyperverge_control_base::clock::new_id(),
+        token: text(&api, &keys, &region.name, &secret),
+        region: region.name,
+        created_at: Timestamp(now),
+        expires_at: Timestamp(now + life_ms),
+        uses: wanted.uses.unwrap_or(1),
+        ephemeral: wanted.ephemeral.unwrap_or_default(),
+    };
+    let token = NewToken {
+        id: made.id,
+        secret_hash: secret_hash(&secret).to_vec(),
+        region_id: region.id,
+        created_by: caller.user,
+        created_at: now,
+        expires_at: made.expires_at.0,
+        uses: made.uses,
+        is_ephemeral: made.ephemeral,
+        trusted_keys: keys.fingerprints,
+    };
+    tokens::insert(tx, caller.organisation, token).await?;
+    create.finish(&api, &made).await
+}
+
+fn judge(wanted: &types::NewEnrollmentToken, life: Duration) -> Vec<FieldProblem> {
+    let mut broken = Vec::new();
+    if !is_slug(&wanted.region) {
+        broken.push(FieldProblem::new("region", NAME_RULE));
+    }
+    if !(limits::ENROLLMENT_TOKEN_MIN..=limits::ENROLLMENT_TOKEN_MAX).contains(&life) {
+        broken.push(FieldProblem::new("expires_in", "must be 1m to 366d"));
+    }
+    if wanted.uses.is_some_and(|uses| !(1..=limits::ENROLLMENT_TOKEN_USES).contains(&uses)) {
+        broken.push(FieldProblem::new("uses", "must be 1 to 1000000"));
+    }
+    broken
+}
+
+async fn region(
+    tx: &mut Tx,
+    organisation: Uuid,
+    wanted: &types::NewEnrollmentToken,
+    now: i64,
+) -> Result<Region, Problem> {
+    let name = &wanted.region;
+    if let Some(region) = regions::by_name(tx, organisation, name).await? {
+        if region.retired_at.is_some() {
+            let rule = "was retired; restore it with POST /api/v1/regions";
+            return Err(Problem::field("region", rule));
+        }
+        if wanted.private.is_some_and(|private| private != region.is_private) {
+            let rule = "differs from the region; change the region first, with `hyperverge regions make-private` or `make-public`";
+            return Err(Problem::field("private", rule));
+        }
+        return Ok(region);
+    }
+    if regions::count(tx, organisation).await? >= limits::REGIONS_PER_ORGANISATION {
+        return Err(Problem::conflict("an organisation may have at most 256 regions"));
+    }
+    let region =
+        regions::ensure(tx, organisation, hyperverge_control_base::clock::new_id(), name, now)
+            .await?;
+    let region = region.ok_or_else(|| Problem::not_found("region"))?;
+    if wanted.private == Some(true) {
+        regions::set_private(tx, organisation, region.id, true, now).await?;
+    }
+    Ok(region)
+}
+
+fn text(api: &Api, keys: &TokenKeys, region: &str, secret: &[u8; SECRET_BYTES]) -> String {
+    let link_keys = keys.link.iter().map(hex::encode).collect();
+    let assignment_key = hex::encode(keys.assignment);
+    let settings = api.shared.settings();
+    let addresses = settings.advertised();
+    EnrollmentToken::new(addresses, link_keys, assignment_key, region.to_owned(), secret)
+        .with_url(&settings.server.public_url)
+        .to_text()
+}

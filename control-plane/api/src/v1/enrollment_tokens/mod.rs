@@ -1,0 +1,15 @@
+//! Enrolment tokens, with which new agents register.
+
+mod create;
+mod delete;
+mod list;
+
+use crate::Api;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+pub(super) fn router() -> OpenApiRouter<Api> {
+    OpenApiRouter::default()
+        .routes(routes!(list::list, create::create))
+        .routes(routes!(delete::delete))
+}

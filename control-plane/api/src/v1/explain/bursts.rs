@@ -1,0 +1,43 @@
+//! Confirmation checks (bursts): the answer of each region, or why there were none.
+
+use crate::Timestamp;
+use crate::from_stored::FromStored;
+use hyperverge_api_types as types;
+use hyperverge_control_core::correlation::confirmation::{RECHECK_ORIGIN, why_not_asked};
+use hyperverge_control_store::confirmations::{ConfirmationRound, KeptBack, Order};
+
+impl FromStored<ConfirmationRound> for types::ConfirmationRound {
+    fn from_stored(burst: ConfirmationRound) -> Self {
+        Self {
+            id: burst.id,
+            region: burst.region,
+            is_recheck: burst.agent_id == RECHECK_ORIGIN,
+            asked_at: Timestamp(burst.asked_at),
+            expires_at: Timestamp(burst.expires_at),
+            settled_at: burst.settled_at.map(Timestamp),
+            outcome: burst.outcome,
+            failures: burst.failures,
+            orders: burst.orders.into_iter().map(types::RegionConfirmation::from_stored).collect(),
+        }
+    }
+}
+
+impl FromStored<Order> for types::RegionConfirmation {
+    fn from_stored(order: Order) -> Self {
+        Self {
+            region: order.region,
+            agent_id: order.agent_id,
+            sent_at: order.sent_at.map(Timestamp),
+            answered_at: order.answered_at.map(Timestamp),
+            failures: order.failures,
+            successes: order.successes,
+        }
+    }
+}
+
+impl FromStored<KeptBack> for types::SkippedConfirmation {
+    fn from_stored(kept: KeptBack) -> Self {
+        let why = why_not_asked(&kept.reason);
+        Self { at: Timestamp(kept.at), region: kept.region, reason: kept.reason, why }
+    }
+}

@@ -1,0 +1,67 @@
+//! The group of an explained incident: its cause, and the incident whose notifications cover the
+//! group.
+
+use crate::limits::GROUP_MEMBERS_IN_LIST;
+use crate::v1::groups::member;
+use crate::v1::incidents::group_cause;
+use crate::{Problem, Timestamp};
+use hyperverge_api_types as types;
+use hyperverge_control_core::explain::{Role, in_company};
+use hyperverge_control_store::history::{self, Joined};
+use hyperverge_control_store::incidents::{self, Incident};
+use hyperverge_control_store::{Tx, groups};
+use uuid::Uuid;
+
+/// The group of the incident at the time `at`.
+pub(super) async fn group(
+    tx: &mut Tx,
+    organisation: Uuid,
+    incident: &Incident,
+    at: i64,
+) -> Result<Option<types::ExplainedGroup>, Problem> {
+    let joined = history::joins(tx, organisation, incident.id, at).await?.pop();
+    let led = groups::led_by(tx, organisation, incident.id).await?;
+    let led = led.filter(|led| led.opened_at <= at);
+    let (group, role, joined_at) = match (led, joined) {
+        (Some(led), joined) if joined.as_ref().is_none_or(|other| other.at <= led.opened_at) => {
+            let since = led.opened_at;
+            (led, Role::Lead, since)
+        }
+        (_, Some(joined)) if stays(&joined, incident, at) => {
+            let Some(group) = groups::get(tx, organisation, joined.group).await? else {
+                return Ok(None);
+            };
+            let role = if joined.suppressed { Role::Listed } else { Role::Member };
+            (group, role, joined.at)
+        }
+        _ => return Ok(None),
+    };
+    let (id, lead) = (group.id, group.lead_incident_id);
+    let size = groups::sizes(tx, organisation, vec![id]).await?.remove(&id).unwrap_or_default();
+    let members = incidents::of_groups(tx, organisation, vec![id], GROUP_MEMBERS_IN_LIST).await?;
+    let name = history::subject_name(tx, organisation, lead).await?.unwrap_or_default();
+    Ok(Some(types::ExplainedGroup {
+        id,
+        summary: group.summary.clone(),
+        state: group.state().into(),
+        opened_at: Timestamp(group.opened_at),
+        resolved_at: group.resolved_at.map(Timestamp),
+        role: role.into(),
+        joined_at: Timestamp(joined_at),
+        told: in_company(role, &name, group.paged),
+        lead: types::ExplainedLead { id: lead, name },
+        paged: group.paged,
+        member_count: size.members,
+        unresolved_count: size.failing,
+        members: members.into_iter().map(member).collect(),
+        cause: group_cause(group.cause),
+    }))
+}
+
+/// Whether the incident was still in the group that it joined last. The database has only the
+/// present group. For an earlier time, a listed incident left when its own notification was
+/// decided.
+fn stays(joined: &Joined, incident: &Incident, at: i64) -> bool {
+    let left = at == i64::MAX || joined.suppressed && joined.moved_on;
+    incident.group_id == Some(joined.group) || !left
+}

@@ -1,0 +1,286 @@
+//! `GET /incidents/{id}/explain`.
+
+use super::group::group;
+use super::told::waiting;
+use super::views;
+use crate::caller::Viewer;
+use crate::from_stored::FromStored;
+use crate::input::Id;
+use crate::v1::incidents::view;
+use crate::{Api, Problem, Timestamp};
+use axum::Json;
+use axum::extract::State;
+use hyperverge_api_types as types;
+use hyperverge_control_core::correlation::{Evaluation, RegionState};
+use hyperverge_control_core::explain::{
+    HeadlineInput, NoticeStands, Stored, asked, decided_again, incident_headline,
+};
+use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_control_store::channels::{self, Channel};
+use hyperverge_control_store::confirmations::{self, Confirmation};
+use hyperverge_control_store::history::{
+    self, Check, IncidentDelivery, Span, StoredIntent, tells_the_beginning,
+};
+use hyperverge_control_store::incidents::{self, Event, Incident};
+use hyperverge_control_store::{StoreError, Tx, deliveries};
+use std::collections::BTreeSet;
+use uuid::Uuid;
+
+/// How many of the newest decisions are shown, besides the first one.
+const EVENTS: i64 = 199;
+/// How many bursts are shown.
+const BURSTS: i64 = 20;
+/// The largest difference between the clocks of agents and control plane, in milliseconds.
+const BURSTS_BEFORE_MS: i64 = 5_000;
+/// How many checks of each region are shown around the beginning, and around the end.
+const CHECKS_BEFORE: usize = 20;
+/// See [`CHECKS_BEFORE`].
+const CHECKS_END: usize = 5;
+
+/// Explains why an incident opened, who was notified, and why it resolved. Shows each decision with
+/// its reasons.
+#[utoipa::path(get, path = "/incidents/{id}/explain", tag = "incidents", operation_id = "explain_incident",
+    params(("id" = Uuid, Path, description = "The incident")),
+    responses((status = 200, body = types::IncidentExplanation)))]
+pub(super) async fn explain(
+    State(api): State<Api>,
+    Viewer(caller): Viewer,
+    Id(id): Id,
+) -> Result<Json<types::IncidentExplanation>, Problem> {
+    let organisation = caller.organisation;
+    let mut tx = api.shared.store.read().await?;
+    let incident = incidents::get(&mut tx, organisation, id)
+        .await?
+        .ok_or_else(|| Problem::not_found("incident"))?;
+    let events = events_of(&mut tx, organisation, id).await?;
+    let intents = history::intents(&mut tx, organisation, id).await?;
+    let over = incident.resolved_at;
+    let told = history::incident_deliveries(&mut tx, organisation, id, over, i64::MAX).await?;
+    let channels = channels_of(&mut tx, organisation, &told).await?;
+    let group = group(&mut tx, organisation, &incident, i64::MAX).await?;
+    let checks = checks(&mut tx, organisation, &incident, &events).await?;
+    let confirmation = confirmation_of(&mut tx, organisation, &incident).await?;
+    let now = tx.now().await?;
+    let deleted = over
+        .filter(|_| told.is_empty())
+        .and_then(|at| super::told::beyond_retention(&api, at, now));
+    let shown = view(&mut tx, organisation, incident.clone()).await?;
+    drop(tx);
+    Ok(Json(types::IncidentExplanation {
+        left_out: left_out(&incident, &events, &told, &confirmation),
+        summary: deleted.unwrap_or_else(|| {
+            summary(&incident, &events, &intents, (&told, &channels), group.as_ref())
+        }),
+        decisions: events.into_iter().map(|event| decision(event, &incident)).collect(),
+        checks: checks.into_iter().map(types::ExplainedCheck::from_stored).collect(),
+        bursts: confirmation.rounds.into_iter().map(FromStored::from_stored).collect(),
+        not_asked: confirmation.kept.into_iter().map(FromStored::from_stored).collect(),
+        intents: intents.into_iter().map(types::PlannedNotification::from_stored).collect(),
+        group,
+        deliveries: told.into_iter().map(|one| views::delivery(one, &channels)).collect(),
+        incident: shown,
+    }))
+}
+
+fn decision(event: Event, incident: &Incident) -> types::ExplainedDecision {
+    let replayed = decided_again(&stored(&event, incident));
+    let vote = evaluation(&event);
+    let reasons = event.evidence.get("reasons").cloned();
+    types::ExplainedDecision {
+        number: event.number,
+        at: Timestamp(event.at),
+        kind: event.kind,
+        summary: event.summary,
+        reasons: reasons
+            .and_then(|reasons| serde_json::from_value(reasons).ok())
+            .unwrap_or_default(),
+        vote: vote.as_ref().map(views::vote_count),
+        replay: types::ExplainedReplay { result: replayed.result.into(), with: replayed.with },
+        input: event.evidence.get("input").cloned().unwrap_or(event.evidence),
+    }
+}
+
+fn stored<'a>(event: &'a Event, incident: &'a Incident) -> Stored<'a> {
+    Stored {
+        kind: &event.kind,
+        at: event.at,
+        verdict: event.verdict,
+        scope: event.scope,
+        summary: &event.summary,
+        evidence: &event.evidence,
+        subject: &incident.subject_name,
+        started_at: incident.started_at,
+    }
+}
+
+/// The state of the regions that led to an event.
+fn evaluation(event: &Event) -> Option<Evaluation> {
+    asked(&event.evidence).map(|input| input.evaluation)
+}
+
+/// The channels of these notifications, without deleted ones.
+pub(super) async fn channels_of(
+    tx: &mut Tx,
+    organisation: Uuid,
+    told: &[IncidentDelivery],
+) -> Result<Vec<Channel>, StoreError> {
+    let ids: BTreeSet<Uuid> = told.iter().map(|one| one.delivery.channel_id).collect();
+    let mut found = Vec::new();
+    for id in ids {
+        found.extend(channels::get(tx, organisation, id).await?);
+    }
+    Ok(found)
+}
+
+/// The monitor that an incident is about.
+fn monitor_of(incident: &Incident) -> Option<Uuid> {
+    let is_monitor = incident.subject_kind == SubjectKind::Monitor;
+    incident.subject_id.parse().ok().filter(|_| is_monitor)
+}
+
+/// The first decision, and the newest ones.
+async fn events_of(
+    tx: &mut Tx,
+    organisation: Uuid,
+    incident: Uuid,
+) -> Result<Vec<Event>, StoreError> {
+    let newest = incidents::newest(tx, organisation, incident, i64::MAX, EVENTS).await?;
+    let mut events = match newest.first() {
+        Some(event) if event.number > 1 => {
+            incidents::timeline(tx, organisation, incident, 0, 1).await?
+        }
+        _ => Vec::new(),
+    };
+    events.extend(newest);
+    Ok(events)
+}
+
+/// The confirmation checks from the first failure to the end, and failures without them.
+async fn confirmation_of(
+    tx: &mut Tx,
+    organisation: Uuid,
+    incident: &Incident,
+) -> Result<Confirmation, StoreError> {
+    let Some(monitor_id) = monitor_of(incident) else { return Ok(Confirmation::default()) };
+    let from = incident.started_at.min(incident.opened_at).saturating_sub(BURSTS_BEFORE_MS);
+    let until = incident.resolved_at.unwrap_or(i64::MAX);
+    confirmations::confirmation(tx, organisation, monitor_id, (from, until), BURSTS).await
+}
+
+/// Lists what is left out because there is too much of it.
+fn left_out(
+    incident: &Incident,
+    events: &[Event],
+    told: &[IncidentDelivery],
+    confirmation: &Confirmation,
+) -> Vec<String> {
+    let mut said = Vec::new();
+    if let Some(next) = events.get(1).filter(|event| event.number > 2) {
+        let (last, id) = (next.number - 1, incident.id);
+        said.push(format!("decisions 2 to {last}: see GET /api/v1/incidents/{id}/timeline"));
+    }
+    if told.len() >= usize::try_from(deliveries::OF_INCIDENT).unwrap_or(usize::MAX) {
+        said.push(format!("deliveries after the first {}", deliveries::OF_INCIDENT));
+    }
+    if confirmation.more {
+        said.push(format!("confirmation checks before the newest {BURSTS} rounds"));
+    }
+    said
+}
+
+/// The checks of the failing regions around the beginning and the end, in order.
+async fn checks(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    incident: &Incident,
+    events: &[Event],
+) -> Result<Vec<Check>, StoreError> {
+    let Some(monitor_id) = monitor_of(incident) else { return Ok(Vec::new()) };
+    let revisions = history::revisions(tx, organisation_id, monitor_id, incident.opened_at).await?;
+    let interval = revisions.last().map_or(0, |revision| revision.spec.interval.as_millis());
+    let before = i64::try_from(interval).unwrap_or(i64::MAX).saturating_mul(3);
+    let mut found = Vec::new();
+    for region in hurting(events) {
+        let first = events.iter().find(|event| says_hurt(event, &region));
+        let until = first.map_or(incident.opened_at, |event| event.at);
+        let from = incident.started_at.min(incident.opened_at).saturating_sub(before);
+        let span = Span { organisation_id, monitor_id, from, until };
+        let mut of_region = history::checks(tx, span, &region, CHECKS_BEFORE).await?;
+        if let Some(until) = incident.resolved_at {
+            let span = Span { until, ..span };
+            of_region.extend(history::checks(tx, span, &region, CHECKS_END).await?);
+        }
+        of_region.sort_by_key(|check| (check.started_us, check.slot, check.burst_index));
+        of_region.dedup();
+        found.extend(of_region);
+    }
+    Ok(found)
+}
+
+/// The regions that were failing at any decision, by name.
+fn hurting(events: &[Event]) -> BTreeSet<String> {
+    let votes = events.iter().filter_map(evaluation);
+    votes.flat_map(|vote| names(&vote).map(str::to_owned).collect::<Vec<_>>()).collect()
+}
+
+fn says_hurt(event: &Event, region: &str) -> bool {
+    evaluation(event).is_some_and(|vote| names(&vote).any(|name| name == region))
+}
+
+fn names(vote: &Evaluation) -> impl Iterator<Item = &str> {
+    let hurt = vote.of(RegionState::Down).chain(vote.of(RegionState::Degraded));
+    hurt.map(|region| region.region.as_str())
+}
+
+fn summary(
+    incident: &Incident,
+    events: &[Event],
+    intents: &[StoredIntent],
+    (told, channels): (&[IncidentDelivery], &[Channel]),
+    group: Option<&types::ExplainedGroup>,
+) -> String {
+    let notices: Vec<NoticeStands<'_>> = told
+        .iter()
+        .filter(|telling| tells_the_beginning(&telling.delivery.notice))
+        .map(|IncidentDelivery { delivery, through, quiet, .. }| {
+            let channel = channels.iter().find(|channel| channel.id == delivery.channel_id);
+            NoticeStands {
+                channel: channel.map_or("a deleted channel", |channel| &channel.name),
+                state: delivery.state,
+                made_at: delivery.created_at,
+                settled_at: delivery.settled_at,
+                last_error: delivery.last_error.as_deref(),
+                through: through.and_then(|_| group.map(|group| group.lead.name.as_str())),
+                quiet: *quiet,
+            }
+        })
+        .collect();
+    let worst = events.iter().filter_map(evaluation).max_by_key(|vote| (vote.down, vote.degraded));
+    let loud: Vec<&StoredIntent> = intents.iter().filter(|intent| !intent.quiet).collect();
+    // Once people were notified, only a notification that the monitor is down can be missing.
+    let waits = waiting(intents, incident.verdict, i64::MAX)
+        .filter(|intent| !intent.quiet || notices.is_empty());
+    let settled =
+        |intents: &[&StoredIntent]| intents.iter().rev().find_map(|intent| intent.outcome.clone());
+    let all: Vec<&StoredIntent> = intents.iter().collect();
+    let nobody = match waits {
+        Some(intent) => Some(
+            intent
+                .suppression_reason
+                .clone()
+                .unwrap_or_else(|| "its notification waits".to_owned()),
+        ),
+        None if loud.is_empty() && !notices.is_empty() => None,
+        None if intents.is_empty() => Some("it needed no notification".to_owned()),
+        None => settled(&loud).or_else(|| settled(&all)),
+    };
+    incident_headline(&HeadlineInput {
+        summary: &incident.summary,
+        started_at: incident.started_at,
+        opened_at: incident.opened_at,
+        resolved_at: incident.ended_at(),
+        arithmetic: worst.map(|vote| vote.arithmetic()),
+        notices: &notices,
+        nobody: nobody.as_deref(),
+    })
+}

@@ -1,0 +1,166 @@
+//! The incident of a monitor at a time, and its notifications until then.
+
+use super::group::group;
+use super::incident::channels_of;
+use crate::{Api, Problem};
+use hyperverge_api_types as types;
+use hyperverge_control_core::correlation::{Evaluation, Verdict};
+use hyperverge_control_core::explain::{NotificationState, asked};
+use hyperverge_control_core::paging::Plan;
+use hyperverge_control_core::time_text::utc;
+use hyperverge_control_store::Tx;
+use hyperverge_control_store::channels::Channel;
+use hyperverge_control_store::history::{
+    self, IncidentDelivery, Span, StoredIntent, tells_the_beginning,
+};
+use hyperverge_control_store::incidents::{self, Event, Incident};
+
+/// How many events of a timeline are read, the newest first.
+const EVENTS: i64 = 200;
+
+/// The incident that was open, with its state at that time.
+#[derive(Default)]
+pub(super) struct Then {
+    pub(super) incident: Option<Incident>,
+    /// The newest decision that was based on the state of regions, and its time.
+    pub(super) decided: Option<(i64, Evaluation)>,
+    pub(super) intents: Vec<StoredIntent>,
+    pub(super) group: Option<types::ExplainedGroup>,
+    pub(super) deliveries: Vec<IncidentDelivery>,
+    pub(super) channels: Vec<Channel>,
+    told: Was,
+}
+
+/// The same as [`NotificationState`], with owned texts.
+#[derive(Debug, Default)]
+enum Was {
+    #[default]
+    NoIncident,
+    Paged(String),
+    Waits(String),
+    Quietly(String),
+    Nobody(String),
+}
+
+impl Then {
+    pub(super) fn told(&self) -> NotificationState<'_> {
+        match &self.told {
+            Was::NoIncident => NotificationState::NoIncident,
+            Was::Paged(at) => NotificationState::Paged { at },
+            Was::Waits(why) => NotificationState::Waits { why },
+            Was::Quietly(at) => NotificationState::Quietly { at },
+            Was::Nobody(why) => NotificationState::Nobody { why },
+        }
+    }
+}
+
+/// Reads the state at the end of `span`.
+pub(super) async fn then(tx: &mut Tx, span: Span) -> Result<Then, Problem> {
+    let Span { organisation_id, monitor_id, until: at, .. } = span;
+    let found = history::incident_at(tx, organisation_id, monitor_id, at).await?;
+    let Some(id) = found else { return Ok(Then::default()) };
+    let incident = incidents::get(tx, organisation_id, id).await?;
+    let events = incidents::newest(tx, organisation_id, id, at, EVENTS).await?;
+    let mut intents = history::intents(tx, organisation_id, id).await?;
+    intents.retain(|intent| intent.created_at <= at);
+    let over = incident.as_ref().and_then(|incident| incident.resolved_at);
+    let mut told = history::incident_deliveries(tx, organisation_id, id, over, at).await?;
+    told.retain(|telling| telling.at <= at);
+    let known = channels_of(tx, organisation_id, &told).await?;
+    let group = match &incident {
+        Some(incident) => group(tx, organisation_id, incident, at).await?,
+        None => None,
+    };
+    let was = was_told(&events, &intents, (&told, group.as_ref()), at);
+    let decided = events
+        .iter()
+        .rev()
+        .find_map(|event| asked(&event.evidence).map(|input| (event.at, input.evaluation)));
+    Ok(Then { incident, decided, intents, group, deliveries: told, channels: known, told: was })
+}
+
+fn was_told(
+    events: &[Event],
+    intents: &[StoredIntent],
+    (told, group): (&[IncidentDelivery], Option<&types::ExplainedGroup>),
+    at: i64,
+) -> Was {
+    let began = || told.iter().filter(|one| tells_the_beginning(&one.delivery.notice));
+    let when = |one: &IncidentDelivery| {
+        let lead = one.through.and_then(|_| group.map(|group| group.lead.name.as_str()));
+        let with = lead.map(|lead| format!(" with {lead}, which leads its group"));
+        format!("{}{}", utc(one.at), with.unwrap_or_default())
+    };
+    if let Some(first) = began().find(|one| !one.quiet) {
+        return Was::Paged(when(first));
+    }
+    // Each event has the verdict that the incident had at that time.
+    let verdict = events.last().map_or(Verdict::Unknown, |event| event.verdict);
+    if let Some(waits) = waiting(intents, verdict, at) {
+        return Was::Waits(why_it_waits(waits, events, at));
+    }
+    match began().next() {
+        // A low-priority notification does not say that the monitor is down.
+        Some(first) if verdict != Verdict::Down => Was::Quietly(when(first)),
+        _ => Was::Nobody(why_nobody(events, intents, at)),
+    }
+}
+
+/// The notification that waits at `at`. One that says that the monitor is down comes first. If the
+/// verdict is up, low-priority notifications go only to routes, so they do not count.
+pub(super) fn waiting(
+    intents: &[StoredIntent],
+    verdict: Verdict,
+    at: i64,
+) -> Option<&StoredIntent> {
+    let waits = intents.iter().filter(|intent| intent.settled_at.is_none_or(|when| when > at));
+    let counts = waits.filter(|intent| !intent.quiet || verdict != Verdict::Up);
+    counts.min_by_key(|intent| intent.quiet)
+}
+
+/// Why this notification had not been sent by `at`.
+fn why_it_waits(intent: &StoredIntent, events: &[Event], at: i64) -> String {
+    let held = events.iter().rev().find_map(|event| held_by(event, intent.event_number));
+    match (held, &intent.suppression_reason) {
+        (Some(why), _) => why,
+        (None, None) if intent.due_at > at => {
+            format!("other incidents with the same cause may begin until {}", utc(intent.due_at))
+        }
+        // `hold_reason` is from a later time.
+        (None, Some(_)) if intent.due_at > at => "other incidents may have the same cause".into(),
+        (None, _) => "it was due, but not sent yet".into(),
+    }
+}
+
+/// The reason in `event` for which the notification of the event `number` waits.
+fn held_by(event: &Event, number: i64) -> Option<String> {
+    if event.kind != "held" {
+        return None;
+    }
+    let plan: Plan = serde_json::from_value(event.evidence.get("plan")?.clone()).ok()?;
+    plan.suppressions.into_iter().find(|hold| hold.events.contains(&number)).map(|hold| hold.why)
+}
+
+fn why_nobody(events: &[Event], intents: &[StoredIntent], at: i64) -> String {
+    let by_then = |intent: &&StoredIntent| intent.settled_at.is_some_and(|when| when <= at);
+    let newest = intents.iter().rev().find(by_then);
+    let outcome = newest.and_then(|intent| intent.outcome.clone());
+    let reasons = events.iter().rev().find_map(|event| {
+        let reasons: Vec<String> =
+            serde_json::from_value(event.evidence.get("reasons")?.clone()).ok()?;
+        reasons.last().cloned()
+    });
+    outcome.or(reasons).unwrap_or_else(|| "it needed no notification".to_owned())
+}
+
+/// The summary for a time whose notifications and revisions retention may have deleted. Without it,
+/// an explanation would say that nobody was notified.
+pub(super) fn beyond_retention(api: &Api, at: i64, now: i64) -> Option<String> {
+    let days = api.shared.settings().retention.history_days();
+    (now - at > i64::from(days) * 86_400_000).then(|| {
+        format!(
+            "Notifications and former settings are deleted after {days} days. \
+            The timeline of an incident still says who was notified."
+        )
+    })
+}

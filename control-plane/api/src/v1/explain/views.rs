@@ -1,0 +1,94 @@
+//! The parts that both explanations have: states of regions, checks and notifications.
+
+use crate::Timestamp;
+use crate::from_stored::FromStored;
+use hyperverge_api_types as types;
+use hyperverge_control_core::correlation::Evaluation;
+use hyperverge_control_core::explain::{Vote, votes};
+use hyperverge_control_store::channels::Channel;
+use hyperverge_control_store::history::{self, Check, IncidentDelivery, StoredIntent};
+
+pub(super) fn vote_count(evaluation: &Evaluation) -> types::VoteCount {
+    types::VoteCount {
+        verdict: evaluation.verdict.into(),
+        scope: evaluation.scope.map(Into::into),
+        since: evaluation.since.map(Timestamp),
+        seats: evaluation.seats,
+        needed: evaluation.needed,
+        down: evaluation.down,
+        degraded: evaluation.degraded,
+        up: evaluation.up,
+        silent: evaluation.silent,
+        arithmetic: evaluation.arithmetic(),
+        votes: votes(&evaluation.regions).into_iter().map(vote).collect(),
+    }
+}
+
+fn vote(vote: Vote) -> types::Vote {
+    types::Vote {
+        region: vote.region,
+        state: vote.state.into(),
+        since: vote.since.map(Timestamp),
+        reason: vote.reason,
+        message: vote.message,
+        cast: vote.cast,
+        why: vote.why,
+    }
+}
+
+impl FromStored<Check> for types::ExplainedCheck {
+    fn from_stored(check: Check) -> Self {
+        Self {
+            region: check.region,
+            agent_id: check.agent_id,
+            revision: check.revision,
+            slot: check.slot,
+            burst_index: check.burst_index,
+            due_at: Timestamp(check.due_us / 1_000),
+            started_at: Timestamp(check.started_us / 1_000),
+            ended_at: Timestamp(check.ended_us / 1_000),
+            received_at: Timestamp(check.received_at),
+            outcome: history::outcome(check.outcome).into(),
+            reason: check.reason,
+            message: check.message,
+        }
+    }
+}
+
+impl FromStored<StoredIntent> for types::PlannedNotification {
+    fn from_stored(intent: StoredIntent) -> Self {
+        Self {
+            event: intent.event_number,
+            kind: intent.kind,
+            quiet: intent.quiet,
+            due_at: Timestamp(intent.due_at),
+            held: intent.suppression_reason,
+            settled_at: intent.settled_at.map(Timestamp),
+            outcome: intent.outcome,
+        }
+    }
+}
+
+pub(super) fn delivery(
+    telling: IncidentDelivery,
+    channels: &[Channel],
+) -> types::ExplainedDelivery {
+    let IncidentDelivery { delivery, through, quiet, .. } = telling;
+    let channel = channels.iter().find(|channel| channel.id == delivery.channel_id);
+    types::ExplainedDelivery {
+        id: delivery.id,
+        through,
+        event: delivery.notice.event_number,
+        kind: delivery.notice.kind.as_str().to_owned(),
+        quiet,
+        channel_id: delivery.channel_id,
+        channel: channel.map(|channel| channel.name.clone()),
+        recipient: delivery.recipient,
+        state: delivery.state.to_string(),
+        attempts: delivery.attempts,
+        last_error: delivery.last_error,
+        may_have_arrived: delivery.outcome_unknown,
+        created_at: Timestamp(delivery.created_at),
+        settled_at: delivery.settled_at.map(Timestamp),
+    }
+}

@@ -1,0 +1,104 @@
+//! Groups: incidents with one cause, of which people are notified once.
+
+mod get;
+mod list;
+
+use super::incidents::{group_cause, subject};
+use crate::{Api, Problem, Timestamp};
+use hyperverge_api_types as types;
+use hyperverge_control_core::paging::GroupState;
+use hyperverge_control_store::Tx;
+use hyperverge_control_store::groups::{self, Size, StoredGroup};
+use hyperverge_control_store::incidents::{self, Incident};
+use serde::Serialize;
+use std::collections::BTreeMap;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+use uuid::Uuid;
+
+pub(super) fn router() -> OpenApiRouter<Api> {
+    OpenApiRouter::default().routes(routes!(list::list)).routes(routes!(get::get))
+}
+
+/// A group of incidents that share a cause.
+#[derive(Serialize, utoipa::ToSchema)]
+#[schema(as = Group)]
+struct GroupView {
+    id: Uuid,
+    cause: types::GroupCause,
+    /// The cause in one sentence.
+    summary: String,
+    /// `open` until the last member resolves, then `resolved`.
+    state: GroupState,
+    opened_at: Timestamp,
+    resolved_at: Option<Timestamp>,
+    /// The id of the incident whose notifications cover the group.
+    lead: Uuid,
+    /// Whether people were notified of the group.
+    paged: bool,
+    /// The number of members.
+    member_count: u32,
+    /// The number of members that are not resolved.
+    unresolved_count: u32,
+    /// The first 200 members, or 20 in a list, by the time of their first failure.
+    /// `GET /incidents?group=` returns all.
+    members: Vec<types::GroupMember>,
+}
+
+/// Converts groups to answers, each with at most `most` of its members.
+async fn views(
+    tx: &mut Tx,
+    organisation: Uuid,
+    groups: Vec<StoredGroup>,
+    most: i64,
+) -> Result<Vec<GroupView>, Problem> {
+    let ids: Vec<Uuid> = groups.iter().map(|group| group.id).collect();
+    if ids.is_empty() {
+        return Ok(Vec::new());
+    }
+    let sizes = groups::sizes(tx, organisation, ids.clone()).await?;
+    let mut members: BTreeMap<Uuid, Vec<types::GroupMember>> = BTreeMap::new();
+    for incident in incidents::of_groups(tx, organisation, ids, most).await? {
+        if let Some(group) = incident.group_id {
+            members.entry(group).or_default().push(member(incident));
+        }
+    }
+    let shown = groups.into_iter().map(|group| {
+        let size = sizes.get(&group.id).copied().unwrap_or_default();
+        let members = members.remove(&group.id).unwrap_or_default();
+        GroupView::new(group, size, members)
+    });
+    Ok(shown.collect())
+}
+
+impl GroupView {
+    fn new(group: StoredGroup, size: Size, members: Vec<types::GroupMember>) -> Self {
+        Self {
+            id: group.id,
+            state: group.state(),
+            cause: group_cause(group.cause),
+            summary: group.summary,
+            opened_at: Timestamp(group.opened_at),
+            resolved_at: group.resolved_at.map(Timestamp),
+            lead: group.lead_incident_id,
+            paged: group.paged,
+            member_count: size.members,
+            unresolved_count: size.failing,
+            members,
+        }
+    }
+}
+
+pub(super) fn member(incident: Incident) -> types::GroupMember {
+    types::GroupMember {
+        id: incident.id,
+        state: incident.state.into(),
+        verdict: incident.verdict.into(),
+        scope: incident.scope.into(),
+        severity: incident.severity.into(),
+        started_at: Timestamp(incident.started_at),
+        resolved_at: incident.resolved_at.map(Timestamp),
+        recovered_at: incident.recovered_at.or(incident.resolved_at).map(Timestamp),
+        subject: subject(incident.subject_kind, incident.subject_id, incident.subject_name),
+    }
+}

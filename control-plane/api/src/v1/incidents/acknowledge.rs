@@ -1,0 +1,42 @@
+//! `POST /incidents/{id}/acknowledge`.
+
+use super::view;
+use crate::caller::Editor;
+use crate::input::Id;
+use crate::{Api, Problem};
+use axum::Json;
+use axum::extract::State;
+use hyperverge_api_types as types;
+use hyperverge_control_core::incident::IncidentState;
+use hyperverge_control_store::{audit, incidents};
+
+/// Acknowledges an incident, which shows others that you take care of it. Reminders and
+/// escalation stop. The first acknowledgement stays. Acknowledging the incident that a group's
+/// notification names acknowledges the whole group. Otherwise a resolved incident cannot be
+/// acknowledged.
+#[utoipa::path(post, path = "/incidents/{id}/acknowledge", tag = "incidents", operation_id = "acknowledge_incident",
+    params(("id" = Uuid, Path, description = "The incident")),
+    responses((status = 200, body = types::Incident), (status = 409, description = "The incident is resolved")))]
+pub(super) async fn acknowledge(
+    State(api): State<Api>,
+    Editor(caller): Editor,
+    Id(id): Id,
+) -> Result<Json<types::Incident>, Problem> {
+    let organisation = caller.organisation;
+    let mut tx = api.shared.store.begin().await?;
+    let now = tx.now().await?;
+    incidents::acknowledge(&mut tx, organisation, id, caller.user, now).await?;
+    let incident = incidents::get(&mut tx, organisation, id)
+        .await?
+        .ok_or_else(|| Problem::not_found("incident"))?;
+    if incident.state == IncidentState::Resolved
+        && incidents::open_member(&mut tx, organisation, id).await?.is_none()
+    {
+        return Err(Problem::conflict("the incident is resolved"));
+    }
+    let about = ("incident", id, incident.subject_name.as_str());
+    audit::note(&mut tx, &caller, "acknowledged", about).await?;
+    let view = view(&mut tx, organisation, incident).await?;
+    tx.commit().await?;
+    Ok(Json(view))
+}

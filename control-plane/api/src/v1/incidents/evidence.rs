@@ -1,0 +1,45 @@
+//! `GET /incidents/{id}/evidence`.
+
+use crate::caller::Viewer;
+use crate::input::Id;
+use crate::v1::monitors::results::result_view;
+use crate::v1::monitors::results::trace_url;
+use crate::{Api, Problem};
+use axum::Json;
+use axum::extract::State;
+use hyperverge_api_types::IncidentEvidence;
+use hyperverge_control_store::incidents::{self, Incident};
+use hyperverge_control_store::{Tx, results};
+use uuid::Uuid;
+
+/// Returns a failed check of the incident with its answer, and a successful check to compare it
+/// with.
+#[utoipa::path(get, path = "/incidents/{id}/evidence", tag = "incidents", operation_id = "get_incident_evidence",
+    params(("id" = Uuid, Path, description = "The incident")),
+    responses((status = 200, body = IncidentEvidence)))]
+pub(super) async fn evidence(
+    State(api): State<Api>,
+    Viewer(caller): Viewer,
+    Id(id): Id,
+) -> Result<Json<IncidentEvidence>, Problem> {
+    let mut tx = api.shared.store.read().await?;
+    let incident = incidents::get(&mut tx, caller.organisation, id).await?;
+    let incident = incident.ok_or_else(|| Problem::not_found("incident"))?;
+    Ok(Json(view(&mut tx, caller.organisation, &incident).await?))
+}
+
+pub(super) async fn view(
+    tx: &mut Tx,
+    organisation: Uuid,
+    incident: &Incident,
+) -> Result<IncidentEvidence, Problem> {
+    let found = results::evidence(tx, organisation, incident).await?;
+    let (failed, healthy) = found.map(|found| (found.failed, found.healthy)).unzip();
+    let trace_url = match incident.monitor_id() {
+        Some(id) => trace_url(tx, organisation, id).await?,
+        None => None,
+    };
+    let [failed, healthy] =
+        [failed, healthy.flatten()].map(|result| Some(result_view(result?, trace_url.as_deref())));
+    Ok(IncidentEvidence { failed, healthy })
+}

@@ -1,0 +1,163 @@
+//! `GET /incidents/{id}/lanes`.
+
+use crate::caller::Viewer;
+use crate::input::Id;
+use crate::limits::{LANE_RESULTS, POST_MORTEM_EVENTS};
+use crate::{Api, Problem, Timestamp};
+use axum::Json;
+use axum::extract::State;
+use hyperverge_control_core::correlation::{RegionState, Thresholds, Verdict};
+use hyperverge_control_core::incident::EventKind;
+use hyperverge_control_core::notification::DeliveryState;
+use hyperverge_control_core::series::{LaneSpan, lane};
+use hyperverge_control_store::incidents::{self, Event, Incident};
+use hyperverge_control_store::results::{self, Direction};
+use hyperverge_control_store::{Tx, history, monitors, series};
+use serde::Serialize;
+use uuid::Uuid;
+
+/// How much time is shown before the beginning and after the end, in milliseconds.
+const MARGIN_MS: i64 = 300_000;
+
+/// The states of all regions during an incident, on one time axis.
+#[derive(Serialize, utoipa::ToSchema)]
+#[schema(as = IncidentLanes)]
+pub(super) struct LanesView {
+    from: Timestamp,
+    to: Timestamp,
+    /// The regions, sorted by name. Empty for incidents that are not about a monitor.
+    regions: Vec<LaneView>,
+    /// The events of the incident, the oldest first.
+    marks: Vec<MarkView>,
+}
+
+/// The states of one region.
+#[derive(Serialize, utoipa::ToSchema)]
+#[schema(as = IncidentLane)]
+struct LaneView {
+    region: String,
+    spans: Vec<LaneSpanView>,
+}
+
+/// A time in which all checks of a region had the same result.
+#[derive(Serialize, utoipa::ToSchema)]
+#[schema(as = IncidentLaneSpan)]
+struct LaneSpanView {
+    from: Timestamp,
+    to: Timestamp,
+    /// `up`, `degraded`, `down`, or `unknown` without results.
+    state: RegionState,
+    reason: Option<String>,
+    message: Option<String>,
+}
+
+/// An event of the incident.
+#[derive(Serialize, utoipa::ToSchema)]
+#[schema(as = IncidentMark)]
+struct MarkView {
+    at: Timestamp,
+    /// `quorum` (enough regions failed), `notified` (a notification arrived), `acknowledged` or
+    /// `resolved`.
+    kind: &'static str,
+    /// The number of the event in the timeline.
+    event: i64,
+}
+
+/// Returns the state of each region during an incident, and when people were notified.
+#[utoipa::path(get, path = "/incidents/{id}/lanes", tag = "incidents", operation_id = "get_incident_lanes",
+    params(("id" = Uuid, Path, description = "The incident")),
+    responses((status = 200, body = LanesView)))]
+pub(super) async fn lanes(
+    State(api): State<Api>,
+    Viewer(caller): Viewer,
+    Id(id): Id,
+) -> Result<Json<LanesView>, Problem> {
+    let organisation = caller.organisation;
+    let mut tx = api.shared.store.read().await?;
+    let incident = incidents::get(&mut tx, organisation, id)
+        .await?
+        .ok_or_else(|| Problem::not_found("incident"))?;
+    let now = tx.now().await?;
+    let from = incident.started_at - MARGIN_MS;
+    let to = incident.resolved_at.map_or(now, |at| now.min(at + MARGIN_MS));
+    let regions = match incident.monitor_id() {
+        Some(monitor_id) => regions(&mut tx, organisation, monitor_id, (from, to)).await?,
+        None => Vec::new(),
+    };
+    let marks = marks(&mut tx, organisation, &incident, to).await?;
+    Ok(Json(LanesView { from: Timestamp(from), to: Timestamp(to), regions, marks }))
+}
+
+async fn regions(
+    tx: &mut Tx,
+    organisation: Uuid,
+    monitor_id: Uuid,
+    (from, to): (i64, i64),
+) -> Result<Vec<LaneView>, Problem> {
+    let specs = monitors::newest_specs(tx, organisation, vec![monitor_id]).await?;
+    let gap_ms = specs.get(&monitor_id).map_or(0, |spec| Thresholds::of(spec).stale_after_ms);
+    let mut regions = Vec::new();
+    for series in series::of_monitor(tx, organisation, monitor_id, None).await? {
+        // The state at the beginning comes from the check before it.
+        let range = (from - gap_ms) * 1_000..=to * 1_000;
+        let checks =
+            results::span(tx, &series, range, Direction::OldestFirst, LANE_RESULTS).await?;
+        if !checks.is_empty() {
+            let spans = lane(checks, gap_ms, (from, to)).into_iter().map(LaneSpanView::from);
+            regions.push(LaneView { region: series.region, spans: spans.collect() });
+        }
+    }
+    Ok(regions)
+}
+
+async fn marks(
+    tx: &mut Tx,
+    organisation: Uuid,
+    incident: &Incident,
+    until: i64,
+) -> Result<Vec<MarkView>, Problem> {
+    let events = incidents::timeline(tx, organisation, incident.id, 0, POST_MORTEM_EVENTS).await?;
+    let first = |is: &dyn Fn(&Event) -> bool| events.iter().find(|event| is(event));
+    let of_kind = |kind: EventKind| first(&|event| event.kind == kind.as_str());
+    let quorum = first(&|event| matches!(event.verdict, Verdict::Down | Verdict::Degraded));
+    let mark = |kind, event: Option<&Event>| {
+        event.map(|event| MarkView { at: Timestamp(event.at), kind, event: event.number })
+    };
+    let mut marks: Vec<MarkView> = [
+        mark("quorum", quorum),
+        mark("acknowledged", of_kind(EventKind::Acknowledged)),
+        mark("resolved", of_kind(EventKind::Resolved)),
+    ]
+    .into_iter()
+    .flatten()
+    .collect();
+    let told =
+        history::incident_deliveries(tx, organisation, incident.id, incident.resolved_at, until)
+            .await?;
+    for telling in told {
+        let delivery = telling.delivery;
+        let arrived = delivery.settled_at.filter(|_| delivery.state == DeliveryState::Delivered);
+        let event = match telling.through {
+            None => delivery.notice.event_number,
+            Some(_) => events.iter().rfind(|event| event.at <= telling.at).map_or(1, |e| e.number),
+        };
+        let is_marked = |mark: &MarkView| (mark.kind, mark.event) == ("notified", event);
+        if let Some(at) = arrived.filter(|_| !marks.iter().any(is_marked)) {
+            marks.push(MarkView { at: Timestamp(at), kind: "notified", event });
+        }
+    }
+    marks.sort_by_key(|mark| mark.at);
+    Ok(marks)
+}
+
+impl From<LaneSpan> for LaneSpanView {
+    fn from(span: LaneSpan) -> Self {
+        Self {
+            from: Timestamp(span.from),
+            to: Timestamp(span.to),
+            state: span.state,
+            reason: span.reason,
+            message: span.message,
+        }
+    }
+}

@@ -1,0 +1,100 @@
+//! `GET /incidents`.
+
+use super::views;
+use crate::caller::Viewer;
+use crate::input::Params;
+use crate::page::{Page, PageQuery, Paged};
+use crate::v1::named;
+use crate::{Api, Problem, Timestamp};
+use axum::extract::State;
+use hyperverge_api_types as types;
+use hyperverge_control_core::incident::IncidentState;
+use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_control_store::incidents::{self, Filter};
+use serde::Deserialize;
+use std::str::FromStr;
+use uuid::Uuid;
+
+/// The page and the filters of the list. An incident must match all filters.
+#[derive(Debug, Deserialize, utoipa::IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub(super) struct IncidentsQuery {
+    /// The number of items on a page, 1 to 200.
+    #[param(default = 50, minimum = 1, maximum = 200)]
+    limit: Option<i64>,
+    /// The `next_cursor` of the previous page. Leave it out to get the first page.
+    cursor: Option<String>,
+    /// `open`, `acknowledged`, `resolved`, or `unresolved` (open or acknowledged).
+    state: Option<String>,
+    /// Only incidents of this monitor, by id or name.
+    monitor: Option<String>,
+    /// Only incidents about a `monitor`, `agent`, `region`, `database`, `channel`, `secret` or
+    /// `latency`.
+    subject: Option<String>,
+    /// `local`, `regional` or `global`.
+    scope: Option<String>,
+    /// `critical`, `warning` or `info`.
+    severity: Option<String>,
+    /// Only incidents of the group with this id.
+    group: Option<Uuid>,
+    /// Only incidents that lasted until this time or later (RFC 3339).
+    since: Option<String>,
+    /// Only incidents that began before this time (RFC 3339).
+    until: Option<String>,
+}
+
+/// Lists incidents, the newest first.
+#[utoipa::path(get, path = "/incidents", tag = "incidents", operation_id = "list_incidents",
+    params(IncidentsQuery), responses((status = 200, body = Page<types::Incident>)))]
+pub(super) async fn list(
+    State(api): State<Api>,
+    Viewer(caller): Viewer,
+    Params(query): Params<IncidentsQuery>,
+) -> Result<Paged<types::Incident>, Problem> {
+    let mut filter = filter(&query)?;
+    let page = PageQuery { limit: query.limit, cursor: query.cursor };
+    let (before, rows) = (page.after_id()?, page.rows()?);
+    let organisation = caller.organisation;
+    let mut tx = api.shared.store.read().await?;
+    let monitor = named::monitor(&mut tx, organisation, query.monitor.as_deref()).await?;
+    filter.subject = monitor.map(|id| (SubjectKind::Monitor, id.to_string()));
+    let found = incidents::page(&mut tx, organisation, &filter, before, rows).await?;
+    let Page { items, next_cursor } =
+        Paged::new(found, &page, |incident| incident.id.to_string())?.0;
+    Ok(Paged(Page { items: views(&mut tx, organisation, items).await?, next_cursor }))
+}
+
+fn filter(query: &IncidentsQuery) -> Result<Filter, Problem> {
+    let (resolved, state) = match query.state.as_deref() {
+        Some("unresolved") => (Some(false), None),
+        state => {
+            let rule = "must be open, acknowledged, resolved or unresolved";
+            (None, word::<IncidentState>("state", state, rule)?)
+        }
+    };
+    Ok(Filter {
+        resolved,
+        state,
+        subject: None,
+        subject_kind: word(
+            "subject",
+            query.subject.as_deref(),
+            "must be monitor, agent, region, database, channel or secret",
+        )?,
+        scope: word("scope", query.scope.as_deref(), "must be local, regional or global")?,
+        severity: word("severity", query.severity.as_deref(), "must be critical, warning or info")?,
+        group: query.group,
+        since: time("since", query.since.as_deref())?,
+        until: time("until", query.until.as_deref())?,
+    })
+}
+
+fn word<T: FromStr>(field: &str, text: Option<&str>, rule: &str) -> Result<Option<T>, Problem> {
+    text.map(|text| text.parse().map_err(|_| Problem::field(field, rule))).transpose()
+}
+
+fn time(field: &str, text: Option<&str>) -> Result<Option<i64>, Problem> {
+    let read = |text: &str| text.parse::<Timestamp>().map(|time| time.0);
+    text.map(|text| read(text).map_err(|rule| Problem::field(field, rule))).transpose()
+}

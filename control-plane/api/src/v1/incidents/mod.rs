@@ -1,0 +1,125 @@
+//! Incidents, with their timelines, comments and post-mortems.
+
+mod acknowledge;
+mod comments;
+mod evidence;
+mod get;
+mod lanes;
+mod list;
+mod people;
+mod post_mortem;
+mod timeline;
+
+use crate::{Api, Problem, Timestamp};
+use hyperverge_api_types as types;
+use hyperverge_control_core::notification::NoticeRegion;
+use hyperverge_control_core::paging::Cause;
+use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_control_store::Tx;
+use hyperverge_control_store::groups::{self, StoredGroup};
+use hyperverge_control_store::incidents::Incident;
+use people::People;
+use std::collections::BTreeSet;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+use uuid::Uuid;
+
+pub(super) fn router() -> OpenApiRouter<Api> {
+    OpenApiRouter::default()
+        .routes(routes!(list::list))
+        .routes(routes!(get::get))
+        .routes(routes!(timeline::timeline))
+        .routes(routes!(lanes::lanes))
+        .routes(routes!(evidence::evidence))
+        .routes(routes!(acknowledge::acknowledge))
+        .routes(routes!(comments::comments, comments::comment))
+        .routes(routes!(post_mortem::post_mortem))
+}
+
+pub(super) fn subject(kind: SubjectKind, id: String, name: String) -> types::IncidentSubject {
+    types::IncidentSubject { kind: kind.as_str().to_owned(), id, name }
+}
+
+pub(super) fn group_cause(cause: Cause) -> types::GroupCause {
+    types::GroupCause { kind: cause.kind.as_str().to_owned(), value: cause.value }
+}
+
+fn group_reference(group: StoredGroup) -> types::GroupReference {
+    types::GroupReference {
+        id: group.id,
+        state: group.state().into(),
+        cause: group_cause(group.cause),
+        summary: group.summary,
+    }
+}
+
+/// Converts incidents to answers, with their people and groups.
+async fn views(
+    tx: &mut Tx,
+    organisation: Uuid,
+    incidents: Vec<Incident>,
+) -> Result<Vec<types::Incident>, Problem> {
+    let handlers = incidents.iter().filter_map(|incident| incident.acknowledged_by);
+    let people = People::of(tx, organisation, handlers).await?;
+    let named: BTreeSet<Uuid> = incidents.iter().filter_map(|incident| incident.group_id).collect();
+    let groups = match named.is_empty() {
+        true => Vec::new(),
+        false => groups::some(tx, organisation, named.into_iter().collect()).await?,
+    };
+    let view = |incident: Incident| {
+        let of_it = |group: &&StoredGroup| Some(group.id) == incident.group_id;
+        let group = groups.iter().find(of_it).cloned().map(group_reference);
+        incident_view(incident, &people, group)
+    };
+    Ok(incidents.into_iter().map(view).collect())
+}
+
+/// Converts an incident to an answer.
+pub(super) async fn view(
+    tx: &mut Tx,
+    organisation: Uuid,
+    incident: Incident,
+) -> Result<types::Incident, Problem> {
+    let mut views = views(tx, organisation, vec![incident]).await?;
+    views.pop().ok_or_else(|| Problem::not_found("incident"))
+}
+
+fn incident_view(
+    incident: Incident,
+    people: &People,
+    group: Option<types::GroupReference>,
+) -> types::Incident {
+    types::Incident {
+        recovered_at: incident.ended_at().map(Timestamp),
+        id: incident.id,
+        state: incident.state.into(),
+        verdict: incident.verdict.into(),
+        scope: incident.scope.into(),
+        severity: incident.severity.into(),
+        subject: subject(incident.subject_kind, incident.subject_id, incident.subject_name),
+        summary: incident.summary,
+        regions: incident.regions.into_iter().map(region).collect(),
+        started_at: Timestamp(incident.started_at),
+        opened_at: Timestamp(incident.opened_at),
+        resolved_at: incident.resolved_at.map(Timestamp),
+        acknowledged_at: incident.acknowledged_at.map(Timestamp),
+        acknowledged_by: incident
+            .acknowledged_by
+            .map(|id| types::Person { name: incident.acknowledged_as, ..people.person(id) }),
+        cause: incident.cause,
+        group,
+        paged: incident.paged,
+        notified: incident.paged || incident.notified_quietly,
+        paths: Vec::new(),
+    }
+}
+
+fn region(region: NoticeRegion) -> types::IncidentRegion {
+    types::IncidentRegion {
+        region: region.region,
+        state: region.state,
+        since: region.since_ms.map(Timestamp),
+        reason: region.reason,
+        message: region.message,
+    }
+}

@@ -1,0 +1,38 @@
+//! Finds the e-mail addresses of people who acted on an incident.
+
+use crate::Problem;
+use hyperverge_api_types as types;
+use hyperverge_control_store::{Tx, users};
+use std::collections::BTreeMap;
+use uuid::Uuid;
+
+/// The e-mail addresses of people, by id.
+#[derive(Debug, Default)]
+pub(super) struct People(BTreeMap<Uuid, String>);
+
+impl People {
+    /// Reads the addresses of these people.
+    pub(super) async fn of(
+        tx: &mut Tx,
+        organisation: Uuid,
+        ids: impl IntoIterator<Item = Uuid>,
+    ) -> Result<Self, Problem> {
+        let mut ids: Vec<Uuid> = ids.into_iter().collect();
+        ids.sort_unstable();
+        ids.dedup();
+        if ids.is_empty() {
+            return Ok(Self::default());
+        }
+        Ok(Self(users::emails(tx, organisation, ids).await?.into_iter().collect()))
+    }
+
+    /// The person for an answer.
+    pub(super) fn person(&self, id: Uuid) -> types::Person {
+        types::Person { id, email: self.0.get(&id).cloned(), name: None }
+    }
+
+    /// The name of the person in a text.
+    pub(super) fn name(&self, id: Uuid) -> String {
+        self.0.get(&id).cloned().unwrap_or_else(|| "a removed person".to_owned())
+    }
+}

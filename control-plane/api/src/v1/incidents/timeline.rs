@@ -1,0 +1,44 @@
+//! `GET /incidents/{id}/timeline`.
+
+use crate::caller::Viewer;
+use crate::from_stored::FromStored;
+use crate::input::{Id, Params};
+use crate::page::{Page, PageQuery, Paged};
+use crate::{Api, Problem, Timestamp};
+use axum::extract::State;
+use hyperverge_api_types as types;
+use hyperverge_control_store::incidents::{self, Event};
+
+/// Lists every event of an incident, the oldest first.
+#[utoipa::path(get, path = "/incidents/{id}/timeline", tag = "incidents", operation_id = "list_incident_events",
+    params(("id" = Uuid, Path, description = "The incident"), PageQuery),
+    responses((status = 200, body = Page<types::IncidentEvent>)))]
+pub(super) async fn timeline(
+    State(api): State<Api>,
+    Viewer(caller): Viewer,
+    Id(id): Id,
+    Params(query): Params<PageQuery>,
+) -> Result<Paged<types::IncidentEvent>, Problem> {
+    let (organisation, after, rows) = (caller.organisation, query.after_number()?, query.rows()?);
+    let mut tx = api.shared.store.read().await?;
+    incidents::get(&mut tx, organisation, id)
+        .await?
+        .ok_or_else(|| Problem::not_found("incident"))?;
+    let events = incidents::timeline(&mut tx, organisation, id, after, rows).await?;
+    Ok(Paged::new(events, &query, |event| event.number.to_string())?
+        .map(types::IncidentEvent::from_stored))
+}
+
+impl FromStored<Event> for types::IncidentEvent {
+    fn from_stored(event: Event) -> Self {
+        Self {
+            number: event.number,
+            at: Timestamp(event.at),
+            kind: event.kind,
+            verdict: event.verdict.into(),
+            scope: event.scope.into(),
+            summary: event.summary,
+            evidence: event.evidence,
+        }
+    }
+}

@@ -1,0 +1,126 @@
+//! Applies maintenance windows that files describe. Time passes while a file stays the same.
+//!
+//! | the window of the file | what happens |
+//! |---|---|
+//! | is over | nothing, but the stored one with the same start ends |
+//! | has the stored start, labels and days | the stored one changes |
+//! | has others | the stored one ends, and a new one begins, because the past must not change |
+
+use super::MaintenanceWindowChange;
+use crate::input::JsonBody;
+use crate::v1::apply::{Applied, Put};
+use crate::v1::suppressions::{self, Change, New, first_time};
+use crate::{Api, Problem, resource, returned};
+use hyperverge_api_types as types;
+use hyperverge_control_core::audit::Changes;
+use hyperverge_control_core::notification::limits::SUPPRESSION_MONITORS;
+use hyperverge_control_core::notification::name_changes::rename_in;
+use hyperverge_control_core::notification::repeat::{NEVER, Repeats};
+use hyperverge_control_core::people::Caller;
+use hyperverge_control_store::suppressions::{MAINTENANCE_WINDOWS, StoredSuppression};
+use hyperverge_control_store::{Record, Tx, monitors};
+use hyperverge_protocol::json::Draft;
+use serde_json::json;
+use uuid::Uuid;
+
+pub(in crate::v1) struct MaintenanceWindows;
+
+impl Applied for MaintenanceWindows {
+    async fn put(
+        tx: &mut Tx,
+        _: &Api,
+        caller: Caller,
+        body: JsonBody,
+        present: Option<Uuid>,
+    ) -> Result<Put, Problem> {
+        let new =
+            body.copied(&returned::MAINTENANCE_WINDOW)?.map(types::NewMaintenanceWindow::into);
+        let new: New = new.judge(Vec::new()).map_err(Problem::invalid)?;
+        let (name, now) = (new.text.trim().to_owned(), tx.now().await?);
+        let present = MAINTENANCE_WINDOWS.lock_some(tx, caller.organisation, present).await?;
+        let (kept, other) = match present {
+            Some(row) if has_schedule(&row, &new) => (Some(row), None),
+            other => (None, other),
+        };
+        if is_over(&new, now) {
+            let Some(row) = kept else {
+                return Ok(Put { id: None, name, is_new: false, changes: Changes::new() });
+            };
+            let (id, changes) =
+                (Some(row.id()), [("state".to_owned(), json!(["active", "expired"]))]);
+            suppressions::end_row::<types::MaintenanceWindow>(tx, caller, row).await?;
+            return Ok(Put { id, name, is_new: false, changes: Changes::from_iter(changes) });
+        }
+        let change = match &kept {
+            Some(row) => change_of_file(tx, caller.organisation, row, &body).await,
+            None => Err(Problem::not_found("maintenance window")),
+        };
+        if let Some(row) = other.clone() {
+            suppressions::end_row::<types::MaintenanceWindow>(tx, caller, row).await?;
+        }
+        let new = || Ok(Draft { value: New { text: name.clone(), ..new }, problems: Vec::new() });
+        let put = resource::put::<types::MaintenanceWindow>(
+            (tx, caller),
+            name.clone(),
+            kept,
+            (new, |_| change),
+        )
+        .await?;
+        Ok(Put { is_new: put.is_new && other.is_none(), ..put })
+    }
+
+    async fn end(tx: &mut Tx, caller: Caller, id: Uuid) -> Result<Option<String>, Problem> {
+        let window = MAINTENANCE_WINDOWS.lock(tx, caller.organisation, id).await?;
+        let Some(window) = window else { return Ok(None) };
+        let name = window.suppression.text.clone();
+        let is_over =
+            !suppressions::end_row::<types::MaintenanceWindow>(tx, caller, window).await?;
+        Ok((!is_over).then_some(name))
+    }
+}
+
+/// A window that ends before it begins is a mistake, and is refused later.
+pub(super) fn is_over(new: &New, now: i64) -> bool {
+    let last = new.repeats.as_ref().map_or(Some(new.ends_at), |repeats| repeats.until);
+    last.is_some_and(|last| last.0 <= now)
+        && new.starts_at.is_none_or(|start| start.0 < new.ends_at.0)
+}
+
+/// Whether the file would have made this window, at the time at which it was made.
+fn has_schedule(row: &StoredSuppression, new: &New) -> bool {
+    let endless = |repeats: Repeats| Repeats { until: NEVER, ..repeats };
+    let (repeats, stored) = (new.repeats.clone().map(Repeats::from).map(endless), &row.suppression);
+    let first = first_time(new, repeats.as_ref(), row.created_at);
+    first.start == stored.starts_at
+        && (repeats.is_none() || first.end == stored.ends_at)
+        && repeats == row.repeats.clone().map(endless)
+        && new.matchers.labels == stored.matchers.labels
+}
+
+/// The change that a file asks for. The former name of a renamed monitor still means that monitor,
+/// unless another monitor has taken the name.
+async fn change_of_file(
+    tx: &mut Tx,
+    organisation: Uuid,
+    row: &StoredSuppression,
+    body: &JsonBody,
+) -> Result<Draft<Change>, Problem> {
+    let (_, draft) = body.returned(&returned::MAINTENANCE_WINDOW, row.id())?;
+    let mut draft: Draft<Change> = draft.map(MaintenanceWindowChange::into);
+    draft.value.is_from_file = true;
+    // The stored times follow from those of the file, but may be later ones.
+    draft.value.starts_at = None;
+    draft.value.ends_at = draft.value.ends_at.filter(|_| row.repeats.is_none());
+    let Some(wanted) = &mut draft.value.matchers else { return Ok(draft) };
+    let present = &row.suppression.matchers.monitors;
+    let other = wanted.monitors.iter().take(SUPPRESSION_MONITORS);
+    let other: Vec<String> = other.filter(|name| !present.contains(name)).cloned().collect();
+    let known = monitors::ids_of(tx, organisation, other.clone()).await?;
+    for name in other.iter().filter(|name| !known.contains_key(*name)) {
+        let successor = row.name_changes.successor(name);
+        if present.iter().any(|one| one == successor) {
+            rename_in(&mut wanted.monitors, name, successor);
+        }
+    }
+    Ok(draft)
+}

@@ -1,0 +1,158 @@
+//! Maintenance windows: they suppress notifications about announced work.
+
+mod applied;
+mod replace;
+
+pub(super) use applied::MaintenanceWindows;
+
+use super::suppressions::{self, Change, New, Schedule, SuppressionView, SuppressionsQuery};
+use crate::caller::{Editor, Viewer};
+use crate::create::CreateRequest;
+use crate::input::{Id, JsonBody, Params};
+use crate::page::{Page, Paged};
+use crate::precondition::IfMatch;
+use crate::{Api, Problem, Timestamp, resource, returned};
+use axum::extract::State;
+use axum::response::Response;
+use http::StatusCode;
+use hyperverge_api_types as types;
+use hyperverge_api_types::inputs;
+use hyperverge_control_core::notification::suppression::SuppressionKind;
+use serde::Deserialize;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+pub(super) fn router() -> OpenApiRouter<Api> {
+    OpenApiRouter::default()
+        .routes(routes!(list, create))
+        .routes(routes!(get, patch, delete))
+        .routes(routes!(replace::replace))
+}
+
+impl SuppressionView for types::MaintenanceWindow {
+    const KIND: SuppressionKind = SuppressionKind::Maintenance;
+
+    fn new(name: String, shared: types::Suppression, schedule: Schedule) -> Self {
+        let Schedule { repeats, next_starts_at } = schedule;
+        Self { name, shared, repeats: repeats.map(Into::into), next_starts_at }
+    }
+
+    fn shared(&self) -> &types::Suppression {
+        &self.shared
+    }
+
+    fn next_starts_at(&self) -> Option<Timestamp> {
+        self.next_starts_at
+    }
+}
+
+/// The fields to change. Others keep their values.
+#[derive(Deserialize, utoipa::ToSchema)]
+#[serde(deny_unknown_fields)]
+struct MaintenanceWindowChange {
+    /// The new end, which must be in the future. To end the window now, use `DELETE`.
+    ends_at: Option<Timestamp>,
+    #[schema(value_type = Option<inputs::Line>)]
+    name: Option<String>,
+    /// Cannot change. You can leave it out.
+    matchers: Option<types::Matchers>,
+    /// Cannot change. You can leave it out.
+    starts_at: Option<Timestamp>,
+    /// Only `until` can change.
+    repeats: Option<types::Repeats>,
+}
+
+impl From<types::NewMaintenanceWindow> for New {
+    fn from(new: types::NewMaintenanceWindow) -> Self {
+        Self {
+            text: new.name,
+            matchers: new.matchers,
+            starts_at: new.starts_at,
+            ends_at: new.ends_at,
+            repeats: new.repeats,
+        }
+    }
+}
+
+impl From<MaintenanceWindowChange> for Change {
+    fn from(change: MaintenanceWindowChange) -> Self {
+        Self {
+            text: change.name,
+            matchers: change.matchers,
+            is_from_file: false,
+            starts_at: change.starts_at,
+            ends_at: change.ends_at,
+            repeats: change.repeats,
+        }
+    }
+}
+
+/// Lists maintenance windows, the newest first. Ended ones are kept as long as results.
+#[utoipa::path(get, path = "/maintenance-windows", tag = "notification", operation_id = "list_maintenance_windows",
+    params(SuppressionsQuery), responses((status = 200, body = Page<types::MaintenanceWindow>)))]
+async fn list(
+    State(api): State<Api>,
+    Viewer(caller): Viewer,
+    Params(query): Params<SuppressionsQuery>,
+) -> Result<Paged<types::MaintenanceWindow>, Problem> {
+    suppressions::list(&api, caller, query).await
+}
+
+/// Creates a maintenance window. It applies to waiting notifications at once.
+#[utoipa::path(post, path = "/maintenance-windows", tag = "notification", operation_id = "create_maintenance_window",
+    params(("Idempotency-Key" = Option<String>, Header, description = "The same key and body get the same answer for a day")),
+    request_body = types::NewMaintenanceWindow, responses((status = 201, body = types::MaintenanceWindow)))]
+async fn create(
+    State(api): State<Api>,
+    Editor(caller): Editor,
+    request: CreateRequest,
+    body: JsonBody,
+) -> Result<Response, Problem> {
+    let new = body.copied(&returned::MAINTENANCE_WINDOW)?.map(types::NewMaintenanceWindow::into);
+    resource::create::<types::MaintenanceWindow>(&api, caller, request, &body.0, new).await
+}
+
+/// Returns a maintenance window.
+#[utoipa::path(get, path = "/maintenance-windows/{id}", tag = "notification", operation_id = "get_maintenance_window",
+    params(("id" = Uuid, Path, description = "The maintenance window")),
+    responses((status = 200, body = types::MaintenanceWindow, headers(("ETag" = String, description = "For If-Match and If-None-Match")))))]
+async fn get(
+    State(api): State<Api>,
+    Viewer(caller): Viewer,
+    Id(id): Id,
+) -> Result<Response, Problem> {
+    resource::get::<types::MaintenanceWindow>(&api, caller, id).await
+}
+
+/// Changes the end or the text of a maintenance window that has not ended.
+#[utoipa::path(patch, path = "/maintenance-windows/{id}", tag = "notification", operation_id = "change_maintenance_window",
+    params(("id" = Uuid, Path, description = "The maintenance window"),
+        ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
+    request_body = MaintenanceWindowChange,
+    responses((status = 200, body = types::MaintenanceWindow), (status = 409, description = "It has ended already")))]
+async fn patch(
+    State(api): State<Api>,
+    Editor(caller): Editor,
+    Id(id): Id,
+    preconditions: IfMatch,
+    body: JsonBody,
+) -> Result<Response, Problem> {
+    let (seen, change) = body.returned(&returned::MAINTENANCE_WINDOW, id)?;
+    let change = change.map(MaintenanceWindowChange::into);
+    resource::change::<types::MaintenanceWindow>(&api, caller, id, &preconditions, (seen, change))
+        .await
+}
+
+/// Ends a maintenance window now. It stays in the list, to explain later why nobody was notified.
+#[utoipa::path(delete, path = "/maintenance-windows/{id}", tag = "notification", operation_id = "end_maintenance_window",
+    params(("id" = Uuid, Path, description = "The maintenance window"),
+        ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
+    responses((status = 204)))]
+async fn delete(
+    State(api): State<Api>,
+    Editor(caller): Editor,
+    Id(id): Id,
+    preconditions: IfMatch,
+) -> Result<StatusCode, Problem> {
+    suppressions::end::<types::MaintenanceWindow>(&api, caller, id, &preconditions).await
+}

@@ -1,0 +1,48 @@
+//! `POST /maintenance-windows/{id}/replace`: changes any field, by the same rules as a file.
+
+use super::applied::{MaintenanceWindows, is_over};
+use crate::caller::Editor;
+use crate::input::{Id, JsonBody};
+use crate::precondition::IfMatch;
+use crate::v1::apply::Applied;
+use crate::v1::suppressions::New;
+use crate::{Api, Problem, resource, returned};
+use axum::extract::State;
+use axum::response::Response;
+use hyperverge_api_types::{MaintenanceWindow, NewMaintenanceWindow};
+use hyperverge_control_store::sources;
+
+/// Changes any field of a maintenance window. The past must stay, so with another start, other labels
+/// or other days the window ends, and the answer is a new one.
+#[utoipa::path(post, path = "/maintenance-windows/{id}/replace", tag = "notification", operation_id = "replace_maintenance_window",
+    params(("id" = Uuid, Path, description = "The maintenance window"),
+        ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
+    request_body = NewMaintenanceWindow,
+    responses((status = 200, body = MaintenanceWindow), (status = 409, description = "It has ended already")))]
+pub(super) async fn replace(
+    State(api): State<Api>,
+    Editor(caller): Editor,
+    Id(id): Id,
+    preconditions: IfMatch,
+    body: JsonBody,
+) -> Result<Response, Problem> {
+    let (seen, new) = body.returned::<NewMaintenanceWindow>(&returned::MAINTENANCE_WINDOW, id)?;
+    let new = New::from(new.judge(Vec::new()).map_err(Problem::invalid)?);
+    let mut tx = api.shared.store.begin().await?;
+    let row = resource::lock::<MaintenanceWindow>(&mut tx, caller, id, &preconditions).await?;
+    seen.require(row.revision)?;
+    let now = tx.now().await?;
+    if row.over_at() <= now {
+        return Err(Problem::conflict("it has ended, so it cannot change; create a new one"));
+    }
+    if is_over(&new, now) {
+        let field = if new.repeats.is_some() { "repeats.until" } else { "ends_at" };
+        return Err(Problem::field(field, "must be in the future"));
+    }
+    let put = MaintenanceWindows::put(&mut tx, &api, caller, body, Some(id)).await?;
+    let successor = put.id.unwrap_or(id);
+    sources::pass_on(&mut tx, caller.organisation, id, successor).await?;
+    tx.commit().await?;
+    api.shared.wake.correlator.notify_one();
+    resource::get::<MaintenanceWindow>(&api, caller, successor).await
+}

@@ -1,0 +1,99 @@
+//! `/me`: your own account.
+
+mod password;
+mod provider;
+mod second_factor;
+mod sessions;
+
+use crate::caller::Viewer;
+use crate::v1::auth::{Code, require_code};
+use crate::{Api, Problem};
+use axum::Json;
+use axum::extract::State;
+use hyperverge_api_types as types;
+use hyperverge_control_core::people::Caller;
+use hyperverge_control_services::auth::methods;
+use hyperverge_control_services::auth::throttle::Origin;
+use hyperverge_control_store::users::{self, User};
+use hyperverge_control_store::{accounts, api_tokens, identities, organisations};
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+pub(super) fn router() -> OpenApiRouter<Api> {
+    OpenApiRouter::default()
+        .routes(routes!(me))
+        .routes(routes!(password::change))
+        .routes(routes!(provider::link))
+        .routes(routes!(sessions::list, sessions::end_all))
+        .routes(routes!(sessions::end))
+        .routes(routes!(second_factor::begin))
+        .routes(routes!(second_factor::confirm))
+        .routes(routes!(second_factor::remove))
+}
+
+/// Returns your account with its role and organisation.
+#[utoipa::path(get, path = "/me", tag = "auth", operation_id = "get_me",
+    responses((status = 200, body = types::Account)))]
+async fn me(
+    State(api): State<Api>,
+    Viewer(caller): Viewer,
+) -> Result<Json<types::Account>, Problem> {
+    let mut tx = api.shared.store.read().await?;
+    let name = organisations::name(&mut tx, caller.organisation).await?.unwrap_or_default();
+    let organisation = types::Organisation { id: caller.organisation, name };
+    let (whose, oidc) = ((caller.organisation, caller.user), &api.shared.settings().oidc);
+    let account = accounts::get(&mut tx, whose).await?;
+    let token = api_tokens::get(&mut tx, caller.organisation, caller.user).await?;
+    let has_provider = methods::has_provider(&mut tx, oidc, caller.organisation).await?;
+    Ok(Json(types::Account {
+        id: caller.user,
+        token: token.map(|token| token.name),
+        second_factor: account.as_ref().is_some_and(|account| account.has_second_factor),
+        has_password: account.as_ref().is_some_and(|account| account.has_password),
+        provider: has_provider.then(|| oidc.name.clone()),
+        linked: identities::of_user(&mut tx, &oidc.issuer, whose).await?.is_some(),
+        email: account.map(|account| account.user.email).unwrap_or_default(),
+        role: caller.role.into(),
+        organisation,
+    }))
+}
+
+async fn own(api: &Api, caller: &Caller) -> Result<User, Problem> {
+    let mut tx = api.shared.store.read().await?;
+    let user = users::get(&mut tx, caller.organisation, caller.user).await?;
+    user.ok_or_else(|| Problem::not_found("person"))
+}
+
+/// Checks the password again. After a wrong one, the next attempt must wait, as at the sign-in.
+async fn require_password(
+    api: &Api,
+    caller: &Caller,
+    user: &User,
+    password: String,
+    field: &str,
+) -> Result<(), Problem> {
+    let origin = Origin { account: user.email.clone(), network: caller.network, is_known: true };
+    let now = hyperverge_control_base::clock::monotonic();
+    api.throttle.attempt(&origin, now).map_err(Problem::too_many_requests)?;
+    let mut tx = api.shared.store.read().await?;
+    let stored = users::by_email(&mut tx, &user.email).await?.map(|(_, stored)| stored);
+    drop(tx);
+    if !api.passwords.matches(password, stored, true).await? {
+        api.throttle.failed(&origin, hyperverge_control_base::clock::monotonic());
+        return Err(Problem::field(field, "is not your present password"));
+    }
+    api.throttle.succeeded(&origin);
+    Ok(())
+}
+
+/// Checks a code again, if the account has a second factor.
+async fn require_second_factor(api: &Api, user: &User, code: Option<&str>) -> Result<(), Problem> {
+    match require_code(api, user, code).await? {
+        Code::Good => Ok(()),
+        Code::Missing => Err(Problem::field(
+            "code",
+            "is needed: the six digits of your authenticator, or a recovery code",
+        )),
+        Code::Wrong => Err(Problem::field("code", "is wrong, or was used before")),
+    }
+}

@@ -1,0 +1,43 @@
+//! `POST /me/password`.
+
+use crate::caller::SignedIn;
+use crate::input::JsonBody;
+use crate::{Api, Problem};
+use axum::extract::State;
+use http::StatusCode;
+use hyperverge_control_services::auth::password;
+use hyperverge_control_services::notify::{AccountMail, send_account_mail_later};
+use hyperverge_control_store::{access, audit};
+use serde::Deserialize;
+
+/// The present password and the new one.
+#[derive(Deserialize, utoipa::ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct PasswordChange {
+    #[schema(format = Password)]
+    old: String,
+    #[schema(format = Password, min_length = 8, max_length = 1024)]
+    new: String,
+}
+
+/// Changes your password. Your other sessions end, and so do links to reset it.
+#[utoipa::path(post, path = "/me/password", tag = "auth", operation_id = "change_password",
+    request_body = PasswordChange, responses((status = 204)))]
+pub(super) async fn change(
+    State(api): State<Api>,
+    SignedIn { caller, family }: SignedIn,
+    body: JsonBody,
+) -> Result<StatusCode, Problem> {
+    let PasswordChange { old, new } = body.read()?;
+    password::check(&new).map_err(|problem| Problem::field("new", problem.rule))?;
+    let user = super::own(&api, &caller).await?;
+    super::require_password(&api, &caller, &user, old, "old").await?;
+    let password_hash = api.passwords.hash(new).await?;
+    let mut tx = api.shared.store.begin().await?;
+    access::change_password(&mut tx, &user, &password_hash, Some(family)).await?;
+    let about = ("person", user.id, user.email.as_str());
+    audit::note(&mut tx, &caller, "changed the password of", about).await?;
+    tx.commit().await?;
+    send_account_mail_later(&api.shared, AccountMail::about_new_password(&user));
+    Ok(StatusCode::NO_CONTENT)
+}

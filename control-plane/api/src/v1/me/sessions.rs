@@ -1,0 +1,83 @@
+//! Your sessions: where you are signed in.
+
+use crate::caller::SignedIn;
+use crate::input::Id;
+use crate::{Api, Problem, Timestamp};
+use axum::Json;
+use axum::extract::State;
+use http::StatusCode;
+use hyperverge_control_store::login_sessions;
+use serde::Serialize;
+use uuid::Uuid;
+
+#[derive(Serialize, utoipa::ToSchema)]
+pub(super) struct Sessions {
+    items: Vec<Session>,
+}
+
+/// A session.
+#[derive(Serialize, utoipa::ToSchema)]
+struct Session {
+    id: Uuid,
+    /// The name of the browser or program, from `User-Agent`.
+    client: Option<String>,
+    began_at: Timestamp,
+    /// When the session was last used, to a quarter of an hour.
+    seen_at: Timestamp,
+    /// Whether this request belongs to the session.
+    current: bool,
+}
+
+/// Lists your sessions, the newest first.
+#[utoipa::path(get, path = "/me/sessions", tag = "auth", operation_id = "list_sessions",
+    responses((status = 200, body = Sessions)))]
+pub(super) async fn list(
+    State(api): State<Api>,
+    SignedIn { caller, family }: SignedIn,
+) -> Result<Json<Sessions>, Problem> {
+    let mut tx = api.shared.store.read().await?;
+    let now = tx.now().await?;
+    let found = login_sessions::of_user(&mut tx, caller.organisation, caller.user, now).await?;
+    let session = |one: login_sessions::Standing| Session {
+        id: one.family,
+        client: one.client,
+        began_at: Timestamp(one.began_at),
+        seen_at: Timestamp(one.seen_at),
+        current: one.family == family,
+    };
+    Ok(Json(Sessions { items: found.into_iter().map(session).collect() }))
+}
+
+/// Ends all your sessions, including this one.
+#[utoipa::path(delete, path = "/me/sessions", tag = "auth", operation_id = "end_sessions",
+    responses((status = 204)))]
+pub(super) async fn end_all(
+    State(api): State<Api>,
+    SignedIn { caller, .. }: SignedIn,
+) -> Result<StatusCode, Problem> {
+    let mut tx = api.shared.store.begin().await?;
+    let now = tx.now().await?;
+    let none = Uuid::nil();
+    login_sessions::end_others(&mut tx, caller.organisation, caller.user, none, now).await?;
+    tx.commit().await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Ends one of your sessions.
+#[utoipa::path(delete, path = "/me/sessions/{id}", tag = "auth", operation_id = "end_session",
+    params(("id" = Uuid, Path, description = "The session")), responses((status = 204)))]
+pub(super) async fn end(
+    State(api): State<Api>,
+    SignedIn { caller, .. }: SignedIn,
+    Id(id): Id,
+) -> Result<StatusCode, Problem> {
+    let mut tx = api.shared.store.begin().await?;
+    let now = tx.now().await?;
+    let found = login_sessions::of_user(&mut tx, caller.organisation, caller.user, now).await?;
+    if !found.iter().any(|one| one.family == id) {
+        return Err(Problem::not_found("session"));
+    }
+    login_sessions::end_family(&mut tx, caller.organisation, id, now).await?;
+    tx.commit().await?;
+    Ok(StatusCode::NO_CONTENT)
+}

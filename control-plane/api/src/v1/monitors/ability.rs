@@ -1,0 +1,40 @@
+//! Warns if no agent of a region can run a monitor.
+
+use hyperverge_control_core::assignment::Monitor;
+use hyperverge_control_store::{StoreError, Tx, assignments};
+use hyperverge_protocol::monitor::{FEATURES, MonitorSpec};
+use std::collections::BTreeSet;
+use uuid::Uuid;
+
+/// Returns a sentence for each region whose agents all lack a capability that `spec` needs. This is
+/// no error, because the agents can be upgraded.
+pub(super) async fn warnings(
+    tx: &mut Tx,
+    organisation: Uuid,
+    spec: &MonitorSpec,
+) -> Result<Vec<String>, StoreError> {
+    let fleet = assignments::fleet(tx, organisation).await?;
+    let monitor = Monitor::of(Uuid::nil(), 0, spec);
+    let mut warnings = Vec::new();
+    for region in fleet.regions.iter().filter(|region| monitor.runs_in(region)) {
+        // An agent reports its capabilities with its first heartbeat.
+        let agents = fleet.agents.iter().filter(|agent| {
+            agent.region_id == region.id && agent.takes_part() && agent.last_heartbeat_at.is_some()
+        });
+        let missing = agents.map(|agent| {
+            let capabilities: BTreeSet<String> = agent.capabilities.iter().cloned().collect();
+            monitor.lacking(&capabilities).next().map(ToOwned::to_owned)
+        });
+        // One capable agent is enough.
+        let Some(Some(missing)) = missing.min() else { continue };
+        let remedy = match FEATURES.contains(&missing.as_str()) {
+            true => "upgrade them",
+            false => "`hyperverge-agent doctor` says why",
+        };
+        let name = &region.name;
+        warnings.push(format!(
+            "no agent in {name} can run this monitor, because they lack the capability {missing}: {remedy}"
+        ));
+    }
+    Ok(warnings)
+}

@@ -1,0 +1,86 @@
+//! Applies monitors that files describe.
+
+use super::NewMonitors;
+use super::delete::end;
+use super::judge;
+use super::put::revise;
+use crate::input::JsonBody;
+use crate::v1::apply::{Applied, Put};
+use crate::{Api, Problem, returned};
+use hyperverge_control_core::audit::changes;
+use hyperverge_control_core::people::{Caller, Role};
+use hyperverge_control_core::secrets::redact;
+use hyperverge_control_store::Tx;
+use hyperverge_control_store::audit::Changes;
+use hyperverge_control_store::monitors::{self, Monitor};
+use hyperverge_protocol::json::Draft;
+use hyperverge_protocol::monitor::MonitorSpec;
+use serde_json::json;
+use uuid::Uuid;
+
+pub(in crate::v1) struct Monitors;
+
+impl Monitors {
+    pub(in crate::v1) fn draft(body: &JsonBody) -> Result<Draft<MonitorSpec>, Problem> {
+        body.copied(&returned::MONITOR)
+    }
+
+    /// The answer for a monitor that is already as `draft` says.
+    pub(in crate::v1) fn unchanged(
+        api: &Api,
+        caller: Caller,
+        monitor: Monitor,
+        draft: Draft<MonitorSpec>,
+    ) -> Option<Put> {
+        let present = monitor.whole_spec(&api.shared.keys, caller.organisation).ok()?;
+        let draft = judge(draft, Some(&present));
+        let is_same = draft.problems.is_empty() && draft.value == present;
+        let (id, name) = (Some(monitor.id), monitor.spec.name);
+        is_same.then(|| Put { id, name, is_new: false, changes: Changes::new() })
+    }
+}
+
+impl Applied for Monitors {
+    async fn put(
+        tx: &mut Tx,
+        api: &Api,
+        caller: Caller,
+        body: JsonBody,
+        present: Option<Uuid>,
+    ) -> Result<Put, Problem> {
+        let draft = Self::draft(&body)?;
+        let name = draft.value.name.clone();
+        let known = match present {
+            Some(id) => monitors::get(tx, caller.organisation, id).await?,
+            None => None,
+        };
+        let Some(monitor) = known else {
+            let mut new = NewMonitors::default();
+            let put = new.add(tx, api, caller, draft).await?;
+            return new.write(tx, api, caller).await.map(|_| put);
+        };
+        let (id, before) = (Some(monitor.id), json!(monitor.spec));
+        // Whether the other rules are checked would tell a viewer whether a secret is right.
+        if caller.role < Role::Editor
+            && draft.problems.is_empty()
+            && redact(&draft.value) == monitor.spec
+        {
+            return Ok(Put { id, name, is_new: false, changes: Changes::new() });
+        }
+        let revised = revise(tx, api, caller, monitor, |_| Ok(draft)).await?;
+        let mut changes = changes(&before, &json!(revised.monitor.spec));
+        if revised.is_new && changes.is_empty() {
+            // The answers before and after the change have the same `__redacted__`.
+            changes.insert("secrets".to_owned(), json!(["a secret", "another secret"]));
+        }
+        Ok(Put { id, name, is_new: false, changes })
+    }
+
+    async fn end(tx: &mut Tx, caller: Caller, id: Uuid) -> Result<Option<String>, Problem> {
+        let Some(monitor) = monitors::lock(tx, caller.organisation, id).await? else {
+            return Ok(None);
+        };
+        end(tx, &caller, &monitor).await?;
+        Ok(Some(monitor.spec.name))
+    }
+}

@@ -1,0 +1,118 @@
+//! `POST /monitors`.
+
+use super::{ability, heartbeat, judge, name_taken, references, secrets, wake};
+use crate::caller::Editor;
+use crate::create::{Begun, Create, CreateRequest};
+use crate::from_stored::FromStored;
+use crate::input::{JsonBody, Params};
+use crate::{Api, Problem, returned};
+use axum::extract::State;
+use axum::response::Response;
+use hyperverge_api_types as types;
+use hyperverge_control_core::people::Caller;
+use hyperverge_control_store::monitors::{self, Monitor};
+use hyperverge_control_store::named_secrets::uses;
+use hyperverge_control_store::{Tx, comparisons};
+use hyperverge_protocol::json::Draft;
+use hyperverge_protocol::monitor::MonitorSpec;
+use serde::Deserialize;
+use uuid::Uuid;
+
+#[derive(Debug, Deserialize, utoipa::IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(super) struct CreateQuery {
+    /// The monitor that this one copies. `__redacted__` keeps a secret of that monitor, unless you
+    /// change where it is sent.
+    clone_of: Option<Uuid>,
+}
+
+/// Creates a monitor. It needs a name and a target. Other fields have defaults.
+#[utoipa::path(post, path = "/monitors", tag = "monitors", operation_id = "create_monitor",
+    params(("Idempotency-Key" = Option<String>, Header, description = "The same key and body get the same answer for a day"), CreateQuery),
+    request_body = MonitorSpec, responses((status = 201, body = types::Monitor)))]
+pub(super) async fn create(
+    State(api): State<Api>,
+    Editor(caller): Editor,
+    request: CreateRequest,
+    Params(query): Params<CreateQuery>,
+    body: JsonBody,
+) -> Result<Response, Problem> {
+    let original = match query.clone_of {
+        Some(id) => original(&api, caller, id).await?,
+        None => None,
+    };
+    let draft = judge(body.copied(&returned::MONITOR)?, original.as_ref());
+    let mut create = match Create::begin(&api, caller, request, &body.0).await? {
+        Begun::Fresh(create) => create,
+        Begun::Replayed(response) => return Ok(response),
+    };
+    let monitor = insert(&mut create.tx, &api, caller, draft).await?;
+    let warnings = ability::warnings(&mut create.tx, caller.organisation, &monitor.spec).await?;
+    let view = types::Monitor { warnings, ..FromStored::from_stored(monitor) };
+    let response = create.finish(&api, &view).await?;
+    wake(&api);
+    Ok(response)
+}
+
+/// The monitor to copy, with its secrets. `None` if these cannot be decrypted.
+async fn original(api: &Api, caller: Caller, id: Uuid) -> Result<Option<MonitorSpec>, Problem> {
+    let mut tx = api.shared.store.read().await?;
+    let monitor = monitors::get(&mut tx, caller.organisation, id).await?;
+    let monitor =
+        monitor.ok_or_else(|| Problem::field("clone_of", "must be the id of a monitor"))?;
+    Ok(monitor.whole_spec(&api.shared.keys, caller.organisation).ok())
+}
+
+/// Stores a new monitor.
+async fn insert(
+    tx: &mut Tx,
+    api: &Api,
+    caller: Caller,
+    draft: Draft<MonitorSpec>,
+) -> Result<Monitor, Problem> {
+    let count = monitors::count(tx, caller.organisation).await?;
+    let (id, spec) = admit(tx, api, caller, draft, count).await?;
+    store(tx, api, caller.organisation, &[(id, &spec)]).await?;
+    monitors::get(tx, caller.organisation, id).await?.ok_or_else(|| Problem::not_found("monitor"))
+}
+
+/// Checks a new monitor of an organisation that has `count`. Gives it an id and its named secrets.
+pub(super) async fn admit(
+    tx: &mut Tx,
+    api: &Api,
+    caller: Caller,
+    draft: Draft<MonitorSpec>,
+    count: i64,
+) -> Result<(Uuid, MonitorSpec), Problem> {
+    let organisation = caller.organisation;
+    let spec = references::require(tx, organisation, draft, None).await?;
+    let filled = secrets::require(tx, api, caller, &spec, None).await?;
+    let limit = i64::from(api.shared.settings().limits.monitors);
+    if count >= limit {
+        let detail = format!("an organisation may have at most {limit} monitors");
+        return Err(Problem::conflict(detail));
+    }
+    let id = hyperverge_control_base::clock::new_id();
+    if !filled.secrets.is_empty() {
+        uses::set(tx, organisation, id, &filled.secrets).await?;
+    }
+    Ok((id, spec))
+}
+
+/// Stores monitors that [`admit`] returned.
+pub(super) async fn store(
+    tx: &mut Tx,
+    api: &Api,
+    organisation: Uuid,
+    all: &[(Uuid, &MonitorSpec)],
+) -> Result<(), Problem> {
+    let now = tx.now().await?;
+    monitors::insert_all(tx, &api.shared.keys, organisation, all, now).await.map_err(name_taken)?;
+    for &(id, spec) in all {
+        heartbeat::expect(tx, api, (organisation, id), spec, false, now).await?;
+        if !spec.agree.is_empty() {
+            comparisons::expect(tx, (organisation, id), true).await?;
+        }
+    }
+    Ok(())
+}

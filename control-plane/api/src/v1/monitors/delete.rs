@@ -1,0 +1,71 @@
+//! `DELETE /monitors/{id}`.
+
+use super::wake;
+use crate::caller::Editor;
+use crate::input::Id;
+use crate::precondition::IfMatch;
+use crate::{Api, Problem};
+use axum::extract::State;
+use http::StatusCode;
+use hyperverge_control_core::incident::Ending;
+use hyperverge_control_core::people::Caller;
+use hyperverge_control_services::evaluation;
+use hyperverge_control_store::audit::{self, Act, Changes};
+use hyperverge_control_store::monitors::{self, Monitor};
+use hyperverge_control_store::{Tx, references};
+
+/// How many dependent monitors a refusal names.
+const SHOWN: usize = 5;
+
+/// Deletes a monitor. Its incident resolves with a notification. Its results and incidents stay.
+/// Refused while other monitors depend on it. `GET /monitors/{id}/references` lists what names it.
+#[utoipa::path(delete, path = "/monitors/{id}", tag = "monitors", operation_id = "delete_monitor",
+    params(("id" = Uuid, Path, description = "The monitor"),
+        ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
+    responses((status = 204)))]
+pub(super) async fn delete(
+    State(api): State<Api>,
+    Editor(caller): Editor,
+    Id(id): Id,
+    preconditions: IfMatch,
+) -> Result<StatusCode, Problem> {
+    let organisation = caller.organisation;
+    let mut tx = api.shared.store.begin().await?;
+    let monitor = monitors::lock(&mut tx, organisation, id)
+        .await?
+        .ok_or_else(|| Problem::not_found("monitor"))?;
+    preconditions.require(monitor.revision)?;
+    end(&mut tx, &caller, &monitor).await?;
+    tx.commit().await?;
+    wake(&api);
+    api.shared.status_pages.outdate();
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Deletes a locked monitor.
+pub(super) async fn end(tx: &mut Tx, caller: &Caller, monitor: &Monitor) -> Result<(), Problem> {
+    let dependents = references::dependents(tx, caller.organisation, &monitor.spec.name).await?;
+    if !dependents.is_empty() {
+        return Err(needed_by(dependents.iter().map(|(_, name)| &**name)));
+    }
+    end_all(tx, caller, std::slice::from_ref(monitor)).await
+}
+
+pub(super) fn needed_by<'a>(dependents: impl Iterator<Item = &'a str>) -> Problem {
+    let names: Vec<&str> = dependents.take(SHOWN).collect();
+    let why = "this monitor is in `depends_on` of other monitors; change them first";
+    Problem::conflict(format!("{why}: {}", names.join(", ")))
+}
+
+/// Deletes locked monitors that no remaining one depends on.
+pub(super) async fn end_all(tx: &mut Tx, caller: &Caller, all: &[Monitor]) -> Result<(), Problem> {
+    let now = tx.now().await?;
+    let specs: Vec<_> = all.iter().map(|monitor| (monitor.id, &monitor.spec)).collect();
+    evaluation::end_all(tx, caller.organisation, &specs, Ending::Deleted, now).await?;
+    monitors::delete_all(tx, caller.organisation, all, now).await?;
+    let acts = all.iter().map(|monitor| {
+        let (id, name) = (monitor.id.to_string(), &*monitor.spec.name);
+        Act { action: "deleted", kind: "monitor", id, name, changes: Changes::new() }
+    });
+    Ok(audit::record_all(tx, caller, acts.collect()).await?)
+}

@@ -1,0 +1,107 @@
+//! The filters of `GET /monitors` and `GET /overview`.
+
+use crate::Problem;
+use crate::limits::{LABEL_FILTERS, SEARCH_CHARS};
+use crate::page::PageQuery;
+use crate::v1::named;
+use hyperverge_control_store::Tx;
+use hyperverge_control_store::monitors::{self, Monitor};
+use hyperverge_control_store::monitors_found::{self, Filter, State};
+use hyperverge_protocol::monitor::Kind;
+use serde::Deserialize;
+use uuid::Uuid;
+
+/// The page and the filters of both lists. A monitor must match all filters.
+#[derive(Debug, Deserialize, utoipa::IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub(super) struct MonitorsQuery {
+    /// The number of items on a page, 1 to 200.
+    #[param(default = 50, minimum = 1, maximum = 200)]
+    limit: Option<i64>,
+    /// The `next_cursor` of the previous page. Leave it out to get the first page.
+    cursor: Option<String>,
+    /// Part of the name, the title, the target or the value of a label. Upper and lower case are
+    /// equal.
+    text: Option<String>,
+    /// Labels such as `team:payments`, or `team` for any value, separated by commas. All must
+    /// match.
+    #[param(example = "team:payments")]
+    label: Option<String>,
+    /// The kind of check, such as `http`.
+    kind: Option<String>,
+    /// The verdict of an enabled monitor: `up`, `degraded`, `down` or `unknown`. `paused` finds
+    /// disabled monitors.
+    state: Option<String>,
+    /// Only monitors that this region checks.
+    region: Option<String>,
+}
+
+impl MonitorsQuery {
+    /// Returns the page, and its monitors. If there is a next page, there is one monitor more.
+    pub(super) async fn find(
+        self,
+        tx: &mut Tx,
+        organisation: Uuid,
+    ) -> Result<(PageQuery, Vec<Monitor>), Problem> {
+        let page = PageQuery { limit: self.limit, cursor: self.cursor };
+        let (after, rows) = (page.after()?.unwrap_or_default(), page.rows()?);
+        let kinds = Kind::ALL.map(|kind| (kind.as_str(), kind));
+        let filter = Filter {
+            text: search_text(self.text)?,
+            labels: self.label.as_deref().map(labels).transpose()?.unwrap_or_default(),
+            kind: named::word("kind", self.kind.as_deref(), &kinds)?,
+            state: named::word("state", self.state.as_deref(), &State::ALL)?,
+            region: named::region(tx, organisation, self.region.as_deref()).await?,
+        };
+        let found = match filter.is_empty() {
+            true => monitors::page(tx, organisation, &after, rows).await?,
+            false => monitors_found::page(tx, organisation, &filter, &after, rows).await?,
+        };
+        Ok((page, found))
+    }
+}
+
+pub(in crate::v1) fn search_text(text: Option<String>) -> Result<Option<String>, Problem> {
+    if text.as_ref().is_some_and(|text| text.chars().count() > SEARCH_CHARS) {
+        return Err(Problem::field("text", format!("must have at most {SEARCH_CHARS} characters")));
+    }
+    Ok(text.filter(|text| !text.is_empty()))
+}
+
+pub(in crate::v1) fn labels(text: &str) -> Result<Vec<(String, Option<String>)>, Problem> {
+    let labels: Vec<_> = text
+        .split(',')
+        .map(|label| match label.split_once([':', '=']) {
+            Some((name, value)) => (name.trim().to_owned(), Some(value.trim().to_owned())),
+            None => (label.trim().to_owned(), None),
+        })
+        .collect();
+    let named = labels.iter().all(|(name, _)| !name.is_empty());
+    match named && labels.len() <= LABEL_FILTERS {
+        true => Ok(labels),
+        false => {
+            let rule = format!("must be 1 to {LABEL_FILTERS} labels such as team:payments");
+            Err(Problem::field("label", rule))
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_label_has_a_value_or_any() {
+        let label = |name: &str, value: Option<&str>| (name.to_owned(), value.map(str::to_owned));
+        let read = labels("team:payments, env=prod,tier,url:http://a").expect("labels");
+        let expected = [
+            label("team", Some("payments")),
+            label("env", Some("prod")),
+            label("tier", None),
+            label("url", Some("http://a")),
+        ];
+        assert_eq!(read, expected);
+        assert!(labels("").is_err() && labels(":payments").is_err() && labels("a,").is_err());
+    }
+}

@@ -1,0 +1,99 @@
+//! `/monitors/{id}/heartbeat`: returns the reports of a job, and replaces its key.
+
+use crate::caller::{Editor, Viewer};
+use crate::input::Id;
+use crate::{Api, Problem, Timestamp};
+use axum::Json;
+use axum::extract::State;
+use hyperverge_api_types as types;
+use hyperverge_control_base::clock;
+use hyperverge_control_core::heartbeat::standing;
+use hyperverge_control_core::people::Role;
+use hyperverge_control_store::monitors::{self, Monitor};
+use hyperverge_control_store::{StoreError, Tx, audit, heartbeats};
+use hyperverge_protocol::monitor::{Kind, MonitorSpec};
+use rand::RngExt;
+use uuid::Uuid;
+
+/// Returns the URL where a job reports, and its newest reports.
+#[utoipa::path(get, path = "/monitors/{id}/heartbeat", tag = "monitors", operation_id = "get_heartbeat",
+    params(("id" = Uuid, Path, description = "The monitor")),
+    responses((status = 200, body = types::Heartbeat), (status = 409, description = "The monitor is of another kind")))]
+pub(super) async fn heartbeat(
+    State(api): State<Api>,
+    Viewer(caller): Viewer,
+    Id(id): Id,
+) -> Result<Json<types::Heartbeat>, Problem> {
+    let organisation = caller.organisation;
+    let mut tx = api.shared.store.read().await?;
+    let monitor = with_job(monitors::get(&mut tx, organisation, id).await?)?;
+    let key = heartbeats::key(&mut tx, &api.shared.keys, (organisation, id)).await?;
+    let now = tx.now().await?;
+    let known = heartbeats::reported(&mut tx, organisation, vec![id]).await?;
+    let known = known.into_values().next().unwrap_or_default();
+    let reports = heartbeats::reports(&mut tx, organisation, id).await?;
+    Ok(Json(types::Heartbeat {
+        url: key.filter(|_| caller.role >= Role::Editor).map(|key| url(&api, &key)),
+        due_at: Timestamp(standing(&monitor.spec, &known, now).due_at),
+        reports: reports
+            .into_iter()
+            .map(|report| types::JobReport {
+                at: Timestamp(report.at),
+                kind: report.kind.as_str().to_owned(),
+                exit_code: report.exit_code,
+                log: report.log,
+            })
+            .collect(),
+    }))
+}
+
+/// Replaces the key in the URL where a job reports. The old URL stops working at once. The job keeps
+/// its state and its reports.
+#[utoipa::path(post, path = "/monitors/{id}/heartbeat/rotate-key", tag = "monitors", operation_id = "rotate_heartbeat_key",
+    params(("id" = Uuid, Path, description = "The monitor")),
+    responses((status = 200, body = types::NewHeartbeatUrl), (status = 409, description = "The monitor is of another kind")))]
+pub(super) async fn rotate_key(
+    State(api): State<Api>,
+    Editor(caller): Editor,
+    Id(id): Id,
+) -> Result<Json<types::NewHeartbeatUrl>, Problem> {
+    let mut tx = api.shared.store.begin().await?;
+    let monitor = with_job(monitors::lock(&mut tx, caller.organisation, id).await?)?;
+    let key = new_key();
+    heartbeats::set_key(&mut tx, &api.shared.keys, (caller.organisation, id), &key).await?;
+    audit::note(&mut tx, &caller, "made a new key for", ("monitor", id, &monitor.spec.name))
+        .await?;
+    tx.commit().await?;
+    Ok(Json(types::NewHeartbeatUrl { url: url(&api, &key) }))
+}
+
+fn with_job(monitor: Option<Monitor>) -> Result<Monitor, Problem> {
+    match monitor {
+        Some(monitor) if monitor.spec.kind == Kind::Heartbeat => Ok(monitor),
+        Some(_) => Err(Problem::conflict("only monitors of kind heartbeat have a job")),
+        None => Err(Problem::not_found("monitor")),
+    }
+}
+
+fn new_key() -> String {
+    format!("{:032x}", clock::rng().random::<u128>())
+}
+
+fn url(api: &Api, key: &str) -> String {
+    format!("{}/ping/{key}", api.shared.settings().server.public_url)
+}
+
+/// Sets up the reports of a job, if the monitor is of this kind.
+pub(super) async fn expect(
+    tx: &mut Tx,
+    api: &Api,
+    job: (Uuid, Uuid),
+    spec: &MonitorSpec,
+    is_resumed: bool,
+    now: i64,
+) -> Result<(), StoreError> {
+    if spec.kind != Kind::Heartbeat {
+        return Ok(());
+    }
+    heartbeats::expect(tx, &api.shared.keys, job, &new_key(), is_resumed, now).await
+}

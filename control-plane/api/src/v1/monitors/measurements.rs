@@ -1,0 +1,78 @@
+//! `GET /monitors/{id}/measurements`.
+
+use super::series::{SeriesQuery, Steps};
+use crate::caller::Viewer;
+use crate::input::{Id, Params};
+use crate::limits::MEASURED_CHECKS;
+use crate::v1::named;
+use crate::{Api, Problem, Timestamp};
+use axum::Json;
+use axum::extract::State;
+use hyperverge_control_core::series::MeasurementChart;
+use hyperverge_control_store::results::{self, Direction};
+use hyperverge_control_store::{monitors, series};
+use hyperverge_protocol::duration::Span;
+use serde::Serialize;
+use std::time::Duration;
+
+/// The numbers of a monitor's `measure`, in steps of time.
+#[derive(Serialize, utoipa::ToSchema)]
+#[schema(as = MonitorMeasurements)]
+pub(super) struct MeasurementsView {
+    /// The length of each step.
+    step: Span,
+    from: Timestamp,
+    /// Set if the time has too many checks for one answer. Values before it are missing.
+    complete_from: Option<Timestamp>,
+    /// Sorted by name and region.
+    series: Vec<SeriesView>,
+}
+
+/// One number as one region saw it.
+#[derive(Serialize, utoipa::ToSchema)]
+#[schema(as = MeasurementSeries)]
+struct SeriesView {
+    name: String,
+    region: String,
+    /// The mean of each step, in order. Null where no check has the number.
+    values: Vec<Option<f64>>,
+}
+
+/// Returns the numbers of `measure` for charts, as long as results are kept.
+#[utoipa::path(get, path = "/monitors/{id}/measurements", tag = "monitors", operation_id = "get_monitor_measurements",
+    params(("id" = Uuid, Path, description = "The monitor"), SeriesQuery),
+    responses((status = 200, body = MeasurementsView)))]
+pub(super) async fn measurements(
+    State(api): State<Api>,
+    Viewer(caller): Viewer,
+    Id(id): Id,
+    Params(query): Params<SeriesQuery>,
+) -> Result<Json<MeasurementsView>, Problem> {
+    let (organisation, region) = (caller.organisation, query.region.as_deref());
+    let mut tx = api.shared.store.read().await?;
+    if !monitors::existed(&mut tx, organisation, id).await? {
+        return Err(Problem::not_found("monitor"));
+    }
+    named::region(&mut tx, organisation, region).await?;
+    let Steps { from, step, points } = query.steps(tx.now().await?)?;
+    let range = from * 1_000..=(from + step * points as i64) * 1_000 - 1;
+    let regions = series::of_monitor(&mut tx, organisation, id, region).await?;
+    let (most, mut series, mut cut_at) = (MEASURED_CHECKS / regions.len().max(1), Vec::new(), None);
+    for one in regions {
+        let checks =
+            results::span(&mut tx, &one, range.clone(), Direction::NewestFirst, most).await?;
+        cut_at = cut_at.max(checks.get(most - 1).map(|oldest| oldest.row.due_us / 1_000));
+        let mut chart = MeasurementChart::new(from, step, points);
+        checks.iter().filter(|check| !check.is_undated()).for_each(|check| chart.add(&check.row));
+        let view = |(name, values)| SeriesView { name, region: one.region.clone(), values };
+        series.extend(chart.means().map(view));
+    }
+    series.sort_by(|a, b| (&a.name, &a.region).cmp(&(&b.name, &b.region)));
+    let step = Span(Duration::from_millis(step.unsigned_abs()));
+    Ok(Json(MeasurementsView {
+        step,
+        from: Timestamp(from),
+        complete_from: cut_at.map(Timestamp),
+        series,
+    }))
+}

@@ -1,0 +1,134 @@
+//! Monitors, and their states, results and checks.
+
+mod ability;
+mod applied;
+mod asked;
+mod check;
+mod create;
+mod delete;
+pub(super) mod filter;
+mod gate;
+mod get;
+mod heartbeat;
+mod list;
+mod measurements;
+mod new_monitors;
+mod overview;
+mod patch;
+mod patch_many;
+mod preview;
+mod prune;
+mod put;
+mod references;
+mod referrers;
+mod regions;
+mod rename;
+pub(super) mod results;
+mod seats;
+mod secrets;
+mod series;
+mod trace;
+mod trial;
+
+use crate::from_stored::FromStored;
+use crate::precondition::{etag, etag_in_state, with_source};
+use crate::{Api, Problem, Timestamp};
+use http::HeaderValue;
+use hyperverge_api_types as types;
+use hyperverge_api_types::Word;
+use hyperverge_control_base::feasible;
+use hyperverge_control_core::correlation::Verdict;
+use hyperverge_control_core::secrets::named::check_monitor;
+use hyperverge_control_core::secrets::restore;
+use hyperverge_control_store::StoreError;
+use hyperverge_control_store::monitors::Monitor;
+use hyperverge_protocol::json::{Draft, joined};
+use hyperverge_protocol::monitor::MonitorSpec;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+pub(super) use applied::Monitors;
+pub(super) use new_monitors::NewMonitors;
+pub(super) use patch::merge;
+pub(super) use prune::{Pruned, prune};
+pub(super) use references::unknown_parent;
+pub(super) use referrers::Referrers;
+
+pub(super) fn router() -> OpenApiRouter<Api> {
+    OpenApiRouter::default()
+        .routes(routes!(list::list, create::create))
+        .routes(routes!(get::get, put::put, patch::patch, delete::delete))
+        .routes(routes!(regions::regions))
+        .routes(routes!(results::results))
+}
+
+/// Paths that exist only with the prefix `/api/v1`.
+pub(super) fn overview_router() -> OpenApiRouter<Api> {
+    OpenApiRouter::default()
+        .routes(routes!(overview::overview))
+        .routes(routes!(series::series))
+        .routes(routes!(measurements::measurements))
+        .routes(routes!(referrers::references))
+        .routes(routes!(trial::check))
+        .routes(routes!(gate::test))
+        .routes(routes!(check::check))
+        .routes(routes!(trace::trace))
+        .routes(routes!(heartbeat::heartbeat))
+        .routes(routes!(heartbeat::rotate_key))
+        .routes(routes!(patch_many::patch_many))
+}
+
+impl FromStored<Monitor> for types::Monitor {
+    fn from_stored(monitor: Monitor) -> Self {
+        Self {
+            id: monitor.id,
+            spec: monitor.spec,
+            revision: monitor.revision,
+            created_at: Timestamp(monitor.created_at),
+            updated_at: Timestamp(monitor.updated_at),
+            state: types::MonitorState {
+                verdict: Word::parse(monitor.verdict),
+                scope: monitor.scope.map(Word::parse),
+            },
+            warnings: Vec::new(),
+            source: monitor.source,
+        }
+    }
+}
+
+/// The revision, and the verdict if it is known, because that changes without a new revision.
+fn etag_of(monitor: &types::Monitor) -> HeaderValue {
+    let types::MonitorState { verdict, scope } = &monitor.state;
+    let tag = match scope {
+        None if verdict.is(Verdict::Unknown) => etag(monitor.revision),
+        None => etag_in_state(monitor.revision, &verdict.to_string()),
+        Some(scope) => etag_in_state(monitor.revision, &format!("{verdict}-{scope}")),
+    };
+    with_source(tag, monitor.source.as_ref())
+}
+
+/// Replaces `__redacted__` by the `stored` secrets, and checks all fields.
+fn judge(draft: Draft<MonitorSpec>, stored: Option<&MonitorSpec>) -> Draft<MonitorSpec> {
+    let Draft { value: spec, problems } = draft;
+    let (value, problems) = match restore(spec.clone(), stored) {
+        Ok(whole) => (whole, problems),
+        Err(broken) => (spec, joined(problems, broken)),
+    };
+    let problems = check_monitor(&value, stored, problems);
+    let problems = joined(problems, feasible::problems(&value, stored));
+    Draft { problems, value }
+}
+
+/// Converts a violated unique key to an error of the field `name`.
+fn name_taken(error: StoreError) -> Problem {
+    match error {
+        StoreError::Conflict => Problem::taken("name", "is the name of another monitor"),
+        other => other.into(),
+    }
+}
+
+/// Wakes the tasks that act on changed monitors. Call it after the commit.
+fn wake(api: &Api) {
+    api.shared.wake.planner.notify_one();
+    api.shared.wake.correlator.notify_one();
+}

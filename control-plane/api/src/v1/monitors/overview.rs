@@ -1,0 +1,56 @@
+//! `GET /overview`: lists monitors with their state in each region.
+
+use super::filter::MonitorsQuery;
+use crate::caller::Viewer;
+use crate::from_stored::FromStored;
+use crate::input::Params;
+use crate::page::{Page, Paged};
+use crate::{Api, Problem};
+use axum::extract::State;
+use hyperverge_api_types as types;
+use hyperverge_control_store::monitors::Monitor;
+use hyperverge_control_store::states;
+use serde::Serialize;
+use std::collections::BTreeMap;
+use uuid::Uuid;
+
+/// A monitor with its state in each region.
+#[derive(Serialize, utoipa::ToSchema)]
+#[schema(as = MonitorOverview)]
+pub(super) struct MonitorOverviewView {
+    id: Uuid,
+    name: String,
+    target: String,
+    enabled: bool,
+    #[serde(flatten)]
+    seen: types::MonitorRegions,
+}
+
+/// Lists monitors with their state in each region, sorted by name.
+#[utoipa::path(get, path = "/overview", tag = "monitors", operation_id = "overview",
+    params(MonitorsQuery), responses((status = 200, body = Page<MonitorOverviewView>)))]
+pub(super) async fn overview(
+    State(api): State<Api>,
+    Viewer(caller): Viewer,
+    Params(query): Params<MonitorsQuery>,
+) -> Result<Paged<MonitorOverviewView>, Problem> {
+    let mut tx = api.shared.store.read().await?;
+    let now = tx.now().await?;
+    let (query, rows) = query.find(&mut tx, caller.organisation).await?;
+    let Page { items, next_cursor } =
+        Paged::new(rows, &query, |monitor| monitor.spec.name.clone())?.0;
+    let ids: Vec<Uuid> = items.iter().map(|monitor| monitor.id).collect();
+    let seen = states::overview(&mut tx, caller.organisation, &ids, now).await?;
+    let mut seen: BTreeMap<Uuid, types::MonitorRegions> =
+        seen.into_iter().map(|seen| (seen.monitor_id, FromStored::from_stored(seen))).collect();
+    let items = items.into_iter().filter_map(|monitor| {
+        let seen = seen.remove(&monitor.id)?;
+        Some(view(monitor, seen))
+    });
+    Ok(Paged(Page { items: items.collect(), next_cursor }))
+}
+
+fn view(monitor: Monitor, seen: types::MonitorRegions) -> MonitorOverviewView {
+    let Monitor { id, spec, .. } = monitor;
+    MonitorOverviewView { id, name: spec.name, target: spec.target, enabled: spec.enabled, seen }
+}

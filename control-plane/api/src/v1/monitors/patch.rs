@@ -1,0 +1,130 @@
+//! `PATCH /monitors/{id}`: a JSON merge patch (RFC 7396) of the specification.
+
+use super::put::replace;
+use crate::caller::Editor;
+use crate::input::{Id, JsonBody};
+use crate::precondition::IfMatch;
+use crate::{Api, Problem, returned};
+use axum::extract::State;
+use axum::response::Response;
+use hyperverge_api_types as types;
+use hyperverge_protocol::json::{Draft, joined};
+use hyperverge_protocol::monitor::MonitorSpec;
+use serde_json::{Map, Value};
+
+/// Changes the fields that you send. `null` restores a default.
+#[utoipa::path(patch, path = "/monitors/{id}", tag = "monitors", operation_id = "change_monitor",
+    params(("id" = Uuid, Path, description = "The monitor"),
+        ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
+    request_body(content = Object, content_type = "application/merge-patch+json"),
+    responses((status = 200, body = types::Monitor)))]
+pub(super) async fn patch(
+    State(api): State<Api>,
+    Editor(caller): Editor,
+    Id(id): Id,
+    preconditions: IfMatch,
+    body: JsonBody,
+) -> Result<Response, Problem> {
+    let (seen, patch) = body.returned::<Map<String, Value>>(&returned::MONITOR, id)?;
+    let Draft { value: patch, problems } = patch;
+    replace(&api, caller, id, (&preconditions, seen), |present| {
+        let mut draft = patched(present, patch)?;
+        draft.problems = joined(problems, draft.problems);
+        Ok(draft)
+    })
+    .await
+}
+
+/// Applies the patch to a specification.
+pub(super) fn patched(
+    present: &MonitorSpec,
+    mut patch: Map<String, Value>,
+) -> Result<Draft<MonitorSpec>, Problem> {
+    let mut target = serde_json::to_value(present).map_err(Problem::internal)?;
+    take_names(&mut patch, &target);
+    // A new kind of `auth` replaces the other one.
+    let auth = patch.get("http").and_then(|http| http["auth"].as_object());
+    if auth.is_some_and(|auth| auth.keys().any(|kind| target["http"]["auth"].get(kind).is_none())) {
+        target["http"]["auth"] = Value::Null;
+    }
+    // A schema is replaced as a whole. A merge would keep old rules, and drop `"const": null`.
+    let schemas = ["expect", "warn"].map(|section| {
+        let schema = patch.get(section).map(|section| &section["schema"]);
+        (section, schema.filter(|schema| schema.is_object()).cloned())
+    });
+    merge(&mut target, Value::Object(patch));
+    for (section, schema) in schemas {
+        if let Some(schema) = schema {
+            target[section]["schema"] = schema;
+        }
+    }
+    JsonBody(target.to_string().into()).draft()
+}
+
+/// Writes the names of headers in the same case as `present`, and renames `url` to `target`.
+fn take_names(patch: &mut Map<String, Value>, present: &Value) {
+    if let Some(target) = patch.remove("url") {
+        patch.entry("target").or_insert(target);
+    }
+    let http = patch.get_mut("http").and_then(Value::as_object_mut);
+    let headers = http.and_then(|http| http.get_mut("headers")).and_then(Value::as_object_mut);
+    let Some(headers) = headers else { return };
+    let known = present["http"]["headers"].as_object().into_iter().flat_map(Map::keys);
+    for name in known {
+        let other = headers.keys().find(|key| key.eq_ignore_ascii_case(name) && *key != name);
+        if let Some(other) = other.cloned()
+            && let Some(value) = headers.remove(&other)
+        {
+            // If the patch has the old name with `null`, it renames the header.
+            let present = headers.entry(name.clone()).or_insert(Value::Null);
+            if present.is_null() {
+                *present = value;
+            }
+        }
+    }
+}
+
+/// Merges as RFC 7396 describes. The parser of the body limits the depth to 128 levels.
+pub(in crate::v1) fn merge(target: &mut Value, patch: Value) {
+    let Value::Object(patch) = patch else {
+        *target = patch;
+        return;
+    };
+    if !target.is_object() {
+        *target = Value::Object(Map::new());
+    }
+    let Value::Object(target) = target else { return };
+    for (name, value) in patch {
+        if value.is_null() {
+            target.remove(&name);
+        } else {
+            merge(target.entry(name).or_insert(Value::Null), value);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    /// The examples of RFC 7396, appendix A, whose patch is an object.
+    #[test]
+    fn as_the_rfc_shows() {
+        for (mut original, patch, result) in [
+            (json!({"a":"b"}), json!({"a":"c"}), json!({"a":"c"})),
+            (json!({"a":"b"}), json!({"b":"c"}), json!({"a":"b","b":"c"})),
+            (json!({"a":"b"}), json!({"a":null}), json!({})),
+            (json!({"a":"b","b":"c"}), json!({"a":null}), json!({"b":"c"})),
+            (json!({"a":["b"]}), json!({"a":"c"}), json!({"a":"c"})),
+            (json!({"a":"c"}), json!({"a":["b"]}), json!({"a":["b"]})),
+            (json!({"a":{"b":"c"}}), json!({"a":{"b":"d","c":null}}), json!({"a":{"b":"d"}})),
+            (json!({"a":[{"b":"c"}]}), json!({"a":[1]}), json!({"a":[1]})),
+            (json!([1, 2]), json!({"a":"b","c":null}), json!({"a":"b"})),
+            (json!({}), json!({"a":{"bb":{"ccc":null}}}), json!({"a":{"bb":{}}})),
+        ] {
+            merge(&mut original, patch.clone());
+            assert_eq!(original, result, "{patch}");
+        }
+    }
+}

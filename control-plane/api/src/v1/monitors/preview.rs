@@ -1,0 +1,91 @@
+//! The answers that `POST /checks?preview=true` shows.
+
+use crate::{Api, Problem};
+use hyperverge_api_types as types;
+use hyperverge_control_base::telemetry;
+use hyperverge_control_core::secrets::redact_answer;
+use hyperverge_control_store::trials::previews;
+use hyperverge_logging::warn;
+use hyperverge_protocol::limits::PREVIEW_BYTES;
+use hyperverge_protocol::outcome::{AnswerHeader, Outcome};
+use hyperverge_protocol::probes::flow::STEPS;
+use hyperverge_protocol::wire;
+use serde::Deserialize;
+use uuid::Uuid;
+
+#[derive(Debug, Deserialize, utoipa::IntoParams)]
+#[into_params(parameter_in = Query)]
+pub(super) struct PreviewQuery {
+    /// Also returns the answers that one region got, for the kinds `http` and `flow`.
+    #[serde(default)]
+    pub(super) preview: bool,
+}
+
+/// Reads the previews of a trial. They are deleted when it is dropped, so also if the client leaves.
+pub(super) struct PreviewReader {
+    pub(super) api: Api,
+    pub(super) organisation: Uuid,
+    pub(super) id: Uuid,
+    pub(super) shows_bodies: bool,
+}
+
+impl PreviewReader {
+    /// Adds the preview to a check that `is_over`. Samples lose the same fields as its bodies.
+    pub(super) async fn add_to(
+        &self,
+        check: &mut types::Check,
+        is_over: bool,
+    ) -> Result<(), Problem> {
+        for item in &mut check.items {
+            let is_shown = self.shows_bodies || item.outcome.is(Outcome::Fail);
+            item.sample = item.sample.as_deref().filter(|_| is_shown).map(redact_answer);
+        }
+        if !is_over {
+            return Ok(());
+        }
+        let mut items: Vec<_> = check.items.iter().collect();
+        items.sort_by_key(|item| (!item.outcome.is(Outcome::Fail), item.outcome.is(Outcome::Ok)));
+        let (mut tx, keys) = (self.api.shared.store.read().await?, &self.api.shared.keys);
+        for item in items {
+            let found = previews::get(&mut tx, keys, self.organisation, self.id, &item.agent_id);
+            if let Some(preview) = found.await? {
+                let answers = preview.answers.into_iter().take(STEPS).map(|it| self.view(it));
+                check.preview = Some(types::Preview {
+                    region: item.region.clone(),
+                    answers: answers.collect(),
+                });
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    fn view(&self, answer: wire::PreviewAnswer) -> types::PreviewAnswer {
+        // Masks and closing brackets make a body a little longer than its limit.
+        let body = &answer.body[..answer.body.floor_char_boundary(2 * PREVIEW_BYTES)];
+        types::PreviewAnswer {
+            step: Some(answer.step).filter(|step| !step.is_empty()),
+            status: answer.status,
+            headers: AnswerHeader::from_wire(&answer.headers),
+            body: self.shows_bodies.then(|| redact_answer(body)),
+            truncated: answer.truncated,
+        }
+    }
+}
+
+impl Drop for PreviewReader {
+    fn drop(&mut self) {
+        let (shared, organisation, id) = (self.api.shared.clone(), self.organisation, self.id);
+        tokio::spawn(async move {
+            let deleted = async {
+                let mut tx = shared.store.begin().await?;
+                previews::delete(&mut tx, organisation, id).await?;
+                tx.commit().await
+            };
+            if let Err(error) = deleted.await {
+                let error = telemetry::chain(&error);
+                warn!(trial = %id, error, "a preview stays until its trial is deleted");
+            }
+        });
+    }
+}

@@ -1,0 +1,58 @@
+//! Deletes many monitors at once, except those that a remaining monitor depends on.
+
+use super::delete::{end_all, needed_by};
+use crate::Problem;
+use crate::limits::BULK_BATCH;
+use hyperverge_control_core::people::Caller;
+use hyperverge_control_store::{Tx, monitors, references};
+use std::collections::{BTreeMap, BTreeSet};
+use uuid::Uuid;
+
+/// A monitor that was to be deleted.
+pub(in crate::v1) struct Pruned {
+    pub(in crate::v1) id: Uuid,
+    pub(in crate::v1) name: String,
+    /// Why it stays.
+    pub(in crate::v1) refusal: Option<Problem>,
+}
+
+/// Returns those of the monitors that existed.
+pub(in crate::v1) async fn prune(
+    tx: &mut Tx,
+    caller: Caller,
+    ids: Vec<Uuid>,
+) -> Result<Vec<Pruned>, Problem> {
+    let locked = monitors::lock_all(tx, caller.organisation, ids).await?;
+    let parents = references::parents(tx, caller.organisation).await?;
+    let needed = needed(&parents, locked.iter().map(|(_, name)| name.as_str()).collect());
+    let pruned = locked.into_iter().map(|(id, name)| {
+        let refusal = needed.get(name.as_str()).map(|children| needed_by(children.iter().copied()));
+        Pruned { id, name, refusal }
+    });
+    let pruned: Vec<Pruned> = pruned.collect();
+    for batch in pruned.chunks(BULK_BATCH) {
+        let ids = batch.iter().filter(|one| one.refusal.is_none()).map(|one| one.id).collect();
+        let batch = monitors::these(tx, caller.organisation, ids).await?;
+        end_all(tx, &caller, &batch).await?;
+    }
+    Ok(pruned)
+}
+
+/// The monitors that must stay, each with the remaining ones that depend on it.
+fn needed<'a>(
+    parents: &'a BTreeMap<String, Vec<String>>,
+    mut leaving: BTreeSet<&str>,
+) -> BTreeMap<&'a str, BTreeSet<&'a str>> {
+    let mut needed: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
+    let mut staying: Vec<&String> =
+        parents.keys().filter(|name| !leaving.contains(name.as_str())).collect();
+    while let Some(child) = staying.pop() {
+        for parent in parents.get(child).into_iter().flatten() {
+            needed.entry(parent).or_default().insert(child);
+            if leaving.remove(parent.as_str()) {
+                staying.push(parent);
+            }
+        }
+    }
+    needed
+}

@@ -1,0 +1,129 @@
+//! `PUT /monitors/{id}`: replaces a monitor.
+
+use super::rename::Rename;
+use super::{ability, heartbeat, judge, name_taken, references, secrets, wake};
+use crate::caller::Editor;
+use crate::from_stored::FromStored;
+use crate::input::{Id, JsonBody};
+use crate::precondition::IfMatch;
+use crate::resource::Context;
+use crate::returned::{self, ClientRevision};
+use crate::{Api, Problem};
+use axum::Json;
+use axum::extract::State;
+use axum::response::{IntoResponse, Response};
+use http::header::ETAG;
+use hyperverge_api_types as types;
+use hyperverge_control_base::telemetry;
+use hyperverge_control_core::audit::changes;
+use hyperverge_control_core::incident::Ending;
+use hyperverge_control_core::people::Caller;
+use hyperverge_control_services::evaluation;
+use hyperverge_control_store::audit::{self, Act};
+use hyperverge_control_store::monitors::{self, Monitor};
+use hyperverge_control_store::named_secrets::uses;
+use hyperverge_control_store::{Tx, comparisons};
+use hyperverge_logging::error;
+use hyperverge_protocol::json::Draft;
+use hyperverge_protocol::monitor::MonitorSpec;
+use uuid::Uuid;
+
+/// Replaces a monitor. Fields that you leave out get their defaults. `__redacted__` keeps a secret,
+/// unless you change where it is sent.
+#[utoipa::path(put, path = "/monitors/{id}", tag = "monitors", operation_id = "replace_monitor",
+    params(("id" = Uuid, Path, description = "The monitor"),
+        ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
+    request_body = MonitorSpec,
+    responses((status = 200, body = types::Monitor)))]
+pub(super) async fn put(
+    State(api): State<Api>,
+    Editor(caller): Editor,
+    Id(id): Id,
+    preconditions: IfMatch,
+    body: JsonBody,
+) -> Result<Response, Problem> {
+    let (seen, draft) = body.returned(&returned::MONITOR, id)?;
+    replace(&api, caller, id, (&preconditions, seen), |_| Ok(draft)).await
+}
+
+/// Changes a monitor. `change` gets the present specification, with `__redacted__` for secrets, and
+/// returns the new one. If nothing changes, the revision stays.
+pub(super) async fn replace(
+    api: &Api,
+    caller: Caller,
+    id: Uuid,
+    (preconditions, seen): (&IfMatch, ClientRevision),
+    change: impl FnOnce(&MonitorSpec) -> Result<Draft<MonitorSpec>, Problem>,
+) -> Result<Response, Problem> {
+    let organisation = caller.organisation;
+    let mut tx = api.shared.store.begin().await?;
+    let monitor = monitors::lock(&mut tx, organisation, id)
+        .await?
+        .ok_or_else(|| Problem::not_found("monitor"))?;
+    preconditions.require(monitor.revision)?;
+    seen.require(monitor.revision)?;
+    let revised = revise(&mut tx, api, caller, monitor, change).await?;
+    if revised.is_new {
+        tx.commit().await?;
+        wake(api);
+    }
+    let view =
+        types::Monitor { warnings: revised.warnings, ..FromStored::from_stored(revised.monitor) };
+    Ok(([(ETAG, super::etag_of(&view))], Json(view)).into_response())
+}
+
+/// A monitor after a change.
+pub(super) struct Revised {
+    pub(super) monitor: Monitor,
+    warnings: Vec<String>,
+    /// Whether anything changed.
+    pub(super) is_new: bool,
+}
+
+/// Changes a locked monitor. If the new specification is refused, nothing is written.
+pub(super) async fn revise(
+    tx: &mut Tx,
+    api: &Api,
+    caller: Caller,
+    mut monitor: Monitor,
+    change: impl FnOnce(&MonitorSpec) -> Result<Draft<MonitorSpec>, Problem>,
+) -> Result<Revised, Problem> {
+    let (id, organisation, keys) = (monitor.id, caller.organisation, &api.shared.keys);
+    let present = monitor.whole_spec(keys, organisation).inspect_err(|error| {
+        let error = telemetry::chain(error);
+        error!(monitor = %id, error, "the stored secrets cannot be decrypted; enter them again");
+    });
+    let present = present.ok();
+    let draft = judge(change(&monitor.spec)?, present.as_ref());
+    if Some(&draft.value) == present.as_ref() && draft.problems.is_empty() {
+        return Ok(Revised { monitor, warnings: Vec::new(), is_new: false });
+    }
+    let spec = references::require(tx, organisation, draft, Some(&monitor.spec)).await?;
+    let stored = present.as_ref().map(|present| (id, present));
+    let filled = secrets::require(tx, api, caller, &spec, stored).await?;
+    let rename = Rename::lock(tx, organisation, &monitor, &spec.name).await?;
+    let now = tx.now().await?;
+    if let Some(ending) = Ending::of(&monitor.spec, &spec) {
+        evaluation::end(tx, organisation, id, &monitor.spec, ending, now).await?;
+    }
+    let before = serde_json::to_value(&monitor.spec).map_err(Problem::internal)?;
+    monitor.revision += 1;
+    uses::set(tx, organisation, id, &filled.secrets).await?;
+    monitors::replace(tx, keys, organisation, id, monitor.revision, &spec, now)
+        .await
+        .map_err(name_taken)?;
+    if let Some(rename) = rename {
+        rename.follow(&mut Context { tx, caller, now }, keys).await?;
+    }
+    let is_resumed = spec.enabled && !monitor.spec.enabled;
+    heartbeat::expect(tx, api, (organisation, id), &spec, is_resumed, now).await?;
+    comparisons::expect(tx, (organisation, id), !spec.agree.is_empty()).await?;
+    let monitor =
+        monitors::get(tx, organisation, id).await?.ok_or_else(|| Problem::not_found("monitor"))?;
+    let after = serde_json::to_value(&monitor.spec).map_err(Problem::internal)?;
+    let (id, changes) = (id.to_string(), changes(&before, &after));
+    let act = Act { action: "changed", kind: "monitor", id, name: &monitor.spec.name, changes };
+    audit::record(tx, &caller, act).await?;
+    let warnings = ability::warnings(tx, organisation, &monitor.spec).await?;
+    Ok(Revised { monitor, warnings, is_new: true })
+}

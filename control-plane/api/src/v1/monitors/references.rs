@@ -1,0 +1,58 @@
+//! Checks that the regions, channels and monitors that a monitor names exist.
+
+use crate::Problem;
+use hyperverge_control_store::{Tx, channels, monitors, references, regions};
+use hyperverge_protocol::json::Draft;
+use hyperverge_protocol::limits;
+use hyperverge_protocol::monitor::MonitorSpec;
+use hyperverge_protocol::names::is_slug;
+use hyperverge_protocol::problem::FieldProblem;
+use uuid::Uuid;
+
+/// Returns an error if the draft has one, or names a region, channel or monitor that does not
+/// exist. Locks the channels until the commit. Monitors may depend on each other in a circle: the
+/// one that is down first still notifies people.
+pub(super) async fn require(
+    tx: &mut Tx,
+    organisation: Uuid,
+    draft: Draft<MonitorSpec>,
+    stored: Option<&MonitorSpec>,
+) -> Result<MonitorSpec, Problem> {
+    let spec = &draft.value;
+    let mut problems = Vec::new();
+    if !spec.every_region() {
+        for (index, name) in names(&spec.regions, limits::REGIONS) {
+            let rule = match regions::by_name(tx, organisation, name).await? {
+                Some(region) if region.retired_at.is_none() => continue,
+                Some(_) => "names a retired region",
+                None => "names a region that does not exist",
+            };
+            problems.push(FieldProblem::new(format!("regions[{index}]"), rule));
+        }
+    }
+    for index in channels::lock_names(tx, organisation, &spec.notify).await? {
+        let rule = "names a channel that does not exist";
+        problems.push(FieldProblem::new(format!("notify[{index}]"), rule));
+    }
+    let parents = || names(&spec.depends_on, limits::PARENTS);
+    let is_new = |name: &&String| stored.is_none_or(|stored| !stored.depends_on.contains(name));
+    let new = parents().map(|(_, name)| name).filter(is_new).cloned().collect();
+    references::hold(tx, organisation, new).await?;
+    for (index, name) in parents() {
+        // After a rename, no monitor has the old name.
+        let is_given_up = stored.is_some_and(|stored| stored.name == *name && spec.name != *name);
+        if is_given_up || monitors::by_name(tx, organisation, name).await?.is_none() {
+            problems.push(unknown_parent(index));
+        }
+    }
+    draft.judge(problems).map_err(Problem::invalid)
+}
+
+pub(in crate::v1) fn unknown_parent(index: usize) -> FieldProblem {
+    FieldProblem::new(format!("depends_on[{index}]"), "names a monitor that does not exist")
+}
+
+/// The valid names. The draft already has an error for each other one.
+fn names(list: &[String], most: usize) -> impl Iterator<Item = (usize, &String)> {
+    list.iter().take(most).enumerate().filter(|(_, name)| is_slug(name))
+}

@@ -1,0 +1,89 @@
+//! `GET /monitors/{id}/references`: what names a monitor, and would lose it if it were deleted.
+
+use crate::caller::Viewer;
+use crate::input::Id;
+use crate::limits::LISTED_DEPENDENTS;
+use crate::{Api, Problem};
+use axum::Json;
+use axum::extract::State;
+use hyperverge_api_types::{MonitorReference, MonitorReferences};
+use hyperverge_control_core::notification::suppression::SuppressionKind;
+use hyperverge_control_core::{objective::ObjectiveSpec, report::ScheduleSpec};
+use hyperverge_control_store::definitions::{self, Definition, Spec};
+use hyperverge_control_store::{StoreError, Tx, monitors, references as stored};
+use std::collections::BTreeSet;
+use uuid::Uuid;
+
+/// Lists what names a monitor: status pages, maintenance windows and silences that have not ended,
+/// objectives, report schedules, and monitors that depend on it.
+/// Read it before you delete the monitor.
+#[utoipa::path(get, path = "/monitors/{id}/references", tag = "monitors", operation_id = "list_monitor_references",
+    params(("id" = Uuid, Path, description = "The monitor")),
+    responses((status = 200, body = MonitorReferences)))]
+pub(super) async fn references(
+    State(api): State<Api>,
+    Viewer(caller): Viewer,
+    Id(id): Id,
+) -> Result<Json<MonitorReferences>, Problem> {
+    let organisation = caller.organisation;
+    let mut tx = api.shared.store.read().await?;
+    let monitor = monitors::get(&mut tx, organisation, id).await?;
+    let name = monitor.ok_or_else(|| Problem::not_found("monitor"))?.spec.name;
+    let referrers = Referrers::read(&mut tx, organisation, Some(&name)).await?;
+    let dependents = stored::dependents(&mut tx, organisation, &name).await?;
+    let truncated = dependents.len() > LISTED_DEPENDENTS;
+    let dependents = dependents.into_iter().take(LISTED_DEPENDENTS);
+    let dependents = dependents.map(|(id, name)| reference("monitor", id, name));
+    let items = referrers.of(&name).cloned().chain(dependents).collect();
+    Ok(Json(MonitorReferences { items, truncated }))
+}
+
+/// The resources besides monitors, each with the monitors that it names.
+pub(in crate::v1) struct Referrers(Vec<(MonitorReference, BTreeSet<String>)>);
+
+impl Referrers {
+    /// Reads those that may name the monitor `name`, or without a name, all of them.
+    pub(in crate::v1) async fn read(
+        tx: &mut Tx,
+        organisation: Uuid,
+        name: Option<&str>,
+    ) -> Result<Self, StoreError> {
+        let now = tx.now().await?;
+        let found = stored::candidates(tx, organisation, name, now).await?;
+        let pages = found.pages.into_iter().map(|row| {
+            let monitors = row.page.monitors();
+            (reference("status-page", row.id, row.page.name), monitors)
+        });
+        let suppressions = found.suppressions.into_iter().map(|row| {
+            let one = row.suppression;
+            let kind = match one.kind {
+                SuppressionKind::Silence => "silence",
+                SuppressionKind::Maintenance => "maintenance-window",
+            };
+            (reference(kind, one.id, one.text), one.matchers.monitors.into_iter().collect())
+        });
+        let mut all = Self(pages.chain(suppressions).collect());
+        all.add::<ObjectiveSpec>("objective", definitions::find(tx, organisation, name).await?);
+        all.add::<ScheduleSpec>(
+            "report-schedule",
+            definitions::find(tx, organisation, name).await?,
+        );
+        Ok(all)
+    }
+
+    fn add<S: Spec>(&mut self, kind: &str, rows: Vec<Definition<S>>) {
+        for Definition { id, mut spec, .. } in rows {
+            let monitors = spec.monitors_mut().drain(..).collect();
+            self.0.push((reference(kind, id, spec.name().to_owned()), monitors));
+        }
+    }
+
+    /// Those that name this monitor.
+    pub(in crate::v1) fn of(&self, name: &str) -> impl Iterator<Item = &MonitorReference> {
+        self.0.iter().filter(move |(_, names)| names.contains(name)).map(|(one, _)| one)
+    }
+}
+
+fn reference(kind: &str, id: Uuid, name: String) -> MonitorReference {
+    MonitorReference { kind: kind.to_owned(), id, name }
+}

@@ -1,0 +1,180 @@
+//! `GET /monitors/{id}/results`.
+
+use super::seats::{phases, read_details};
+use crate::caller::Viewer;
+use crate::input::{Id, Params};
+use crate::page::{Page, PageQuery, Paged};
+use crate::v1::named;
+use crate::{Api, Problem, Timestamp};
+use axum::extract::State;
+use hyperverge_api_types as types;
+use hyperverge_control_store::results::{self, Filter, Outcomes, Position, StoredResult};
+use hyperverge_control_store::{Tx, history, monitors};
+use hyperverge_protocol::monitor::trace_link;
+use hyperverge_protocol::trace_context::TraceSeed;
+use hyperverge_protocol::wire::Outcome;
+use serde::Deserialize;
+use uuid::Uuid;
+
+/// The page and the filter of the list.
+#[derive(Debug, Deserialize, utoipa::IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub(super) struct ResultsQuery {
+    /// The number of items on a page, 1 to 200.
+    #[param(default = 50, minimum = 1, maximum = 200)]
+    limit: Option<i64>,
+    /// The `next_cursor` of the previous page. Leave it out to get the first page.
+    cursor: Option<String>,
+    /// Only results from this region.
+    region: Option<String>,
+    /// Only results with one of these outcomes, such as `fail` or `fail,degraded`.
+    outcome: Option<String>,
+    /// Only results that were due at this time or later (RFC 3339).
+    from: Option<String>,
+    /// Only results that were due before this time (RFC 3339).
+    to: Option<String>,
+}
+
+impl ResultsQuery {
+    fn filter(&self) -> Result<Filter<'_>, Problem> {
+        let time = |field, text: &Option<String>| {
+            let time = text.as_deref().map(str::parse::<Timestamp>).transpose();
+            let time = time.map_err(|rule| Problem::field(field, rule))?;
+            Ok::<_, Problem>(time.map(|time| time.0.saturating_mul(1_000)))
+        };
+        let from = time("from", &self.from)?.unwrap_or(i64::MIN);
+        let to = time("to", &self.to)?.unwrap_or(i64::MAX);
+        if from >= to {
+            return Err(Problem::field("from", "must be before to"));
+        }
+        let outcomes = self.outcome.as_deref().map_or(Ok(Outcomes::ALL), outcomes)?;
+        Ok(Filter { region: self.region.as_deref(), outcomes, due_us: from..=to - 1 })
+    }
+}
+
+fn outcomes(list: &str) -> Result<Outcomes, Problem> {
+    const RULE: &str = "must be ok, degraded, fail, policy or unsupported, or a list with commas";
+    let outcome = |word: &str| match word.trim().to_ascii_lowercase().as_str() {
+        "ok" => Ok(Outcome::Ok),
+        "degraded" => Ok(Outcome::Degraded),
+        "fail" => Ok(Outcome::Fail),
+        "policy" => Ok(Outcome::Policy),
+        "unsupported" => Ok(Outcome::Unsupported),
+        _ => Err(Problem::field("outcome", RULE)),
+    };
+    list.split(',').map(outcome).collect::<Result<Vec<_>, _>>().map(Outcomes::of)
+}
+
+/// Lists the results of a monitor, the newest first. This also works for a deleted monitor, as long
+/// as results are kept. With `outcome`, a page may be short or empty although older results match:
+/// follow `next_cursor` until it is null.
+#[utoipa::path(get, path = "/monitors/{id}/results", tag = "monitors", operation_id = "list_monitor_results",
+    params(("id" = Uuid, Path, description = "The monitor"), ResultsQuery),
+    responses((status = 200, body = Page<types::CheckResult>)))]
+pub(super) async fn results(
+    State(api): State<Api>,
+    Viewer(caller): Viewer,
+    Id(id): Id,
+    Params(query): Params<ResultsQuery>,
+) -> Result<Paged<types::CheckResult>, Problem> {
+    let page = PageQuery { limit: query.limit, cursor: query.cursor.clone() };
+    let before = page.after()?.map(|key| position(&key)).transpose()?;
+    let (organisation, filter) = (caller.organisation, query.filter()?);
+    let limit = usize::try_from(page.limit()?).unwrap_or(0);
+    let mut tx = api.shared.store.read().await?;
+    if !monitors::existed(&mut tx, organisation, id).await? {
+        return Err(Problem::not_found("monitor"));
+    }
+    named::region(&mut tx, organisation, filter.region).await?;
+    let found = results::search(&mut tx, organisation, id, filter, before, limit).await?;
+    let trace_url = trace_url(&mut tx, organisation, id).await?;
+    Ok(Paged::continued(found.results, found.next.map(key))
+        .map(|result| result_view(result, trace_url.as_deref())))
+}
+
+fn key(position: Position) -> String {
+    let Position { due_us, region_id, burst_id, burst_index } = position;
+    format!("{due_us}.{}.{}.{burst_index}", region_id.simple(), burst_id.simple())
+}
+
+fn position(key: &str) -> Result<Position, Problem> {
+    let parts: Vec<&str> = key.split('.').collect();
+    let read = || {
+        let [due_us, region_id, burst_id, burst_index] = parts.as_slice() else { return None };
+        Some(Position {
+            due_us: due_us.parse().ok()?,
+            region_id: region_id.parse().ok()?,
+            burst_id: burst_id.parse().ok()?,
+            burst_index: burst_index.parse().ok()?,
+        })
+    };
+    read().ok_or_else(|| Problem::field("cursor", "must be the next_cursor of the previous page"))
+}
+
+/// The present `trace_url` of a monitor, so that old results follow a tracing system that moves.
+pub(in crate::v1) async fn trace_url(
+    tx: &mut Tx,
+    organisation: Uuid,
+    id: Uuid,
+) -> Result<Option<String>, Problem> {
+    Ok(monitors::get(tx, organisation, id).await?.and_then(|monitor| monitor.spec.trace_url))
+}
+
+/// The result as the API shows it, with the `trace_url` of its monitor filled.
+pub(in crate::v1) fn result_view(
+    result: StoredResult,
+    trace_url: Option<&str>,
+) -> types::CheckResult {
+    let seed = result.details.as_deref().and_then(TraceSeed::from_details);
+    let trace =
+        seed.map(|seed| seed.check(result.slot, result.position.burst_id, result.burst_index));
+    let trace_id = trace.map(|trace| trace.trace_id_hex());
+    types::CheckResult {
+        region: result.region,
+        agent_id: result.agent_id,
+        revision: result.revision,
+        slot: result.slot,
+        // Undated rows have the id of the boot here.
+        burst_id: (result.burst_index > 0).then_some(result.position.burst_id),
+        burst_index: result.burst_index,
+        due_at: Timestamp(result.due_us / 1_000),
+        started_at: Timestamp(result.started_us / 1_000),
+        ended_at: Timestamp(result.ended_us / 1_000),
+        outcome: history::outcome(result.outcome).into(),
+        reason: result.reason,
+        message: result.message,
+        phases: phases(result.phases),
+        address: result.address,
+        status: result.status,
+        certificate_expires_at: result
+            .certificate_expires_s
+            .map(|seconds| Timestamp(seconds.saturating_mul(1_000))),
+        sample: result.sample.map(|bytes| String::from_utf8_lossy(&bytes).into_owned()),
+        redirects: result.redirects,
+        body_bytes: result.body_bytes,
+        details: result.details.as_deref().and_then(read_details),
+        undated: result.undated,
+        trace_url: trace_url.zip(trace_id.as_deref()).map(|(url, id)| trace_link(url, id)),
+        trace_id,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_key_is_read_back_as_the_position_it_was_made_of() {
+        let made = Position {
+            due_us: 1_700_000_000_000_001,
+            region_id: Uuid::from_u128(5),
+            burst_id: Uuid::nil(),
+            burst_index: 2,
+        };
+        assert_eq!(position(&key(made)).expect("a position"), made);
+        for text in ["", "1.2.3", "a.b.c.d", "1.2.3.4.5"] {
+            assert!(position(text).is_err(), "{text}");
+        }
+    }
+}

@@ -1,0 +1,57 @@
+//! The state of a monitor in each region, as answers show it.
+
+use crate::Timestamp;
+use crate::from_stored::FromStored;
+use hyperverge_api_types as types;
+use hyperverge_control_store::states::{MonitorRegions, RegionItem};
+use hyperverge_protocol::outcome::{Details, Phases};
+use hyperverge_protocol::wire;
+use prost::Message;
+use std::time::Duration;
+
+impl FromStored<MonitorRegions> for types::MonitorRegions {
+    fn from_stored(seen: MonitorRegions) -> Self {
+        Self {
+            verdict: seen.verdict.into(),
+            scope: seen.scope.map(Into::into),
+            since: Timestamp(seen.since),
+            items: seen.items.into_iter().map(types::RegionState::from_stored).collect(),
+        }
+    }
+}
+
+impl FromStored<RegionItem> for types::RegionState {
+    fn from_stored(item: RegionItem) -> Self {
+        Self {
+            region: item.region,
+            state: item.state.into(),
+            since: item.since.map(Timestamp),
+            last_result_at: item.last_result_at.map(Timestamp),
+            reason: item.reason,
+            message: item.message,
+            no_vote: item.no_vote.map(|why| why.sentence().to_owned()),
+            duration: item.phases.map(|phases| millis(phases.total())),
+            phases: item.phases.map(phases),
+            details: item.details.as_deref().and_then(read_details),
+        }
+    }
+}
+
+pub(super) fn phases(phases: Phases) -> types::Phases {
+    types::Phases {
+        resolve: phases.resolve.map(millis),
+        connect: phases.connect.map(millis),
+        tls: phases.tls.map(millis),
+        processing: phases.processing.map(millis),
+        transfer: phases.transfer.map(millis),
+    }
+}
+
+/// Reads stored details. `None` if this version cannot read them.
+pub(super) fn read_details(stored: &[u8]) -> Option<types::Embedded<Details>> {
+    wire::Details::decode(stored).ok().map(|details| Details::from_wire(&details).into())
+}
+
+fn millis(duration: Duration) -> f64 {
+    duration.as_secs_f64() * 1e3
+}

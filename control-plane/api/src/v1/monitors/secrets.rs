@@ -1,0 +1,46 @@
+//! Checks the references of a monitor to named secrets.
+
+use crate::v1::secrets::{Used, used};
+use crate::{Api, Problem};
+use hyperverge_control_base::feasible;
+use hyperverge_control_core::people::{Caller, Role};
+use hyperverge_control_core::secrets::named::{fill_monitor, monitor_names, needs_admin};
+use hyperverge_control_store::Tx;
+use hyperverge_protocol::monitor::MonitorSpec;
+use uuid::Uuid;
+
+/// What the references of a monitor stand for.
+pub(super) struct Filled {
+    /// The specification as agents get it.
+    pub(super) spec: MonitorSpec,
+    pub(super) secrets: Vec<Uuid>,
+}
+
+/// Returns an error if the caller may not use the secrets in this way. `stored` is the monitor before
+/// the change, with its own secrets.
+pub(super) async fn require(
+    tx: &mut Tx,
+    api: &Api,
+    caller: Caller,
+    spec: &MonitorSpec,
+    stored: Option<(Uuid, &MonitorSpec)>,
+) -> Result<Filled, Problem> {
+    let before = stored.map(|(id, spec)| (id, monitor_names(spec)));
+    let Used { ids, secrets, problems } =
+        used(tx, &api.shared.keys, caller.organisation, &monitor_names(spec), before).await?;
+    if !problems.is_empty() {
+        return Err(Problem::invalid(problems));
+    }
+    if secrets.is_empty() {
+        return Ok(Filled { spec: spec.clone(), secrets: ids });
+    }
+    let filled = fill_monitor(spec, &secrets).map_err(Problem::invalid)?;
+    let refusal = needs_admin(spec, stored.map(|(_, spec)| spec), &secrets);
+    if let Some(problem) = refusal.filter(|_| caller.role < Role::Admin) {
+        return Err(Problem::forbidden_field(problem));
+    }
+    match feasible::key_problems(&filled) {
+        problems if problems.is_empty() => Ok(Filled { spec: filled, secrets: ids }),
+        problems => Err(Problem::invalid(problems)),
+    }
+}

@@ -1,0 +1,214 @@
+//! `GET /monitors/{id}/series`.
+
+use super::seats::phases;
+use crate::caller::Viewer;
+use crate::input::{Id, Params};
+use crate::limits::CHART_POINTS;
+use crate::v1::named;
+use crate::{Api, Problem, Timestamp};
+use axum::Json;
+use axum::extract::State;
+use hyperverge_api_types as types;
+use hyperverge_control_core::correlation::RegionState;
+use hyperverge_control_core::series::{ChartPoint, PointState};
+use hyperverge_control_store::{charts, monitors, series};
+use hyperverge_protocol::duration::Span;
+use hyperverge_protocol::outcome::Phases;
+use serde::{Deserialize, Serialize};
+use std::time::Duration;
+
+const SECOND: i64 = 1_000;
+const MINUTE: i64 = 60 * SECOND;
+const HOUR: i64 = 60 * MINUTE;
+const DAY_MS: i64 = 24 * HOUR;
+/// The possible lengths of a step, in milliseconds.
+const STEPS: [i64; 16] = [
+    5 * SECOND,
+    10 * SECOND,
+    15 * SECOND,
+    30 * SECOND,
+    MINUTE,
+    2 * MINUTE,
+    5 * MINUTE,
+    10 * MINUTE,
+    15 * MINUTE,
+    30 * MINUTE,
+    HOUR,
+    2 * HOUR,
+    6 * HOUR,
+    12 * HOUR,
+    DAY_MS,
+    7 * DAY_MS,
+];
+
+/// The time and the size of a chart.
+#[derive(Debug, Deserialize, utoipa::IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub(super) struct SeriesQuery {
+    /// The start. The default is a day before `to`.
+    from: Option<Timestamp>,
+    /// The end. The default is now.
+    to: Option<Timestamp>,
+    /// The most points for each region, 1 to 400.
+    #[param(default = 288, minimum = 1, maximum = 400)]
+    points: Option<i64>,
+    /// Only results from this region.
+    pub(super) region: Option<String>,
+}
+
+/// The results of a monitor in each region, in steps of time.
+#[derive(Serialize, utoipa::ToSchema)]
+#[schema(as = MonitorSeries)]
+pub(super) struct SeriesView {
+    /// The length of each step.
+    step: Span,
+    from: Timestamp,
+    /// The regions, sorted by name.
+    regions: Vec<RegionSeriesView>,
+}
+
+/// The results of one region.
+#[derive(Serialize, utoipa::ToSchema)]
+#[schema(as = RegionSeries)]
+struct RegionSeriesView {
+    region: String,
+    /// The share of checks that did not fail, from 0 to 1. Null without checks.
+    uptime: Option<f64>,
+    /// A point for each step, in order.
+    points: Vec<PointView>,
+}
+
+/// The results of one step.
+#[derive(Serialize, utoipa::ToSchema)]
+#[schema(as = SeriesPoint)]
+struct PointView {
+    /// When the step begins.
+    at: Timestamp,
+    /// `down` if at least half of the checks failed, `degraded` if some failed or were degraded,
+    /// `up` otherwise, or `unknown` without checks.
+    state: RegionState,
+    /// The number of checks.
+    checks: u32,
+    /// The number of failed checks.
+    failed: u32,
+    /// The median duration of successful checks, in milliseconds.
+    p50: Option<f64>,
+    /// The 95th percentile of the duration of successful checks, in milliseconds.
+    p95: Option<f64>,
+    /// The 99th percentile of the duration of successful checks, in milliseconds.
+    p99: Option<f64>,
+    /// The median duration of each phase of successful checks.
+    phases: types::Phases,
+}
+
+/// Returns latency and results for charts, by region. Durations are exact to 2 %. Steps of 6 hours
+/// and more begin at midnight, 06:00, 12:00 or 18:00 UTC.
+#[utoipa::path(get, path = "/monitors/{id}/series", tag = "monitors", operation_id = "get_monitor_series",
+    params(("id" = Uuid, Path, description = "The monitor"), SeriesQuery),
+    responses((status = 200, body = SeriesView)))]
+pub(super) async fn series(
+    State(api): State<Api>,
+    Viewer(caller): Viewer,
+    Id(id): Id,
+    Params(query): Params<SeriesQuery>,
+) -> Result<Json<SeriesView>, Problem> {
+    let organisation = caller.organisation;
+    let mut tx = api.shared.store.read().await?;
+    if !monitors::existed(&mut tx, organisation, id).await? {
+        return Err(Problem::not_found("monitor"));
+    }
+    let region = query.region.as_deref();
+    named::region(&mut tx, organisation, region).await?;
+    let now = tx.now().await?;
+    let Steps { from, step, points } = query.steps(now)?;
+    let mut regions = Vec::new();
+    for series in series::of_monitor(&mut tx, organisation, id, region).await? {
+        let (from_us, step_us) = (from * 1_000, step * 1_000);
+        let chart = charts::chart(&mut tx, &series, from_us, step_us, points).await?;
+        let (good, all) = chart.successes();
+        regions.push(RegionSeriesView {
+            region: series.region,
+            uptime: (all > 0).then(|| (good * 1_000_000 / all) as f64 / 1e6),
+            points: chart.points().into_iter().map(PointView::from).collect(),
+        });
+    }
+    let step = Span(Duration::from_millis(step.unsigned_abs()));
+    Ok(Json(SeriesView { step, from: Timestamp(from), regions }))
+}
+
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Steps {
+    pub(super) from: i64,
+    pub(super) step: i64,
+    pub(super) points: usize,
+}
+
+impl SeriesQuery {
+    /// The shortest steps with at most the requested number of points.
+    pub(super) fn steps(&self, now: i64) -> Result<Steps, Problem> {
+        let most = self.points.unwrap_or(288);
+        if !(1..=CHART_POINTS).contains(&most) {
+            return Err(Problem::field("points", format!("must be 1 to {CHART_POINTS}")));
+        }
+        let to = self.to.map_or(now, |to| to.0.min(now));
+        let from = self.from.map_or(to - DAY_MS, |from| from.0);
+        if from >= to {
+            return Err(Problem::field("from", "must be before `to`, and before now"));
+        }
+        let steps = STEPS.into_iter().map(|step| {
+            let begin = from.div_euclid(step) * step;
+            (begin, step, (to - begin + step - 1) / step)
+        });
+        // The first step may begin before `from`.
+        let found = steps.into_iter().find(|(_, _, points)| *points <= most + 1);
+        let Some((from, step, points)) = found else {
+            return Err(Problem::field("from", "must be nearer to `to`"));
+        };
+        Ok(Steps { from, step, points: usize::try_from(points).unwrap_or(0) })
+    }
+}
+
+impl From<ChartPoint> for PointView {
+    fn from(point: ChartPoint) -> Self {
+        let duration = |us: Option<i64>| us.map(|us| Duration::from_micros(us.unsigned_abs()));
+        let millis = |us| duration(us).map(|duration| duration.as_secs_f64() * 1e3);
+        let [resolve, connect, tls, processing, transfer] = point.phases.map(duration);
+        Self {
+            at: Timestamp(point.at_us / 1_000),
+            state: match point.state {
+                PointState::Up => RegionState::Up,
+                PointState::Degraded => RegionState::Degraded,
+                PointState::Down => RegionState::Down,
+                PointState::Unknown => RegionState::Unknown,
+            },
+            checks: point.checks,
+            failed: point.failed,
+            p50: millis(point.p50),
+            p95: millis(point.p95),
+            p99: millis(point.p99),
+            phases: phases(Phases { resolve, connect, tls, processing, transfer }),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn steps_are_as_short_as_the_points_allow() {
+        let now = 20_000 * DAY_MS + 7 * HOUR + 3 * MINUTE;
+        let steps = |days: i64, points| {
+            let from = Some(Timestamp(now - days * DAY_MS));
+            let query = SeriesQuery { from, to: None, points: Some(points), region: None };
+            query.steps(now).map(|steps| (steps.step, steps.points)).ok()
+        };
+        assert_eq!(steps(1, 288), Some((5 * MINUTE, 289)));
+        assert_eq!(steps(7, 336), Some((30 * MINUTE, 337)));
+        assert_eq!(steps(90, 400), Some((6 * HOUR, 361)));
+        assert_eq!(steps(365, 400), Some((DAY_MS, 366)));
+        assert_eq!(steps(0, 288), None);
+        assert_eq!(steps(1, 401), None);
+    }
+}

@@ -1,0 +1,93 @@
+//! `POST /monitors/{id}/trace`: traces the route to the target from each region.
+
+use super::trial::{MINUTE, millis};
+use crate::caller::Editor;
+use crate::from_stored::FromStored;
+use crate::input::Id;
+use crate::limits::{TRACE_ORDER_MS, TRACES_A_MINUTE, TRIAL_POLL};
+use crate::{Api, Problem, Timestamp};
+use axum::Json;
+use axum::extract::State;
+use hyperverge_api_types as types;
+use hyperverge_control_base::clock;
+use hyperverge_control_core::trace::is_by_tcp;
+use hyperverge_control_store::monitors;
+use hyperverge_control_store::traces::{self, Trace};
+use uuid::Uuid;
+
+/// Traces the route by TCP from each region to the address of its newest check, and waits for the
+/// answers. It changes no verdict.
+#[utoipa::path(post, path = "/monitors/{id}/trace", tag = "monitors", operation_id = "trace_monitor",
+    params(("id" = Uuid, Path, description = "The monitor")),
+    responses((status = 200, body = types::Paths),
+        (status = 409, description = "The monitor is paused, does not use TCP, or has no check yet"),
+        (status = 429, description = "Too many traces in this minute")))]
+pub(super) async fn trace(
+    State(api): State<Api>,
+    Editor(caller): Editor,
+    Id(id): Id,
+) -> Result<Json<types::Paths>, Problem> {
+    let request = ask(&api, caller.organisation, id).await?;
+    api.shared.wake.traces.notify_one();
+    // Every order expires, so this ends.
+    loop {
+        let mut tx = api.shared.store.read().await?;
+        let now = tx.now().await?;
+        let found = traces::of_request(&mut tx, caller.organisation, request, now).await?;
+        if traces::have_ended(&found) {
+            return Ok(Json(types::Paths {
+                items: found.into_iter().map(FromStored::from_stored).collect(),
+            }));
+        }
+        drop(tx);
+        tokio::time::sleep(TRIAL_POLL).await;
+    }
+}
+
+/// Stores a trace for each region. Returns the id and the time of the request.
+async fn ask(api: &Api, organisation: Uuid, id: Uuid) -> Result<(Uuid, i64), Problem> {
+    let mut tx = api.shared.store.begin().await?;
+    let monitor = monitors::get(&mut tx, organisation, id).await?;
+    let spec = monitor.ok_or_else(|| Problem::not_found("monitor"))?.spec;
+    if !is_by_tcp(&spec) {
+        return Err(Problem::conflict("a trace uses TCP, and this monitor's checks do not"));
+    }
+    if !spec.enabled {
+        return Err(Problem::conflict("the monitor is paused, so no agent checks it"));
+    }
+    let (request_id, now) = (clock::new_id(), tx.now().await?);
+    if traces::requests(&mut tx, organisation, now - millis(MINUTE)).await? >= TRACES_A_MINUTE {
+        return Err(Problem::too_many_requests(MINUTE / 4));
+    }
+    let Some(sources) = traces::sources(&mut tx, organisation, vec![id]).await?.remove(&id) else {
+        return Err(Problem::conflict(
+            "no region has checked the monitor since its last change, so its address is unknown",
+        ));
+    };
+    for source in &sources {
+        let trace = Trace::new(clock::new_id(), source, now);
+        traces::insert(&mut tx, organisation, &trace, Some(request_id), now + TRACE_ORDER_MS)
+            .await?;
+    }
+    tx.commit().await?;
+    Ok((request_id, now))
+}
+
+impl FromStored<Trace> for types::RegionPath {
+    fn from_stored(trace: Trace) -> Self {
+        let hops = trace.path.hops.iter().zip(1..).map(|(hop, number)| types::Hop {
+            number,
+            address: hop.address.map(|address| address.to_string()),
+            round_trip_ms: hop.round_trip_us.map(|us| us as f64 / 1_000.0),
+        });
+        Self {
+            region: trace.region,
+            agent_id: trace.agent_id,
+            address: trace.address,
+            at: Timestamp(trace.answered_at.unwrap_or(trace.asked_at)),
+            end: trace.path.end.into(),
+            summary: trace.path.summary(),
+            hops: hops.collect(),
+        }
+    }
+}

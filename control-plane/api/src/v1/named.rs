@@ -1,0 +1,54 @@
+//! Reads filters of lists. An unknown name is an error, and does not lead to an empty list.
+
+use crate::Problem;
+use hyperverge_control_store::regions::{self, Region};
+use hyperverge_control_store::{Tx, monitors};
+use hyperverge_protocol::names::to_slug;
+use uuid::Uuid;
+
+/// Returns the value of one of these words.
+pub(super) fn word<T: Copy>(
+    field: &str,
+    given: Option<&str>,
+    words: &[(&str, T)],
+) -> Result<Option<T>, Problem> {
+    let Some(given) = given else { return Ok(None) };
+    let known = words.iter().find(|(word, _)| word.eq_ignore_ascii_case(given.trim()));
+    known.map(|(_, meaning)| Some(*meaning)).ok_or_else(|| {
+        let words: Vec<&str> = words.iter().map(|(word, _)| *word).collect();
+        let (last, others) = words.split_last().unwrap_or((&"", &[]));
+        Problem::field(field, format!("must be {} or {last}", others.join(", ")))
+    })
+}
+
+/// Finds the region with this name, also a retired one.
+pub(super) async fn region(
+    tx: &mut Tx,
+    organisation: Uuid,
+    name: Option<&str>,
+) -> Result<Option<Region>, Problem> {
+    let Some(name) = name else { return Ok(None) };
+    let region = regions::by_name(tx, organisation, &to_slug(name.to_owned())).await?;
+    region.map(Some).ok_or_else(|| {
+        Problem::field("region", "must name an existing region (see GET /api/v1/regions)")
+    })
+}
+
+/// Finds the id of a monitor by its id or name. An id may also be that of a deleted monitor.
+pub(super) async fn monitor(
+    tx: &mut Tx,
+    organisation: Uuid,
+    given: Option<&str>,
+) -> Result<Option<Uuid>, Problem> {
+    let Some(given) = given else { return Ok(None) };
+    let id = match given.parse() {
+        Ok(id) => monitors::existed(tx, organisation, id).await?.then_some(id),
+        Err(_) => {
+            let name = to_slug(given.to_owned());
+            monitors::by_name(tx, organisation, &name).await?.map(|monitor| monitor.id)
+        }
+    };
+    id.map(Some).ok_or_else(|| {
+        Problem::field("monitor", "must name an existing monitor (see GET /api/v1/monitors)")
+    })
+}

@@ -1,0 +1,111 @@
+//! Objectives. The task `objectives` calculates their states.
+
+use super::definition_routes::definition_routes;
+use super::definitions::{self, SpecChange};
+use crate::limits;
+use crate::resource::{Context, View};
+use crate::{Api, Problem, Timestamp};
+use http::HeaderValue;
+use hyperverge_api_types::Objective;
+use hyperverge_control_core::objective::ObjectiveSpec;
+use hyperverge_control_store::definitions::Spec;
+use hyperverge_control_store::objectives::{self, StoredObjective};
+use hyperverge_control_store::{StoreError, Table, channels};
+use hyperverge_protocol::json::joined;
+use hyperverge_protocol::problem::FieldProblem;
+use utoipa_axum::router::OpenApiRouter;
+
+definition_routes! {
+    ObjectiveSpec => Objective at "/objectives", "/objectives/{id}";
+    /// Lists objectives with their error budgets, the oldest first.
+    list_objectives,
+    /// Creates an objective. It also judges the time before it was created.
+    create_objective,
+    /// Returns an objective with its error budget.
+    get_objective,
+    /// Replaces an objective. Fields that you leave out get their defaults.
+    replace_objective,
+    /// Replaces the fields of an objective that you send. `null` restores a default.
+    change_objective,
+    /// Deletes an objective. Its incident resolves with a notification.
+    delete_objective,
+}
+
+pub(super) fn router() -> OpenApiRouter<Api> {
+    operations::router()
+}
+
+impl View for Objective {
+    type Row = StoredObjective;
+    type New = ObjectiveSpec;
+    type Change = SpecChange<ObjectiveSpec>;
+
+    const TABLE: &'static Table<Self::Row> = ObjectiveSpec::TABLE;
+    const NAME: &'static str = "objective";
+    const LIMIT: (i64, &'static str) = (limits::OBJECTIVES, "objectives");
+
+    async fn create(at: &mut Context<'_>, spec: Self::New) -> Result<Self::Row, Problem> {
+        Ok(definitions::new_row(spec, at.now))
+    }
+
+    fn change(
+        row: &mut Self::Row,
+        change: Self::Change,
+        _: i64,
+    ) -> Result<Vec<FieldProblem>, Problem> {
+        change.apply(row)
+    }
+
+    async fn check(at: &mut Context<'_>, row: &Self::Row) -> Result<Vec<FieldProblem>, StoreError> {
+        let mut unknown =
+            definitions::check_monitors::<ObjectiveSpec>(at, row.id, &row.spec.monitors).await?;
+        for index in channels::lock_names(at.tx, at.caller.organisation, &row.spec.notify).await? {
+            unknown.push(FieldProblem::new(
+                format!("notify[{index}]"),
+                "names a channel that does not exist",
+            ));
+        }
+        Ok(joined(row.spec.check(), unknown))
+    }
+
+    async fn follow(
+        at: &mut Context<'_>,
+        _: Option<&Self::Row>,
+        row: &Self::Row,
+    ) -> Result<(), StoreError> {
+        objectives::rename_incident(at.tx, at.caller.organisation, row).await
+    }
+
+    fn committed(api: &Api) {
+        api.shared.wake.objectives.notify_one();
+    }
+
+    async fn show(at: &mut Context<'_>, rows: Vec<Self::Row>) -> Result<Vec<Self>, StoreError> {
+        let mut owners = at.owners("Objective", &rows).await?;
+        let mut states = objectives::states(at.tx, at.caller.organisation, &rows, at.now).await?;
+        let show = |StoredObjective { id, spec, revision, created_at, updated_at }| Self {
+            id,
+            name: spec.name,
+            title: spec.title,
+            monitors: spec.monitors,
+            labels: spec.labels,
+            target: spec.target.percent(),
+            latency: spec.latency.map(|it| it.to_string()),
+            window: spec.window.into(),
+            time_zone: spec.time_zone,
+            count_maintenance: spec.count_maintenance,
+            alerts: spec.alerts,
+            notify: spec.notify,
+            state: states.remove(&id),
+            revision,
+            created_at: Timestamp(created_at),
+            updated_at: Timestamp(updated_at),
+            source: owners.remove(&id),
+        };
+        Ok(rows.into_iter().map(show).collect())
+    }
+
+    fn etag(&self) -> HeaderValue {
+        definitions::etag(self.revision, self)
+    }
+}

@@ -1,0 +1,52 @@
+//! `PATCH /organisation`.
+
+use crate::caller::Admin;
+use crate::input::JsonBody;
+use crate::{Api, Problem, resource};
+use axum::Json;
+use axum::extract::State;
+use hyperverge_api_types::{Organisation, OrganisationChange};
+use hyperverge_control_core::audit::changes;
+use hyperverge_control_core::people::organisation_name;
+use hyperverge_control_services::auth::oidc;
+use hyperverge_control_store::organisations;
+use serde_json::json;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+pub(super) fn router() -> OpenApiRouter<Api> {
+    OpenApiRouter::default().routes(routes!(change))
+}
+
+/// Changes the name of your organisation.
+#[utoipa::path(patch, path = "/organisation", tag = "people", operation_id = "change_organisation",
+    request_body = OrganisationChange, responses((status = 200, body = Organisation)))]
+async fn change(
+    State(api): State<Api>,
+    Admin(caller): Admin,
+    body: JsonBody,
+) -> Result<Json<Organisation>, Problem> {
+    let OrganisationChange { name } = body.read()?;
+    let name = organisation_name(&name).map_err(|problem| Problem::invalid(vec![problem]))?;
+    let (id, settings) = (caller.organisation, api.shared.settings());
+    let mut tx = api.shared.store.begin().await?;
+    organisations::lock(&mut tx, id).await?;
+    let before =
+        Organisation { id, name: organisations::name(&mut tx, id).await?.unwrap_or_default() };
+    if before.name == name {
+        return Ok(Json(before));
+    }
+    // A name must neither end the single sign-on of an organisation nor take it over.
+    let served = oidc::organisation(&mut tx, &settings.oidc).await?;
+    organisations::rename(&mut tx, id, name).await?;
+    if oidc::organisation(&mut tx, &settings.oidc).await? != served {
+        let rule =
+            "would change whom `[oidc] organisation` names; ask the operator to set it to the id";
+        return Err(Problem::field("name", rule));
+    }
+    let (before, after) = (json!(before), Organisation { id, name: name.to_owned() });
+    let changes = changes(&before, &json!(after));
+    resource::record(&mut tx, &caller, "changed", "organisation", &before, changes).await?;
+    tx.commit().await?;
+    Ok(Json(after))
+}

@@ -1,0 +1,41 @@
+//! `PATCH /people/{id}`: changes the role of a person.
+
+use super::{governed, require_another_owner};
+use crate::caller::Admin;
+use crate::input::{Id, JsonBody};
+use crate::{Api, Problem};
+use axum::extract::State;
+use http::StatusCode;
+use hyperverge_api_types as types;
+use hyperverge_control_core::people::Role;
+use hyperverge_control_store::{access, audit, identities};
+
+/// Changes the role of a person. They must sign in again. Their API tokens get no higher role, and
+/// what they could not issue with the new role ends.
+#[utoipa::path(patch, path = "/people/{id}", tag = "people", operation_id = "change_person",
+    params(("id" = Uuid, Path, description = "The person")),
+    request_body = types::PersonChange, responses((status = 204)))]
+pub(super) async fn change(
+    State(api): State<Api>,
+    Admin(caller): Admin,
+    Id(id): Id,
+    body: JsonBody,
+) -> Result<StatusCode, Problem> {
+    let types::PersonChange { role } = body.read()?;
+    let mut tx = api.shared.store.begin().await?;
+    let (grantor, user) = governed(&mut tx, &caller, id).await?;
+    grantor.require_at_most(role)?;
+    if user.role == role {
+        return Ok(StatusCode::NO_CONTENT);
+    }
+    require_another_owner(&mut tx, &user).await?;
+    access::change_role(&mut tx, &user, role).await?;
+    identities::note_role_by_admin(&mut tx, (user.organisation, id)).await?;
+    if role == Role::Owner {
+        // The provider cannot suspend an owner, so that there is always one who has access.
+        access::resume(&mut tx, &user).await?;
+    }
+    audit::role_change(&mut tx, &(&caller).into(), &user, role).await?;
+    tx.commit().await?;
+    Ok(StatusCode::NO_CONTENT)
+}

@@ -1,0 +1,98 @@
+//! `POST /people` and `DELETE /people/invitations/{email}`.
+
+use super::Grantor;
+use crate::caller::Admin;
+use crate::input::JsonBody;
+use crate::limits::{INVITATION_LIFE_MS, PEOPLE};
+use crate::{Api, Problem, Timestamp};
+use axum::Json;
+use axum::extract::{Path, State};
+use http::StatusCode;
+use hyperverge_api_types as types;
+use hyperverge_control_core::people::email;
+use hyperverge_control_services::auth::{methods, opaque};
+use hyperverge_control_services::notify::{AccountMail, send_account_mail};
+use hyperverge_control_store::audit::{self, Act};
+use hyperverge_control_store::links::{self, INVITATION, Link};
+use hyperverge_control_store::{accounts, organisations, users};
+use serde_json::json;
+
+/// Invites a person by mail, and returns the link, which works for a week. If you invite them
+/// again, only the new link works.
+#[utoipa::path(post, path = "/people", tag = "people", operation_id = "invite_person",
+    request_body = types::NewPerson, responses((status = 201, body = types::Invitation)))]
+pub(super) async fn invite(
+    State(api): State<Api>,
+    Admin(caller): Admin,
+    body: JsonBody,
+) -> Result<(StatusCode, Json<types::Invitation>), Problem> {
+    let types::NewPerson { email, role } = body.read()?;
+    let email = email::normalise(&email).map_err(|problem| Problem::invalid(vec![problem]))?;
+    let organisation = caller.organisation;
+    let mut tx = api.shared.store.begin().await?;
+    Grantor::lock(&mut tx, &caller).await?.require_at_most(role)?;
+    let now = tx.now().await?;
+    if users::by_email(&mut tx, &email).await?.is_some() {
+        return Err(Problem::taken("email", "already has an account"));
+    }
+    let open = links::invitations(&mut tx, organisation, now).await?.len();
+    if accounts::count(&mut tx, organisation).await? + open >= PEOPLE {
+        return Err(Problem::conflict(format!("an organisation may have at most {PEOPLE} people")));
+    }
+    let (token, hash) = opaque::LINK.mint(&mut hyperverge_control_base::clock::rng());
+    let link = Link {
+        organisation_id: organisation,
+        email: email.clone(),
+        role,
+        created_by: caller.user,
+        created_at: now,
+        expires_at: now + INVITATION_LIFE_MS,
+    };
+    links::put(&mut tx, INVITATION, &link, hash).await?;
+    let changes = hyperverge_control_core::audit::changes(&json!(null), &json!({"role": role}));
+    let act = Act { action: "invited", kind: "person", id: String::new(), name: &email, changes };
+    audit::record(&mut tx, &caller, act).await?;
+    let name = organisations::name(&mut tx, organisation).await?.unwrap_or_default();
+    let settings = api.shared.settings();
+    let step = match methods::allows_passwords(&mut tx, &settings.oidc, organisation).await? {
+        true => "choose a password",
+        false => "sign in with the account of your company",
+    };
+    tx.commit().await?;
+    let path = format!("/ui/join#{token}");
+    let lead = format!(
+        "You are invited to the organisation {name} in HyperVerge, which checks services from several \
+         places. Open the link within a week and {step}."
+    );
+    let subject = "You are invited to HyperVerge";
+    let mail = AccountMail { to: email.clone(), subject, lead, path: path.clone() };
+    let mail_error = send_account_mail(&settings, api.shared.roots(), mail).await.err();
+    let base = settings.server.public_url.trim_end_matches('/');
+    let invitation = types::Invitation {
+        email,
+        role: role.into(),
+        invitation: format!("{base}{path}"),
+        mailed: mail_error.is_none(),
+        mail_error,
+        expires_at: Timestamp(link.expires_at),
+    };
+    Ok((StatusCode::CREATED, Json(invitation)))
+}
+
+/// Withdraws an invitation.
+#[utoipa::path(delete, path = "/people/invitations/{email}", tag = "people", operation_id = "withdraw_invitation",
+    params(("email" = String, Path, description = "The invited e-mail address")), responses((status = 204)))]
+pub(super) async fn withdraw(
+    State(api): State<Api>,
+    Admin(caller): Admin,
+    Path(email): Path<String>,
+) -> Result<StatusCode, Problem> {
+    let mut tx = api.shared.store.begin().await?;
+    let email = email.trim().to_lowercase();
+    if !links::forget(&mut tx, caller.organisation, INVITATION, &email).await? {
+        return Err(Problem::not_found("invitation"));
+    }
+    audit::note(&mut tx, &caller, "withdrew the invitation of", ("person", "", &email)).await?;
+    tx.commit().await?;
+    Ok(StatusCode::NO_CONTENT)
+}

@@ -1,0 +1,67 @@
+//! `GET /people`.
+
+use crate::caller::Admin;
+use crate::from_stored::FromStored;
+use crate::limits::CONFIRMED_FOR_MS;
+use crate::{Api, Problem, Timestamp};
+use axum::Json;
+use axum::extract::State;
+use hyperverge_api_types as types;
+use hyperverge_control_services::auth::methods;
+use hyperverge_control_store::accounts::{self, Account};
+use hyperverge_control_store::identities::{self, Identity};
+use hyperverge_control_store::links::{self, Link};
+use std::collections::BTreeMap;
+use uuid::Uuid;
+
+/// Lists the people of the organisation, sorted by e-mail address, and open invitations.
+#[utoipa::path(get, path = "/people", tag = "people", operation_id = "list_people",
+    responses((status = 200, body = types::People)))]
+pub(super) async fn list(
+    State(api): State<Api>,
+    Admin(caller): Admin,
+) -> Result<Json<types::People>, Problem> {
+    let (organisation, oidc) = (caller.organisation, &api.shared.settings().oidc);
+    let mut tx = api.shared.store.read().await?;
+    let now = tx.now().await?;
+    let has_provider = methods::has_provider(&mut tx, oidc, organisation).await?;
+    let linked = identities::all(&mut tx, &oidc.issuer, organisation).await?;
+    let mut linked: BTreeMap<Uuid, Identity> =
+        linked.into_iter().map(|one| (one.user_id, one)).collect();
+    let member = |account: Account| {
+        let identity = linked.remove(&account.user.id);
+        let confirmed_at = identity.as_ref().and_then(|identity| identity.confirmed_at);
+        let may_be_theirs = !account.has_password || account.may_be_of_provider();
+        let standing = match confirmed_at {
+            _ if account.is_suspended => types::PersonStanding::Suspended,
+            Some(at) if now - at < CONFIRMED_FOR_MS => types::PersonStanding::Confirmed,
+            _ if identity.is_some() || has_provider && may_be_theirs => {
+                types::PersonStanding::Unconfirmed
+            }
+            _ => types::PersonStanding::Local,
+        };
+        types::Member {
+            id: account.user.id,
+            email: account.user.email,
+            role: account.user.role.into(),
+            second_factor: account.has_second_factor,
+            created_at: Timestamp(account.user.created_at),
+            seen_at: account.seen_at.map(Timestamp),
+            standing: standing.into(),
+            subject: identity.map(|identity| identity.subject),
+            confirmed_at: confirmed_at.map(Timestamp),
+        }
+    };
+    let items = accounts::all(&mut tx, organisation).await?.into_iter().map(member).collect();
+    let invited = links::invitations(&mut tx, organisation, now).await?;
+    Ok(Json(types::People {
+        items,
+        invited: invited.into_iter().map(types::OpenInvitation::from_stored).collect(),
+    }))
+}
+
+impl FromStored<Link> for types::OpenInvitation {
+    fn from_stored(link: Link) -> Self {
+        Self { email: link.email, role: link.role.into(), expires_at: Timestamp(link.expires_at) }
+    }
+}

@@ -1,0 +1,100 @@
+//! The people of an organisation, with their roles.
+
+mod access;
+mod change;
+mod invite;
+mod list;
+mod provider;
+mod remove;
+mod second_factor;
+
+pub(super) use provider::require_provider;
+
+use crate::{Api, Problem};
+use hyperverge_control_core::people::{Caller, Role};
+use hyperverge_control_store::users::{self, User};
+use hyperverge_control_store::{Tx, api_tokens, organisations};
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+use uuid::Uuid;
+
+pub(super) fn router() -> OpenApiRouter<Api> {
+    OpenApiRouter::default()
+        .routes(routes!(list::list, invite::invite))
+        .routes(routes!(change::change, remove::remove))
+        .routes(routes!(invite::withdraw))
+        .routes(routes!(access::access))
+        .routes(routes!(second_factor::reset))
+        .routes(routes!(provider::link, provider::unlink))
+}
+
+/// An admin as they stand while the organisation is locked.
+pub(super) struct Grantor {
+    /// The caller, or the person of the caller's API token.
+    pub(super) person: Uuid,
+    role: Role,
+}
+
+impl Grantor {
+    /// Locks the organisation, and reads the caller's role again. So a request that began before a
+    /// demotion cannot grant anything after it.
+    pub(super) async fn lock(tx: &mut Tx, caller: &Caller) -> Result<Self, Problem> {
+        let organisation = caller.organisation;
+        organisations::lock(tx, organisation).await?;
+        let (person, role) = match api_tokens::get(tx, organisation, caller.user).await? {
+            Some(token) => (token.person_id, token.present_role()),
+            None => (caller.user, users::present_role(tx, organisation, caller.user).await?),
+        };
+        let role = role.filter(|role| *role >= Role::Admin);
+        let role = role
+            .ok_or_else(|| Problem::forbidden("this needs the role admin, which you have lost"))?;
+        Ok(Self { person, role })
+    }
+
+    /// Returns an error if the caller would give a higher role than their own.
+    pub(super) fn require_at_most(&self, role: Role) -> Result<(), Problem> {
+        if role <= self.role {
+            return Ok(());
+        }
+        let rule = format!("must be at most your own, which is {}", self.role.as_str());
+        Err(Problem::field("role", rule))
+    }
+
+    /// Returns an error if a person or token with `role` stands above the caller.
+    pub(super) fn require_to_govern(&self, role: Role) -> Result<(), Problem> {
+        if role <= self.role {
+            return Ok(());
+        }
+        let (theirs, yours) = (role.as_str(), self.role.as_str());
+        Err(Problem::forbidden(format!("their role is {theirs} and yours is {yours}")))
+    }
+}
+
+/// Finds a person whom the caller may change. Locks the organisation, so that it always has an
+/// owner.
+async fn governed(tx: &mut Tx, caller: &Caller, id: Uuid) -> Result<(Grantor, User), Problem> {
+    let grantor = Grantor::lock(tx, caller).await?;
+    let user = users::get(tx, caller.organisation, id).await?;
+    let user = user.ok_or_else(|| Problem::not_found("person"))?;
+    grantor.require_to_govern(user.role)?;
+    Ok((grantor, user))
+}
+
+/// Like [`governed`], but not the caller's own account: a change of how it signs in needs its
+/// password.
+async fn governed_other(tx: &mut Tx, caller: &Caller, id: Uuid) -> Result<User, Problem> {
+    let (grantor, user) = governed(tx, caller, id).await?;
+    match grantor.person == id {
+        true => {
+            Err(Problem::forbidden("change your own account under Settings, or ask another admin"))
+        }
+        false => Ok(user),
+    }
+}
+
+async fn require_another_owner(tx: &mut Tx, user: &User) -> Result<(), Problem> {
+    if user.role == Role::Owner && users::owners(tx, user.organisation).await? == 1 {
+        return Err(Problem::conflict("this is the only owner; make somebody else an owner first"));
+    }
+    Ok(())
+}

@@ -1,0 +1,71 @@
+//! `PUT` and `DELETE /people/{id}/provider`: an admin links an account to the sign-in provider.
+
+use super::governed_other;
+use crate::caller::Admin;
+use crate::input::{Id, JsonBody};
+use crate::{Api, Problem};
+use axum::extract::State;
+use http::StatusCode;
+use hyperverge_api_types as types;
+use hyperverge_control_base::settings::OidcSettings;
+use hyperverge_control_core::people::Caller;
+use hyperverge_control_services::auth::{methods, oidc};
+use hyperverge_control_services::notify::send_account_mail_later;
+use hyperverge_control_store::{Tx, access, audit, identities};
+
+/// Links a person to their account at the sign-in provider. They get a mail.
+#[utoipa::path(put, path = "/people/{id}/provider", tag = "people", operation_id = "link_person",
+    params(("id" = Uuid, Path, description = "The person")), request_body = types::ProviderAccount,
+    responses((status = 204), (status = 409, description = "The organisation has no provider")))]
+pub(super) async fn link(
+    State(api): State<Api>,
+    Admin(caller): Admin,
+    Id(id): Id,
+    body: JsonBody,
+) -> Result<StatusCode, Problem> {
+    let types::ProviderAccount { subject } = body.read()?;
+    let settings = &api.shared.settings().oidc;
+    let mut tx = api.shared.store.begin().await?;
+    let user = governed_other(&mut tx, &caller, id).await?;
+    require_provider(&mut tx, settings, &caller).await?;
+    let linked = oidc::link_subject(&mut tx, settings, &(&caller).into(), &user, &subject).await?;
+    let mail = linked.map_err(|problem| Problem::invalid(vec![problem]))?;
+    tx.commit().await?;
+    mail.into_iter().for_each(|mail| send_account_mail_later(&api.shared, mail));
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Makes a linked account a local one, with its present role. Its sessions end, and so does a
+/// suspension.
+#[utoipa::path(delete, path = "/people/{id}/provider", tag = "people", operation_id = "unlink_person",
+    params(("id" = Uuid, Path, description = "The person")),
+    responses((status = 204), (status = 409, description = "The person is not linked")))]
+pub(super) async fn unlink(
+    State(api): State<Api>,
+    Admin(caller): Admin,
+    Id(id): Id,
+) -> Result<StatusCode, Problem> {
+    let mut tx = api.shared.store.begin().await?;
+    let user = governed_other(&mut tx, &caller, id).await?;
+    if !identities::delete(&mut tx, (user.organisation, id)).await? {
+        return Err(Problem::conflict("this person is not linked to a sign-in provider"));
+    }
+    access::end_sessions(&mut tx, &user, None).await?;
+    access::resume(&mut tx, &user).await?;
+    let about = ("person", id, user.email.as_str());
+    audit::note(&mut tx, &caller, "unlinked the sign-in provider from", about).await?;
+    tx.commit().await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Returns an error unless the provider serves the caller's organisation.
+pub(in crate::v1) async fn require_provider(
+    tx: &mut Tx,
+    settings: &OidcSettings,
+    caller: &Caller,
+) -> Result<(), Problem> {
+    match methods::has_provider(tx, settings, caller.organisation).await? {
+        true => Ok(()),
+        false => Err(Problem::conflict("this organisation has no sign-in provider")),
+    }
+}

@@ -1,0 +1,27 @@
+//! `DELETE /people/{id}`.
+
+use super::{governed, require_another_owner};
+use crate::caller::Admin;
+use crate::input::Id;
+use crate::{Api, Problem};
+use axum::extract::State;
+use http::StatusCode;
+use hyperverge_control_store::{access, audit};
+
+/// Removes a person. All that `GET /people/{id}/access` lists ends at once, because they may have a
+/// copy.
+#[utoipa::path(delete, path = "/people/{id}", tag = "people", operation_id = "remove_person",
+    params(("id" = Uuid, Path, description = "The person")), responses((status = 204)))]
+pub(super) async fn remove(
+    State(api): State<Api>,
+    Admin(caller): Admin,
+    Id(id): Id,
+) -> Result<StatusCode, Problem> {
+    let mut tx = api.shared.store.begin().await?;
+    let (_, user) = governed(&mut tx, &caller, id).await?;
+    require_another_owner(&mut tx, &user).await?;
+    audit::note(&mut tx, &caller, "removed", ("person", id, &user.email)).await?;
+    access::remove(&mut tx, &user).await?;
+    tx.commit().await?;
+    Ok(StatusCode::NO_CONTENT)
+}

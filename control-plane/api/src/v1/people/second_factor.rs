@@ -1,0 +1,38 @@
+//! `DELETE /people/{id}/second-factor`.
+
+use super::governed_other;
+use crate::caller::Admin;
+use crate::input::Id;
+use crate::{Api, Problem};
+use axum::extract::State;
+use http::StatusCode;
+use hyperverge_control_services::notify::{AccountMail, send_account_mail_later};
+use hyperverge_control_store::{access, accounts, audit, second_factors};
+
+/// Removes the second factor of a person who lost it. Their sessions end, and they get a mail.
+#[utoipa::path(delete, path = "/people/{id}/second-factor", tag = "people", operation_id = "reset_second_factor",
+    params(("id" = Uuid, Path, description = "The person")),
+    responses((status = 204), (status = 409, description = "The person has no second factor")))]
+pub(super) async fn reset(
+    State(api): State<Api>,
+    Admin(caller): Admin,
+    Id(id): Id,
+) -> Result<StatusCode, Problem> {
+    let mut tx = api.shared.store.begin().await?;
+    let user = governed_other(&mut tx, &caller, id).await?;
+    let account = accounts::get(&mut tx, (user.organisation, id)).await?;
+    if !account.is_some_and(|account| account.has_second_factor) {
+        return Err(Problem::conflict("this person has no second factor"));
+    }
+    second_factors::remove(&mut tx, user.organisation, id).await?;
+    access::end_sessions(&mut tx, &user, None).await?;
+    audit::note(&mut tx, &caller, "reset the second factor of", ("person", id, &user.email))
+        .await?;
+    tx.commit().await?;
+    let what = "An admin removed the second factor of your account. Sign in with your password, and \
+                set up a new one under Settings.";
+    let mail =
+        AccountMail::about_change(&user, "Your second factor for HyperVerge was reset", what);
+    send_account_mail_later(&api.shared, mail);
+    Ok(StatusCode::NO_CONTENT)
+}

@@ -1,0 +1,113 @@
+//! `GET /metrics/probes`: returns the newest results in the form of `blackbox_exporter`.
+
+use super::scraper::Scraper;
+use crate::limits::{PROBE_SCRAPES, SCRAPED_MONITORS};
+use crate::{Api, Problem};
+use axum::body::Body;
+use axum::extract::State;
+use axum::response::{IntoResponse, Response};
+use futures_util::{StreamExt, stream};
+use http::header::{CACHE_CONTROL, CONTENT_TYPE};
+use hyperverge_control_core::probe_metrics::{Gauge, Newest, Reading, exposition};
+use hyperverge_control_store::monitors::{self, Monitor};
+use hyperverge_control_store::results::{self, CurrentResult};
+use hyperverge_control_store::states;
+use hyperverge_protocol::outcome::Details;
+use hyperverge_protocol::wire;
+use prost::Message;
+use std::convert::Infallible;
+use std::time::Duration;
+use tokio::sync::Semaphore;
+use uuid::Uuid;
+
+/// How many scrapes are answered at the same time. Others wait.
+static PLACES: Semaphore = Semaphore::const_new(PROBE_SCRAPES);
+
+/// Returns the newest result of each monitor and region for Prometheus, with the metric names of
+/// `blackbox_exporter`. A region without a recent result has no series. Further series have the
+/// labels of monitors, and the objectives.
+///
+/// Prometheus can sign in with an API token, or with HTTP basic authentication (e-mail and
+/// password).
+#[utoipa::path(get, path = "/metrics/probes", tag = "monitors", operation_id = "get_probe_metrics",
+    responses((status = 200, body = String, content_type = "text/plain")))]
+pub(super) async fn get(
+    State(api): State<Api>,
+    Scraper(organisation): Scraper,
+) -> Result<Response, Problem> {
+    let place = PLACES.acquire().await.map_err(Problem::internal)?;
+    let (readings, gauges) = readings(&api, organisation).await?;
+    let parts = stream::iter(exposition(readings).chain(gauges.into_iter().map(|it| it.text))).map(
+        move |part| {
+            // The next scrape can start when this answer is sent or cancelled.
+            let _held = &place;
+            Ok::<_, Infallible>(part)
+        },
+    );
+    let headers = [
+        (CONTENT_TYPE, "text/plain; version=0.0.4; charset=utf-8"),
+        // A tag would need the whole answer in memory.
+        (CACHE_CONTROL, "no-store"),
+    ];
+    Ok((headers, Body::from_stream(parts)).into_response())
+}
+
+async fn readings(api: &Api, organisation: Uuid) -> Result<(Vec<Reading>, Vec<Gauge>), Problem> {
+    let mut tx = api.shared.store.read().await?;
+    let now = tx.now().await?;
+    let (mut readings, mut after) = (Vec::new(), String::new());
+    let mut info = Gauge::new("probe_monitor_info", "An enabled monitor, with its labels.");
+    loop {
+        let page = monitors::page(&mut tx, organisation, &after, SCRAPED_MONITORS).await?;
+        let Some(last) = page.last() else { break };
+        after.clone_from(&last.spec.name);
+        let ids: Vec<Uuid> = page.iter().map(|monitor| monitor.id).collect();
+        let mut recent = states::recent(&mut tx, organisation, &ids).await?;
+        let results = results::current(&mut tx, organisation, ids).await?;
+        for monitor in page.iter().filter(|monitor| monitor.spec.enabled) {
+            let own = [("monitor", &*monitor.spec.name), ("kind", monitor.spec.kind.as_str())];
+            info.add_info(&own, &monitor.spec.labels);
+            let regions = results.range((monitor.id, Uuid::nil())..=(monitor.id, Uuid::max()));
+            let recent = recent.remove(&monitor.id).unwrap_or_default();
+            let age_ms = u64::try_from(now - monitor.created_at).unwrap_or(0);
+            let rounds = u128::from(age_ms) / monitor.spec.interval.0.as_millis().max(1);
+            let (rounds, policy) =
+                (u32::try_from(rounds).unwrap_or(u32::MAX), &monitor.spec.policy);
+            readings.extend(regions.filter_map(|((_, region_id), result)| {
+                let share = |_| recent.good_share(*region_id, policy.fail_after, rounds);
+                let good_share = policy.failure_rate.0.map(share);
+                reading(monitor, result, good_share, now)
+            }));
+        }
+    }
+    let mut gauges = super::objectives::gauges(&mut tx, organisation, now).await?;
+    gauges.push(info);
+    Ok((readings, gauges))
+}
+
+/// Converts a result to metrics. `None` if it is too old.
+fn reading(
+    monitor: &Monitor,
+    result: &CurrentResult,
+    good_share: Option<f64>,
+    now: i64,
+) -> Option<Reading> {
+    let age = now.saturating_sub(result.started_us / 1_000);
+    if u128::try_from(age).unwrap_or(0) > monitor.spec.stale_after().as_millis().into() {
+        return None;
+    }
+    let took = result.ended_us.saturating_sub(result.started_us).max(0).unsigned_abs();
+    let details = result.details.as_deref().and_then(|bytes| wire::Details::decode(bytes).ok());
+    let newest = Newest {
+        kind: monitor.spec.kind,
+        outcome: result.outcome,
+        took: Duration::from_micros(took),
+        phases: result.phases,
+        address: result.address.as_deref().and_then(|address| address.parse().ok()),
+        status: result.status,
+        good_share,
+        certificate_expires_s: result.certificate_expires_s,
+        details: details.as_ref().map(Details::from_wire),
+    };
+    Reading::new(&monitor.spec.name, &result.region, newest)
+}

@@ -1,0 +1,13 @@
+//! Metrics of monitors for Prometheus.
+
+mod get;
+mod objectives;
+mod scraper;
+
+use crate::Api;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+pub(super) fn router() -> OpenApiRouter<Api> {
+    OpenApiRouter::default().routes(routes!(get::get))
+}

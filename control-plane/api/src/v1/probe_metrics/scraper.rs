@@ -1,0 +1,72 @@
+//! Signs in Prometheus. It can send its password with each scrape, because access tokens expire
+//! after minutes.
+
+use crate::caller::Viewer;
+use crate::client::ClientNetwork;
+use crate::v1::auth::{password_barrier, recognise};
+use crate::{Api, Problem};
+use axum::extract::FromRequestParts;
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use http::header::AUTHORIZATION;
+use http::request::Parts;
+use hyperverge_api_types::Credentials;
+use hyperverge_control_core::client_address::Network;
+use hyperverge_control_core::people::email;
+use hyperverge_control_store::users::{self, User};
+use uuid::Uuid;
+
+/// The organisation of a caller with a token or with HTTP basic authentication.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Scraper(pub(super) Uuid);
+
+impl FromRequestParts<Api> for Scraper {
+    type Rejection = Problem;
+
+    async fn from_request_parts(parts: &mut Parts, api: &Api) -> Result<Self, Problem> {
+        let Some(credentials) = basic(parts) else {
+            let Viewer(caller) = Viewer::from_request_parts(parts, api).await?;
+            return Ok(Self(caller.organisation));
+        };
+        let Ok(ClientNetwork(network)) = ClientNetwork::from_request_parts(parts, api).await;
+        // Every role may read.
+        Ok(Self(sign_in(api, network, credentials).await?.organisation))
+    }
+}
+
+/// Checks the password, unless it was correct a moment ago.
+async fn sign_in(api: &Api, network: Network, credentials: Credentials) -> Result<User, Problem> {
+    let email = email::normalise(&credentials.email).unwrap_or_default();
+    let mut tx = api.shared.store.read().await?;
+    let known = users::by_email(&mut tx, &email).await?;
+    let is_barred = match &known {
+        Some((user, _)) => password_barrier(api, &mut tx, user).await?.is_some(),
+        None => true,
+    };
+    drop(tx);
+    let now = hyperverge_control_base::clock::monotonic();
+    let (user, stored) = known.unzip();
+    let recent = &api.recent_passwords;
+    let digest = stored.map(|stored| recent.digest(&stored, &credentials.password));
+    if let (Some(user), Some(digest)) = (user, &digest)
+        && !is_barred
+        && recent.contains(digest, now)
+    {
+        return Ok(user);
+    }
+    let user = recognise(api, &api.scrapes, network, credentials).await?;
+    digest.into_iter().for_each(|digest| recent.add(digest, now));
+    Ok(user)
+}
+
+/// Reads the credentials of HTTP basic authentication (RFC 7617).
+fn basic(parts: &Parts) -> Option<Credentials> {
+    let (scheme, text) = parts.headers.get(AUTHORIZATION)?.to_str().ok()?.split_once(' ')?;
+    if !scheme.eq_ignore_ascii_case("basic") {
+        return None;
+    }
+    let text = STANDARD.decode(text.trim()).ok().and_then(|bytes| String::from_utf8(bytes).ok());
+    let (email, password) = text.as_deref()?.split_once(':')?;
+    let (email, password) = (email.to_owned(), password.to_owned());
+    Some(Credentials { email, password, cookie: false, code: None })
+}

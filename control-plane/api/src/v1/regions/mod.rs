@@ -1,0 +1,32 @@
+//! Regions, from which agents check.
+
+mod create;
+mod list;
+mod patch;
+mod retire;
+
+use crate::from_stored::FromStored;
+use crate::{Api, Timestamp};
+use hyperverge_api_types as types;
+use hyperverge_control_store::regions::Region;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+pub(super) fn router() -> OpenApiRouter<Api> {
+    OpenApiRouter::default()
+        .routes(routes!(list::list, create::create))
+        .routes(routes!(patch::patch, retire::retire))
+}
+
+impl FromStored<Region> for types::Region {
+    fn from_stored(region: Region) -> Self {
+        Self {
+            id: region.id,
+            name: region.name,
+            created_at: Timestamp(region.created_at),
+            first_agent_at: region.first_agent_at.map(Timestamp),
+            agents: region.agents,
+            private: region.is_private,
+        }
+    }
+}

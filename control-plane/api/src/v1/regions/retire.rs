@@ -1,0 +1,43 @@
+//! `DELETE /regions/{id}`.
+
+use crate::caller::Admin;
+use crate::input::Id;
+use crate::{Api, Problem};
+use axum::extract::State;
+use http::StatusCode;
+use hyperverge_control_store::{audit, monitors, regions};
+
+/// How many monitors the error names.
+const NAMED: usize = 5;
+
+/// Retires a region. Refused while it has agents, or a monitor names it. Its results stay. To
+/// restore it, create a region with the same name.
+#[utoipa::path(delete, path = "/regions/{id}", tag = "fleet", operation_id = "retire_region",
+    params(("id" = Uuid, Path, description = "The region")), responses((status = 204)))]
+pub(super) async fn retire(
+    State(api): State<Api>,
+    Admin(caller): Admin,
+    Id(id): Id,
+) -> Result<StatusCode, Problem> {
+    let organisation = caller.organisation;
+    let mut tx = api.shared.store.begin().await?;
+    let region = regions::get(&mut tx, organisation, id)
+        .await?
+        .filter(|region| region.retired_at.is_none())
+        .ok_or_else(|| Problem::not_found("region"))?;
+    if region.agents > 0 {
+        let agents = region.agents;
+        return Err(Problem::conflict(format!("it has {agents} agents; revoke them first")));
+    }
+    let naming = monitors::naming_region(&mut tx, organisation, &region.name).await?;
+    let naming: Vec<String> = naming.into_iter().take(NAMED).map(|(_, name)| name).collect();
+    if !naming.is_empty() {
+        return Err(Problem::conflict(format!("monitors name it: {}", naming.join(", "))));
+    }
+    let now = tx.now().await?;
+    regions::set_retired(&mut tx, organisation, id, Some(now)).await?;
+    audit::note(&mut tx, &caller, "retired", ("region", id, &region.name)).await?;
+    tx.commit().await?;
+    api.shared.wake.planner.notify_one();
+    Ok(StatusCode::NO_CONTENT)
+}

@@ -1,0 +1,133 @@
+//! Schedules that mail reports. The task `report_mails` sends them.
+
+use super::definition_routes::definition_routes;
+use super::definitions::{self, SpecChange};
+use crate::caller::Editor;
+use crate::input::Id;
+use crate::limits;
+use crate::resource::{Context, View};
+use crate::{Api, Problem, Timestamp};
+use axum::extract::State;
+use axum::response::Response;
+use http::HeaderValue;
+use hyperverge_api_types::{ReportSchedule, ReportScheduleState};
+use hyperverge_control_core::report::ScheduleSpec;
+use hyperverge_control_store::definitions::Spec;
+use hyperverge_control_store::report_mails::{self, StoredSchedule};
+use hyperverge_control_store::{StoreError, Table, audit};
+use hyperverge_protocol::json::joined;
+use hyperverge_protocol::problem::FieldProblem;
+use utoipa_axum::{router::OpenApiRouter, routes};
+
+definition_routes! {
+    ScheduleSpec => ReportSchedule at "/report-schedules", "/report-schedules/{id}";
+    /// Lists the schedules that mail reports, the oldest first.
+    list_report_schedules,
+    /// Creates a schedule. It mails its first report when the present period is over.
+    create_report_schedule,
+    /// Returns a schedule with its newest mails.
+    get_report_schedule,
+    /// Replaces a schedule. Fields that you leave out get their defaults.
+    replace_report_schedule,
+    /// Replaces the fields of a schedule that you send. `null` restores a default.
+    change_report_schedule,
+    /// Deletes a schedule. Mails that wait are not sent.
+    delete_report_schedule,
+}
+
+pub(super) fn router() -> OpenApiRouter<Api> {
+    operations::router().routes(routes!(send))
+}
+
+/// Queues the report of the last period for all recipients. `state.mails` shows when it is sent.
+#[utoipa::path(post, path = "/report-schedules/{id}/send", tag = "reports", operation_id = "send_report",
+    params(("id" = Uuid, Path, description = "The schedule")), responses((status = 200, body = ReportSchedule)))]
+async fn send(
+    State(api): State<Api>,
+    Editor(caller): Editor,
+    Id(id): Id,
+) -> Result<Response, Problem> {
+    let mut tx = api.shared.store.begin().await?;
+    let schedule = ScheduleSpec::TABLE.lock(&mut tx, caller.organisation, id).await?;
+    let schedule = schedule.ok_or_else(|| Problem::not_found(ReportSchedule::NAME))?;
+    let now = tx.now().await?;
+    let period = schedule.spec.calendar().previous(schedule.spec.every, now);
+    report_mails::queue(&mut tx, caller.organisation, &schedule, &period, now).await?;
+    audit::note(&mut tx, &caller, "sent", ("report-schedule", id, &schedule.spec.name)).await?;
+    tx.commit().await?;
+    ReportSchedule::committed(&api);
+    crate::resource::get::<ReportSchedule>(&api, caller, id).await
+}
+
+impl View for ReportSchedule {
+    type Row = StoredSchedule;
+    type New = ScheduleSpec;
+    type Change = SpecChange<ScheduleSpec>;
+
+    const TABLE: &'static Table<Self::Row> = ScheduleSpec::TABLE;
+    const NAME: &'static str = "report schedule";
+    const LIMIT: (i64, &'static str) = (limits::REPORT_SCHEDULES, "report schedules");
+
+    async fn create(at: &mut Context<'_>, spec: Self::New) -> Result<Self::Row, Problem> {
+        Ok(definitions::new_row(spec, at.now))
+    }
+
+    fn change(
+        row: &mut Self::Row,
+        change: Self::Change,
+        _: i64,
+    ) -> Result<Vec<FieldProblem>, Problem> {
+        change.apply(row)
+    }
+
+    async fn check(at: &mut Context<'_>, row: &Self::Row) -> Result<Vec<FieldProblem>, StoreError> {
+        let unknown =
+            definitions::check_monitors::<ScheduleSpec>(at, row.id, &row.spec.monitors).await?;
+        Ok(joined(row.spec.check(), unknown))
+    }
+
+    /// A change that leaves the periods as they are must not skip a report that is overdue.
+    async fn follow(
+        at: &mut Context<'_>,
+        before: Option<&Self::Row>,
+        row: &Self::Row,
+    ) -> Result<(), StoreError> {
+        if before.is_some_and(|before| before.spec.next(at.now) == row.spec.next(at.now)) {
+            return Ok(());
+        }
+        report_mails::plan_next(at.tx, at.caller.organisation, row, at.now).await
+    }
+
+    fn committed(api: &Api) {
+        api.shared.wake.report_mails.notify_one();
+    }
+
+    async fn show(at: &mut Context<'_>, rows: Vec<Self::Row>) -> Result<Vec<Self>, StoreError> {
+        let (mut owners, mut shown) = (at.owners("ReportSchedule", &rows).await?, Vec::new());
+        for row in rows {
+            let mails = report_mails::newest(at.tx, at.caller.organisation, &row).await?;
+            shown.push(Self {
+                id: row.id,
+                state: ReportScheduleState { next_at: Timestamp(row.spec.next(at.now).1), mails },
+                name: row.spec.name,
+                title: row.spec.title,
+                to: row.spec.to,
+                every: row.spec.every.into(),
+                time_zone: row.spec.time_zone,
+                monitors: row.spec.monitors,
+                labels: row.spec.labels,
+                group_by: row.spec.group_by,
+                public: row.spec.public,
+                revision: row.revision,
+                created_at: Timestamp(row.created_at),
+                updated_at: Timestamp(row.updated_at),
+                source: owners.remove(&row.id),
+            });
+        }
+        Ok(shown)
+    }
+
+    fn etag(&self) -> HeaderValue {
+        definitions::etag(self.revision, self)
+    }
+}

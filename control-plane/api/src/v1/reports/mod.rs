@@ -1,0 +1,61 @@
+//! `GET /reports`: returns a report as JSON, HTML or CSV.
+
+mod query;
+
+use super::definitions::unknown_monitors;
+use crate::caller::Viewer;
+use crate::input::Params;
+use crate::{Api, Problem};
+use axum::extract::State;
+use axum::response::{Html, IntoResponse, Response};
+use axum::{Extension, Json};
+use http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
+use hyperverge_control_services::reports::{self, Report, ReportError};
+use hyperverge_control_services::status::PagePolicy;
+use query::{Format, ReportQuery};
+use utoipa_axum::{router::OpenApiRouter, routes};
+
+pub(super) fn router() -> OpenApiRouter<Api> {
+    OpenApiRouter::default().routes(routes!(report))
+}
+
+/// Returns uptime, objectives, durations and outages of a period, by monitor, label and region.
+/// Without parameters, it is the last calendar month of all monitors, also of deleted ones.
+#[utoipa::path(get, path = "/reports", tag = "reports", operation_id = "get_report", params(ReportQuery),
+    responses((status = 200, content((Report = "application/json"), (String = "text/html"), (String = "text/csv")))))]
+async fn report(
+    State(api): State<Api>,
+    Viewer(caller): Viewer,
+    Params(query): Params<ReportQuery>,
+) -> Result<Response, Problem> {
+    let mut tx = api.shared.store.read().await?;
+    let (format, request) = (query.format()?, query.request(tx.now().await?)?);
+    if !unknown_monitors(&mut tx, caller.organisation, &request.monitors).await?.is_empty() {
+        let rule = "must be the present names of monitors, or the last names of deleted ones";
+        return Err(Problem::field("monitor", rule));
+    }
+    drop(tx);
+    let report = match reports::build(&api.shared.store, caller.organisation, &request).await {
+        Ok(report) => report,
+        Err(ReportError::Store(error)) => return Err(error.into()),
+        Err(ReportError::TooLarge(problem)) => return Err(Problem::invalid(vec![problem])),
+    };
+    tokio::task::spawn_blocking(move || render(&report, format)).await.map_err(Problem::internal)
+}
+
+fn render(report: &Report, format: Format) -> Response {
+    match format {
+        Format::Json => Json(report).into_response(),
+        Format::Html => {
+            (Extension(PagePolicy::with_style(reports::STYLE)), Html(reports::html(report)))
+                .into_response()
+        }
+        Format::Csv(table) => {
+            let headers = [
+                (CONTENT_TYPE, "text/csv; charset=utf-8".to_owned()),
+                (CONTENT_DISPOSITION, format!("attachment; filename={}.csv", report.file_stem())),
+            ];
+            (headers, reports::csv(report, table)).into_response()
+        }
+    }
+}

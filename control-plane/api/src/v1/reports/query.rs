@@ -1,0 +1,138 @@
+//! The parameters of a report.
+
+use crate::Problem;
+use crate::limits::{REPORT_RECENT_MONITORS, UPTIME_DAYS};
+use crate::v1::monitors::filter::labels;
+use crate::v1::named;
+use hyperverge_api_types::timestamp;
+use hyperverge_control_core::calendar::{Calendar, CalendarUnit};
+use hyperverge_control_core::notification::suppression::line_problem;
+use hyperverge_control_core::notification::{ANY, check_time_zone};
+use hyperverge_control_core::status_page::TITLE_CHARS;
+use hyperverge_control_services::reports::{CsvTable, ReportRequest};
+use hyperverge_protocol::names::to_slug;
+use serde::Deserialize;
+use std::ops::Range;
+
+const DAY_MS: i64 = 86_400_000;
+
+/// The period, the monitors and the form of a report.
+#[derive(Debug, Deserialize, utoipa::IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub(super) struct ReportQuery {
+    /// A calendar month, such as `2026-03`, in place of `from` and `to`.
+    month: Option<String>,
+    /// The start, such as `2026-03-01`. A time without an offset is in `time_zone`.
+    from: Option<String>,
+    /// The first moment that is left out, such as `2026-04-01`. The default is now.
+    to: Option<String>,
+    /// Such as `Europe/Berlin`. The default is UTC.
+    time_zone: Option<String>,
+    /// The names of monitors, separated by commas.
+    monitor: Option<String>,
+    /// Labels such as `team:payments`, separated by commas. A monitor counts while it had them all.
+    label: Option<String>,
+    /// The label by whose values monitors are grouped. The default is the labels with few values.
+    group_by: Option<String>,
+    /// The heading.
+    title: Option<String>,
+    /// `true` leaves out targets and internal names, so that the report can go to a customer.
+    public: Option<bool>,
+    /// `json` (the default), `html` or `csv`.
+    format: Option<String>,
+    /// The rows of a CSV file: `monitors` (the default), `labels`, `regions`, `objectives`,
+    /// `outages` or `corrections`.
+    table: Option<String>,
+}
+
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Format {
+    Json,
+    Html,
+    Csv(CsvTable),
+}
+
+impl ReportQuery {
+    pub(super) fn format(&self) -> Result<Format, Problem> {
+        let table = named::word("table", self.table.as_deref(), &CsvTable::ALL)?;
+        let csv = Format::Csv(table.unwrap_or(CsvTable::Monitors));
+        let formats = [("json", Format::Json), ("html", Format::Html), ("csv", csv)];
+        match named::word("format", self.format.as_deref(), &formats)?.unwrap_or(Format::Json) {
+            Format::Json | Format::Html if table.is_some() => {
+                Err(Problem::field("table", "needs the format csv"))
+            }
+            format => Ok(format),
+        }
+    }
+
+    pub(super) fn request(&self, now: i64) -> Result<ReportRequest, Problem> {
+        let text = |text: &Option<String>| {
+            text.as_deref().map(str::trim).filter(|it| !it.is_empty()).map(str::to_owned)
+        };
+        let labels = self.label.as_deref().map(labels).transpose()?.unwrap_or_default();
+        let (count, calendar) = (labels.len(), Calendar::new(self.time_zone.as_deref()));
+        let names = self.monitor.iter().flat_map(|names| names.split(','));
+        let request = ReportRequest {
+            period: self.period(&calendar, now)?,
+            calendar,
+            monitors: names.map(|name| to_slug(name.to_owned())).collect(),
+            labels: labels
+                .into_iter()
+                .map(|(name, value)| (name, value.unwrap_or(ANY.into())))
+                .collect(),
+            group_by: text(&self.group_by),
+            title: text(&self.title),
+            is_public: self.public.unwrap_or(false),
+            recent_monitors: REPORT_RECENT_MONITORS,
+        };
+        if request.labels.len() < count {
+            return Err(Problem::field(
+                "label",
+                "must name each label once; `group_by` compares its values",
+            ));
+        }
+        let mut problems = request.selection().check();
+        problems.extend(self.time_zone.as_deref().and_then(check_time_zone));
+        problems
+            .extend(request.title.iter().filter_map(|it| line_problem("title", it, TITLE_CHARS)));
+        if problems.is_empty() { Ok(request) } else { Err(Problem::invalid(problems)) }
+    }
+
+    /// It ends now at the latest.
+    fn period(&self, calendar: &Calendar, now: i64) -> Result<Range<i64>, Problem> {
+        let moment = |field: &str, text: &str| {
+            let rule = "must be a date or a time, such as 2026-03-01 or 2026-03-01 12:00";
+            let present = text.trim().eq_ignore_ascii_case("now").then_some(now);
+            timestamp::parse_in(text, calendar)
+                .or(present)
+                .ok_or_else(|| Problem::field(field, rule))
+        };
+        let (field, period) = match (&self.month, &self.from, &self.to) {
+            (None, None, None) => ("month", calendar.previous(CalendarUnit::Month, now)),
+            (Some(month), None, None) => {
+                let first = timestamp::parse_in(&format!("{}-01", month.trim()), calendar);
+                let first = first
+                    .ok_or_else(|| Problem::field("month", "must be a month such as 2026-03"))?;
+                ("month", calendar.period(CalendarUnit::Month, first))
+            }
+            (Some(_), ..) => {
+                return Err(Problem::field("month", "cannot be used with `from` or `to`"));
+            }
+            (None, None, Some(_)) => return Err(Problem::field("from", "is needed with `to`")),
+            (None, Some(from), None) => ("from", moment("from", from)?..now),
+            (None, Some(from), Some(to)) => ("from", moment("from", from)?..moment("to", to)?),
+        };
+        match period.start..period.end.min(now) {
+            _ if period.start >= now => Err(Problem::field(field, "must not be in the future")),
+            past if past.is_empty() => Err(Problem::field(
+                "to",
+                "must be after `from`; it is the first moment that is left out",
+            )),
+            past if past.end - past.start > UPTIME_DAYS * DAY_MS => {
+                Err(Problem::field("from", format!("must be within {UPTIME_DAYS} days of `to`")))
+            }
+            past => Ok(past),
+        }
+    }
+}

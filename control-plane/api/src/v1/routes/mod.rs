@@ -1,0 +1,301 @@
+//! Routes, which send incidents to more channels than a monitor names.
+
+mod test;
+
+use super::apply::{Applied, Put};
+use crate::caller::{Editor, Viewer};
+use crate::create::CreateRequest;
+use crate::input::{Id, JsonBody, Params, or_default};
+use crate::limits;
+use crate::page::{Page, PageQuery, Paged};
+use crate::precondition::{IfMatch, etag, with_source};
+use crate::resource::{self, Context, View};
+use crate::{Api, Problem, Timestamp, returned};
+use axum::extract::State;
+use axum::response::Response;
+use http::{HeaderValue, StatusCode};
+use hyperverge_api_types as types;
+use hyperverge_api_types::inputs;
+use hyperverge_control_core::notification::escalation::EscalationStep;
+use hyperverge_control_core::notification::hours::Hours;
+use hyperverge_control_core::notification::limits::ESCALATION_STEPS;
+use hyperverge_control_core::notification::route::{Match, Route};
+use hyperverge_control_core::people::Caller;
+use hyperverge_control_store::routes::{self, ROUTES, StoredRoute};
+use hyperverge_control_store::{StoreError, Table, Tx, channels};
+use hyperverge_protocol::json::joined;
+use hyperverge_protocol::names::{slugs, to_slug};
+use hyperverge_protocol::problem::FieldProblem;
+use serde::Deserialize;
+use serde_json::Value;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+use uuid::Uuid;
+
+pub(super) fn router() -> OpenApiRouter<Api> {
+    OpenApiRouter::default()
+        .routes(routes!(list, create))
+        .routes(routes!(test::test))
+        .routes(routes!(get, put, patch, delete))
+}
+
+/// A new route.
+#[derive(Deserialize, utoipa::ToSchema)]
+#[serde(deny_unknown_fields)]
+#[schema(as = NewRoute)]
+pub(crate) struct RouteBody {
+    /// Letters, digits and hyphens, at most 63 characters. Unique in the organisation.
+    #[schema(value_type = inputs::Slug, example = "payments")]
+    #[serde(deserialize_with = "slugs")]
+    name: String,
+    #[serde(rename = "match", default)]
+    matches: types::RouteMatch,
+    /// The names of the channels to notify.
+    #[schema(value_type = Vec<inputs::Slug>, min_items = 1, max_items = 32, example = json!(["payments-oncall"]))]
+    #[serde(deserialize_with = "slugs")]
+    channels: Vec<String>,
+    /// More channels to notify while nobody acknowledges an incident.
+    #[schema(max_items = 10)]
+    #[serde(default)]
+    escalate: Vec<EscalationStep>,
+    /// When the route applies. The default is always.
+    #[schema(max_items = 32)]
+    #[serde(default)]
+    hours: Vec<Hours>,
+}
+
+/// The fields to change. Others keep their values.
+#[derive(Deserialize, utoipa::ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct RouteChange {
+    #[schema(value_type = Option<inputs::Slug>)]
+    #[serde(default, deserialize_with = "slugs")]
+    name: Option<String>,
+    /// Replaces all of `match`.
+    #[serde(rename = "match", default, deserialize_with = "or_default")]
+    matches: Option<types::RouteMatch>,
+    /// Replaces the whole list.
+    #[schema(value_type = Option<Vec<inputs::Slug>>, min_items = 1, max_items = 32)]
+    #[serde(default, deserialize_with = "slugs")]
+    channels: Option<Vec<String>>,
+    /// Replaces all steps.
+    #[schema(max_items = 10)]
+    #[serde(default, deserialize_with = "or_default")]
+    escalate: Option<Vec<EscalationStep>>,
+    /// Replaces all hours.
+    #[schema(max_items = 32)]
+    #[serde(default, deserialize_with = "or_default")]
+    hours: Option<Vec<Hours>>,
+}
+
+fn route_match(body: types::RouteMatch) -> Match {
+    let types::RouteMatch { labels, severity, scope, subject } = body;
+    Match { labels, severity, scope, subject }
+}
+
+impl View for types::Route {
+    type Row = StoredRoute;
+    type New = RouteBody;
+    type Change = RouteChange;
+
+    const TABLE: &'static Table<StoredRoute> = &ROUTES;
+    const NAME: &'static str = "route";
+    const LIMIT: (i64, &'static str) = (limits::ROUTES, "routes");
+
+    async fn create(at: &mut Context<'_>, new: RouteBody) -> Result<StoredRoute, Problem> {
+        let RouteBody { name, matches, channels, escalate, hours } = new;
+        let route = Route { name, matches: route_match(matches), channels, escalate, hours };
+        let (id, now) = (hyperverge_control_base::clock::new_id(), at.now);
+        Ok(StoredRoute { id, route, revision: 1, created_at: now, updated_at: now })
+    }
+
+    fn change(
+        row: &mut StoredRoute,
+        change: RouteChange,
+        _: i64,
+    ) -> Result<Vec<FieldProblem>, Problem> {
+        let route = row.route.clone();
+        row.route = Route {
+            name: change.name.unwrap_or(route.name),
+            matches: change.matches.map_or(route.matches, route_match),
+            channels: change.channels.unwrap_or(route.channels),
+            escalate: change.escalate.unwrap_or(route.escalate),
+            hours: change.hours.unwrap_or(route.hours),
+        };
+        Ok(Vec::new())
+    }
+
+    /// Locks the channels of the route, so that nobody can delete them before the commit.
+    async fn check(
+        at: &mut Context<'_>,
+        row: &StoredRoute,
+    ) -> Result<Vec<FieldProblem>, StoreError> {
+        let mut unknown = Vec::new();
+        let lists: Vec<_> = row.route.channel_lists().take(ESCALATION_STEPS + 1).collect();
+        for (field, names) in lists {
+            for index in channels::lock_names(at.tx, at.caller.organisation, names).await? {
+                let field = format!("{field}[{index}]");
+                unknown.push(FieldProblem::new(field, "names a channel that does not exist"));
+            }
+        }
+        Ok(joined(row.route.check(), unknown))
+    }
+
+    async fn show(at: &mut Context<'_>, rows: Vec<StoredRoute>) -> Result<Vec<Self>, StoreError> {
+        let owners = at.owners("Route", &rows).await?;
+        let show = |stored: StoredRoute| Self {
+            id: stored.id,
+            source: owners.get(&stored.id).cloned(),
+            name: stored.route.name,
+            matches: stored.route.matches.into(),
+            channels: stored.route.channels,
+            escalate: stored.route.escalate.into(),
+            hours: stored.route.hours.into(),
+            revision: stored.revision,
+            created_at: Timestamp(stored.created_at),
+            updated_at: Timestamp(stored.updated_at),
+        };
+        Ok(rows.into_iter().map(show).collect())
+    }
+
+    fn etag(&self) -> HeaderValue {
+        with_source(etag(self.revision), self.source.as_ref())
+    }
+}
+
+/// Lists routes, the oldest first. Their order has no effect.
+#[utoipa::path(get, path = "/routes", tag = "notification", operation_id = "list_routes",
+    params(PageQuery), responses((status = 200, body = Page<types::Route>)))]
+async fn list(
+    State(api): State<Api>,
+    Viewer(caller): Viewer,
+    Params(query): Params<PageQuery>,
+) -> Result<Paged<types::Route>, Problem> {
+    resource::list(&api, caller, &query, |_| Vec::new()).await
+}
+
+/// Creates a route. It applies to waiting notifications at once.
+#[utoipa::path(post, path = "/routes", tag = "notification", operation_id = "create_route",
+    params(("Idempotency-Key" = Option<String>, Header, description = "The same key and body get the same answer for a day")),
+    request_body = RouteBody, responses((status = 201, body = types::Route)))]
+async fn create(
+    State(api): State<Api>,
+    Editor(caller): Editor,
+    request: CreateRequest,
+    body: JsonBody,
+) -> Result<Response, Problem> {
+    let new = body.copied(&returned::ROUTE)?;
+    resource::create::<types::Route>(&api, caller, request, &body.0, new).await
+}
+
+/// Returns a route.
+#[utoipa::path(get, path = "/routes/{id}", tag = "notification", operation_id = "get_route",
+    params(("id" = Uuid, Path, description = "The route")),
+    responses((status = 200, body = types::Route, headers(("ETag" = String, description = "For If-Match and If-None-Match")))))]
+async fn get(
+    State(api): State<Api>,
+    Viewer(caller): Viewer,
+    Id(id): Id,
+) -> Result<Response, Problem> {
+    resource::get::<types::Route>(&api, caller, id).await
+}
+
+/// Replaces a route. Fields that you leave out get their defaults.
+#[utoipa::path(put, path = "/routes/{id}", tag = "notification", operation_id = "replace_route",
+    params(("id" = Uuid, Path, description = "The route"),
+        ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
+    request_body = RouteBody, responses((status = 200, body = types::Route)))]
+async fn put(
+    State(api): State<Api>,
+    Editor(caller): Editor,
+    Id(id): Id,
+    preconditions: IfMatch,
+    body: JsonBody,
+) -> Result<Response, Problem> {
+    let (seen, route) = body.returned(&returned::ROUTE, id)?;
+    let change = route.map(|route: RouteBody| RouteChange {
+        name: Some(route.name),
+        matches: Some(route.matches),
+        channels: Some(route.channels),
+        escalate: Some(route.escalate),
+        hours: Some(route.hours),
+    });
+    resource::change::<types::Route>(&api, caller, id, &preconditions, (seen, change)).await
+}
+
+/// Changes a route.
+#[utoipa::path(patch, path = "/routes/{id}", tag = "notification", operation_id = "change_route",
+    params(("id" = Uuid, Path, description = "The route"),
+        ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
+    request_body = RouteChange, responses((status = 200, body = types::Route)))]
+async fn patch(
+    State(api): State<Api>,
+    Editor(caller): Editor,
+    Id(id): Id,
+    preconditions: IfMatch,
+    body: JsonBody,
+) -> Result<Response, Problem> {
+    let change = body.returned(&returned::ROUTE, id)?;
+    resource::change::<types::Route>(&api, caller, id, &preconditions, change).await
+}
+
+/// Deletes a route. If it notified a channel that an incident began, the channel is still notified
+/// of the end.
+#[utoipa::path(delete, path = "/routes/{id}", tag = "notification", operation_id = "delete_route",
+    params(("id" = Uuid, Path, description = "The route"),
+        ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
+    responses((status = 204)))]
+async fn delete(
+    State(api): State<Api>,
+    Editor(caller): Editor,
+    Id(id): Id,
+    preconditions: IfMatch,
+) -> Result<StatusCode, Problem> {
+    let mut tx = api.shared.store.begin().await?;
+    let row = resource::lock::<types::Route>(&mut tx, caller, id, &preconditions).await?;
+    end(&mut tx, caller, row).await?;
+    tx.commit().await?;
+    api.shared.wake.correlator.notify_one();
+    Ok(StatusCode::NO_CONTENT)
+}
+
+async fn end(tx: &mut Tx, caller: Caller, row: StoredRoute) -> Result<(), Problem> {
+    let id = row.id;
+    resource::record_end::<types::Route>(tx, caller, row).await?;
+    routes::delete(tx, caller.organisation, id).await?;
+    Ok(())
+}
+
+/// Applies routes that files describe.
+pub(super) struct Routes;
+
+impl Applied for Routes {
+    async fn put(
+        tx: &mut Tx,
+        _: &Api,
+        caller: Caller,
+        body: JsonBody,
+        present: Option<Uuid>,
+    ) -> Result<Put, Problem> {
+        let mut wanted: Value = body.read()?;
+        let name = to_slug(wanted["name"].as_str().unwrap_or_default().to_owned());
+        let present = ROUTES.lock_some(tx, caller.organisation, present).await?;
+        // A field that the file leaves out gets its default.
+        for field in ["match", "escalate", "hours"] {
+            if wanted.get(field).is_none() {
+                wanted[field] = Value::Null;
+            }
+        }
+        let change = JsonBody(wanted.to_string().into());
+        let new = || body.copied(&returned::ROUTE);
+        let change = |id| Ok(change.returned(&returned::ROUTE, id)?.1);
+        resource::put::<types::Route>((tx, caller), name, present, (new, change)).await
+    }
+
+    async fn end(tx: &mut Tx, caller: Caller, id: Uuid) -> Result<Option<String>, Problem> {
+        let Some(row) = ROUTES.lock(tx, caller.organisation, id).await? else { return Ok(None) };
+        let name = row.route.name.clone();
+        end(tx, caller, row).await?;
+        Ok(Some(name))
+    }
+}

@@ -1,0 +1,131 @@
+//! `POST /routes/test`.
+
+use crate::caller::Viewer;
+use crate::input::JsonBody;
+use crate::{Api, Problem, Timestamp};
+use axum::Json;
+use axum::extract::State;
+use hyperverge_api_types as types;
+use hyperverge_api_types::RouteRecipients;
+use hyperverge_control_core::correlation::{Scope, Verdict};
+use hyperverge_control_core::incident::severity;
+use hyperverge_control_core::notification::check_labels;
+use hyperverge_control_core::notification::has_labels;
+use hyperverge_control_core::notification::route::{Facts, Recipients, Route, recipients};
+use hyperverge_control_core::notification::suppression::{ActiveSuppression, matching_suppression};
+use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_control_store::{Tx, channels, monitors, routes, suppressions};
+use hyperverge_protocol::json::Draft;
+use hyperverge_protocol::problem::FieldProblem;
+use uuid::Uuid;
+
+/// Shows who would be notified of an incident. Sends nothing.
+#[utoipa::path(post, path = "/routes/test", tag = "notification", operation_id = "test_routes",
+    request_body = types::RouteTest, responses((status = 200, body = types::RouteTestResult)))]
+pub(super) async fn test(
+    State(api): State<Api>,
+    Viewer(caller): Viewer,
+    body: JsonBody,
+) -> Result<Json<types::RouteTestResult>, Problem> {
+    let asked: Draft<types::RouteTest> = body.draft()?;
+    let organisation = caller.organisation;
+    let mut tx = api.shared.store.read().await?;
+    let at = asked.value.at;
+    let (facts, notify) = facts(&mut tx, organisation, asked).await?;
+    let now = at.map_or(tx.now().await?, |at| at.0);
+    let suppressions = suppressions::active(&mut tx, organisation, now).await?;
+    let mut routes = routes::all(&mut tx, organisation).await?;
+    // Unusual latency has an incident for the labels of each route, and the test stands for all.
+    for route in routes.iter_mut().filter(|_| facts.subject == SubjectKind::Latency) {
+        if has_labels(&facts.labels, &route.matches.labels) {
+            route.matches.labels.clone_from(&facts.labels);
+        }
+    }
+    let (told, channels, why) = match recipients(
+        &notify,
+        routes.iter().filter(|route| route.applies_since(now).is_some()),
+        &facts,
+    ) {
+        Recipients::Channels(names) => (RouteRecipients::Channels, names, None),
+        Recipients::Nobody { why } => (RouteRecipients::Nobody, Vec::new(), Some(why)),
+        Recipients::Defaults => {
+            let defaults = channels::defaults(&mut tx, organisation).await?;
+            let names: Vec<String> = defaults.into_iter().map(|channel| channel.name).collect();
+            let why = names.is_empty().then(|| "there is no default channel".to_owned());
+            (RouteRecipients::Defaults, names, why)
+        }
+    };
+    Ok(Json(types::RouteTestResult {
+        quiet: facts.quiet(),
+        severity: facts.severity.into(),
+        verdict: facts.verdict.into(),
+        scope: facts.scope.into(),
+        subject: facts.subject.as_str().to_owned(),
+        told: told.into(),
+        channels,
+        why,
+        hold: matching_suppression(&suppressions, &facts, now).map(suppression),
+        routes: routes.into_iter().map(|route| judge(route, &facts, now)).collect(),
+    }))
+}
+
+async fn facts(
+    tx: &mut Tx,
+    organisation: Uuid,
+    asked: Draft<types::RouteTest>,
+) -> Result<(Facts, Vec<String>), Problem> {
+    let mut broken = Vec::new();
+    let named = match &asked.value.monitor {
+        None => None,
+        Some(name) => monitors::by_name(tx, organisation, name).await?,
+    };
+    let is_named = asked.value.monitor.is_some();
+    if is_named && named.is_none() {
+        broken.push(FieldProblem::new("monitor", "names a monitor that does not exist"));
+    }
+    let subject = asked.value.subject.unwrap_or(SubjectKind::Monitor);
+    if is_named && !matches!(subject, SubjectKind::Monitor | SubjectKind::Latency) {
+        broken.push(FieldProblem::new("subject", "must be monitor or latency if `monitor` is set"));
+    }
+    let verdict = asked.value.verdict.unwrap_or(if subject == SubjectKind::Latency {
+        Verdict::Degraded
+    } else {
+        Verdict::Down
+    });
+    if !matches!(verdict, Verdict::Down | Verdict::Degraded) {
+        broken.push(FieldProblem::new("verdict", "must be down or degraded"));
+    }
+    let labels = asked.value.labels.iter().flat_map(|labels| check_labels(labels, "labels"));
+    broken.extend(labels);
+    let asked = asked.judge(broken).map_err(Problem::invalid)?;
+    let scope = asked.scope.unwrap_or(Scope::Global);
+    let (own, notify) = named.map(|m| (m.spec.labels, m.spec.notify)).unwrap_or_default();
+    let labels = asked.labels.unwrap_or(own);
+    let severity = asked.severity.unwrap_or_else(|| severity(verdict, scope, &labels));
+    let name = asked.monitor.unwrap_or_default();
+    Ok((Facts { subject, name, labels, severity, verdict, scope }, notify))
+}
+
+fn judge(route: Route, facts: &Facts, now: i64) -> types::RouteOutcome {
+    let mut reasons: Vec<String> =
+        route.matches.mismatches(facts).iter().map(ToString::to_string).collect();
+    if route.applies_since(now).is_none() {
+        reasons.push("the time is outside its hours".to_owned());
+    }
+    types::RouteOutcome {
+        matches: reasons.is_empty(),
+        name: route.name,
+        reasons,
+        channels: route.channels,
+        escalate: route.escalate.into(),
+    }
+}
+
+fn suppression(hold: ActiveSuppression) -> types::ActiveSuppression {
+    types::ActiveSuppression {
+        kind: hold.kind.as_str().to_owned(),
+        id: hold.id,
+        name: hold.name,
+        until: Timestamp(hold.until),
+    }
+}

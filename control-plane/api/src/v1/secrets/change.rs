@@ -1,0 +1,68 @@
+//! `PUT` and `PATCH /secrets/{id}`.
+
+use super::revision::{SecretChange, pass_on, revise};
+use super::{answer, fetch, lock};
+use crate::caller::Editor;
+use crate::input::{Id, JsonBody};
+use crate::precondition::IfMatch;
+use crate::{Api, Problem, returned};
+use axum::extract::State;
+use axum::response::Response;
+use hyperverge_api_types as types;
+use hyperverge_control_core::people::Caller;
+use serde::de::DeserializeOwned;
+use uuid::Uuid;
+
+/// Replaces a named secret. Without `value` and `source`, it keeps its value.
+#[utoipa::path(put, path = "/secrets/{id}", tag = "monitors", operation_id = "replace_secret",
+    params(("id" = Uuid, Path, description = "The secret"),
+        ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
+    request_body = types::NewNamedSecret, responses((status = 200, body = types::Secret)))]
+pub(super) async fn put(
+    State(api): State<Api>,
+    Editor(caller): Editor,
+    Id(id): Id,
+    preconditions: IfMatch,
+    body: JsonBody,
+) -> Result<Response, Problem> {
+    change::<types::NewNamedSecret>(&api, caller, id, &preconditions, &body).await
+}
+
+/// Changes a named secret. A new `value` reaches all its monitors and channels within seconds.
+#[utoipa::path(patch, path = "/secrets/{id}", tag = "monitors", operation_id = "change_secret",
+    params(("id" = Uuid, Path, description = "The secret"),
+        ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
+    request_body = SecretChange, responses((status = 200, body = types::Secret)))]
+pub(super) async fn patch(
+    State(api): State<Api>,
+    Editor(caller): Editor,
+    Id(id): Id,
+    preconditions: IfMatch,
+    body: JsonBody,
+) -> Result<Response, Problem> {
+    change::<SecretChange>(&api, caller, id, &preconditions, &body).await
+}
+
+async fn change<T: DeserializeOwned + Into<SecretChange>>(
+    api: &Api,
+    caller: Caller,
+    id: Uuid,
+    preconditions: &IfMatch,
+    body: &JsonBody,
+) -> Result<Response, Problem> {
+    let organisation = caller.organisation;
+    let (seen, change) =
+        body.returned::<T>(&returned::SECRET, id).map(|(seen, it)| (seen, it.map(T::into)))?;
+    let sources = change.value.source.iter().flatten().cloned().collect();
+    let values = fetch(api, caller, sources).await;
+    let (_bulk, mut tx) = api.bulk_writes.begin(&api.shared.store).await?;
+    let before = lock(&mut tx, organisation, id).await?;
+    preconditions.require(before.revision)?;
+    seen.require(before.revision)?;
+    let (secret, changes) = revise(&mut tx, api, caller, before, (change, &values)).await?;
+    pass_on(&mut tx, api, (organisation, id), &changes).await?;
+    tx.commit().await?;
+    api.shared.wake.planner.notify_one();
+    api.shared.wake.delivery.notify_one();
+    Ok(answer(&secret))
+}

@@ -1,0 +1,69 @@
+//! `POST /secrets`.
+
+use super::revision::{SecretChange, changed};
+use super::{fetch, name_taken, show};
+use crate::caller::Admin;
+use crate::create::{Begun, Create, CreateRequest};
+use crate::input::JsonBody;
+use crate::limits;
+use crate::{Api, Problem, returned};
+use axum::extract::State;
+use axum::response::Response;
+use hyperverge_api_types as types;
+use hyperverge_control_services::secrets::SourceValues;
+use hyperverge_control_store::Tx;
+use hyperverge_control_store::named_secrets::{SECRETS, StoredSecret};
+use hyperverge_protocol::json::Draft;
+use uuid::Uuid;
+
+/// Creates a named secret. A `source` is read at once, and refused if that fails.
+#[utoipa::path(post, path = "/secrets", tag = "monitors", operation_id = "create_secret",
+    params(("Idempotency-Key" = Option<String>, Header, description = "The same key and body get the same answer for a day")),
+    request_body = types::NewNamedSecret, responses((status = 201, body = types::Secret)))]
+pub(super) async fn create(
+    State(api): State<Api>,
+    Admin(caller): Admin,
+    request: CreateRequest,
+    body: JsonBody,
+) -> Result<Response, Problem> {
+    let draft = body.copied::<types::NewNamedSecret>(&returned::SECRET)?;
+    let values = fetch(&api, caller, draft.value.source.iter().cloned().collect()).await;
+    let mut create = match Create::begin(&api, caller, request, &body.0).await? {
+        Begun::Fresh(create) => create,
+        Begun::Replayed(response) => return Ok(response),
+    };
+    let secret = insert(&mut create.tx, &api, caller.organisation, draft, &values).await?;
+    create.finish(&api, &secret).await
+}
+
+/// Stores a new secret.
+pub(super) async fn insert(
+    tx: &mut Tx,
+    api: &Api,
+    organisation: Uuid,
+    draft: Draft<types::NewNamedSecret>,
+    values: &SourceValues,
+) -> Result<types::Secret, Problem> {
+    let now = tx.now().await?;
+    let empty = StoredSecret {
+        id: hyperverge_control_base::clock::new_id(),
+        name: String::new(),
+        hosts: Vec::new(),
+        source: None,
+        sealed_value: Vec::new(),
+        value_changed_at: now,
+        refreshed_at: None,
+        failing_since: None,
+        failure: None,
+        revision: 1,
+        created_at: now,
+        updated_at: now,
+    };
+    let row = changed(api, organisation, empty, draft.map(SecretChange::from), (values, now))?;
+    if SECRETS.count(tx, organisation, Vec::new()).await? >= limits::SECRETS {
+        let detail = format!("an organisation may have at most {} secrets", limits::SECRETS);
+        return Err(Problem::conflict(detail));
+    }
+    SECRETS.insert(tx, organisation, &row).await.map_err(name_taken)?;
+    Ok(show(tx, organisation, row).await?)
+}

@@ -1,0 +1,38 @@
+//! `DELETE /secrets/{id}`.
+
+use super::{lock, require_unused};
+use crate::caller::Admin;
+use crate::input::Id;
+use crate::precondition::IfMatch;
+use crate::{Api, Problem};
+use axum::extract::State;
+use http::StatusCode;
+use hyperverge_control_core::people::Caller;
+use hyperverge_control_store::named_secrets::{self, StoredSecret};
+use hyperverge_control_store::{Tx, audit};
+
+/// Deletes a named secret. Refused while a monitor or channel uses it.
+#[utoipa::path(delete, path = "/secrets/{id}", tag = "monitors", operation_id = "delete_secret",
+    params(("id" = Uuid, Path, description = "The secret"),
+        ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
+    responses((status = 204), (status = 409, description = "It is in use")))]
+pub(super) async fn delete(
+    State(api): State<Api>,
+    Admin(caller): Admin,
+    Id(id): Id,
+    preconditions: IfMatch,
+) -> Result<StatusCode, Problem> {
+    let mut tx = api.shared.store.begin().await?;
+    let row = lock(&mut tx, caller.organisation, id).await?;
+    preconditions.require(row.revision)?;
+    end(&mut tx, &caller, &row).await?;
+    tx.commit().await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Deletes a locked secret.
+pub(super) async fn end(tx: &mut Tx, caller: &Caller, row: &StoredSecret) -> Result<(), Problem> {
+    require_unused(tx, caller.organisation, row.id, "deleted").await?;
+    named_secrets::delete(tx, caller.organisation, row.id).await?;
+    Ok(audit::note(tx, caller, "deleted", ("secret", row.id, &row.name)).await?)
+}

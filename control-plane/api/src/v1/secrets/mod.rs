@@ -1,0 +1,111 @@
+//! Named secrets, which monitors and channels share.
+
+mod applied;
+mod change;
+mod create;
+mod delete;
+mod read;
+mod references;
+mod revision;
+
+pub(super) use applied::Secrets;
+pub(super) use references::{Used, used};
+pub(super) use revision::pass_on;
+
+use crate::limits::LISTED_USES;
+use crate::precondition::{digest, etag_in_state};
+use crate::{Api, Problem, Timestamp};
+use axum::Json;
+use axum::response::{IntoResponse, Response};
+use http::header::ETAG;
+use hyperverge_api_types as types;
+use hyperverge_control_core::people::{Caller, Role};
+use hyperverge_control_core::secrets::source::SecretSource;
+use hyperverge_control_services::secrets::{Managers, SourceValues};
+use hyperverge_control_store::named_secrets::{SECRETS, StoredSecret, uses};
+use hyperverge_control_store::{StoreError, Tx};
+use serde_json::json;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+use uuid::Uuid;
+
+pub(super) fn router() -> OpenApiRouter<Api> {
+    OpenApiRouter::default().routes(routes!(read::list, create::create)).routes(routes!(
+        read::get,
+        change::put,
+        change::patch,
+        delete::delete
+    ))
+}
+
+async fn show(
+    tx: &mut Tx,
+    organisation: Uuid,
+    row: StoredSecret,
+) -> Result<types::Secret, StoreError> {
+    let owners = uses::owners(tx, organisation, row.id, LISTED_USES).await?.into_iter();
+    let used_by = owners.map(|uses::Owner { kind, id, name }| types::SecretUse { kind, id, name });
+    Ok(types::Secret {
+        id: row.id,
+        uses: uses::count(tx, organisation, row.id).await?,
+        used_by: used_by.collect(),
+        name: row.name,
+        hosts: row.hosts,
+        source: row.source,
+        value_changed_at: Timestamp(row.value_changed_at),
+        refreshed_at: row.refreshed_at.map(Timestamp),
+        failing_since: row.failing_since.map(Timestamp),
+        failure: row.failure,
+        revision: row.revision,
+        created_at: Timestamp(row.created_at),
+        updated_at: Timestamp(row.updated_at),
+    })
+}
+
+/// Its uses and its refreshes change without a new revision, so the tag covers them too.
+fn answer(secret: &types::Secret) -> Response {
+    let tag = etag_in_state(secret.revision, &digest(&[json!(secret).to_string()]));
+    ([(ETAG, tag)], Json(secret)).into_response()
+}
+
+/// Locks the secret until the commit, and returns it.
+async fn lock(tx: &mut Tx, organisation: Uuid, id: Uuid) -> Result<StoredSecret, Problem> {
+    SECRETS.lock(tx, organisation, id).await?.ok_or_else(|| Problem::not_found("secret"))
+}
+
+/// Reads sources from their managers. Call it before the transaction begins, because that may take
+/// seconds. Only an admin can choose a source, so nothing is read for others.
+pub(super) async fn fetch(api: &Api, caller: Caller, sources: Vec<String>) -> SourceValues {
+    let sources: Vec<SecretSource> = sources.iter().filter_map(|text| text.parse().ok()).collect();
+    if sources.is_empty() || caller.role < Role::Admin {
+        return SourceValues::new();
+    }
+    let managers = Managers::new(&api.shared.settings(), api.shared.roots());
+    managers.values(caller.organisation, sources).await
+}
+
+/// Returns an error if monitors or channels use the secret.
+async fn require_unused(
+    tx: &mut Tx,
+    organisation: Uuid,
+    id: Uuid,
+    what: &str,
+) -> Result<(), Problem> {
+    const SHOWN: i64 = 5;
+    let owners = uses::owners(tx, organisation, id, SHOWN).await?;
+    let names: Vec<String> = owners.iter().map(|it| format!("{} {}", it.kind, it.name)).collect();
+    match names.is_empty() {
+        true => Ok(()),
+        false => Err(Problem::conflict(format!(
+            "this secret is in use, so it cannot be {what}: {}",
+            names.join(", ")
+        ))),
+    }
+}
+
+fn name_taken(error: StoreError) -> Problem {
+    match error {
+        StoreError::Conflict => Problem::taken("name", "is the name of another secret"),
+        other => other.into(),
+    }
+}

@@ -1,0 +1,45 @@
+//! `GET /secrets` and `GET /secrets/{id}`.
+
+use super::{answer, show};
+use crate::caller::Viewer;
+use crate::input::{Id, Params};
+use crate::page::{Page, PageQuery, Paged};
+use crate::{Api, Problem};
+use axum::extract::State;
+use axum::response::Response;
+use hyperverge_api_types as types;
+use hyperverge_control_store::named_secrets::SECRETS;
+
+/// Lists named secrets without their values, the oldest first.
+#[utoipa::path(get, path = "/secrets", tag = "monitors", operation_id = "list_secrets",
+    params(PageQuery), responses((status = 200, body = Page<types::Secret>)))]
+pub(super) async fn list(
+    State(api): State<Api>,
+    Viewer(caller): Viewer,
+    Params(query): Params<PageQuery>,
+) -> Result<Paged<types::Secret>, Problem> {
+    let (after, limit) = (query.after_id()?, query.rows()?);
+    let mut tx = api.shared.store.read().await?;
+    let mut secrets = Vec::new();
+    for row in SECRETS.list(&mut tx, caller.organisation, after, limit, Vec::new()).await? {
+        secrets.push(show(&mut tx, caller.organisation, row).await?);
+    }
+    Paged::new(secrets, &query, |secret| secret.id.to_string())
+}
+
+/// Returns a named secret without its value, and what uses it.
+#[utoipa::path(get, path = "/secrets/{id}", tag = "monitors", operation_id = "get_secret",
+    params(("id" = Uuid, Path, description = "The secret")),
+    responses((status = 200, body = types::Secret, headers(("ETag" = String, description = "For If-Match and If-None-Match")))))]
+pub(super) async fn get(
+    State(api): State<Api>,
+    Viewer(caller): Viewer,
+    Id(id): Id,
+) -> Result<Response, Problem> {
+    let mut tx = api.shared.store.read().await?;
+    let row = SECRETS
+        .get(&mut tx, caller.organisation, id)
+        .await?
+        .ok_or_else(|| Problem::not_found("secret"))?;
+    Ok(answer(&show(&mut tx, caller.organisation, row).await?))
+}

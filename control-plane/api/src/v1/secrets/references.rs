@@ -1,0 +1,59 @@
+//! Finds the secrets that a new or changed monitor or channel refers to.
+
+use hyperverge_control_base::keys::Keys;
+use hyperverge_control_core::secrets::named::{NamedSecrets, USED, is_name};
+use hyperverge_control_store::named_secrets::{self, uses};
+use hyperverge_control_store::{StoreError, Tx};
+use hyperverge_protocol::problem::FieldProblem;
+use std::collections::BTreeSet;
+use uuid::Uuid;
+
+/// Fields with the names of the secrets that they refer to, in lower case.
+type References = BTreeSet<(String, String)>;
+
+/// The secrets of a monitor or channel.
+#[derive(Debug, Default)]
+pub(in crate::v1) struct Used {
+    pub(in crate::v1) ids: Vec<Uuid>,
+    pub(in crate::v1) secrets: NamedSecrets,
+    pub(in crate::v1) problems: Vec<FieldProblem>,
+}
+
+/// Loads the secrets of `wanted`. `stored` is the owner with its present references. One of them that
+/// is no use was stored before there were named secrets, and stays text.
+pub(in crate::v1) async fn used(
+    tx: &mut Tx,
+    keys: &Keys,
+    organisation: Uuid,
+    wanted: &References,
+    stored: Option<(Uuid, References)>,
+) -> Result<Used, StoreError> {
+    let mut used = Used::default();
+    let known = match &stored {
+        Some((owner, _)) if !wanted.is_empty() => uses::of(tx, organisation, *owner).await?,
+        _ => Vec::new(),
+    };
+    let mut seen = BTreeSet::new();
+    for (field, name) in wanted.iter().filter(|(_, name)| seen.insert(name)).take(USED + 1) {
+        let mut refuse = |rule: &str| used.problems.push(FieldProblem::new(field, rule));
+        let was_there = stored.iter().flat_map(|(_, all)| all).any(|(_, other)| other == name);
+        let row = match known.iter().find(|row| row.name.eq_ignore_ascii_case(name)) {
+            Some(row) => Some(row.clone()),
+            None if was_there => continue,
+            None if is_name(name) => named_secrets::hold(tx, organisation, name).await?,
+            None => None,
+        };
+        match row.map(|row| (row.id, row.open(keys, organisation))) {
+            _ if used.ids.len() == USED => refuse(&format!("uses more than {USED} secrets")),
+            None => refuse("names a secret that does not exist"),
+            Some((_, Err(_))) => {
+                refuse("names a secret that cannot be decrypted; enter its value again")
+            }
+            Some((id, Ok(secret))) => {
+                used.ids.push(id);
+                used.secrets.insert(name.clone(), secret);
+            }
+        }
+    }
+    Ok(used)
+}

@@ -1,0 +1,160 @@
+//! Checks and stores the next revision of a secret.
+
+use super::{name_taken, require_unused, show};
+use crate::input::or_default;
+use crate::{Api, Problem};
+use hyperverge_api_types as types;
+use hyperverge_control_core::audit::changes;
+use hyperverge_control_core::people::{Caller, Role};
+use hyperverge_control_core::secrets::MARKER;
+use hyperverge_control_core::secrets::named::{NAME_RULE, is_name, normal_hosts, normal_value};
+use hyperverge_control_core::secrets::source::SecretSource;
+use hyperverge_control_services::secrets::{RenewError, SourceValues, renew_owners};
+use hyperverge_control_store::audit::{self, Act, Changes};
+use hyperverge_control_store::named_secrets::{SECRETS, StoredSecret};
+use hyperverge_control_store::{Record, Tx};
+use hyperverge_protocol::json::Draft;
+use hyperverge_protocol::problem::FieldProblem;
+use serde::Deserialize;
+use serde_json::json;
+use uuid::Uuid;
+
+/// The fields to change. Others keep their values. An editor can change only `value`.
+#[derive(Deserialize, utoipa::ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct SecretChange {
+    /// Refused while the secret is in use.
+    name: Option<String>,
+    /// Refused while a monitor or channel sends the secret to a host that is not listed.
+    hosts: Option<Vec<String>>,
+    /// The new value for all its monitors and channels.
+    value: Option<String>,
+    /// Reads the value from this source. Null: the last value stays, and is not refreshed.
+    #[schema(value_type = Option<String>)]
+    #[serde(default, deserialize_with = "or_default")]
+    pub(super) source: Option<Option<String>>,
+}
+
+impl From<types::NewNamedSecret> for SecretChange {
+    fn from(types::NewNamedSecret { name, hosts, value, source }: types::NewNamedSecret) -> Self {
+        Self { name: Some(name), hosts: Some(hosts), value, source: Some(source) }
+    }
+}
+
+/// Changes a locked secret. Returns the secret and the changed fields. Call [`pass_on`] afterwards.
+pub(super) async fn revise(
+    tx: &mut Tx,
+    api: &Api,
+    caller: Caller,
+    before: StoredSecret,
+    (change, values): (Draft<SecretChange>, &SourceValues),
+) -> Result<(types::Secret, Changes), Problem> {
+    let (organisation, now) = (caller.organisation, tx.now().await?);
+    let forbidden =
+        || Problem::forbidden("only admins change the name, hosts and source of a secret");
+    let source = change.value.source.as_ref().map(|it| it.as_ref().and_then(|it| it.parse().ok()));
+    let known = before.source.as_ref().and_then(|it| it.parse::<SecretSource>().ok());
+    if caller.role < Role::Admin && source.is_some_and(|source| source != known) {
+        return Err(forbidden());
+    }
+    let mut row = changed(api, organisation, before.clone(), change, (values, now))?;
+    if caller.role < Role::Admin && (&row.name, &row.hosts) != (&before.name, &before.hosts) {
+        return Err(forbidden());
+    }
+    let old = show(tx, organisation, before.clone()).await?;
+    if row == before {
+        return Ok((old, Changes::new()));
+    }
+    if !row.name.eq_ignore_ascii_case(&before.name) {
+        require_unused(tx, organisation, row.id, "renamed").await?;
+    }
+    row.revise(now);
+    SECRETS.update(tx, organisation, &row).await.map_err(name_taken)?;
+    let has_new_value = row.sealed_value != before.sealed_value;
+    let new = show(tx, organisation, row).await?;
+    let mut changes = changes(&json!(old), &json!(new));
+    changes.extend(has_new_value.then(audit::new_value));
+    let id = new.id.to_string();
+    let act =
+        Act { action: "changed", kind: "secret", id, name: &new.name, changes: changes.clone() };
+    audit::record(tx, &caller, act).await?;
+    Ok((new, changes))
+}
+
+/// Checks the `changes` of a secret against all that use it, and gives them a new value.
+pub(in crate::v1) async fn pass_on(
+    tx: &mut Tx,
+    api: &Api,
+    secret: (Uuid, Uuid),
+    changes: &Changes,
+) -> Result<(), Problem> {
+    let [has_hosts, has_value] = ["hosts", "value"].map(|field| changes.contains_key(field));
+    if !has_hosts && !has_value {
+        return Ok(());
+    }
+    renew_owners(tx, &api.shared.keys, secret, has_value).await.map_err(|error| match error {
+        RenewError::Store(error) => error.into(),
+        unfit => Problem::field(if has_hosts { "hosts" } else { "value" }, unfit.to_string()),
+    })
+}
+
+/// The row after a change, or every rule that the change breaks.
+pub(super) fn changed(
+    api: &Api,
+    organisation: Uuid,
+    mut row: StoredSecret,
+    draft: Draft<SecretChange>,
+    (values, now): (&SourceValues, i64),
+) -> Result<StoredSecret, Problem> {
+    let (change, mut problems) = (&draft.value, Vec::new());
+    row.name = change.name.as_deref().map_or(row.name, |name| name.trim().to_owned());
+    problems.extend((!is_name(&row.name)).then(|| FieldProblem::new("name", NAME_RULE)));
+    match change.hosts.as_deref().map(normal_hosts) {
+        Some(Ok(hosts)) => row.hosts = hosts,
+        Some(Err(more)) => problems.extend(more),
+        None => {}
+    }
+    match new_value(&mut row, change, values, now) {
+        Ok(Some(value)) => drop(row.set_value(&api.shared.keys, organisation, &value, now)),
+        Ok(None) => {}
+        Err(problem) => problems.push(problem),
+    }
+    draft.judge(problems).map(|_| row).map_err(Problem::invalid)
+}
+
+/// Sets the source, and returns the value that the change gives.
+fn new_value(
+    row: &mut StoredSecret,
+    change: &SecretChange,
+    values: &SourceValues,
+    now: i64,
+) -> Result<Option<String>, FieldProblem> {
+    let source = change.source.as_ref().unwrap_or(&row.source).as_deref().map(str::parse);
+    let source: Option<SecretSource> =
+        source.transpose().map_err(|rule| FieldProblem::new("source", rule))?;
+    let text = source.as_ref().map(ToString::to_string);
+    let is_moved = text != row.source;
+    if is_moved {
+        (row.refreshed_at, row.failing_since, row.failure) =
+            (text.as_ref().map(|_| now), None, None);
+        row.source = text;
+    }
+    let refused = |field, rule: &str| FieldProblem::new(field, rule);
+    match (source, change.value.as_deref().filter(|value| *value != MARKER)) {
+        (Some(_), Some(_)) => {
+            Err(refused("value", "must be absent while the secret has a `source`"))
+        }
+        (Some(source), None) if is_moved => match values.get(&source) {
+            Some(Ok(value)) => Ok(Some(value.clone())),
+            Some(Err(why)) => Err(refused("source", &format!("cannot be read: {why}"))),
+            None => Err(refused("source", "can only be set by an admin")),
+        },
+        (None, Some(value)) => {
+            normal_value(value).map(Some).map_err(|rule| refused("value", &rule))
+        }
+        (None, None) if row.sealed_value.is_empty() => {
+            Err(refused("value", "must be the secret itself, or give a `source`"))
+        }
+        _ => Ok(None),
+    }
+}

@@ -1,0 +1,134 @@
+//! Silences: they suppress notifications about a known problem.
+
+use super::suppressions::{self, Change, New, Schedule, SuppressionView, SuppressionsQuery};
+use crate::caller::{Editor, Viewer};
+use crate::create::CreateRequest;
+use crate::input::{Id, JsonBody, Params};
+use crate::page::{Page, Paged};
+use crate::precondition::IfMatch;
+use crate::{Api, Problem, Timestamp, resource, returned};
+use axum::extract::State;
+use axum::response::Response;
+use http::StatusCode;
+use hyperverge_api_types as types;
+use hyperverge_api_types::inputs;
+use hyperverge_control_core::notification::suppression::SuppressionKind;
+use serde::Deserialize;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+pub(super) fn router() -> OpenApiRouter<Api> {
+    OpenApiRouter::default().routes(routes!(list, create)).routes(routes!(get, patch, delete))
+}
+
+impl SuppressionView for types::Silence {
+    const KIND: SuppressionKind = SuppressionKind::Silence;
+
+    fn new(comment: String, shared: types::Suppression, _: Schedule) -> Self {
+        Self { comment, shared }
+    }
+
+    fn shared(&self) -> &types::Suppression {
+        &self.shared
+    }
+
+    fn next_starts_at(&self) -> Option<Timestamp> {
+        None
+    }
+}
+
+/// The fields to change. Others keep their values.
+#[derive(Deserialize, utoipa::ToSchema)]
+#[serde(deny_unknown_fields)]
+struct SilenceChange {
+    /// The new end, which must be in the future. To end the silence now, use `DELETE`.
+    ends_at: Option<Timestamp>,
+    #[schema(value_type = Option<inputs::Line>)]
+    comment: Option<String>,
+    /// Cannot change. You can leave it out.
+    matchers: Option<types::Matchers>,
+    /// Cannot change. You can leave it out.
+    starts_at: Option<Timestamp>,
+}
+
+/// Lists silences, the newest first. Ended ones are kept as long as results.
+#[utoipa::path(get, path = "/silences", tag = "notification", operation_id = "list_silences",
+    params(SuppressionsQuery), responses((status = 200, body = Page<types::Silence>)))]
+async fn list(
+    State(api): State<Api>,
+    Viewer(caller): Viewer,
+    Params(query): Params<SuppressionsQuery>,
+) -> Result<Paged<types::Silence>, Problem> {
+    suppressions::list(&api, caller, query).await
+}
+
+/// Creates a silence. It applies to waiting notifications at once.
+#[utoipa::path(post, path = "/silences", tag = "notification", operation_id = "create_silence",
+    params(("Idempotency-Key" = Option<String>, Header, description = "The same key and body get the same answer for a day")),
+    request_body = types::NewSilence, responses((status = 201, body = types::Silence)))]
+async fn create(
+    State(api): State<Api>,
+    Editor(caller): Editor,
+    request: CreateRequest,
+    body: JsonBody,
+) -> Result<Response, Problem> {
+    let new = body.copied(&returned::SILENCE)?.map(|new: types::NewSilence| New {
+        text: new.comment,
+        matchers: new.matchers,
+        starts_at: new.starts_at,
+        ends_at: new.ends_at,
+        repeats: None,
+    });
+    resource::create::<types::Silence>(&api, caller, request, &body.0, new).await
+}
+
+/// Returns a silence.
+#[utoipa::path(get, path = "/silences/{id}", tag = "notification", operation_id = "get_silence",
+    params(("id" = Uuid, Path, description = "The silence")),
+    responses((status = 200, body = types::Silence, headers(("ETag" = String, description = "For If-Match and If-None-Match")))))]
+async fn get(
+    State(api): State<Api>,
+    Viewer(caller): Viewer,
+    Id(id): Id,
+) -> Result<Response, Problem> {
+    resource::get::<types::Silence>(&api, caller, id).await
+}
+
+/// Changes the end or the text of a silence that has not ended.
+#[utoipa::path(patch, path = "/silences/{id}", tag = "notification", operation_id = "change_silence",
+    params(("id" = Uuid, Path, description = "The silence"),
+        ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
+    request_body = SilenceChange,
+    responses((status = 200, body = types::Silence), (status = 409, description = "It has ended already")))]
+async fn patch(
+    State(api): State<Api>,
+    Editor(caller): Editor,
+    Id(id): Id,
+    preconditions: IfMatch,
+    body: JsonBody,
+) -> Result<Response, Problem> {
+    let (seen, change) = body.returned(&returned::SILENCE, id)?;
+    let change = change.map(|change: SilenceChange| Change {
+        text: change.comment,
+        matchers: change.matchers,
+        is_from_file: false,
+        starts_at: change.starts_at,
+        ends_at: change.ends_at,
+        repeats: None,
+    });
+    resource::change::<types::Silence>(&api, caller, id, &preconditions, (seen, change)).await
+}
+
+/// Ends a silence now. It stays in the list, to explain later why nobody was notified.
+#[utoipa::path(delete, path = "/silences/{id}", tag = "notification", operation_id = "end_silence",
+    params(("id" = Uuid, Path, description = "The silence"),
+        ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
+    responses((status = 204)))]
+async fn delete(
+    State(api): State<Api>,
+    Editor(caller): Editor,
+    Id(id): Id,
+    preconditions: IfMatch,
+) -> Result<StatusCode, Problem> {
+    suppressions::end::<types::Silence>(&api, caller, id, &preconditions).await
+}

@@ -1,0 +1,76 @@
+//! Sources: the origins of resources that files describe.
+
+use crate::caller::{Admin, Viewer};
+use crate::input::{JsonBody, Params};
+use crate::limits::SOURCE_CHARS;
+use crate::page::{Page, PageQuery, Paged};
+use crate::{Api, Problem};
+use axum::Json;
+use axum::extract::State;
+use hyperverge_api_types::{Source, SourceRename};
+use hyperverge_control_store::audit::{self, Act, Changes};
+use hyperverge_control_store::sources;
+use serde_json::json;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+pub(super) fn router() -> OpenApiRouter<Api> {
+    OpenApiRouter::default().routes(routes!(list)).routes(routes!(rename))
+}
+
+/// Lists the sources that own resources, by name.
+#[utoipa::path(get, path = "/sources", tag = "monitors", operation_id = "list_sources",
+    params(PageQuery), responses((status = 200, body = Page<Source>)))]
+async fn list(
+    State(api): State<Api>,
+    Viewer(caller): Viewer,
+    Params(query): Params<PageQuery>,
+) -> Result<Paged<Source>, Problem> {
+    let (after, rows) = (query.after()?.unwrap_or_default(), query.rows()?);
+    let mut tx = api.shared.store.read().await?;
+    let now = tx.now().await?;
+    let all = sources::counted(&mut tx, caller.organisation, now).await?.into_iter();
+    let page = all.filter(|(name, _)| *name > after).take(usize::try_from(rows).unwrap_or(0));
+    let page = page.map(|(name, resources)| Source { name, resources }).collect();
+    Paged::new(page, &query, |source| source.name.clone())
+}
+
+/// Renames a source, for example after its repository was renamed.
+#[utoipa::path(post, path = "/sources/rename", tag = "monitors", operation_id = "rename_source",
+    request_body = SourceRename,
+    responses((status = 200, body = Source), (status = 409, description = "Another source has the name")))]
+async fn rename(
+    State(api): State<Api>,
+    Admin(caller): Admin,
+    body: JsonBody,
+) -> Result<Json<Source>, Problem> {
+    let SourceRename { from, to } = body.read()?;
+    let (from, to) = (name("from", &from)?, name("to", &to)?);
+    let (_bulk, mut tx) = api.bulk_writes.begin(&api.shared.store).await?;
+    let now = tx.now().await?;
+    let known = sources::counted(&mut tx, caller.organisation, now).await?;
+    let resources =
+        *known.get(&from).ok_or_else(|| Problem::field("from", "must name a source"))?;
+    // A prune of either would then delete the resources of the other.
+    if known.contains_key(&to) {
+        return Err(Problem::taken("to", "is the name of a source"));
+    }
+    sources::rename(&mut tx, caller.organisation, &from, &to).await?;
+    let changes = Changes::from_iter([("name".to_owned(), json!([from, to]))]);
+    let act = Act { action: "changed", kind: "source", id: to.clone(), name: &to, changes };
+    audit::record(&mut tx, &caller, act).await?;
+    tx.commit().await?;
+    Ok(Json(Source { name: to, resources }))
+}
+
+/// The name of a source, as a request gives it in `field`.
+pub(super) fn name(field: &str, given: &str) -> Result<String, Problem> {
+    let name = given.trim();
+    match (1..=SOURCE_CHARS).contains(&name.chars().count()) && !name.contains(char::is_control) {
+        true => Ok(name.to_owned()),
+        false => Err(Problem::field(
+            field,
+            format!("must be 1 to {SOURCE_CHARS} characters of one line"),
+        )),
+    }
+}

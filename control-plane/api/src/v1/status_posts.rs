@@ -1,0 +1,342 @@
+//! Posts on status pages, about incidents and planned work.
+
+use crate::caller::{Editor, Viewer};
+use crate::create::CreateRequest;
+use crate::input::{Id, JsonBody, Params};
+use crate::page::{Page, PageQuery, Paged};
+use crate::precondition::{IfMatch, etag};
+use crate::resource::{self, Context, View};
+use crate::{Api, Problem, Timestamp, limits, returned};
+use axum::extract::State;
+use axum::response::Response;
+use http::{HeaderValue, StatusCode};
+use hyperverge_api_types as types;
+use hyperverge_api_types::inputs;
+use hyperverge_control_core::status_page::{Post, StatusPage, Update};
+use hyperverge_control_store::status_pages::{self, STATUS_PAGES, STATUS_POSTS, StoredPost};
+use hyperverge_control_store::{
+    StoreError, Table, incidents, monitors, params, status_subscribers,
+};
+use hyperverge_protocol::json::Draft;
+use hyperverge_protocol::problem::FieldProblem;
+use serde::Deserialize;
+use std::collections::BTreeMap;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+use uuid::Uuid;
+
+pub(super) fn router() -> OpenApiRouter<Api> {
+    OpenApiRouter::default()
+        .routes(routes!(list, create))
+        .routes(routes!(get, patch, delete))
+        .routes(routes!(update))
+}
+
+/// The fields to change. Others keep their values.
+#[derive(Deserialize, utoipa::ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct StatusPostChange {
+    #[schema(value_type = Option<inputs::Title>)]
+    title: Option<String>,
+    #[schema(max_items = 200)]
+    parts: Option<Vec<String>>,
+    starts_at: Option<Timestamp>,
+    ends_at: Option<Timestamp>,
+    /// Replaces the whole list.
+    #[schema(max_items = 200)]
+    updates: Option<Vec<types::NewStatusUpdate>>,
+}
+
+/// The page and the filter of the list.
+#[derive(Deserialize, utoipa::IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+struct PostsQuery {
+    /// The number of items on a page, 1 to 200.
+    #[param(default = 50, minimum = 1, maximum = 200)]
+    limit: Option<i64>,
+    /// The `next_cursor` of the previous page. Leave it out to get the first page.
+    cursor: Option<String>,
+    /// Lists only the posts that were written from this incident.
+    incident_id: Option<Uuid>,
+}
+
+/// The start and the parts of a post that names neither.
+async fn defaults(
+    at: &mut Context<'_>,
+    page: &StatusPage,
+    incident: Option<Uuid>,
+) -> Result<(i64, Vec<String>), Problem> {
+    let Some(id) = incident else { return Ok((at.now, Vec::new())) };
+    let Some(incident) = incidents::get(at.tx, at.caller.organisation, id).await? else {
+        return Err(Problem::field("incident_id", "names an incident that does not exist"));
+    };
+    let mut named =
+        monitors::ids_of(at.tx, at.caller.organisation, Vec::from_iter(page.monitors())).await?;
+    named.retain(|_, id| id.to_string() == incident.subject_id);
+    let parts =
+        page.parts().filter(|part| part.monitors.iter().any(|name| named.contains_key(name)));
+    let start = incident.started_at.clamp(at.now - limits::POST_BACKDATED_MS, at.now);
+    Ok((start, parts.map(|part| part.name.clone()).collect()))
+}
+
+fn updates(bodies: Vec<types::NewStatusUpdate>, now: i64) -> Vec<Update> {
+    let at = |body: &types::NewStatusUpdate| body.at.map_or(now, |at| at.0);
+    let update =
+        |body: types::NewStatusUpdate| Update { at: at(&body), state: body.state, text: body.text };
+    let mut updates: Vec<Update> = bodies.into_iter().map(update).collect();
+    updates.sort_by_key(|update| update.at);
+    updates
+}
+
+/// Notifies the subscribers of the page of an update, unless it is old.
+async fn tell_subscribers(
+    at: &mut Context<'_>,
+    row: &StoredPost,
+    said_at: i64,
+) -> Result<(), StoreError> {
+    let news = i64::try_from(limits::STATUS_NEWS.as_millis()).unwrap_or(i64::MAX);
+    if said_at < at.now.saturating_sub(news) {
+        return Ok(());
+    }
+    let what = (row.page_id, row.post.id);
+    status_subscribers::tell(at.tx, at.caller.organisation, what, said_at, at.now).await
+}
+
+impl View for types::StatusPost {
+    type Row = StoredPost;
+    type New = types::NewStatusPost;
+    type Change = StatusPostChange;
+
+    const TABLE: &'static Table<StoredPost> = &STATUS_POSTS;
+    const NAME: &'static str = "status post";
+    const LIMIT: (i64, &'static str) = (limits::STATUS_POSTS, "status posts");
+
+    async fn create(
+        at: &mut Context<'_>,
+        new: types::NewStatusPost,
+    ) -> Result<StoredPost, Problem> {
+        let page = status_pages::by_name(at.tx, &new.page).await?;
+        let page = page.filter(|(organisation, _)| *organisation == at.caller.organisation);
+        let Some((_, page)) = page else {
+            return Err(Problem::field("page", "names a status page that does not exist"));
+        };
+        let now = at.now;
+        let (starts_at, parts) = defaults(at, &page.page, new.incident_id).await?;
+        let post = Post {
+            id: hyperverge_control_base::clock::new_id(),
+            kind: new.kind,
+            title: new.title,
+            parts: new.parts.unwrap_or(parts),
+            starts_at: new.starts_at.map_or(starts_at, |at| at.0),
+            ends_at: new.ends_at.map(|at| at.0),
+            updates: updates(new.updates, now),
+        };
+        let said_at = post.changed_at();
+        let row = StoredPost {
+            page_id: page.id,
+            incident_id: new.incident_id,
+            post,
+            revision: 1,
+            created_at: now,
+            updated_at: now,
+        };
+        tell_subscribers(at, &row, said_at).await?;
+        Ok(row)
+    }
+
+    fn change(
+        row: &mut StoredPost,
+        change: StatusPostChange,
+        now: i64,
+    ) -> Result<Vec<FieldProblem>, Problem> {
+        let post = row.post.clone();
+        row.post = Post {
+            title: change.title.unwrap_or(post.title),
+            parts: change.parts.unwrap_or(post.parts),
+            starts_at: change.starts_at.map_or(post.starts_at, |at| at.0),
+            ends_at: change.ends_at.map(|at| at.0).or(post.ends_at),
+            updates: change.updates.map_or(post.updates, |sent| updates(sent, now)),
+            ..post
+        };
+        Ok(Vec::new())
+    }
+
+    async fn check(
+        at: &mut Context<'_>,
+        row: &StoredPost,
+    ) -> Result<Vec<FieldProblem>, StoreError> {
+        let mut problems = row.post.check();
+        let page = STATUS_PAGES.get(at.tx, at.caller.organisation, row.page_id).await?;
+        let is_there = |name: &String| {
+            page.as_ref().is_some_and(|page| page.page.parts().any(|part| part.name == *name))
+        };
+        // A post can be ended after its part was renamed or removed.
+        let stored = STATUS_POSTS.get(at.tx, at.caller.organisation, row.post.id).await?;
+        let kept = stored.map(|stored| stored.post.parts).unwrap_or_default();
+        for (place, name) in row.post.parts.iter().enumerate() {
+            if !is_there(name) && !kept.contains(name) {
+                let rule = "names a part that the page does not have";
+                problems.push(FieldProblem::new(format!("parts[{place}]"), rule));
+            }
+        }
+        Ok(problems)
+    }
+
+    async fn show(at: &mut Context<'_>, rows: Vec<StoredPost>) -> Result<Vec<Self>, StoreError> {
+        let organisation = at.caller.organisation;
+        let pages = STATUS_PAGES.list(at.tx, organisation, None, limits::STATUS_PAGES, Vec::new());
+        let names: BTreeMap<Uuid, String> =
+            pages.await?.into_iter().map(|page| (page.id, page.page.name)).collect();
+        let update = |Update { at, state, text }| types::StatusUpdate {
+            at: Timestamp(at),
+            state: types::Word::Known(state),
+            text,
+        };
+        let show = |stored: StoredPost| Self {
+            id: stored.post.id,
+            incident_id: stored.incident_id,
+            page: names.get(&stored.page_id).cloned().unwrap_or_default(),
+            kind: stored.post.kind.into(),
+            title: stored.post.title,
+            parts: stored.post.parts,
+            starts_at: Timestamp(stored.post.starts_at),
+            ends_at: stored.post.ends_at.map(Timestamp),
+            updates: stored.post.updates.into_iter().map(update).collect(),
+            revision: stored.revision,
+            created_at: Timestamp(stored.created_at),
+            updated_at: Timestamp(stored.updated_at),
+        };
+        Ok(rows.into_iter().map(show).collect())
+    }
+
+    fn etag(&self) -> HeaderValue {
+        etag(self.revision)
+    }
+}
+
+/// Lists posts of all status pages, the newest first.
+#[utoipa::path(get, path = "/status-posts", tag = "status pages", operation_id = "list_status_posts",
+    params(PostsQuery), responses((status = 200, body = Page<types::StatusPost>)))]
+async fn list(
+    State(api): State<Api>,
+    Viewer(caller): Viewer,
+    Params(query): Params<PostsQuery>,
+) -> Result<Paged<types::StatusPost>, Problem> {
+    let page = PageQuery { limit: query.limit, cursor: query.cursor };
+    resource::list(&api, caller, &page, |_| params![query.incident_id]).await
+}
+
+/// Creates a post on a status page. It does not change when an incident does.
+#[utoipa::path(post, path = "/status-posts", tag = "status pages", operation_id = "create_status_post",
+    params(("Idempotency-Key" = Option<String>, Header, description = "The same key and body get the same answer for a day")),
+    request_body = types::NewStatusPost, responses((status = 201, body = types::StatusPost)))]
+async fn create(
+    State(api): State<Api>,
+    Editor(caller): Editor,
+    request: CreateRequest,
+    body: JsonBody,
+) -> Result<Response, Problem> {
+    let new = body.copied(&returned::STATUS_POST)?;
+    let response =
+        resource::create::<types::StatusPost>(&api, caller, request, &body.0, new).await?;
+    api.shared.status_pages.outdate();
+    api.shared.wake.tell_subscribers();
+    Ok(response)
+}
+
+/// Returns a post.
+#[utoipa::path(get, path = "/status-posts/{id}", tag = "status pages", operation_id = "get_status_post",
+    params(("id" = Uuid, Path, description = "The post")),
+    responses((status = 200, body = types::StatusPost, headers(("ETag" = String, description = "For If-Match and If-None-Match")))))]
+async fn get(
+    State(api): State<Api>,
+    Viewer(caller): Viewer,
+    Id(id): Id,
+) -> Result<Response, Problem> {
+    resource::get::<types::StatusPost>(&api, caller, id).await
+}
+
+/// Changes a post. Subscribers are not notified. To announce news, add an update.
+#[utoipa::path(patch, path = "/status-posts/{id}", tag = "status pages", operation_id = "change_status_post",
+    params(("id" = Uuid, Path, description = "The post"),
+        ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
+    request_body = StatusPostChange, responses((status = 200, body = types::StatusPost)))]
+async fn patch(
+    State(api): State<Api>,
+    Editor(caller): Editor,
+    Id(id): Id,
+    preconditions: IfMatch,
+    body: JsonBody,
+) -> Result<Response, Problem> {
+    let change = body.returned(&returned::STATUS_POST, id)?;
+    let response =
+        resource::change::<types::StatusPost>(&api, caller, id, &preconditions, change).await?;
+    api.shared.status_pages.outdate();
+    Ok(response)
+}
+
+/// Adds an update to a post, and notifies subscribers. The state `over` moves the post to the past
+/// ones.
+#[utoipa::path(post, path = "/status-posts/{id}/updates", tag = "status pages", operation_id = "add_status_update",
+    params(("id" = Uuid, Path, description = "The post")),
+    request_body = types::NewStatusUpdate, responses((status = 200, body = types::StatusPost)))]
+async fn update(
+    State(api): State<Api>,
+    Editor(caller): Editor,
+    Id(id): Id,
+    body: JsonBody,
+) -> Result<Response, Problem> {
+    let new: types::NewStatusUpdate = body.read()?;
+    let mut tx = api.shared.store.begin().await?;
+    let row = STATUS_POSTS.lock(&mut tx, caller.organisation, id).await?;
+    let row = row.ok_or_else(|| Problem::not_found(types::StatusPost::NAME))?;
+    let now = tx.now().await?;
+    let problems =
+        Update { at: now, state: new.state, text: new.text.clone() }.check("", row.post.kind);
+    if !problems.is_empty() {
+        return Err(Problem::invalid(problems));
+    }
+    let earlier = row.post.updates.iter().map(|update| types::NewStatusUpdate {
+        at: Some(Timestamp(update.at)),
+        state: update.state,
+        text: update.text.clone(),
+    });
+    let said_at = new.at.map_or(now, |at| at.0);
+    let new = types::NewStatusUpdate { at: Some(Timestamp(said_at)), ..new };
+    let value = StatusPostChange {
+        title: None,
+        parts: None,
+        starts_at: None,
+        ends_at: None,
+        updates: Some(earlier.chain([new]).collect()),
+    };
+    let mut at = Context { tx: &mut tx, caller, now };
+    let (row, _) =
+        resource::revise::<types::StatusPost>(&mut at, row, Draft { value, problems }).await?;
+    tell_subscribers(&mut at, &row, said_at).await?;
+    tx.commit().await?;
+    api.shared.status_pages.outdate();
+    api.shared.wake.tell_subscribers();
+    resource::get::<types::StatusPost>(&api, caller, row.post.id).await
+}
+
+/// Deletes a post.
+#[utoipa::path(delete, path = "/status-posts/{id}", tag = "status pages", operation_id = "delete_status_post",
+    params(("id" = Uuid, Path, description = "The post"),
+        ("If-Match" = Option<String>, Header, description = "The ETag that you read. The answer is 412 if it has changed")),
+    responses((status = 204)))]
+async fn delete(
+    State(api): State<Api>,
+    Editor(caller): Editor,
+    Id(id): Id,
+    preconditions: IfMatch,
+) -> Result<StatusCode, Problem> {
+    let mut tx = api.shared.store.begin().await?;
+    let row = resource::lock::<types::StatusPost>(&mut tx, caller, id, &preconditions).await?;
+    resource::record_end::<types::StatusPost>(&mut tx, caller, row).await?;
+    status_pages::delete_post(&mut tx, caller.organisation, id).await?;
+    tx.commit().await?;
+    api.shared.status_pages.outdate();
+    Ok(StatusCode::NO_CONTENT)
+}

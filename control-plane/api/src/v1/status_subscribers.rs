@@ -1,0 +1,60 @@
+//! The subscribers of status pages.
+
+use crate::caller::Editor;
+use crate::input::{Id, Params};
+use crate::page::{Page, PageQuery, Paged};
+use crate::resource::record;
+use crate::{Api, Problem, Timestamp};
+use axum::extract::State;
+use http::StatusCode;
+use hyperverge_api_types as types;
+use hyperverge_control_store::status_subscribers;
+use serde_json::json;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
+
+pub(super) fn router() -> OpenApiRouter<Api> {
+    OpenApiRouter::default().routes(routes!(list)).routes(routes!(delete))
+}
+
+/// Lists subscribers of all status pages, the oldest first.
+#[utoipa::path(get, path = "/status-subscribers", tag = "status pages", operation_id = "list_status_subscribers",
+    params(PageQuery), responses((status = 200, body = Page<types::StatusSubscriber>)))]
+async fn list(
+    State(api): State<Api>,
+    Editor(caller): Editor,
+    Params(query): Params<PageQuery>,
+) -> Result<Paged<types::StatusSubscriber>, Problem> {
+    let (after, rows) = (query.after_id()?, query.rows()?);
+    let mut tx = api.shared.store.read().await?;
+    let found =
+        status_subscribers::page(&mut tx, &api.shared.keys, caller.organisation, after, rows)
+            .await?;
+    let page = Paged::new(found, &query, |(one, _)| one.id.to_string())?;
+    Ok(page.map(|(one, page)| types::StatusSubscriber {
+        id: one.id,
+        page,
+        kind: one.kind.into(),
+        address: one.address,
+        created_at: Timestamp(one.created_at),
+    }))
+}
+
+/// Ends a subscription.
+#[utoipa::path(delete, path = "/status-subscribers/{id}", tag = "status pages", operation_id = "delete_status_subscriber",
+    params(("id" = Uuid, Path, description = "The subscriber")), responses((status = 204)))]
+async fn delete(
+    State(api): State<Api>,
+    Editor(caller): Editor,
+    Id(id): Id,
+) -> Result<StatusCode, Problem> {
+    const NAME: &str = "status subscriber";
+    let mut tx = api.shared.store.begin().await?;
+    if !status_subscribers::remove(&mut tx, caller.organisation, id).await? {
+        return Err(Problem::not_found(NAME));
+    }
+    // The audit log does not store the address.
+    record(&mut tx, &caller, "deleted", NAME, &json!({ "id": id }), Default::default()).await?;
+    tx.commit().await?;
+    Ok(StatusCode::NO_CONTENT)
+}

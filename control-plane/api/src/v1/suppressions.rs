@@ -1,0 +1,298 @@
+//! The common part of silences and maintenance windows. Only the name of their text differs.
+
+use crate::page::{PageQuery, Paged};
+use crate::precondition::{IfMatch, digest, etag_in_state, with_source};
+use crate::resource::{self, Context, View};
+use crate::{Api, Problem, Timestamp, limits};
+use http::{HeaderValue, StatusCode};
+use hyperverge_api_types as types;
+use hyperverge_api_types::SuppressionState;
+use hyperverge_control_core::notification::ANY;
+use hyperverge_control_core::notification::limits::SUPPRESSION_MONITORS;
+use hyperverge_control_core::notification::name_changes::NameChanges;
+use hyperverge_control_core::notification::repeat::{NEVER, NEXT_WITHIN_MS, Repeats};
+use hyperverge_control_core::notification::suppression::{Matchers, Suppression, SuppressionKind};
+use hyperverge_control_core::people::Caller;
+use hyperverge_control_store::suppressions::{MAINTENANCE_WINDOWS, SILENCES, StoredSuppression};
+use hyperverge_control_store::{StoreError, Table, Tx, Value, monitors, params};
+use hyperverge_protocol::problem::FieldProblem;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
+use std::ops::Range;
+use uuid::Uuid;
+
+fn read_matchers(body: types::Matchers) -> Matchers {
+    Matchers { labels: body.labels, monitors: body.monitors }
+}
+
+fn show_repeats(repeats: Repeats) -> types::Repeats {
+    let Repeats { on, monthly, time_zone, until } = repeats;
+    types::Repeats { on, monthly, time_zone, until: (until < NEVER).then_some(Timestamp(until)) }
+}
+
+/// The first time of one that is created at `now`.
+pub(super) fn first_time(new: &New, repeats: Option<&Repeats>, now: i64) -> Range<i64> {
+    let asked = new.starts_at.map_or(now, |at| at.0)..new.ends_at.0;
+    let first = repeats.filter(|_| !asked.is_empty()).and_then(|it| it.first(&asked, now));
+    // A start in the past would also cover notifications that were sent already.
+    first.unwrap_or(asked.start.max(now)..asked.end)
+}
+
+/// The page and the filter of both lists.
+#[derive(Debug, Deserialize, utoipa::IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub(super) struct SuppressionsQuery {
+    /// The number of items on a page, 1 to 200.
+    #[param(default = 50, minimum = 1, maximum = 200)]
+    limit: Option<i64>,
+    /// The `next_cursor` of the previous page. Leave it out to get the first page.
+    cursor: Option<String>,
+    /// `true` lists only active ones, and `false` only the others. A window that repeats counts as
+    /// active from its first start to its last end.
+    active: Option<bool>,
+}
+
+/// The body of a request that creates one.
+pub(crate) struct New {
+    pub text: String,
+    pub matchers: types::Matchers,
+    pub starts_at: Option<Timestamp>,
+    pub ends_at: Timestamp,
+    pub repeats: Option<types::Repeats>,
+}
+
+/// The body of a request that changes one.
+pub(crate) struct Change {
+    pub text: Option<String>,
+    pub matchers: Option<types::Matchers>,
+    /// A file may change `matchers.monitors`, because a rename must not block it.
+    pub is_from_file: bool,
+    pub starts_at: Option<Timestamp>,
+    pub ends_at: Option<Timestamp>,
+    pub repeats: Option<types::Repeats>,
+}
+
+/// The fields that only a repeating window has.
+pub(super) struct Schedule {
+    pub(super) repeats: Option<types::Repeats>,
+    pub(super) next_starts_at: Option<Timestamp>,
+}
+
+/// The answer of one kind.
+pub(super) trait SuppressionView: Serialize + Send {
+    const KIND: SuppressionKind;
+
+    fn new(text: String, shared: types::Suppression, schedule: Schedule) -> Self;
+    fn shared(&self) -> &types::Suppression;
+    fn next_starts_at(&self) -> Option<Timestamp>;
+}
+
+impl<V: SuppressionView> View for V {
+    type Row = StoredSuppression;
+    type New = New;
+    type Change = Change;
+
+    const TABLE: &'static Table<StoredSuppression> = match V::KIND {
+        SuppressionKind::Silence => &SILENCES,
+        SuppressionKind::Maintenance => &MAINTENANCE_WINDOWS,
+    };
+    const NAME: &'static str = match V::KIND {
+        SuppressionKind::Silence => "silence",
+        SuppressionKind::Maintenance => "maintenance window",
+    };
+    const LIMIT: (i64, &'static str) = match V::KIND {
+        SuppressionKind::Silence => (limits::SILENCES, "silences that have not ended"),
+        SuppressionKind::Maintenance => {
+            (limits::MAINTENANCE_WINDOWS, "maintenance windows that have not ended")
+        }
+    };
+
+    async fn create(at: &mut Context<'_>, new: New) -> Result<StoredSuppression, Problem> {
+        let (caller, now) = (at.caller, at.now);
+        let repeats = new.repeats.clone().map(Repeats::from);
+        let first = first_time(&new, repeats.as_ref(), now);
+        let mut matchers = read_matchers(new.matchers);
+        for monitor in matchers.monitors.iter_mut().take(SUPPRESSION_MONITORS) {
+            if let Ok(id) = monitor.parse()
+                && let Some(known) = monitors::get(at.tx, caller.organisation, id).await?
+            {
+                *monitor = known.spec.name;
+            }
+        }
+        let suppression = Suppression {
+            id: hyperverge_control_base::clock::new_id(),
+            kind: V::KIND,
+            text: new.text,
+            matchers,
+            starts_at: first.start,
+            ends_at: first.end,
+        };
+        let created_by = caller.user;
+        Ok(StoredSuppression {
+            suppression,
+            repeats,
+            name_changes: NameChanges::default(),
+            revision: 1,
+            created_by,
+            created_at: now,
+        })
+    }
+
+    fn change(
+        row: &mut StoredSuppression,
+        change: Change,
+        now: i64,
+    ) -> Result<Vec<FieldProblem>, Problem> {
+        // It must not change any more, because `explain` shows what was active in the past.
+        if row.over_at() <= now {
+            return Err(Problem::conflict("it has ended, so it cannot change; create a new one"));
+        }
+        if let Some(sent) = change.matchers.as_ref().filter(|_| change.is_from_file) {
+            row.set_monitors(sent.monitors.clone(), now);
+        }
+        let present = &mut row.suppression;
+        let matchers = change.matchers.is_some_and(|sent| read_matchers(sent) != present.matchers);
+        let starts_at = change.starts_at.is_some_and(|sent| sent.0 != present.starts_at);
+        if let Some(text) = change.text {
+            present.text = text;
+        }
+        let (mut ends_at, mut repeats) = (false, false);
+        match (&mut row.repeats, change.repeats.map(Repeats::from)) {
+            (Some(present), Some(sent)) => {
+                present.until = sent.until;
+                repeats = sent != *present;
+            }
+            (None, Some(_)) => repeats = true,
+            (_, None) => {}
+        }
+        match change.ends_at {
+            Some(sent) if row.repeats.is_some() => ends_at = sent.0 != present.ends_at,
+            Some(sent) => present.ends_at = sent.0,
+            None => {}
+        }
+        let fields = [
+            ("matchers", matchers),
+            ("starts_at", starts_at),
+            ("ends_at", ends_at),
+            ("repeats", repeats),
+        ];
+        let changed = fields.into_iter().filter(|(_, is_changed)| *is_changed);
+        let rule = "cannot change; create a new one";
+        Ok(changed.map(|(field, _)| FieldProblem::new(field, rule)).collect())
+    }
+
+    async fn check(
+        at: &mut Context<'_>,
+        row: &StoredSuppression,
+    ) -> Result<Vec<FieldProblem>, StoreError> {
+        let one = &row.suppression;
+        let Some(repeats) = &row.repeats else { return Ok(one.check(at.now)) };
+        // The first time of a repeating window may be in the past.
+        let mut problems = one.check(at.now.min(one.starts_at));
+        problems.extend(repeats.check(&(one.starts_at..one.ends_at)));
+        if row.over_at() <= at.now {
+            problems.push(FieldProblem::new("repeats.until", "must be in the future"));
+        }
+        Ok(problems)
+    }
+
+    fn counted(now: i64) -> Vec<Value> {
+        params![now]
+    }
+
+    async fn show(
+        at: &mut Context<'_>,
+        rows: Vec<StoredSuppression>,
+    ) -> Result<Vec<Self>, StoreError> {
+        let named = rows.iter().flat_map(|row| &row.suppression.matchers.monitors);
+        let named = named.collect::<BTreeSet<_>>().into_iter().cloned().collect();
+        let known = monitors::ids_of(at.tx, at.caller.organisation, named).await?;
+        let owners = at.owners("MaintenanceWindow", &rows).await?;
+        let is_unknown = |name: &&String| *name != ANY && !known.contains_key(*name);
+        let show = |row: StoredSuppression| {
+            let soon = at.now..at.now + NEXT_WITHIN_MS;
+            let next = row.times(&soon).into_iter().find(|time| time.end > at.now);
+            let next_starts_at = next.as_ref().map(|time| Timestamp(time.start));
+            let Suppression { id, text, matchers, starts_at, ends_at, .. } = row.suppression;
+            let shared = types::Suppression {
+                id,
+                source: owners.get(&id).cloned(),
+                unknown_monitors: matchers.monitors.iter().filter(is_unknown).cloned().collect(),
+                matchers: matchers.into(),
+                state: types::Word::Known(match next {
+                    None if row.repeats.as_ref().is_some_and(|one| one.until > at.now) => {
+                        SuppressionState::Pending
+                    }
+                    None => SuppressionState::Expired,
+                    Some(time) if time.start > at.now => SuppressionState::Pending,
+                    Some(_) => SuppressionState::Active,
+                }),
+                starts_at: Timestamp(starts_at),
+                ends_at: Timestamp(ends_at),
+                created_by: row.created_by,
+                created_at: Timestamp(row.created_at),
+                revision: row.revision,
+            };
+            let schedule = Schedule {
+                next_starts_at: next_starts_at.filter(|_| row.repeats.is_some()),
+                repeats: row.repeats.map(show_repeats),
+            };
+            V::new(text, shared, schedule)
+        };
+        Ok(rows.into_iter().map(show).collect())
+    }
+
+    fn etag(&self) -> HeaderValue {
+        let types::Suppression { revision, state, unknown_monitors, source, .. } = self.shared();
+        let state =
+            self.next_starts_at().map_or(state.to_string(), |next| format!("{state}-{}", next.0));
+        let tag = match unknown_monitors.is_empty() {
+            true => etag_in_state(*revision, &state),
+            false => etag_in_state(*revision, &format!("{state}-{}", digest(unknown_monitors))),
+        };
+        with_source(tag, source.as_ref())
+    }
+}
+
+pub(super) async fn list<V: SuppressionView>(
+    api: &Api,
+    caller: Caller,
+    query: SuppressionsQuery,
+) -> Result<Paged<V>, Problem> {
+    let page = PageQuery { limit: query.limit, cursor: query.cursor };
+    resource::list(api, caller, &page, |now| params![query.active, now]).await
+}
+
+/// Ends one now. Does nothing if it has ended.
+pub(super) async fn end<V: SuppressionView>(
+    api: &Api,
+    caller: Caller,
+    id: Uuid,
+    preconditions: &IfMatch,
+) -> Result<StatusCode, Problem> {
+    let mut tx = api.shared.store.begin().await?;
+    let row = resource::lock::<V>(&mut tx, caller, id, preconditions).await?;
+    if end_row::<V>(&mut tx, caller, row).await? {
+        tx.commit().await?;
+        api.shared.wake.correlator.notify_one();
+    }
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Ends a locked one now. Returns false if it had ended already.
+pub(super) async fn end_row<V: SuppressionView>(
+    tx: &mut Tx,
+    caller: Caller,
+    mut row: StoredSuppression,
+) -> Result<bool, Problem> {
+    let now = tx.now().await?;
+    if row.over_at() <= now {
+        return Ok(false);
+    }
+    row.end(now);
+    row.revision += 1;
+    V::TABLE.update(tx, caller.organisation, &row).await?;
+    resource::record_end::<V>(tx, caller, row).await?;
+    Ok(true)
+}

@@ -1,0 +1,126 @@
+//! What the web console reads, and how browsers sign in.
+
+use crate::channels::{dead_letter, webhook};
+use axum::body::Body;
+use http::Request;
+use http::header::{CONTENT_TYPE, COOKIE, SET_COOKIE};
+use hyperverge_control_core::people::Role;
+use hyperverge_test_fixtures::app::{Answer, App, PASSWORD};
+use serde_json::{Value, json};
+
+/// Asks for the board until it shows something new.
+async fn next(app: &App, token: &str, since: &Value) -> Value {
+    loop {
+        let board =
+            app.get(&format!("/api/v1/board?since={since}"), token).await.expect(200).json();
+        if board["items"] != json!([]) || board["gone"] != json!([]) {
+            return board;
+        }
+        tokio::task::yield_now().await;
+    }
+}
+
+#[tokio::test]
+async fn the_board_has_every_monitor_and_later_only_what_changed() {
+    let app = App::new().await;
+    let (_, token) = app.organisation().await;
+    let mut ids = Vec::new();
+    for name in ["checkout", "search"] {
+        let monitor = json!({ "name": name, "target": "https://example.com/" });
+        ids.push(app.post("/monitors", &token, monitor).await.expect(201).json()["id"].clone());
+    }
+    let board = app.get("/api/v1/board", &token).await.expect(200).json();
+    let names: Vec<&Value> =
+        board["items"].as_array().unwrap().iter().map(|i| &i["name"]).collect();
+    assert_eq!(
+        (names, &board["counts"]["unknown"]),
+        (vec![&json!("checkout"), &json!("search")], &json!(2))
+    );
+
+    let path = format!("/monitors/{}", ids[0].as_str().unwrap());
+    let off = json!({ "name": "checkout", "target": "https://example.com/", "enabled": false });
+    app.call(http::Method::PUT, &path, &token, off).await.expect(200);
+    let board = next(&app, &token, &board["next"]).await;
+    assert_eq!((&board["items"][0]["id"], &board["items"][1]), (&ids[0], &Value::Null));
+    assert_eq!(
+        board["counts"],
+        json!({ "down": 0, "degraded": 0, "unknown": 1, "up": 0, "disabled": 1 })
+    );
+
+    app.call(http::Method::DELETE, &path, &token, Value::Null).await.expect(204);
+    let board = next(&app, &token, &board["next"]).await;
+    assert_eq!((&board["gone"], &board["items"]), (&json!([ids[0]]), &json!([])));
+    let (_, other) = app.organisation().await;
+    assert_eq!(app.get("/api/v1/board", &other).await.expect(200).json()["items"], json!([]));
+}
+
+#[tokio::test]
+async fn console_starts_again_after_a_long_absence() {
+    let app = App::new().await;
+    let (_, token) = app.organisation().await;
+    app.get("/api/v1/board?since=1", &token).await.expect(410);
+    // Behind a balancer, the process that answers may have read the monitors a moment before the other did.
+    let other = App::beside(&app);
+    let newer = other.get("/api/v1/board", &token).await.expect(200).json()["next"].clone();
+    app.get(&format!("/api/v1/board?since={newer}"), &token).await.expect(200);
+}
+
+#[tokio::test]
+async fn deliveries_are_listed_by_channel_and_state() {
+    let app = App::new().await;
+    let (organisation, token) = app.organisation().await;
+    let mut channels = Vec::new();
+    for name in ["on-call", "chat"] {
+        let made = app.post("/api/v1/channels", &token, webhook(name)).await.expect(201).json();
+        channels.push(made["id"].as_str().unwrap().to_owned());
+    }
+    let dead = dead_letter(&app, organisation, &channels[0]).await;
+    let found = app.get("/api/v1/deliveries", &token).await.expect(200).json();
+    assert_eq!(found["items"][0]["id"], json!(dead));
+    assert_eq!(found["items"][0]["state"], "dead");
+    for (query, count) in [
+        (format!("channel={}&state=dead", channels[0]), 1),
+        (format!("channel={}", channels[1]), 0),
+        ("state=delivered".to_owned(), 0),
+        ("since=2100-01-01T00:00:00Z".to_owned(), 0),
+    ] {
+        let found =
+            app.get(&format!("/api/v1/deliveries?{query}"), &token).await.expect(200).json();
+        assert_eq!(found["items"].as_array().unwrap().len(), count, "{query}");
+    }
+    app.get("/api/v1/deliveries?state=gone", &token).await.expect(422).names("state");
+}
+
+/// Sends `{}` with the cookie that `from` set.
+async fn with_cookie(app: &App, path: &str, from: &Answer) -> Answer {
+    let cookie = from.headers[SET_COOKIE].to_str().unwrap().split(';').next().unwrap();
+    let request = Request::post(path).header(CONTENT_TYPE, "application/json");
+    app.send(request.header(COOKIE, cookie).body(Body::from("{}")).unwrap()).await
+}
+
+#[tokio::test]
+async fn a_browser_keeps_its_session_in_a_cookie_that_scripts_cannot_read() {
+    let app = App::new().await;
+    let (organisation, token) = app.organisation().await;
+    let email = app.get("/api/v1/me", &token).await.expect(200).json()["email"].clone();
+    let body = json!({ "email": email, "password": PASSWORD, "cookie": true });
+    let signed_in = app.post("/auth/login", "", body).await.expect(200);
+    let cookie = signed_in.headers[SET_COOKIE].to_str().unwrap();
+    assert!(cookie.contains("HttpOnly; SameSite=Strict"), "{cookie}");
+    assert_eq!(signed_in.json()["refresh_token"], "");
+
+    // Two tabs that were opened together send the same cookie.
+    let first = with_cookie(&app, "/auth/refresh", &signed_in).await.expect(200);
+    let second = with_cookie(&app, "/auth/refresh", &signed_in).await.expect(200);
+    let token = second.json()["access_token"].as_str().unwrap().to_owned();
+    let me = app.get("/api/v1/me", &token).await.expect(200).json();
+    assert_eq!((&me["email"], &me["role"]), (&email, &json!("owner")));
+    assert_eq!(me["organisation"], json!({ "id": organisation, "name": "test" }));
+
+    let left = app.post("/auth/logout", &token, json!({})).await.expect(204);
+    assert!(left.headers[SET_COOKIE].to_str().unwrap().contains("Max-Age=0"));
+    with_cookie(&app, "/auth/refresh", &first).await.expect(401);
+    app.post("/auth/refresh", "", json!({})).await.expect(401);
+    let viewer = app.member(organisation, Role::Viewer).await;
+    assert_eq!(app.get("/api/v1/me", &viewer).await.expect(200).json()["role"], "viewer");
+}

@@ -1,0 +1,140 @@
+//! The filters of results, and the evidence of incidents.
+
+use crate::fleet::enrolled;
+use crate::incidents::opened;
+use hyperverge_control_store::regions;
+use hyperverge_control_store::results::{self, NewResult, Origin};
+use hyperverge_protocol::wire;
+use hyperverge_test_fixtures::app::App;
+use prost::Message;
+use serde_json::{Value, json};
+use uuid::Uuid;
+
+/// Two minutes before the incident of [`opened`] began.
+const FIRST_US: i64 = 1_769_860_680_000_000;
+
+/// `.` is a success, `s` is slow, and `x` fails.
+fn result(monitor_id: Uuid, slot: i64, letter: char) -> NewResult {
+    let due_us = FIRST_US + slot * 60_000_000;
+    let header = wire::AnswerHeader { name: "retry-after".into(), value: "<b>120".into() };
+    let tls =
+        wire::TlsDetails { subject: "shop".into(), issuer: "R3".into(), ..Default::default() };
+    let (outcome, reason, status, headers) = match letter {
+        'x' => (3, Some("status"), 503, vec![header]),
+        's' => (2, Some("latency"), 200, Vec::new()),
+        _ => (1, None, 200, Vec::new()),
+    };
+    let details =
+        wire::Details { http_version: "2".into(), headers, tls: Some(tls), ..Default::default() };
+    NewResult {
+        monitor_id,
+        revision: 1,
+        slot,
+        due_us,
+        started_us: due_us,
+        ended_us: due_us + 50_000,
+        outcome,
+        reason: reason.map(str::to_owned),
+        status: Some(status),
+        tls_us: Some(40_000),
+        details: Some(details.encode_to_vec()),
+        ..NewResult::default()
+    }
+}
+
+/// An incident whose regions checked once a minute. Returns a token, the incident and the monitor.
+async fn checked(app: &App, checks: &[(&str, &str)]) -> (String, String, String) {
+    let (organisation, token) = app.organisation().await;
+    let (incident, monitor) = opened(app, organisation, "shop").await;
+    for (region, letters) in checks {
+        let agent_id = enrolled(app, organisation, region).await;
+        let mut tx = app.shared.store.begin().await.unwrap();
+        let origin = Origin {
+            organisation_id: organisation,
+            region_id: regions::by_name(&mut tx, organisation, region).await.unwrap().unwrap().id,
+            agent_id,
+            undated: false,
+            received_at: FIRST_US / 1_000,
+            complete_through: None,
+        };
+        let row = |(slot, letter)| result(monitor.parse().unwrap(), slot, letter);
+        let rows: Vec<NewResult> = (0..).zip(letters.chars()).map(row).collect();
+        results::insert(&mut tx, &origin, &rows).await.unwrap();
+        tx.commit().await.unwrap();
+    }
+    (token, incident, monitor)
+}
+
+fn place(check: &Value) -> String {
+    format!("{} {}", check["region"].as_str().unwrap(), check["slot"])
+}
+
+#[tokio::test]
+async fn results_are_filtered_by_outcome_and_time() {
+    let app = App::new().await;
+    let (token, _, monitor) = checked(&app, &[("eu-west", "x.sx."), ("us-east", ".x...")]).await;
+    let get = async |query: &str| {
+        app.get(&format!("/api/v1/monitors/{monitor}/results?{query}"), &token).await
+    };
+    for (query, expected) in [
+        ("outcome=fail", &["eu-west 3", "us-east 1", "eu-west 0"][..]),
+        ("outcome=Degraded,%20FAIL&region=eu-west", &["eu-west 3", "eu-west 2", "eu-west 0"]),
+        ("outcome=fail&from=2026-01-31T11:59Z&to=2026-01-31T12:01Z", &["us-east 1"]),
+        ("region=us-east&from=2026-01-31T12:01Z", &["us-east 4", "us-east 3"]),
+        ("outcome=policy", &[]),
+    ] {
+        let page = get(query).await.expect(200).json();
+        let found: Vec<String> = page["items"].as_array().unwrap().iter().map(place).collect();
+        assert_eq!(found, expected, "{query}");
+        assert!(page["next_cursor"].is_null(), "{query}");
+    }
+    for (query, field) in [
+        ("outcome=down", "outcome"),
+        ("to=yesterday", "to"),
+        ("from=2026-02-01&to=2026-01-01", "from"),
+    ] {
+        get(query).await.expect(422).names(field);
+    }
+}
+
+#[tokio::test]
+async fn evidence_is_the_first_failure_beside_a_region_that_stays_healthy() {
+    let app = App::new().await;
+    let checks = [("ap-south", "...xx"), ("eu-west", ".sxxx"), ("us-east", ".....")];
+    let (token, incident, _) = checked(&app, &checks).await;
+    let path = format!("/api/v1/incidents/{incident}");
+    let seen = app.get(&format!("{path}/evidence"), &token).await.expect(200).json();
+    assert_eq!([place(&seen["failed"]), place(&seen["healthy"])], ["eu-west 2", "us-east 2"]);
+    let headers = &seen["failed"]["details"]["http"]["headers"];
+    assert_eq!(*headers, json!([{ "name": "retry-after", "value": "<b>120" }]));
+
+    let text = app.get(&format!("{path}/post-mortem"), &token).await.expect(200).text.clone();
+    for line in [
+        "| What | Failed | Healthy |",
+        "| Status | 503 | 200 |",
+        "| TLS | 40.0 ms | 40.0 ms |",
+        "| Certificate | shop, by R3 | shop, by R3 |",
+        "| retry-after | &lt;b&gt;120 |",
+    ] {
+        assert!(text.contains(line), "{line} is not in {text}");
+    }
+}
+
+#[tokio::test]
+async fn evidence_without_a_healthy_region_is_from_before_the_failure() {
+    let app = App::new().await;
+    let (token, incident, _) = checked(&app, &[("eu-west", ".sxx."), ("us-east", ".sxx.")]).await;
+    let path = format!("/api/v1/incidents/{incident}");
+    let seen = app.get(&format!("{path}/evidence"), &token).await.expect(200).json();
+    assert_eq!((&seen["failed"]["slot"], &seen["healthy"]["slot"]), (&json!(2), &json!(0)));
+    let text = app.get(&format!("{path}/post-mortem"), &token).await.expect(200).text.clone();
+    assert!(text.contains("| What | Failed | Before the failure |"), "{text}");
+}
+
+#[tokio::test]
+async fn incident_without_stored_failures_has_no_evidence() {
+    let app = App::new().await;
+    let (token, incident, _) = checked(&app, &[("eu-west", "x....")]).await;
+    let seen = app.get(&format!("/api/v1/incidents/{incident}/evidence"), &token).await;
+    assert_eq!(seen.expect(200).json(), json!({ "failed": null, "healthy": null }));
+}

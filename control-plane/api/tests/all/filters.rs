@@ -1,0 +1,103 @@
+//! Lists that show a part.
+
+use crate::fleet::enrolled;
+use hyperverge_control_store::params;
+use hyperverge_test_fixtures::app::App;
+use hyperverge_test_servers::back_ends::on_both;
+use serde_json::{Value, json};
+
+/// The names on every page of a list of monitors.
+async fn names(app: &App, token: &str, list: &str, filter: &str) -> String {
+    let (mut path, mut names) = (format!("{list}?limit=1&{filter}"), Vec::new());
+    loop {
+        let page = app.get(&path, token).await.expect(200);
+        for item in page.json()["items"].as_array().unwrap() {
+            names.push(item["name"].as_str().unwrap().to_owned());
+        }
+        let Some(link) = page.headers.get("link") else { return names.join(" ") };
+        let link = link.to_str().unwrap().strip_prefix('<').unwrap();
+        path = link.split_once('>').unwrap().0.to_owned();
+    }
+}
+
+#[tokio::test]
+async fn monitors_are_found_by_what_they_are_and_how_they_stand() {
+    on_both(async |store| {
+        let app = App::over(store);
+        let (organisation, token) = app.organisation().await;
+        enrolled(&app, organisation, "eu-west").await;
+        app.post("/api/v1/regions", &token, json!({ "name": "us-east" })).await.expect(201);
+        let labels = |team: &str| json!({ "team": team, "tier": "1" });
+        let basic = json!({ "auth": { "basic": { "username": "u", "password": "hunter2" } } });
+        for spec in [
+            json!({ "name": "api", "target": "https://Pay.example.com/a_b", "labels": labels("Payments") }),
+            json!({ "name": "db", "target": "db.example.com:5432", "kind": "tcp", "regions": ["us-east"] }),
+            json!({ "name": "off", "target": "https://example.com/axb", "enabled": false }),
+            json!({ "name": "shop", "target": "https://example.com/50%25", "http": basic, "labels": labels("shop") }),
+        ] {
+            app.post("/monitors", &token, spec).await.expect(201);
+        }
+        let mut tx = app.shared.store.begin().await.unwrap();
+        let sql = "UPDATE monitor_states SET verdict = 'down', scope = 'global'
+            WHERE organisation_id = $1 AND monitor_id = (SELECT id FROM monitors WHERE name = 'db')";
+        tx.execute(sql, params![organisation]).await.unwrap();
+        tx.commit().await.unwrap();
+        for list in ["/monitors", "/api/v1/overview"] {
+            for (filter, found) in [
+                ("", "api db off shop"),
+                ("text=PAY", "api"),
+                ("text=a_b", "api"),
+                ("text=%25", "shop"),
+                ("text=hunter2", ""),
+                ("text=example", "api db off shop"),
+                ("label=team:Payments", "api"),
+                ("label=team%3DPayments,tier", "api"),
+                ("label=team", "api shop"),
+                ("label=nobody", ""),
+                ("kind=tcp", "db"),
+                ("state=down", "db"),
+                ("state=unknown", "api shop"),
+                ("state=paused", "off"),
+                ("region=us-east", "db"),
+                ("region=eu-west&text=p&kind=http", "api off shop"),
+            ] {
+                assert_eq!(names(&app, &token, list, filter).await, found, "{list}?{filter}");
+            }
+        }
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn a_filter_that_names_nothing_that_exists_says_so() {
+    let app = App::new().await;
+    let (organisation, token) = app.organisation().await;
+    enrolled(&app, organisation, "eu-west").await;
+    let body = json!({ "name": "a", "target": "https://example.com/" });
+    let made = app.post("/monitors", &token, body).await.expect(201).json();
+    let id = made["id"].as_str().unwrap();
+    let results = format!("/monitors/{id}/results");
+    let nobody = "00000000-0000-7000-8000-000000000000";
+    for (path, field, word) in [
+        ("/monitors?region=eu-wset", "region", "existing region"),
+        ("/api/v1/overview?region=eu-wset", "region", "existing region"),
+        (&format!("{results}?region=eu-wset"), "region", "existing region"),
+        ("/monitors?kind=ftp", "kind", "http, tcp, icmp"),
+        ("/monitors?state=broken", "state", "up, degraded, down, unknown or paused"),
+        ("/api/v1/groups?state=broken", "state", "open or resolved"),
+        ("/api/v1/incidents?state=broken", "state", "acknowledged"),
+        ("/api/v1/incidents?monitor=b", "monitor", "existing monitor"),
+        (&format!("/api/v1/incidents?monitor={nobody}"), "monitor", "existing monitor"),
+    ] {
+        let answer = app.get(path, &token).await.expect(422).names(field);
+        assert!(answer.text.contains(word) && !answer.text.contains("wset"), "{path} {answer:?}");
+    }
+    for path in [
+        "/monitors?region=eu-west&state=down",
+        &format!("{results}?region=eu-west"),
+        "/api/v1/incidents?monitor=a",
+        &format!("/api/v1/incidents?monitor={id}"),
+    ] {
+        assert_eq!(app.get(path, &token).await.expect(200).json()["items"], Value::Array(vec![]));
+    }
+}

@@ -1,0 +1,158 @@
+//! Jobs report by themselves, and what they say is judged at once.
+
+use axum::body::Body;
+use http::{Method, Request};
+use hyperverge_control_base::clock;
+use hyperverge_control_core::people::Role;
+use hyperverge_control_scheduler::liveness;
+use hyperverge_control_store::params;
+use hyperverge_test_fixtures::app::App;
+use hyperverge_test_servers::back_ends::on_both;
+use serde_json::{Value, json};
+
+const JOB: &str = "pg_dump on db-1";
+
+/// A job's monitor: its path in the API, and the path where the job reports.
+async fn with_job(app: &App, owner: &str) -> (String, String) {
+    let job = json!({ "name": "backup", "kind": "heartbeat", "target": JOB, "interval": "1h" });
+    let made = app.post("/api/v1/monitors", owner, job).await.expect(201).json();
+    assert_eq!(made["warnings"], Value::Null, "it needs no agent");
+    let monitor = format!("/api/v1/monitors/{}", made["id"].as_str().unwrap());
+    let heartbeat = app.get(&format!("{monitor}/heartbeat"), owner).await.expect(200).json();
+    let url = heartbeat["url"].as_str().unwrap();
+    (monitor, url[url.find("/ping/").unwrap()..].to_owned())
+}
+
+pub(super) async fn report(app: &App, path: &str, log: impl Into<Body>) -> u16 {
+    let request = Request::builder().method(Method::POST).uri(path);
+    app.send(request.body(log.into()).unwrap()).await.status.as_u16()
+}
+
+#[tokio::test]
+async fn a_job_says_how_it_went() {
+    let app = App::new().await;
+    let (organisation, owner) = app.organisation().await;
+    let (monitor, ping) = with_job(&app, &owner).await;
+    let incidents = async || app.get("/api/v1/incidents", &owner).await.json()["items"].clone();
+    let stands = async || {
+        let seen = app.get(&format!("{monitor}/regions"), &owner).await.expect(200).json();
+        let item = &seen["items"][0];
+        (seen["verdict"].clone(), item["reason"].clone(), item["message"].clone())
+    };
+    app.get(&ping, "").await.expect(200);
+    assert_eq!(stands().await, (json!("up"), Value::Null, Value::Null));
+
+    assert_eq!(report(&app, &format!("{ping}/start"), "").await, 200);
+    let log = format!("{}<b>disk full</b>\0", "é".repeat(40_000));
+    assert_eq!(report(&app, &format!("{ping}/3"), log).await, 200);
+    let message = json!("ended with exit code 3, expected 0");
+    assert_eq!(stands().await, (json!("down"), json!("heartbeat_failed"), message));
+    let summary = "backup is down: ended with exit code 3";
+    assert_eq!(incidents().await[0]["summary"], summary);
+
+    let heartbeat = app.get(&format!("{monitor}/heartbeat"), &owner).await.expect(200).json();
+    let reports = heartbeat["reports"].as_array().unwrap();
+    let kinds: Vec<&str> = reports.iter().map(|one| one["kind"].as_str().unwrap()).collect();
+    assert_eq!(kinds, ["failure", "start", "success"]);
+    let kept = reports[0]["log"].as_str().unwrap();
+    assert!(kept.len() <= 4_096 && kept.ends_with("é<b>disk full</b> "), "{kept}");
+
+    assert_eq!(report(&app, &format!("{ping}/0"), "").await, 200);
+    assert_eq!(stands().await.0, "up");
+    assert_ne!(incidents().await[0]["resolved_at"], Value::Null);
+
+    let why = app.get(&format!("{monitor}/explain"), &owner).await.expect(200).json();
+    let summary =
+        "No notification: no incident of backup was open. Its page lists what the job reported.";
+    assert_eq!((&why["source"], &why["summary"]), (&json!("forgotten"), &json!(summary)));
+
+    let viewer = app.member(organisation, Role::Viewer).await;
+    let seen = app.get(&format!("{monitor}/heartbeat"), &viewer).await.expect(200).json();
+    assert_eq!(seen["url"], Value::Null, "who knows it can report for the job");
+}
+
+#[tokio::test]
+async fn what_is_no_report_is_refused() {
+    let app = App::new().await;
+    let (_, owner) = app.organisation().await;
+    let (monitor, ping) = with_job(&app, &owner).await;
+    assert_eq!(report(&app, "/ping/0123456789abcdef", "").await, 404);
+    assert_eq!(report(&app, &format!("{ping}/perhaps"), "").await, 400);
+    app.post(&format!("{monitor}/check"), &owner, Value::Null).await.expect(409);
+    for (part, field) in [
+        (json!({ "cron": "every day" }), "heartbeat.cron"),
+        (json!({ "cron": "@daily", "time_zone": "Mars" }), "heartbeat.time_zone"),
+        (json!({ "warn_after": "1h" }), "heartbeat.warn_after"),
+    ] {
+        let job = json!({ "name": "b", "kind": "heartbeat", "target": JOB, "heartbeat": part });
+        app.post("/api/v1/monitors", &owner, job).await.expect(422).names(field);
+    }
+    app.call(Method::DELETE, &monitor, &owner, Value::Null).await.expect(204);
+    assert_eq!(report(&app, &ping, "").await, 404);
+}
+
+#[tokio::test]
+async fn new_key_ends_the_old_address_and_keeps_the_job() {
+    on_both(async |store| {
+        let app = App::over(store);
+        let (_, owner) = app.organisation().await;
+        let (monitor, old) = with_job(&app, &owner).await;
+        assert_eq!(report(&app, &old, format!("+ curl {old}")).await, 200);
+        let rotate = format!("{monitor}/heartbeat/rotate-key");
+        let made = app.post(&rotate, &owner, Value::Null).await.expect(200).json();
+        let job = app.get(&format!("{monitor}/heartbeat"), &owner).await.json();
+        assert_eq!(job["url"], made["url"]);
+        assert_eq!(job["reports"][0]["log"], "+ curl /ping/__redacted__", "viewers read it");
+
+        let (_, key) = made["url"].as_str().unwrap().split_once("/ping/").unwrap();
+        assert_eq!(report(&app, &old, "").await, 404);
+        assert_eq!(report(&app, &format!("/ping/{key}"), "").await, 200);
+        let log = app.get("/api/v1/audit-log", &owner).await.expect(200).text;
+        assert!(log.contains("made a new key for") && !log.contains(key), "{log}");
+    })
+    .await;
+}
+
+/// The rows of every table that a report adds to.
+async fn rows(app: &App) -> i64 {
+    const SQL: &str =
+        "SELECT (SELECT COUNT(*) FROM heartbeat_reports) + (SELECT COUNT(*) FROM checks)
+        + (SELECT COUNT(*) FROM verdicts) + (SELECT COUNT(*) FROM incidents)
+        + (SELECT COUNT(*) FROM incident_events) + (SELECT COUNT(*) FROM page_intents) AS found";
+    let mut tx = app.shared.store.read().await.unwrap();
+    tx.fetch_optional(SQL, params![]).await.unwrap().unwrap().get("found").unwrap()
+}
+
+#[tokio::test]
+async fn flood_adds_no_rows_and_its_last_report_counts() {
+    on_both(async |store| {
+        let app = App::over(store);
+        let (_, owner) = app.organisation().await;
+        let (monitor, ping) = with_job(&app, &owner).await;
+        let never_flaps = json!({ "policy": { "flap": { "changes": 0 } } });
+        app.call(Method::PATCH, &monitor, &owner, never_flaps).await.expect(200);
+        let flood = async |reports| {
+            for ending in ["/1", "/start", "", "/fail", "/0"].iter().cycle().take(reports) {
+                assert_eq!(report(&app, &format!("{ping}{ending}"), "a log").await, 200);
+            }
+            rows(&app).await
+        };
+        let before = flood(100).await;
+        // Without the limit, its 20 outages would add 140 rows. A stalled host may let one through.
+        let added = flood(50).await - before;
+        assert!(added < 20, "{added} more rows");
+
+        // The flood ended 3 seconds ago. No gateway has run, as after a start.
+        let earlier =
+            "UPDATE heartbeats SET settles_at = settles_at - 3000, look_at = look_at - 3000";
+        let mut tx = app.shared.store.begin().await.unwrap();
+        tx.execute(earlier, params![]).await.unwrap();
+        tx.commit().await.unwrap();
+        liveness::round(&app.shared, clock::new_id(), &mut Default::default()).await.unwrap();
+        let verdict = async || app.get(&monitor, &owner).await.json()["state"]["verdict"].clone();
+        assert_eq!(verdict().await, "up");
+        report(&app, &format!("{ping}/fail"), "").await;
+        assert_eq!(verdict().await, "down", "a failure counts at once");
+    })
+    .await;
+}

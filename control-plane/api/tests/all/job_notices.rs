@@ -1,0 +1,45 @@
+//! What people are told of jobs that fail.
+
+use super::heartbeats::report;
+use hyperverge_control_base::clock;
+use hyperverge_control_core::notification::Notice;
+use hyperverge_control_scheduler::correlator::{self, Correlator};
+use hyperverge_control_store::params;
+use hyperverge_test_fixtures::app::App;
+use hyperverge_test_servers::back_ends::on_both;
+use serde_json::json;
+
+#[tokio::test]
+async fn failed_jobs_get_their_own_notices_with_the_output_of_their_last_run() {
+    on_both(async |store| {
+        let app = App::over(store);
+        let (_, owner) = app.organisation().await;
+        let config = json!({ "url": "http://127.0.0.1:9/" });
+        let channel = json!({ "name": "hook", "kind": "webhook", "config": config });
+        app.post("/api/v1/channels", &owner, channel).await.expect(201);
+        for (name, last_output) in [("backup", "\u{1b}[31mdisk full\u{1b}[0m"), ("invoices", "")] {
+            let job = json!({ "name": name, "kind": "heartbeat", "target": "nightly run" });
+            let made = app.post("/api/v1/monitors", &owner, job).await.expect(201).json();
+            let id = made["id"].as_str().unwrap();
+            let found = app.get(&format!("/api/v1/monitors/{id}/heartbeat"), &owner).await.json();
+            let url = found["url"].as_str().unwrap();
+            let ping = &url[url.find("/ping/").unwrap()..];
+            assert_eq!(report(&app, ping, "all done").await, 200);
+            assert_eq!(report(&app, &format!("{ping}/3"), last_output).await, 200);
+        }
+        let mut tx = app.shared.store.begin().await.unwrap();
+        tx.execute("UPDATE page_intents SET due_at = 1", params![]).await.unwrap();
+        tx.commit().await.unwrap();
+        correlator::round(&app.shared, &mut Correlator::new(clock::new_id())).await.unwrap();
+
+        let mut tx = app.shared.store.begin().await.unwrap();
+        let rows = tx.fetch_all("SELECT notice FROM deliveries", params![]).await.unwrap();
+        let notices = rows.iter().map(|row| row.json::<Notice>("notice").unwrap());
+        let mut sent: Vec<_> =
+            notices.map(|it| (it.subject.name, it.output, it.group.is_some())).collect();
+        sent.sort();
+        let backup = ("backup".to_owned(), Some("disk full".to_owned()), false);
+        assert_eq!(sent, [backup, ("invoices".to_owned(), None, false)]);
+    })
+    .await;
+}

@@ -1,0 +1,109 @@
+//! Links of notifications: opening one changes nothing, its button does.
+
+use crate::channels::webhook;
+use crate::incidents::opened;
+use axum::body::Body;
+use http::header::CONTENT_TYPE;
+use http::{Method, Request};
+use hyperverge_control_core::notification::{Notice, NoticeKind, NoticeSubject};
+use hyperverge_control_services::notify::action_links;
+use hyperverge_test_fixtures::app::{Answer, App};
+use serde_json::json;
+use uuid::Uuid;
+
+/// The paths of the links in a notification of `incident` that was sent at `now`.
+fn links(app: &App, organisation: Uuid, channel: Uuid, incident: &str, now: i64) -> Vec<String> {
+    let notice = Notice {
+        kind: NoticeKind::Opened,
+        incident_id: incident.parse().unwrap(),
+        event_number: 1,
+        subject: NoticeSubject { kind: "monitor".into(), id: "1".into(), name: "shop".into() },
+        target: None,
+        verdict: "down".into(),
+        scope: "global".into(),
+        severity: "critical".into(),
+        summary: String::new(),
+        cause: None,
+        regions: Vec::new(),
+        started_at_ms: 1,
+        opened_at_ms: 2,
+        resolved_at_ms: None,
+        recovered_at_ms: None,
+        title: None,
+        runbook: None,
+        labels: [].into(),
+        affected: None,
+        collected: None,
+        opening_included: false,
+        group: None,
+        incident_url: String::new(),
+        follow_up: None,
+        is_partial: false,
+        output: None,
+    };
+    let place = (organisation, channel);
+    let links = action_links(&app.shared.keys, "https://hv.example", place, &notice, now);
+    let path = |url: &str| url.strip_prefix("https://hv.example").unwrap().to_owned();
+    links.iter().map(|link| path(&link.url)).collect()
+}
+
+async fn press(app: &App, path: &str, form: &str) -> Answer {
+    let request = Request::builder().method(Method::POST).uri(path);
+    let request = request.header(CONTENT_TYPE, "application/x-www-form-urlencoded");
+    app.send(request.body(Body::from(form.to_owned())).unwrap()).await
+}
+
+#[tokio::test]
+async fn a_reader_without_an_account_acknowledges_and_silences_by_a_button() {
+    let app = App::new().await;
+    let (organisation, owner) = app.organisation().await;
+    let made = app.post("/api/v1/channels", &owner, webhook("ops")).await.expect(201).json();
+    let channel = made["id"].as_str().unwrap().parse().unwrap();
+    let (incident, _) = opened(&app, organisation, "shop").await;
+    let now = hyperverge_control_base::clock::wall_ms();
+    let links = links(&app, organisation, channel, &incident, now);
+    let [acknowledge, silence] = links.as_slice() else { panic!("{links:?}") };
+
+    let path = format!("/api/v1/incidents/{incident}");
+    for link in [acknowledge, silence] {
+        let page = app.get(link, "").await.expect(200);
+        assert!(page.text.contains("shop is down everywhere") && page.text.contains("<button>"));
+    }
+    assert_eq!(app.get(&path, &owner).await.json()["state"], "open");
+    assert_eq!(app.get("/api/v1/silences", &owner).await.json()["items"], json!([]));
+
+    let name = "name=%3Cb%3EAnn%3C%2Fb%3E";
+    assert!(
+        press(&app, silence, &format!("{name}&hours=4")).await.expect(200).text.contains("4 hours")
+    );
+    let silences = app.get("/api/v1/silences", &owner).await.json();
+    assert_eq!(silences["items"][0]["matchers"]["monitors"], json!(["shop"]));
+    assert_eq!(silences["items"][0]["state"], "active");
+    press(&app, acknowledge, name).await.expect(200);
+    assert_eq!(app.get(&path, &owner).await.json()["state"], "acknowledged");
+    let timeline = app.get(&format!("{path}/timeline"), &owner).await.text;
+    assert!(timeline.contains("<b>Ann</b> (by a link in ops) takes care of it"), "{timeline}");
+    let audit = app.get("/api/v1/audit-log", &owner).await.text;
+    assert!(audit.contains("channel ops"), "{audit}");
+    let again = app.get(acknowledge, "").await.expect(200).text;
+    assert!(again.contains("Somebody takes care of it") && !again.contains("<button>"), "{again}");
+}
+
+#[tokio::test]
+async fn a_link_that_is_old_or_made_up_does_nothing() {
+    let app = App::new().await;
+    let (organisation, owner) = app.organisation().await;
+    let made = app.post("/api/v1/channels", &owner, webhook("ops")).await.expect(201).json();
+    let channel = made["id"].as_str().unwrap().parse().unwrap();
+    let (incident, _) = opened(&app, organisation, "shop").await;
+    let long_ago = hyperverge_control_base::clock::wall_ms() - 4 * 86_400_000;
+    let mut links = links(&app, organisation, channel, &incident, long_ago);
+    links.extend(["/acknowledge/x".to_owned(), "/silence/%FF".to_owned()]);
+    for link in links {
+        let status = app.get(&link, "").await.status.as_u16();
+        assert!([400, 410].contains(&status), "{link}: {status}");
+        assert_eq!(press(&app, &link, "hours=1").await.status.as_u16(), status, "{link}");
+    }
+    let state = app.get(&format!("/api/v1/incidents/{incident}"), &owner).await.json();
+    assert_eq!(state["state"], "open");
+}

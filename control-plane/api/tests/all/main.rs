@@ -1,0 +1,62 @@
+//! The API as a client sees it: the real router over a real store.
+//!
+//! Each test has a database of its own ([`app::App`]); requests go through every
+//! layer. To add a story: a module here. A new route also wants its row in
+//! `tenancy.rs`.
+
+#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
+
+mod as_people_write;
+mod auth;
+mod backtests;
+mod bad_input;
+mod batches;
+mod caching;
+mod channels;
+mod clones;
+mod comparison;
+mod compression;
+mod console;
+mod cors;
+mod document;
+mod evidence;
+mod explain;
+mod filters;
+mod fleet;
+mod groups;
+mod heartbeats;
+mod history;
+mod holds;
+mod imports;
+mod incident_life;
+mod incidents;
+mod job_notices;
+mod links;
+mod maintenance;
+mod many;
+mod monitors;
+mod named_secrets;
+mod organisation;
+mod page_appearance;
+mod paths;
+mod people;
+mod pipelines;
+mod places;
+mod probe_metrics;
+mod quoted;
+mod references;
+mod renames;
+mod replicas;
+mod reports;
+mod results;
+mod routes;
+mod secret_sources;
+mod secrets;
+mod sign_in;
+mod skeleton;
+mod status_pages;
+mod subscriber_queues;
+mod subscribers;
+mod tenancy;
+mod trials;
+mod window_changes;

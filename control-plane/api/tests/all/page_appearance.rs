@@ -1,0 +1,115 @@
+//! Logo, colour, links and framing of status pages, and posts from incidents.
+
+use crate::incidents::opened;
+use http::Method;
+use hyperverge_test_fixtures::editor::{Editor, page};
+use hyperverge_test_servers::back_ends::on_both;
+use serde_json::json;
+
+const GIF: &str = "R0lGODlhAQABAAAAACH5BAEKAAEALAAAAAABAAEAAAICTAEAOw==";
+
+#[tokio::test]
+async fn file_sets_the_appearance_and_removes_what_it_leaves_out() {
+    on_both(async |store| {
+        let editor = Editor::new(store).await;
+        let mut file = json!([{ "kind": "StatusPage", "name": "store", "title": "Store", "published": true,
+            "logo": GIF, "colour": "0A5", "links": [{ "title": "Help", "url": "help@example.com" }],
+            "embed_in": ["Shop.example/status", "http://*.intranet.example:8080"] }]);
+        editor.apply(file.clone()).await;
+        assert_eq!(editor.apply(file.clone()).await, json!([]));
+        let html = editor.app.get("/status/store", "").await.expect(200);
+        for part in ["src=\"data:image/gif;base64,R0l", "#00aa55", "mailto:help@example.com"] {
+            assert!(html.text.contains(part), "{part}: {}", html.text);
+        }
+        let policy = html.headers["content-security-policy"].to_str().unwrap();
+        assert!(policy.contains("ancestors https://shop.example http://*.intranet.example:8080;"), "{policy}");
+        assert!(!html.headers.contains_key("x-frame-options"));
+        let form = editor.app.get("/status/store/subscribe", "").await;
+        assert_eq!(form.headers["x-frame-options"], "DENY");
+
+        file[0] = json!({ "kind": "StatusPage", "name": "store", "title": "Store", "published": true });
+        editor.apply(file).await;
+        let html = editor.app.get("/status/store", "").await.expect(200);
+        assert!(["<img", "<style", "mailto"].iter().all(|part| !html.text.contains(part)));
+        assert_eq!(html.headers["x-frame-options"], "DENY");
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn values_that_could_become_code_are_refused() {
+    on_both(async |store| {
+        let editor = Editor::new(store).await;
+        let path = editor.create("status-pages", page(&[])).await;
+        for (field, change) in [
+            ("logo", json!({ "logo": "https://example.com/logo.png" })),
+            ("logo", json!({ "logo": "data:text/html;base64,PHNjcmlwdD4=" })),
+            ("logo", json!({ "logo": format!("R0lGODlh{}", "A".repeat(100_000)) })),
+            ("colour", json!({ "colour": "#fff}</style>" })),
+            ("links[0].url", json!({ "links": [{ "title": "a", "url": "java\nscript:a.b" }] })),
+            ("embed_in[0]", json!({ "embed_in": ["https://a.example;script-src"] })),
+            ("embed_in[0]", json!({ "embed_in": ["*"] })),
+        ] {
+            editor
+                .app
+                .call(Method::PATCH, &path, &editor.token, change)
+                .await
+                .expect(422)
+                .names(field);
+        }
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn post_from_an_incident_gets_its_parts_and_ends_after_they_are_removed() {
+    on_both(async |store| {
+        let editor = Editor::new(store.clone()).await;
+        opened(&editor.app, editor.organisation, "shop").await;
+        let incident =
+            editor.get("/api/v1/incidents").await["items"][0]["id"].as_str().unwrap().to_owned();
+        let path = editor.create("status-pages", page(&["shop"])).await;
+        let mut body = json!({ "page": "store", "kind": "incident", "title": "Orders fail" });
+        editor.create("status-posts", body.clone()).await;
+        body["incident_id"] = json!(incident);
+        let post = editor.create("status-posts", body.clone()).await;
+        let listed = editor.get(&format!("/api/v1/status-posts?incident_id={incident}")).await;
+        assert_eq!(listed["items"], json!([editor.get(&post).await]));
+        assert_eq!(listed["items"][0]["parts"], json!(["Shop"]));
+        assert!(!editor.get("/status/store.json").await.to_string().contains(&incident));
+        editor.patch(&path, json!({ "groups": [] })).await;
+        let over = json!({ "state": "over", "text": "They work." });
+        editor.app.post(&format!("{post}/updates"), &editor.token, over).await.expect(200);
+
+        let other = Editor::new(store).await;
+        other.create("status-pages", json!({ "name": "other", "title": "Other" })).await;
+        body["page"] = json!("other");
+        other
+            .app
+            .post("/api/v1/status-posts", &other.token, body)
+            .await
+            .expect(422)
+            .names("incident_id");
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn post_follows_a_renamed_part() {
+    on_both(async |store| {
+        let editor = Editor::new(store).await;
+        editor.monitor("shop", json!({})).await;
+        let path = editor.create("status-pages", page(&["shop"])).await;
+        let body =
+            json!({ "page": "store", "kind": "incident", "title": "Down", "parts": ["Shop"] });
+        let post = editor.create("status-posts", body).await;
+        for (parts, expected) in [
+            (json!([{ "name": "Post" }, { "name": "Store", "monitors": ["shop"] }]), "Store"),
+            (json!([{ "name": "Post" }, { "name": "Orders" }]), "Orders"),
+        ] {
+            editor.patch(&path, json!({ "groups": [{ "name": "All", "parts": parts }] })).await;
+            assert_eq!(editor.get(&post).await["parts"], json!([expected]));
+        }
+    })
+    .await;
+}

@@ -1,0 +1,225 @@
+//! People come and go, change their passwords and carry authenticators; programs have tokens; and all of it
+//! is written down.
+
+mod accounts;
+mod linking;
+mod provider;
+mod providers;
+mod standing;
+
+use http::Method;
+use hyperverge_control_base::clock;
+use hyperverge_control_base::settings::{Secret, Settings};
+use hyperverge_control_core::people::Role;
+use hyperverge_control_core::people::second_factor::SecondFactor;
+use hyperverge_control_store::{params, second_factors};
+use hyperverge_test_fixtures::app::{Answer, App, PASSWORD};
+use hyperverge_test_servers::python::SmtpServer;
+use serde_json::{Value, json};
+
+const NEXT: &str = "another long pass phrase";
+
+async fn sign_in(app: &App, email: &str, password: &str, code: &str) -> Answer {
+    let body = json!({ "email": email, "password": password, "code": code });
+    app.post("/auth/login", "", body).await
+}
+
+/// The part of a link behind its `#`.
+fn token_of(link: &Value) -> String {
+    link.as_str().unwrap().split_once('#').unwrap().1.to_owned()
+}
+
+/// Starts a mail server, to which `app` sends from then on.
+async fn mail_server(app: &App) -> SmtpServer {
+    let server = SmtpServer::start().await;
+    let mut settings = Settings::clone(&app.shared.settings());
+    settings.mail.smtp_url = Secret::new(format!("smtp://127.0.0.1:{}", server.port));
+    app.shared.change_settings(settings);
+    server
+}
+
+/// The subject of the next mail.
+async fn subject_of(server: &mut SmtpServer) -> String {
+    server.next().await.headers["subject"].as_str().unwrap().to_owned()
+}
+
+/// Returns an access token and a recovery code.
+async fn turn_on_second_factor(app: &App, email: &str) -> (String, String) {
+    let token = app.login(email).await["access_token"].as_str().unwrap().to_owned();
+    let made = app.post("/api/v1/me/second-factor", &token, json!({ "password": PASSWORD })).await;
+    let code = authenticator(made.expect(200).json()["secret"].as_str().unwrap());
+    let codes = app.post("/api/v1/me/second-factor/confirm", &token, json!({ "code": code })).await;
+    (token, codes.expect(200).json()["recovery_codes"][0].as_str().unwrap().to_owned())
+}
+
+#[tokio::test]
+async fn an_invitation_becomes_an_account_once() {
+    let app = App::new().await;
+    let (organisation, owner) = app.organisation().await;
+    let admin = app.member(organisation, Role::Admin).await;
+    let invite = async |token: &str, role: &str| {
+        let body = json!({ "email": "Ann@Example.com", "role": role });
+        app.post("/api/v1/people", token, body).await
+    };
+    invite(&admin, "owner").await.expect(422).names("role");
+    let first = invite(&admin, "viewer").await.expect(201).json();
+    let second = invite(&owner, "editor").await.expect(201).json();
+    assert_eq!(second["mailed"], false, "the server hangs up, and the answer says so");
+    let join = async |link: &Value| {
+        let body = json!({ "token": token_of(&link["invitation"]), "password": PASSWORD });
+        app.post("/api/v1/auth/join", "", body).await
+    };
+    join(&first).await.expect(410);
+    let ann = join(&second).await.expect(200).json()["access_token"].as_str().unwrap().to_owned();
+    join(&second).await.expect(410);
+    let me = app.get("/api/v1/me", &ann).await.expect(200).json();
+    assert_eq!((&me["email"], &me["role"]), (&json!("ann@example.com"), &json!("editor")));
+    invite(&owner, "viewer").await.expect(409).names("email");
+}
+
+#[tokio::test]
+async fn removing_somebody_ends_their_sessions_and_their_tokens_at_once() {
+    let app = App::new().await;
+    let (organisation, owner) = app.organisation().await;
+    let admin = app.member(organisation, Role::Admin).await;
+    let body = json!({ "name": "deploy", "role": "editor" });
+    let token = app.post("/api/v1/api-tokens", &admin, body).await.expect(201).json();
+    let token = token["token"].as_str().unwrap();
+    let monitor = json!({ "name": "shop", "target": "https://example.com/" });
+    app.post("/api/v1/monitors", token, monitor).await.expect(201);
+    app.get("/api/v1/people", token).await.expect(403);
+    app.get("/api/v1/me/sessions", token).await.expect(403);
+    let who = app.get("/api/v1/me", token).await.expect(200).json();
+    assert_eq!((&who["token"], &who["role"]), (&json!("deploy"), &json!("editor")));
+
+    let me = app.get("/api/v1/me", &admin).await.json();
+    let path = format!("/api/v1/people/{}", me["id"].as_str().unwrap());
+    app.call(Method::DELETE, &path, &owner, Value::Null).await.expect(204);
+    app.get("/api/v1/me", &admin).await.expect(401);
+    app.get("/api/v1/me", token).await.expect(401);
+    // What they did keeps their names.
+    let log = app.get("/api/v1/audit-log", &owner).await.expect(200).json();
+    let described = |entry: &Value| {
+        let text = |field: &str| entry[field].as_str().unwrap().to_owned();
+        format!("{} {} {} {}", text("actor"), text("action"), text("kind"), text("subject"))
+    };
+    let described: Vec<String> = log["items"].as_array().unwrap().iter().map(described).collect();
+    let email = me["email"].as_str().unwrap();
+    assert!(described[0].ends_with(&format!("removed person {email}")), "{described:?}");
+    assert_eq!(described[1], "token deploy created monitor shop");
+    assert_eq!(described[2], format!("{email} created api-token deploy"));
+    assert!(!log.to_string().contains("hv_"), "no entry holds a token");
+}
+
+#[tokio::test]
+async fn there_is_always_an_owner_and_nobody_rises_by_themselves() {
+    let app = App::new().await;
+    let (organisation, owner) = app.organisation().await;
+    let admin = app.member(organisation, Role::Admin).await;
+    let id = async |token: &str| {
+        let me = app.get("/api/v1/me", token).await.json();
+        format!("/api/v1/people/{}", me["id"].as_str().unwrap())
+    };
+    let (first, other) = (id(&owner).await, id(&admin).await);
+    let role = |role: &str| json!({ "role": role });
+    app.call(Method::PATCH, &first, &owner, role("admin")).await.expect(409);
+    app.call(Method::DELETE, &first, &owner, Value::Null).await.expect(409);
+    app.call(Method::PATCH, &first, &admin, role("viewer")).await.expect(403);
+    app.call(Method::PATCH, &other, &admin, role("owner")).await.expect(422);
+    app.call(Method::PATCH, &other, &owner, role("owner")).await.expect(204);
+    app.get("/api/v1/me", &admin).await.expect(401);
+    app.call(Method::DELETE, &first, &owner, Value::Null).await.expect(204);
+}
+
+#[tokio::test]
+async fn a_new_password_ends_the_other_sessions() {
+    let app = App::new().await;
+    let (organisation, _) = app.organisation().await;
+    let (_, email) = app.person(organisation, Role::Viewer).await;
+    let here = app.login(&email).await["access_token"].as_str().unwrap().to_owned();
+    let there = app.login(&email).await["access_token"].as_str().unwrap().to_owned();
+    let sessions = app.get("/api/v1/me/sessions", &here).await.expect(200).json();
+    assert_eq!(sessions["items"].as_array().unwrap().len(), 2);
+    let body = json!({ "old": PASSWORD, "new": NEXT });
+    app.post("/api/v1/me/password", &here, body.clone()).await.expect(204);
+    app.get("/api/v1/me", &there).await.expect(401);
+    app.get("/api/v1/me", &here).await.expect(200);
+    sign_in(&app, &email, NEXT, "").await.expect(200);
+    app.post("/api/v1/me/password", &here, body).await.expect(422).names("old");
+}
+
+/// What another implementation, `pyotp`, makes of the secret now.
+fn authenticator(secret: &str) -> String {
+    let python = std::env::var("HYPERVERGE_TEST_PYTHON").unwrap();
+    let program = "import pyotp, sys; print(pyotp.TOTP(sys.argv[1]).now())";
+    let made = std::process::Command::new(python).args(["-c", program, secret]).output().unwrap();
+    assert!(made.status.success(), "{made:?}");
+    String::from_utf8(made.stdout).unwrap().trim().to_owned()
+}
+
+#[tokio::test]
+async fn a_code_is_good_once_and_a_recovery_code_too() {
+    let app = App::new().await;
+    let (organisation, _) = app.organisation().await;
+    let (id, email) = app.person(organisation, Role::Viewer).await;
+    let token = app.login(&email).await["access_token"].as_str().unwrap().to_owned();
+    let body = json!({ "password": PASSWORD });
+    let made = app.post("/api/v1/me/second-factor", &token, body).await.expect(200).json();
+    assert!(made["qr"].as_array().unwrap().len() > 20);
+    let code = authenticator(made["secret"].as_str().unwrap());
+    sign_in(&app, &email, PASSWORD, "").await.expect(200);
+    let confirm = json!({ "code": code });
+    let codes = app.post("/api/v1/me/second-factor/confirm", &token, confirm).await.expect(200);
+    let recovery = codes.json()["recovery_codes"][0].as_str().unwrap().to_owned();
+
+    sign_in(&app, &email, PASSWORD, "").await.expect(401).names("code");
+    sign_in(&app, &email, PASSWORD, &recovery).await.expect(200);
+    sign_in(&app, &email, PASSWORD, &code).await.expect(401).names("code");
+    sign_in(&app, &email, PASSWORD, &recovery).await.expect(429);
+
+    let mut tx = app.shared.store.begin().await.unwrap();
+    let stored = second_factors::get(&mut tx, &app.shared.keys, (organisation, id)).await.unwrap();
+    let (factor, used): (SecondFactor, Option<i64>) = stored.unwrap();
+    assert_eq!(used, factor.step(&code, clock::wall_ms()).or(used));
+    let row = tx.fetch_optional("SELECT sealed_factor FROM users WHERE id = $1", params![id]).await;
+    let sealed: Vec<u8> = row.unwrap().unwrap().get("sealed_factor").unwrap();
+    assert_ne!(sealed, factor.bytes());
+}
+
+#[tokio::test]
+async fn the_log_says_what_changed_and_exports_as_a_table_without_formulas() {
+    let app = App::new().await;
+    let (_, owner) = app.organisation().await;
+    let made = app.post("/api/v1/monitors", &owner, json!({
+        "name": "shop", "target": "https://example.com/", "http": { "auth": { "bearer": "s3cret" } },
+    }));
+    let path =
+        format!("/api/v1/monitors/{}", made.await.expect(201).json()["id"].as_str().unwrap());
+    let change = json!({ "interval": "30s", "labels": { "note": "=1+1" } });
+    app.call(Method::PATCH, &path, &owner, change).await.expect(200);
+    let log = app.get("/api/v1/audit-log?kind=monitor&subject=shop", &owner).await.expect(200);
+    let items = log.json()["items"].clone();
+    let expected = json!({ "interval": ["1m", "30s"], "labels.note": [null, "=1+1"] });
+    assert_eq!(items[0]["changes"], expected);
+    assert_eq!(items[0]["origin"], "192.0.2.1");
+    assert!(!log.text.contains("s3cret"));
+    let silence = json!({ "comment": "=2+2", "matchers": { "monitors": ["shop"] }, "ends_at": "2998-12-31T00:00:00Z",
+        "starts_at": "2998-12-01T00:00:00Z" });
+    app.post("/api/v1/silences", &owner, silence).await.expect(201);
+    let table = app.get("/api/v1/audit-log/export?format=csv", &owner).await.expect(200).text;
+    assert!(table.contains("\"'=2+2\"") && !table.contains(",\"="), "{table}");
+    let lines = app.get("/api/v1/audit-log/export", &owner).await.expect(200).text;
+    let entries = lines.lines().map(|line| serde_json::from_str::<Value>(line).unwrap());
+    assert_eq!(entries.filter(|entry| entry["kind"] != "sign-in").count(), 3);
+}
+
+#[tokio::test]
+async fn a_forgotten_password_leads_to_the_same_answer_for_everybody() {
+    let app = App::new().await;
+    let (organisation, _) = app.organisation().await;
+    let (_, email) = app.person(organisation, Role::Viewer).await;
+    for email in [email.as_str(), "nobody@example.com"] {
+        app.post("/api/v1/auth/forgot", "", json!({ "email": email })).await.expect(202);
+    }
+    app.post("/api/v1/auth/forgot", "", json!({ "email": email })).await.expect(429);
+}

@@ -1,0 +1,158 @@
+//! Which account a person of the provider gets.
+
+use super::provider::{Company, OWNER, person};
+use super::{mail_server, sign_in, subject_of, turn_on_second_factor};
+use http::Method;
+use hyperverge_control_core::people::Role;
+use hyperverge_test_fixtures::app::{App, PASSWORD};
+use hyperverge_test_servers::back_ends::on_both;
+use serde_json::{Value, json};
+
+fn stranger(email: &str, verified: Value) -> Value {
+    json!({ "sub": "stranger", "email": email, "email_verified": verified, "groups": ["dev"] })
+}
+
+#[tokio::test]
+async fn address_reaches_no_owner_no_second_factor_and_no_other_organisation() {
+    let company = Company::new(App::new().await).await;
+    let app = &company.app;
+    let (_, guarded) = app.person(company.organisation, Role::Admin).await;
+    turn_on_second_factor(app, &guarded).await;
+    let (elsewhere, _) = app.organisation().await;
+    let (_, foreign) = app.person(elsewhere, Role::Admin).await;
+    company.sign_in(person("ann", &["ops"])).await.unwrap();
+    company.execute("UPDATE users SET link_until = 9000000000000").await;
+    for (email, verified) in [
+        (OWNER, Value::Null),
+        (&guarded, json!(true)),
+        (&foreign, json!(true)),
+        ("ann@example.com", json!(true)),
+    ] {
+        let refused = company.sign_in(stranger(email, verified)).await;
+        assert!(refused.is_err(), "{email}");
+    }
+    let log = company.audit_log().await;
+    assert_eq!(log.iter().filter(|line| line.contains("was refused")).count(), 4, "{log:?}");
+}
+
+#[tokio::test]
+async fn older_account_links_once_with_a_mail_and_the_role_of_the_provider() {
+    let company = Company::new(App::new().await).await;
+    let mut mails = mail_server(&company.app).await;
+    let (_, email) = company.app.person(company.organisation, Role::Admin).await;
+    let why = company.sign_in(stranger(&email, Value::Null)).await.unwrap_err();
+    assert!(why.ends_with("to the subject stranger"), "{why}");
+    company.execute("UPDATE users SET link_until = 9000000000000").await;
+    assert_eq!(company.member(&email).await["standing"], "unconfirmed");
+    let session = company.sign_in(stranger(&email, Value::Null)).await.unwrap();
+    assert_eq!(company.role(&session).await, "editor");
+    assert!(subject_of(&mut mails).await.contains("is linked"));
+    let log = company.audit_log().await;
+    assert!(log.contains(&format!("{email} linked the sign-in provider to {email}")), "{log:?}");
+    assert!(log.contains(&format!("sign-in provider changed {email}")), "{log:?}");
+
+    let path = format!("{}/provider", company.path_of(&email).await);
+    company.app.call(Method::DELETE, &path, &company.owner, Value::Null).await.expect(204);
+    assert_eq!(company.role(&session).await, "");
+    company.sign_in(stranger(&email, Value::Null)).await.unwrap_err();
+}
+
+#[tokio::test]
+async fn person_and_admin_link_deliberately() {
+    on_both(async |store| {
+        let company = Company::new(App::over(store)).await;
+        let (app, owner) = (&company.app, &company.owner);
+        let begun = app
+            .post("/api/v1/me/provider", owner, json!({ "password": PASSWORD }))
+            .await
+            .expect(200);
+        company.say(json!({ "sub": "boss", "groups": [] }));
+        company.come_back(begun.json()["url"].as_str().unwrap(), &begun.headers).await.unwrap();
+        let session = company.sign_in(json!({ "sub": "boss" })).await.unwrap();
+        assert_eq!(company.role(&session).await, "owner");
+
+        let (_, email) = app.person(company.organisation, Role::Viewer).await;
+        let path = format!("{}/provider", company.path_of(&email).await);
+        app.call(Method::PUT, &path, owner, json!({ "subject": "boss" }))
+            .await
+            .expect(422)
+            .names("subject");
+        app.call(Method::PUT, &path, owner, json!({ "subject": " 17 " })).await.expect(204);
+        let session = company.sign_in(json!({ "sub": "17", "groups": ["dev"] })).await.unwrap();
+        let me = app.get("/api/v1/me", &session).await.json();
+        assert_eq!(
+            (&me["email"], &me["role"], &me["linked"]),
+            (&json!(email), &json!("editor"), &json!(true))
+        );
+
+        let own = format!("{}/provider", company.path_of(OWNER).await);
+        let token = company.api_token(owner, "owner").await;
+        app.call(Method::PUT, &own, &token, json!({ "subject": "thief" })).await.expect(403);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn account_follows_its_subject_to_a_new_address() {
+    let company = Company::new(App::new().await).await;
+    company.sign_in(person("ann", &["dev"])).await.unwrap();
+    let before = company.member("ann@example.com").await;
+    let mut married = person("ann.new", &["dev"]);
+    married["sub"] = json!("ann");
+    company.sign_in(married).await.unwrap();
+    assert_eq!(company.member("ann.new@example.com").await["id"], before["id"]);
+}
+
+#[tokio::test]
+async fn provider_serves_the_organisation_that_is_named() {
+    on_both(async |store| {
+        let company = Company::new(App::over(store)).await;
+        company.sign_in(person("ann", &["dev"])).await.unwrap();
+        let (other, _) = company.app.organisation().await;
+        for named in ["Test".to_owned(), other.to_string()] {
+            company.configure(|oidc| oidc.organisation = named);
+            let session = company.sign_in(person("ben", &["dev"])).await.unwrap();
+            assert_eq!(
+                company.app.get("/api/v1/me", &session).await.json()["organisation"]["id"],
+                json!(other)
+            );
+        }
+        company.sign_in(person("ann", &["dev"])).await.unwrap_err();
+        company.configure(|oidc| oidc.passwords = false);
+        sign_in(&company.app, OWNER, PASSWORD, "").await.expect(200);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn account_of_the_provider_gets_no_reset_link() {
+    let company = Company::new(App::new().await).await;
+    let mut mails = mail_server(&company.app).await;
+    company.sign_in(person("ann", &["ops"])).await.unwrap();
+    let (_, older) = company.app.person(company.organisation, Role::Editor).await;
+    company.execute("UPDATE users SET link_until = 1 WHERE role = 'editor'").await;
+    for email in ["ann@example.com", &older] {
+        company.app.post("/api/v1/auth/forgot", "", json!({ "email": email })).await.expect(202);
+        let text = mails.next().await.text;
+        assert!(text.contains("Single sign-on") && !text.contains("hvl_"), "{text}");
+    }
+    sign_in(&company.app, "ann@example.com", "", "").await.expect(401);
+}
+
+#[tokio::test]
+async fn without_passwords_only_the_provider_signs_in() {
+    let company = Company::new(App::new().await).await;
+    let app = &company.app;
+    let session = app.login(OWNER).await;
+    let body = json!({ "email": "guest@example.com", "role": "viewer" });
+    let invited = app.post("/api/v1/people", &company.owner, body).await.expect(201).json();
+    company.configure(|oidc| oidc.passwords = false);
+    sign_in(app, OWNER, PASSWORD, "").await.expect(403);
+    app.post("/auth/refresh", "", json!({ "refresh_token": session["refresh_token"] }))
+        .await
+        .expect(401);
+    let joining = json!({ "token": super::token_of(&invited["invitation"]), "password": PASSWORD });
+    app.post("/api/v1/auth/join", "", joining).await.expect(403);
+    let guest = company.sign_in(person("guest", &[])).await.unwrap();
+    assert_eq!(company.role(&guest).await, "viewer");
+}

@@ -1,0 +1,112 @@
+//! The newest results as Prometheus scrapes them.
+
+use crate::fleet::enrolled;
+use axum::body::Body;
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use http::Request;
+use http::header::AUTHORIZATION;
+use hyperverge_control_store::assignments::{self, Assignment};
+use hyperverge_control_store::regions;
+use hyperverge_control_store::results::{self, NewResult, Origin};
+use hyperverge_test_fixtures::app::{Answer, App, PASSWORD};
+use serde_json::json;
+use uuid::Uuid;
+
+const PATH: &str = "/api/v1/metrics/probes";
+const HOUR_MS: i64 = 3_600_000;
+
+/// Stores a result of `monitor` in `region` that started `age_ms` ago.
+async fn seen(app: &App, organisation_id: Uuid, monitor_id: Uuid, region: &str, age_ms: i64) {
+    let agent_id = enrolled(app, organisation_id, region).await;
+    let mut tx = app.shared.store.begin().await.unwrap();
+    let region = regions::by_name(&mut tx, organisation_id, region).await.unwrap().unwrap();
+    let now = tx.now().await.unwrap();
+    let assignment = Assignment {
+        monitor_id,
+        region_id: region.id,
+        agent_id: agent_id.clone(),
+        revision: 1,
+        first_slot: 0,
+        anchor_ms: 0,
+        interval_ms: 60_000,
+        assigned_at: now,
+        ended_at: None,
+        last_slot: None,
+        predecessor_through: None,
+        able_at: None,
+        first_due_ms: None,
+        refusal: None,
+    };
+    assignments::assign(&mut tx, organisation_id, &[assignment]).await.unwrap();
+    let origin = Origin {
+        organisation_id,
+        region_id: region.id,
+        agent_id,
+        undated: false,
+        received_at: now,
+        complete_through: None,
+    };
+    let started_us = (now - age_ms) * 1_000;
+    let row = NewResult {
+        monitor_id,
+        revision: 1,
+        slot: 1,
+        due_us: started_us,
+        started_us,
+        ended_us: started_us + 250_000,
+        outcome: 3,
+        status: Some(503),
+        ..NewResult::default()
+    };
+    results::insert(&mut tx, &origin, &[row]).await.unwrap();
+    tx.commit().await.unwrap();
+}
+
+async fn by_password(app: &App, email: &str, password: &str) -> Answer {
+    let credentials = STANDARD.encode(format!("{email}:{password}"));
+    let request = Request::get(PATH).header(AUTHORIZATION, format!("Basic {credentials}"));
+    app.send(request.body(Body::empty()).unwrap()).await
+}
+
+#[tokio::test]
+async fn a_region_has_series_while_its_result_is_fresh() {
+    let app = App::new().await;
+    let (organisation, token) = app.organisation().await;
+    let monitor = json!({ "name": "checkout", "target": "https://example.com/" });
+    let made = app.post("/monitors", &token, monitor).await.expect(201).json();
+    let monitor: Uuid = made["id"].as_str().unwrap().parse().unwrap();
+    seen(&app, organisation, monitor, "eu-west", 1_000).await;
+    seen(&app, organisation, monitor, "us-east", HOUR_MS).await;
+
+    let answer = app.get(PATH, &token).await.expect(200);
+    assert_eq!(answer.headers["content-type"], "text/plain; version=0.0.4; charset=utf-8");
+    let labels = "monitor=\"checkout\",region=\"eu-west\"";
+    for line in [
+        format!("probe_success{{{labels}}} 0"),
+        format!("probe_duration_seconds{{{labels}}} 0.25"),
+        format!("probe_http_status_code{{{labels}}} 503"),
+    ] {
+        assert!(answer.text.lines().any(|found| found == line), "{line} in {}", answer.text);
+    }
+    assert!(!answer.text.contains("us-east"), "{}", answer.text);
+
+    let (_, elsewhere) = app.organisation().await;
+    let other = app.get(PATH, &elsewhere).await.expect(200);
+    assert!(!other.text.contains("checkout"), "{}", other.text);
+}
+
+#[tokio::test]
+async fn prometheus_signs_in_with_a_password() {
+    let app = App::new().await;
+    let ann = json!({ "email": "ann@example.com", "password": PASSWORD });
+    app.post("/auth/register", "", ann).await.expect(201);
+    by_password(&app, "ann@example.com", PASSWORD).await.expect(200);
+    by_password(&app, "ann@example.com", PASSWORD).await.expect(200);
+    by_password(&app, "ann@example.com", "something else").await.expect(401);
+    by_password(&app, "ann@example.com", "something else").await.expect(429);
+    by_password(&app, "", "").await.expect(401);
+    // A scraper with an old password keeps nobody out.
+    let ann = json!({ "email": "ann@example.com", "password": PASSWORD });
+    app.post("/auth/login", "", ann).await.expect(200);
+}

@@ -1,0 +1,74 @@
+//! What names a monitor, and what happens to it when the monitor is deleted.
+
+use crate::incidents::opened;
+use hyperverge_test_fixtures::editor::{Editor, id, page};
+use hyperverge_test_servers::back_ends::on_both;
+use serde_json::json;
+
+#[tokio::test]
+async fn references_list_everything_that_names_the_monitor() {
+    on_both(async |store| {
+        let editor = Editor::new(store).await;
+        let monitor = editor.monitor("shop", json!({})).await;
+        let page = editor.create("status-pages", page(&["shop"])).await;
+        let window = editor.window(json!({ "monitors": ["shop"] })).await;
+        let silence = editor.silence(&["shop"]).await;
+        let child = editor.monitor("cart", json!({ "depends_on": ["shop"] })).await;
+        editor.window(json!({ "labels": { "team": "shop" } })).await;
+        editor.delete(&editor.silence(&["shop"]).await).await;
+        let expected = json!({ "truncated": false, "items": [
+            { "kind": "status-page", "id": id(&page), "name": "store" },
+            { "kind": "maintenance-window", "id": id(&window), "name": "work" },
+            { "kind": "silence", "id": id(&silence), "name": "known" },
+            { "kind": "monitor", "id": id(&child), "name": "cart" },
+        ] });
+        assert_eq!(editor.get(&format!("{monitor}/references")).await, expected);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn page_shows_a_lost_monitor_until_its_name_is_back() {
+    on_both(async |store| {
+        let editor = Editor::new(store).await;
+        let (_, monitor) = opened(&editor.app, editor.organisation, "shop").await;
+        let page = editor.create("status-pages", page(&["shop"])).await;
+        assert_eq!(editor.get("/status/store.json").await["headline"], "Shop is disrupted");
+        let whole = editor.app.get(&page, &editor.token).await;
+
+        editor.delete(&format!("/api/v1/monitors/{monitor}")).await;
+        let public = editor.get("/status/store.json").await;
+        assert_eq!(public["headline"], "There is no data for Shop");
+        assert_eq!(public["state"], "unknown");
+        let uptime = public["groups"][0]["parts"][0]["uptime"].as_f64();
+        assert!(uptime.is_some_and(|share| share < 1.0), "its outage stays: {public}");
+        let lost = editor.app.get(&page, &editor.token).await;
+        assert_eq!(lost.json()["unknown_monitors"], json!(["shop"]));
+        assert_ne!(lost.headers["etag"], whole.headers["etag"]);
+        let retitled = editor.patch(&page, json!({ "title": "Another title" })).await;
+        assert_eq!(retitled["unknown_monitors"], json!(["shop"]));
+        let lost = editor.app.get(&page, &editor.token).await;
+
+        editor.monitor("shop", json!({ "enabled": false })).await;
+        assert_eq!(editor.patch(&page, lost.json()).await["unknown_monitors"], json!([]));
+        assert_eq!(editor.get("/status/store.json").await["headline"], "Everything is up");
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn prune_warns_only_of_references_that_stay() {
+    on_both(async |store| {
+        let editor = Editor::new(store).await;
+        let monitor =
+            |name| json!({ "kind": "Monitor", "name": name, "target": "https://example.com/" });
+        let mut page = page(&["shop"]);
+        page["kind"] = json!("StatusPage");
+        editor.apply(json!([monitor("shop"), monitor("kept"), page])).await;
+        editor.silence(&["shop"]).await;
+        let items = editor.apply(json!([monitor("kept")])).await;
+        assert_eq!((&items[0]["name"], &items[1]["name"]), (&json!("store"), &json!("shop")));
+        assert_eq!(items[1]["warnings"], json!(["the silence \"known\" still names this monitor"]));
+    })
+    .await;
+}

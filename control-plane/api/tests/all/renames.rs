@@ -1,0 +1,131 @@
+//! References follow a renamed monitor.
+
+use crate::incidents::opened;
+use http::Method;
+use hyperverge_control_store::{monitors, params};
+use hyperverge_test_fixtures::editor::{Editor, HOUR_MS, id, page, time};
+use hyperverge_test_servers::back_ends::on_both;
+use serde_json::{Value, json};
+
+async fn named(editor: &Editor, suppression: &str) -> Value {
+    editor.get(suppression).await["matchers"]["monitors"].clone()
+}
+
+#[tokio::test]
+async fn rename_changes_pages_windows_silences_and_dependents() {
+    on_both(async |store| {
+        let editor = Editor::new(store).await;
+        let monitor = editor.monitor("old", json!({})).await;
+        let http = json!({ "auth": { "bearer": "a-secret-token" } });
+        let child = editor.monitor("child", json!({ "depends_on": ["old"], "http": http })).await;
+        let other = editor.monitor("other", json!({ "labels": { "team": "old" } })).await;
+        let page = editor.create("status-pages", page(&["old", "other"])).await;
+        let window = editor.window(json!({ "monitors": ["old", "other"] })).await;
+        let silence = editor.silence(&["old", "new", "later"]).await;
+        let ended = editor.silence(&["old"]).await;
+        editor.delete(&ended).await;
+        let (stranger, token) = editor.app.organisation().await;
+        let app = hyperverge_test_fixtures::app::App::beside(&editor.app);
+        let stranger = Editor { app, organisation: stranger, token };
+        let foreign = stranger.silence(&["old"]).await;
+
+        editor.rename(&monitor, "new").await;
+        let shown = editor.get(&page).await;
+        assert_eq!(shown["groups"][0]["parts"][0]["monitors"], json!(["new", "other"]));
+        assert_eq!(named(&editor, &window).await, json!(["new", "other"]));
+        assert_eq!(named(&editor, &silence).await, json!(["new", "later"]));
+        assert_eq!(named(&editor, &ended).await, json!(["old"]));
+        assert_eq!(named(&stranger, &foreign).await, json!(["old"]));
+        assert_eq!(editor.get(&child).await["depends_on"], json!(["new"]));
+        assert_eq!(editor.get(&other).await["revision"], 1);
+        for path in [&page, &window, &silence, &child] {
+            assert_eq!(editor.get(path).await["revision"], 2, "{path}");
+            let log = editor.get(&format!("/api/v1/audit-log?subject={}", id(path))).await;
+            assert_eq!(log["items"][0]["action"], "changed", "{path}: {log}");
+        }
+        let shared = &editor.app.shared;
+        let mut tx = shared.store.read().await.unwrap();
+        let child = monitors::get(&mut tx, editor.organisation, id(&child)).await.unwrap().unwrap();
+        let whole = json!(child.whole_spec(&shared.keys, editor.organisation).unwrap());
+        assert_eq!(whole["http"]["auth"], http["auth"]);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn references_stay_with_monitors_that_swap_names() {
+    on_both(async |store| {
+        let editor = Editor::new(store).await;
+        let (a, b) = (editor.monitor("a", json!({})).await, editor.monitor("b", json!({})).await);
+        let window = editor.window(json!({ "monitors": ["a"] })).await;
+        let page = editor.create("status-pages", page(&["a", "b"])).await;
+        for (monitor, name) in [(&a, "aside"), (&b, "a"), (&a, "b")] {
+            editor.rename(monitor, name).await;
+        }
+        assert_eq!(named(&editor, &window).await, json!(["b"]));
+        assert_eq!(editor.get(&page).await["groups"][0]["parts"][0]["monitors"], json!(["b", "a"]));
+        for (change, status, field) in [
+            (json!({ "name": "a" }), 409, "name"),
+            (json!({ "name": "c", "depends_on": ["b"] }), 422, "depends_on[0]"),
+        ] {
+            let answer = editor.app.call(Method::PATCH, &a, &editor.token, change).await;
+            answer.expect(status).names(field);
+        }
+        assert_eq!(named(&editor, &window).await, json!(["b"]));
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn rename_changes_only_the_open_incident_and_its_group() {
+    const GROUP: &str = "INSERT INTO incident_groups (organisation_id, id, cause_kind, cause_value,
+            summary, lead_incident_id, state, opened_at, paged, quiet, told_global,
+            newest_started_at, interval_ms)
+        VALUES ($1, $2, 'parent', 'old', '2 monitors that depend on old are down', $2, 'open', 1,
+            TRUE, FALSE, FALSE, 1, 1)";
+    on_both(async |store| {
+        let editor = Editor::new(store.clone()).await;
+        let (incident, monitor) = opened(&editor.app, editor.organisation, "old").await;
+        let mut tx = store.begin().await.unwrap();
+        tx.execute(GROUP, params![editor.organisation, id(&incident)]).await.unwrap();
+        tx.commit().await.unwrap();
+        let incident = format!("/api/v1/incidents/{incident}");
+        let monitor = format!("/api/v1/monitors/{monitor}");
+        editor.rename(&monitor, "new").await;
+        let open = editor.get(&incident).await;
+        assert_eq!(open["subject"]["name"], "new");
+        assert_eq!(open["summary"], "new is down everywhere: connection refused");
+        let mut tx = store.read().await.unwrap();
+        let group = tx.fetch_all("SELECT * FROM incident_groups", params![]).await.unwrap();
+        let texts = ["cause_value", "summary"].map(|name| group[0].get::<String>(name).unwrap());
+        assert_eq!(texts, ["new", "2 monitors that depend on new are down"]);
+        drop(tx);
+        editor.patch(&monitor, json!({ "enabled": false })).await;
+        editor.rename(&monitor, "newer").await;
+        assert_eq!(editor.get(&incident).await["subject"]["name"], "new");
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn file_with_the_old_name_still_applies() {
+    on_both(async |store| {
+        let editor = Editor::new(store).await;
+        let monitor = editor.monitor("old", json!({})).await;
+        let window = json!({ "kind": "MaintenanceWindow", "name": "work",
+            "matchers": { "monitors": ["old"] }, "ends_at": time(editor.now().await + HOUR_MS) });
+        editor.apply(json!([window])).await;
+        let names = async || {
+            editor.get("/api/v1/maintenance-windows").await["items"][0]["matchers"]["monitors"]
+                .clone()
+        };
+        editor.rename(&monitor, "new").await;
+        assert_eq!(editor.apply(json!([window])).await, json!([]));
+        assert_eq!(names().await, json!(["new"]));
+        // Once the files make a monitor with the old name, the window means that one.
+        let old = json!({ "kind": "Monitor", "name": "old", "target": "https://example.com/" });
+        editor.apply(json!([window, old])).await;
+        assert_eq!(names().await, json!(["old"]));
+    })
+    .await;
+}

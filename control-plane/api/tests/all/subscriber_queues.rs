@@ -1,0 +1,134 @@
+//! Subscribers that hang delay no other page, and after one failure nobody of their own page.
+
+use hyperverge_control_base::clock;
+use hyperverge_control_base::settings::{Secret, Settings};
+use hyperverge_control_core::status_page::SubscriberKind;
+use hyperverge_control_services::notify;
+use hyperverge_control_store::status_subscribers::{self, Subscriber};
+use hyperverge_control_store::{params, status_pages};
+use hyperverge_test_fixtures::app::App;
+use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_servers::python::SmtpServer;
+use hyperverge_test_servers::receiver::{Answer, Receiver};
+use serde_json::json;
+use std::time::Duration;
+use tokio_util::sync::{CancellationToken, DropGuard};
+
+/// Well below the 30 seconds for which a subscriber may hang.
+const SOON: Duration = Duration::from_secs(12);
+
+fn run_notifier(app: &App, server: Option<&SmtpServer>) -> DropGuard {
+    let mut settings = Settings::clone(&app.shared.settings());
+    if let Some(server) = server {
+        settings.mail.smtp_url = Secret::new(format!("smtp://127.0.0.1:{}", server.port));
+    }
+    settings.egress.subscribers = vec!["127.0.0.0/8".into()];
+    app.shared.change_settings(settings);
+    let stop = CancellationToken::new();
+    tokio::spawn(notify::run(app.shared.clone(), stop.clone()));
+    stop.drop_guard()
+}
+
+async fn make_page(app: &App, owner: &str, name: &str, addresses: &[String]) {
+    let page = json!({ "name": name, "title": name, "published": true });
+    app.post("/api/v1/status-pages", owner, page).await.expect(201);
+    let mut tx = app.shared.store.begin().await.unwrap();
+    let (organisation_id, page) = status_pages::by_name(&mut tx, name).await.unwrap().unwrap();
+    for address in addresses {
+        let (kind, address) = SubscriberKind::read(address).unwrap();
+        let (id, page_id) = (clock::new_id(), page.id);
+        let new = Subscriber { organisation_id, id, page_id, kind, address, created_at: 1 };
+        status_subscribers::add(&mut tx, &app.shared.keys, &new).await.unwrap();
+    }
+    tx.commit().await.unwrap();
+}
+
+async fn post(app: &App, owner: &str, page: &str) {
+    let post = json!({ "page": page, "kind": "incident", "title": "Slow",
+        "updates": [{ "state": "looking", "text": "We look." }] });
+    app.post("/api/v1/status-posts", owner, post).await.expect(201);
+}
+
+async fn until_received(receiver: &Receiver, count: usize) {
+    let arrived = async {
+        while receiver.count(|_| true) < count {
+            tokio::task::yield_now().await;
+        }
+    };
+    tokio::time::timeout(SOON, arrived).await.expect("a webhook waits for one that hangs");
+}
+
+fn urls(receiver: &Receiver, count: usize) -> Vec<String> {
+    (0..count).map(|number| format!("{}&n={number}", receiver.url())).collect()
+}
+
+#[tokio::test]
+async fn hanging_subscribers_delay_no_other_page() {
+    on_both(async |store| {
+        let (app, mut server) = (App::over(store), SmtpServer::start().await);
+        let mut settings = Settings::clone(&app.shared.settings());
+        settings.mail.connections = 100;
+        app.shared.change_settings(settings);
+        let _notifier = run_notifier(&app, Some(&server));
+        let hanging = Receiver::start(vec![Answer::Hang; 1_000]).await;
+        let mut addresses = urls(&hanging, 40);
+        addresses.extend((0..40).map(|number| format!("hang-{number}@example.com")));
+        let ((_, owner), (_, neighbour)) = (app.organisation().await, app.organisation().await);
+        for page in ["a", "b", "c", "d", "e"] {
+            make_page(&app, &owner, page, &addresses).await;
+            post(&app, &owner, page).await;
+        }
+        until_received(&hanging, 32).await;
+        for (owner, page) in [(&owner, "own"), (&neighbour, "other")] {
+            // More than one, so that the page must use its place again.
+            let healthy = Receiver::start([]).await;
+            let addresses = [urls(&healthy, 3), vec![format!("{page}@example.com")]].concat();
+            make_page(&app, owner, page, &addresses).await;
+            post(&app, owner, page).await;
+            until_received(&healthy, 3).await;
+            let mail = tokio::time::timeout(SOON, server.next()).await.expect("a mail waits");
+            assert_eq!(mail.to, format!("{page}@example.com"));
+        }
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn hanging_subscribers_leave_a_mail_connection_for_alerts() {
+    let (app, server) = (App::new().await, SmtpServer::start().await);
+    let _notifier = run_notifier(&app, Some(&server));
+    let (_, owner) = app.organisation().await;
+    let hanging = Receiver::start(vec![Answer::Hang; 10]).await;
+    let mut addresses: Vec<_> = (0..4).map(|number| format!("hang-{number}@example.com")).collect();
+    addresses.extend(urls(&hanging, 1));
+    make_page(&app, &owner, "a", &addresses).await;
+    post(&app, &owner, "a").await;
+    until_received(&hanging, 1).await;
+    let channel =
+        json!({ "name": "mail", "kind": "email", "config": { "to": ["ann@example.com"] } });
+    let id = app.post("/api/v1/channels", &owner, channel).await.expect(201).json()["id"].clone();
+    let path = format!("/api/v1/channels/{}/test", id.as_str().unwrap());
+    let tested = app.post(&path, &owner, json!(null)).await.expect(200).json();
+    assert!(tested.to_string().contains(r#""accepted":true"#), "{tested}");
+}
+
+#[tokio::test]
+async fn failing_subscribers_delay_nobody_of_their_page() {
+    let app = App::new().await;
+    let _notifier = run_notifier(&app, None);
+    let failing =
+        Receiver::start([vec![Answer::HangUp; 20], vec![Answer::Hang; 100]].concat()).await;
+    let healthy = Receiver::start([]).await;
+    let (_, owner) = app.organisation().await;
+    make_page(&app, &owner, "a", &[urls(&failing, 20), urls(&healthy, 1)].concat()).await;
+    post(&app, &owner, "a").await;
+    let failed = async {
+        let sql = "SELECT id FROM status_subscribers WHERE is_failing";
+        while app.shared.store.read().await.unwrap().fetch_all(sql, params![]).await.unwrap().len()
+            < 20
+        {}
+    };
+    tokio::time::timeout(SOON, failed).await.expect("each has failed once");
+    post(&app, &owner, "a").await;
+    until_received(&healthy, 2).await;
+}

@@ -1,0 +1,35 @@
+//! Monthly maintenance windows, and changes after saving.
+
+use hyperverge_test_fixtures::editor::Editor;
+use hyperverge_test_servers::back_ends::on_both;
+use serde_json::json;
+
+#[tokio::test]
+async fn monthly_window_applies_twice_and_is_replaced_as_a_whole_or_not_at_all() {
+    on_both(async |store| {
+        let editor = Editor::new(store).await;
+        let file = json!([{ "kind": "MaintenanceWindow", "name": "patches", "matchers": { "monitors": ["*"] },
+            "starts_at": "2020-01-01T02:00:00+01:00", "ends_at": "2020-01-01T03:00:00+01:00",
+            "repeats": { "monthly": "First Sunday", "time_zone": "Europe/Berlin" } }]);
+        editor.apply(file.clone()).await;
+        assert_eq!(editor.apply(file).await, json!([]));
+        let mut window = editor.get("/api/v1/maintenance-windows").await["items"][0].clone();
+        assert_eq!(window["repeats"]["monthly"], json!(["first sunday"]));
+        assert!(window["next_starts_at"].is_string(), "{window}");
+        let path = format!("/api/v1/maintenance-windows/{}", window["id"].as_str().unwrap());
+        let replace = async |body| editor.app.post(&format!("{path}/replace"), &editor.token, body).await;
+        assert_eq!(replace(window.clone()).await.expect(200).json(), window);
+
+        window["repeats"]["on"] = json!(["monday"]);
+        replace(window.clone()).await.expect(422).names("repeats.monthly");
+        assert_ne!(editor.get(&path).await["state"], "expired");
+
+        window["repeats"] = json!({ "monthly": [15], "time_zone": "Europe/Berlin" });
+        let new = replace(window.clone()).await.expect(200).json();
+        assert!(new["starts_at"].as_str().unwrap().contains("-15T"), "{new}");
+        assert_eq!(new["source"], "git");
+        assert_eq!(editor.get(&path).await["state"], "expired");
+        replace(window).await.expect(412);
+    })
+    .await;
+}

@@ -1,0 +1,73 @@
+//! Finds values that are valid, but that no agent can use, such as a key that does not fit its
+//! certificate.
+//!
+//! Requests with new ones are refused. A stored value stays allowed until somebody changes it.
+
+use hyperverge_control_core::heartbeat;
+use hyperverge_control_core::secrets::named::is_reference;
+use hyperverge_protocol::expression::Expression;
+use hyperverge_protocol::limits::ASSERTIONS;
+use hyperverge_protocol::monitor::{MonitorSpec, TlsOptions};
+use hyperverge_protocol::problem::FieldProblem;
+use hyperverge_trust::{PemError, Roots, certificates};
+use rustls::crypto::ring::default_provider;
+use rustls::sign::CertifiedKey;
+use rustls::{Error, InconsistentKeys};
+use rustls_pki_types::PrivateKeyDer;
+use rustls_pki_types::pem::PemObject;
+
+/// Returns an error for each such value in `spec` that `stored` does not have.
+pub fn problems(spec: &MonitorSpec, stored: Option<&MonitorSpec>) -> Vec<FieldProblem> {
+    let tls = |spec: &MonitorSpec| (spec.tls.certificate.clone(), spec.tls.key.clone());
+    let mut found = heartbeat::problems(spec);
+    let is_named = spec.tls.key.as_deref().is_some_and(is_reference);
+    if !is_named && stored.is_none_or(|stored| tls(stored) != tls(spec)) {
+        found.extend(key_problems(spec));
+    }
+    if stored.is_none_or(|stored| stored.tls.ca != spec.tls.ca) {
+        found.extend(authorities(&spec.tls));
+    }
+    for (index, source) in spec.assert.iter().enumerate().take(ASSERTIONS) {
+        let is_new = stored.is_none_or(|stored| !stored.assert.contains(source));
+        let expression = Expression::parse(source, spec.kind).ok().filter(|_| is_new);
+        let rule = expression.and_then(|expression| expression.pointless());
+        let field = format!("assert[{index}]");
+        found.extend(rule.map(|rule| FieldProblem::new(field, rule.to_string())));
+    }
+    found
+}
+
+/// Checks whether `tls.key` fits `tls.certificate`. Other rules check the rest.
+pub fn key_problems(spec: &MonitorSpec) -> Vec<FieldProblem> {
+    own_certificate(&spec.tls).into_iter().collect()
+}
+
+fn own_certificate(tls: &TlsOptions) -> Option<FieldProblem> {
+    let (certificate, key) = (tls.certificate.as_ref()?, tls.key.as_ref()?);
+    let chain = certificates(certificate.as_bytes())?;
+    let usable = "must be an unencrypted key of RSA, ECDSA (P-256, P-384) or Ed25519";
+    let Ok(key) = PrivateKeyDer::from_pem_slice(key.as_bytes()) else {
+        return Some(FieldProblem::new("tls.key", usable));
+    };
+    match CertifiedKey::from_der(chain, key, &default_provider()) {
+        Ok(_) => None,
+        Err(Error::InconsistentKeys(InconsistentKeys::KeyMismatch)) => {
+            Some(FieldProblem::new("tls.key", "must be the key of tls.certificate"))
+        }
+        Err(Error::InvalidCertificate(_)) => {
+            Some(FieldProblem::new("tls.certificate", "must be certificates, your own one first"))
+        }
+        Err(_) => Some(FieldProblem::new("tls.key", usable)),
+    }
+}
+
+fn authorities(tls: &TlsOptions) -> Option<FieldProblem> {
+    match Roots::default().with_pem(tls.ca.as_ref()?.as_bytes()) {
+        Err(PemError::Authority { number, .. }) => {
+            let rule = format!("must hold authorities only; certificate {number} cannot be one");
+            Some(FieldProblem::new("tls.ca", rule))
+        }
+        // Another rule limits their number.
+        Err(PemError::Count) | Ok(_) => None,
+    }
+}

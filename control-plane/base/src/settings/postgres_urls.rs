@@ -1,0 +1,71 @@
+//! The servers in `[database] url`.
+//!
+//! There are two ways to name several: URLs separated by commas, or one URL of libpq with several
+//! hosts (`postgres://user@a:5432,b/hyperverge`). A comma inside a password belongs to the
+//! password.
+
+use sqlx::postgres::PgConnectOptions;
+use std::str::FromStr;
+
+const SCHEMES: [&str; 2] = ["postgres://", "postgresql://"];
+
+/// The connection options of each server, in the order in which they are tried.
+pub fn servers(text: &str) -> Result<Vec<PgConnectOptions>, sqlx::Error> {
+    let options = |url: String| {
+        // Poolers refuse this parameter, and numbers are sent in binary form anyway.
+        Ok(PgConnectOptions::from_str(&url)?.extra_float_digits(None))
+    };
+    urls(text).into_iter().map(options).collect()
+}
+
+/// One URL for each server.
+pub fn urls(text: &str) -> Vec<String> {
+    split(text).into_iter().flat_map(one_for_each_host).collect()
+}
+
+/// Splits the text at commas that are followed by another URL.
+fn split(text: &str) -> Vec<&str> {
+    let mut urls = Vec::new();
+    let mut begin = 0;
+    for (comma, _) in text.match_indices(',') {
+        let next = text[comma + 1..].trim_start();
+        if next.is_empty() || SCHEMES.iter().any(|scheme| next.starts_with(scheme)) {
+            urls.push(text[begin..comma].trim());
+            begin = comma + 1;
+        }
+    }
+    urls.push(text[begin..].trim());
+    urls.retain(|url| !url.is_empty());
+    urls
+}
+
+fn one_for_each_host(url: &str) -> Vec<String> {
+    let authority = url.find("://").map_or(0, |scheme| scheme + 3);
+    let end = url[authority..].find(['/', '?']).map_or(url.len(), |at| authority + at);
+    let hosts = url[authority..end].rfind('@').map_or(authority, |at| authority + at + 1);
+    url[hosts..end].split(',').map(|host| [&url[..hosts], host, &url[end..]].concat()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn hosts(text: &str) -> Vec<(String, u16)> {
+        let servers = servers(text).unwrap();
+        servers.iter().map(|server| (server.get_host().to_owned(), server.get_port())).collect()
+    }
+
+    #[test]
+    fn several_servers_are_named_by_urls_or_by_hosts() {
+        let two = [("a".to_owned(), 5432), ("b".to_owned(), 6000)];
+        assert_eq!(hosts("postgres://u:p@a/hv, postgresql://u:p@b:6000/hv,"), two);
+        assert_eq!(hosts("postgres://u:p@a,b:6000/hv?sslmode=disable"), two);
+    }
+
+    #[test]
+    fn a_comma_in_a_password_is_part_of_it() {
+        let text = "postgres://u:pa,ss@a/hv,postgres://u:,@b/hv";
+        assert_eq!(split(text), ["postgres://u:pa,ss@a/hv", "postgres://u:,@b/hv"]);
+        assert_eq!(hosts(text).len(), 2);
+    }
+}

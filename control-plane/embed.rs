@@ -1,0 +1,32 @@
+//! For build scripts: embeds the files of a folder, as a list of names and contents.
+
+use std::fmt::Write;
+use std::path::{Path, PathBuf};
+use std::{env, fs, io};
+
+/// Writes `NAME.rs`: a slice with each file's path below `root`, and its content by the macro `include`.
+pub(crate) fn embed(name: &str, include: &str, root: &Path, files: &[PathBuf]) -> io::Result<()> {
+    let mut code = String::from("&[");
+    for file in files {
+        let path = file.strip_prefix(root).map_err(io::Error::other)?.to_string_lossy();
+        writeln!(code, "({path:?}, {include}!({:?})),", file.to_string_lossy())
+            .map_err(io::Error::other)?;
+    }
+    code.push(']');
+    let out = PathBuf::from(env::var("OUT_DIR").map_err(io::Error::other)?);
+    fs::write(out.join(format!("{name}.rs")), code)
+}
+
+/// All files below `folder`, sorted.
+pub(crate) fn list(folder: &Path) -> io::Result<Vec<PathBuf>> {
+    let mut files = Vec::new();
+    for entry in fs::read_dir(folder)? {
+        let path = entry?.path();
+        match path.is_dir() {
+            true => files.extend(list(&path)?),
+            false => files.push(path),
+        }
+    }
+    files.sort();
+    Ok(files)
+}

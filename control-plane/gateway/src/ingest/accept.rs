@@ -1,0 +1,99 @@
+//! Checks the rows of a batch against the agent's assignments and orders.
+
+use super::abilities::NewAbilities;
+use super::redact::redacted;
+use super::reports::GroupReports;
+use super::sealed::Sealed;
+use hyperverge_control_core::correlation::SlotReport;
+use hyperverge_control_core::record::LATE_AFTER_MS;
+use hyperverge_control_core::results::{ConfirmationOrder, NewMissed, NewResult, RowValidator};
+use hyperverge_control_store::assignments::{self, HeldAssignment};
+use hyperverge_control_store::{StoreError, Tx, confirmations, votes};
+use hyperverge_logging::warn;
+use std::collections::{BTreeMap, BTreeSet};
+use uuid::Uuid;
+
+pub(super) struct AcceptedRows {
+    pub(super) rows: Vec<NewResult>,
+    pub(super) missed: Vec<NewMissed>,
+    pub(super) refused: i64,
+}
+
+pub(super) async fn accept(
+    tx: &mut Tx,
+    sealed: &Sealed,
+    held: Vec<HeldAssignment>,
+    reports: &mut GroupReports,
+    now: i64,
+) -> Result<AcceptedRows, StoreError> {
+    let (source, batch) = (&sealed.source, &sealed.batch);
+    let ordered = ordered(tx, sealed).await?;
+    let boot = Uuid::from_slice(&batch.boot_id).unwrap_or_default();
+    let mut abilities = NewAbilities::of(&held);
+    let assigned = held.into_iter().map(|one| one.assigned);
+    let validator = RowValidator::new(assigned, ordered, batch.undated.then_some(boot), now);
+    let mut accepted = AcceptedRows { rows: Vec::new(), missed: Vec::new(), refused: 0 };
+    let mut first = None;
+    accepted.rows.reserve(batch.rows.len());
+    for row in redacted(tx, sealed).await?.iter() {
+        match validator.row(row) {
+            Ok(fit) => {
+                if let Some(SlotReport::Check(check)) = &fit.report {
+                    abilities.add((fit.row.monitor_id, fit.row.revision), check);
+                    if now - fit.row.ended_us / 1_000 > LATE_AFTER_MS {
+                        reports.add_late(source, fit.row.monitor_id, check.started_at);
+                    }
+                }
+                let report = fit.report.filter(|it| !it.is_history(now));
+                reports.add(source, fit.row.monitor_id, fit.row.revision, report);
+                accepted.rows.push(fit.row);
+            }
+            Err(rejected) => {
+                accepted.refused += 1;
+                first.get_or_insert(rejected);
+            }
+        }
+    }
+    for range in &batch.missed {
+        match validator.missed(range) {
+            Ok(fit) => {
+                if let Some(due_at) = fit.due_at.filter(|at| now - at > LATE_AFTER_MS) {
+                    reports.add_late(source, fit.range.monitor_id, due_at);
+                }
+                reports.add(source, fit.range.monitor_id, fit.range.revision, fit.report);
+                accepted.missed.push(fit.range);
+            }
+            Err(rejected) => {
+                accepted.refused += 1;
+                first.get_or_insert(rejected);
+            }
+        }
+    }
+    if let Some(rejected) = first {
+        warn!(
+            agent = source.agent_id, lane = ?sealed.lane, number = sealed.number,
+            refused = accepted.refused, first = %rejected, "rows refused"
+        );
+    }
+    let agent = (source.region_id, source.agent_id.as_str());
+    votes::note_abilities(tx, source.organisation_id, agent, &abilities.shown).await?;
+    assignments::note_refusals(tx, source.organisation_id, agent, &abilities.refusals).await?;
+    Ok(accepted)
+}
+
+/// The confirmation checks that rows of this batch answer, if this agent was asked for them.
+async fn ordered(
+    tx: &mut Tx,
+    sealed: &Sealed,
+) -> Result<BTreeMap<Uuid, ConfirmationOrder>, StoreError> {
+    let source = &sealed.source;
+    let named = sealed.batch.rows.iter().filter(|row| !row.burst_id.is_empty());
+    let ids: BTreeSet<Uuid> =
+        named.filter_map(|row| Uuid::from_slice(&row.burst_id).ok()).collect();
+    if ids.is_empty() {
+        return Ok(BTreeMap::new());
+    }
+    let (organisation_id, region_id) = (source.organisation_id, source.region_id);
+    let ids = ids.into_iter().collect();
+    confirmations::ordered(tx, organisation_id, region_id, &source.agent_id, ids).await
+}

@@ -1,0 +1,44 @@
+//! Counts the results of outages that only go on, without loading their monitors and incidents.
+
+use super::reports::ReportsByMonitor;
+use hyperverge_control_store::states::{self, MonitorState, Place};
+use hyperverge_control_store::{StoreError, Tx};
+use std::collections::BTreeMap;
+use uuid::Uuid;
+
+/// Locks these monitors, and stores the reports that are no news. Returns the other monitors.
+pub(super) async fn lock_changing(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_ids: Vec<Uuid>,
+    by_region: Vec<(Uuid, &ReportsByMonitor)>,
+    now: i64,
+) -> Result<Vec<MonitorState>, StoreError> {
+    let (mut locked, mut lasting, mut rows) = (Vec::new(), BTreeMap::new(), Vec::new());
+    for (state, outage) in states::lock_with_outages(tx, organisation_id, monitor_ids, now).await? {
+        lasting.extend(outage.map(|outage| (state.monitor_id, outage)));
+        locked.push(state);
+    }
+    for (region_id, reported) in by_region {
+        let ids: Vec<Uuid> =
+            reported.keys().map(|(id, _)| *id).filter(|id| lasting.contains_key(id)).collect();
+        if ids.is_empty() {
+            continue;
+        }
+        let stored = states::rows_in(tx, organisation_id, region_id, ids).await?;
+        for (&(monitor_id, revision), reports) in reported {
+            let Some(outage) = lasting.remove(&monitor_id) else { continue };
+            if let Some(counted) =
+                outage.repeat((region_id, revision), stored.get(&monitor_id), reports, now)
+            {
+                rows.extend(counted.row.map(|row| (Place { monitor_id, region_id }, row)));
+                lasting.insert(monitor_id, outage);
+            }
+        }
+    }
+    // After news from one region, the evaluation counts the reports of all regions.
+    rows.retain(|(place, _)| lasting.contains_key(&place.monitor_id));
+    states::put_rows(tx, organisation_id, &rows).await?;
+    locked.retain(|state| !lasting.contains_key(&state.monitor_id));
+    Ok(locked)
+}

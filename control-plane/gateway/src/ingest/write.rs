@@ -1,0 +1,99 @@
+//! Writes new batches of different agents. Ordinary batches share all their statements.
+
+use super::accept::accept;
+use super::reports::GroupReports;
+use super::sealed::Sealed;
+use hyperverge_control_core::results::SKEW_MS;
+use hyperverge_control_store::agents::{self, Batch};
+use hyperverge_control_store::assignments::{self, HeldAssignment};
+use hyperverge_control_store::results::{self, Origin};
+use hyperverge_control_store::{StoreError, Tx, certificates};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use uuid::Uuid;
+
+/// A batch, and the version of the set that last changed its agent's assignments.
+type NewBatch<'a> = (&'a Sealed, Option<i64>);
+/// By organisation and region, and then by agent.
+type Assignments = BTreeMap<(Uuid, Uuid), HashMap<String, Vec<HeldAssignment>>>;
+
+/// Returns what it stored for each batch. The lanes must be locked.
+pub(super) async fn batches(
+    tx: &mut Tx,
+    new: &[NewBatch<'_>],
+    reports: &mut GroupReports,
+    now: i64,
+) -> Result<Vec<Batch>, StoreError> {
+    if new.is_empty() {
+        return Ok(Vec::new());
+    }
+    let latest = now.saturating_add(SKEW_MS);
+    let (mut held, mut accepted) = (read_assignments(tx, new).await?, Vec::new());
+    for &(sealed, content_version) in new {
+        let source = &sealed.source;
+        let of_region = held.get_mut(&(source.organisation_id, source.region_id));
+        let own = of_region.and_then(|all| all.remove(&source.agent_id)).unwrap_or_default();
+        let rows = accept(tx, sealed, own, reports, now).await?;
+        // A refused row leaves a gap, so such a batch cannot say that results are complete.
+        let through = complete_through(sealed, content_version).filter(|_| rows.refused == 0);
+        let origin = Origin {
+            organisation_id: source.organisation_id,
+            region_id: source.region_id,
+            agent_id: source.agent_id.clone(),
+            undated: sealed.batch.undated,
+            received_at: now,
+            complete_through: through.map(|through| through.min(latest)),
+        };
+        accepted.push((origin, rows));
+    }
+    // Read the newest checks before these batches add newer ones.
+    for (organisation_id, region_id) in held.into_keys() {
+        reports.read_newest(tx, organisation_id, region_id).await?;
+    }
+    let rows: Vec<_> = accepted.iter().map(|(origin, it)| (origin, it.rows.as_slice())).collect();
+    let counts = results::insert_all(tx, &rows).await?;
+    let (mut records, mut reported) = (Vec::new(), Vec::new());
+    for (((sealed, _), (origin, accepted)), stored) in new.iter().zip(accepted).zip(counts) {
+        results::insert_missed(tx, &origin, &accepted.missed).await?;
+        certificates::watch(tx, origin.organisation_id, &accepted.rows, now).await?;
+        let record = Batch {
+            lane: sealed.stored_lane(),
+            number: sealed.stored_number(),
+            payload_hash: sealed.payload_hash.to_vec(),
+            stored: stored.cast_signed(),
+            duplicates: (accepted.rows.len() as u64).saturating_sub(stored).cast_signed(),
+            refused: accepted.refused,
+            complete_through: origin.complete_through,
+        };
+        let agent_id = sealed.source.agent_id.as_str();
+        reported.extend(origin.complete_through.map(|through| (agent_id, through)));
+        records.push((origin.organisation_id, agent_id, record));
+        reports.checks.add(origin, accepted.rows);
+    }
+    agents::raise_complete_through(tx, &reported, latest).await?;
+    agents::insert_batches(tx, &records, now).await?;
+    Ok(records.into_iter().map(|(_, _, record)| record).collect())
+}
+
+/// Counts only if the agent made the batch with its present assignments. With older ones, a complete
+/// batch says nothing about a monitor that was added since, and the monitor would count as healthy.
+fn complete_through(sealed: &Sealed, content_version: Option<i64>) -> Option<i64> {
+    let made_under = i64::try_from(sealed.batch.set_version).unwrap_or(0);
+    let is_present = content_version.is_none_or(|present| made_under >= present);
+    sealed.batch.complete_through_ms.filter(|_| is_present && !sealed.batch.undated)
+}
+
+async fn read_assignments(tx: &mut Tx, new: &[NewBatch<'_>]) -> Result<Assignments, StoreError> {
+    let mut named: BTreeMap<(Uuid, Uuid), BTreeSet<Uuid>> = BTreeMap::new();
+    for (Sealed { source, batch, .. }, _) in new {
+        let rows = batch.rows.iter().map(|row| &row.monitor_id);
+        let missed = batch.missed.iter().map(|range| &range.monitor_id);
+        let ids = rows.chain(missed).filter_map(|id| Uuid::from_slice(id).ok());
+        named.entry((source.organisation_id, source.region_id)).or_default().extend(ids);
+    }
+    let mut held = Assignments::new();
+    for (place @ (organisation_id, region_id), ids) in named {
+        let ids = Vec::from_iter(ids);
+        held.insert(place, assignments::held_by(tx, organisation_id, region_id, ids).await?);
+    }
+    Ok(held)
+}

@@ -1,0 +1,5 @@
+//! The role `gateway`: it holds the sessions of agents, and stores their results.
+
+pub mod ingest;
+pub mod limits;
+pub mod link;

@@ -1,0 +1,28 @@
+//! The signed statement that tells an agent where the control plane is, and which link keys it has.
+
+use hyperverge_control_base::keys::{KeyKind, Keys};
+use hyperverge_control_base::settings::Settings;
+use hyperverge_protocol::envelope::{self, Purpose};
+use hyperverge_protocol::wire::{Addresses, control_frame::Body};
+use prost::Message;
+
+/// Leaves out addresses that nobody has configured, because the agent's own are better than a guess.
+pub(super) fn statement(settings: &Settings, keys: &Keys, agent_id: &str) -> Body {
+    let url = (!settings.server.is_url_guessed).then(|| settings.server.public_url.clone());
+    let is_known = url.is_some() || !settings.link.advertise.is_empty();
+    let statement = Addresses {
+        agent_id: hex::decode(agent_id).unwrap_or_default().into(),
+        addresses: if is_known { settings.advertised() } else { Vec::new() },
+        url,
+        link_keys: keys
+            .public(KeyKind::Link)
+            .iter()
+            .map(|key| key.to_bytes().to_vec().into())
+            .collect(),
+    };
+    Body::Addresses(envelope::seal(
+        Purpose::Addresses,
+        statement.encode_to_vec().into(),
+        &keys.link(),
+    ))
+}

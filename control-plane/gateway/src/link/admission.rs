@@ -1,0 +1,88 @@
+//! Turns a Hello into a session, or refuses it.
+
+use super::{agent_keys, ahead, refusal};
+use crate::limits::TRANSACTION_ATTEMPTS;
+use ed25519_dalek::VerifyingKey;
+use hyperverge_control_base::clock;
+use hyperverge_control_base::keys::KeyKind;
+use hyperverge_control_services::shared::Shared;
+use hyperverge_control_store::agents::{self, Agent, LaneMark};
+use hyperverge_control_store::{StoreError, assignments};
+use hyperverge_protocol::wire::{Hello, Lane, LaneState, Refusal, RefusalCode};
+use uuid::Uuid;
+
+/// An agent whose session is stored.
+#[derive(Debug)]
+pub(super) struct Admitted {
+    pub(super) agent: Agent,
+    pub(super) session_id: Uuid,
+    /// The number of the next batch that each lane expects.
+    pub(super) lanes: Vec<LaneState>,
+}
+
+/// Finds the agent that holds `key`, and makes this its newest session.
+pub(super) async fn admit(
+    shared: &Shared,
+    key: &VerifyingKey,
+    hello: &Hello,
+) -> Result<Result<Admitted, Refusal>, StoreError> {
+    let mut attempt = 1;
+    loop {
+        match try_admit(shared, key, hello).await {
+            Err(error) if error.is_transient() && attempt < TRANSACTION_ATTEMPTS => attempt += 1,
+            other => return other,
+        }
+    }
+}
+
+async fn try_admit(
+    shared: &Shared,
+    key: &VerifyingKey,
+    hello: &Hello,
+) -> Result<Result<Admitted, Refusal>, StoreError> {
+    let store = &shared.store;
+    // Unknown agents are refused without a write transaction.
+    let agent = match agent_keys::identify(store, key).await? {
+        Ok(agent) => agent,
+        Err(refusal) => return Ok(Err(refusal)),
+    };
+    let served = agent_keys::require_served(&shared.keys, KeyKind::Assignment, &agent.trusted_keys);
+    if let Err(refusal) = served {
+        return Ok(Err(refusal));
+    }
+    let id = agent.id.clone();
+    let mut tx = store.begin().await?;
+    let now = tx.now().await?;
+    let ahead = ahead::follow(&mut tx, agent.organisation_id, &id, hello).await?;
+    let session_id = clock::new_id();
+    let said = agents::Hello {
+        session_id,
+        process_id: Uuid::from_slice(&hello.process_id).unwrap_or_default(),
+        version: &hello.version,
+        host_name: &hello.host_name,
+        capabilities: &hello.capabilities,
+        wall_skew_ms: hello.wall_time_ms.saturating_sub(now),
+    };
+    if !agents::begin_session(&mut tx, agent.organisation_id, &id, &said, now).await? {
+        // The agent was revoked or quarantined after the first query.
+        let code = RefusalCode::NotEnrolled;
+        return Ok(Err(refusal::fatal(code, "this agent may not take part any more")));
+    }
+    if agent.process_id != Some(said.process_id) {
+        assignments::doubt_refusals(&mut tx, agent.organisation_id, &id).await?;
+    }
+    let marks = agents::lanes(&mut tx, agent.organisation_id, &id).await?;
+    tx.commit().await?;
+    ahead.log(&id);
+    Ok(Ok(Admitted { agent, session_id, lanes: lane_states(&marks) }))
+}
+
+fn lane_states(marks: &[LaneMark]) -> Vec<LaneState> {
+    let next = |lane: Lane| {
+        let mark = marks.iter().find(|mark| mark.lane == i64::from(i32::from(lane)));
+        mark.map_or(1, |mark| u64::try_from(mark.next_number).unwrap_or(1))
+    };
+    [Lane::Live, Lane::Backlog]
+        .map(|lane| LaneState { lane: lane.into(), next_number: next(lane), waiting_batches: 0 })
+        .to_vec()
+}

@@ -1,0 +1,88 @@
+//! Finds the agent that holds a key, and lets it change that key.
+
+use super::refusal;
+use ed25519_dalek::VerifyingKey;
+use hyperverge_control_base::keys::{Fingerprints, KeyKind, Keys};
+use hyperverge_control_store::agents::{self, Agent, AgentState};
+use hyperverge_control_store::{Store, StoreError};
+use hyperverge_logging::info;
+use hyperverge_protocol::envelope::{self, Purpose};
+use hyperverge_protocol::identity::{self, Fingerprint};
+use hyperverge_protocol::problem::FieldProblem;
+use hyperverge_protocol::wire::{Envelope, NextKey, Refusal, RefusalCode};
+use prost::Message;
+
+/// The agent that holds `key`, if it may take part. The first use of an announced key ends the
+/// earlier one.
+pub(super) async fn identify(
+    store: &Store,
+    key: &VerifyingKey,
+) -> Result<Result<Agent, Refusal>, StoreError> {
+    let key_id = Fingerprint::of(key).to_string();
+    let Some(agent) = agents::find_by_key(&mut store.read().await?, &key_id).await? else {
+        let message = "this key is not enrolled; enrol it with a token";
+        return Ok(Err(refusal::fatal(RefusalCode::NotEnrolled, message)));
+    };
+    if let Some(refusal) = judge(&agent, key) {
+        return Ok(Err(refusal));
+    }
+    if agent.public_key != key.as_bytes() {
+        let mut tx = store.begin().await?;
+        agents::use_next_key(&mut tx, &agent, key.as_bytes()).await?;
+        tx.commit().await?;
+        info!(agent = agent.id, key = key_id, "agent has a new key");
+    }
+    Ok(Ok(agent))
+}
+
+/// Why the holder of `key`, which is or was a key of this agent, may not act as it.
+pub(super) fn judge(agent: &Agent, key: &VerifyingKey) -> Option<Refusal> {
+    if agent.state != AgentState::Enrolled {
+        return Some(refusal::barred(agent.state, agent.state_reason.as_deref()));
+    }
+    let is_next = agent.next_key_id == Some(Fingerprint::of(key).to_string());
+    let message = "this agent has changed its key, so this one is invalid";
+    (agent.public_key != key.as_bytes() && !is_next)
+        .then(|| refusal::fatal(RefusalCode::NotEnrolled, message))
+}
+
+/// Refuses an agent that knows only retired keys of this kind. It would seem healthy, and accept no
+/// set or fail at its next connection.
+pub(super) fn require_served(
+    keys: &Keys,
+    kind: KeyKind,
+    trusted: &Fingerprints,
+) -> Result<(), Refusal> {
+    match keys.serves(kind, trusted) {
+        true => Ok(()),
+        false => {
+            let message =
+                format!("this agent knows only a retired {kind} key of the control plane");
+            Err(refusal::fatal(RefusalCode::NotEnrolled, message))
+        }
+    }
+}
+
+/// Stores the next key of an agent, which has signed its own announcement.
+pub(super) async fn announce(
+    store: &Store,
+    agent: &Agent,
+    envelope: &Envelope,
+) -> Result<Result<(), Refusal>, StoreError> {
+    let malformed = |rule| Ok(Err(refusal::malformed(&FieldProblem::new("next_key", rule))));
+    let statement = NextKey::decode(envelope.payload.clone()).ok();
+    let statement = statement.filter(|it| hex::encode(&it.agent_id) == agent.id);
+    let key = statement.and_then(|it| identity::public_key(&it.public_key).ok());
+    let Some(key) = key.filter(|key| envelope::open(Purpose::NextKey, envelope, key).is_ok())
+    else {
+        return malformed("must name this agent, and be signed with the next key");
+    };
+    let key_id = Fingerprint::of(&key).to_string();
+    let mut tx = store.begin().await?;
+    let holder = agents::find_by_key(&mut tx, &key_id).await?;
+    if holder.is_some_and(|it| it.id != agent.id || it.next_key_id.as_ref() != Some(&key_id)) {
+        return malformed("must be a new key");
+    }
+    agents::announce_key(&mut tx, agent, &key_id).await?;
+    tx.commit().await.map(Ok)
+}

@@ -1,0 +1,130 @@
+//! Turns a token into an agent, as often as the token allows.
+//!
+//! One transaction locks the token, adds the agent and its lanes, and counts the use. If
+//! the same key asks again, it gets the same answer however late, because the agent cannot know
+//! whether its first attempt arrived.
+
+use super::{agent_keys, refusal};
+use crate::limits::TRANSACTION_ATTEMPTS;
+use ed25519_dalek::VerifyingKey;
+use hyperverge_control_store::agents::{self, Agent, NewAgent};
+use hyperverge_control_store::tokens::{self, Claimable};
+use hyperverge_control_store::{Store, StoreError, Tx, regions};
+use hyperverge_protocol::identity::Fingerprint;
+use hyperverge_protocol::token;
+use hyperverge_protocol::wire::{EnrollRequest, Refusal, RefusalCode};
+
+/// The answer to a request.
+#[derive(Debug)]
+pub(super) enum Outcome {
+    Enrolled {
+        agent_id: String,
+        region: String,
+        /// False if the agent was already enrolled.
+        new: bool,
+    },
+    Refused(Refusal),
+}
+
+/// Enrols the agent that holds `key` with the token of `request`, which is already checked.
+pub(super) async fn enroll(
+    store: &Store,
+    key: &VerifyingKey,
+    request: &EnrollRequest,
+) -> Result<Outcome, StoreError> {
+    let mut attempt = 1;
+    loop {
+        match try_enroll(store, key, request).await {
+            // Conflict: the same key enrolled at the same time with another token.
+            Err(StoreError::Conflict | StoreError::Busy(_)) if attempt < TRANSACTION_ATTEMPTS => {
+                attempt += 1;
+            }
+            other => return other,
+        }
+    }
+}
+
+async fn try_enroll(
+    store: &Store,
+    key: &VerifyingKey,
+    request: &EnrollRequest,
+) -> Result<Outcome, StoreError> {
+    let key_id = Fingerprint::of(key).to_string();
+    let mut tx = store.begin().await?;
+    let hash = token::secret_hash(&request.token_secret);
+    let Some(token) = tokens::lock_by_secret(&mut tx, hash.to_vec()).await? else {
+        return Ok(refused(RefusalCode::TokenUnknown, "token is not known here"));
+    };
+    let known = agents::find_by_key(&mut tx, &key_id).await?;
+    let agent_id = known.as_ref().map_or(key_id, |agent| agent.id.clone());
+    let now = tx.now().await?;
+    let barred = known.as_ref().and_then(|agent| agent_keys::judge(agent, key));
+    if let Some(refusal) = barred.or_else(|| judge(&token, known.as_ref(), now)) {
+        return Ok(Outcome::Refused(refusal));
+    }
+    let new = known.is_none();
+    if new {
+        insert(&mut tx, &token, &agent_id, key, request, now).await?;
+    }
+    if !has_used(&token, known.as_ref()) {
+        tokens::spend(&mut tx, &token, &agent_id, now).await?;
+    }
+    agents::trust(&mut tx, &agent_id, &token.trusted_keys).await?;
+    let region = regions::get(&mut tx, token.organisation, token.region_id).await?;
+    tx.commit().await?;
+    let region = region.map(|region| region.name).unwrap_or_default();
+    Ok(Outcome::Enrolled { agent_id, region, new })
+}
+
+fn has_used(token: &Claimable, known: Option<&Agent>) -> bool {
+    known.is_some_and(|it| it.token_id == Some(token.id) || token.used_by.as_ref() == Some(&it.id))
+}
+
+/// Returns the reason why this token may not enrol this agent.
+fn judge(token: &Claimable, known: Option<&Agent>, now: i64) -> Option<Refusal> {
+    if has_used(token, known) {
+        return None;
+    }
+    if token.used >= token.uses {
+        let message = match token.uses {
+            1 => "token was used by another agent".to_owned(),
+            uses => format!("token was used by {uses} agents, which is its limit"),
+        };
+        return Some(refusal::fatal(RefusalCode::TokenUsed, message));
+    }
+    if token.expires_at <= now {
+        return Some(refusal::fatal(RefusalCode::TokenExpired, "token is expired"));
+    }
+    let elsewhere = known.filter(|agent| {
+        agent.organisation_id != token.organisation || agent.region_id != token.region_id
+    })?;
+    let place = match elsewhere.organisation_id == token.organisation {
+        true => format!("in region {}", elsewhere.region),
+        false => "in another organisation".to_owned(),
+    };
+    let message = format!("key is enrolled {place}; an agent that moves needs a new key");
+    Some(refusal::fatal(RefusalCode::TokenUsed, message))
+}
+
+async fn insert(
+    tx: &mut Tx,
+    token: &Claimable,
+    agent_id: &str,
+    key: &VerifyingKey,
+    request: &EnrollRequest,
+    now: i64,
+) -> Result<(), StoreError> {
+    let new = NewAgent {
+        organisation_id: token.organisation,
+        id: agent_id,
+        public_key: key.as_bytes(),
+        region_id: token.region_id,
+        host_name: &request.host_name,
+        version: &request.version,
+    };
+    agents::enroll(tx, &new, now).await
+}
+
+fn refused(code: RefusalCode, message: &str) -> Outcome {
+    Outcome::Refused(refusal::fatal(code, message))
+}

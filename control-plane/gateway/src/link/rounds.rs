@@ -1,0 +1,124 @@
+//! Once a second, writes that this gateway is running, and reads what concerns its sessions.
+//!
+//! One transaction reads revocations, newer sets and open orders for all of them. A round waits for
+//! no lock of an agent. A signal on `wake.gateway` starts one early.
+
+use super::endpoint::Gateway;
+use super::registry::Ending;
+use crate::limits::{ABSENCE_MS, CONFIRMATION_ORDERS_READ, GATEWAY_POLL};
+use hyperverge_control_base::roles::Role;
+use hyperverge_control_base::{clock, telemetry};
+use hyperverge_control_store::confirmations::{self, OpenOrder};
+use hyperverge_control_store::{StoreError, agents, assignments, presence, record, traces, trials};
+use hyperverge_logging::{error, info};
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+use tokio_util::sync::CancellationToken;
+use uuid::Uuid;
+
+/// A round reads about each session, so the shortest pause after it grows with their number.
+const PAUSE_PER_SESSION: Duration = Duration::from_micros(400);
+
+/// Runs until `stop`, and then once more.
+pub(super) async fn run(gateway: &Gateway, stop: CancellationToken) {
+    let mut failing = false;
+    let mut sign = GatewayHeartbeat { run: clock::new_id(), given: None };
+    loop {
+        let last = stop.is_cancelled();
+        let outcome = round(gateway, &mut sign).await;
+        // Logged once for each outage.
+        match (&outcome, failing) {
+            (Err(error), false) => {
+                let error = telemetry::chain(error);
+                error!(error, "the gateway cannot poll the database");
+            }
+            (Ok(()), true) => info!("the gateway can poll the database again"),
+            _ => {}
+        }
+        failing = outcome.is_err();
+        if last {
+            return;
+        }
+        let sessions = u32::try_from(gateway.registry.len()).unwrap_or(u32::MAX);
+        let pause = PAUSE_PER_SESSION.saturating_mul(sessions).min(GATEWAY_POLL);
+        let woken = async {
+            tokio::time::sleep(pause).await;
+            gateway.shared.wake.gateway.notified().await;
+        };
+        tokio::select! {
+            () = stop.cancelled() => {}
+            () = woken => {}
+            () = tokio::time::sleep(GATEWAY_POLL) => {}
+        }
+    }
+}
+
+/// Shows that this gateway receives heartbeats. Without a live gateway, no agent is marked lost.
+struct GatewayHeartbeat {
+    /// Identifies this run of the gateway.
+    run: Uuid,
+    /// When it was last written.
+    given: Option<Instant>,
+}
+
+impl GatewayHeartbeat {
+    /// Signals may start rounds more often, but the heartbeat needs no more than one write for each
+    /// poll.
+    fn is_due(&self) -> bool {
+        self.given.is_none_or(|given| given.elapsed() >= GATEWAY_POLL)
+    }
+}
+
+async fn round(gateway: &Gateway, sign: &mut GatewayHeartbeat) -> Result<(), StoreError> {
+    gateway.clock.look(&gateway.shared.store).await?;
+    if sign.is_due() {
+        write(gateway, sign).await?;
+    }
+    look(gateway).await
+}
+
+/// Writes this gateway's heartbeat.
+async fn write(gateway: &Gateway, sign: &mut GatewayHeartbeat) -> Result<(), StoreError> {
+    let mut tx = gateway.shared.store.begin().await?;
+    let now = tx.now().await?;
+    let last_heard = presence::hear(&mut tx, Role::Gateway, sign.run, now).await?;
+    if let Some(absent_since) = last_heard.filter(|at| now - at > ABSENCE_MS) {
+        record::mark_all(&mut tx, absent_since, now).await?;
+    }
+    if gateway.contact.are_reports_delayed() {
+        presence::note_delay(&mut tx).await?;
+    }
+    tx.commit().await?;
+    sign.given = Some(clock::monotonic());
+    gateway.contact.note();
+    Ok(())
+}
+
+/// Reads which agents are revoked or quarantined, which have newer keys or sets, and which orders are open.
+async fn look(gateway: &Gateway) -> Result<(), StoreError> {
+    let ids = gateway.registry.agent_ids();
+    if ids.is_empty() {
+        return Ok(());
+    }
+    let mut tx = gateway.shared.store.read().await?;
+    for (agent_id, state) in agents::barred(&mut tx, ids.clone()).await? {
+        gateway.registry.end(&agent_id, None, Ending::Barred(state));
+    }
+    for (agent_id, key_id) in agents::later_keys(&mut tx, ids.clone()).await? {
+        gateway.registry.require_key(&agent_id, &key_id);
+    }
+    for (agent_id, version) in assignments::set_versions(&mut tx, ids.clone()).await? {
+        gateway.registry.announce_set(&agent_id, version);
+    }
+    let now = tx.now().await?;
+    let mut orders: BTreeMap<String, Vec<OpenOrder>> = BTreeMap::new();
+    let open =
+        confirmations::open_orders(&mut tx, ids.clone(), now, CONFIRMATION_ORDERS_READ).await?;
+    let traces = traces::open_orders(&mut tx, ids.clone(), now).await?;
+    let trials = trials::open_orders(&mut tx, &gateway.shared.keys, ids, now).await?;
+    for order in open.into_iter().chain(trials).chain(traces) {
+        orders.entry(order.agent_id.clone()).or_default().push(order);
+    }
+    gateway.registry.announce_orders(orders);
+    Ok(())
+}

@@ -1,0 +1,47 @@
+//! Stores the agent's answers to orders for trials and traces. If that fails, the order expires.
+
+use super::Session;
+use hyperverge_control_base::telemetry;
+use hyperverge_control_core::trace::Path;
+use hyperverge_control_store::{StoreError, traces, trials};
+use hyperverge_logging::warn;
+use hyperverge_protocol::wire::{TraceAnswer, TrialAnswer};
+use uuid::Uuid;
+
+impl Session<'_> {
+    pub(super) async fn tried(&mut self, answer: TrialAnswer) {
+        let (agent, shared) = (&self.admitted.agent, &self.gateway.shared);
+        let Ok(id) = Uuid::from_slice(&answer.trial_id) else { return };
+        let kept = async {
+            let mut tx = shared.store.begin().await?;
+            trials::answer(&mut tx, agent.organisation_id, &agent.id, id, &answer.row).await?;
+            if let Some(preview) = answer.preview.as_ref().filter(|it| !it.answers.is_empty()) {
+                let (keys, organisation) = (&shared.keys, agent.organisation_id);
+                trials::previews::put(&mut tx, keys, organisation, id, &agent.id, preview).await?;
+            }
+            tx.commit().await
+        };
+        log_loss(id, kept.await);
+        // The agent has room for the next one.
+        shared.wake.trials.notify_one();
+    }
+
+    pub(super) async fn traced(&mut self, answer: TraceAnswer) {
+        let (agent, shared) = (&self.admitted.agent, &self.gateway.shared);
+        let Ok(id) = Uuid::from_slice(&answer.trace_id) else { return };
+        let path = Path::from_wire(&answer);
+        let kept = async {
+            let mut tx = shared.store.begin().await?;
+            traces::answer(&mut tx, agent.organisation_id, &agent.id, id, &path).await?;
+            tx.commit().await
+        };
+        log_loss(id, kept.await);
+        shared.wake.traces.notify_one();
+    }
+}
+
+fn log_loss(order: Uuid, kept: Result<(), StoreError>) {
+    if let Err(error) = kept {
+        warn!(%order, error = telemetry::chain(&error), "the answer of an agent is lost");
+    }
+}

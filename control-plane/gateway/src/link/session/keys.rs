@@ -1,0 +1,44 @@
+//! Tells the agent the control plane's addresses and keys, and hears which keys it trusts.
+
+use super::{End, Session};
+use crate::link::{addresses, agent_keys, refusal};
+use hyperverge_control_base::keys::{Fingerprints, KeyKind};
+use hyperverge_protocol::identity::{Fingerprint, KEYS_OF_A_KIND};
+use hyperverge_protocol::problem::FieldProblem;
+use hyperverge_protocol::wire::TrustedKeys;
+
+impl Session<'_> {
+    pub(super) async fn send_addresses(&mut self) -> Result<(), End> {
+        if self.learns_addresses {
+            let (keys, settings) = (&self.gateway.shared.keys, self.settings.borrow().clone());
+            self.send.write(addresses::statement(&settings, keys, &self.admitted.agent.id)).await?;
+        }
+        Ok(())
+    }
+
+    /// An agent whose keys are retired leaves at once, while the operator is there to see it.
+    pub(super) async fn follow_keys(&mut self) -> Result<(), End> {
+        for kind in [KeyKind::Link, KeyKind::Assignment] {
+            let served =
+                agent_keys::require_served(&self.gateway.shared.keys, kind, &self.trusted_keys);
+            served.map_err(End::Refused)?;
+        }
+        self.send_addresses().await
+    }
+
+    pub(super) fn trusts(&mut self, TrustedKeys { key_ids }: &TrustedKeys) -> Result<(), End> {
+        let ids =
+            key_ids.iter().map(|id| Fingerprint::from_bytes(id).ok().map(|it| it.to_string()));
+        let ids: Option<Fingerprints> = ids.collect();
+        let Some(trusted) = ids.filter(|_| (2..=2 * KEYS_OF_A_KIND).contains(&key_ids.len()))
+        else {
+            let problem = FieldProblem::new("trusted_keys", "must be 2 to 8 fingerprints");
+            return Err(End::Refused(refusal::malformed(&problem)));
+        };
+        if trusted != self.trusted_keys {
+            self.trusted_keys = trusted.clone();
+            self.note(|report| report.trusted_keys = Some(trusted));
+        }
+        Ok(())
+    }
+}

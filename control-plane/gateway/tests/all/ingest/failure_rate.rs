@@ -1,0 +1,68 @@
+//! A share of failed checks gives one incident, and the record follows the same rule.
+
+use crate::ingest::fleet::{Fleet, row};
+use crate::ingest::record::{compute, spent};
+use hyperverge_control_core::correlation::Verdict;
+use hyperverge_control_store::charts;
+use hyperverge_protocol::wire::Outcome;
+use hyperverge_test_servers::back_ends::on_both;
+use std::ops::Range;
+use uuid::Uuid;
+
+/// Every region reports each of these seconds.
+async fn report(fleet: &mut Fleet, monitor: Uuid, seconds: Range<i64>, fails: fn(i64) -> bool) {
+    for first in seconds.step_by(5) {
+        for probe in 0..3 {
+            let outcome = |turn| if fails(turn) { Outcome::Fail } else { Outcome::Ok };
+            let check = |second| row(monitor, fleet.slot + second, outcome(second + probe));
+            fleet.report(probe as usize, (first..first + 5).map(check).collect()).await;
+        }
+    }
+}
+
+#[tokio::test]
+async fn every_third_failure_is_one_warning_until_it_ends() {
+    on_both(async |store| {
+        let mut fleet = Fleet::new(store, 3).await;
+        let monitor = fleet.monitor("shop").await;
+        report(&mut fleet, monitor, 0..10, |_| false).await;
+        report(&mut fleet, monitor, 10..70, |turn| turn % 3 == 0).await;
+        assert_eq!(fleet.state(monitor).await.verdict, Verdict::Degraded);
+        let [open] = &fleet.incidents().await[..] else { panic!("one incident") };
+        assert!(open.summary.contains(" % of checks fail since "), "{open:?}");
+        assert!(open.summary.ends_with("(connection refused), in 3 of 3 regions"), "{open:?}");
+
+        report(&mut fleet, monitor, 70..100, |_| false).await;
+        let [over] = &fleet.incidents().await[..] else { panic!("one incident") };
+        assert_eq!(over.recovered_at, Some((fleet.slot + 70) * 1_000 + 1));
+        compute(&fleet).await;
+        let time = spent(&fleet, monitor).await;
+        assert_eq!((time.degraded, time.down), (60_000, 0));
+
+        let mut tx = fleet.shared.store.read().await.unwrap();
+        let range = fleet.slot * 1_000..(fleet.slot + 90) * 1_000;
+        let counts = charts::counts(&mut tx, (fleet.organisation, monitor), &range, i64::MAX).await;
+        assert_eq!(counts.unwrap(), (270, 60));
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn whole_outage_during_a_rate_has_its_own_incident() {
+    on_both(async |store| {
+        let mut fleet = Fleet::new(store, 3).await;
+        let monitor = fleet.monitor("shop").await;
+        report(&mut fleet, monitor, 35..75, |turn| turn % 3 == 0).await;
+        fleet.execute("UPDATE page_intents SET settled_at = 1").await;
+        fleet.execute("UPDATE incidents SET told_quietly = TRUE").await;
+        report(&mut fleet, monitor, 75..90, |_| true).await;
+        let [outage, _] = &fleet.incidents().await[..] else { panic!("two incidents") };
+        assert_eq!(outage.summary, "shop is down in 3 of 3 regions: connection refused");
+
+        report(&mut fleet, monitor, 90..100, |turn| turn % 3 == 0).await;
+        let [outage, rate] = &fleet.incidents().await[..] else { panic!("two incidents") };
+        assert!(outage.summary.contains(". It is still degraded: "), "{outage:?}");
+        assert_eq!(rate.resolved_at, None);
+    })
+    .await;
+}

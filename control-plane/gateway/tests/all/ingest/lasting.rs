@@ -1,0 +1,133 @@
+//! A large outage that only goes on is not evaluated each second, and no change is missed for that.
+
+use super::fleet::{Fleet, row};
+use hyperverge_control_core::correlation::Verdict;
+use hyperverge_control_services::evaluation::evaluate_and_recheck;
+use hyperverge_control_store::{monitors, states};
+use hyperverge_protocol::wire::Outcome;
+use hyperverge_test_servers::back_ends::on_both;
+use uuid::Uuid;
+
+const HOUR_MS: i64 = 3_600_000;
+
+async fn see(fleet: &mut Fleet, monitors: &[Uuid], outcome: Outcome) {
+    let rows = monitors.iter().map(|id| row(*id, fleet.slot, outcome)).collect();
+    fleet.report(0, rows).await;
+    fleet.slot += 1;
+}
+
+/// Evaluates the monitors that are due if an agent may be `lag_ms` behind, and returns them.
+async fn sweep(fleet: &Fleet, lag_ms: i64) -> Vec<Uuid> {
+    let mut tx = fleet.shared.store.begin().await.unwrap();
+    let now = tx.now().await.unwrap();
+    let due = states::due_for_evaluation(
+        &mut tx,
+        fleet.organisation,
+        now - lag_ms..=now,
+        (Uuid::nil(), Uuid::max()),
+        99,
+    )
+    .await
+    .unwrap();
+    evaluate_and_recheck(&mut tx, fleet.organisation, due.clone(), 0, now).await.unwrap();
+    tx.commit().await.unwrap();
+    due
+}
+
+#[tokio::test]
+async fn lasting_outage_is_evaluated_only_when_it_can_change() {
+    on_both(async |store| {
+        let (mut fleet, mut all) = (Fleet::new(store, 1).await, Vec::new());
+        for number in 0..60 {
+            all.push(fleet.monitor(&format!("shop-{number}")).await);
+        }
+        all.sort();
+        for _ in 0..2 {
+            see(&mut fleet, &all, Outcome::Fail).await;
+        }
+        assert_eq!(sweep(&fleet, HOUR_MS).await, all);
+        see(&mut fleet, &all, Outcome::Fail).await;
+        assert!(sweep(&fleet, HOUR_MS).await.is_empty(), "another failure is no change");
+        assert_eq!(sweep(&fleet, 0).await, all, "their agent is late");
+
+        fleet.execute("UPDATE monitor_states SET unchanged_until = unchanged_until + 600000").await;
+        assert_eq!(sweep(&fleet, HOUR_MS).await, all, "the clock was set back");
+
+        see(&mut fleet, &all[..1], Outcome::Ok).await;
+        assert_eq!(fleet.state(all[0]).await.verdict, Verdict::Down);
+        let (mut tx, keys) = (fleet.shared.store.begin().await.unwrap(), &fleet.shared.keys);
+        let spec = monitors::get(&mut tx, fleet.organisation, all[1]).await.unwrap().unwrap().spec;
+        monitors::replace(&mut tx, keys, fleet.organisation, all[1], 2, &spec, 2).await.unwrap();
+        tx.commit().await.unwrap();
+        assert_eq!(sweep(&fleet, HOUR_MS).await, all[..2], "one recovers, and one was edited");
+
+        // Their results are valid for an hour, of which less than a minute is left.
+        fleet.execute("UPDATE region_states SET observed_at = observed_at - 3450000").await;
+        sweep(&fleet, 0).await;
+        let until_stale = "SELECT COUNT(*) AS n FROM monitor_states m JOIN region_states r
+            ON r.monitor_id = m.monitor_id AND m.unchanged_until = r.observed_at + 3600000";
+        assert_eq!(fleet.count(until_stale).await, 58);
+    })
+    .await;
+}
+
+/// Two monitors get the same results, but only the first may skip their evaluation.
+#[tokio::test]
+async fn repeated_failures_count_as_in_an_evaluation() {
+    use Outcome::{Degraded, Fail, Ok, Policy};
+    on_both(async |store| {
+        let mut fleet = Fleet::new(store, 3).await;
+        let pair = vec![fleet.monitor("marked").await, fleet.monitor("evaluated").await];
+        let (regional, global) = ([Fail, Fail, Ok], [Fail; 3]);
+        let rounds = [
+            (regional, 7),
+            (global, 6),
+            ([Fail, Ok, Fail], 1),
+            (global, 6),
+            ([Policy, Fail, Fail], 3),
+            ([Degraded, Ok, Ok], 3),
+        ];
+        for (outcomes, times) in rounds {
+            for time in 0..times {
+                let mut tx = fleet.shared.store.begin().await.unwrap();
+                let until = tx.now().await.unwrap() + 50_000;
+                if time > 2 {
+                    states::set_unchanged(&mut tx, fleet.organisation, &[(pair[0], until)])
+                        .await
+                        .unwrap();
+                }
+                tx.commit().await.unwrap();
+                for (region, outcome) in outcomes.into_iter().enumerate() {
+                    let rows = pair.iter().map(|id| row(*id, fleet.slot, outcome)).collect();
+                    fleet.report(region, rows).await;
+                }
+                fleet.slot += 1;
+                let mut tx = fleet.shared.store.read().await.unwrap();
+                let both = states::watched(&mut tx, fleet.organisation, &pair).await.unwrap();
+                assert_eq!((&both[0].seats, &both[0].recent), (&both[1].seats, &both[1].recent));
+                let (marked, evaluated) = (fleet.state(pair[0]).await, fleet.state(pair[1]).await);
+                assert_eq!((marked.verdict, marked.scope), (evaluated.verdict, evaluated.scope));
+            }
+        }
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn repeated_failure_does_not_read_its_monitor() {
+    on_both(async |store| {
+        let mut fleet = Fleet::new(store, 1).await;
+        let shop = [fleet.monitor("shop").await];
+        for _ in 0..5 {
+            see(&mut fleet, &shop, Outcome::Fail).await;
+        }
+        fleet.execute("UPDATE monitors SET open_spec = '{}'").await;
+        let mut tx = fleet.shared.store.begin().await.unwrap();
+        let until = tx.now().await.unwrap() + 50_000;
+        states::set_unchanged(&mut tx, fleet.organisation, &[(shop[0], until)]).await.unwrap();
+        tx.commit().await.unwrap();
+        see(&mut fleet, &shop, Outcome::Fail).await;
+        assert_eq!(fleet.count("SELECT failures AS n FROM region_states").await, 6);
+    })
+    .await;
+}

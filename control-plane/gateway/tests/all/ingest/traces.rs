@@ -1,0 +1,51 @@
+//! Which traces an incident gets, and who may answer them.
+
+use crate::ingest::fleet::{Fleet, row};
+use hyperverge_control_core::trace::Path;
+use hyperverge_control_scheduler::traces::{Examined, round};
+use hyperverge_control_store::traces;
+use hyperverge_protocol::wire::{Outcome, ResultRow};
+use hyperverge_test_servers::back_ends::on_both;
+
+const TRACES: &str = "SELECT COUNT(*) AS n FROM traces";
+const LINKS: &str = "SELECT COUNT(*) AS n FROM incident_traces";
+const ANSWERS: &str = "SELECT COUNT(*) AS n FROM traces WHERE answer IS NOT NULL";
+
+#[tokio::test]
+async fn incidents_of_one_address_share_one_trace_and_old_agents_get_no_order() {
+    on_both(async |store| {
+        let mut fleet = Fleet::new(store, 3).await;
+        fleet.execute("UPDATE agents SET last_heartbeat_at = 1").await;
+        let upgrade = r#"UPDATE agents SET capabilities = '["trace:1"]'
+            WHERE region_id IN (SELECT id FROM regions WHERE name <> 'region-2')"#;
+        fleet.execute(upgrade).await;
+        let (monitors, slot) = ([fleet.monitor("a").await, fleet.monitor("b").await], fleet.slot);
+        for (probe, outcome) in [(2, Outcome::Ok), (1, Outcome::Ok), (0, Outcome::Fail)] {
+            let rows =
+                monitors.iter().flat_map(|id| [slot, slot + 1].map(|at| row(*id, at, outcome)));
+            let rows = rows.map(|row| ResultRow { address: "192.0.2.7:443".into(), ..row });
+            fleet.report(probe, rows.collect()).await;
+        }
+        // As two schedulers.
+        for _ in 0..2 {
+            round(&fleet.shared, &mut Examined::new()).await.unwrap();
+        }
+        assert_eq!((fleet.count(TRACES).await, fleet.count(LINKS).await), (3, 6));
+
+        let agents: Vec<_> = fleet.probes.iter().map(|it| it.source.agent_id.clone()).collect();
+        let mut tx = fleet.shared.store.begin().await.unwrap();
+        let now = tx.now().await.unwrap();
+        let orders = traces::open_orders(&mut tx, agents.clone(), now).await.unwrap();
+        assert_eq!(orders.len(), 2);
+        assert!(orders.iter().all(|order| order.agent_id != agents[2]));
+        let path = Path::not_traced("no");
+        // Only the first order is this agent's.
+        for order in &orders {
+            let agent = &orders[0].agent_id;
+            traces::answer(&mut tx, fleet.organisation, agent, order.id, &path).await.unwrap();
+        }
+        tx.commit().await.unwrap();
+        assert_eq!(fleet.count(ANSWERS).await, 2, "that one, and the old agent's");
+    })
+    .await;
+}

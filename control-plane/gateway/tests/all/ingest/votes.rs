@@ -1,0 +1,71 @@
+//! Which regions count for the quorum.
+
+use crate::ingest::fleet::{Fleet, row};
+use crate::ingest::record::{compute, report, spent};
+use hyperverge_control_core::correlation::{NoVote, Verdict};
+use hyperverge_control_store::agents::{self, AgentState};
+use hyperverge_control_store::states;
+use hyperverge_protocol::wire::Outcome;
+use hyperverge_test_servers::back_ends::on_both;
+use uuid::Uuid;
+
+async fn no_votes(fleet: &Fleet, monitor: Uuid) -> Vec<Option<NoVote>> {
+    let mut tx = fleet.shared.store.read().await.unwrap();
+    let now = tx.now().await.unwrap();
+    let seen = states::monitor_regions(&mut tx, fleet.organisation, monitor, now).await.unwrap();
+    seen.unwrap().items.iter().map(|item| item.no_vote).collect()
+}
+
+async fn refuse(fleet: &mut Fleet, monitor: Uuid, seconds: std::ops::Range<i64>) {
+    let rows = seconds.map(|second| row(monitor, fleet.slot + second, Outcome::Policy)).collect();
+    fleet.report(1, rows).await;
+}
+
+#[tokio::test]
+async fn region_that_never_could_check_has_no_vote() {
+    on_both(async |store| {
+        let mut fleet = Fleet::new(store, 2).await;
+        let monitor = fleet.monitor("shop").await;
+        report(&mut fleet, (0, monitor), 0..30, &(20..65)).await;
+        assert_eq!(no_votes(&fleet, monitor).await, [None, None], "its first check is awaited");
+        assert_eq!(fleet.state(monitor).await.verdict, Verdict::Unknown);
+
+        refuse(&mut fleet, monitor, 0..99).await;
+        assert_eq!(no_votes(&fleet, monitor).await, [None, Some(NoVote::NeverAble)]);
+        assert_eq!(
+            fleet.incidents().await[0].summary,
+            "shop is down in 1 of 1 regions: connection refused"
+        );
+        report(&mut fleet, (0, monitor), 30..99, &(20..65)).await;
+        compute(&fleet).await;
+        assert_eq!(spent(&fleet, monitor).await.down, 45_000);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn region_that_loses_its_ability_keeps_its_vote_until_it_is_revoked() {
+    on_both(async |store| {
+        let mut fleet = Fleet::new(store, 2).await;
+        let monitor = fleet.monitor("shop").await;
+        report(&mut fleet, (1, monitor), 0..5, &(0..0)).await;
+        refuse(&mut fleet, monitor, 5..30).await;
+        report(&mut fleet, (0, monitor), 0..30, &(20..99)).await;
+        assert_eq!(no_votes(&fleet, monitor).await, [None, None]);
+        assert_eq!(fleet.state(monitor).await.verdict, Verdict::Unknown);
+
+        let mut tx = fleet.shared.store.begin().await.unwrap();
+        let agent = &fleet.probes[1].source.agent_id;
+        agents::set_state(&mut tx, fleet.organisation, agent, AgentState::Revoked, "")
+            .await
+            .unwrap();
+        tx.commit().await.unwrap();
+        report(&mut fleet, (0, monitor), 30..31, &(20..99)).await;
+        assert_eq!(no_votes(&fleet, monitor).await, [None, Some(NoVote::Revoked)]);
+        assert_eq!(fleet.state(monitor).await.verdict, Verdict::Down);
+
+        fleet.enrol_beside(1, 9).await;
+        assert_eq!(no_votes(&fleet, monitor).await, [None, None]);
+    })
+    .await;
+}

@@ -1,0 +1,52 @@
+//! Counts agents by state and open incidents by scope, for `/metrics`.
+//!
+//! The numbers come from the database, so every replica that runs this task shows the same ones. A
+//! dashboard must take their maximum, not their sum.
+
+use super::reconcile;
+use hyperverge_control_services::metrics::labels;
+use hyperverge_control_services::shared::Shared;
+use hyperverge_control_store::{StoreError, params};
+use prometheus::IntGaugeVec;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::sync::Notify;
+use tokio_util::sync::CancellationToken;
+
+const PERIOD: Duration = Duration::from_secs(15);
+
+/// Runs until stopped.
+pub async fn run(shared: Arc<Shared>, stop: CancellationToken) {
+    let nobody = Notify::new();
+    reconcile("census", &shared, &nobody, PERIOD, stop, || round(&shared)).await;
+}
+
+/// Counts once.
+pub async fn round(shared: &Shared) -> Result<(), StoreError> {
+    const AGENTS: &str = "SELECT
+            CASE WHEN state = 'enrolled' AND lost_at IS NOT NULL THEN 'lost' ELSE state END AS word,
+            COUNT(*) AS count FROM agents GROUP BY 1";
+    const INCIDENTS: &str = "SELECT scope AS word, COUNT(*) AS count FROM incidents
+        WHERE resolved_at IS NULL GROUP BY scope";
+    show(shared, AGENTS, &shared.metrics.agents, &labels::agent_states()).await?;
+    show(shared, INCIDENTS, &shared.metrics.incidents_open, &labels::scopes()).await
+}
+
+async fn show(
+    shared: &Shared,
+    sql: &'static str,
+    gauges: &IntGaugeVec,
+    words: &[String],
+) -> Result<(), StoreError> {
+    let mut tx = shared.store.read().await?;
+    let rows = tx.fetch_all(sql, params![]).await?;
+    let mut counts = Vec::new();
+    for row in &rows {
+        counts.push((row.get::<String>("word")?, row.get::<i64>("count")?));
+    }
+    for word in words {
+        let count = counts.iter().find(|(counted, _)| counted == word).map_or(0, |(_, n)| *n);
+        gauges.with_label_values(&[word]).set(count);
+    }
+    Ok(())
+}

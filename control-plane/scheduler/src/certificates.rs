@@ -1,0 +1,132 @@
+//! Warns of certificates that expire soon (`hyperverge_control_core::incident::certificate`).
+//!
+//! Ingest notes the monitors. A round reads one page of them, and locks only those that change.
+
+use super::reconcile;
+use hyperverge_control_core::correlation::Verdict;
+use hyperverge_control_core::incident::Track;
+use hyperverge_control_core::incident::certificate::{Input, Warned, plan};
+use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_control_services::evaluation::EvaluationSummary;
+use hyperverge_control_services::shared::Shared;
+use hyperverge_control_store::certificates::{self, MonitorKey};
+use hyperverge_control_store::incidents::{self, NewChange, Subject};
+use hyperverge_control_store::{StoreError, Tx, states, upgrades};
+use serde_json::json;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::sync::{Mutex, Notify};
+use tokio_util::sync::CancellationToken;
+use uuid::Uuid;
+
+const PERIOD: Duration = Duration::from_secs(2);
+/// Monitors of one round.
+const PAGE: i64 = 200;
+
+/// Runs until stopped.
+pub async fn run(shared: Arc<Shared>, stop: CancellationToken) {
+    let (cursor, more) = (Mutex::new(MonitorKey::default()), Notify::new());
+    reconcile("certificates", &shared, &more, PERIOD, stop, || async {
+        // The monitors of one certificate must be ready within the group wait.
+        if round(&shared, &mut *cursor.lock().await).await? {
+            more.notify_one();
+        }
+        Ok::<_, StoreError>(())
+    })
+    .await;
+}
+
+/// Handles the page after `cursor`. Returns whether an incident changed.
+pub async fn round(shared: &Shared, cursor: &mut MonitorKey) -> Result<bool, StoreError> {
+    let mut tx = shared.store.read().await?;
+    let page = certificates::watched(&mut tx, *cursor, PAGE).await?;
+    drop(tx);
+    *cursor = page.get(PAGE as usize - 1).copied().unwrap_or_default();
+    let mut summary = EvaluationSummary::default();
+    for keys in page.chunk_by(|a, b| a.0 == b.0) {
+        let (organisation_id, ids) = (keys[0].0, keys.iter().map(|(_, id)| *id).collect());
+        let mut tx = shared.store.read().await?;
+        let changed = decide(&mut tx, shared, organisation_id, ids).await?;
+        drop(tx);
+        if !changed.is_empty() {
+            let ids = changed.iter().map(|one| one.monitor_id).collect();
+            summary.add(write(shared, organisation_id, ids).await?);
+        }
+    }
+    summary.count(&shared.metrics);
+    if summary.intents > 0 {
+        shared.wake.correlator.notify_one();
+    }
+    Ok(summary.intents > 0)
+}
+
+/// What changes for one monitor.
+struct MonitorChange {
+    monitor_id: Uuid,
+    warned: Option<Warned>,
+    incident: Option<NewChange>,
+}
+
+async fn write(
+    shared: &Shared,
+    organisation_id: Uuid,
+    ids: Vec<Uuid>,
+) -> Result<EvaluationSummary, StoreError> {
+    let mut tx = shared.store.begin().await?;
+    states::lock(&mut tx, organisation_id, ids.clone()).await?;
+    let (mut summary, mut changes) = (EvaluationSummary::default(), Vec::new());
+    for one in decide(&mut tx, shared, organisation_id, ids).await? {
+        certificates::set_warned(&mut tx, (organisation_id, one.monitor_id), one.warned).await?;
+        changes.extend(one.incident.inspect(|it| summary.note(&it.subject.name, &it.change)));
+    }
+    let now = tx.now().await?;
+    incidents::record_all(&mut tx, organisation_id, &changes, now).await?;
+    tx.commit().await?;
+    Ok(summary)
+}
+
+async fn decide(
+    tx: &mut Tx,
+    shared: &Shared,
+    organisation_id: Uuid,
+    ids: Vec<Uuid>,
+) -> Result<Vec<MonitorChange>, StoreError> {
+    let (settings, now, kind) = (shared.settings(), tx.now().await?, SubjectKind::Monitor);
+    let is_upgraded = upgrades::made_at(tx, upgrades::CERTIFICATE_WARNINGS).await?.is_some();
+    let is_on = settings.certificates.warns(is_upgraded);
+    let subjects = ids.iter().map(Uuid::to_string).collect();
+    let mut open = incidents::open_on(tx, organisation_id, kind, subjects, true).await?;
+    let verdicts = states::verdicts(tx, organisation_id, ids.clone()).await?;
+    let mut seen = certificates::seen(tx, organisation_id, ids.clone()).await?;
+    let specs = states::specs(tx, organisation_id, &ids).await?;
+    let mut changed = Vec::new();
+    for (monitor_id, warned) in certificates::warned(tx, organisation_id, ids).await? {
+        let Some((_, _, spec)) = specs.iter().find(|(id, ..)| *id == monitor_id) else {
+            changed.push(MonitorChange { monitor_id, warned: None, incident: None });
+            continue;
+        };
+        let (incident, open) = open.remove(&monitor_id.to_string()).unzip();
+        let input = Input {
+            spec,
+            is_on,
+            seen: seen.remove(&monitor_id).unwrap_or_default(),
+            warned,
+            open: open.as_ref(),
+            is_down: verdicts.get(&monitor_id).is_some_and(|state| state.verdict == Verdict::Down),
+            group_wait_ms: settings.correlator.group_wait_ms(),
+        };
+        let plan = plan(&input, now);
+        let incident = plan.change.map(|change| NewChange {
+            subject: Subject { kind, id: monitor_id.to_string(), name: spec.name.clone() },
+            track: Track::Certificate,
+            incident,
+            change,
+            evidence: json!({ "recorded": true }),
+            recovered_at: None,
+        });
+        if incident.is_some() || plan.warned != Some(warned) {
+            changed.push(MonitorChange { monitor_id, warned: plan.warned, incident });
+        }
+    }
+    Ok(changed)
+}

@@ -1,0 +1,176 @@
+//! Packs older checks into a few bytes each, and deletes the oldest.
+//!
+//! A round packs some of the checks that are due, and then some results that an older version
+//! stored. It reads and packs first, so that it locks the database only briefly. If the process
+//! ends in between, nothing has changed.
+
+use super::reconcile;
+use crate::limits::{
+    COMPACTED_AFTER, COMPACTED_CHECKS, COMPACTED_SERIES, COMPACTION_INTERVAL, CONVERTED_RESULTS,
+};
+use hyperverge_control_core::correlation::Thresholds;
+use hyperverge_control_core::uptime::{VerdictChange, rebuild};
+use hyperverge_control_services::shared::Shared;
+use hyperverge_control_store::compaction::{self, PackedChecks};
+use hyperverge_control_store::leases::{self, Lease};
+use hyperverge_control_store::{StoreError, Tx, history, monitors, results, uptime};
+use hyperverge_logging::info;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+use tokio::sync::Notify;
+use tokio_util::sync::CancellationToken;
+use uuid::Uuid;
+
+const PERIOD: Duration = Duration::from_secs(10);
+const LEASE: &str = "compaction";
+const LEASE_MS: i64 = 15_000;
+const DAY_MS: i64 = 86_400_000;
+
+/// What a process remembers between rounds.
+#[derive(Debug, Default)]
+pub struct Progress {
+    /// The monitor whose old results are being converted.
+    monitor: Option<Uuid>,
+    /// Results that were converted since the last log line.
+    converted: u64,
+}
+
+/// Runs until stopped.
+pub async fn run(shared: Arc<Shared>, stop: CancellationToken) {
+    let holder = shared.run;
+    let (more, progress) = (Notify::new(), Mutex::new(Progress::default()));
+    reconcile("compaction", &shared, &more, PERIOD, stop, || async {
+        if round(&shared, holder, &progress).await? {
+            more.notify_one();
+        }
+        Ok::<_, StoreError>(())
+    })
+    .await;
+}
+
+/// Runs one round, if this process holds the lease. Returns whether there is more to do at once.
+pub async fn round(
+    shared: &Shared,
+    holder: Uuid,
+    progress: &Mutex<Progress>,
+) -> Result<bool, StoreError> {
+    let mut tx = shared.store.begin().await?;
+    let lease = leases::acquire(&mut tx, Uuid::nil(), LEASE, holder, LEASE_MS).await?;
+    tx.commit().await?;
+    let Some(lease) = lease else { return Ok(false) };
+    let packed = compact(shared, &lease).await?;
+    Ok(convert(shared, &lease, progress).await? || packed)
+}
+
+/// Packs the series that have waited longest since their last compaction.
+async fn compact(shared: &Shared, lease: &Lease) -> Result<bool, StoreError> {
+    let mut tx = shared.store.read().await?;
+    let now = tx.now().await?;
+    let due = now - millis(COMPACTION_INTERVAL);
+    let all = compaction::due(&mut tx, due, COMPACTED_SERIES).await?;
+    let (mut packed, mut checks) = (Vec::new(), 0);
+    let before_us = (now - millis(COMPACTED_AFTER)) * 1_000;
+    for series in &all {
+        // Pack a series whole. Packing a part would repeat the work for the same day.
+        let one = compaction::pack(&mut tx, series, before_us, COMPACTED_CHECKS).await?;
+        checks += one.checks;
+        packed.push(one);
+        if checks >= COMPACTED_CHECKS {
+            break;
+        }
+    }
+    drop(tx);
+    if packed.is_empty() {
+        return Ok(false);
+    }
+    let has_more = packed.len() < all.len()
+        || all.len() as i64 >= COMPACTED_SERIES
+        || packed.iter().any(|one: &PackedChecks| one.has_more);
+    let retention = shared.settings().retention.clone();
+    let kept = |days: u32| now - i64::from(days) * DAY_MS;
+    let mut tx = shared.store.begin().await?;
+    if !leases::guard(&mut tx, lease).await? {
+        return Ok(false);
+    }
+    let mut forgotten = 0;
+    for (one, series) in packed.into_iter().zip(&all) {
+        compaction::write(&mut tx, one, now).await?;
+        let (results, summaries) = (kept(retention.results_days), kept(retention.uptime_days));
+        forgotten += compaction::forget(&mut tx, series, results, summaries).await?;
+    }
+    tx.commit().await?;
+    shared.metrics.results_compacted_total.inc_by(checks as u64);
+    let counter = &shared.metrics.retention_rows_deleted_total;
+    counter.with_label_values(&["results"]).inc_by(forgotten);
+    Ok(has_more)
+}
+
+/// Converts some results that an older version stored.
+async fn convert(
+    shared: &Shared,
+    lease: &Lease,
+    progress: &Mutex<Progress>,
+) -> Result<bool, StoreError> {
+    let mut tx = shared.store.read().await?;
+    let Some(packed) = compaction::pack_old(&mut tx, CONVERTED_RESULTS).await? else {
+        let mut progress = progress.lock().unwrap_or_else(PoisonError::into_inner);
+        if progress.monitor.take().is_some() {
+            let results = std::mem::take(&mut progress.converted);
+            shared.metrics.conversion_monitors_left.set(0);
+            info!(results, "all results of the older version are converted");
+        }
+        return Ok(false);
+    };
+    let [organisation_id, monitor_id, _] = packed.place;
+    let is_new = {
+        let progress = progress.lock().unwrap_or_else(PoisonError::into_inner);
+        progress.monitor != Some(monitor_id)
+    };
+    // Read this before any result of the monitor is converted.
+    let earlier = match is_new {
+        true => earlier_verdicts(&mut tx, organisation_id, monitor_id).await?,
+        false => Vec::new(),
+    };
+    let left = match is_new {
+        true => Some(monitors::count_from(&mut tx, organisation_id, monitor_id).await?),
+        false => None,
+    };
+    drop(tx);
+    let results = packed.results;
+    let mut tx = shared.store.begin().await?;
+    if !leases::guard(&mut tx, lease).await? {
+        return Ok(false);
+    }
+    uptime::add_earlier(&mut tx, organisation_id, monitor_id, &earlier).await?;
+    compaction::write_old(&mut tx, packed).await?;
+    tx.commit().await?;
+    shared.metrics.results_converted_total.inc_by(results);
+    let mut progress = progress.lock().unwrap_or_else(PoisonError::into_inner);
+    progress.converted += results;
+    if let Some(monitors) = left {
+        progress.monitor = Some(monitor_id);
+        shared.metrics.conversion_monitors_left.set(monitors);
+        let results = std::mem::take(&mut progress.converted);
+        info!(results, monitors_left = monitors, "converting results of the older version");
+    }
+    Ok(true)
+}
+
+/// Rebuilds the monitor's verdicts from before they were recorded, from its results and incidents.
+async fn earlier_verdicts(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_id: Uuid,
+) -> Result<Vec<VerdictChange>, StoreError> {
+    let now = tx.now().await?;
+    let revisions = history::revisions(tx, organisation_id, monitor_id, now).await?;
+    let Some(newest) = revisions.last() else { return Ok(Vec::new()) };
+    let gap_ms = Thresholds::of(&newest.spec).stale_after_ms;
+    let watched = results::watched(tx, organisation_id, monitor_id, gap_ms).await?;
+    let incidents = uptime::past_incidents(tx, organisation_id, monitor_id).await?;
+    Ok(rebuild(&watched, &incidents))
+}
+
+fn millis(duration: Duration) -> i64 {
+    i64::try_from(duration.as_millis()).unwrap_or(i64::MAX)
+}

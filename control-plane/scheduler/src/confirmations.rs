@@ -1,0 +1,102 @@
+//! Signs the orders for confirmation checks, and closes rounds that have expired.
+//!
+//! A failure is confirmed within seconds, so a signal starts this task at once. The timer finds
+//! orders from other processes. No lease is needed: if two schedulers sign the same order, the
+//! results are equal.
+
+use super::reconcile;
+use crate::limits::{CONFIRMATION_ORDERS_SIGNED, CONFIRMATION_POLL, CONFIRMATIONS_EXPIRED};
+use bytes::Bytes;
+use ed25519_dalek::SigningKey;
+use hyperverge_control_services::shared::Shared;
+use hyperverge_control_store::confirmations::{self, UnsignedOrder};
+use hyperverge_control_store::{StoreError, Tx, agents};
+use hyperverge_protocol::envelope::{self, Purpose};
+use hyperverge_protocol::identity::{Fingerprint, IdentityError};
+use hyperverge_protocol::wire::BurstOrder;
+use prost::Message;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use tokio_util::sync::CancellationToken;
+
+/// Why a run of this task failed.
+#[derive(Debug, thiserror::Error)]
+pub enum ConfirmationError {
+    #[error("a database operation failed")]
+    Store(#[from] StoreError),
+    #[error("this process holds no assignment key")]
+    NoKey,
+    #[error("an agent's id is not a fingerprint")]
+    AgentId(#[from] IdentityError),
+}
+
+/// Runs until stopped. Needs the assignment key.
+pub async fn run(shared: Arc<Shared>, stop: CancellationToken) {
+    reconcile("bursts", &shared, &shared.wake.confirmations, CONFIRMATION_POLL, stop, || {
+        round(&shared)
+    })
+    .await;
+}
+
+/// Signs waiting orders, and closes expired rounds.
+pub async fn round(shared: &Shared) -> Result<(), ConfirmationError> {
+    let mut tx = shared.store.read().await?;
+    let now = tx.now().await?;
+    let orders = confirmations::unsigned(&mut tx, now, CONFIRMATION_ORDERS_SIGNED).await?;
+    let over = confirmations::any_expired(&mut tx, now).await?;
+    let signers = signers(shared, &mut tx, orders.iter().map(|order| &order.agent_id)).await?;
+    drop(tx);
+    if orders.is_empty() && !over {
+        return Ok(());
+    }
+    let mut tx = shared.store.begin().await?;
+    let mut signed = 0;
+    for order in &orders {
+        let envelope = sign(order, &signers[&order.agent_id])?;
+        signed += u64::from(confirmations::put_envelope(&mut tx, order, &envelope).await?);
+    }
+    let expired = confirmations::expire(&mut tx, now, CONFIRMATIONS_EXPIRED).await?;
+    tx.commit().await?;
+    shared.metrics.burst_orders_signed_total.inc_by(signed);
+    if signed > 0 {
+        shared.wake.gateway.notify_one();
+    }
+    if expired > 0 {
+        shared.wake.correlator.notify_one();
+    }
+    if orders.len() as i64 >= CONFIRMATION_ORDERS_SIGNED {
+        shared.wake.confirmations.notify_one();
+    }
+    Ok(())
+}
+
+/// The assignment key that signs for each of these agents.
+pub(super) async fn signers(
+    shared: &Shared,
+    tx: &mut Tx,
+    agent_ids: impl Iterator<Item = &String>,
+) -> Result<BTreeMap<String, SigningKey>, ConfirmationError> {
+    let ids: BTreeSet<String> = agent_ids.cloned().collect();
+    let mut trusted = agents::trusted_keys(tx, ids.iter().cloned().collect()).await?;
+    let signer = |id: String| {
+        let key = shared.keys.assignment(&trusted.remove(&id).unwrap_or_default());
+        Ok((id, key.ok_or(ConfirmationError::NoKey)?))
+    };
+    ids.into_iter().map(signer).collect()
+}
+
+/// Signs an order and encodes its envelope.
+fn sign(order: &UnsignedOrder, key: &SigningKey) -> Result<Vec<u8>, IdentityError> {
+    let agent: Fingerprint = order.agent_id.parse()?;
+    let wire = BurstOrder {
+        agent_id: Bytes::copy_from_slice(agent.as_bytes()),
+        burst_id: Bytes::copy_from_slice(order.burst_id.as_bytes()),
+        monitor_id: Bytes::copy_from_slice(order.monitor_id.as_bytes()),
+        revision: order.revision.unsigned_abs(),
+        failures: order.failures,
+        asked_ms: order.asked_at,
+        expires_ms: order.expires_at,
+    };
+    let payload = wire.encode_to_vec().into();
+    Ok(envelope::seal(Purpose::BurstOrder, payload, key).encode_to_vec())
+}

@@ -1,0 +1,66 @@
+//! Chooses the incidents that a round reads.
+//!
+//! In a large outage, most incidents are in a group or wait for its next notification. They change
+//! no decision about the others, so a round reads only some of them.
+
+use crate::limits::{CORRELATED_BYSTANDERS, CORRELATED_INCIDENTS, CORRELATED_INTENTS};
+use hyperverge_control_core::paging::{MonitorFacts, RECENT_WARNING_MS};
+use hyperverge_control_store::incidents::{self, Incident};
+use hyperverge_control_store::intents::{self, Waiting};
+use hyperverge_control_store::{StoreError, Tx, groups, monitors};
+use std::collections::{BTreeMap, BTreeSet};
+use uuid::Uuid;
+
+/// The pending notifications that matter at `now`.
+pub(super) async fn intents(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    now: i64,
+) -> Result<Vec<Waiting>, StoreError> {
+    let next = intents::waiting(tx, organisation_id, CORRELATED_BYSTANDERS).await?;
+    if (next.len() as i64) < CORRELATED_BYSTANDERS {
+        return Ok(next);
+    }
+    // A group must not end while an incident waits to join it.
+    let may_end = !groups::over(tx, organisation_id, 1).await?.is_empty();
+    intents::pressing(tx, organisation_id, may_end, now, CORRELATED_INTENTS).await
+}
+
+/// The incidents that wait, and the open ones that may influence their notifications.
+pub(super) async fn incidents(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    waiting: &BTreeSet<Uuid>,
+    now: i64,
+) -> Result<Vec<Incident>, StoreError> {
+    let recent = now - RECENT_WARNING_MS;
+    let mut found =
+        incidents::open_and_failing(tx, organisation_id, recent, CORRELATED_BYSTANDERS).await?;
+    let mut more = waiting.clone();
+    if found.len() as i64 == CORRELATED_BYSTANDERS {
+        more.extend(
+            incidents::influential(tx, organisation_id, recent, CORRELATED_INCIDENTS).await?,
+        );
+    }
+    for known in &found {
+        more.remove(&known.id);
+    }
+    found.extend(incidents::these(tx, organisation_id, more.into_iter().collect()).await?);
+    Ok(found)
+}
+
+/// The outages of what these monitors depend on, unless that is one of them.
+pub(super) async fn of_parents(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    known: &BTreeMap<Uuid, MonitorFacts>,
+) -> Result<Vec<Incident>, StoreError> {
+    let names: BTreeSet<String> =
+        known.values().flat_map(|monitor| monitor.spec.depends_on.clone()).collect();
+    if names.is_empty() {
+        return Ok(Vec::new());
+    }
+    let ids = monitors::ids_of(tx, organisation_id, names.into_iter().collect()).await?;
+    let missing: Vec<Uuid> = ids.into_values().filter(|id| !known.contains_key(id)).collect();
+    incidents::outages_of(tx, organisation_id, &missing).await
+}

@@ -1,0 +1,55 @@
+//! Reads what the agents of an organisation see, once in a round.
+//!
+//! Of a large organisation it reads a sample. That estimates how many monitors are healthy, and
+//! shows whether a comparison of all monitors is worth its time.
+
+use hyperverge_control_core::vantage::FleetSnapshot;
+use hyperverge_control_store::samples::{self, Sample};
+use hyperverge_control_store::{StoreError, Tx, assignments, monitors, sightings};
+use uuid::Uuid;
+
+/// A sample, and what agents see of at least its monitors.
+pub(super) struct SampledFleet {
+    pub(super) sample: Sample,
+    pub(super) fleet: FleetSnapshot,
+}
+
+/// Reads the fleet when it is first needed.
+#[derive(Default)]
+pub(super) struct LazyFleet(Option<SampledFleet>);
+
+impl LazyFleet {
+    pub(super) async fn get(
+        &mut self,
+        tx: &mut Tx,
+        organisation_id: Uuid,
+        now: i64,
+    ) -> Result<&mut SampledFleet, StoreError> {
+        if let Some(known) = self.0.take() {
+            return Ok(self.0.insert(known));
+        }
+        let sample = samples::draw(tx, organisation_id, now).await?;
+        let mut ids = sample.ids.clone();
+        if sample.weight > 1 {
+            ids.extend(samples::witnesses(tx, organisation_id, now).await?);
+        }
+        let fleet = read(tx, organisation_id, ids).await?;
+        Ok(self.0.insert(SampledFleet { sample, fleet }))
+    }
+}
+
+/// The regions, and these monitors with their states.
+pub(super) async fn read(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_ids: Vec<Uuid>,
+) -> Result<FleetSnapshot, StoreError> {
+    let regions = assignments::regions(tx, organisation_id).await?;
+    Ok(FleetSnapshot {
+        private_regions: regions.iter().filter(|it| it.is_private).map(|it| it.id).collect(),
+        regions: regions.into_iter().map(|region| (region.id, region.name)).collect(),
+        seats: sightings::seats(tx, organisation_id, monitor_ids.clone()).await?,
+        monitors: monitors::enabled_of(tx, organisation_id, monitor_ids).await?,
+        ..FleetSnapshot::default()
+    })
+}

@@ -1,0 +1,223 @@
+//! Reads the pending notifications and the failing monitors: the snapshot for a plan.
+
+use super::covered::covered;
+use super::fleet::LazyFleet;
+use super::{candidates, offline};
+use crate::limits;
+use hyperverge_control_core::correlation::Verdict;
+use hyperverge_control_core::incident::Incident;
+use hyperverge_control_core::paging::{
+    MonitorFacts, PagingSnapshot, ParentFacts, Waiting, WaitingIntent, is_about_certificate,
+};
+use hyperverge_control_store::groups::{self, StoredGroup};
+use hyperverge_control_store::intents::Waiting as StoredIntent;
+use hyperverge_control_store::{
+    StoreError, Tx, confirmations, heartbeats, incidents, monitors, notices, objectives, sightings,
+    states, suppressions, upgrades,
+};
+use hyperverge_protocol::monitor::Kind;
+use hyperverge_protocol::wire;
+use prost::Message;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use uuid::Uuid;
+
+/// How old a result may be whose address or certificate is used, ms.
+pub(super) const RESULTS_MS: i64 = 900_000;
+
+/// Reads the snapshot. Of monitors with a pending notification, only `locked` ones are included.
+pub(super) async fn load(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    locked: &BTreeSet<Uuid>,
+    seen: &mut LazyFleet,
+    now: i64,
+) -> Result<PagingSnapshot, StoreError> {
+    let waiting = candidates::intents(tx, organisation_id, now).await?;
+    let waits: BTreeSet<Uuid> = waiting.iter().map(|one| one.intent.incident_id).collect();
+    let all = candidates::incidents(tx, organisation_id, &waits, now).await?;
+    // An incident whose monitor is not locked got its notification a moment ago. The next round
+    // handles it.
+    let changes = |one: &Incident| {
+        waits.contains(&one.id) && one.monitor_id().is_some_and(|id| !locked.contains(&id))
+    };
+    let mut incidents: BTreeMap<Uuid, Incident> =
+        all.into_iter().filter(|one| !changes(one)).map(|one| (one.id, one)).collect();
+    let groups = open_groups(tx, organisation_id, &incidents).await?;
+    let leads = groups.values().map(|(group, _)| group.lead_incident_id);
+    let leads = leads.filter(|lead| !incidents.contains_key(lead)).collect();
+    let leads = incidents::these(tx, organisation_id, leads).await?;
+    incidents.extend(leads.into_iter().filter(|one| !changes(one)).map(|one| (one.id, one)));
+    let speaking = incidents.values().filter(|one| waits.contains(&one.id));
+    let speaking: Vec<Uuid> = speaking.filter_map(Incident::monitor_id).collect();
+    let monitors = monitors(tx, organisation_id, &incidents, (&speaking, waits.is_empty()), now);
+    let mut monitors = monitors.await?;
+    loop {
+        let parents = candidates::of_parents(tx, organisation_id, &monitors).await?.into_iter();
+        let parents = parents.filter(|one| !changes(one) && !incidents.contains_key(&one.id));
+        let parents: BTreeMap<Uuid, Incident> = parents.map(|one| (one.id, one)).collect();
+        if parents.is_empty() {
+            break;
+        }
+        monitors.extend(self::monitors(tx, organisation_id, &parents, (&[], false), now).await?);
+        incidents.extend(parents);
+    }
+    let notified = incidents.values().filter(|one| one.is_notified()).map(|one| one.id).collect();
+    let named = monitors.values().flat_map(|monitor| monitor.spec.depends_on.iter().cloned());
+    let named = named.collect();
+    let waiting_now: Vec<&Incident> =
+        incidents.values().filter(|one| waits.contains(&one.id)).collect();
+    Ok(PagingSnapshot {
+        regions_healthy: offline::regions_healthy(tx, organisation_id, &waiting_now, seen, now)
+            .await?,
+        silent_regions: offline::silent_regions(tx, organisation_id, &waiting_now).await?,
+        affected: offline::affected(tx, organisation_id, &waiting_now).await?,
+        covered: covered(tx, organisation_id, &waiting_now).await?,
+        upgraded_at: upgrades::made_at(tx, upgrades::DEGRADED_AND_UNKNOWN).await?,
+        parents: parents(tx, organisation_id, named, now).await?,
+        notified: notices::last_notified(tx, organisation_id, notified).await?,
+        objectives: objectives::of_incidents(tx, organisation_id, &incidents).await?,
+        suppressions: suppressions::active(tx, organisation_id, now).await?,
+        intents: waiting.into_iter().map(waiting_intent).collect(),
+        incidents,
+        monitors,
+        groups,
+    })
+}
+
+fn waiting_intent(StoredIntent { intent, suppression_reason }: StoredIntent) -> WaitingIntent {
+    let waiting = Waiting {
+        event_number: intent.event_number,
+        kind: intent.kind,
+        due_at: intent.due_at,
+        quiet: intent.quiet,
+    };
+    WaitingIntent { incident_id: intent.incident_id, waiting, suppression_reason }
+}
+
+/// The open groups that matter: those of `incidents`, the newest ones, which others may join, and
+/// those whose incidents are all resolved. A group that nobody was notified of is left out until it
+/// is over, so its members count as single incidents.
+async fn open_groups(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    incidents: &BTreeMap<Uuid, Incident>,
+) -> Result<BTreeMap<Uuid, (StoredGroup, u32)>, StoreError> {
+    let named: BTreeSet<Uuid> = incidents.values().filter_map(|one| one.group_id).collect();
+    let limit = limits::CORRELATED_GROUPS;
+    let mut all = groups::open(tx, organisation_id, limit).await?;
+    all.extend(groups::over(tx, organisation_id, limit).await?);
+    if !named.is_empty() {
+        let named = groups::some(tx, organisation_id, named.into_iter().collect()).await?;
+        all.extend(named.into_iter().filter(|group| group.resolved_at.is_none()));
+    }
+    let groups: BTreeMap<Uuid, StoredGroup> =
+        all.into_iter().map(|group| (group.id, group)).collect();
+    if groups.is_empty() {
+        return Ok(BTreeMap::new());
+    }
+    let sizes = groups::sizes(tx, organisation_id, groups.keys().copied().collect()).await?;
+    let known = groups.into_iter().filter_map(|(id, group)| {
+        let size = sizes.get(&id).copied().unwrap_or_default();
+        (group.paged || size.failing == 0).then_some((id, (group, size.unresolved)))
+    });
+    Ok(known.collect())
+}
+
+/// The monitors of these incidents. Verdicts of the `speaking` ones are counted again, because the
+/// stored verdict may rest on results that are too old.
+pub(super) async fn monitors(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    incidents: &BTreeMap<Uuid, Incident>,
+    (speaking, nothing_waits): (&[Uuid], bool),
+    now: i64,
+) -> Result<BTreeMap<Uuid, MonitorFacts>, StoreError> {
+    let ids: BTreeSet<Uuid> = incidents.values().filter_map(Incident::monitor_id).collect();
+    let ids: Vec<Uuid> = ids.into_iter().collect();
+    let specs = monitors::newest_specs(tx, organisation_id, ids.clone()).await?;
+    let states = states::verdicts(tx, organisation_id, ids.clone()).await?;
+    let mut verdicts: BTreeMap<Uuid, Verdict> =
+        states.iter().map(|(id, state)| (*id, state.verdict)).collect();
+    let (mut in_doubt, mut revised) = (BTreeSet::new(), BTreeMap::new());
+    for monitor in states::watched(tx, organisation_id, speaking).await? {
+        in_doubt.extend(monitor.recent.is_in_doubt().then_some(monitor.monitor_id));
+        revised.extend(monitor.revised_at.map(|at| (monitor.monitor_id, at)));
+        verdicts.insert(monitor.monitor_id, monitor.present_verdict(now));
+    }
+    let (mut addresses, mut certificates) = (BTreeMap::new(), BTreeMap::new());
+    if !nothing_waits {
+        let since_us = (now - RESULTS_MS).saturating_mul(1_000);
+        addresses = sightings::addresses(tx, organisation_id, ids, since_us).await?;
+        certificates = fingerprints(tx, organisation_id, incidents, since_us).await?;
+    }
+    let jobs = specs.iter().filter(|(_, spec)| spec.kind == Kind::Heartbeat);
+    let mut outputs =
+        heartbeats::outputs(tx, organisation_id, jobs.map(|(id, _)| *id).collect()).await?;
+    let facts = specs.into_iter().map(|(id, spec)| {
+        let facts = MonitorFacts {
+            spec: Arc::new(spec),
+            verdict: verdicts.get(&id).copied().unwrap_or(Verdict::Unknown),
+            recovered_at: states.get(&id).and_then(|state| state.recovered_at),
+            revised_at: revised.remove(&id),
+            is_in_doubt: in_doubt.contains(&id),
+            addresses: addresses.remove(&id).unwrap_or_default(),
+            certificate: certificates.remove(&id),
+            output: outputs.remove(&id),
+        };
+        (id, facts)
+    });
+    Ok(facts.collect())
+}
+
+/// The fingerprints of certificates, for failures that are about a certificate.
+async fn fingerprints(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    incidents: &BTreeMap<Uuid, Incident>,
+    since_us: i64,
+) -> Result<BTreeMap<Uuid, String>, StoreError> {
+    let about_one = incidents.values().filter(|incident| is_about_certificate(incident));
+    let ids: Vec<Uuid> = about_one.filter_map(Incident::monitor_id).collect();
+    if ids.is_empty() {
+        return Ok(BTreeMap::new());
+    }
+    let details = sightings::details(tx, organisation_id, ids, since_us).await?;
+    let fingerprint = |(monitor_id, bytes): (Uuid, Vec<u8>)| {
+        let tls = wire::Details::decode(bytes.as_slice()).ok()?.tls?;
+        (!tls.fingerprint.is_empty()).then(|| (monitor_id, hex::encode(&tls.fingerprint)))
+    };
+    Ok(details.into_iter().filter_map(fingerprint).collect())
+}
+
+/// The state of the monitors with these names, which others depend on.
+async fn parents(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    named: BTreeSet<String>,
+    now: i64,
+) -> Result<BTreeMap<String, ParentFacts>, StoreError> {
+    if named.is_empty() {
+        return Ok(BTreeMap::new());
+    }
+    let by_name = monitors::ids_of(tx, organisation_id, named.into_iter().collect()).await?;
+    let ids: Vec<Uuid> = by_name.values().copied().collect();
+    let states = states::verdicts(tx, organisation_id, ids.clone()).await?;
+    let confirmations = confirmations::newest(tx, organisation_id, ids.clone(), now).await?;
+    let watched = states::watched(tx, organisation_id, &ids).await?;
+    let seen: BTreeMap<Uuid, Option<i64>> =
+        watched.iter().map(|it| (it.monitor_id, it.seen_healthy_at(now))).collect();
+    let downs = incidents::downs(tx, organisation_id, ids).await?;
+    let facts = by_name.into_iter().filter_map(|(name, id)| {
+        let state = states.get(&id)?;
+        let facts = ParentFacts {
+            verdict: state.verdict,
+            since: state.since,
+            confirmation: confirmations.get(&id).map(|(_, last)| *last),
+            down: downs.get(&id).copied(),
+            seen_at: seen.get(&id).copied().flatten(),
+        };
+        Some((name, facts))
+    });
+    Ok(facts.collect())
+}

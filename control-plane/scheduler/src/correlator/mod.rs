@@ -1,0 +1,302 @@
+//! Steps 5 to 7 for a whole organisation: which agents to trust, and whom to notify of what.
+//!
+//! One correlator at a time holds the lease of an organisation. A round is one transaction:
+//!
+//! 1. `trust.rs` finds agents that fail what others see healthy. Their monitors are evaluated again
+//!    before anybody is notified.
+//! 2. `load.rs` reads pending notifications and failing monitors, the input of `paging::plan`.
+//! 3. `surroundings.rs` reads what `paging::decide` also needs, if there is something to send.
+//! 4. `apply.rs` writes groups, members, timeline, intents and deliveries.
+//!
+//! Locks are taken in the same order as everywhere: the lease, agents, monitors by id. After that,
+//! nobody else can change the incidents of these monitors.
+
+mod apply;
+mod candidates;
+mod covered;
+mod fleet;
+pub mod follow_ups;
+mod load;
+mod offline;
+pub mod pause;
+mod routers;
+mod surroundings;
+mod threads;
+mod trust;
+
+use super::reconcile;
+use crate::limits;
+use fleet::LazyFleet;
+use hyperverge_control_base::clock;
+use hyperverge_control_core::correlation::DISTRUSTED;
+use hyperverge_control_core::paging::{self, PagingChanges, decide};
+use hyperverge_control_core::vantage::{TrustChanges, UNRELATED};
+use hyperverge_control_services::evaluation::{self, EvaluationSummary};
+use hyperverge_control_services::metrics::labels::Retrying;
+use hyperverge_control_services::shared::Shared;
+use hyperverge_control_store::intents::{self, Waiting};
+use hyperverge_control_store::leases::{self, Lease};
+use hyperverge_control_store::{StoreError, Tx, groups, incidents, sightings, states};
+use hyperverge_logging::warn;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::sync::Mutex;
+use tokio_util::sync::CancellationToken;
+use uuid::Uuid;
+
+/// Notifications become due by time, without a signal.
+const PERIOD: Duration = Duration::from_millis(500);
+const LEASE: &str = "correlator";
+/// After a kill, notifications wait this long. A round that takes longer keeps the lease by its lock.
+const LEASE_MS: i64 = 3_000;
+/// The shortest and the longest pause between two comparisons of agents while no notification is
+/// due, ms. It grows while they find nothing. Before anybody is notified, suspicious agents are
+/// always compared.
+const COMPARE_EVERY_MS: (i64, i64) = (1_000, 10_000);
+
+/// What a correlator remembers between rounds.
+#[derive(Debug)]
+pub struct Correlator {
+    holder: Uuid,
+    /// When each organisation's agents were compared, and for how many ms that is valid.
+    compared: BTreeMap<Uuid, (i64, i64)>,
+    /// The longest pause that an organisation needs after its last round.
+    pause: Duration,
+}
+
+impl Correlator {
+    /// Creates a correlator that holds its leases as `holder`.
+    pub fn new(holder: Uuid) -> Self {
+        Self { holder, compared: BTreeMap::new(), pause: Duration::ZERO }
+    }
+}
+
+/// Runs until stopped.
+pub async fn run(shared: Arc<Shared>, stop: CancellationToken) {
+    let correlator = Mutex::new(Correlator::new(shared.run));
+    reconcile("correlator", &shared, &shared.wake.correlator, PERIOD, stop.clone(), || async {
+        let mut correlator = correlator.lock().await;
+        round(&shared, &mut correlator).await?;
+        let pause = std::mem::take(&mut correlator.pause);
+        stop.run_until_cancelled(tokio::time::sleep(pause)).await;
+        Ok::<_, StoreError>(())
+    })
+    .await;
+}
+
+/// Handles every organisation with work. A failure in one does not stop the others. Returns the
+/// first failure.
+pub async fn round(shared: &Shared, correlator: &mut Correlator) -> Result<(), StoreError> {
+    let mut tx = shared.store.read().await?;
+    let now = tx.now().await?;
+    let failing = i64::try_from(UNRELATED).unwrap_or(i64::MAX);
+    let limit = limits::CORRELATED_ORGANISATIONS;
+    let busy = intents::organisations_with_work(&mut tx, now, failing, limit).await?;
+    drop(tx);
+    let mut failed = Ok(());
+    for organisation_id in busy {
+        failed = failed.and(organisation(shared, correlator, organisation_id, now).await);
+    }
+    failed
+}
+
+async fn organisation(
+    shared: &Shared,
+    correlator: &mut Correlator,
+    organisation_id: Uuid,
+    now: i64,
+) -> Result<(), StoreError> {
+    let mut tx = shared.store.begin().await?;
+    let holder = correlator.holder;
+    let lease = leases::acquire(&mut tx, organisation_id, LEASE, holder, LEASE_MS).await?;
+    tx.commit().await?;
+    let Some(lease) = lease else { return Ok(()) };
+    let Some(suspicious) = worth_it(shared, correlator, organisation_id, now).await? else {
+        return Ok(());
+    };
+    let began = clock::monotonic();
+    let settled = settle(shared, &lease, suspicious).await;
+    shared.metrics.correlator_duration_seconds.observe(began.elapsed().as_secs_f64());
+    match settled {
+        // Another commit was first. The next round tries again.
+        Err(error) if error.is_transient() => {
+            shared
+                .metrics
+                .store_transactions_retried_total
+                .with_label_values(&[Retrying::Correlator])
+                .inc();
+            shared.wake.correlator.notify_one();
+            Ok(())
+        }
+        settled => settled.map(|pause| correlator.pause = correlator.pause.max(pause)),
+    }
+}
+
+/// Whether a round would write anything, and if so, whether it must compare agents.
+async fn worth_it(
+    shared: &Shared,
+    correlator: &mut Correlator,
+    organisation_id: Uuid,
+    now: i64,
+) -> Result<Option<bool>, StoreError> {
+    let mut tx = shared.store.read().await?;
+    let failing = i64::try_from(UNRELATED).unwrap_or(i64::MAX);
+    let suspicious = sightings::suspicious(&mut tx, organisation_id, DISTRUSTED, failing).await?;
+    if intents::any_due(&mut tx, organisation_id, now).await?
+        || !groups::over(&mut tx, organisation_id, 1).await?.is_empty()
+    {
+        return Ok(Some(suspicious));
+    }
+    let last = correlator.compared.get(&organisation_id).copied();
+    if !suspicious {
+        correlator.compared.remove(&organisation_id);
+        return Ok(None);
+    }
+    let Some(rest) = good_for(last, now) else { return Ok(None) };
+    let compared = trust::compare(&mut tx, organisation_id, &mut LazyFleet::default(), now).await?;
+    let found = !compared.plan.is_empty();
+    let rest = if found { COMPARE_EVERY_MS.0 } else { rest };
+    correlator.compared.insert(organisation_id, (now, rest));
+    Ok(found.then_some(true))
+}
+
+/// How long a comparison at `now` is valid if it finds nothing, in ms; `None` while the `last` one
+/// is still valid. The time doubles, because an agent may fail a few targets for days. A clock that
+/// was set back makes the last comparison invalid.
+fn good_for(last: Option<(i64, i64)>, now: i64) -> Option<i64> {
+    let (least, most) = COMPARE_EVERY_MS;
+    let Some((at, good_for)) = last else { return Some(least) };
+    (!(at..at + good_for).contains(&now)).then(|| (2 * good_for).min(most))
+}
+
+/// Runs one round of an organisation in one transaction. Writes nothing if another process has the lease.
+/// Compares the agents if `suspicious`. Returns how long the next round should wait.
+pub async fn settle(
+    shared: &Shared,
+    lease: &Lease,
+    suspicious: bool,
+) -> Result<Duration, StoreError> {
+    let began = clock::monotonic();
+    let organisation_id = lease.organisation_id;
+    let wait = shared.settings().correlator.group_wait_ms();
+    let mut tx = shared.store.begin().await?;
+    if leases::acquire(&mut tx, organisation_id, LEASE, lease.holder, LEASE_MS).await?.is_none() {
+        return Ok(Duration::ZERO);
+    }
+    let now = tx.now().await?;
+    let mut seen = LazyFleet::default();
+    let compared = match suspicious {
+        true => trust::compare(&mut tx, organisation_id, &mut seen, now).await?,
+        false => TrustChanges::default(),
+    };
+    trust::write_votes(&mut tx, organisation_id, &compared, now).await?;
+    let waiting = candidates::intents(&mut tx, organisation_id, now).await?;
+    let mut monitors = subjects(&mut tx, organisation_id, &waiting).await?;
+    monitors.extend(&compared.affected);
+    let wanted: Vec<Uuid> = monitors.iter().copied().collect();
+    let mut locked = states::lock(&mut tx, organisation_id, wanted).await?;
+    trust::reset_states(&mut tx, organisation_id, &compared).await?;
+    let mut turned = trust::write_incidents(&mut tx, organisation_id, &compared, wait, now).await?;
+    locked.retain(|state| compared.affected.contains(&state.monitor_id));
+    turned.add(evaluation::evaluate_locked(&mut tx, organisation_id, locked, wait, now).await?);
+    let url = &shared.settings().server.public_url;
+    let (changes, delivered) =
+        notify(&mut tx, organisation_id, &monitors, &mut seen, url, now).await?;
+    let pause = pause::reserve(&mut tx, lease, began.elapsed()).await?;
+    tx.commit().await?;
+    tell(shared, &compared, &turned, &changes);
+    if delivered > 0 {
+        shared.wake.delivery.notify_one();
+    }
+    Ok(pause)
+}
+
+/// Decides about all pending notifications and writes the result. Returns how many deliveries it
+/// stored.
+async fn notify(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    locked: &BTreeSet<Uuid>,
+    seen: &mut LazyFleet,
+    public_url: &str,
+    now: i64,
+) -> Result<(PagingChanges, u64), StoreError> {
+    let snapshot = load::load(tx, organisation_id, locked, seen, now).await?;
+    let mut input = snapshot.input(now);
+    input.population =
+        surroundings::count_neighbours(tx, organisation_id, &snapshot, &input, seen, now).await?;
+    let mut plan = paging::plan(&input, now);
+    if plan.collects() {
+        let alerting = snapshot.alerting().collect();
+        let recipients = surroundings::recipients(tx, organisation_id, alerting, now).await?;
+        recipients.mark_idle_channels(&snapshot, &mut input);
+        plan = paging::plan(&input, now);
+    }
+    if plan.is_empty() {
+        return Ok((PagingChanges::default(), 0));
+    }
+    let around = surroundings::load(tx, organisation_id, &snapshot, &plan, public_url, now).await?;
+    let changes = decide(&snapshot, &input, plan, around, &mut clock::new_id, now);
+    let delivered = apply::apply(tx, organisation_id, &changes, now).await?;
+    Ok((changes, delivered))
+}
+
+/// The monitors whose incidents have a pending notification, and those that lead the group of such
+/// an incident.
+async fn subjects(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    waiting: &[Waiting],
+) -> Result<BTreeSet<Uuid>, StoreError> {
+    let ids: BTreeSet<Uuid> = waiting.iter().map(|one| one.intent.incident_id).collect();
+    let ids: Vec<Uuid> = ids.into_iter().collect();
+    let mut monitors = incidents::monitors_of(tx, organisation_id, ids.clone()).await?;
+    monitors.extend(groups::quiet_leads(tx, organisation_id, ids).await?);
+    Ok(monitors)
+}
+
+/// Updates metrics, logs and wakes tasks. Call this after the commit.
+fn tell(
+    shared: &Shared,
+    compared: &TrustChanges,
+    turned: &EvaluationSummary,
+    changes: &PagingChanges,
+) {
+    let metrics = &shared.metrics;
+    turned.count(metrics);
+    for fault in &compared.plan.open {
+        metrics.vantage_faults_total.with_label_values(&[fault.subject.as_str()]).inc();
+        warn!(
+            subject = %fault.subject, id = fault.id, arithmetic = fault.arithmetic(),
+            "an agent or a region is distrusted"
+        );
+    }
+    for form in &changes.plan.forms {
+        metrics.incident_groups_total.with_label_values(&[form.cause.kind.as_str()]).inc();
+    }
+    for (reason, count) in changes.suppressed.iter().filter_map(|suppressed| suppressed.waits) {
+        metrics.page_intents_held_total.with_label_values(&[reason.as_str()]).inc_by(count);
+    }
+    for settled in &changes.settled {
+        metrics.page_intents_settled_total.with_label_values(&[settled.by]).inc();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_is_as_it_was_is_compared_less_and_less_often() {
+        let (mut last, mut at) = (None, Vec::new());
+        for now in (0..60_000).step_by(500) {
+            if let Some(rest) = good_for(last, now) {
+                last = Some((now, rest));
+                at.push(now);
+            }
+        }
+        assert_eq!(at, [0, 1_000, 3_000, 7_000, 15_000, 25_000, 35_000, 45_000, 55_000]);
+        assert!(good_for(Some((9_000, 4_000)), 8_999).is_some(), "the clock was set back");
+    }
+}

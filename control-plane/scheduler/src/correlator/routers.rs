@@ -1,0 +1,47 @@
+//! Adds the last router that answered to what a notification says about a region.
+
+use hyperverge_control_core::notification::Notice;
+use hyperverge_control_core::paging::NewNotice;
+use hyperverge_control_core::trace::is_connect_failure;
+use hyperverge_control_store::traces::{self, Trace};
+use hyperverge_control_store::{StoreError, Tx};
+use std::collections::BTreeMap;
+use uuid::Uuid;
+
+/// The traces of the incidents that are about to be reported.
+#[derive(Default)]
+pub(super) struct Routers(BTreeMap<Uuid, Vec<Trace>>);
+
+impl Routers {
+    pub(super) async fn load(
+        tx: &mut Tx,
+        organisation_id: Uuid,
+        notices: &[NewNotice],
+        now: i64,
+    ) -> Result<Self, StoreError> {
+        let cannot_connect = |new: &&NewNotice| {
+            new.notice.regions.iter().any(|region| is_connect_failure(region.reason.as_deref()))
+        };
+        let ids: Vec<Uuid> =
+            notices.iter().filter(cannot_connect).map(|new| new.notice.incident_id).collect();
+        if ids.is_empty() {
+            return Ok(Self::default());
+        }
+        traces::of_incidents(tx, organisation_id, ids, now).await.map(Self)
+    }
+
+    /// Uses the newest trace of each region that cannot connect.
+    pub(super) fn name_in(&self, notice: &mut Notice) {
+        let Some(traces) = self.0.get(&notice.incident_id) else { return };
+        for region in &mut notice.regions {
+            let newest = traces.iter().rfind(|trace| trace.region == region.region);
+            if let Some(Trace { path, .. }) = newest
+                && let Some(message) = &mut region.message
+                && is_connect_failure(region.reason.as_deref())
+                && path.last_router().is_some()
+            {
+                *message = format!("{message}. {}", path.summary());
+            }
+        }
+    }
+}

@@ -1,0 +1,89 @@
+//! Follows key rotations. Every process runs this, whatever its roles.
+//!
+//! It reads the key files again while the database knows a key that the process lacks. It stores
+//! which keys the process has, and puts a next key into use once every process has it.
+
+use super::reconcile;
+use crate::limits::{KEY_HOLDER_RENEWAL, KEYS_POLL};
+use hyperverge_control_base::clock;
+use hyperverge_control_base::keys::{self, Absent, KeyKind, KeyState, KnownKey};
+use hyperverge_control_services::shared::Shared;
+use hyperverge_control_store::StoreError;
+use hyperverge_control_store::key_fingerprints::{self, KeyMismatch};
+use hyperverge_control_store::key_holders::{self, KeyHolder};
+use hyperverge_logging::{debug, info};
+use std::sync::Arc;
+use std::time::Instant;
+use tokio::sync::{Mutex, Notify};
+use tokio_util::sync::CancellationToken;
+
+/// What the process stored about itself, and when.
+type Stored = Option<(KeyHolder, Instant)>;
+
+/// Runs until stopped. `with_assignment`: the process signs assignments.
+pub async fn run(shared: Arc<Shared>, with_assignment: bool, stop: CancellationToken) {
+    let stored = Mutex::new(None);
+    let round = || async { round(&shared, with_assignment, &mut *stored.lock().await).await };
+    let never = Notify::new();
+    let rounds = reconcile("keys", &shared, &never, KEYS_POLL, stop.clone(), round);
+    stop.run_until_cancelled(rounds).await;
+    let leave = async {
+        let mut tx = shared.store.begin().await?;
+        key_holders::remove(&mut tx, shared.run).await?;
+        tx.commit().await
+    };
+    if !matches!(tokio::time::timeout(KEYS_POLL, leave).await, Ok(Ok(()))) {
+        debug!("a key rotation may wait a minute for this process");
+    }
+}
+
+async fn round(
+    shared: &Shared,
+    with_assignment: bool,
+    stored: &mut Stored,
+) -> Result<(), KeyMismatch> {
+    let known = key_fingerprints::all(&mut shared.store.read().await?).await?;
+    let before = holder(shared);
+    let lacks_one = known.iter().any(|key| !before.held.contains(&key.fingerprint));
+    // A file that is being copied may be damaged for a moment.
+    let files = lacks_one.then(|| keys::open(&shared.settings(), with_assignment, Absent::Refuse));
+    let arranged = shared.keys.arrange(files.and_then(Result::ok).as_ref(), &known);
+    let after = holder(shared);
+    if after != before {
+        info!("the keys of the installation have changed");
+        shared.wake.planner.notify_one();
+    }
+    store(shared, after, &known, stored).await?;
+    arranged.map_err(|missing| KeyMismatch::of(missing, &shared.keys))
+}
+
+async fn store(
+    shared: &Shared,
+    holder: KeyHolder,
+    known: &[KnownKey],
+    stored: &mut Stored,
+) -> Result<(), StoreError> {
+    let has_next = known.iter().any(|key| key.state == KeyState::Next);
+    let is_fresh =
+        |(last, at): &(KeyHolder, Instant)| *last == holder && at.elapsed() < KEY_HOLDER_RENEWAL;
+    if !has_next && stored.as_ref().is_some_and(is_fresh) {
+        return Ok(());
+    }
+    let mut tx = shared.store.begin().await?;
+    key_holders::put(&mut tx, shared.run, &holder).await?;
+    if has_next {
+        key_holders::promote_held(&mut tx, &holder.held).await?;
+    }
+    tx.commit().await?;
+    *stored = Some((holder, clock::monotonic()));
+    Ok(())
+}
+
+fn holder(shared: &Shared) -> KeyHolder {
+    let system = rustix::system::uname();
+    KeyHolder {
+        process: format!("{} (pid {})", system.nodename().to_string_lossy(), std::process::id()),
+        held: shared.keys.held(),
+        in_use: KeyKind::ALL.map(|kind| shared.keys.current(kind)).into_iter().collect(),
+    }
+}

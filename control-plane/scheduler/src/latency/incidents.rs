@@ -1,0 +1,79 @@
+//! Opens and resolves incidents about slow regions
+//! (`hyperverge_control_core::differences::incident`).
+
+use crate::limits::DIFFERING_MONITORS;
+use hyperverge_control_core::differences::incident::{Input, SubjectChange, plan};
+use hyperverge_control_core::incident::{LatencySubject, Track};
+use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_control_services::shared::Shared;
+use hyperverge_control_store::incidents::{self, NewChange, Subject};
+use hyperverge_control_store::latency::{compared, slowdowns};
+use hyperverge_control_store::leases::{self, Lease};
+use hyperverge_control_store::{StoreError, routes, suppressions};
+use serde_json::json;
+use std::collections::BTreeSet;
+use uuid::Uuid;
+
+const KIND: SubjectKind = SubjectKind::Latency;
+/// A slowdown that ended earlier than this does not explain the end of an incident, ms.
+const RECENT_END_MS: i64 = 60_000;
+
+pub(super) async fn update(shared: &Shared, lease: &Lease) -> Result<(), StoreError> {
+    let organisations = slowdowns::organisations(&mut shared.store.read().await?).await?;
+    for organisation_id in organisations {
+        update_organisation(shared, lease, organisation_id).await?;
+    }
+    Ok(())
+}
+
+async fn update_organisation(
+    shared: &Shared,
+    lease: &Lease,
+    organisation_id: Uuid,
+) -> Result<(), StoreError> {
+    let mut tx = shared.store.read().await?;
+    let now = tx.now().await?;
+    let routes = routes::all(&mut tx, organisation_id).await?.into_iter().map(|it| it.matches);
+    let selectors: BTreeSet<_> =
+        routes.filter(|it| it.subject.contains(&KIND)).map(|it| it.labels).collect();
+    let mut open = Vec::new();
+    for incident in incidents::open_platform_incidents(&mut tx, organisation_id).await? {
+        if incident.subject_kind == KIND {
+            let region_id = LatencySubject::parse(&incident.subject_id).region_id;
+            let since = incident.opened_at.max(now - RECENT_END_MS);
+            let ending = slowdowns::newest_ending(&mut tx, organisation_id, region_id, since);
+            open.push((incident, ending.await?));
+        }
+    }
+    if selectors.is_empty() && open.is_empty() {
+        return Ok(());
+    }
+    let slow = slowdowns::slow_monitors(&mut tx, organisation_id, DIFFERING_MONITORS).await?;
+    let input = Input {
+        selectors: &selectors,
+        monitors: &compared::monitors(&mut tx, organisation_id, &slow, now).await?,
+        suppressions: &suppressions::active(&mut tx, organisation_id, now).await?,
+        open: &open,
+        group_wait_ms: shared.settings().correlator.group_wait_ms(),
+    };
+    drop(tx);
+    let changes = plan(&input, now);
+    if changes.is_empty() {
+        return Ok(());
+    }
+    let mut tx = shared.store.begin().await?;
+    if !leases::guard(&mut tx, lease).await? {
+        return Ok(());
+    }
+    for SubjectChange { id, name, change, recovered_at } in changes {
+        // Somebody may have added an event since the incident was read.
+        let (incident, _) = incidents::open_of(&mut tx, organisation_id, KIND, &id).await?.unzip();
+        let (subject, evidence) = (Subject { kind: KIND, id, name: name.to_owned() }, json!({}));
+        let change =
+            NewChange { subject, track: Track::Verdict, incident, change, evidence, recovered_at };
+        incidents::record_one(&mut tx, organisation_id, &change, now).await?;
+    }
+    tx.commit().await?;
+    shared.wake.correlator.notify_one();
+    Ok(())
+}

@@ -1,0 +1,136 @@
+//! Learns the usual durations of each series, and stores slowdowns
+//! (`hyperverge_control_core::latency`).
+
+mod incidents;
+
+use super::backlog::{Backlog, catch_up};
+use crate::limits::{COMPACTED_AFTER, FIRST_LEARNED_CHECKS, LEARNED_CHECKS, LEARNED_SERIES};
+use hyperverge_control_core::latency::{Detector, Slowdown};
+use hyperverge_control_services::shared::Shared;
+use hyperverge_control_store::history::DATED_FROM_US;
+use hyperverge_control_store::latency::bands::{self, DueSeries};
+use hyperverge_control_store::latency::slowdowns;
+use hyperverge_control_store::leases::{self, Lease};
+use hyperverge_control_store::results::{self, Direction, NewResult};
+use hyperverge_control_store::series::Series;
+use hyperverge_control_store::{StoreError, Tx};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio_util::sync::CancellationToken;
+
+const PERIOD: Duration = Duration::from_secs(4);
+const LEASE: &str = "latency";
+const LEASE_MS: i64 = 30_000;
+/// After this many steps, a round updates the incidents even if more series wait.
+const STEPS: usize = 20;
+
+/// Runs until stopped.
+pub async fn run(shared: Arc<Shared>, stop: CancellationToken) {
+    catch_up("latency", &shared, PERIOD, stop, || async {
+        Ok(if round(&shared).await? { Backlog::CanWait } else { Backlog::Empty })
+    })
+    .await;
+}
+
+/// Runs one round, if this process holds the lease. Returns whether there is more to do at once.
+pub async fn round(shared: &Shared) -> Result<bool, StoreError> {
+    let is_learning = shared.settings().latency.learn;
+    let mut steps = 0;
+    loop {
+        let mut tx = shared.store.begin().await?;
+        let lease =
+            leases::acquire(&mut tx, uuid::Uuid::nil(), LEASE, shared.run, LEASE_MS).await?;
+        let Some(lease) = lease else { return Ok(false) };
+        let now = lease.held_until - LEASE_MS;
+        let due = bands::take_due(&mut tx, is_learning, now, LEARNED_SERIES).await?;
+        tx.commit().await?;
+        let has_more = due.len() as i64 >= LEARNED_SERIES;
+        if !due.is_empty() {
+            learn(shared, &lease, due, is_learning, now).await?;
+        }
+        steps += 1;
+        if !has_more || steps == STEPS {
+            incidents::update(shared, &lease).await?;
+            return Ok(has_more);
+        }
+    }
+}
+
+/// Reads first, so that it locks the database only briefly.
+async fn learn(
+    shared: &Shared,
+    lease: &Lease,
+    due: BTreeSet<i64>,
+    is_learning: bool,
+    now: i64,
+) -> Result<(), StoreError> {
+    let mut tx = shared.store.read().await?;
+    let mut visits = Vec::new();
+    let due = bands::load(&mut tx, due).await?;
+    let new = due.iter().filter(|it| it.baseline.read_until_us.is_none());
+    let new: Vec<_> = new.map(|it| (&it.series, DATED_FROM_US..=i64::MAX)).collect();
+    let first = results::spans(&mut tx, &new, Direction::NewestFirst, FIRST_LEARNED_CHECKS).await?;
+    let mut first = first.into_iter();
+    for mut series in due {
+        let checks = match series.baseline.read_until_us {
+            Some(read) => checks_after(&mut tx, &series.series, read, now).await?,
+            None => first.next().into_iter().flatten().rev().map(|check| check.row).collect(),
+        };
+        visits.push((visit(&mut series, &checks, is_learning, now), series));
+    }
+    drop(tx);
+    let mut tx = shared.store.begin().await?;
+    if !leases::guard(&mut tx, lease).await? {
+        return Ok(());
+    }
+    let learned: Vec<_> =
+        visits.iter().map(|((_, at), due)| (due.series.id, &due.baseline, *at)).collect();
+    bands::save(&mut tx, &learned).await?;
+    for ((changed, _), DueSeries { series, .. }) in visits {
+        for slowdown in &changed {
+            slowdowns::put(&mut tx, &series, slowdown, now).await?;
+        }
+    }
+    tx.commit().await
+}
+
+/// Returns the slowdowns to store, and the time of the next visit.
+fn visit(
+    due: &mut DueSeries,
+    checks: &[NewResult],
+    is_learning: bool,
+    now: i64,
+) -> (Vec<Slowdown>, i64) {
+    let (baseline, rule) = (&mut due.baseline, &due.rule);
+    let retargeted = due.target_revision.and_then(|revision| baseline.retarget(revision, rule));
+    let mut changed = Vec::from_iter(retargeted);
+    let applied = (is_learning && due.target_revision.is_some()).then_some(rule);
+    changed.extend(checks.iter().filter_map(|check| baseline.observe(check, applied)));
+    let has_more = checks.len() >= LEARNED_CHECKS;
+    changed.extend(match applied {
+        None => baseline.detector.interrupt(rule),
+        Some(_) if has_more => None,
+        Some(_) => baseline.detector.expire(now, rule),
+    });
+    changed.extend(baseline.detector.slowdown(rule));
+    if !is_learning {
+        (baseline.detector, baseline.read_until_us) = (Detector::default(), None);
+        return (changed, bands::WHEN_LEARNING);
+    }
+    (changed, if has_more { now } else { baseline.next_visit(due.series.id, rule, now) })
+}
+
+async fn checks_after(
+    tx: &mut Tx,
+    series: &Series,
+    read_us: i64,
+    now: i64,
+) -> Result<Vec<NewResult>, StoreError> {
+    let range = read_us + 1..=i64::MAX;
+    if read_us >= now * 1_000 - COMPACTED_AFTER.as_micros() as i64 {
+        return results::timings(tx, series.id, &range).await;
+    }
+    let checks = results::span(tx, series, range, Direction::OldestFirst, LEARNED_CHECKS).await?;
+    Ok(checks.into_iter().map(|check| check.row).collect())
+}

@@ -1,0 +1,126 @@
+//! Compares the regions of monitors that require them to see the same.
+
+use super::guarded;
+use crate::limits::COMPARED;
+use hyperverge_control_base::clock;
+use hyperverge_control_core::agreement::{CHECKS, Difference, RegionSights, compare, step};
+use hyperverge_control_services::evaluation;
+use hyperverge_control_services::shared::Shared;
+use hyperverge_control_store::comparisons::{self, Compared};
+use hyperverge_control_store::leases::Lease;
+use hyperverge_control_store::series::{self, Series};
+use hyperverge_control_store::{StoreError, Tx, states};
+use hyperverge_protocol::monitor::{Aspect, MonitorSpec};
+use std::collections::BTreeMap;
+use std::time::Duration;
+use uuid::Uuid;
+
+/// How much later than others a region may deliver its results, ms.
+const BEHIND_MS: i64 = 60_000;
+/// How long one round compares.
+const COMPARING: Duration = Duration::from_millis(500);
+
+/// Runs one round for an organisation.
+pub(super) async fn round(
+    shared: &Shared,
+    lease: &Lease,
+    organisation_id: Uuid,
+) -> Result<(), StoreError> {
+    let mut tx = shared.store.read().await?;
+    let now = tx.now().await?;
+    let due = comparisons::due(&mut tx, organisation_id, now, COMPARED).await?;
+    if due.is_empty() {
+        return Ok(());
+    }
+    let known = comparisons::differences(&mut tx, organisation_id, due.clone()).await?;
+    let (mut next, mut changed) = (Vec::new(), BTreeMap::new());
+    let began = clock::monotonic();
+    for (id, revision, spec) in states::specs(&mut tx, organisation_id, &due).await? {
+        // Other tasks wait for this loop. The next round begins with the monitors that are left.
+        if began.elapsed() > COMPARING {
+            break;
+        }
+        let before = known.get(&id);
+        let monitor = Monitor { organisation_id, id, revision, spec: &spec, now };
+        let (found, wait) = monitor.difference(&mut tx, before).await?;
+        if found.as_ref() != before {
+            changed.insert(id, found);
+        }
+        next.push((id, now.saturating_add(wait)));
+    }
+    drop(tx);
+    let Some(mut tx) = guarded(shared, lease).await? else { return Ok(()) };
+    // Lock verdicts before comparisons, in the same order as a change of a monitor.
+    let locked = states::lock(&mut tx, organisation_id, changed.keys().copied().collect()).await?;
+    for (id, at) in next {
+        comparisons::look_at(&mut tx, organisation_id, id, at).await?;
+    }
+    for (id, difference) in &changed {
+        comparisons::set(&mut tx, organisation_id, *id, difference.as_ref()).await?;
+    }
+    let now = tx.now().await?;
+    let wait = shared.settings().correlator.group_wait_ms();
+    let turned = evaluation::evaluate_locked(&mut tx, organisation_id, locked, wait, now).await?;
+    tx.commit().await?;
+    turned.count(&shared.metrics);
+    if turned.intents > 0 {
+        shared.wake.correlator.notify_one();
+    }
+    Ok(())
+}
+
+struct Monitor<'a> {
+    organisation_id: Uuid,
+    id: Uuid,
+    revision: i64,
+    spec: &'a MonitorSpec,
+    now: i64,
+}
+
+impl Monitor<'_> {
+    /// The first aspect in which the regions differ, and how many ms to wait until the next
+    /// comparison.
+    async fn difference(
+        &self,
+        tx: &mut Tx,
+        before: Option<&Difference>,
+    ) -> Result<(Option<Difference>, i64), StoreError> {
+        let interval = i64::try_from(self.spec.interval.0.as_millis()).unwrap_or(i64::MAX);
+        let (mut found, mut wait) = (None, interval);
+        let series = series::of_monitor(tx, self.organisation_id, self.id, None).await?;
+        for aspect in self.spec.agree.iter().copied().filter(|_| self.spec.enabled) {
+            let compared = |step: i64| Compared {
+                revision: self.revision,
+                aspect,
+                step,
+                since: self.now - BEHIND_MS - interval.saturating_mul(step * (CHECKS as i64 + 2)),
+            };
+            let mut sights = self.sights(tx, &series, compared(1)).await?;
+            let all = sights.iter().flat_map(|region| &region.sights);
+            let step = step(self.spec, all.map(|sight| sight.cached_ms).max().unwrap_or(0));
+            if aspect == Aspect::Answers && step > 1 {
+                sights = self.sights(tx, &series, compared(step)).await?;
+                wait = interval.saturating_mul(step);
+            }
+            found = compare(self.spec, self.revision, aspect, &sights, before, self.now);
+            if found.is_some() {
+                break;
+            }
+        }
+        Ok((found, wait))
+    }
+
+    async fn sights(
+        &self,
+        tx: &mut Tx,
+        series: &[Series],
+        compared: Compared,
+    ) -> Result<Vec<RegionSights>, StoreError> {
+        let mut regions = Vec::new();
+        for series in series {
+            let sights = comparisons::sights(tx, series, compared, self.now).await?;
+            regions.push(RegionSights { region: series.region.clone(), sights });
+        }
+        Ok(regions)
+    }
+}

@@ -1,0 +1,258 @@
+//! Marks agents as offline or online, and keeps one incident for each offline region.
+
+use super::guarded;
+use crate::limits::EVIDENCE_AGENTS;
+use hyperverge_control_core::correlation::Scope;
+use hyperverge_control_core::incident::{
+    back_online, fall_silent, hear_again, is_absence, quarantine, stay_offline, stay_silent,
+};
+use hyperverge_control_core::liveness::{Agent, Input, Plan, Settings, SilentRegion, plan};
+use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_control_services::evaluation::EvaluationSummary;
+use hyperverge_control_services::shared::Shared;
+use hyperverge_control_store::agents::{self, AgentState};
+use hyperverge_control_store::assignments::{self, Fleet};
+use hyperverge_control_store::incidents::{self, Subject};
+use hyperverge_control_store::leases::Lease;
+use hyperverge_control_store::{StoreError, Tx};
+use hyperverge_logging::{info, warn};
+use serde_json::{Value, json};
+use std::collections::BTreeSet;
+use uuid::Uuid;
+
+/// Runs one round for an organisation.
+pub(super) async fn round(
+    shared: &Shared,
+    lease: &Lease,
+    organisation_id: Uuid,
+    settings: Settings,
+    listening_since: i64,
+) -> Result<(), StoreError> {
+    let mut tx = shared.store.read().await?;
+    let known = Known::read(&mut tx, organisation_id, listening_since).await?;
+    let now = tx.now().await?;
+    drop(tx);
+    if known.plan(settings, now).is_empty() {
+        return Ok(());
+    }
+    // Something changes. Decide again in a transaction that can write it.
+    let Some(mut tx) = guarded(shared, lease).await? else { return Ok(()) };
+    let known = Known::read(&mut tx, organisation_id, listening_since).await?;
+    let fleet = assignments::fleet(&mut tx, organisation_id).await?;
+    let now = tx.now().await?;
+    let plan = known.plan(settings, now);
+    let wait = shared.settings().correlator.group_wait_ms();
+    let input = known.input;
+    let decided = Decided { organisation_id, input, settings, fleet, now };
+    let opened = write(&mut tx, &decided, &plan, wait).await?;
+    tx.commit().await?;
+    for region in opened {
+        warn!(region = %region.region_id, agents = region.agents, "a region is offline");
+        EvaluationSummary { opened: vec![Scope::Regional], ..EvaluationSummary::default() }
+            .count(&shared.metrics);
+    }
+    if !plan.lost.is_empty() || !plan.found.is_empty() {
+        info!(lost = ?plan.lost, found = ?plan.found, "agents changed");
+        shared.wake.planner.notify_one();
+    }
+    Ok(())
+}
+
+/// What is stored about the fleet.
+struct Known {
+    input: Input,
+    /// Agents and regions with an open incident of another cause. A subject has one incident at a
+    /// time.
+    otherwise: BTreeSet<String>,
+}
+
+impl Known {
+    async fn read(
+        tx: &mut Tx,
+        organisation_id: Uuid,
+        listening_since: i64,
+    ) -> Result<Self, StoreError> {
+        let mut agents = Vec::new();
+        for (state, barred) in [(AgentState::Enrolled, false), (AgentState::Quarantined, true)] {
+            let some = agents::heartbeats(tx, organisation_id, state).await?;
+            agents.extend(some.into_iter().map(|agent| Agent {
+                id: agent.id,
+                region_id: agent.region_id,
+                last_heartbeat_at: agent.last_heartbeat_at,
+                lost_at: agent.lost_at,
+                barred,
+                is_draining: agent.is_draining,
+                is_ephemeral: agent.is_ephemeral,
+            }));
+        }
+        let mut input = Input { agents, listening_since, ..Input::default() };
+        let mut otherwise = BTreeSet::new();
+        for open in incidents::open_platform_incidents(tx, organisation_id).await? {
+            let (id, is_silent) = (open.subject_id, is_absence(open.cause.as_deref()));
+            if !is_silent {
+                otherwise.insert(id);
+            } else if open.subject_kind == SubjectKind::Agent {
+                input.offline.insert(id);
+            } else if let Ok(region) = id.parse() {
+                input.silent.insert(region);
+                input.long_silent.extend((open.scope == Scope::Global).then_some(region));
+            }
+        }
+        Ok(Self { input, otherwise })
+    }
+
+    fn plan(&self, settings: Settings, now: i64) -> Plan {
+        let mut plan = plan(&self.input, settings, now);
+        plan.silent.retain(|region| !self.otherwise.contains(&region.region_id.to_string()));
+        plan.stay_offline.retain(|(agent, _)| !self.otherwise.contains(agent));
+        plan.quarantined.retain(|agent| !self.otherwise.contains(agent));
+        plan
+    }
+}
+
+/// What a decision depends on.
+struct Decided {
+    organisation_id: Uuid,
+    input: Input,
+    settings: Settings,
+    fleet: Fleet,
+    now: i64,
+}
+
+/// Carries the plan out. Returns the regions whose incident it opened.
+async fn write<'p>(
+    tx: &mut Tx,
+    decided: &Decided,
+    plan: &'p Plan,
+    group_wait_ms: i64,
+) -> Result<Vec<&'p SilentRegion>, StoreError> {
+    let Decided { organisation_id, now, .. } = *decided;
+    for (agent, _) in &plan.lost {
+        agents::mark_lost(tx, organisation_id, agent, now).await?;
+    }
+    for agent in &plan.found {
+        agents::mark_found(tx, organisation_id, agent).await?;
+    }
+    let mut opened = Vec::new();
+    for region in &plan.silent {
+        if decided.open(tx, region, group_wait_ms).await? {
+            opened.push(region);
+        }
+    }
+    for region_id in &plan.heard {
+        decided.resolve(tx, *region_id).await?;
+    }
+    for region_id in &plan.stay_silent {
+        decided.stay_silent(tx, *region_id).await?;
+    }
+    for (agent, heard) in &plan.stay_offline {
+        decided.miss(tx, agent, Some(*heard)).await?;
+    }
+    for agent in &plan.quarantined {
+        decided.miss(tx, agent, None).await?;
+    }
+    for agent in &plan.back_online {
+        decided.back_online(tx, agent).await?;
+    }
+    for agent in &plan.expired {
+        let reason = "it was ephemeral, and offline for a day";
+        agents::set_state(tx, organisation_id, agent, AgentState::Revoked, reason).await?;
+    }
+    Ok(opened)
+}
+
+impl Decided {
+    fn subject(&self, region_id: Uuid) -> Subject {
+        let region = self.fleet.regions.iter().find(|region| region.id == region_id);
+        let name = region.map_or_else(|| region_id.to_string(), |region| region.name.clone());
+        Subject { kind: SubjectKind::Region, id: region_id.to_string(), name }
+    }
+
+    /// The part of the input that concerns the region, with the decision.
+    fn evidence(&self, region_id: Uuid, word: &str, then: &Value) -> Value {
+        let (input, left_out) = self.input.about(region_id, EVIDENCE_AGENTS);
+        let settings = self.settings;
+        json!({ "liveness": input, "settings": settings, "left_out": left_out, word: then })
+    }
+
+    /// Opens the region's incident. Returns false if one is already open.
+    async fn open(
+        &self,
+        tx: &mut Tx,
+        region: &SilentRegion,
+        group_wait_ms: i64,
+    ) -> Result<bool, StoreError> {
+        let subject = self.subject(region.region_id);
+        let (organisation_id, now) = (self.organisation_id, self.now);
+        if incidents::open_of(tx, organisation_id, subject.kind, &subject.id).await?.is_some() {
+            return Ok(false);
+        }
+        let change = fall_silent(&subject.name, region, group_wait_ms, now);
+        let evidence = self.evidence(region.region_id, "silent", &json!(region));
+        incidents::record(tx, organisation_id, &subject, None, &change, &evidence, now).await?;
+        Ok(true)
+    }
+
+    async fn stay_silent(&self, tx: &mut Tx, region_id: Uuid) -> Result<(), StoreError> {
+        let subject = self.subject(region_id);
+        let (organisation_id, now) = (self.organisation_id, self.now);
+        let found = incidents::open_of(tx, organisation_id, subject.kind, &subject.id).await?;
+        let Some((incident, open)) = found else { return Ok(()) };
+        let change = stay_silent(&subject.name, &open, now);
+        let evidence = self.evidence(region_id, "long_silent", &json!(region_id));
+        let known = Some(&incident);
+        incidents::record(tx, organisation_id, &subject, known, &change, &evidence, now).await?;
+        Ok(())
+    }
+
+    /// Opens the incident of an agent that is quarantined, or offline since `last_heard_at`.
+    async fn miss(
+        &self,
+        tx: &mut Tx,
+        agent: &str,
+        last_heard_at: Option<i64>,
+    ) -> Result<(), StoreError> {
+        let Some(known) = agents::find(tx, agent).await? else { return Ok(()) };
+        let (organisation_id, now) = (self.organisation_id, self.now);
+        let (kind, name) = (SubjectKind::Agent, known.host_name.clone());
+        if incidents::open_of(tx, organisation_id, kind, agent).await?.is_some() {
+            return Ok(());
+        }
+        let change = match last_heard_at {
+            Some(last_heard_at) => stay_offline(&name, &known.region, last_heard_at, now),
+            None => quarantine(&name, &known.region, now),
+        };
+        let subject = Subject { kind, id: agent.to_owned(), name };
+        let evidence = self.evidence(known.region_id, "offline", &json!(agent));
+        incidents::record(tx, organisation_id, &subject, None, &change, &evidence, now).await?;
+        Ok(())
+    }
+
+    async fn back_online(&self, tx: &mut Tx, agent: &str) -> Result<(), StoreError> {
+        let (organisation_id, now) = (self.organisation_id, self.now);
+        let found = incidents::open_of(tx, organisation_id, SubjectKind::Agent, agent).await?;
+        let Some((incident, open)) = found else { return Ok(()) };
+        let name = incident.subject_name.clone();
+        let known =
+            agents::find(tx, agent).await?.is_some_and(|it| it.state == AgentState::Enrolled);
+        let change = back_online(&name, known, &open, now);
+        let subject = Subject { kind: SubjectKind::Agent, id: agent.to_owned(), name };
+        let evidence = json!({ "online": agent });
+        let known = Some(&incident);
+        incidents::record(tx, organisation_id, &subject, known, &change, &evidence, now).await?;
+        Ok(())
+    }
+
+    async fn resolve(&self, tx: &mut Tx, region_id: Uuid) -> Result<(), StoreError> {
+        let subject = self.subject(region_id);
+        let (organisation_id, now) = (self.organisation_id, self.now);
+        let found = incidents::open_of(tx, organisation_id, subject.kind, &subject.id).await?;
+        let Some((incident, open)) = found else { return Ok(()) };
+        let (anybody, notified) = (self.input.counts_on(region_id), open.notified_quietly);
+        let change = hear_again(&subject.name, anybody, open.started_at, notified, now);
+        let evidence = self.evidence(region_id, "heard", &json!(region_id));
+        let known = Some(&incident);
+        incidents::record(tx, organisation_id, &subject, known, &change, &evidence, now).await?;
+        Ok(())
+    }
+}

@@ -1,0 +1,36 @@
+//! Evaluates heartbeat monitors whose job is late, runs too long, or has recovered.
+
+use super::guarded;
+use crate::limits::JOBS_JUDGED;
+use hyperverge_control_services::evaluation::evaluate_jobs;
+use hyperverge_control_services::shared::Shared;
+use hyperverge_control_store::leases::Lease;
+use hyperverge_control_store::{StoreError, heartbeats, states};
+use uuid::Uuid;
+
+/// Runs one round for an organisation. Jobs need no wait after a start, because their evaluation
+/// allows for our absences.
+pub(super) async fn round(
+    shared: &Shared,
+    lease: &Lease,
+    organisation_id: Uuid,
+) -> Result<(), StoreError> {
+    let mut tx = shared.store.read().await?;
+    let now = tx.now().await?;
+    let due = heartbeats::due(&mut tx, organisation_id, now, JOBS_JUDGED).await?;
+    drop(tx);
+    if due.is_empty() {
+        return Ok(());
+    }
+    let Some(mut tx) = guarded(shared, lease).await? else { return Ok(()) };
+    let now = tx.now().await?;
+    let locked = states::lock(&mut tx, organisation_id, due).await?;
+    let wait = shared.settings().correlator.group_wait_ms();
+    let turned = evaluate_jobs(&mut tx, organisation_id, locked, wait, now).await?;
+    tx.commit().await?;
+    turned.count(&shared.metrics);
+    if turned.intents > 0 {
+        shared.wake.correlator.notify_one();
+    }
+    Ok(())
+}

@@ -1,0 +1,163 @@
+//! Calculates the state of each objective, and opens and resolves its incident
+//! (`hyperverge_control_core::objective`).
+
+use super::reconcile;
+use hyperverge_api_types::{ErrorBudget, ObjectiveState, Timestamp};
+use hyperverge_control_base::clock;
+use hyperverge_control_core::incident::{Change, EventKind, Track};
+use hyperverge_control_core::objective::burn::{self, LOOK_BACK_MS, RULES};
+use hyperverge_control_core::objective::{Budget, ObjectivePast, ObjectiveSpec, incident};
+use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_control_core::time_text::elapsed;
+use hyperverge_control_services::shared::Shared;
+use hyperverge_control_store::incidents::{self, Incident, NewChange, Subject};
+use hyperverge_control_store::objectives::{self, StoredObjective};
+use hyperverge_control_store::{StoreError, Tx, definitions, leases, pasts};
+use std::sync::Arc;
+use std::time::Duration;
+use tokio_util::sync::CancellationToken;
+use uuid::Uuid;
+
+const PERIOD: Duration = Duration::from_secs(10);
+/// A round is followed by a pause this many times as long, so that it takes 5 % of a core.
+const PAUSE_FACTOR: u32 = 19;
+/// The shortest window of a burn rate is 5 minutes.
+const LONGEST_PAUSE: Duration = Duration::from_secs(120);
+const LEASE: &str = "objectives";
+/// After a crash, states are this much late.
+const LEASE_MS: i64 = 20_000;
+/// After reading for this long, a round renews its lease before each objective.
+const RENEWAL: Duration = Duration::from_secs(3);
+/// Objectives that one transaction writes.
+const WRITTEN: usize = 20;
+const KIND: SubjectKind = SubjectKind::Objective;
+
+/// Runs until stopped.
+pub async fn run(shared: Arc<Shared>, stop: CancellationToken) {
+    let wake = &shared.wake.objectives;
+    let rounds = reconcile("objectives", &shared, wake, PERIOD, stop.clone(), || async {
+        let began = clock::monotonic();
+        round(&shared).await?;
+        let pause = (began.elapsed() * PAUSE_FACTOR).min(LONGEST_PAUSE).saturating_sub(PERIOD);
+        // An edit ends the pause, so that its new state appears at once.
+        if tokio::time::timeout(pause, wake.notified()).await.is_ok() {
+            wake.notify_one();
+        }
+        Ok::<_, StoreError>(())
+    });
+    stop.run_until_cancelled(rounds).await;
+}
+
+/// Handles each organisation whose lease this process holds. A failure in one does not stop the others.
+pub async fn round(shared: &Shared) -> Result<(), StoreError> {
+    let organisations = objectives::organisations(&mut shared.store.read().await?).await?;
+    let mut outcome = Ok(());
+    for organisation in organisations {
+        outcome = outcome.and(update(shared, organisation).await);
+    }
+    outcome
+}
+
+async fn update(shared: &Shared, organisation: Uuid) -> Result<(), StoreError> {
+    let Some(mut tx) = leased(shared, organisation).await? else { return Ok(()) };
+    // Ranges leave out their end, but a change of this very millisecond must count.
+    let now = tx.now().await? + 1;
+    let all: Vec<StoredObjective> = definitions::find(&mut tx, organisation, None).await?;
+    for open in incidents::open_platform_incidents(&mut tx, organisation).await? {
+        let Some(id) = open.subject_id.parse().ok().filter(|_| open.subject_kind == KIND) else {
+            continue;
+        };
+        if all.iter().all(|it| it.id != id) {
+            let plan = |open: Option<&Incident>| open.map(|it| incident::deleted(it, now));
+            change_incident(&mut tx, organisation, (id, &open.subject_name), None, plan).await?;
+        }
+    }
+    tx.commit().await?;
+    let start = |it: &StoredObjective| it.spec.range(now).start.min(now - LOOK_BACK_MS);
+    let since = all.iter().map(start).min().unwrap_or(now);
+    let known = pasts::known(&mut shared.store.read().await?, organisation, since).await?;
+    for some in all.chunks(WRITTEN) {
+        let (mut found, began) = (Vec::new(), clock::monotonic());
+        for objective in some {
+            if began.elapsed() > RENEWAL {
+                let Some(tx) = leased(shared, organisation).await? else { return Ok(()) };
+                tx.commit().await?;
+            }
+            let (spec, range) = (&objective.spec, start(objective)..now);
+            let members = spec.selection().members(&known, &range);
+            found.push(
+                hyperverge_control_services::objectives::past(
+                    &shared.store,
+                    organisation,
+                    (spec, &members),
+                    &range,
+                )
+                .await?,
+            );
+        }
+        let Some(mut tx) = leased(shared, organisation).await? else { return Ok(()) };
+        for (objective, past) in some.iter().zip(&found) {
+            let StoredObjective { id, spec, .. } = objective;
+            let budget = Budget::of(&past.corrected, spec.target, &spec.range(now), now);
+            let plan =
+                |open: Option<&Incident>| incident::plan((spec, &budget), &past.recent, open, now);
+            let mut state = state(spec, past, &budget, now);
+            state.incident =
+                change_incident(&mut tx, organisation, (*id, &spec.name), Some(&state), plan)
+                    .await?;
+            objectives::save_state(&mut tx, organisation, objective, &state).await?;
+        }
+        tx.commit().await?;
+    }
+    Ok(())
+}
+
+/// A transaction that has taken or renewed the lease.
+async fn leased(shared: &Shared, organisation: Uuid) -> Result<Option<Tx>, StoreError> {
+    let mut tx = shared.store.begin().await?;
+    let lease = leases::acquire(&mut tx, organisation, LEASE, shared.run, LEASE_MS).await?;
+    Ok(lease.map(|_| tx))
+}
+
+fn state(spec: &ObjectiveSpec, past: &ObjectivePast, budget: &Budget, now: i64) -> ObjectiveState {
+    let window = spec.range(now);
+    let rate = |ms| (elapsed(ms), burn::rate(&past.corrected, spec.target, ms, now));
+    ObjectiveState {
+        at: Timestamp(now),
+        from: Timestamp(window.start),
+        to: Timestamp(window.end),
+        budget: ErrorBudget::new(budget, past.measured.spent(window.start..now).uptime()),
+        curve: budget.curve(&past.corrected, &(window.start..now)),
+        burn_rates: RULES.map(|rule| rate(rule.window_ms)).into(),
+        monitors: past.monitors,
+        monitors_without_data: past.monitors_without_data,
+        incident: None,
+    }
+}
+
+/// Applies the change that `plan` returns. Returns the incident that is open afterwards.
+async fn change_incident(
+    tx: &mut Tx,
+    organisation: Uuid,
+    (id, name): (Uuid, &str),
+    state: Option<&ObjectiveState>,
+    plan: impl FnOnce(Option<&Incident>) -> Option<Change>,
+) -> Result<Option<Uuid>, StoreError> {
+    let subject = Subject { kind: KIND, id: id.to_string(), name: name.to_owned() };
+    let (incident, _) = incidents::open_of(tx, organisation, KIND, &subject.id).await?.unzip();
+    let Some(change) = plan(incident.as_ref()) else { return Ok(incident.map(|it| it.id)) };
+    let (is_open, evidence, now) = (
+        change.kind != EventKind::Resolved,
+        serde_json::json!({ "recorded": state }),
+        tx.now().await?,
+    );
+    let change = NewChange {
+        subject,
+        track: Track::Verdict,
+        incident,
+        change,
+        evidence,
+        recovered_at: None,
+    };
+    Ok(is_open.then_some(incidents::record_one(tx, organisation, &change, now).await?))
+}

@@ -1,0 +1,69 @@
+//! Reads the planner's input for some monitors.
+
+use hyperverge_control_base::keys::Keys;
+use hyperverge_control_base::telemetry;
+use hyperverge_control_core::assignment::{Agent, Current, Ended, Input, Monitor};
+use hyperverge_control_store::assignments::{self, Assignment, Fleet, PlannedMonitor};
+use hyperverge_control_store::{StoreError, Tx};
+use hyperverge_logging::error;
+use hyperverge_protocol::monitor::MonitorSpec;
+use uuid::Uuid;
+
+/// Reads the monitors with these ids and their assignments.
+pub(super) async fn read(
+    tx: &mut Tx,
+    keys: &Keys,
+    organisation_id: Uuid,
+    fleet: &Fleet,
+    ids: &[Uuid],
+    now: i64,
+) -> Result<Input, StoreError> {
+    let monitors = assignments::planned(tx, organisation_id, ids.to_vec()).await?;
+    let current = assignments::current_of(tx, organisation_id, ids.to_vec()).await?;
+    let ended = assignments::newest_ended(tx, organisation_id, ids.to_vec()).await?;
+    let monitors = monitors.iter().filter_map(|row| monitor(keys, organisation_id, row));
+    Ok(Input {
+        monitors: monitors.collect(),
+        regions: fleet.regions.clone(),
+        agents: agents(fleet, now),
+        refusals: assignments::refusals(tx, organisation_id, ids.to_vec()).await?,
+        current: current.into_iter().map(Current::from).collect(),
+        ended: ended.into_iter().map(given_up).collect(),
+        together: 0,
+    })
+}
+
+pub(super) fn agents(fleet: &Fleet, now: i64) -> Vec<Agent> {
+    fleet.agents.iter().map(|agent| agent.at(now)).collect()
+}
+
+/// Returns `None` if the specification cannot be read: its secrets need another key, or a newer
+/// version wrote it. Such a monitor is assigned to nobody, and the others are planned.
+fn monitor(keys: &Keys, organisation_id: Uuid, row: &PlannedMonitor) -> Option<Monitor> {
+    let spec = row.whole_spec(keys, organisation_id).inspect_err(|error| {
+        let error = telemetry::chain(error);
+        error!(monitor = %row.id, error, "the stored secrets cannot be read");
+    });
+    match MonitorSpec::from_json(spec.ok()?.as_bytes()) {
+        Ok(spec) => {
+            let mut monitor = Monitor::of(row.id, row.revision, &spec);
+            monitor.enabled = row.enabled;
+            monitor.at_once = true;
+            Some(monitor)
+        }
+        Err(problems) => {
+            error!(monitor = %row.id, ?problems, "stored specification cannot be read");
+            None
+        }
+    }
+}
+
+fn given_up(row: Assignment) -> Ended {
+    Ended {
+        monitor_id: row.monitor_id,
+        region_id: row.region_id,
+        revision: row.revision,
+        last_slot: row.last_slot.unwrap_or(row.first_slot - 1),
+        slots: row.slots(),
+    }
+}

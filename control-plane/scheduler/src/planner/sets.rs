@@ -1,0 +1,217 @@
+//! Builds and signs an agent's set. A change encodes, encrypts and stores only the part that holds
+//! it.
+
+use bytes::Bytes;
+use hyperverge_control_base::keys::{KeyKind, Keys};
+use hyperverge_control_core::assignment::Region;
+use hyperverge_control_core::assignment::parts::{Layout, cut, new_part_bytes};
+use hyperverge_control_store::assignments::{self, AssignedMonitor, FleetAgent, SetHead};
+use hyperverge_control_store::{StoreError, Tx};
+use hyperverge_protocol::envelope::{self, Purpose};
+use hyperverge_protocol::identity::{Fingerprint, IdentityError};
+use hyperverge_protocol::limits;
+use hyperverge_protocol::monitor::{for_agents, sends_traceparent};
+use hyperverge_protocol::wire;
+use prost::Message;
+use sha2::{Digest, Sha256};
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+use uuid::Uuid;
+
+/// How long an agent may work from a set.
+const LIFETIME_MS: u64 = 24 * 3_600_000;
+
+/// Why a set cannot be built.
+#[derive(Debug, thiserror::Error)]
+pub enum SetError {
+    #[error("a database operation failed")]
+    Store(#[from] StoreError),
+    #[error("this process holds no assignment key")]
+    NoKey,
+    #[error("the id of agent {agent} is not a fingerprint")]
+    AgentId {
+        agent: String,
+        #[source]
+        source: IdentityError,
+    },
+    #[error("agent {agent} has more assignments than a set can hold")]
+    TooLarge { agent: String },
+}
+
+/// What is needed to build the sets of an organisation's agents.
+pub(super) struct Signer<'a> {
+    pub(super) keys: &'a Keys,
+    pub(super) organisation_id: Uuid,
+    pub(super) regions: &'a [Region],
+    pub(super) now: i64,
+}
+
+type Hash = [u8; 32];
+
+/// The parts of a set: where they are cut, the hash of each, and the contents of changed ones.
+#[derive(Default)]
+struct Parts {
+    layout: Layout,
+    hashes: Vec<Hash>,
+    changed: BTreeMap<usize, Vec<u8>>,
+}
+
+impl Signer<'_> {
+    /// Signs a new set after the agent's assignments of the `touched` monitors changed. Returns
+    /// false if a newer set is stored.
+    pub(super) async fn renew(
+        &self,
+        tx: &mut Tx,
+        agent: &FleetAgent,
+        touched: &BTreeSet<Uuid>,
+    ) -> Result<bool, SetError> {
+        let last = assignments::set_head(tx, self.organisation_id, &agent.id).await?;
+        let version = last.as_ref().map_or(0, |head| head.version);
+        let mut parts = match last.and_then(Parts::stored) {
+            Some(stored) => self.change(tx, agent, stored, touched).await?,
+            None => self.make(tx, agent).await?,
+        };
+        if parts.hashes.len() > limits::SET_PARTS {
+            parts = self.make(tx, agent).await?;
+        }
+        if parts.hashes.len() > limits::SET_PARTS {
+            return Err(SetError::TooLarge { agent: agent.id.clone() });
+        }
+        // Read before the signature, so that a rotation in between leads to another set.
+        let active = self.keys.active(KeyKind::Assignment);
+        let head = self.sign(agent, &parts, version)?;
+        let changed = &parts.changed;
+        let (keys, organisation_id) = (self.keys, self.organisation_id);
+        let is_stored =
+            assignments::change_set(tx, keys, organisation_id, &agent.id, &head, changed).await?;
+        let trusted = &agent.trusted_keys;
+        assignments::note_signed(tx, (organisation_id, &agent.id), &active, trusted).await?;
+        Ok(is_stored)
+    }
+
+    async fn change(
+        &self,
+        tx: &mut Tx,
+        agent: &FleetAgent,
+        mut parts: Parts,
+        touched: &BTreeSet<Uuid>,
+    ) -> Result<Parts, SetError> {
+        let numbers: BTreeSet<usize> =
+            touched.iter().map(|monitor_id| parts.layout.part_of(*monitor_id)).collect();
+        for part in numbers {
+            let assigned = self.assigned(tx, agent, parts.layout.range(part)).await?;
+            let limit = parts.layout.part_bytes();
+            parts.put(part, assigned, limit);
+        }
+        Ok(parts)
+    }
+
+    /// Builds all parts again.
+    async fn make(&self, tx: &mut Tx, agent: &FleetAgent) -> Result<Parts, SetError> {
+        let mut parts = Parts::default();
+        let assigned = self.assigned(tx, agent, Uuid::nil()..Uuid::max()).await?;
+        if !assigned.is_empty() {
+            let first = parts.layout.push(Uuid::nil());
+            let limit = new_part_bytes(assigned.iter().map(size).sum());
+            parts.put(first, assigned, limit);
+        }
+        Ok(parts)
+    }
+
+    async fn assigned(
+        &self,
+        tx: &mut Tx,
+        agent: &FleetAgent,
+        ids: Range<Uuid>,
+    ) -> Result<Vec<(Uuid, wire::Assignment)>, StoreError> {
+        let (keys, organisation_id) = (self.keys, self.organisation_id);
+        let asked = assignments::asked_of(tx, keys, organisation_id, &agent.id, ids).await?;
+        Ok(asked.into_iter().filter_map(assignment).collect())
+    }
+
+    fn sign(&self, agent: &FleetAgent, parts: &Parts, last: i64) -> Result<SetHead, SetError> {
+        let id: Fingerprint = agent
+            .id
+            .parse()
+            .map_err(|source| SetError::AgentId { agent: agent.id.clone(), source })?;
+        let region = self.regions.iter().find(|region| region.id == agent.region_id);
+        // Versions rise even if a restored backup lacks the last one.
+        let version = self.now.max(last + 1);
+        let key = self.keys.assignment(&agent.trusted_keys).ok_or(SetError::NoKey)?;
+        let mut keys = self.keys.public(KeyKind::Assignment);
+        // Another process may have put the next key into use a moment ago.
+        keys.extend(Some(key.verifying_key()).filter(|signer| !keys.contains(signer)));
+        let set = wire::AssignmentSet {
+            assignment_keys: keys.iter().map(|it| Bytes::copy_from_slice(it.as_bytes())).collect(),
+            agent_id: Bytes::copy_from_slice(id.as_bytes()),
+            version: version.unsigned_abs(),
+            issued_ms: self.now,
+            lifetime_ms: LIFETIME_MS,
+            region: region.map(|region| region.name.clone()).unwrap_or_default(),
+            part_hashes: parts.hashes.iter().map(|hash| Bytes::copy_from_slice(hash)).collect(),
+        };
+        let envelope = envelope::seal(Purpose::AssignmentSet, set.encode_to_vec().into(), &key);
+        Ok(SetHead {
+            version,
+            content_hash: Sha256::digest(parts.hashes.concat()).to_vec(),
+            envelope: envelope.encode_to_vec(),
+            issued_at: self.now,
+            first_monitors: Some(parts.layout.firsts().to_vec()),
+        })
+    }
+}
+
+impl Parts {
+    /// The parts of a stored set; `None` if they must be built again.
+    fn stored(head: SetHead) -> Option<Self> {
+        // `issued_at` is 0 if the set must be built again.
+        let layout = Layout::of(head.first_monitors.filter(|_| head.issued_at > 0)?)?;
+        let envelope = wire::Envelope::decode(head.envelope.as_slice()).ok()?;
+        let set = wire::AssignmentSet::decode(envelope.payload).ok()?;
+        let hashes: Vec<Hash> =
+            set.part_hashes.iter().filter_map(|hash| hash.as_ref().try_into().ok()).collect();
+        let is_whole = hashes.len() == layout.firsts().len();
+        is_whole.then_some(Self { layout, hashes, changed: BTreeMap::new() })
+    }
+
+    /// Puts assignments into `part`. What would make it larger than `limit` goes into new parts.
+    fn put(&mut self, part: usize, assigned: Vec<(Uuid, wire::Assignment)>, limit: usize) {
+        let sizes: Vec<usize> = assigned.iter().map(size).collect();
+        let mut assigned = assigned.into_iter();
+        for (piece, range) in cut(&sizes, limit).into_iter().enumerate() {
+            let piece_of: Vec<_> = assigned.by_ref().take(range.len()).collect();
+            let first = piece_of.first().map_or(Uuid::nil(), |(monitor_id, _)| *monitor_id);
+            let part = if piece == 0 { part } else { self.layout.push(first) };
+            let assignments = piece_of.into_iter().map(|(_, assignment)| assignment).collect();
+            let payload = wire::AssignmentPart { assignments }.encode_to_vec();
+            let hash: Hash = Sha256::digest(&payload).into();
+            match self.hashes.get_mut(part) {
+                Some(known) if *known == hash => continue,
+                Some(known) => *known = hash,
+                None => self.hashes.push(hash),
+            }
+            self.changed.insert(part, payload);
+        }
+    }
+}
+
+/// The bytes that an assignment adds to its part. The field's tag and length take up to six.
+fn size((_, assignment): &(Uuid, wire::Assignment)) -> usize {
+    assignment.encoded_len() + 6
+}
+
+/// `None` if the secrets cannot be read. The planner logs that, and assigns the monitor to nobody.
+fn assignment(asked: AssignedMonitor) -> Option<(Uuid, wire::Assignment)> {
+    let spec = asked.spec.ok()?;
+    let assignment = wire::Assignment {
+        monitor_id: Bytes::copy_from_slice(asked.monitor_id.as_bytes()),
+        revision: asked.revision.unsigned_abs(),
+        traceparent: sends_traceparent(&spec),
+        spec_json: for_agents(spec).into(),
+        anchor_ms: asked.anchor_ms,
+        interval_ms: asked.interval_ms.unsigned_abs(),
+        first_slot: asked.first_slot,
+        first_due_ms: asked.first_due_ms,
+    };
+    Some((asked.monitor_id, assignment))
+}

@@ -1,0 +1,205 @@
+//! Plans some monitors of an organisation, and writes the plan in one short transaction.
+
+use super::sets::Signer;
+use super::{LEASE_MS, PlannerError, input};
+use hyperverge_control_core::assignment::{Input, Plan, monitors_without_votes, plan};
+use hyperverge_control_services::evaluation::{self, EvaluationSummary};
+use hyperverge_control_services::shared::Shared;
+use hyperverge_control_store::assignments::{self, Fleet, Unplanned};
+use hyperverge_control_store::leases::{self, Lease};
+use hyperverge_control_store::{StoreError, Tx, states};
+use hyperverge_logging::info;
+use std::collections::{BTreeMap, BTreeSet};
+use uuid::Uuid;
+
+/// The organisation that is being planned.
+pub(super) struct Site<'a> {
+    pub(super) shared: &'a Shared,
+    pub(super) lease: &'a Lease,
+    pub(super) organisation_id: Uuid,
+    pub(super) fleet: &'a Fleet,
+}
+
+impl Site<'_> {
+    /// Plans the monitors with these ids, and removes `changed` from the list of unplanned ones. A
+    /// monitor that changes meanwhile stays on the list. Returns how many sets were signed, or
+    /// `None` if the lease was lost.
+    ///
+    /// First checks are spread as for `together` monitors. If nothing has to change, this only
+    /// reads.
+    pub(super) async fn plan(
+        &self,
+        ids: &[Uuid],
+        changed: &[Unplanned],
+        together: usize,
+    ) -> Result<Option<usize>, PlannerError> {
+        let Self { shared, organisation_id, fleet, .. } = *self;
+        let mut tx = shared.store.read().await?;
+        let now = tx.now().await?;
+        let input = input::read(&mut tx, &shared.keys, organisation_id, fleet, ids, now).await?;
+        let input = Input { together, ..input };
+        let first = plan(&input, now);
+        let without_votes = monitors_without_votes(&input, &first).into_iter().collect();
+        let silent = states::up_of(&mut tx, organisation_id, without_votes).await?;
+        drop(tx);
+        if first.is_empty() && silent.is_empty() && changed.is_empty() {
+            return Ok(Some(0));
+        }
+        self.carry_out(&input, changed).await
+    }
+
+    async fn carry_out(
+        &self,
+        input: &Input,
+        changed: &[Unplanned],
+    ) -> Result<Option<usize>, PlannerError> {
+        let Self { shared, organisation_id, .. } = *self;
+        let group_wait_ms = shared.settings().correlator.group_wait_ms();
+        let Some(mut tx) = self.begin().await? else { return Ok(None) };
+        // The wait for this transaction may have taken a while, and slots depend on the time.
+        let now = tx.now().await?;
+        let plan = plan(input, now);
+        write(&mut tx, organisation_id, &plan, now).await?;
+        let signed = self.sign(&mut tx, &touched(&plan), now).await?;
+        let without_votes = monitors_without_votes(input, &plan);
+        let turned = silence(&mut tx, organisation_id, without_votes, group_wait_ms, now).await?;
+        assignments::remove_unplanned(&mut tx, organisation_id, changed).await?;
+        tx.commit().await?;
+        self.tell(&plan, signed, &turned);
+        Ok(Some(signed))
+    }
+
+    /// Signs the sets of these agents again, each in its own transaction.
+    pub(super) async fn renew(&self, due: Vec<String>) -> Result<Option<usize>, PlannerError> {
+        let mut signed = 0;
+        for agent in due {
+            let Some(mut tx) = self.begin().await? else { return Ok(None) };
+            let now = tx.now().await?;
+            let agents = BTreeMap::from([(agent.as_str(), BTreeSet::new())]);
+            signed += self.sign(&mut tx, &agents, now).await?;
+            tx.commit().await?;
+        }
+        Ok(Some(signed))
+    }
+
+    /// Begins a transaction and renews the lease in it. Returns `None` if the lease is lost.
+    async fn begin(&self) -> Result<Option<Tx>, StoreError> {
+        let mut tx = self.shared.store.begin().await?;
+        let Lease { organisation_id, name, holder, fence, .. } = *self.lease;
+        let lease = leases::acquire(&mut tx, organisation_id, name, holder, LEASE_MS).await?;
+        Ok(lease.is_some_and(|lease| lease.fence == fence).then_some(tx))
+    }
+
+    async fn sign(
+        &self,
+        tx: &mut Tx,
+        touched: &BTreeMap<&str, BTreeSet<Uuid>>,
+        now: i64,
+    ) -> Result<usize, PlannerError> {
+        let signer = Signer {
+            keys: &self.shared.keys,
+            organisation_id: self.organisation_id,
+            regions: &self.fleet.regions,
+            now,
+        };
+        let mut signed = 0;
+        for agent in self.fleet.agents.iter().filter(|agent| agent.takes_part()) {
+            if let Some(monitors) = touched.get(agent.id.as_str()) {
+                signed += usize::from(signer.renew(tx, agent, monitors).await?);
+            }
+        }
+        Ok(signed)
+    }
+
+    /// Updates metrics, logs and wakes tasks. Call this after the commit.
+    fn tell(&self, plan: &Plan, signed: usize, turned: &EvaluationSummary) {
+        let Self { shared, organisation_id, .. } = *self;
+        turned.count(&shared.metrics);
+        if turned.intents > 0 {
+            shared.wake.correlator.notify_one();
+        }
+        let assigned = plan.assigns.len() as u64;
+        shared.metrics.scheduler_jobs_scheduled_total.inc_by(assigned);
+        if !plan.is_empty() || *turned != EvaluationSummary::default() {
+            info!(
+                organisation = %organisation_id, ended = plan.ends.len(), assigned, sets = signed,
+                verdicts = turned.verdicts, "assignments changed"
+            );
+        }
+    }
+}
+
+/// The monitors whose assignments change, by agent.
+fn touched(plan: &Plan) -> BTreeMap<&str, BTreeSet<Uuid>> {
+    let ends = plan.ends.iter().map(|end| (end.agent_id.as_str(), end.monitor_id));
+    let assigns = plan.assigns.iter().map(|assign| (assign.agent_id.as_str(), assign.monitor_id));
+    let mut touched: BTreeMap<&str, BTreeSet<Uuid>> = BTreeMap::new();
+    for (agent, monitor_id) in ends.chain(assigns) {
+        touched.entry(agent).or_default().insert(monitor_id);
+    }
+    touched
+}
+
+async fn write(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    plan: &Plan,
+    now: i64,
+) -> Result<(), StoreError> {
+    let ends: Vec<_> =
+        plan.ends.iter().map(|end| (end.monitor_id, end.region_id, end.last_slot)).collect();
+    assignments::end(tx, organisation_id, &ends, now).await?;
+    doubt(tx, organisation_id, plan).await?;
+    let rows = plan.assigns.iter().map(|assign| assignments::Assignment {
+        monitor_id: assign.monitor_id,
+        region_id: assign.region_id,
+        agent_id: assign.agent_id.clone(),
+        revision: assign.revision,
+        first_slot: assign.first_slot,
+        anchor_ms: assign.slots.anchor_ms,
+        interval_ms: assign.slots.interval_ms,
+        first_due_ms: assign.slots.first_due_ms,
+        able_at: None,
+        refusal: None,
+        assigned_at: now,
+        ended_at: None,
+        last_slot: None,
+        predecessor_through: assign.predecessor_through,
+    });
+    assignments::assign(tx, organisation_id, &rows.collect::<Vec<_>>()).await
+}
+
+/// Discards what a distrusted agent saw, so that its successor starts without it.
+async fn doubt(tx: &mut Tx, organisation_id: Uuid, plan: &Plan) -> Result<(), StoreError> {
+    let doubted = plan.ends.iter().filter(|end| end.doubted);
+    let places: BTreeSet<_> = doubted.map(|end| (end.monitor_id, end.region_id)).collect();
+    if places.is_empty() {
+        return Ok(());
+    }
+    let monitors: BTreeSet<Uuid> = places.iter().map(|(monitor_id, _)| *monitor_id).collect();
+    let monitors: Vec<Uuid> = monitors.into_iter().collect();
+    states::lock(tx, organisation_id, monitors.clone()).await?;
+    for (monitor_id, region_id, row) in states::rows(tx, organisation_id, monitors).await? {
+        if places.contains(&(monitor_id, region_id)) {
+            let row = row.without_votes();
+            states::put_row(tx, organisation_id, monitor_id, region_id, &row).await?;
+        }
+    }
+    Ok(())
+}
+
+/// Evaluates monitors that too few regions check but that are stored as up. The liveness task would
+/// not find them, because nothing else is stored about them.
+async fn silence(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitors: BTreeSet<Uuid>,
+    group_wait_ms: i64,
+    now: i64,
+) -> Result<EvaluationSummary, StoreError> {
+    let up = states::up_of(tx, organisation_id, monitors.into_iter().collect()).await?;
+    if up.is_empty() {
+        return Ok(EvaluationSummary::default());
+    }
+    evaluation::evaluate(tx, organisation_id, up, group_wait_ms, now).await
+}

@@ -1,0 +1,112 @@
+//! Computes the next part of some monitors' records, from one snapshot of the database.
+
+use super::parts::{Part, choose};
+use hyperverge_control_core::history::{History, Revision};
+use hyperverge_control_core::record::{
+    Cause, Outage, Record, Rewrite, Window, may_have_rate, record, rewrite,
+};
+use hyperverge_control_services::shared::Shared;
+use hyperverge_control_store::record::{self, Claimed};
+use hyperverge_control_store::{StoreError, Tx, states, uptime};
+use std::ops::Range;
+use uuid::Uuid;
+
+const DAY_MS: i64 = 86_400_000;
+/// How long a mark waits at most while failures are scattered, ms. The next checks may show that
+/// the outages among them belong to a rate, and need no incidents of their own.
+const DOUBT_WAIT_MS: i64 = 600_000;
+
+/// What became of a mark.
+#[derive(Debug)]
+pub(super) enum Step {
+    /// Its results are not complete yet.
+    Waits,
+    /// Nothing can be computed: the monitor is a job, or has no stored results.
+    Empty,
+    Computed(Box<Computed>),
+    /// Computed from incomplete results, only for the span of an incident whose end must be sent.
+    Preview(Box<Computed>),
+}
+
+/// A part of a record.
+#[derive(Debug)]
+pub(super) struct Computed {
+    pub(super) window: Window,
+    /// The time that `rewrite` is about. For a failure rate, it begins before the window.
+    pub(super) written: Range<i64>,
+    pub(super) rewrite: Rewrite,
+    pub(super) outages: Vec<Outage>,
+    pub(super) newest: Revision,
+}
+
+/// Computes the first of these marks, at least one. They belong to one organisation.
+pub(super) async fn steps(
+    shared: &Shared,
+    organisation_id: Uuid,
+    claimed: &[Claimed],
+) -> Result<Vec<(Claimed, Step)>, StoreError> {
+    let mut tx = shared.store.read().await?;
+    let now = tx.now().await?;
+    let kept_from = now - i64::from(shared.settings().retention.results_days) * DAY_MS;
+    let (mut steps, parts) = choose(&mut tx, organisation_id, claimed, kept_from, now).await?;
+    let (mut scattered, mut plain): (Vec<Part>, Vec<Part>) = read(&mut tx, organisation_id, parts)
+        .await?
+        .into_iter()
+        .partition(|part| may_have_rate(&part.history, &part.stored, part.claimed.mark.cause));
+    let ids: Vec<Uuid> = scattered.iter().map(|part| part.claimed.monitor_id).collect();
+    let recent = states::recent(&mut tx, organisation_id, &ids).await?;
+    scattered.retain_mut(|part| {
+        let Claimed { monitor_id, mark, .. } = part.claimed;
+        let is_new = mark.cause != Cause::Upgrade && now - mark.marked_at < DOUBT_WAIT_MS;
+        if is_new && !part.is_preview && recent.get(&monitor_id).is_some_and(|it| it.is_in_doubt())
+        {
+            steps.push((part.claimed, Step::Waits));
+            return false;
+        }
+        let wide = part.window.widened(&part.history.revisions, part.kept_from, now);
+        part.narrow = Some(std::mem::replace(&mut part.window, wide));
+        true
+    });
+    plain.extend(read(&mut tx, organisation_id, scattered).await?);
+    drop(tx);
+    steps.extend(plain.into_iter().map(|part| (part.claimed, compute(part))));
+    Ok(steps)
+}
+
+fn compute(Part { history, stored, window: written, narrow, is_preview, .. }: Part) -> Step {
+    let Some(newest) = history.revisions.last().cloned() else { return Step::Empty };
+    let mut window = narrow.unwrap_or_else(|| written.clone());
+    window.range.end = written.range.end.max(window.range.start + 1);
+    let Record { changes, mut outages } = record(history, &stored, &written);
+    outages.retain(|outage| outage.ended_at.is_none_or(|at| at > window.range.start));
+    let rewrite = rewrite(&stored, &changes, &written.range);
+    let computed = Box::new(Computed { window, written: written.range, rewrite, outages, newest });
+    if is_preview { Step::Preview(computed) } else { Step::Computed(computed) }
+}
+
+/// Adds the checks and the stored verdicts that each part depends on.
+async fn read(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    mut parts: Vec<Part>,
+) -> Result<Vec<Part>, StoreError> {
+    let needed = |it: &Window| it.read.start..it.read.end.max(it.range.end) + 1;
+    let all = parts.iter().map(|part| needed(&part.window));
+    let Some(all) = all.reduce(|a, b| a.start.min(b.start)..a.end.max(b.end)) else {
+        return Ok(parts);
+    };
+    let ids = parts.iter().map(|part| part.claimed.monitor_id).collect();
+    let mut stored = uptime::changes(tx, organisation_id, ids, &all).await?;
+    let mut windows: Vec<_> =
+        parts.iter_mut().map(|it| (it.claimed.monitor_id, &mut it.window)).collect();
+    let inputs = record::inputs(tx, organisation_id, &mut windows).await?;
+    for (part, inputs) in parts.iter_mut().zip(inputs) {
+        part.history = History { revisions: std::mem::take(&mut part.history.revisions), ..inputs };
+        let range = needed(&part.window);
+        let mut changes = stored.remove(&part.claimed.monitor_id).unwrap_or_default();
+        changes.retain(|(at, _)| *at < range.end);
+        let begun = changes.partition_point(|(at, _)| *at <= range.start);
+        part.stored = changes.split_off(begun.saturating_sub(1));
+    }
+    Ok(parts)
+}

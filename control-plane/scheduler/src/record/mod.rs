@@ -1,0 +1,103 @@
+//! Computes outdated records again (`hyperverge_control_core::record`).
+//!
+//! A round claims some marks, reads and computes without a lock (`compute.rs`), and writes all
+//! results in one short transaction (`apply.rs`). Records of an older version wait until nothing
+//! else is due.
+
+mod apply;
+mod compute;
+mod parts;
+mod repair;
+
+use super::backlog::{Backlog, catch_up};
+use crate::limits::{RECORD_MARKS, RECORD_ROUND, UPGRADE_ROUND};
+use compute::Step;
+use hyperverge_control_base::{clock, telemetry};
+use hyperverge_control_services::evaluation::EvaluationSummary;
+use hyperverge_control_services::shared::Shared;
+use hyperverge_control_store::record::{self, Claimed};
+use hyperverge_control_store::{StoreError, leases};
+use hyperverge_logging::error;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio_util::sync::CancellationToken;
+use uuid::Uuid;
+
+const PERIOD: Duration = Duration::from_secs(1);
+const LEASE: &str = "record";
+const LEASE_MS: i64 = 15_000;
+/// Monitors that share their statements.
+const AT_ONCE: usize = 50;
+
+/// Runs until stopped.
+pub async fn run(shared: Arc<Shared>, stop: CancellationToken) {
+    catch_up("record", &shared, PERIOD, stop, || work(&shared, shared.run)).await;
+}
+
+/// Runs one round, if this process holds the lease. Returns whether it had work.
+pub async fn round(shared: &Shared, holder: Uuid) -> Result<bool, StoreError> {
+    Ok(work(shared, holder).await? != Backlog::Empty)
+}
+
+async fn work(shared: &Shared, holder: Uuid) -> Result<Backlog, StoreError> {
+    let mut tx = shared.store.read().await?;
+    let now = tx.now().await?;
+    let is_upgrade = !record::any_due(&mut tx, false, now).await?;
+    if is_upgrade && !record::any_due(&mut tx, true, now).await? {
+        return Ok(Backlog::Empty);
+    }
+    drop(tx);
+
+    let mut tx = shared.store.begin().await?;
+    let lease = leases::acquire(&mut tx, Uuid::nil(), LEASE, holder, LEASE_MS).await?;
+    let Some(lease) = lease else { return Ok(Backlog::Empty) };
+    let claimed = record::claim(&mut tx, is_upgrade, RECORD_MARKS, now).await?;
+    tx.commit().await?;
+
+    let mut steps = compute_some(shared, &claimed, is_upgrade).await?;
+
+    let mut tx = shared.store.begin().await?;
+    if !leases::guard(&mut tx, &lease).await? {
+        return Ok(Backlog::Empty);
+    }
+    steps.sort_by_key(|(claimed, _)| (claimed.organisation_id, claimed.monitor_id));
+    let mut summary = EvaluationSummary::default();
+    let wait = shared.settings().correlator.group_wait_ms();
+    for steps in steps.chunk_by(|a, b| a.0.organisation_id == b.0.organisation_id) {
+        summary.add(apply::apply(&mut tx, steps, is_upgrade, wait).await?);
+    }
+    tx.commit().await?;
+    summary.count(&shared.metrics);
+    if summary.intents > 0 {
+        shared.wake.correlator.notify_one();
+    }
+    Ok(if is_upgrade || summary.intents > 0 { Backlog::Urgent } else { Backlog::CanWait })
+}
+
+/// Computes as many marks as the time of a round allows.
+async fn compute_some(
+    shared: &Shared,
+    claimed: &[Claimed],
+    is_upgrade: bool,
+) -> Result<Vec<(Claimed, Step)>, StoreError> {
+    let (time, mut at_once) = if is_upgrade { (UPGRADE_ROUND, 1) } else { (RECORD_ROUND, AT_ONCE) };
+    let (began, mut steps) = (clock::monotonic(), Vec::new());
+    while let rest @ [first, ..] = &claimed[steps.len()..] {
+        let organisation_id = first.organisation_id;
+        let count = rest.iter().take_while(|it| it.organisation_id == organisation_id).count();
+        match compute::steps(shared, organisation_id, &rest[..count.min(at_once)]).await {
+            // One monitor with unreadable data must not stop the others.
+            Err(StoreError::Column { .. }) if at_once > 1 => at_once = 1,
+            Err(error @ StoreError::Column { .. }) => {
+                let error = telemetry::chain(&error);
+                error!(monitor = %first.monitor_id, error, "history cannot be computed");
+                steps.push((*first, Step::Waits));
+            }
+            some => steps.extend(some?),
+        }
+        if !steps.is_empty() && began.elapsed() >= time {
+            break;
+        }
+    }
+    Ok(steps)
+}

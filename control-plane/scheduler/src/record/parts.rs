@@ -1,0 +1,76 @@
+//! Chooses the part of each record that is computed next.
+
+use super::compute::Step;
+use hyperverge_control_core::history::History;
+use hyperverge_control_core::record::{Cause, Window};
+use hyperverge_control_core::uptime::VerdictChange;
+use hyperverge_control_store::record::{self, Claimed};
+use hyperverge_control_store::{StoreError, Tx, history};
+use hyperverge_protocol::monitor::Kind;
+use uuid::Uuid;
+
+/// No further part is added to those that have about this many checks in a region.
+const CHECKS_AT_ONCE: u64 = 2_000;
+
+/// A part of a record, and what is read for it.
+pub(super) struct Part {
+    pub(super) claimed: Claimed,
+    pub(super) is_preview: bool,
+    /// All inputs from this time on are stored.
+    pub(super) kept_from: i64,
+    pub(super) window: Window,
+    /// The window before it was widened for a failure rate.
+    pub(super) narrow: Option<Window>,
+    pub(super) history: History,
+    pub(super) stored: Vec<VerdictChange>,
+}
+
+/// Divides the first of these marks into those with nothing to compute, and the parts of the others.
+pub(super) async fn choose(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    claimed: &[Claimed],
+    kept_from: i64,
+    now: i64,
+) -> Result<(Vec<(Claimed, Step)>, Vec<Part>), StoreError> {
+    let spans: Vec<_> = claimed.iter().map(|one| one.span(one.mark.from..now)).collect();
+    let reported = record::complete_through(tx, organisation_id, &spans).await?;
+    let urgent = record::with_urgent_ends(tx, organisation_id, claimed, now).await?;
+    let ids = claimed.iter().map(|one| one.monitor_id).collect();
+    let mut revisions = history::revisions_of(tx, organisation_id, ids, now).await?;
+    let (mut steps, mut parts, mut checks) = (Vec::new(), Vec::new(), 0);
+    for (&claimed, through) in claimed.iter().zip(reported) {
+        let (Claimed { monitor_id, mut mark, .. }, mut kept_from) = (claimed, kept_from);
+        let is_upgrade = mark.cause == Cause::Upgrade;
+        let is_preview = through < mark.until && !is_upgrade && urgent.contains(&monitor_id);
+        if !is_preview && !mark.is_ready(through, now) {
+            steps.push((claimed, Step::Waits));
+            continue;
+        }
+        let through = if is_preview { now } else { through };
+        let revisions = revisions.remove(&monitor_id).unwrap_or_default();
+        let checked = revisions.iter().filter(|revision| revision.spec.kind != Kind::Heartbeat);
+        let Some(interval) = checked.map(|revision| revision.spec.interval.as_millis()).min()
+        else {
+            steps.push((claimed, Step::Empty));
+            continue;
+        };
+        if is_upgrade {
+            // The retention may have been shorter in the past.
+            kept_from = kept_from.max(record::kept_from(tx, &claimed, now).await?);
+            mark.from = mark.from.max(kept_from);
+        }
+        let Some(window) = mark.window(&revisions, kept_from, through, now) else {
+            let is_early = !is_upgrade && through < mark.until.min(now);
+            steps.push((claimed, if is_early { Step::Waits } else { Step::Empty }));
+            continue;
+        };
+        checks += window.read.end.abs_diff(window.read.start) / interval.max(1);
+        let (history, stored) = (History { revisions, ..History::default() }, Vec::new());
+        parts.push(Part { claimed, is_preview, kept_from, window, narrow: None, history, stored });
+        if checks >= CHECKS_AT_ONCE {
+            break;
+        }
+    }
+    Ok((steps, parts))
+}

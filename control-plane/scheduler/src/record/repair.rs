@@ -1,0 +1,156 @@
+//! Makes the incidents of a monitor follow its computed record.
+
+use super::compute::Computed;
+use hyperverge_control_base::roles::Role;
+use hyperverge_control_core::incident::{
+    Change, CorrectedSpan, Delay, Ending, FoundOutage, Incident, Track, corrected, ended_late,
+    found_late, opened_late,
+};
+use hyperverge_control_core::record::{Cause, KnownIncident, Outage, Repair, repairs};
+use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_control_services::evaluation::EvaluationSummary;
+use hyperverge_control_store::incidents::{self, NewChange, Subject};
+use hyperverge_control_store::record::{self, Claimed};
+use hyperverge_control_store::{StoreError, Tx, presence};
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+use std::ops::Range;
+use uuid::Uuid;
+
+pub(super) struct Repairer<'a> {
+    pub(super) claimed: &'a Claimed,
+    pub(super) computed: &'a Computed,
+    /// The known incidents, as they were before the repairs.
+    pub(super) stored: &'a BTreeMap<Uuid, Incident>,
+    pub(super) group_wait_ms: i64,
+    pub(super) now: i64,
+    pub(super) summary: &'a mut EvaluationSummary,
+}
+
+impl Repairer<'_> {
+    pub(super) async fn repair(
+        mut self,
+        tx: &mut Tx,
+        known: &[KnownIncident],
+    ) -> Result<(), StoreError> {
+        let Computed { window, outages, .. } = self.computed;
+        for repair in repairs(outages, known, window, self.claimed.mark.cause) {
+            match repair {
+                Repair::Missing(outage) => self.add(tx, outage).await?,
+                Repair::Split { recovered_at, next } => self.split(tx, recovered_at, next).await?,
+                Repair::Span { incident_id, started_at, recovered_at } => {
+                    self.correct(tx, incident_id, (started_at, recovered_at)).await?;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Corrects only the spans of incidents that are over.
+    pub(super) async fn repair_ended(
+        self,
+        tx: &mut Tx,
+        known: &[KnownIncident],
+    ) -> Result<(), StoreError> {
+        let Computed { window, outages, .. } = self.computed;
+        for repair in repairs(outages, known, window, self.claimed.mark.cause) {
+            if let Repair::Span { incident_id, started_at, recovered_at } = repair
+                && known.iter().any(|one| one.id == incident_id && one.ended_at.is_some())
+            {
+                self.correct(tx, incident_id, (started_at, recovered_at)).await?;
+            }
+        }
+        Ok(())
+    }
+
+    async fn correct(
+        &self,
+        tx: &mut Tx,
+        id: Uuid,
+        (started_at, recovered_at): (Option<i64>, Option<i64>),
+    ) -> Result<(), StoreError> {
+        let Claimed { organisation_id, mark, .. } = *self.claimed;
+        let Some(incident) = self.stored.get(&id) else { return Ok(()) };
+        if let Some(at) = recovered_at.filter(|_| incident.resolved_at.is_none()) {
+            record::set_recovered(tx, self.claimed, at).await?;
+        }
+        let span = incident.started_at..recovered_at.unwrap_or(self.now);
+        let delay = self.delay(tx, &span).await?;
+        let mut outages = self.computed.outages.iter();
+        let is_all_up = outages.any(|it| it.ended_at == recovered_at && it.all_up_at.is_some());
+        let Some(mut span) = corrected(incident, (started_at, recovered_at), is_all_up, delay)
+        else {
+            return Ok(());
+        };
+        if mark.cause == Cause::Upgrade {
+            // An older incident only gains its end.
+            let (started_at, summary) = (incident.started_at, incident.summary.clone());
+            let recovered_at = span.recovered_at.filter(|at| *at > started_at);
+            span = CorrectedSpan { started_at, recovered_at, summary, event: None };
+        }
+        record::correct(tx, organisation_id, id, &span, self.now).await
+    }
+
+    /// Adds the resolved incident of an outage that the live verdict has missed.
+    async fn add(&mut self, tx: &mut Tx, outage: &Outage) -> Result<(), StoreError> {
+        let Outage { started_at, ended_at, ref worst, is_paused, .. } = *outage;
+        let (spec, span) = (&self.computed.newest.spec, started_at..ended_at.unwrap_or(self.now));
+        let delay = self.delay(tx, &span).await?.or(outage.is_news().then_some(Delay::Overtaken));
+        let is_deleted =
+            self.computed.newest.deleted && self.computed.newest.created_at == span.end;
+        let ending =
+            is_paused.then_some(if is_deleted { Ending::Deleted } else { Ending::Disabled });
+        let found = FoundOutage { spec, span, worst, delay, ending };
+        let Some((input, opened, resolved)) = found_late(&found, self.group_wait_ms, self.now)
+        else {
+            return Ok(());
+        };
+        let id = self.write(tx, (Track::Verdict, None), (opened, json!(input)), ended_at).await?;
+        let incident = incidents::get(tx, self.claimed.organisation_id, id).await?;
+        self.write(tx, (Track::Verdict, incident), (resolved, recorded()), ended_at).await.map(drop)
+    }
+
+    /// Resolves the open incident, and opens one for `next`. The live verdict goes on with that.
+    async fn split(&mut self, tx: &mut Tx, at: i64, next: &Outage) -> Result<(), StoreError> {
+        let Claimed { organisation_id, monitor_id, .. } = *self.claimed;
+        let (spec, id) = (&self.computed.newest.spec, monitor_id.to_string());
+        let open = incidents::open_of(tx, organisation_id, SubjectKind::Monitor, &id).await?;
+        let opened = opened_late(spec, &next.worst, next.started_at, self.group_wait_ms, self.now);
+        let Some(((incident, open), (input, opened))) = open.zip(opened) else { return Ok(()) };
+        let ended = ended_late(spec, &open, &(at..next.started_at), self.now);
+        let track = incident.track;
+        self.write(tx, (track, Some(incident)), (ended, recorded()), Some(at)).await?;
+        self.write(tx, (track, None), (opened, json!(input)), None).await.map(drop)
+    }
+
+    /// Writes a change with its evidence, and returns the incident's id.
+    async fn write(
+        &mut self,
+        tx: &mut Tx,
+        (track, incident): (Track, Option<Incident>),
+        (change, evidence): (Change, Value),
+        recovered_at: Option<i64>,
+    ) -> Result<Uuid, StoreError> {
+        let (id, name) =
+            (self.claimed.monitor_id.to_string(), self.computed.newest.spec.name.clone());
+        self.summary.note(&name, &change);
+        let subject = Subject { kind: SubjectKind::Monitor, id, name };
+        let new = NewChange { subject, track, incident, change, evidence, recovered_at };
+        incidents::record_one(tx, self.claimed.organisation_id, &new, self.now).await
+    }
+
+    /// Why the results of `span` came late, if they did.
+    async fn delay(&self, tx: &mut Tx, span: &Range<i64>) -> Result<Option<Delay>, StoreError> {
+        if self.claimed.mark.cause != Cause::Late {
+            return Ok(None);
+        }
+        let absences = presence::absences(tx, Role::Gateway, span.start, self.now).await?;
+        let was_absent = absences.iter().any(|it| it.start < span.end && span.start < it.end);
+        Ok(Some(if was_absent { Delay::Absence } else { Delay::Connection }))
+    }
+}
+
+/// The evidence of a change that comes from the record.
+fn recorded() -> Value {
+    json!({ "recorded": true })
+}

@@ -1,0 +1,93 @@
+//! Mails the reports of schedules. After an absence, each period that was missed gets its report.
+
+use super::reconcile;
+use crate::limits::{REPORT_MAIL, REPORT_MAIL_BYTES};
+use hyperverge_control_core::notification::AttemptResult;
+use hyperverge_control_core::report::{ScheduleSpec, retry_at};
+use hyperverge_control_services::notify::ReportLetter;
+use hyperverge_control_services::reports::{self, ReportRequest};
+use hyperverge_control_services::shared::Shared;
+use hyperverge_control_store::StoreError;
+use hyperverge_control_store::definitions::Spec;
+use hyperverge_control_store::report_mails::{self, QueuedMail};
+use hyperverge_logging::warn;
+use std::ops::Range;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio_util::sync::CancellationToken;
+use uuid::Uuid;
+
+const PERIOD: Duration = Duration::from_secs(15);
+
+/// The last report with its schedule, revision and period. The next recipient gets the same one.
+type LastLetter = Option<((Uuid, i64, Range<i64>), ReportLetter)>;
+
+/// Runs until stopped.
+pub async fn run(shared: Arc<Shared>, stop: CancellationToken) {
+    let wake = &shared.wake.report_mails;
+    let rounds = reconcile("report_mails", &shared, wake, PERIOD, stop.clone(), || round(&shared));
+    stop.run_until_cancelled(rounds).await;
+}
+
+/// Queues the reports that are due, and makes one attempt for each mail that is due.
+pub async fn round(shared: &Shared) -> Result<(), StoreError> {
+    let (began, mut last) = (shared.store.now().await?, None);
+    if !report_mails::any_due(&mut shared.store.read().await?, began).await? {
+        return Ok(());
+    }
+    loop {
+        let mut tx = shared.store.begin().await?;
+        report_mails::queue_due(&mut tx, began).await?;
+        let until = tx.now().await? + 2 * REPORT_MAIL.as_millis() as i64;
+        let mail = report_mails::claim(&mut tx, began, until).await?;
+        tx.commit().await?;
+        let Some(mail) = mail else { return Ok(()) };
+        let result = tokio::time::timeout(REPORT_MAIL, attempt(shared, &mail, &mut last)).await;
+        let mut tx = shared.store.begin().await?;
+        let now = tx.now().await?;
+        let retry = |why: String| Err((why, retry_at(mail.attempts, now)));
+        let sent = match result {
+            Ok(Ok(AttemptResult::Accepted)) => Ok(now),
+            Ok(Ok(AttemptResult::Rejected { why } | AttemptResult::Gone { why })) => {
+                Err((why, None))
+            }
+            Ok(Ok(AttemptResult::Failed { why, .. } | AttemptResult::Unknown { why })) => {
+                retry(why)
+            }
+            Ok(Err(error)) => retry(error.to_string()),
+            Err(_) => retry("the mail server did not answer in time".to_owned()),
+        };
+        if let Err((why, _)) = &sent {
+            warn!(schedule = %mail.schedule_id, why, "a report was not mailed");
+        }
+        report_mails::finish(&mut tx, &mail, sent).await?;
+        tx.commit().await?;
+    }
+}
+
+async fn attempt(
+    shared: &Shared,
+    mail: &QueuedMail,
+    last: &mut LastLetter,
+) -> anyhow::Result<AttemptResult> {
+    let organisation = mail.organisation_id;
+    let schedule = ScheduleSpec::TABLE
+        .get(&mut shared.store.read().await?, organisation, mail.schedule_id)
+        .await?;
+    let Some(schedule) = schedule.filter(|it| it.spec.to.contains(&mail.recipient)) else {
+        return Ok(AttemptResult::Gone { why: "the recipient was removed".to_owned() });
+    };
+    let key = (schedule.id, schedule.revision, mail.period.clone());
+    let letter = match last.take().filter(|(known, _)| *known == key) {
+        Some((_, letter)) => letter,
+        None => {
+            let request = ReportRequest::of_schedule(schedule.spec, mail.period.clone());
+            ReportLetter::new(&reports::build(&shared.store, organisation, &request).await?)
+        }
+    };
+    if letter.bytes() > REPORT_MAIL_BYTES {
+        let why = "the report is too large for a mail; select fewer monitors".to_owned();
+        return Ok(AttemptResult::Rejected { why });
+    }
+    last.insert((key, letter)).1.send(shared, mail).await
+}

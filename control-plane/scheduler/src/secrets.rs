@@ -1,0 +1,153 @@
+//! Refreshes named secrets from their managers, and warns of a manager that stays away.
+
+use super::reconcile;
+use hyperverge_control_core::incident::secret::{StaleSecret, plan};
+use hyperverge_control_core::secrets::source::{Manager, SecretSource};
+use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_control_services::secrets::{Managers, RenewError, renew_owners};
+use hyperverge_control_services::shared::Shared;
+use hyperverge_control_store::audit::{self, Act, Author, Changes};
+use hyperverge_control_store::incidents::{self, Subject};
+use hyperverge_control_store::named_secrets::{self, SECRETS, StoredSecret};
+use hyperverge_control_store::{Record, StoreError, leases, organisations};
+use hyperverge_logging::warn;
+use serde_json::json;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+use strum::VariantArray;
+use tokio::sync::{Mutex, Notify};
+use tokio_util::sync::CancellationToken;
+use uuid::Uuid;
+
+/// How often it looks whether a refresh is due. A reload may change `[secrets] refresh`.
+const PERIOD: Duration = Duration::from_secs(1);
+const LEASE: &str = "secrets";
+
+/// Runs until stopped.
+pub async fn run(shared: Arc<Shared>, stop: CancellationToken) {
+    let (last, nobody) = (Mutex::new(None::<Instant>), Notify::new());
+    reconcile("secrets", &shared, &nobody, PERIOD, stop.clone(), || async {
+        let (mut last, now) = (last.lock().await, hyperverge_control_base::clock::monotonic());
+        if last.is_some_and(|last| now < last + shared.settings().secrets.refresh.0) {
+            return Ok(());
+        }
+        *last = Some(now);
+        stop.run_until_cancelled(round(&shared)).await.unwrap_or(Ok(()))
+    })
+    .await;
+}
+
+/// Refreshes every secret, if this process holds the lease. The lease only saves requests.
+pub async fn round(shared: &Shared) -> Result<(), StoreError> {
+    let settings = shared.settings();
+    let mut tx = shared.store.begin().await?;
+    let lease_ms = settings.secrets.refresh_ms() / 2;
+    if leases::acquire(&mut tx, Uuid::nil(), LEASE, shared.run, lease_ms).await?.is_none() {
+        return Ok(());
+    }
+    let organisations = organisations::ids(&mut tx).await?;
+    tx.commit().await?;
+    let managers = Managers::new(&settings, shared.roots());
+    for organisation in organisations {
+        let secrets = named_secrets::managed(&mut shared.store.read().await?, organisation).await?;
+        let values =
+            managers.values(organisation, secrets.iter().filter_map(source).collect()).await;
+        for secret in &secrets {
+            let Some(value) = source(secret).and_then(|source| values.get(&source)) else {
+                continue;
+            };
+            if let Some(why) = store(shared, organisation, secret, value.as_deref()).await? {
+                store(shared, organisation, secret, Err(&why)).await?;
+            }
+        }
+        warn(shared, organisation).await?;
+    }
+    Ok(())
+}
+
+fn source(secret: &StoredSecret) -> Option<SecretSource> {
+    secret.source.as_ref()?.parse().ok()
+}
+
+/// Stores what a manager answered, unless the secret has changed since it was `read`. Returns why
+/// the value cannot be used.
+async fn store(
+    shared: &Shared,
+    organisation: Uuid,
+    read: &StoredSecret,
+    value: Result<&str, &String>,
+) -> Result<Option<String>, StoreError> {
+    let mut tx = shared.store.begin().await?;
+    let row = SECRETS.lock(&mut tx, organisation, read.id).await?;
+    let Some(mut row) = row.filter(|row| row.revision == read.revision) else { return Ok(None) };
+    let now = tx.now().await?;
+    let is_new = value.is_ok_and(|value| row.set_value(&shared.keys, organisation, value, now));
+    if let (Err(why), None) = (value, row.failing_since) {
+        warn!(secret = row.name, why, "the secret cannot be refreshed; its value stays");
+    }
+    row.failure = value.err().cloned();
+    row.failing_since = row.failure.as_ref().and(row.failing_since.or(Some(now)));
+    row.refreshed_at = value.ok().map(|_| now).or(row.refreshed_at);
+    if is_new {
+        row.revise(now);
+    }
+    SECRETS.update(&mut tx, organisation, &row).await?;
+    if is_new {
+        match renew_owners(&mut tx, &shared.keys, (organisation, row.id), true).await {
+            Err(RenewError::Store(error)) => return Err(error),
+            Err(unfit) => return Ok(Some(format!("its new value {unfit}"))),
+            Ok(()) => {}
+        }
+        let changes = Changes::from_iter([audit::new_value()]);
+        let act = Act {
+            action: "changed",
+            kind: "secret",
+            id: row.id.to_string(),
+            name: &row.name,
+            changes,
+        };
+        audit::write(&mut tx, &Author::secret_manager(organisation), act).await?;
+    }
+    tx.commit().await?;
+    if is_new {
+        shared.wake.planner.notify_one();
+    }
+    Ok(None)
+}
+
+/// Opens or resolves the incident of each manager.
+async fn warn(shared: &Shared, organisation: Uuid) -> Result<(), StoreError> {
+    let mut tx = shared.store.begin().await?;
+    let (secrets, now) = (named_secrets::managed(&mut tx, organisation).await?, tx.now().await?);
+    for &manager in Manager::VARIANTS {
+        let own = secrets.iter().filter(|it| source(it).is_some_and(|it| it.manager == manager));
+        let stale = |it: &StoredSecret| {
+            Some(StaleSecret {
+                name: it.name.clone(),
+                since: it.failing_since?,
+                why: it.failure.clone()?,
+            })
+        };
+        let stale: Vec<_> = own.filter_map(stale).collect();
+        let (kind, id) = (SubjectKind::Secret, <&str>::from(manager).to_owned());
+        let (incident, open) = incidents::open_of(&mut tx, organisation, kind, &id).await?.unzip();
+        let times = (shared.settings().secrets.refresh_ms(), now);
+        let open = open.as_ref().zip(incident.as_ref().map(|it| it.summary.as_str()));
+        if let Some(change) = plan(manager, &stale, open, times) {
+            let subject = Subject { kind, name: id.clone(), id };
+            incidents::record(
+                &mut tx,
+                organisation,
+                &subject,
+                incident.as_ref(),
+                &change,
+                &json!({}),
+                now,
+            )
+            .await?;
+        }
+    }
+    tx.commit().await?;
+    shared.wake.correlator.notify_one();
+    Ok(())
+}

@@ -1,0 +1,81 @@
+//! Gives the open incidents of failing monitors their traces.
+
+use crate::limits::TRACE_QUEUE_MS;
+use hyperverge_control_base::clock;
+use hyperverge_control_core::trace::{KnownTrace, is_by_tcp, is_needed, serves};
+use hyperverge_control_store::traces::{self, Trace, TraceSource};
+use hyperverge_control_store::{Store, StoreError, Tx, monitors};
+use std::collections::BTreeMap;
+use uuid::Uuid;
+
+/// A trace that an incident lacks.
+struct Need {
+    incident_id: Uuid,
+    /// How many its region has.
+    number: i64,
+    source: TraceSource,
+}
+
+/// Stores what the incidents of these monitors lack. Those of one address share a trace.
+pub(super) async fn ask(
+    store: &Store,
+    organisation_id: Uuid,
+    monitor_ids: Vec<Uuid>,
+) -> Result<(), StoreError> {
+    let needs = needs(&mut store.read().await?, organisation_id, monitor_ids).await?;
+    if needs.is_empty() {
+        return Ok(());
+    }
+    let mut tx = store.begin().await?;
+    let now = tx.now().await?;
+    let mut recent: BTreeMap<_, Vec<Trace>> = BTreeMap::new();
+    for trace in traces::recent(&mut tx, organisation_id, now).await? {
+        recent.entry((trace.agent_id.clone(), trace.address.clone())).or_default().push(trace);
+    }
+    for Need { incident_id, number, source } in needs {
+        let same = recent.entry((source.agent_id.clone(), source.address.clone())).or_default();
+        if let Some(shared) = same.iter().find(|trace| serves(trace.path.end, source.is_failing)) {
+            traces::attach(&mut tx, organisation_id, incident_id, number, shared).await?;
+            continue;
+        }
+        let trace = Trace::new(clock::new_id(), &source, now);
+        if traces::attach(&mut tx, organisation_id, incident_id, number, &trace).await? {
+            traces::insert(&mut tx, organisation_id, &trace, None, now + TRACE_QUEUE_MS).await?;
+            same.push(trace);
+        }
+    }
+    tx.commit().await
+}
+
+/// Regions that cannot connect come first, because an agent makes few traces at once.
+async fn needs(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_ids: Vec<Uuid>,
+) -> Result<Vec<Need>, StoreError> {
+    let now = tx.now().await?;
+    let specs = monitors::newest_specs(tx, organisation_id, monitor_ids).await?;
+    let ids: Vec<Uuid> = specs.iter().filter(|it| is_by_tcp(it.1)).map(|it| *it.0).collect();
+    let incidents = traces::open_incidents(tx, organisation_id, &ids).await?;
+    let sources = traces::sources(tx, organisation_id, ids).await?;
+    let incident_ids = incidents.keys().copied().collect();
+    let stored = traces::of_incidents(tx, organisation_id, incident_ids, now).await?;
+    let mut needs = Vec::new();
+    for (incident_id, monitor_id) in incidents {
+        for source in sources.get(&monitor_id).into_iter().flatten().filter(|it| it.is_online) {
+            let Some(address) = &source.address else { continue };
+            let known: Vec<_> = (stored.get(&incident_id).into_iter().flatten())
+                .filter(|trace| trace.region == source.region)
+                .filter_map(|it| {
+                    Some(KnownTrace { address: it.address.as_ref()?, end: it.path.end })
+                })
+                .collect();
+            if is_needed(&known, address, source.is_failing) {
+                let number = i64::try_from(known.len()).unwrap_or(i64::MAX);
+                needs.push(Need { incident_id, number, source: source.clone() });
+            }
+        }
+    }
+    needs.sort_by_key(|need| !need.source.is_failing);
+    Ok(needs)
+}

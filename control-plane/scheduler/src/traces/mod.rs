@@ -1,0 +1,78 @@
+//! Asks for the route traces of incidents, and signs all orders for traces.
+//!
+//! Nothing waits for this task. A notification names a router only if the trace has ended by then.
+
+mod incidents;
+
+use super::confirmations::{ConfirmationError, signers};
+use super::reconcile;
+use crate::limits::{TRACE_FAILING, TRACE_MONITORS, TRACE_ORDER_MS, TRACE_POLL, TRACE_REVIEW_MS};
+use bytes::Bytes;
+use hyperverge_control_services::shared::Shared;
+use hyperverge_control_store::traces::{self, FailingMonitor};
+use hyperverge_protocol::envelope::{self, Purpose};
+use hyperverge_protocol::identity::Fingerprint;
+use hyperverge_protocol::wire::TraceOrder;
+use prost::Message;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use tokio::sync::Mutex;
+use tokio_util::sync::CancellationToken;
+
+/// When each failure was last examined. It only saves work during a long outage.
+pub type Examined = BTreeMap<FailingMonitor, i64>;
+
+/// Runs until stopped. Needs the assignment key.
+pub async fn run(shared: Arc<Shared>, stop: CancellationToken) {
+    let examined = Mutex::default();
+    reconcile("traces", &shared, &shared.wake.traces, TRACE_POLL, stop, || async {
+        round(&shared, &mut *examined.lock().await).await
+    })
+    .await;
+}
+
+/// Stores the traces that incidents lack, and signs waiting orders.
+pub async fn round(shared: &Shared, examined: &mut Examined) -> Result<(), ConfirmationError> {
+    let mut tx = shared.store.read().await?;
+    let now = tx.now().await?;
+    let failing = traces::failing(&mut tx, TRACE_FAILING).await?;
+    drop(tx);
+    examined.retain(|_, at| now - *at < TRACE_REVIEW_MS);
+    let mut due: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for one in failing.into_iter().filter(|one| !examined.contains_key(one)).take(TRACE_MONITORS) {
+        due.entry(one.organisation_id).or_default().push(one);
+    }
+    for (organisation_id, monitors) in due {
+        let ids = monitors.iter().map(|one| one.monitor_id).collect();
+        incidents::ask(&shared.store, organisation_id, ids).await?;
+        examined.extend(monitors.into_iter().map(|one| (one, now)));
+    }
+    sign(shared).await
+}
+
+async fn sign(shared: &Shared) -> Result<(), ConfirmationError> {
+    let mut tx = shared.store.read().await?;
+    let now = tx.now().await?;
+    let orders = traces::unsigned(&mut tx, now).await?;
+    if orders.is_empty() {
+        return Ok(());
+    }
+    let signers = signers(shared, &mut tx, orders.iter().map(|order| &order.agent_id)).await?;
+    drop(tx);
+    let mut tx = shared.store.begin().await?;
+    let expires_ms = tx.now().await? + TRACE_ORDER_MS;
+    for order in &orders {
+        let wire = TraceOrder {
+            agent_id: Bytes::copy_from_slice(order.agent_id.parse::<Fingerprint>()?.as_bytes()),
+            trace_id: Bytes::copy_from_slice(order.id.as_bytes()),
+            address: order.address.clone(),
+            expires_ms,
+        };
+        let key = &signers[&order.agent_id];
+        let sealed = envelope::seal(Purpose::TraceOrder, wire.encode_to_vec().into(), key);
+        traces::put_envelope(&mut tx, order, &sealed.encode_to_vec(), expires_ms).await?;
+    }
+    tx.commit().await?;
+    shared.wake.gateway.notify_one();
+    Ok(())
+}

@@ -1,0 +1,60 @@
+//! Signs the orders for trial checks of monitors that are not saved. A person waits for the
+//! answers, so a signal starts this task at once. The timer finds orders from other processes.
+
+use super::confirmations::{ConfirmationError, signers};
+use super::reconcile;
+use crate::limits::{CONFIRMATION_POLL, TRIAL_ORDERS_SIGNED};
+use bytes::Bytes;
+use ed25519_dalek::SigningKey;
+use hyperverge_control_services::shared::Shared;
+use hyperverge_control_store::trials::{self, UnsignedTrial};
+use hyperverge_protocol::envelope::{self, Purpose};
+use hyperverge_protocol::identity::{Fingerprint, IdentityError};
+use hyperverge_protocol::monitor::{for_agents, sends_traceparent};
+use hyperverge_protocol::wire::TrialOrder;
+use prost::Message;
+use std::sync::Arc;
+use tokio_util::sync::CancellationToken;
+
+/// Runs until stopped. Needs the assignment key.
+pub async fn run(shared: Arc<Shared>, stop: CancellationToken) {
+    reconcile("trials", &shared, &shared.wake.trials, CONFIRMATION_POLL, stop, || round(&shared))
+        .await;
+}
+
+/// Signs waiting orders.
+pub async fn round(shared: &Shared) -> Result<(), ConfirmationError> {
+    let mut tx = shared.store.read().await?;
+    let now = tx.now().await?;
+    let orders = trials::unsigned(&mut tx, &shared.keys, now, TRIAL_ORDERS_SIGNED).await?;
+    let signers = signers(shared, &mut tx, orders.iter().map(|order| &order.agent_id)).await?;
+    drop(tx);
+    if orders.is_empty() {
+        return Ok(());
+    }
+    let mut tx = shared.store.begin().await?;
+    for order in &orders {
+        let envelope = sign(order, &signers[&order.agent_id])?;
+        trials::put_envelope(&mut tx, &shared.keys, order, &envelope).await?;
+    }
+    tx.commit().await?;
+    shared.wake.gateway.notify_one();
+    Ok(())
+}
+
+/// Signs an order and encodes its envelope.
+fn sign(order: &UnsignedTrial, key: &SigningKey) -> Result<Vec<u8>, IdentityError> {
+    let agent: Fingerprint = order.agent_id.parse()?;
+    let spec = String::from_utf8_lossy(&order.spec_json);
+    let wire = TrialOrder {
+        agent_id: Bytes::copy_from_slice(agent.as_bytes()),
+        trial_id: Bytes::copy_from_slice(order.id.as_bytes()),
+        region: order.region.clone(),
+        spec_json: for_agents(spec.to_string()).into(),
+        traceparent: sends_traceparent(&spec),
+        expires_ms: order.expires_at,
+        preview: order.preview,
+    };
+    let payload = wire.encode_to_vec().into();
+    Ok(envelope::seal(Purpose::TrialOrder, payload, key).encode_to_vec())
+}

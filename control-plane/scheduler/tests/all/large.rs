@@ -1,0 +1,139 @@
+//! Organisations and outages of which the tasks and the board read only a part.
+
+use crate::replay::{ApiScene, at};
+use hyperverge_control_api::limits::BOARD_MONITORS;
+use hyperverge_control_scheduler::correlator::follow_ups;
+use hyperverge_control_scheduler::limits::{CORRELATED_BYSTANDERS, FOLLOWED_INCIDENTS};
+use hyperverge_control_store::limits::UNSAMPLED_MONITORS;
+use hyperverge_control_store::{agents, samples};
+use hyperverge_test_fixtures::scene::Scene;
+use hyperverge_test_servers::back_ends::on_both;
+use serde_json::json;
+use std::collections::BTreeMap;
+use uuid::Uuid;
+
+const EVERYWHERE: &[usize] = &[0, 1, 2];
+
+async fn many(scene: &Scene, host: &str, count: i64) -> Vec<Uuid> {
+    let (mut tx, mut all) = (scene.begin().await, Vec::new());
+    for number in 0..count {
+        all.push(
+            scene
+                .add(&mut tx, &format!("{host}-{number}"), &format!("{host}.example"), json!({}))
+                .await,
+        );
+    }
+    tx.commit().await.unwrap();
+    all
+}
+
+#[tokio::test]
+async fn faulty_agent_of_a_sampled_organisation_notifies_nobody() {
+    on_both(async |store| {
+        let mut scene = Scene::new(store, 2).await;
+        let (all, mut failing) = (many(&scene, "edge", UNSAMPLED_MONITORS).await, Vec::new());
+        for name in ["one", "two", "three"] {
+            let any = json!({ "policy": { "quorum": "any" } });
+            failing.push(scene.monitor(name, &format!("{name}.example"), any).await);
+        }
+        let mut tx = scene.begin().await;
+        // The others were checked half a minute ago, so the three failures are the newest checks.
+        let values = hyperverge_control_store::params![(tx.now().await.unwrap() - 30_000) % 60_000];
+        tx.execute("UPDATE assignments SET anchor_ms = $1", values).await.unwrap();
+        scene.saw(&mut tx, &failing, &[1]).await;
+        tx.commit().await.unwrap();
+        scene.round().await;
+        assert!(scene.outbox().await.iter().all(|(_, it)| it.subject.kind.as_str() != "monitor"));
+        let (mut tx, organisation) = (scene.begin().await, scene.organisation());
+        let standings = agents::standings(&mut tx, organisation).await.unwrap();
+        let distrusted = standings.iter().filter(|one| one.distrusted_at.is_some());
+        assert_eq!(distrusted.map(|one| &*one.id).collect::<Vec<_>>(), [scene.seat(1).1]);
+
+        let sample = samples::draw(&mut tx, organisation, 0).await.unwrap();
+        let every_fourth = all.iter().step_by(4).filter(|id| sample.ids.contains(id)).count();
+        assert_eq!(sample.weight, 4);
+        assert!((115..135).contains(&every_fourth), "{every_fourth} stand for 500");
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn old_incidents_count_beside_many_that_wait() {
+    on_both(async |store| {
+        let mut asked = ApiScene::new(store, 3).await;
+        let (old, edge) = (
+            many(&asked.scene, "old", 4).await,
+            many(&asked.scene, "edge", CORRELATED_BYSTANDERS + 9).await,
+        );
+        asked.scene.see(&[&old[..3], &edge[..2]].concat(), EVERYWHERE).await;
+        assert_eq!(asked.after(0).await, ["hook opened old-0", "hook opened edge-0"]);
+        asked.scene.see(&edge[2..], EVERYWHERE).await;
+        assert!(asked.after(0).await.is_empty(), "they wait for their group");
+
+        let child =
+            asked.scene.monitor("child", "child.example", json!({ "depends_on": ["old-2"] })).await;
+        let other = asked.scene.monitor("other", "other.example", json!({})).await;
+        asked.scene.see(&[child, other], EVERYWHERE).await;
+        assert_eq!(asked.after(0).await, ["hook opened other"]);
+        let group = async |name| asked.scene.incident(name).await.group_id.unwrap();
+        assert_eq!(group("child").await, group("old-2").await);
+
+        asked.scene.see(&edge[..2], &[]).await;
+        assert_eq!(asked.after(0).await, ["hook widened edge-2"], "no all-clear while others wait");
+        asked.scene.see(&edge[2..], &[]).await;
+        assert_eq!(asked.after(60_000).await, ["hook resolved edge-0"]);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn large_outage_escalates_on_time() {
+    on_both(async |store| {
+        let mut asked = ApiScene::new(store, 1).await;
+        asked.scene.channel("boss", false).await;
+        let steps = json!([{ "after": "10m", "channels": ["boss"] }]);
+        asked
+            .post("routes", json!({ "name": "all", "channels": ["hook"], "escalate": steps }))
+            .await;
+        let scene = &mut asked.scene;
+        let all =
+            [many(scene, "edge", FOLLOWED_INCIDENTS).await, many(scene, "shop", 1).await].concat();
+        let mut tx = scene.begin().await;
+        scene.saw_fail(&mut tx, &all, &[0], "status").await;
+        tx.commit().await.unwrap();
+        scene.round().await;
+        // The first round must see that the step is near, and leave nothing out of the second.
+        let mut agendas = BTreeMap::new();
+        for ms in [586_000, 14_000] {
+            scene.time_passes(ms).await;
+            follow_ups::round(&scene.fixture.shared, &mut agendas).await.unwrap();
+        }
+        let mut sent = scene.sent(2).await;
+        sent.sort();
+        assert_eq!(sent, ["boss opened edge-0", "boss opened shop-0"]);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn large_board_shows_each_verdict_and_silence_with_its_next_reading() {
+    on_both(async |store| {
+        let asked = ApiScene::new(store, 1).await;
+        let all = many(&asked.scene, "edge", 2 * BOARD_MONITORS as i64).await;
+        let first = asked.get("board").await;
+        assert_eq!(first["items"].as_array().unwrap().len(), all.len());
+        let (since, silenced) = (first["next"].as_i64().unwrap(), format!("edge-{}", all.len() - 2));
+        let silence = json!({ "comment": "known", "matchers": { "monitors": [silenced] }, "ends_at": at(since + 3_600_000) });
+        asked.post("silences", silence).await;
+        asked.scene.see(&all[all.len() - 1..], &[0]).await;
+        let mut board = first;
+        while board["next"] == since {
+            tokio::task::yield_now().await;
+            board = asked.get(&format!("board?since={since}")).await;
+        }
+        let [.., held, down] = board["items"].as_array().unwrap().as_slice() else { panic!("{board}") };
+        assert_eq!((&held["name"], held["held_until"].is_string()), (&json!(silenced), true));
+        assert_eq!((&down["seats"][0]["state"], &board["counts"]["down"]), (&json!("down"), &json!(1)));
+    })
+    .await;
+}

@@ -1,0 +1,30 @@
+//! The reconcilers, on real databases: what they read, what they write, and that
+//! a second round finds nothing left to do.
+
+#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
+
+mod ability;
+mod bursts;
+mod causes;
+mod certificates;
+mod channels;
+mod compaction;
+mod correlator;
+mod follow_ups;
+mod large;
+mod latency;
+mod liveness;
+mod objectives;
+mod old_history;
+mod one_change;
+mod outages;
+mod planner;
+mod quiet;
+mod replay;
+mod report_mails;
+mod retention;
+mod stopped_members;
+mod teams;
+mod told;
+mod upgraded;
+mod vantage;

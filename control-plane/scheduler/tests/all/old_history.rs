@@ -1,0 +1,88 @@
+//! Retention deletes old revisions, verdicts and notifications, and keeps what is still needed.
+
+use crate::replay::ApiScene;
+use hyperverge_control_base::clock;
+use hyperverge_control_scheduler::retention;
+use hyperverge_control_store::{Store, monitors, params};
+use hyperverge_test_fixtures::fixture::Fixture;
+use hyperverge_test_servers::back_ends::on_both;
+use serde_json::json;
+
+const DAY_MS: i64 = 86_400_000;
+
+async fn texts(store: &Store, sql: &'static str) -> Vec<String> {
+    store.read().await.unwrap().fetch_as(sql, params![], |row| row.get("found")).await.unwrap()
+}
+
+#[tokio::test]
+async fn revision_and_verdict_stay_while_they_describe_a_time_that_is_kept() {
+    on_both(async |store| {
+        let fixture = Fixture::new(store.clone()).await;
+        let (organisation, keys) = (fixture.organisation, &fixture.shared.keys);
+        let ago = |days| clock::wall_ms() - days * DAY_MS;
+        for (name, deleted) in [("present", None), ("recent", Some(399)), ("old", Some(401))] {
+            let id = fixture.monitor(name).await;
+            let mut tx = store.begin().await.unwrap();
+            let mut monitor = monitors::get(&mut tx, organisation, id).await.unwrap().unwrap();
+            for days in [600, 500] {
+                monitor.revision += 1;
+                monitors::replace(
+                    &mut tx,
+                    keys,
+                    organisation,
+                    id,
+                    monitor.revision,
+                    &monitor.spec,
+                    ago(days),
+                )
+                .await
+                .unwrap();
+                let values = params![organisation, id, ago(days), format!("{name} {days}")];
+                tx.execute("INSERT INTO verdicts VALUES ($1, $2, $3, $4)", values).await.unwrap();
+            }
+            if let Some(days) = deleted {
+                monitors::delete(&mut tx, organisation, &monitor, ago(days)).await.unwrap();
+            }
+            tx.commit().await.unwrap();
+        }
+        retention::round(&fixture.shared, clock::new_id()).await.unwrap();
+        let revisions = "SELECT CAST(revision AS TEXT) AS found FROM monitor_revisions ORDER BY 1";
+        assert_eq!(texts(&store, revisions).await, ["3", "3", "4"]);
+        let verdicts = "SELECT verdict AS found FROM verdicts ORDER BY 1";
+        assert_eq!(texts(&store, verdicts).await, ["present 500", "recent 500"]);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn notifications_go_long_after_their_incident_and_the_explanation_says_so() {
+    on_both(async |store| {
+        let mut asked = ApiScene::new(store.clone(), 3).await;
+        for name in ["dead", "old", "open"] {
+            let id = asked.scene.monitor(name, &format!("{name}.example"), json!({})).await;
+            asked.scene.see(&[id], &[0, 1, 2]).await;
+        }
+        asked.settle().await;
+        let old = asked.scene.incident("old").await.id;
+        let mut tx = store.begin().await.unwrap();
+        for sql in [
+            "UPDATE incidents SET state = 'resolved', resolved_at = $1 WHERE subject_name <> 'open'",
+            "UPDATE page_intents SET settled_at = $1",
+            "UPDATE deliveries SET settled_at = $1, state = CASE WHEN incident_id IN
+                (SELECT id FROM incidents WHERE subject_name = 'dead') THEN 'dead' ELSE 'delivered' END",
+        ] {
+            tx.execute(sql, params![clock::wall_ms() - 401 * DAY_MS]).await.unwrap();
+        }
+        tx.commit().await.unwrap();
+        retention::round(&asked.scene.fixture.shared, clock::new_id()).await.unwrap();
+        let delivered = "SELECT subject_name AS found FROM incidents
+            WHERE id IN (SELECT incident_id FROM deliveries) ORDER BY 1";
+        assert_eq!(texts(&store, delivered).await, ["dead", "open"]);
+        let planned = "SELECT subject_name AS found FROM incidents
+            WHERE id IN (SELECT incident_id FROM page_intents)";
+        assert_eq!(texts(&store, planned).await, ["open"]);
+        let summary = asked.explain(old).await["summary"].to_string();
+        assert!(summary.contains("deleted after 400 days"), "{summary}");
+    })
+    .await;
+}

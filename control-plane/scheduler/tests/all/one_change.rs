@@ -1,0 +1,131 @@
+//! The cost of a change does not grow with the number of monitors.
+
+use hyperverge_control_base::clock;
+use hyperverge_control_scheduler::planner::Planner;
+use hyperverge_control_store::{assignments, monitors, params};
+use hyperverge_protocol::monitor::MonitorSpec;
+use hyperverge_protocol::wire;
+use hyperverge_test_fixtures::fixture::Fixture;
+use hyperverge_test_servers::back_ends::on_both;
+use prost::Message;
+use std::collections::BTreeMap;
+use uuid::Uuid;
+
+const MONITORS: usize = 2_000;
+
+/// The stored parts of the agent's set. Encryption makes the bytes of one that is written again differ.
+async fn parts(fixture: &Fixture) -> BTreeMap<i64, Vec<u8>> {
+    const SQL: &str = "SELECT part, sealed_payload FROM assignment_set_parts";
+    let mut tx = fixture.shared.store.read().await.unwrap();
+    let rows = tx.fetch_all(SQL, params![]).await.unwrap();
+    rows.iter().map(|row| (row.get("part").unwrap(), row.get("sealed_payload").unwrap())).collect()
+}
+
+/// The numbers of the parts that are not as they were.
+fn rewritten(before: &BTreeMap<i64, Vec<u8>>, after: &BTreeMap<i64, Vec<u8>>) -> Vec<i64> {
+    let changed = after.iter().filter(|(part, bytes)| before.get(part) != Some(*bytes));
+    changed.map(|(part, _)| *part).collect()
+}
+
+/// The monitors of the agent's set, with their revisions.
+async fn held(fixture: &Fixture) -> BTreeMap<Uuid, u64> {
+    let (keys, organisation) = (&fixture.shared.keys, fixture.organisation);
+    let mut tx = fixture.shared.store.read().await.unwrap();
+    let set = assignments::newest_set(&mut tx, keys, organisation, &fixture.agent, 0).await;
+    let parts = set.unwrap().unwrap().parts;
+    let parts = parts.iter().map(|part| wire::AssignmentPart::decode(&part[..]).unwrap());
+    let one = |held: wire::Assignment| (Uuid::from_slice(&held.monitor_id).unwrap(), held.revision);
+    parts.flat_map(|part| part.assignments).map(one).collect()
+}
+
+async fn execute(fixture: &Fixture, sql: &'static str) {
+    let mut tx = fixture.shared.store.begin().await.unwrap();
+    tx.execute(sql, params![]).await.unwrap();
+    tx.commit().await.unwrap();
+}
+
+#[tokio::test]
+async fn a_change_among_2000_monitors_reads_one_specification_and_rewrites_one_part() {
+    on_both(async |store| {
+        let fixture = Fixture::new(store).await;
+        let mut ids = Vec::new();
+        for index in 0..MONITORS {
+            ids.push(fixture.monitor(&format!("m{index}")).await);
+        }
+        let mut planner = Planner::new(clock::new_id());
+        planner.round(&fixture.shared).await.unwrap();
+        let mut before = parts(&fixture).await;
+        assert!(before.len() > 3, "{} parts", before.len());
+        // A monitor that the planner cannot read would lose its agent.
+        let others = "UPDATE monitors SET open_spec = 'not to be read' WHERE name <> 'm1000'";
+        execute(&fixture, others).await;
+
+        let mut wanted: BTreeMap<Uuid, u64> = ids.iter().map(|id| (*id, 1)).collect();
+        let (organisation, keys) = (fixture.organisation, &fixture.shared.keys);
+        let spec = br#"{"name": "changed", "target": "https://example.com/changed"}"#;
+        let spec = MonitorSpec::from_json(spec).unwrap();
+        for change in ["made", "changed", "deleted"] {
+            let middle = ids[MONITORS / 2];
+            match change {
+                "made" => drop(wanted.insert(fixture.monitor("new").await, 1)),
+                "changed" => {
+                    let mut tx = fixture.shared.store.begin().await.unwrap();
+                    monitors::replace(&mut tx, keys, organisation, middle, 2, &spec, 1)
+                        .await
+                        .unwrap();
+                    tx.commit().await.unwrap();
+                    wanted.insert(middle, 2);
+                }
+                _ => {
+                    let mut tx = fixture.shared.store.begin().await.unwrap();
+                    let monitor = monitors::get(&mut tx, organisation, middle).await;
+                    let monitor = monitor.unwrap().unwrap();
+                    monitors::delete(&mut tx, organisation, &monitor, 1).await.unwrap();
+                    tx.commit().await.unwrap();
+                    wanted.remove(&middle);
+                }
+            }
+            assert_eq!(planner.round(&fixture.shared).await.unwrap(), 1, "{change}");
+            let after = parts(&fixture).await;
+            assert_eq!(rewritten(&before, &after).len(), 1, "{change}");
+            assert_eq!(held(&fixture).await, wanted, "{change}");
+            before = after;
+        }
+        assert_eq!(planner.round(&fixture.shared).await.unwrap(), 0, "nothing is left to do");
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn revision_loses_its_secrets_when_no_agent_has_it() {
+    on_both(async |store| {
+        let fixture = Fixture::new(store).await;
+        let (keys, organisation) = (&fixture.shared.keys, fixture.organisation);
+        let json = r#"{"name": "a", "target": "https://example.com/?token=s3cret"}"#;
+        let id = fixture.monitor_from(json).await;
+        let mut planner = Planner::new(clock::new_id());
+        let with_secrets = async || {
+            let sql =
+                "SELECT revision FROM monitor_revisions WHERE sealed_spec IS NOT NULL ORDER BY 1";
+            let mut tx = fixture.shared.store.read().await.unwrap();
+            let rows = tx.fetch_all(sql, params![]).await.unwrap();
+            rows.iter().map(|row| row.get("revision").unwrap()).collect::<Vec<i64>>()
+        };
+        planner.round(&fixture.shared).await.unwrap();
+        let spec = MonitorSpec::from_json(json.replace("s3cret", "another").as_bytes()).unwrap();
+        let mut tx = fixture.shared.store.begin().await.unwrap();
+        monitors::replace(&mut tx, keys, organisation, id, 2, &spec, 1).await.unwrap();
+        tx.commit().await.unwrap();
+        assert_eq!(with_secrets().await, [1, 2], "the agent still has the first");
+        planner.round(&fixture.shared).await.unwrap();
+        assert_eq!((with_secrets().await, held(&fixture).await[&id]), (vec![2], 2));
+
+        let mut tx = fixture.shared.store.begin().await.unwrap();
+        let monitor = monitors::get(&mut tx, organisation, id).await.unwrap().unwrap();
+        monitors::delete(&mut tx, organisation, &monitor, 2).await.unwrap();
+        tx.commit().await.unwrap();
+        planner.round(&fixture.shared).await.unwrap();
+        assert_eq!(with_secrets().await, [0; 0]);
+    })
+    .await;
+}

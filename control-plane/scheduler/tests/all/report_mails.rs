@@ -1,0 +1,42 @@
+//! Schedules mail each period once, also after an absence.
+
+use hyperverge_control_base::settings::{Secret, Settings};
+use hyperverge_control_scheduler::report_mails;
+use hyperverge_control_store::params;
+use hyperverge_test_fixtures::editor::{Editor, HOUR_MS};
+use hyperverge_test_servers::back_ends::on_both;
+use hyperverge_test_servers::python::{SmtpServer, rest};
+use serde_json::json;
+
+#[tokio::test]
+async fn missed_days_are_mailed_once_and_failures_are_shown() {
+    on_both(async |store| {
+        let (editor, mut server) = (Editor::new(store.clone()).await, SmtpServer::start().await);
+        let mut settings = Settings::clone(&editor.app.shared.settings());
+        settings.mail.smtp_url = Secret::new(format!("smtp://127.0.0.1:{}", server.port));
+        editor.app.shared.change_settings(settings);
+        let mut file = json!([{ "kind": "ReportSchedule", "name": "daily", "every": "Daily", "to": "later@example.com, ann@example.com" }]);
+        editor.apply(file.clone()).await;
+        let mut tx = store.begin().await.unwrap();
+        tx.execute("UPDATE report_schedules SET due_at = due_at - $1", params![48 * HOUR_MS]).await.unwrap();
+        tx.commit().await.unwrap();
+        file[0]["title"] = json!("<b>Shop");
+        editor.apply(file).await;
+
+        for _ in 0..2 {
+            report_mails::round(&editor.app.shared).await.unwrap();
+        }
+        let (first, second) = (server.next().await, server.next().await);
+        assert_ne!(first.headers["subject"], second.headers["subject"]);
+        assert!(first.text.contains("Average uptime: no data"), "{first:?}");
+        assert!(first.attachments[0].as_str().unwrap().contains("<h1>&lt;b&gt;Shop</h1>"), "{first:?}");
+        assert!(first.attachments[1].as_str().unwrap().starts_with("monitor,title,"), "{first:?}");
+        assert_eq!(rest(server).await, "");
+        let mails = editor.get("/api/v1/report-schedules/daily").await["state"]["mails"].take();
+        assert!(mails[0]["failure"].as_str().unwrap().contains("451") && mails[0]["next_at"].is_string(), "{mails}");
+        assert!(mails[1]["sent_at"].is_string() && mails[1]["next_at"].is_null(), "{mails}");
+        editor.apply(json!([{ "kind": "Objective", "name": "up", "labels": { "a": "b" }, "target": 99 }])).await;
+assert_eq!(editor.get("/api/v1/report-schedules").await["items"], json!([]));
+    })
+    .await;
+}

@@ -1,0 +1,159 @@
+//! Old rows go, in every table that may forget; young ones stay.
+
+use hyperverge_control_base::clock;
+use hyperverge_control_base::roles::Role;
+use hyperverge_control_core::correlation::confirmation::SkipReason;
+use hyperverge_control_core::notification::suppression::{Matchers, Suppression, SuppressionKind};
+use hyperverge_control_scheduler::retention;
+use hyperverge_control_store::confirmations::{self, NewConfirmation, SkippedConfirmation};
+use hyperverge_control_store::suppressions::{
+    self, MAINTENANCE_WINDOWS, SILENCES, StoredSuppression,
+};
+use hyperverge_control_store::{Table, agents, params, presence};
+use hyperverge_test_fixtures::fixture::Fixture;
+use hyperverge_test_servers::back_ends::on_both;
+
+const DAY_MS: i64 = 86_400_000;
+/// Each with the days that it is kept: as long as results, and as long as uptime.
+const BOTH: [(&Table<StoredSuppression>, SuppressionKind, i64); 2] = [
+    (&SILENCES, SuppressionKind::Silence, 90),
+    (&MAINTENANCE_WINDOWS, SuppressionKind::Maintenance, 400),
+];
+
+#[tokio::test]
+async fn what_is_older_than_the_limit_goes_and_the_rest_stays() {
+    on_both(async |store| {
+        let fixture = Fixture::new(store).await;
+        let mut tx = fixture.shared.store.begin().await.unwrap();
+        let now = tx.now().await.unwrap();
+        const SQL: &str = "INSERT INTO agent_batches (organisation_id, agent_id, lane, number,
+                payload_hash, stored, duplicates, refused, received_at)
+            VALUES ($1, $2, 1, $3, $4, 0, 0, 0, $5)";
+        for (number, age) in [(1i64, 3), (2, 1)] {
+            let hash = vec![0u8; 32];
+            let values =
+                params![fixture.organisation, &fixture.agent, number, hash, now - age * DAY_MS];
+            tx.execute(SQL, values).await.unwrap();
+        }
+        tx.commit().await.unwrap();
+        retention::round(&fixture.shared, clock::new_id()).await.unwrap();
+        let mut tx = fixture.shared.store.read().await.unwrap();
+        let left = tx.fetch_all("SELECT number FROM agent_batches", params![]).await.unwrap();
+        let numbers: Vec<i64> = left.iter().map(|row| row.get("number").unwrap()).collect();
+        assert_eq!(numbers, [2]);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn suppression_is_kept_as_long_as_what_it_explains() {
+    on_both(async |store| {
+        let fixture = Fixture::new(store).await;
+        let mut tx = fixture.shared.store.begin().await.unwrap();
+        let now = tx.now().await.unwrap();
+        let organisation = fixture.organisation;
+        let matchers: Matchers = serde_json::from_str(r#"{"monitors": ["*"]}"#).unwrap();
+        for (table, kind, kept) in BOTH {
+            for days in [kept + 1, kept - 1, -1] {
+                let (starts_at, ends_at) = (now - (kept + 10) * DAY_MS, now - days * DAY_MS);
+                let (id, text, matchers) = (clock::new_id(), format!("{days}"), matchers.clone());
+                let suppression = Suppression { id, kind, text, matchers, starts_at, ends_at };
+                let (revision, created_by, created_at) = (1, clock::new_id(), starts_at);
+                let row = StoredSuppression {
+                    suppression,
+                    repeats: None,
+                    name_changes: Default::default(),
+                    revision,
+                    created_by,
+                    created_at,
+                };
+                table.insert(&mut tx, organisation, &row).await.unwrap();
+            }
+        }
+        tx.commit().await.unwrap();
+        retention::round(&fixture.shared, clock::new_id()).await.unwrap();
+        let mut tx = fixture.shared.store.read().await.unwrap();
+        for (table, kind, kept) in BOTH {
+            let every = params![None::<bool>, now];
+            let left = table.list(&mut tx, organisation, None, 9, every).await.unwrap();
+            let left: Vec<_> = left.into_iter().map(|row| row.suppression).collect();
+            let texts: Vec<_> = left.iter().map(|one| one.text.as_str()).collect();
+            assert_eq!(texts, ["-1", &(kept - 1).to_string()]);
+            assert!(left.iter().all(|one| one.kind == kind));
+        }
+        let then = now - 95 * DAY_MS;
+        let held = suppressions::active(&mut tx, organisation, then).await.unwrap();
+        assert_eq!(held.len(), 3, "the past is still answered for");
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn confirmations_are_deleted_with_their_results() {
+    on_both(async |store| {
+        let fixture = Fixture::new(store).await;
+        let mut tx = fixture.shared.store.begin().await.unwrap();
+        let now = tx.now().await.unwrap();
+        let regions = [(clock::new_id(), fixture.agent.clone())];
+        for age in [91, 89] {
+            let asked_at = now - age * DAY_MS;
+            let new = NewConfirmation {
+                id: clock::new_id(),
+                monitor_id: clock::new_id(),
+                revision: 1,
+                region_id: regions[0].0,
+                agent_id: fixture.agent.clone(),
+                host: "example.com".into(),
+                failures: 2,
+                asked_at,
+                expires_at: asked_at + 60_000,
+            };
+            confirmations::ask(&mut tx, fixture.organisation, &new, &regions).await.unwrap();
+        }
+        tx.commit().await.unwrap();
+        retention::round(&fixture.shared, clock::new_id()).await.unwrap();
+        let mut tx = fixture.shared.store.read().await.unwrap();
+        for sql in ["SELECT 1 AS n FROM bursts", "SELECT 1 AS n FROM burst_orders"] {
+            assert_eq!(tx.fetch_all(sql, params![]).await.unwrap().len(), 1, "{sql}");
+        }
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn what_explains_results_goes_with_them() {
+    on_both(async |store| {
+        let fixture = Fixture::new(store).await;
+        let mut tx = fixture.shared.store.begin().await.unwrap();
+        let now = tx.now().await.unwrap();
+        let organisation = fixture.organisation;
+        for age in [91, 89] {
+            let at = now - age * DAY_MS;
+            let agents = vec![format!("agent {age}")];
+            let lost =
+                "INSERT INTO discredits (organisation_id, agent_id, lost_at) VALUES ($1, $2, $3)";
+            tx.execute(lost, params![organisation, &agents[0], at - 1]).await.unwrap();
+            agents::regain_trust(&mut tx, organisation, agents, at).await.unwrap();
+            let (monitor_id, region_id) = (clock::new_id(), clock::new_id());
+            let (agent_id, reason) = ("it".to_owned(), SkipReason::Rested);
+            let skipped = [SkippedConfirmation { monitor_id, region_id, agent_id, reason }];
+            confirmations::record_skipped(&mut tx, organisation, &skipped, at).await.unwrap();
+            presence::hear(&mut tx, Role::Gateway, clock::new_id(), at).await.unwrap();
+        }
+        let lost =
+            "INSERT INTO discredits (organisation_id, agent_id, lost_at) VALUES ($1, 'it', 1)";
+        tx.execute(lost, params![organisation]).await.unwrap();
+        presence::hear(&mut tx, Role::Gateway, clock::new_id(), now).await.unwrap();
+        tx.commit().await.unwrap();
+        retention::round(&fixture.shared, clock::new_id()).await.unwrap();
+        let mut tx = fixture.shared.store.read().await.unwrap();
+        for (sql, left) in [
+            ("SELECT 1 AS n FROM discredits", 2),
+            ("SELECT 1 AS n FROM bursts_kept_back", 1),
+            ("SELECT 1 AS n FROM presence", 3),
+        ] {
+            assert_eq!(tx.fetch_all(sql, params![]).await.unwrap().len(), left, "{sql}");
+        }
+    })
+    .await;
+}

@@ -1,0 +1,232 @@
+//! Access tokens: JWTs that are valid for 15 minutes.
+//!
+//! The algorithm (EdDSA) is fixed here, and a token can only name one of our keys. jsonwebtoken
+//! checks form, issuer, audience and expiry. ed25519-dalek verifies the signature strictly, as the
+//! library's crypto provider, because the library's own one includes RSA and older curves.
+
+use ed25519_dalek::{Signature, Signer as _, SigningKey, VerifyingKey};
+use hyperverge_control_base::keys::Keys;
+use hyperverge_control_core::people::Role;
+use hyperverge_protocol::identity;
+use jsonwebtoken::crypto::{CryptoProvider, JwtSigner, JwtVerifier, KeyUtils};
+use jsonwebtoken::errors::{Error, ErrorKind};
+use jsonwebtoken::{Algorithm, DecodingKey, EncodingKey, Header, Validation};
+use serde::{Deserialize, Serialize};
+use std::time::Duration;
+use uuid::Uuid;
+
+/// How long an access token is valid.
+pub const LIFETIME: Duration = Duration::from_secs(15 * 60);
+const ISSUER: &str = "hyperverge";
+const AUDIENCE: &str = "hyperverge-api";
+/// How much the clocks of replicas may differ, seconds.
+const LEEWAY_S: u64 = 5;
+/// The longest token that is accepted.
+const TEXT_BYTES: usize = 2_048;
+
+/// What a token says about its owner.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Claims {
+    pub iss: String,
+    pub aud: String,
+    /// Unix seconds.
+    pub iat: u64,
+    pub exp: u64,
+    /// The user.
+    pub sub: Uuid,
+    /// The organisation.
+    pub org: Uuid,
+    pub role: Role,
+    /// The user's generation when the token was created. Raising it ends the token.
+    #[serde(rename = "gen")]
+    pub generation: i64,
+    /// The family of refresh tokens to which it belongs.
+    pub sid: Uuid,
+}
+
+/// Why a token was not created or not accepted.
+#[derive(Debug, thiserror::Error)]
+pub enum AccessError {
+    #[error("an access token cannot be made")]
+    Encode(#[source] Error),
+    #[error("the access token has expired")]
+    Expired,
+    #[error("not an access token of this installation")]
+    Invalid,
+}
+
+/// Creates and checks tokens with the session keys.
+#[derive(Debug)]
+pub struct AccessTokens {
+    keys: Keys,
+    validation: Validation,
+}
+
+impl AccessTokens {
+    /// Tokens that the session keys of `keys` sign.
+    pub fn new(keys: Keys) -> Self {
+        // An error means that this provider is already installed.
+        let _already = PROVIDER.install_default().is_err();
+        let mut validation = Validation::new(Algorithm::EdDSA);
+        validation.set_issuer(&[ISSUER]);
+        validation.set_audience(&[AUDIENCE]);
+        validation.set_required_spec_claims(&["exp", "iss", "aud", "sub"]);
+        validation.leeway = LEEWAY_S;
+        Self { keys, validation }
+    }
+
+    /// A token for a signed-in user. `now_ms` is wall-clock time.
+    pub fn issue(
+        &self,
+        organisation: Uuid,
+        user: Uuid,
+        role: Role,
+        generation: i64,
+        family: Uuid,
+        now_ms: i64,
+    ) -> Result<String, AccessError> {
+        let iat = u64::try_from(now_ms / 1_000).unwrap_or(0);
+        let claims = Claims {
+            iss: ISSUER.into(),
+            aud: AUDIENCE.into(),
+            iat,
+            exp: iat + LIFETIME.as_secs(),
+            sub: user,
+            org: organisation,
+            role,
+            generation,
+            sid: family,
+        };
+        let mut header = Header::new(Algorithm::EdDSA);
+        let key = self.keys.session();
+        header.kid = Some(identity::fingerprint(&key).short());
+        // The library only passes these bytes to the provider below, which expects the raw key.
+        let encoding = EncodingKey::from_ed_der(key.as_bytes());
+        jsonwebtoken::encode(&header, &claims, &encoding).map_err(AccessError::Encode)
+    }
+
+    /// Reads a token. The caller must check whether the account still exists.
+    pub fn read(&self, token: &str) -> Result<Claims, AccessError> {
+        if token.len() > TEXT_BYTES {
+            return Err(AccessError::Invalid);
+        }
+        let key_id = jsonwebtoken::decode_header(token).ok().and_then(|header| header.kid);
+        let key = key_id.and_then(|id| self.keys.session_public(&id));
+        let decoding = DecodingKey::from_ed_der(key.ok_or(AccessError::Invalid)?.as_bytes());
+        let data = jsonwebtoken::decode::<Claims>(token, &decoding, &self.validation).map_err(
+            |error| match error.kind() {
+                ErrorKind::ExpiredSignature => AccessError::Expired,
+                _ => AccessError::Invalid,
+            },
+        )?;
+        Ok(data.claims)
+    }
+}
+
+static PROVIDER: CryptoProvider = CryptoProvider {
+    signer_factory: |algorithm, key| {
+        require_eddsa(*algorithm)?;
+        let seed = key.as_bytes().try_into();
+        let seed = seed.map_err(|_| Error::from(ErrorKind::InvalidEddsaKey))?;
+        Ok(Box::new(Signer(SigningKey::from_bytes(seed))))
+    },
+    verifier_factory: |algorithm, key| {
+        require_eddsa(*algorithm)?;
+        let key = identity::public_key(key.try_get_as_bytes()?)
+            .map_err(|_| Error::from(ErrorKind::InvalidEddsaKey))?;
+        Ok(Box::new(Verifier(key)))
+    },
+    key_utils: KeyUtils::new_unimplemented(),
+};
+
+fn require_eddsa(algorithm: Algorithm) -> Result<(), Error> {
+    if algorithm == Algorithm::EdDSA { Ok(()) } else { Err(ErrorKind::InvalidAlgorithm.into()) }
+}
+
+struct Signer(SigningKey);
+
+impl signature::Signer<Vec<u8>> for Signer {
+    fn try_sign(&self, message: &[u8]) -> Result<Vec<u8>, signature::Error> {
+        Ok(self.0.sign(message).to_bytes().to_vec())
+    }
+}
+
+impl JwtSigner for Signer {
+    fn algorithm(&self) -> Algorithm {
+        Algorithm::EdDSA
+    }
+}
+
+struct Verifier(VerifyingKey);
+
+impl signature::Verifier<Vec<u8>> for Verifier {
+    fn verify(&self, message: &[u8], signature: &Vec<u8>) -> Result<(), signature::Error> {
+        let signature = Signature::from_slice(signature).map_err(|_| signature::Error::new())?;
+        self.0.verify_strict(message, &signature).map_err(|_| signature::Error::new())
+    }
+}
+
+impl JwtVerifier for Verifier {
+    fn algorithm(&self) -> Algorithm {
+        Algorithm::EdDSA
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use base64::Engine;
+    use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+
+    fn tokens(seed: u8) -> AccessTokens {
+        AccessTokens::new(Keys::generate(
+            &mut <rand::rngs::StdRng as rand::SeedableRng>::from_seed([seed; 32]),
+        ))
+    }
+
+    fn issue(tokens: &AccessTokens, now_ms: i64) -> String {
+        let id = Uuid::from_u128(7);
+        tokens.issue(id, id, Role::Editor, 3, id, now_ms).expect("issues")
+    }
+
+    #[test]
+    fn a_token_says_what_was_put_in() {
+        let tokens = tokens(1);
+        let claims =
+            tokens.read(&issue(&tokens, hyperverge_control_base::clock::wall_ms())).expect("good");
+        assert_eq!((claims.role, claims.generation), (Role::Editor, 3));
+        assert_eq!(claims.exp - claims.iat, 900);
+    }
+
+    #[test]
+    fn an_old_token_has_expired() {
+        let tokens = tokens(1);
+        let old = issue(&tokens, hyperverge_control_base::clock::wall_ms() - 16 * 60_000);
+        assert!(matches!(tokens.read(&old), Err(AccessError::Expired)));
+    }
+
+    #[test]
+    fn another_key_another_algorithm_and_a_changed_claim_are_refused() {
+        let ours = tokens(1);
+        let now = hyperverge_control_base::clock::wall_ms();
+        let foreign = issue(&tokens(2), now);
+        let good = issue(&ours, now);
+        let parts: Vec<&str> = good.split('.').collect();
+        let none = URL_SAFE_NO_PAD.encode(r#"{"alg":"none","typ":"JWT"}"#);
+        let hmac = URL_SAFE_NO_PAD.encode(r#"{"alg":"HS256","typ":"JWT"}"#);
+        let claims = URL_SAFE_NO_PAD.decode(parts[1]).expect("base64");
+        let owner = String::from_utf8(claims).expect("text").replace("editor", "owner");
+        let owner = URL_SAFE_NO_PAD.encode(owner);
+        for token in [
+            foreign,
+            format!("{none}.{}.", parts[1]),
+            format!("{hmac}.{}.{}", parts[1], parts[2]),
+            format!("{}.{owner}.{}", parts[0], parts[2]),
+            format!("{}.{}.", parts[0], parts[1]),
+            String::new(),
+            "x".repeat(10_000),
+        ] {
+            assert!(matches!(ours.read(&token), Err(AccessError::Invalid)), "{token}");
+        }
+    }
+}

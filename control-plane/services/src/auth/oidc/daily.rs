@@ -1,0 +1,112 @@
+//! Asks the provider about each linked person once a day, because people who left never sign in.
+//!
+//! Only an answer about the person changes their access. After any other failure, the check is
+//! repeated an hour later.
+
+use super::provider::Provider;
+use super::standing::{apply, keep_refresh_token, pause};
+use crate::limits::{PROVIDER_CHECKS, PROVIDER_RETRY_MS};
+use crate::notify::send_account_mail_later;
+use crate::shared::Shared;
+use hyperverge_control_core::people::{Decision, Membership};
+use hyperverge_control_store::identities::{self, Identity, sealed_refresh_place};
+use hyperverge_control_store::users::{self, User};
+use hyperverge_control_store::{StoreError, Tx, organisations};
+use hyperverge_logging::warn;
+use openidconnect::OAuth2TokenResponse;
+use std::sync::Arc;
+use tokio_util::sync::CancellationToken;
+
+/// Checks the people who are due.
+pub async fn round(shared: &Arc<Shared>, stop: &CancellationToken) -> Result<(), StoreError> {
+    let issuer = shared.settings().oidc.issuer.clone();
+    let mut discovered = None;
+    for _ in (0..PROVIDER_CHECKS).take_while(|_| !issuer.is_empty() && !stop.is_cancelled()) {
+        let mut tx = shared.store.begin().await?;
+        let now = tx.now().await?;
+        let due = identities::claim_due(&mut tx, &issuer, now, now + PROVIDER_RETRY_MS).await?;
+        tx.commit().await?;
+        let Some(identity) = due else { break };
+        if discovered.is_none() {
+            discovered = Provider::discover(shared).await.ok();
+        }
+        // A refresh token goes only to the provider that issued it, also after a reload.
+        match discovered.as_ref().filter(|provider| provider.settings.issuer == issuer) {
+            Some(provider) => check(provider, identity).await?,
+            None => break,
+        }
+    }
+    Ok(())
+}
+
+async fn check(provider: &Provider, mut identity: Identity) -> Result<(), StoreError> {
+    let (shared, person) = (&provider.shared, identity.user_id);
+    let failed = |error: String| {
+        warn!(%person, error, "the sign-in provider did not confirm a person; their access stays");
+        Ok(())
+    };
+    let Some(token) = refresh_token(provider, &identity) else {
+        warn!(%person, "a refresh token is not usable; the person is not checked until they sign in");
+        let Some((mut tx, _, mut identity)) = lock(shared, &identity).await? else { return Ok(()) };
+        identity.forget_refresh_token();
+        identities::put(&mut tx, &identity).await?;
+        return tx.commit().await;
+    };
+    let answer = match provider.refresh(token).await {
+        Ok(Some(answer)) => answer,
+        Ok(None) => {
+            let Some((mut tx, user, identity)) = lock(shared, &identity).await? else {
+                return Ok(());
+            };
+            let mail = pause(&mut tx, &user, identity).await?;
+            tx.commit().await?;
+            mail.into_iter().for_each(|mail| send_account_mail_later(shared, mail));
+            return Ok(());
+        }
+        Err(error) => return failed(error),
+    };
+    // The old token may be used up, so store the next one before anything else can fail.
+    if let Some(next) = answer.refresh_token() {
+        let Some((mut tx, _, stored)) = lock(shared, &identity).await? else { return Ok(()) };
+        identity = stored;
+        keep_refresh_token(shared, &provider.settings, &mut identity, next.secret());
+        identities::put(&mut tx, &identity).await?;
+        tx.commit().await?;
+    }
+    let claims = match provider.refreshed_claims(&answer, &identity.subject).await {
+        Ok(claims) => claims,
+        Err(error) => return failed(error),
+    };
+    let Some((mut tx, user, identity)) = lock(shared, &identity).await? else { return Ok(()) };
+    let present = Membership { role: user.role, source: identity.role_source };
+    match provider.settings.policy().judge(&claims, Some(present)) {
+        Decision::Refuse(why) => return failed(why.to_string()),
+        decision => apply(&mut tx, &user, identity, decision).await?,
+    }
+    tx.commit().await
+}
+
+/// `None` if the token belongs to another client, which the provider would refuse for everybody.
+fn refresh_token(provider: &Provider, identity: &Identity) -> Option<String> {
+    let is_ours = identity.client_id.as_ref() == Some(&provider.settings.client_id);
+    let sealed = identity.sealed_refresh.as_ref().filter(|_| is_ours)?;
+    let place = sealed_refresh_place(identity.organisation_id, identity.user_id);
+    String::from_utf8(provider.shared.keys.open_sealed(place.as_bytes(), sealed).ok()?).ok()
+}
+
+/// Locks the organisation, and reads the person and their link again. `None` if a sign-in or an
+/// admin has overtaken this check.
+async fn lock(
+    shared: &Shared,
+    checked: &Identity,
+) -> Result<Option<(Tx, User, Identity)>, StoreError> {
+    let mut tx = shared.store.begin().await?;
+    organisations::lock(&mut tx, checked.organisation_id).await?;
+    let user = users::get(&mut tx, checked.organisation_id, checked.user_id).await?;
+    let stored = identities::by_subject(&mut tx, &checked.issuer, &checked.subject).await?;
+    let stored = stored.filter(|stored| {
+        stored.sealed_refresh == checked.sealed_refresh
+            && stored.confirmed_at == checked.confirmed_at
+    });
+    Ok(user.zip(stored).map(|(user, identity)| (tx, user, identity)))
+}

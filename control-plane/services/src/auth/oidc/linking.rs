@@ -1,0 +1,65 @@
+//! Links an existing account to an account at the provider.
+
+use crate::limits::SUBJECT_BYTES;
+use crate::notify::AccountMail;
+use hyperverge_control_base::settings::OidcSettings;
+use hyperverge_control_store::audit::{self, Author, fields};
+use hyperverge_control_store::identities::{self, Identity};
+use hyperverge_control_store::links::{self, RESET};
+use hyperverge_control_store::users::User;
+use hyperverge_control_store::{StoreError, Tx, access, accounts};
+use hyperverge_protocol::problem::FieldProblem;
+
+/// Whether `text` can be the `sub` of an account.
+pub(super) fn is_subject(text: &str) -> bool {
+    (1..=SUBJECT_BYTES).contains(&text.len()) && !text.contains(char::is_control)
+}
+
+/// Stores a link. Returns the mail that tells the person of it.
+pub(super) async fn link(
+    tx: &mut Tx,
+    author: &Author,
+    user: &User,
+    identity: &Identity,
+) -> Result<AccountMail, StoreError> {
+    identities::put(tx, identity).await?;
+    accounts::end_transition(tx, user).await?;
+    links::forget(tx, user.organisation, RESET, &user.email).await?;
+    let Identity { issuer, subject, .. } = identity;
+    let changes = fields([("issuer", issuer), ("subject", subject)]);
+    audit::about_person(tx, author, "linked the sign-in provider to", user, changes).await?;
+    let what =
+        format!("Your account is linked to an account at {issuer}, which can sign in as you.");
+    Ok(AccountMail::about_change(
+        user,
+        "Your HyperVerge account is linked to a sign-in provider",
+        &what,
+    ))
+}
+
+/// Links the subject that an admin or an operator names. Returns no mail if it was linked already.
+pub async fn link_subject(
+    tx: &mut Tx,
+    settings: &OidcSettings,
+    author: &Author,
+    user: &User,
+    subject: &str,
+) -> Result<Result<Option<AccountMail>, FieldProblem>, StoreError> {
+    let (issuer, subject) = (&settings.issuer, subject.trim());
+    let refused = |rule: &str| Ok(Err(FieldProblem::new("subject", rule)));
+    if !is_subject(subject) {
+        return refused("must be 1 to 255 characters of one line");
+    }
+    match identities::by_subject(tx, issuer, subject).await? {
+        Some(linked) if linked.user_id == user.id => return Ok(Ok(None)),
+        Some(_) => return refused("is linked to another person; remove or unlink them first"),
+        None => {}
+    }
+    let whose = (user.organisation, user.id);
+    let mut identity = Identity::new(whose, issuer, subject);
+    if let Some(earlier) = identities::of_user(tx, issuer, whose).await? {
+        identity.role_source = earlier.role_source;
+        access::end_sessions(tx, user, None).await?;
+    }
+    Ok(Ok(Some(link(tx, author, user, &identity).await?)))
+}

@@ -1,0 +1,142 @@
+//! Finds the provider's endpoints, sends a person there, and takes their code when they return.
+
+use super::statement::Statement;
+use crate::limits::JOURNEY;
+use crate::notify::{FetchError, fetch};
+use crate::shared::Shared;
+use hyperverge_control_base::clock;
+use hyperverge_control_base::settings::OidcSettings;
+use hyperverge_control_base::telemetry::chain;
+use hyperverge_logging::warn;
+use openidconnect::core::{CoreAuthenticationFlow, CoreClient, CoreProviderMetadata};
+use openidconnect::{
+    AuthorizationCode, ClientId, ClientSecret, CsrfToken, EndpointMaybeSet, EndpointNotSet,
+    EndpointSet, HttpRequest, HttpResponse, IssuerUrl, Nonce, OAuth2TokenResponse,
+    PkceCodeChallenge, PkceCodeVerifier, RedirectUrl, Scope, TokenResponse,
+};
+use serde::{Deserialize, Serialize};
+use std::pin::Pin;
+use std::sync::Arc;
+use uuid::Uuid;
+
+/// What the browser keeps, encrypted, while the person is at the provider.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Journey {
+    state: String,
+    nonce: String,
+    verifier: String,
+    began_at: i64,
+    /// The organisation, person and session that asked for a link. `None` for a sign-in.
+    pub linking: Option<(Uuid, Uuid, Uuid)>,
+}
+
+type Client = CoreClient<
+    EndpointSet,
+    EndpointNotSet,
+    EndpointNotSet,
+    EndpointNotSet,
+    EndpointMaybeSet,
+    EndpointMaybeSet,
+>;
+
+type Answer = Pin<Box<dyn Future<Output = Result<HttpResponse, FetchError>> + Send>>;
+
+/// A provider whose endpoints and keys are known.
+#[derive(Debug)]
+pub struct Provider {
+    pub settings: OidcSettings,
+    pub(super) client: Client,
+    pub(super) shared: Arc<Shared>,
+}
+
+pub(super) fn http_client(
+    shared: Arc<Shared>,
+) -> impl Fn(HttpRequest) -> Answer + Send + Sync + 'static {
+    move |request| {
+        let shared = shared.clone();
+        Box::pin(async move { fetch(&shared, request).await })
+    }
+}
+
+impl Provider {
+    /// Asks the configured provider for its endpoints and keys. Logs a failure.
+    pub async fn discover(shared: &Arc<Shared>) -> Result<Self, String> {
+        let all = shared.settings();
+        let settings = all.oidc.clone();
+        let failed = |error: &dyn std::error::Error| {
+            let error = chain(error);
+            warn!(issuer = settings.issuer, error, "discovery of the sign-in provider failed");
+            format!("the sign-in provider: {error}")
+        };
+        let issuer = IssuerUrl::new(settings.issuer.clone()).map_err(|error| failed(&error))?;
+        let metadata =
+            CoreProviderMetadata::discover_async(issuer, &http_client(shared.clone())).await;
+        let metadata = metadata.map_err(|error| failed(&error))?;
+        let secret = settings.client_secret.expose();
+        let secret = (!secret.is_empty()).then(|| ClientSecret::new(secret.to_owned()));
+        let base = all.server.public_url.trim_end_matches('/');
+        let back = RedirectUrl::new(format!("{base}/api/v1/auth/oidc/callback"));
+        let back = back.map_err(|error| failed(&error))?;
+        let id = ClientId::new(settings.client_id.clone());
+        let client =
+            CoreClient::from_provider_metadata(metadata, id, secret).set_redirect_uri(back);
+        Ok(Self { settings, client, shared: shared.clone() })
+    }
+
+    /// The URL for the browser, and what the browser must keep meanwhile.
+    pub fn begin(&self) -> (String, Journey) {
+        let (challenge, verifier) = PkceCodeChallenge::new_random_sha256();
+        let flow = CoreAuthenticationFlow::AuthorizationCode;
+        // The library adds `openid`.
+        let scopes = self.settings.scopes.iter().filter(|scope| *scope != "openid");
+        let mut request = self
+            .client
+            .authorize_url(flow, CsrfToken::new_random, Nonce::new_random)
+            .add_scopes(scopes.cloned().map(Scope::new))
+            .set_pkce_challenge(challenge);
+        for (name, value) in self.settings.parameters.iter().filter_map(|one| one.split_once('=')) {
+            request = request.add_extra_param(name.trim(), value.trim());
+        }
+        let (url, state, nonce) = request.url();
+        let journey = Journey {
+            state: state.secret().clone(),
+            nonce: nonce.secret().clone(),
+            verifier: verifier.secret().clone(),
+            began_at: clock::wall_ms(),
+            linking: None,
+        };
+        (url.to_string(), journey)
+    }
+
+    /// Finishes the sign-in of the person who returns with `code`.
+    pub async fn finish(&self, journey: &Journey, code: String) -> Result<Statement, String> {
+        let request = self
+            .client
+            .exchange_code(AuthorizationCode::new(code))
+            .map_err(|error| error.to_string())?
+            .set_pkce_verifier(PkceCodeVerifier::new(journey.verifier.clone()));
+        let answer = request.request_async(&http_client(self.shared.clone())).await;
+        let answer = answer.map_err(|error| chain(&error))?;
+        let token = answer.id_token().ok_or("the sign-in provider sent no ID token")?;
+        let (subject, claims) = self.verify(token, &Nonce::new(journey.nonce.clone()))?;
+        let claims = self.complete(&answer, &subject, Some(claims)).await;
+        let refresh_token = answer.refresh_token().map(|token| token.secret().clone());
+        let refresh_token = refresh_token.filter(|token| super::statement::lasts(token));
+        if refresh_token.is_none() && self.settings.scopes.iter().any(|one| one == "offline_access")
+        {
+            warn!(
+                "the sign-in provider gave no lasting refresh token, so it cannot be asked daily; \
+                 it may need `[oidc] parameters = [\"prompt=consent\"]`"
+            );
+        }
+        Ok(Statement { subject, claims, refresh_token })
+    }
+}
+
+impl Journey {
+    /// Whether the provider's answer with `state` belongs to this journey, and is in time.
+    pub fn is_answered_by(&self, state: &str) -> bool {
+        let age = clock::wall_ms().saturating_sub(self.began_at);
+        state == self.state && age.unsigned_abs() < JOURNEY.as_secs() * 1_000
+    }
+}

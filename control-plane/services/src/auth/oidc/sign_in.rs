@@ -1,0 +1,169 @@
+//! Finds, links or creates the account of a person who returns from the provider.
+
+use super::linking::link;
+use super::standing::{apply, keep_refresh_token};
+use super::statement::Statement;
+use crate::limits::PEOPLE;
+use crate::notify::AccountMail;
+use crate::shared::Shared;
+use hyperverge_control_base::settings::OidcSettings;
+use hyperverge_control_core::client_address::Network;
+use hyperverge_control_core::people::{
+    Decision, LocalAccount, Membership, Proof, Refusal, RoleSource, email,
+};
+use hyperverge_control_store::accounts::{self, Account};
+use hyperverge_control_store::audit::{self, Author, fields};
+use hyperverge_control_store::identities::{self, Identity};
+use hyperverge_control_store::links::{self, INVITATION};
+use hyperverge_control_store::users::{self, User};
+use hyperverge_control_store::{StoreError, Tx};
+use uuid::Uuid;
+
+/// A person who returned from the provider.
+#[expect(missing_debug_implementations, reason = "it holds a refresh token")]
+pub struct Arrival<'a> {
+    pub shared: &'a Shared,
+    pub settings: &'a OidcSettings,
+    /// The organisation that the provider serves.
+    pub organisation: Uuid,
+    pub statement: &'a Statement,
+    pub network: Network,
+    /// The signed-in person who asked for a link.
+    pub linking: Option<User>,
+}
+
+type Outcome = Result<Result<User, Refusal>, StoreError>;
+
+/// Decides, and stores what follows. Lock the organisation first, and commit after a refusal too:
+/// it may end the person's access. Send `mails` after the commit.
+pub async fn sign_in(tx: &mut Tx, arrival: &Arrival<'_>, mails: &mut Vec<AccountMail>) -> Outcome {
+    let Statement { subject, claims, .. } = arrival.statement;
+    let (issuer, policy) = (&arrival.settings.issuer, arrival.settings.policy());
+    if let Some(identity) = identities::by_subject(tx, issuer, subject).await? {
+        if arrival.linking.as_ref().is_some_and(|user| user.id != identity.user_id) {
+            return Ok(Err(Refusal::LinkedToAnother));
+        }
+        let account = accounts::get(tx, (arrival.organisation, identity.user_id)).await?;
+        let Some(account) = account else { return Ok(Err(Refusal::OtherOrganisation)) };
+        let present = Membership { role: account.user.role, source: identity.role_source };
+        follow_address(tx, arrival, &account).await?;
+        return settle(tx, arrival, &account.user, identity, policy.judge(claims, Some(present)))
+            .await;
+    }
+    if let Some(user) = &arrival.linking {
+        let present = Membership { role: user.role, source: RoleSource::Admin };
+        return match policy.judge(claims, Some(present)) {
+            Decision::Revoke(why) => Ok(Err(why)),
+            decision => link_and_settle(tx, arrival, user, decision, mails).await,
+        };
+    }
+    let Some(address) = arrival.address() else { return Ok(Err(Refusal::NoAddress)) };
+    let Some(account) = accounts::by_email(tx, &address).await? else {
+        return create(tx, arrival, address).await;
+    };
+    let user = &account.user;
+    let is_linked = identities::of_user(tx, issuer, (user.organisation, user.id)).await?.is_some();
+    if is_linked || account.is_suspended {
+        return Ok(Err(Refusal::NotLinked));
+    }
+    let local = LocalAccount {
+        role: user.role,
+        has_second_factor: account.has_second_factor,
+        had_password: account.had_password,
+        link_until: account.link_until,
+    };
+    let decision = policy.link_by_address(claims, local, tx.now().await?);
+    link_and_settle(tx, arrival, user, decision, mails).await
+}
+
+async fn create(tx: &mut Tx, arrival: &Arrival<'_>, email: String) -> Outcome {
+    let (organisation, now) = (arrival.organisation, tx.now().await?);
+    let invitations = links::invitations(tx, organisation, now).await?;
+    let invitation = invitations.iter().find(|link| link.email == email && arrival.is_verified());
+    let invited = invitation.map(|link| Membership { role: link.role, source: RoleSource::Admin });
+    let membership = match arrival.settings.policy().judge(&arrival.statement.claims, invited) {
+        Decision::Admit(membership) => membership,
+        Decision::Revoke(why) | Decision::Refuse(why) => return Ok(Err(why)),
+    };
+    if accounts::count(tx, organisation).await? >= PEOPLE {
+        return Ok(Err(Refusal::TooManyPeople));
+    }
+    let (id, role) = (hyperverge_control_base::clock::new_id(), membership.role);
+    let user = User { organisation, id, email, role, generation: 1, created_at: now };
+    users::insert(tx, &user, users::NO_PASSWORD).await?;
+    links::forget(tx, organisation, INVITATION, &user.email).await?;
+    let author = Author::person(&user, arrival.network);
+    audit::about_person(tx, &author, "joined", &user, fields([("role", role.as_str())])).await?;
+    settle(tx, arrival, &user, arrival.new_identity(&user), Decision::Admit(membership)).await
+}
+
+async fn link_and_settle(
+    tx: &mut Tx,
+    arrival: &Arrival<'_>,
+    user: &User,
+    decision: Decision,
+    mails: &mut Vec<AccountMail>,
+) -> Outcome {
+    if user.organisation != arrival.organisation {
+        return Ok(Err(Refusal::OtherOrganisation));
+    }
+    let mut identity = arrival.new_identity(user);
+    match decision {
+        Decision::Refuse(why) => return Ok(Err(why)),
+        // Otherwise the next sign-in would keep the role as one that an admin gave.
+        Decision::Revoke(_) => identity.role_source = RoleSource::Group,
+        Decision::Admit(_) => {}
+    }
+    mails.push(link(tx, &Author::person(user, arrival.network), user, &identity).await?);
+    settle(tx, arrival, user, identity, decision).await
+}
+
+async fn settle(
+    tx: &mut Tx,
+    arrival: &Arrival<'_>,
+    user: &User,
+    mut identity: Identity,
+    decision: Decision,
+) -> Outcome {
+    // Google sends a refresh token only with a consent, so an earlier one stays.
+    if let Some(token) = &arrival.statement.refresh_token {
+        keep_refresh_token(arrival.shared, arrival.settings, &mut identity, token);
+    }
+    apply(tx, user, identity, decision).await?;
+    if let Decision::Revoke(why) | Decision::Refuse(why) = decision {
+        return Ok(Err(why));
+    }
+    let user = users::get(tx, user.organisation, user.id).await?;
+    Ok(user.ok_or(Refusal::NotLinked))
+}
+
+/// An account without a password takes the person's new address, if that is verified and free.
+async fn follow_address(
+    tx: &mut Tx,
+    arrival: &Arrival<'_>,
+    account: &Account,
+) -> Result<(), StoreError> {
+    let address = arrival.address().filter(|_| arrival.is_verified() && !account.has_password);
+    let Some(address) = address else { return Ok(()) };
+    if users::by_email(tx, &address).await?.is_some() {
+        return Ok(());
+    }
+    accounts::change_email(tx, &account.user, &address).await?;
+    let author = Author::provider(arrival.organisation);
+    audit::about_person(tx, &author, "changed", &account.user, fields([("email", &address)])).await
+}
+
+impl Arrival<'_> {
+    /// The person's address, if it has a valid form.
+    pub fn address(&self) -> Option<String> {
+        email::normalise(&self.statement.claims.address.as_ref()?.text).ok()
+    }
+
+    fn is_verified(&self) -> bool {
+        self.statement.claims.address.as_ref().is_some_and(|one| one.proof == Proof::Verified)
+    }
+
+    fn new_identity(&self, user: &User) -> Identity {
+        Identity::new((user.organisation, user.id), &self.settings.issuer, &self.statement.subject)
+    }
+}

@@ -1,0 +1,103 @@
+//! Applies the provider's decision to a person's account, and writes it to the audit log.
+
+use crate::limits::PROVIDER_CHECK_MS;
+use crate::notify::AccountMail;
+use crate::shared::Shared;
+use hyperverge_control_base::settings::OidcSettings;
+use hyperverge_control_core::people::{Decision, Membership, Role};
+use hyperverge_control_store::audit::{self, Author, fields};
+use hyperverge_control_store::identities::{self, Identity, sealed_refresh_place};
+use hyperverge_control_store::users::User;
+use hyperverge_control_store::{StoreError, Tx, access, organisations};
+use uuid::Uuid;
+
+/// The organisation that the provider serves.
+pub async fn organisation(
+    tx: &mut Tx,
+    settings: &OidcSettings,
+) -> Result<Option<Uuid>, StoreError> {
+    match settings.organisation.trim() {
+        "" => organisations::first(tx).await,
+        named => organisations::find(tx, named).await,
+    }
+}
+
+/// Keeps a new refresh token.
+pub(super) fn keep_refresh_token(
+    shared: &Shared,
+    settings: &OidcSettings,
+    identity: &mut Identity,
+    token: &str,
+) {
+    let place = sealed_refresh_place(identity.organisation_id, identity.user_id);
+    identity.sealed_refresh = Some(shared.keys.seal(place.as_bytes(), token.as_bytes()));
+    identity.client_id = Some(settings.client_id.clone());
+}
+
+/// Stores `identity` and what follows from `decision`. Lock the organisation first.
+pub(super) async fn apply(
+    tx: &mut Tx,
+    user: &User,
+    mut identity: Identity,
+    decision: Decision,
+) -> Result<(), StoreError> {
+    let author = Author::provider(user.organisation);
+    match decision {
+        Decision::Admit(Membership { role, source }) => {
+            let now = tx.now().await?;
+            identity.role_source = source;
+            identity.confirmed_at = Some(now);
+            identity.check_at = identity.sealed_refresh.as_ref().map(|_| now + PROVIDER_CHECK_MS);
+            if access::resume(tx, user).await? {
+                audit::about_person(tx, &author, "restored the access of", user, fields([]))
+                    .await?;
+            }
+            if role != user.role {
+                access::change_role(tx, user, role).await?;
+                audit::role_change(tx, &author, user, role).await?;
+            }
+        }
+        Decision::Revoke(why) => {
+            identity.forget_refresh_token();
+            if access::revoke(tx, user).await? {
+                let changes = fields([("reason", &why.to_string())]);
+                audit::about_person(tx, &author, "ended the access of", user, changes).await?;
+            }
+        }
+        Decision::Refuse(_) => return Ok(()),
+    }
+    identities::put(tx, &identity).await
+}
+
+/// Pauses the access of a person whose refresh token the provider refused, and returns a mail for
+/// them. Providers refuse an expired token in the same way, so a sign-in restores the access.
+pub(super) async fn pause(
+    tx: &mut Tx,
+    user: &User,
+    mut identity: Identity,
+) -> Result<Option<AccountMail>, StoreError> {
+    identity.confirmed_at = None;
+    // An owner stays. The provider is asked again, so that a demotion takes their access too.
+    let is_owner = user.role == Role::Owner;
+    match is_owner {
+        true => identity.check_at = Some(tx.now().await? + PROVIDER_CHECK_MS),
+        false => identity.forget_refresh_token(),
+    }
+    identities::put(tx, &identity).await?;
+    if is_owner || !access::suspend(tx, user).await? {
+        return Ok(None);
+    }
+    let changes = fields([("reason", "the sign-in provider refused the refresh token")]);
+    audit::about_person(tx, &Author::provider(user.organisation), "suspended", user, changes)
+        .await?;
+    Ok(Some(AccountMail {
+        to: user.email.clone(),
+        subject: "Sign in to HyperVerge again",
+        lead: format!(
+            "The sign-in provider {} does not confirm your account, or your sign-in there has \
+             expired. Your sessions have ended, and your API tokens are paused. Sign in to restore them.",
+            identity.issuer
+        ),
+        path: "/ui/".to_owned(),
+    }))
+}

@@ -1,0 +1,153 @@
+//! Collects what the provider says of a person: from the ID token, from UserInfo, and at a refresh.
+
+use super::linking::is_subject;
+use super::provider::{Provider, http_client};
+use crate::limits::CONFIRMED_FOR_MS;
+use crate::notify::fetch;
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use hyperverge_control_base::clock;
+use hyperverge_control_base::telemetry::chain;
+use hyperverge_control_core::people::{Claims, Groups, Proof};
+use hyperverge_logging::warn;
+use openidconnect::core::{CoreIdToken, CoreTokenResponse};
+use openidconnect::{
+    Nonce, NonceVerifier, OAuth2TokenResponse, RefreshToken, RequestTokenError, TokenResponse,
+};
+use serde_json::Value;
+
+/// Errors with which providers refuse a person. Others, such as `invalid_client`, concern us.
+const REFUSALS: [&str; 4] =
+    ["invalid_grant", "access_denied", "interaction_required", "admin_policy_enforced"];
+/// Zitadel answers `invalid_request`, with a description that begins with one of these.
+const ZITADEL_REFUSALS: [&str; 2] = ["Errors.OIDCSession.", "Errors.User."];
+
+/// What the provider said of a person at a sign-in.
+#[expect(missing_debug_implementations, reason = "it holds a refresh token")]
+pub struct Statement {
+    pub subject: String,
+    pub(crate) claims: Claims,
+    pub(crate) refresh_token: Option<String>,
+}
+
+impl Provider {
+    /// Checks an ID token. Returns its subject, and its claims as JSON.
+    pub(super) fn verify(
+        &self,
+        token: &CoreIdToken,
+        nonce: impl NonceVerifier,
+    ) -> Result<(String, Value), String> {
+        let verifier = self.client.id_token_verifier().set_other_audience_verifier_fn(|_| true);
+        let claims = token.claims(&verifier, nonce).map_err(|error| chain(&error))?;
+        let is_ours =
+            claims.authorized_party().is_some_and(|party| party == self.client.client_id());
+        if claims.audiences().len() > 1 && !is_ours {
+            return Err(
+                "the ID token has several audiences, and its `azp` is not our client".into()
+            );
+        }
+        let subject = claims.subject().as_str();
+        if !is_subject(subject) {
+            return Err("the ID token has no usable `sub`".into());
+        }
+        Ok((subject.to_owned(), payload(&token.to_string())))
+    }
+
+    /// Reads the claims of an ID token, and asks UserInfo for those that it lacks.
+    pub(super) async fn complete(
+        &self,
+        answer: &CoreTokenResponse,
+        subject: &str,
+        id_token: Option<Value>,
+    ) -> Claims {
+        let claim = &self.settings.groups_claim;
+        // Without an ID token, a missing claim proves nothing: some providers put groups only there.
+        let mut is_complete = id_token.is_some();
+        let mut sources = Vec::from_iter(id_token);
+        let Claims { address, groups, .. } = Claims::read(&sources, claim, false);
+        let has_address =
+            address.is_some_and(|one| matches!(one.proof, Proof::Verified | Proof::Unverified));
+        let has_groups = self.settings.groups.is_empty() || groups != Groups::Unavailable;
+        if let Some(url) = self.client.user_info_url().filter(|_| !(has_address && has_groups)) {
+            match self.user_info(url.as_str(), answer.access_token().secret(), subject).await {
+                Ok(info) => sources.push(info),
+                Err(error) => {
+                    warn!(error, "UserInfo of the sign-in provider failed");
+                    is_complete = false;
+                }
+            }
+        }
+        Claims::read(&sources, claim, is_complete)
+    }
+
+    /// The library's client refuses an answer for any standard claim of an unusual type.
+    async fn user_info(
+        &self,
+        url: &str,
+        access_token: &str,
+        subject: &str,
+    ) -> Result<Value, String> {
+        let request = http::Request::get(url)
+            .header(http::header::AUTHORIZATION, format!("Bearer {access_token}"))
+            .header(http::header::ACCEPT, "application/json");
+        let request = request.body(Vec::new()).map_err(|error| error.to_string())?;
+        let answer = fetch(&self.shared, request).await.map_err(|error| error.to_string())?;
+        if !answer.status().is_success() {
+            return Err(format!("it answered {}", answer.status()));
+        }
+        let info: Value = serde_json::from_slice(answer.body())
+            .map_err(|_| "its answer is not JSON; turn off signed UserInfo")?;
+        match info["sub"] == subject {
+            true => Ok(info),
+            false => Err("it describes another subject".to_owned()),
+        }
+    }
+
+    /// Uses a refresh token. `None` if the provider refuses the person.
+    pub(super) async fn refresh(&self, token: String) -> Result<Option<CoreTokenResponse>, String> {
+        let token = RefreshToken::new(token);
+        let request =
+            self.client.exchange_refresh_token(&token).map_err(|error| error.to_string())?;
+        match request.request_async(&http_client(self.shared.clone())).await {
+            Ok(answer) => Ok(Some(answer)),
+            Err(RequestTokenError::ServerResponse(error))
+                if REFUSALS.contains(&error.error().as_ref())
+                    || error.error_description().is_some_and(|text| {
+                        ZITADEL_REFUSALS.iter().any(|start| text.starts_with(start))
+                    }) =>
+            {
+                Ok(None)
+            }
+            Err(error) => Err(chain(&error)),
+        }
+    }
+
+    /// The claims in the answer to a refresh.
+    pub(super) async fn refreshed_claims(
+        &self,
+        answer: &CoreTokenResponse,
+        subject: &str,
+    ) -> Result<Claims, String> {
+        let any_nonce = |_: Option<&Nonce>| Ok(());
+        let verified = answer.id_token().map(|token| self.verify(token, any_nonce)).transpose()?;
+        if verified.as_ref().is_some_and(|(theirs, _)| theirs != subject) {
+            return Err("the ID token describes another subject".to_owned());
+        }
+        Ok(self.complete(answer, subject, verified.map(|(_, claims)| claims)).await)
+    }
+}
+
+/// Whether a refresh token lasts until the daily check, as far as it says. Without `offline_access`,
+/// Keycloak gives one for half an hour, whose end would look like a person who left.
+pub(super) fn lasts(refresh_token: &str) -> bool {
+    let ends_at = payload(refresh_token)["exp"].as_i64().filter(|seconds| *seconds > 0);
+    ends_at
+        .is_none_or(|seconds| seconds.saturating_mul(1_000) > clock::wall_ms() + CONFIRMED_FOR_MS)
+}
+
+/// The claims of a JWT, without a check of its signature. Null for any other text.
+fn payload(token: &str) -> Value {
+    let part = token.split('.').nth(1).unwrap_or_default();
+    let bytes = URL_SAFE_NO_PAD.decode(part).unwrap_or_default();
+    serde_json::from_slice(&bytes).unwrap_or_default()
+}

@@ -1,0 +1,79 @@
+//! Passwords that were correct a short time ago.
+//!
+//! Without this, a program that sends its password with every request would need an argon2 hash
+//! each time. Only a digest is kept, with a random key of this process. It includes the stored
+//! hash, so a changed password takes effect at once.
+
+use crate::limits::{RECENT_PASSWORD, RECENT_PASSWORDS};
+use hmac::{Hmac, KeyInit, Mac};
+use rand::RngExt;
+use sha2::Sha256;
+use std::collections::HashMap;
+use std::sync::Mutex;
+use std::time::Instant;
+
+/// The digest of an account's password.
+pub type Digest = [u8; 32];
+
+/// The digests, each with the time of its comparison.
+#[derive(Debug)]
+pub struct RecentPasswords {
+    key: [u8; 32],
+    compared: Mutex<HashMap<Digest, Instant>>,
+}
+
+impl Default for RecentPasswords {
+    fn default() -> Self {
+        Self { key: hyperverge_control_base::clock::rng().random(), compared: Mutex::default() }
+    }
+}
+
+impl RecentPasswords {
+    /// The digest of `password` for the account with this stored hash.
+    pub fn digest(&self, stored: &str, password: &str) -> Digest {
+        let mut mac =
+            Hmac::<Sha256>::new_from_slice(&self.key).expect("HMAC takes a key of any length");
+        mac.update(stored.as_bytes());
+        mac.update(&[0]);
+        mac.update(password.as_bytes());
+        mac.finalize().into_bytes().into()
+    }
+
+    /// Whether the password was correct a short time ago.
+    pub fn contains(&self, digest: &Digest, now: Instant) -> bool {
+        let compared = self.lock();
+        compared.get(digest).is_some_and(|at| now.saturating_duration_since(*at) < RECENT_PASSWORD)
+    }
+
+    /// Notes that the password is correct.
+    pub fn add(&self, digest: Digest, now: Instant) {
+        let mut compared = self.lock();
+        if compared.len() >= RECENT_PASSWORDS {
+            compared.retain(|_, at| now.saturating_duration_since(*at) < RECENT_PASSWORD);
+        }
+        if compared.len() < RECENT_PASSWORDS {
+            compared.insert(digest, now);
+        }
+    }
+
+    fn lock(&self) -> std::sync::MutexGuard<'_, HashMap<Digest, Instant>> {
+        self.compared.lock().unwrap_or_else(std::sync::PoisonError::into_inner)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::time::Duration;
+
+    #[test]
+    fn a_password_is_right_for_its_account_and_a_while() {
+        let (recent, now) =
+            (RecentPasswords::default(), hyperverge_control_base::clock::monotonic());
+        recent.add(recent.digest("stored", "password"), now);
+        let knows = |stored, password, at| recent.contains(&recent.digest(stored, password), at);
+        assert!(knows("stored", "password", now + RECENT_PASSWORD - Duration::from_secs(1)));
+        assert!(!knows("stored", "password", now + RECENT_PASSWORD));
+        assert!(!knows("changed", "password", now) && !knows("stored", "other", now));
+    }
+}

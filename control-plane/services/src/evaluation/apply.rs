@@ -1,0 +1,119 @@
+//! Writes the decisions about monitors.
+
+use super::{EvaluationSummary, LoadedMonitor, load};
+use crate::spans::IncidentEvent;
+use hyperverge_control_core::correlation::Verdict;
+use hyperverge_control_core::evaluation::{evaluate, unchanged_until};
+use hyperverge_control_core::incident::{EventKind, Track};
+use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_control_store::incidents::{self, NewChange, Subject};
+use hyperverge_control_store::states::{self, Place};
+use hyperverge_control_store::{StoreError, Tx, record};
+use hyperverge_protocol::monitor::Kind;
+use std::collections::BTreeMap;
+use uuid::Uuid;
+
+/// Writes region states, verdicts and incidents. Takes the incident changes out of `monitors`, and
+/// leaves the rest for the decision about confirmation checks.
+pub async fn apply(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitors: &mut [LoadedMonitor],
+    group_wait_ms: i64,
+    now: i64,
+) -> Result<EvaluationSummary, StoreError> {
+    let changing = monitors.iter().filter(|one| {
+        one.snapshot.state.verdict == Verdict::Down
+            && unchanged_until(&one.snapshot, &one.changes, now).is_none()
+    });
+    let changing: Vec<_> = changing.map(|one| (one.snapshot.state.monitor_id, 0)).collect();
+    states::set_unchanged(tx, organisation_id, &changing).await?;
+    let mut summary = write(tx, organisation_id, monitors, now).await?;
+    let warning = monitors.iter().filter(|one| one.changes.has_warning_left);
+    let ids: Vec<Uuid> = warning.map(|one| one.snapshot.state.monitor_id).collect();
+    if !ids.is_empty() {
+        let locked = states::lock(tx, organisation_id, ids).await?;
+        let mut again = load(tx, organisation_id, locked).await?;
+        for one in &mut again {
+            one.changes = evaluate(&mut one.snapshot, &[], group_wait_ms, now);
+        }
+        summary.add(write(tx, organisation_id, &mut again, now).await?);
+    }
+    Ok(summary)
+}
+
+async fn write(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitors: &mut [LoadedMonitor],
+    now: i64,
+) -> Result<EvaluationSummary, StoreError> {
+    let (mut rows, mut steady, mut verdicts) = (Vec::new(), Vec::new(), Vec::new());
+    let (mut changes, mut summary) = (Vec::new(), EvaluationSummary::default());
+    let (mut outdated, mut resolved, mut opened) = (BTreeMap::new(), Vec::new(), Vec::new());
+    let recent =
+        |one: &mut LoadedMonitor| Some((one.snapshot.state.monitor_id, one.changes.recent.take()?));
+    let recent: Vec<_> = monitors.iter_mut().filter_map(recent).collect();
+    states::set_recent(tx, organisation_id, &recent).await?;
+    for monitor in monitors {
+        let state = &monitor.snapshot.state;
+        for (region_id, row) in std::mem::take(&mut monitor.changes.rows) {
+            let place = Place { monitor_id: state.monitor_id, region_id };
+            match row {
+                Some(row) => rows.push((place, row)),
+                None => steady.push(place),
+            }
+        }
+        if let Some(next) = monitor.changes.state.take() {
+            let changed = (next.verdict, next.scope) != (state.verdict, state.scope);
+            summary.verdicts += usize::from(changed);
+            verdicts.push(next);
+        }
+        let monitor_id = state.monitor_id;
+        // The verdicts of a job stay as they are written.
+        if monitor.snapshot.monitor.spec.kind != Kind::Heartbeat {
+            outdated.extend(monitor.changes.outdated.map(|since| (monitor_id, since)));
+        }
+        let Some(new) = incident_change(monitor)? else { continue };
+        match &new.incident {
+            None if new.change.intent.is_some_and(|it| !it.quiet) => opened.push(monitor_id),
+            Some(known) if new.recovered_at.is_some() => {
+                let is_uncertain = monitor.changes.is_recovery_uncertain;
+                resolved.push(record::End { incident_id: known.id, monitor_id, is_uncertain });
+            }
+            Some(_) if new.change.intent.is_some_and(|it| !it.quiet) => opened.push(monitor_id),
+            _ => {}
+        }
+        changes.push(new);
+    }
+    states::put_rows(tx, organisation_id, &rows).await?;
+    states::delete_rows_at(tx, organisation_id, &steady).await?;
+    summary.reached = incidents::newly_reached(tx, organisation_id, &changes).await?;
+    let events = incidents::record_all(tx, organisation_id, &changes, now).await?;
+    summary.events = events.into_iter().zip(&changes).filter_map(IncidentEvent::new).collect();
+    states::set_verdicts(tx, organisation_id, &verdicts).await?;
+    record::mark(tx, organisation_id, &outdated, false, now).await?;
+    resolved.retain(|end| outdated.contains_key(&end.monitor_id));
+    record::hold_ends(tx, organisation_id, &resolved, now).await?;
+    // The end of an outage must not arrive after the beginning of the next one.
+    record::hurry_ends(tx, organisation_id, &opened, now).await?;
+    for NewChange { subject, change, .. } in &changes {
+        summary.note(&subject.name, change);
+    }
+    Ok(summary)
+}
+
+fn incident_change(monitor: &mut LoadedMonitor) -> Result<Option<NewChange>, StoreError> {
+    let Some(change) = monitor.changes.change.take() else { return Ok(None) };
+    let evidence = serde_json::to_value(&monitor.changes.input)
+        .map_err(|error| StoreError::Column { column: "evidence", source: Box::new(error) })?;
+    let watched = &monitor.snapshot.monitor;
+    let (id, name) = (watched.monitor_id.to_string(), watched.spec.name.clone());
+    let subject = Subject { kind: SubjectKind::Monitor, id, name };
+    let recovered_at = monitor.changes.recovered_at;
+    let (track, incident) = match monitor.incident.take() {
+        Some(_) if change.kind == EventKind::Opened => (Track::Outage, None),
+        incident => (Track::Verdict, incident),
+    };
+    Ok(Some(NewChange { subject, track, incident, change, evidence, recovered_at }))
+}

@@ -1,0 +1,65 @@
+//! Asks for confirmation checks: reads what the decision needs, and writes its result.
+//!
+//! The caller has locked the monitors. This module also locks the organisation until the commit. So
+//! replicas decide one after the other, and the limits hold for all of them together.
+
+use super::LoadedMonitor;
+use hyperverge_control_base::clock;
+use hyperverge_control_core::correlation::confirmation::WINDOW_MS;
+use hyperverge_control_core::evaluation::{ConfirmationBudget, confirm};
+use hyperverge_control_store::{StoreError, Tx, confirmations, organisations};
+use std::collections::BTreeMap;
+use uuid::Uuid;
+
+/// What was asked, for metrics and for tasks to wake after the commit.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Confirmed {
+    pub asked: u64,
+    /// How often nothing was asked, by reason.
+    pub skipped: BTreeMap<&'static str, u64>,
+    /// Rounds that have all their answers.
+    pub settled: u64,
+}
+
+impl Confirmed {
+    pub fn add(&mut self, other: Self) {
+        self.asked += other.asked;
+        self.settled += other.settled;
+        for (reason, times) in other.skipped {
+            *self.skipped.entry(reason).or_default() += times;
+        }
+    }
+}
+
+/// Asks all regions of each monitor that began to fail, or is due to be checked again.
+pub async fn ask(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitors: &[LoadedMonitor],
+    now: i64,
+) -> Result<Confirmed, StoreError> {
+    let began = monitors.iter().filter(|monitor| monitor.changes.may_ask());
+    let ids: Vec<Uuid> = began.clone().map(|monitor| monitor.snapshot.monitor.monitor_id).collect();
+    let mut confirmed = Confirmed::default();
+    if ids.is_empty() {
+        return Ok(confirmed);
+    }
+    organisations::lock(tx, organisation_id).await?;
+    let since = now.saturating_sub(WINDOW_MS);
+    let budget = ConfirmationBudget {
+        recent: confirmations::recent(tx, organisation_id, since).await?,
+        newest: confirmations::newest(tx, organisation_id, ids.clone(), now).await?,
+        targets: confirmations::confirmation_targets(tx, organisation_id, ids).await?,
+    };
+    let evaluated = began.map(|one| (&one.snapshot.monitor, &one.changes));
+    let decided = confirm(evaluated, budget, &mut clock::new_id, now);
+    for (confirmation, regions) in &decided.asked {
+        confirmations::ask(tx, organisation_id, confirmation, regions).await?;
+        confirmed.asked += 1;
+    }
+    for skipped in &decided.skipped {
+        *confirmed.skipped.entry(skipped.reason.as_str()).or_default() += 1;
+    }
+    confirmations::record_skipped(tx, organisation_id, &decided.skipped, now).await?;
+    Ok(confirmed)
+}

@@ -1,0 +1,105 @@
+//! Ends the verdict and the incidents of a monitor that is deleted, disabled or restored.
+
+use super::EvaluationSummary;
+use hyperverge_control_core::correlation::Verdict;
+use hyperverge_control_core::evaluation::Outdated;
+use hyperverge_control_core::incident::{Ending, end as end_incident};
+use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_control_store::incidents::{self, NewChange, Subject};
+use hyperverge_control_store::states::{self, MonitorState};
+use hyperverge_control_store::{StoreError, Tx, confirmations, record};
+use hyperverge_protocol::monitor::MonitorSpec;
+use std::collections::BTreeMap;
+use uuid::Uuid;
+
+/// Resets the monitor's verdict and region states, and resolves its incidents. Call this in the
+/// transaction of the change, before the row of a deleted monitor is removed. Wake the correlator
+/// after the commit if [`EvaluationSummary::intents`] is above 0.
+pub async fn end(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_id: Uuid,
+    spec: &MonitorSpec,
+    ending: Ending,
+    now: i64,
+) -> Result<EvaluationSummary, StoreError> {
+    end_all(tx, organisation_id, &[(monitor_id, spec)], ending, now).await
+}
+
+/// Like [`end`], for any number of monitors.
+pub async fn end_all(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitors: &[(Uuid, &MonitorSpec)],
+    ending: Ending,
+    now: i64,
+) -> Result<EvaluationSummary, StoreError> {
+    let ids: Vec<Uuid> = monitors.iter().map(|(id, _)| *id).collect();
+    let locked = states::lock(tx, organisation_id, ids.clone()).await?;
+    let mut summary = EvaluationSummary { verdicts: locked.len(), ..EvaluationSummary::default() };
+    let mut recovered: BTreeMap<Uuid, i64> =
+        locked.iter().filter_map(|it| Some((it.monitor_id, it.recovered_at?))).collect();
+    let stops_checks = matches!(ending, Ending::Deleted | Ending::Disabled);
+    reset(tx, organisation_id, locked, now).await?;
+    if stops_checks {
+        states::unwatch(tx, organisation_id, ids.clone(), now).await?;
+    }
+    states::delete_rows(tx, organisation_id, ids.clone()).await?;
+    confirmations::end(tx, organisation_id, ids.clone(), now).await?;
+    let kind = SubjectKind::Monitor;
+    // An outage, the warning before it, and the warning of a certificate.
+    for of_certificates in [false, false, true] {
+        let ids = ids.iter().map(Uuid::to_string).collect();
+        let mut found = incidents::open_on(tx, organisation_id, kind, ids, of_certificates).await?;
+        let (mut changes, mut ends) = (Vec::new(), Vec::new());
+        for &(monitor_id, MonitorSpec { name, labels, .. }) in monitors {
+            let Some((id, (incident, open))) = found.remove_entry(&monitor_id.to_string()) else {
+                continue;
+            };
+            let change = end_incident(name, labels, &open, ending, now);
+            let evidence = serde_json::json!({
+                "name": name, "labels": labels, "ending": ending, "open": open,
+            });
+            summary.note(name, &change);
+            if stops_checks && open.widest_down.is_some() {
+                ends.push(record::End {
+                    incident_id: incident.id,
+                    monitor_id,
+                    is_uncertain: false,
+                });
+            }
+            let (subject, track) = (Subject { kind, id, name: name.clone() }, incident.track);
+            let (incident, recovered_at) = (Some(incident), recovered.remove(&monitor_id));
+            changes.push(NewChange { subject, track, incident, change, evidence, recovered_at });
+        }
+        incidents::record_all(tx, organisation_id, &changes, now).await?;
+        record::hold_ends(tx, organisation_id, &ends, now).await?;
+    }
+    Ok(summary)
+}
+
+/// Makes the verdicts unknown, and forgets the recent checks.
+async fn reset(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    locked: Vec<MonitorState>,
+    now: i64,
+) -> Result<(), StoreError> {
+    let unknown = |state: MonitorState| MonitorState {
+        generation: state.generation + 1,
+        verdict: Verdict::Unknown,
+        scope: None,
+        since: now,
+        settle_until: None,
+        recovered_at: None,
+        recheck: None,
+        ..state
+    };
+    let next: Vec<MonitorState> = locked.into_iter().map(unknown).collect();
+    states::set_verdicts(tx, organisation_id, &next).await?;
+    let outdated =
+        next.iter().map(|it| (it.monitor_id, Outdated { from: now, is_late: false })).collect();
+    record::mark(tx, organisation_id, &outdated, false, now).await?;
+    let recent: Vec<_> = next.iter().map(|it| (it.monitor_id, Default::default())).collect();
+    states::set_recent(tx, organisation_id, &recent).await
+}

@@ -1,0 +1,46 @@
+//! Reads everything that decisions about monitors depend on.
+
+use hyperverge_control_core::correlation::Verdict;
+use hyperverge_control_core::evaluation::{MonitorChanges, MonitorSnapshot};
+use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_control_store::incidents::{self, Incident};
+use hyperverge_control_store::states::{self, MonitorState};
+use hyperverge_control_store::{StoreError, Tx};
+use std::collections::BTreeMap;
+use uuid::Uuid;
+
+/// A monitor between loading and writing.
+#[derive(Debug)]
+pub struct LoadedMonitor {
+    pub snapshot: MonitorSnapshot,
+    /// The stored incident, if one is open.
+    pub(super) incident: Option<Incident>,
+    /// The decisions; empty until the monitor is evaluated.
+    pub changes: MonitorChanges,
+}
+
+/// Loads the monitors that [`states::lock`] returned, without deleted ones.
+pub async fn load(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    locked: Vec<MonitorState>,
+) -> Result<Vec<LoadedMonitor>, StoreError> {
+    let ids: Vec<Uuid> = locked.iter().map(|state| state.monitor_id).collect();
+    let unknown = locked.iter().filter(|state| state.verdict == Verdict::Unknown);
+    let unknown = unknown.map(|state| state.monitor_id).collect();
+    let delays = states::delayed_until(tx, organisation_id, unknown).await?;
+    let mut states: BTreeMap<Uuid, MonitorState> =
+        locked.into_iter().map(|state| (state.monitor_id, state)).collect();
+    let watched = states::watched(tx, organisation_id, &ids).await?;
+    let subjects = ids.iter().map(Uuid::to_string).collect();
+    let mut open =
+        incidents::open_of_all(tx, organisation_id, SubjectKind::Monitor, subjects).await?;
+    let loaded = watched.into_iter().filter_map(|monitor| {
+        let state = states.remove(&monitor.monitor_id)?;
+        let (incident, open) = open.remove(&monitor.monitor_id.to_string()).unzip();
+        let delayed_until = delays.get(&monitor.monitor_id).copied();
+        let snapshot = MonitorSnapshot { monitor, state, incident: open, delayed_until };
+        Some(LoadedMonitor { snapshot, incident, changes: MonitorChanges::default() })
+    });
+    Ok(loaded.collect())
+}

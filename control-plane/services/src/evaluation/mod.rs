@@ -1,0 +1,86 @@
+//! Steps 5 and 6 in a transaction: load monitors, decide, write the changes.
+//!
+//! `hyperverge_control_core::evaluation` decides. These call it:
+//!
+//! | caller | because |
+//! |---|---|
+//! | ingest | results arrived |
+//! | liveness, planner | results or agents are missing |
+//! | correlator | an agent became distrusted, or trusted again |
+//! | API | a monitor ended ([`end()`]) |
+//!
+//! Verdict, incident, timeline and pending notification are committed together or not at all.
+
+mod apply;
+mod channels;
+pub mod confirm;
+mod end;
+mod jobs;
+mod load;
+mod summary;
+
+use crate::limits::LARGE_OUTAGE;
+use hyperverge_control_core::evaluation as core;
+use hyperverge_control_store::states::{self, MonitorState};
+use hyperverge_control_store::{StoreError, Tx};
+use uuid::Uuid;
+
+pub use apply::apply;
+pub use channels::{evaluate_channel, report_no_more};
+pub use end::{end, end_all};
+pub use jobs::evaluate_jobs;
+pub use load::{LoadedMonitor, load};
+pub use summary::EvaluationSummary;
+
+/// Locks and evaluates these monitors.
+pub async fn evaluate(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_ids: Vec<Uuid>,
+    group_wait_ms: i64,
+    now: i64,
+) -> Result<EvaluationSummary, StoreError> {
+    let locked = states::lock(tx, organisation_id, monitor_ids).await?;
+    evaluate_locked(tx, organisation_id, locked, group_wait_ms, now).await
+}
+
+/// Evaluates the monitors that [`states::lock`] returned.
+pub async fn evaluate_locked(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    locked: Vec<MonitorState>,
+    group_wait_ms: i64,
+    now: i64,
+) -> Result<EvaluationSummary, StoreError> {
+    let mut monitors = load(tx, organisation_id, locked).await?;
+    for monitor in &mut monitors {
+        monitor.changes = core::evaluate(&mut monitor.snapshot, &[], group_wait_ms, now);
+    }
+    apply(tx, organisation_id, &mut monitors, group_wait_ms, now).await
+}
+
+/// Like [`evaluate`], and asks the regions of those monitors that are due to be checked again. Also
+/// returns how many rounds of checks it has asked for.
+pub async fn evaluate_and_recheck(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_ids: Vec<Uuid>,
+    group_wait_ms: i64,
+    now: i64,
+) -> Result<(EvaluationSummary, u64), StoreError> {
+    let locked = states::lock(tx, organisation_id, monitor_ids).await?;
+    let mut monitors = load(tx, organisation_id, locked).await?;
+    for monitor in &mut monitors {
+        monitor.changes = core::evaluate(&mut monitor.snapshot, &[], group_wait_ms, now);
+        core::plan_recheck(&monitor.snapshot, &mut monitor.changes, now);
+    }
+    if monitors.len() >= LARGE_OUTAGE {
+        let lasting = monitors.iter().filter_map(|one| {
+            let until = core::unchanged_until(&one.snapshot, &one.changes, now)?;
+            Some((one.snapshot.state.monitor_id, until))
+        });
+        states::set_unchanged(tx, organisation_id, &lasting.collect::<Vec<_>>()).await?;
+    }
+    let summary = apply(tx, organisation_id, &mut monitors, group_wait_ms, now).await?;
+    Ok((summary, confirm::ask(tx, organisation_id, &monitors, now).await?.asked))
+}

@@ -1,0 +1,16 @@
+//! What several roles of the control plane use: shared state, evaluation, delivery, accounts and reports.
+//!
+//! It knows the store, but no role.
+
+pub mod auth;
+pub mod backtest;
+pub mod evaluation;
+pub mod limits;
+pub mod metrics;
+pub mod notify;
+pub mod objectives;
+pub mod reports;
+pub mod secrets;
+pub mod shared;
+pub mod spans;
+pub mod status;

@@ -1,0 +1,89 @@
+//! Sends mails about somebody's own account. They go out at once and skip the outbox, because the
+//! person waits for them and can ask again.
+
+use super::attempt::one_line;
+use super::sender::{Progress, Senders};
+use crate::limits::{CHANNEL_TEST, DELIVERY_ERROR_CHARS};
+use crate::shared::Shared;
+use hyperverge_control_base::clock;
+use hyperverge_control_base::settings::Settings;
+use hyperverge_control_core::notification::{AttemptResult, Content, Message, Outgoing};
+use hyperverge_control_store::users::User;
+use hyperverge_logging::warn;
+use hyperverge_trust::Roots;
+use std::sync::Arc;
+
+/// A mail about an account.
+#[derive(Debug)]
+pub struct AccountMail {
+    pub to: String,
+    pub subject: &'static str,
+    pub lead: String,
+    /// The path of the page that the mail links to.
+    pub path: String,
+}
+
+impl AccountMail {
+    /// Tells a person that the way to sign in to their account has changed.
+    pub fn about_change(user: &User, subject: &'static str, what: &str) -> Self {
+        let lead =
+            format!("{what} If you did not expect this, tell an admin of HyperVerge at once.");
+        Self { to: user.email.clone(), subject, lead, path: "/ui/settings".to_owned() }
+    }
+
+    pub fn about_new_password(user: &User) -> Self {
+        let what = "The password of your account was changed.";
+        Self::about_change(user, "Your password for HyperVerge was changed", what)
+    }
+}
+
+/// Sends a mail in the background, and logs a failure.
+pub fn send_account_mail_later(shared: &Arc<Shared>, mail: AccountMail) {
+    let (shared, subject) = (shared.clone(), mail.subject);
+    tokio::spawn(async move {
+        if let Err(why) = send_account_mail(&shared.settings(), shared.roots(), mail).await {
+            warn!(subject, why, "a mail about an account was not sent");
+        }
+    });
+}
+
+/// Sends a mail. `Err` explains why the server did not accept it.
+pub async fn send_account_mail(
+    settings: &Settings,
+    roots: Arc<Roots>,
+    mail: AccountMail,
+) -> Result<(), String> {
+    let senders = Senders::new(settings, roots).map_err(|error| error.to_string())?;
+    let outgoing = Outgoing {
+        id: clock::new_id(),
+        channel_name: String::new(),
+        recipient: mail.to,
+        content: Content::Test { at: clock::wall_ms() },
+        message: Message {
+            headline: mail.subject.to_owned(),
+            lead: mail.lead,
+            notes: Vec::new(),
+            facts: Vec::new(),
+            regions: Vec::new(),
+            members: Vec::new(),
+            link: format!("{}{}", settings.server.public_url.trim_end_matches('/'), mail.path),
+            actions: Vec::new(),
+        },
+        opening_id: None,
+        reference: None,
+        subscription: None,
+    };
+    let progress = Progress::default();
+    let sending = senders.mail(&outgoing, &progress);
+    let why = match tokio::time::timeout(CHANNEL_TEST, sending).await {
+        Ok(AttemptResult::Accepted) => return Ok(()),
+        Ok(
+            AttemptResult::Failed { why, .. }
+            | AttemptResult::Rejected { why }
+            | AttemptResult::Gone { why }
+            | AttemptResult::Unknown { why },
+        ) => why,
+        Err(_) => "the mail server did not answer in time".to_owned(),
+    };
+    Err(one_line(&why, DELIVERY_ERROR_CHARS))
+}

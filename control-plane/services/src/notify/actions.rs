@@ -1,0 +1,88 @@
+//! Links in notifications, with which a reader acts without an account.
+//!
+//! A link names the incident and the channel, and works for [`ACTION_LINK`]. Its content is
+//! encrypted, so nobody can forge one. `pages/incident_link.rs` shows the page behind it.
+
+use crate::limits::ACTION_LINK;
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use hyperverge_control_base::keys::Keys;
+use hyperverge_control_core::notification::{Link, Notice, NoticeKind};
+use uuid::Uuid;
+
+/// The encryption binds a link to this purpose.
+const PLACE: &[u8] = b"action-link";
+/// The actions, each with the path of its page.
+const ACTIONS: [(&str, &str); 2] = [("Acknowledge", "acknowledge"), ("Silence", "silence")];
+
+/// What a link allows its reader to act on.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct ActionTicket {
+    pub organisation: Uuid,
+    pub incident: Uuid,
+    pub channel: Uuid,
+    /// The link works before this time, ms.
+    pub until: i64,
+}
+
+/// The links of a notification that was created at `now`. Each attempt sends the same ones.
+pub fn action_links(
+    keys: &Keys,
+    public_url: &str,
+    (organisation, channel): (Uuid, Uuid),
+    notice: &Notice,
+    now: i64,
+) -> Vec<Link> {
+    if notice.kind == NoticeKind::Resolved || notice.collected.is_some() {
+        return Vec::new();
+    }
+    let until = now.saturating_add(i64::try_from(ACTION_LINK.as_millis()).unwrap_or(i64::MAX));
+    let token = ActionTicket { organisation, incident: notice.incident_id, channel, until };
+    let (token, base) = (token.seal(keys), public_url.trim_end_matches('/'));
+    // A silence names one monitor, but a group has several.
+    let fits = |label: &str| {
+        label != "Silence" || (notice.subject.kind == "monitor" && notice.group.is_none())
+    };
+    let known = ACTIONS.into_iter().filter(|(label, _)| fits(label));
+    known.map(|(label, path)| Link { label, url: format!("{base}/{path}/{token}") }).collect()
+}
+
+impl ActionTicket {
+    fn seal(&self, keys: &Keys) -> String {
+        let ids = [self.organisation, self.incident, self.channel];
+        let mut plain: Vec<u8> = ids.iter().flat_map(|id| id.into_bytes()).collect();
+        plain.extend(self.until.to_be_bytes());
+        URL_SAFE_NO_PAD.encode(keys.seal_repeatably(PLACE, &plain))
+    }
+
+    /// Opens the token of a link; `None` if this installation did not create it.
+    pub fn open(keys: &Keys, token: &str) -> Option<Self> {
+        let plain = keys.open_sealed(PLACE, &URL_SAFE_NO_PAD.decode(token).ok()?).ok()?;
+        let (ids, until) = plain.split_at_checked(48)?;
+        let id = |at: usize| Uuid::from_slice(&ids[at * 16..(at + 1) * 16]).ok();
+        let until = i64::from_be_bytes(until.try_into().ok()?);
+        Some(Self { organisation: id(0)?, incident: id(1)?, channel: id(2)?, until })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_link_opens_only_as_it_was_made() {
+        let keys = Keys::generate(&mut hyperverge_control_base::clock::rng());
+        let ids = [1, 2, 3].map(Uuid::from_u128);
+        let ticket =
+            ActionTicket { organisation: ids[0], incident: ids[1], channel: ids[2], until: 4 };
+        let token = ticket.seal(&keys);
+        assert_eq!(ActionTicket::open(&keys, &token), Some(ticket));
+        assert_eq!(
+            ActionTicket::open(&Keys::generate(&mut hyperverge_control_base::clock::rng()), &token),
+            None
+        );
+        for end in 0..token.len() {
+            assert_eq!(ActionTicket::open(&keys, &token[..end]), None);
+        }
+    }
+}

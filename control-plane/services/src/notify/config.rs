@@ -1,0 +1,26 @@
+//! Decrypts a channel's configuration and signing keys for an attempt.
+
+use super::signing::SigningKeys;
+use hyperverge_control_base::keys::Keys;
+use hyperverge_control_core::notification::ChannelConfig;
+use hyperverge_control_store::channel_secrets::sent_config;
+use hyperverge_control_store::channels::Channel;
+
+/// A channel with its secrets. It exists only during an attempt.
+#[derive(Debug)]
+pub(super) struct OpenChannel {
+    pub(super) config: ChannelConfig,
+    /// The keys that sign its requests, if this kind of channel signs.
+    pub(super) signing: Option<SigningKeys>,
+}
+
+impl OpenChannel {
+    /// Decrypts the secrets, or explains why that fails. `now` is in ms.
+    pub(super) fn open(keys: &Keys, channel: &Channel, now: i64) -> Result<Self, String> {
+        let config = sent_config(keys, channel).map_err(|error| error.to_string())?;
+        let is_signed = channel.kind().info().is_signed;
+        let signing = is_signed.then(|| SigningKeys::open(keys, channel, now));
+        let signing = signing.transpose().map_err(|error| error.to_string())?;
+        Ok(Self { config, signing })
+    }
+}

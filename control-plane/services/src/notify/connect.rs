@@ -1,0 +1,253 @@
+//! Connects to receivers, and only to allowed addresses.
+//!
+//! The name is resolved once, every address is checked, and the connection goes to one of them.
+//! Nothing resolves the name again, so a changed DNS answer cannot lead to another address. That does
+//! not hold behind `[egress] proxy` (`proxy.rs`). Proxy settings of the environment are ignored.
+
+mod proxy;
+
+use super::idle::Idle;
+use crate::limits::{DELIVERY_ADDRESSES, DELIVERY_CONNECT};
+use hyperverge_control_base::settings::EgressSettings;
+use hyperverge_protocol::egress::{AddressRule, Cidr, Destination, EgressPolicy};
+use hyperverge_trust::Roots;
+use hyperverge_tunnel::proxy::authorization;
+use rustls::CertificateError;
+use rustls_pki_types::{InvalidDnsNameError, ServerName};
+use std::error::Error;
+use std::io;
+use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
+use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::net::TcpStream;
+use tokio_rustls::TlsConnector;
+use url::Url;
+
+/// A connection, with or without TLS.
+pub(super) trait Stream:
+    AsyncRead + AsyncWrite + Send + Sync + Unpin + std::fmt::Debug
+{
+}
+impl<T: AsyncRead + AsyncWrite + Send + Sync + Unpin + std::fmt::Debug> Stream for T {}
+
+/// Why there is no connection. Nothing was sent.
+#[derive(Debug, thiserror::Error)]
+pub enum ConnectError {
+    #[error("{0}")]
+    Refused(#[from] AddressRule),
+    #[error("plain http is only sent to addresses that [egress] allow lists, and {0} is not one")]
+    Plain(IpAddr),
+    #[error("the name {0} cannot be looked up")]
+    Resolve(String, #[source] io::Error),
+    #[error("the name {0} has no address")]
+    NoAddress(String),
+    #[error("no connection to {0}: {1}")]
+    Connect(SocketAddr, io::Error),
+    #[error("no TLS with {0}: {1}")]
+    Tls(String, io::Error),
+    #[error(
+        "no TLS with {0}: its certificate is by an authority that is not trusted; \
+         add the authority to [tls] ca_file or to the control plane's host"
+    )]
+    Untrusted(String),
+    #[error("the proxy {0}")]
+    Proxy(String),
+    #[error("the host is not a name that TLS can verify")]
+    Name(#[from] InvalidDnsNameError),
+    #[error("the TLS provider offers no usable version")]
+    Provider(#[from] rustls::Error),
+}
+
+/// An open connection for HTTP requests.
+pub(super) struct Connection {
+    pub(super) stream: Box<dyn Stream>,
+    /// Whether its answers may be shown to the person who configured the URL. An answer from a
+    /// private network may not, even if `[egress] allow` lists it.
+    pub(super) may_quote: bool,
+    /// Set if a proxy reads the requests: the value of `Proxy-Authorization`, or an empty text.
+    pub(super) proxy_login: Option<String>,
+}
+
+/// Connects to allowed addresses.
+#[derive(Clone)]
+pub struct Connector {
+    policy: EgressPolicy,
+    tls: TlsConnector,
+    roots: Arc<Roots>,
+    idle: Idle,
+    egress: Arc<EgressSettings>,
+    /// Whose URLs it connects to.
+    owner: Owner,
+}
+
+/// Who chose a URL.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Owner {
+    Operator,
+    Editor,
+    Visitor,
+}
+
+impl std::fmt::Debug for Connector {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Connector").field("policy", &self.policy).finish_non_exhaustive()
+    }
+}
+
+impl Connector {
+    /// `allow` lists private networks that are allowed too. `roots` verify the receivers'
+    /// certificates.
+    pub fn new(
+        allow: Vec<Cidr>,
+        egress: &EgressSettings,
+        roots: Arc<Roots>,
+    ) -> Result<Self, ConnectError> {
+        let provider = Arc::new(rustls::crypto::ring::default_provider());
+        let config = rustls::ClientConfig::builder_with_provider(provider)
+            .with_safe_default_protocol_versions()?
+            .with_root_certificates(roots.store().clone())
+            .with_no_client_auth();
+        Ok(Self {
+            policy: EgressPolicy { allow },
+            tls: TlsConnector::from(Arc::new(config)),
+            roots,
+            idle: Idle::default(),
+            egress: Arc::new(egress.clone()),
+            owner: Owner::Editor,
+        })
+    }
+
+    /// Open connections to recent receivers.
+    pub(super) fn idle(&self) -> &Idle {
+        &self.idle
+    }
+
+    /// A connector for a server that the operator configured. It may go to every address except
+    /// those of metadata services, because the operator chose the server.
+    pub(crate) fn for_operators_server(&self) -> Self {
+        Self { policy: EgressPolicy::everywhere(), owner: Owner::Operator, ..self.clone() }
+    }
+
+    /// A connector for URLs that anybody can enter. A proxy gets only names that resolve here.
+    pub(super) fn for_visitors(self) -> Self {
+        Self { owner: Owner::Visitor, ..self }
+    }
+
+    /// Connects to the host of an http or https URL.
+    pub(super) async fn to_url(&self, url: &Url) -> Result<Connection, ConnectError> {
+        let (host, is_tls) = (url.host_str().unwrap_or_default(), url.scheme() == "https");
+        let proxy =
+            self.egress.parsed_proxy().map_err(|rule| ConnectError::Proxy(rule.to_owned()))?;
+        let addresses = match self.judged(url, url.port_or_known_default().unwrap_or(443)).await {
+            // Behind a proxy, names of the internet often do not resolve.
+            Err(ConnectError::Resolve(..) | ConnectError::NoAddress(_))
+                if proxy.is_some()
+                    && !self.egress.is_direct(host, &[])
+                    && (self.owner == Owner::Operator
+                        || (self.owner == Owner::Editor && is_tls)) =>
+            {
+                Vec::new()
+            }
+            addresses => addresses?,
+        };
+        if !is_tls {
+            self.require_listed(&addresses)?;
+        }
+        let ips: Vec<IpAddr> = addresses.iter().map(SocketAddr::ip).collect();
+        let may_quote = !ips.is_empty() && EgressPolicy::default().judge_all(&ips).is_ok();
+        let (stream, proxy_login): (Box<dyn Stream>, _) =
+            match proxy.filter(|_| !self.egress.is_direct(host, &ips)) {
+                None => (Box::new(first_that_takes(&addresses).await?), None),
+                Some(proxy) if is_tls => (self.tunnel(&proxy, url).await?, None),
+                Some(proxy) => {
+                    (self.to_proxy(&proxy).await?, Some(authorization(&proxy).unwrap_or_default()))
+                }
+            };
+        let stream = if is_tls { Box::new(self.encrypt(host, stream).await?) } else { stream };
+        Ok(Connection { stream, may_quote, proxy_login })
+    }
+
+    /// Connects without TLS to the host of any URL. The caller may start TLS later.
+    pub(super) async fn plainly(&self, url: &Url, port: u16) -> Result<TcpStream, ConnectError> {
+        first_that_takes(&self.judged(url, port).await?).await
+    }
+
+    /// Starts TLS and verifies the server as `host`.
+    pub(super) async fn encrypt<S: Stream>(
+        &self,
+        host: &str,
+        tcp: S,
+    ) -> Result<tokio_rustls::client::TlsStream<S>, ConnectError> {
+        let bare = host.trim_start_matches('[').trim_end_matches(']').trim_end_matches('.');
+        let name = ServerName::try_from(bare.to_owned())?;
+        let tls = self.tls.connect(name, tcp).await;
+        tls.map_err(|error| match is_untrusted(&error) {
+            true => ConnectError::Untrusted(host.to_owned()),
+            false => ConnectError::Tls(host.to_owned(), error),
+        })
+    }
+
+    /// The trusted authorities, for a library that starts TLS itself.
+    pub(super) fn roots(&self) -> &Roots {
+        &self.roots
+    }
+
+    async fn judged(&self, url: &Url, port: u16) -> Result<Vec<SocketAddr>, ConnectError> {
+        let addresses = match self.policy.judge_url_host(url)? {
+            Destination::Addresses(addresses) => addresses,
+            Destination::Name(name) => {
+                let addresses = resolve(name).await?;
+                self.policy.judge_all(&addresses)?;
+                addresses
+            }
+        };
+        Ok(addresses.into_iter().map(|address| SocketAddr::new(address, port)).collect())
+    }
+
+    fn require_listed(&self, addresses: &[SocketAddr]) -> Result<(), ConnectError> {
+        let listed = |address: IpAddr| self.policy.allow.iter().any(|net| net.contains(address));
+        match addresses.iter().find(|address| !listed(address.ip())) {
+            Some(address) => Err(ConnectError::Plain(address.ip())),
+            None => Ok(()),
+        }
+    }
+}
+
+/// Whether a handshake failed because no trusted authority signed the certificate.
+pub(super) fn is_untrusted(error: &(dyn Error + 'static)) -> bool {
+    let tls = error.downcast_ref::<io::Error>().and_then(io::Error::get_ref);
+    match tls.and_then(|tls| tls.downcast_ref()) {
+        // `BadSignature`: the authority was created again under its old name.
+        Some(rustls::Error::InvalidCertificate(why)) => {
+            matches!(why, CertificateError::UnknownIssuer | CertificateError::BadSignature)
+        }
+        _ => error.source().is_some_and(is_untrusted),
+    }
+}
+
+async fn resolve(name: String) -> Result<Vec<IpAddr>, ConnectError> {
+    let found = tokio::net::lookup_host((name.as_str(), 0)).await;
+    let found = found.map_err(|error| ConnectError::Resolve(name.clone(), error))?;
+    let mut addresses: Vec<IpAddr> = Vec::new();
+    for address in found {
+        if !addresses.contains(&address.ip()) {
+            addresses.push(address.ip());
+        }
+    }
+    if addresses.is_empty() { Err(ConnectError::NoAddress(name)) } else { Ok(addresses) }
+}
+
+/// Tries a few addresses in the resolver's order, and gives each an equal part of the time.
+async fn first_that_takes(addresses: &[SocketAddr]) -> Result<TcpStream, ConnectError> {
+    let tried = &addresses[..addresses.len().min(DELIVERY_ADDRESSES)];
+    let share = DELIVERY_CONNECT / u32::try_from(tried.len().max(1)).unwrap_or(1);
+    let mut last = ConnectError::NoAddress(String::new());
+    for address in tried {
+        match tokio::time::timeout(share, TcpStream::connect(address)).await {
+            Ok(Ok(tcp)) => return Ok(tcp),
+            Ok(Err(error)) => last = ConnectError::Connect(*address, error),
+            Err(_) => last = ConnectError::Connect(*address, io::ErrorKind::TimedOut.into()),
+        }
+    }
+    Err(last)
+}

@@ -1,0 +1,93 @@
+//! Gets access tokens for XOAUTH2, with a refresh token or with the application's own credentials
+//! (RFC 6749).
+
+use crate::limits::DELIVERY_ERROR_CHARS;
+use crate::notify::attempt::one_line;
+use crate::notify::connect::Connector;
+use crate::notify::http::fetch_with;
+use hyperverge_control_base::clock;
+use hyperverge_control_base::settings::{OauthSettings, Secret};
+use serde::Deserialize;
+use std::time::{Duration, Instant};
+use tokio::sync::Mutex;
+
+/// How long a token is used at most. Those of Microsoft and Google last an hour.
+const LONGEST: Duration = Duration::from_secs(1_800);
+
+/// Keeps a token for half of its life.
+#[derive(Debug)]
+pub(super) struct AccessTokens {
+    settings: OauthSettings,
+    kept: Mutex<Option<(Secret, Instant)>>,
+}
+
+#[derive(Default, Deserialize)]
+struct TokenAnswer {
+    access_token: Option<String>,
+    /// Seconds. Some servers send them as a text.
+    expires_in: Option<serde_json::Value>,
+    error: Option<String>,
+    error_description: Option<String>,
+}
+
+impl AccessTokens {
+    /// `None` if XOAUTH2 is not configured.
+    pub(super) fn new(settings: &OauthSettings) -> Option<Self> {
+        (!settings.token_url.is_empty())
+            .then(|| Self { settings: settings.clone(), kept: Mutex::default() })
+    }
+
+    /// A token that is valid now.
+    pub(super) async fn present(&self, connector: &Connector) -> Result<String, String> {
+        let mut kept = self.kept.lock().await;
+        if let Some((token, _)) = kept.as_ref().filter(|(_, until)| *until > clock::monotonic()) {
+            return Ok(token.expose().to_owned());
+        }
+        let (token, lasts) = self.request(connector).await?;
+        *kept = Some((Secret::new(token.clone()), clock::monotonic() + (lasts / 2).min(LONGEST)));
+        Ok(token)
+    }
+
+    pub(super) async fn forget(&self) {
+        *self.kept.lock().await = None;
+    }
+
+    async fn request(&self, connector: &Connector) -> Result<(String, Duration), String> {
+        let request = http::Request::post(&self.settings.token_url)
+            .header(http::header::CONTENT_TYPE, "application/x-www-form-urlencoded")
+            .body(self.form().into_bytes());
+        let request = request.map_err(|error| error.to_string())?;
+        let response = fetch_with(connector, request).await.map_err(|error| error.to_string())?;
+        let answer: TokenAnswer = serde_json::from_slice(response.body()).unwrap_or_default();
+        let Some(token) = answer.access_token.filter(|_| response.status().is_success()) else {
+            let said: Vec<String> =
+                answer.error.into_iter().chain(answer.error_description).collect();
+            let why = format!(
+                "[mail_oauth] token_url answered {} {}",
+                response.status(),
+                said.join(": ")
+            );
+            let secrets = [&self.settings.client_secret, &self.settings.refresh_token];
+            let secrets = secrets.into_iter().filter(|secret| !secret.is_empty());
+            let why = secrets.fold(why, |why, secret| why.replace(secret.expose(), "…"));
+            return Err(one_line(&why, DELIVERY_ERROR_CHARS));
+        };
+        let seconds =
+            answer.expires_in.and_then(|it| it.as_u64().or_else(|| it.as_str()?.parse().ok()));
+        Ok((token, seconds.map_or(LONGEST, Duration::from_secs)))
+    }
+
+    fn form(&self) -> String {
+        let OauthSettings { client_id, client_secret, refresh_token, scope, .. } = &self.settings;
+        let grant = if refresh_token.is_empty() { "client_credentials" } else { "refresh_token" };
+        let fields = [
+            ("grant_type", grant),
+            ("client_id", client_id),
+            ("client_secret", client_secret.expose()),
+            ("refresh_token", refresh_token.expose()),
+            ("scope", scope),
+        ];
+        let given = fields.into_iter().filter(|(_, value)| !value.is_empty());
+        url::form_urlencoded::Serializer::new(String::new()).extend_pairs(given).finish()
+    }
+}

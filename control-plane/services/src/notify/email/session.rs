@@ -1,0 +1,237 @@
+//! One SMTP conversation: connect, hello, TLS, log in, one message, quit.
+//!
+//! The steps are separate because a failure means different things. Before the final dot of the
+//! message, nothing has arrived. After it, only the server's answer shows whether it has.
+
+use crate::limits::{DELIVERY_ERROR_CHARS, RECEIVER_ANSWER_BYTES};
+use crate::notify::attempt::one_line;
+use crate::notify::connect::{ConnectError, Connector, Stream, is_untrusted};
+use crate::notify::sender::Progress;
+use hyperverge_control_base::settings::smtp_url::{SmtpServer, Tls};
+use hyperverge_control_core::notification::AttemptResult;
+use hyperverge_logging::debug;
+use hyperverge_trust::Roots;
+use lettre::Message;
+use lettre::transport::smtp::authentication::{Credentials, Mechanism};
+use lettre::transport::smtp::client::{
+    AsyncSmtpConnection, AsyncTokioStream, Certificate, CertificateStore, TlsParameters,
+    TlsParametersBuilder,
+};
+use lettre::transport::smtp::commands::{Data, Mail, Quit, Rcpt};
+use lettre::transport::smtp::extension::ClientId;
+use std::io;
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::pin::Pin;
+use std::task::{Context, Poll, ready};
+use std::time::Duration;
+use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+
+/// How long to wait for the server's goodbye, once the message is accepted.
+const QUIT_WAIT: Duration = Duration::from_secs(2);
+
+/// How long the server may take for each step (RFC 5321, 4.5.3.2).
+const HELLO_WAIT: Duration = Duration::from_secs(300);
+/// For the sender, each recipient, and each step of a login.
+const COMMAND_WAIT: Duration = Duration::from_secs(300);
+const DATA_WAIT: Duration = Duration::from_secs(120);
+/// For the message (3 minutes a block) and the answer to its final dot (10 minutes, because servers
+/// look for spam).
+const MESSAGE_WAIT: Duration = Duration::from_secs(780);
+
+/// The ways to sign in, and the user with a password or a token.
+pub(super) type Login = (&'static [Mechanism], Credentials);
+
+/// Why a conversation ended before the message was accepted.
+#[derive(Debug, thiserror::Error)]
+enum SessionError {
+    #[error("{0}")]
+    Connect(#[from] ConnectError),
+    #[error("{step}: {source}")]
+    Smtp { step: &'static str, source: lettre::transport::smtp::Error },
+    #[error("{step}: no answer within {} s", limit.as_secs())]
+    Late { step: &'static str, limit: Duration },
+}
+
+/// Waits for one step of the conversation.
+async fn within<T>(
+    step: &'static str,
+    limit: Duration,
+    answer: impl Future<Output = Result<T, lettre::transport::smtp::Error>>,
+) -> Result<T, SessionError> {
+    match tokio::time::timeout(limit, answer).await {
+        Ok(answer) => answer.map_err(|source| SessionError::Smtp { step, source }),
+        Err(_) => Err(SessionError::Late { step, limit }),
+    }
+}
+
+/// Sends one message to its only recipient.
+pub(super) async fn send(
+    connector: &Connector,
+    (server, login): (&SmtpServer, Option<Login>),
+    message: &Message,
+    progress: &Progress,
+) -> AttemptResult {
+    let mut connection = match hand_over(connector, server, login, message).await {
+        Ok(connection) => connection,
+        Err(error) => return before_the_dot(&error),
+    };
+    progress.sent();
+    let message = message.formatted();
+    let answer = tokio::time::timeout(MESSAGE_WAIT, connection.message(&message)).await;
+    let Ok(answer) = answer else {
+        let why = format!("message: no answer within {} s", MESSAGE_WAIT.as_secs());
+        return AttemptResult::Unknown { why };
+    };
+    match answer {
+        Ok(_) => {
+            if tokio::time::timeout(QUIT_WAIT, connection.command(Quit)).await.is_err() {
+                debug!("the mail server did not answer QUIT");
+            }
+            AttemptResult::Accepted
+        }
+        Err(error) => after_the_dot(&error),
+    }
+}
+
+/// Takes all steps until the server waits for the message.
+async fn hand_over(
+    connector: &Connector,
+    server: &SmtpServer,
+    login: Option<Login>,
+    message: &Message,
+) -> Result<AsyncSmtpConnection, SessionError> {
+    let at = |step: &'static str| move |source| SessionError::Smtp { step, source };
+    let tcp = connector.plainly(&server.url, server.port).await?;
+    let hello = own_name(tcp.local_addr().ok());
+    let stream: Box<dyn Stream> = match server.tls {
+        Tls::FromTheStart => Box::new(connector.encrypt(server.host(), tcp).await?),
+        Tls::Never | Tls::IfOffered | Tls::Upgraded => Box::new(tcp),
+    };
+    let stream = Box::new(Capped { inner: stream, left: RECEIVER_ANSWER_BYTES });
+    let connecting = AsyncSmtpConnection::connect_with_transport(stream, &hello);
+    let mut connection = within("hello", HELLO_WAIT, connecting).await?;
+    let upgrade =
+        server.tls == Tls::Upgraded || (server.tls == Tls::IfOffered && connection.can_starttls());
+    if upgrade {
+        let tls = tls_parameters(server.host(), connector.roots()).map_err(at("TLS"))?;
+        let upgraded = within("STARTTLS", COMMAND_WAIT, connection.starttls(tls, &hello)).await;
+        upgraded.map_err(|error| match &error {
+            SessionError::Smtp { source, .. } if is_untrusted(source) => {
+                ConnectError::Untrusted(server.host().to_owned()).into()
+            }
+            _ => error,
+        })?;
+    }
+    if let Some((mechanisms, credentials)) = login {
+        let login = connection.auth(mechanisms, &credentials);
+        within("login", COMMAND_WAIT, login).await?;
+    }
+    let envelope = message.envelope();
+    let mail = Mail::new(envelope.from().cloned(), Vec::new());
+    within("sender", COMMAND_WAIT, connection.command(mail)).await?;
+    for recipient in envelope.to() {
+        let rcpt = Rcpt::new(recipient.clone(), Vec::new());
+        within("recipient", COMMAND_WAIT, connection.command(rcpt)).await?;
+    }
+    within("data", DATA_WAIT, connection.command(Data)).await?;
+    Ok(connection)
+}
+
+/// The name of this host for the server: its full name, or else its address.
+fn own_name(address: Option<SocketAddr>) -> ClientId {
+    let name = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
+    let name = name.trim();
+    let is_full = name.contains('.')
+        && name.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'-' || b == b'.');
+    match address.map(|address| address.ip()) {
+        _ if is_full => ClientId::Domain(name.to_owned()),
+        Some(IpAddr::V4(ip)) => ClientId::Ipv4(ip),
+        Some(IpAddr::V6(ip)) => ClientId::Ipv6(ip),
+        None => ClientId::Ipv4(Ipv4Addr::LOCALHOST),
+    }
+}
+
+/// The settings of the mail library for STARTTLS. It has the built-in authorities itself.
+fn tls_parameters(
+    host: &str,
+    roots: &Roots,
+) -> Result<TlsParameters, lettre::transport::smtp::Error> {
+    let mut parameters =
+        TlsParametersBuilder::new(host.to_owned()).certificate_store(CertificateStore::WebpkiRoots);
+    for root in roots.added() {
+        parameters = parameters.add_root_certificate(Certificate::from_der(root.to_vec())?);
+    }
+    parameters.build()
+}
+
+fn before_the_dot(error: &SessionError) -> AttemptResult {
+    let why = one_line(&error.to_string(), DELIVERY_ERROR_CHARS);
+    match error {
+        SessionError::Smtp { source, .. } if source.is_permanent() => {
+            AttemptResult::Rejected { why }
+        }
+        SessionError::Smtp { .. } | SessionError::Connect(_) | SessionError::Late { .. } => {
+            AttemptResult::Failed { why, retry_after: None }
+        }
+    }
+}
+
+fn after_the_dot(error: &lettre::transport::smtp::Error) -> AttemptResult {
+    let why = one_line(&format!("message: {error}"), DELIVERY_ERROR_CHARS);
+    if error.is_permanent() {
+        AttemptResult::Rejected { why }
+    } else if error.is_transient() {
+        AttemptResult::Failed { why, retry_after: None }
+    } else {
+        AttemptResult::Unknown { why }
+    }
+}
+
+/// Ends the conversation with a server that sends more than it may.
+#[derive(Debug)]
+struct Capped {
+    inner: Box<dyn Stream>,
+    left: usize,
+}
+
+impl AsyncTokioStream for Capped {
+    fn peer_addr(&self) -> io::Result<SocketAddr> {
+        // lettre needs this only for callers that ask, and none does.
+        Ok((Ipv4Addr::UNSPECIFIED, 0).into())
+    }
+}
+
+impl AsyncRead for Capped {
+    fn poll_read(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        buffer: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
+        if self.left == 0 {
+            return Poll::Ready(Err(io::Error::other("the server's answer is too long")));
+        }
+        let before = buffer.filled().len();
+        ready!(Pin::new(&mut self.inner).poll_read(cx, buffer))?;
+        let read = buffer.filled().len() - before;
+        self.left = self.left.saturating_sub(read);
+        Poll::Ready(Ok(()))
+    }
+}
+
+impl AsyncWrite for Capped {
+    fn poll_write(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        bytes: &[u8],
+    ) -> Poll<io::Result<usize>> {
+        Pin::new(&mut self.inner).poll_write(cx, bytes)
+    }
+
+    fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.inner).poll_flush(cx)
+    }
+
+    fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.inner).poll_shutdown(cx)
+    }
+}

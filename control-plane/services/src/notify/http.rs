@@ -1,0 +1,297 @@
+//! Sends messages over HTTP, signed if the channel has a signing secret.
+//!
+//! A redirect is a failure, because nobody configured its target. The answer is read up to a limit,
+//! and errors quote it only if it came from a public address. Otherwise a channel could be used to
+//! read servers in the operator's network.
+
+use super::config::OpenChannel;
+use super::connect::{Connection, Connector};
+use super::idle::{Idle, Link};
+use super::sender::Progress;
+use crate::limits::{CHANNEL_TEST, DELIVERY_ERROR_CHARS, FETCHED_BYTES, RECEIVER_ANSWER_BYTES};
+use crate::shared::Shared;
+use bytes::Bytes;
+use futures_util::FutureExt;
+use http::StatusCode;
+use http_body_util::{BodyExt, Full, Limited};
+use hyper::body::Incoming;
+use hyper::client::conn::http1;
+use hyper_util::rt::TokioIo;
+use hyperverge_control_base::clock;
+use hyperverge_control_base::settings::Secret;
+use hyperverge_control_core::notification::{
+    AttemptResult, ChannelConfig, HttpAnswer, HttpRequest, Outgoing, redact_answer,
+};
+use hyperverge_logging::debug;
+use hyperverge_protocol::egress::parse_url;
+use std::time::Duration;
+use tokio_util::task::AbortOnDropHandle;
+use url::Url;
+use uuid::Uuid;
+
+/// How long to wait for the text of an error.
+const ANSWER_WAIT: Duration = Duration::from_secs(2);
+const AGENT: &str = concat!("hyperverge/", env!("CARGO_PKG_VERSION"));
+
+/// Sends the request of the delivery `id`. Stores in `progress` what later requests to the provider
+/// must refer to.
+pub(super) async fn post(
+    connector: &Connector,
+    channel: &OpenChannel,
+    outgoing: &Outgoing,
+    request: HttpRequest,
+    progress: &Progress,
+) -> AttemptResult {
+    let answer = match exchange(connector, channel, outgoing.id, request, progress).await {
+        Ok(answer) => answer,
+        Err(result) => return result,
+    };
+    let said = answer.body.clone();
+    let result = channel.config.judge(answer);
+    if result == AttemptResult::Accepted {
+        progress.keep(channel.config.reference(outgoing, &said));
+    }
+    result
+}
+
+/// Sends a request that is not a delivery.
+pub(super) async fn send(
+    connector: &Connector,
+    channel: &OpenChannel,
+    id: Uuid,
+    request: HttpRequest,
+    progress: &Progress,
+) -> AttemptResult {
+    match exchange(connector, channel, id, request, progress).await {
+        Ok(answer) => channel.config.judge(answer),
+        Err(result) => result,
+    }
+}
+
+async fn exchange(
+    connector: &Connector,
+    channel: &OpenChannel,
+    id: Uuid,
+    request: HttpRequest,
+    progress: &Progress,
+) -> Result<HttpAnswer, AttemptResult> {
+    let url =
+        parse_url(&request.url).map_err(|rule| failed(format!("the channel's url {rule}")))?;
+    let request = build(&url, channel, id, request)
+        .map_err(|error| failed(format!("no request: {error}")))?;
+    let (origin, idle) = (url.origin().ascii_serialization(), connector.idle());
+    let mut may_have_arrived = false;
+    if let Some(mut link) = idle.take(&origin) {
+        progress.sent();
+        match link.send(&url, request.clone()).await {
+            Ok(response) => return Ok(finish(response, channel, link, (idle, origin)).await),
+            // The receiver may close the connection at this moment. Then the message is sent again,
+            // with the same id.
+            Err(error) => may_have_arrived = !error.is_canceled(),
+        }
+    }
+    let mut link = connect(connector, &url).await.map_err(|why| match may_have_arrived {
+        true => AttemptResult::Unknown { why },
+        false => failed(why),
+    })?;
+    progress.sent();
+    let response = link.send(&url, request).await;
+    let response =
+        response.map_err(|error| AttemptResult::Unknown { why: format!("no answer: {error}") })?;
+    Ok(finish(response, channel, link, (idle, origin)).await)
+}
+
+/// Reads the answer. Keeps the connection for the next message if the answer is complete.
+async fn finish(
+    response: http::Response<Incoming>,
+    channel: &OpenChannel,
+    link: Link,
+    (idle, origin): (&Idle, String),
+) -> HttpAnswer {
+    let (answer, is_over) = read(response, &channel.config, link.may_quote).await;
+    if is_over {
+        idle.keep(origin, link);
+    }
+    answer
+}
+
+/// Requests `url` and returns the status.
+pub(super) async fn get(connector: &Connector, url: &str) -> Result<StatusCode, String> {
+    let url = parse_url(url).map_err(|rule| format!("the URL {rule}"))?;
+    let request = http::Request::get(path(&url))
+        .header(http::header::HOST, host(&url))
+        .header(http::header::USER_AGENT, AGENT)
+        .body(Full::default());
+    let request = request.map_err(|error| format!("no request: {error}"))?;
+    let mut link = connect(connector, &url).await?;
+    let response = link.send(&url, request).await;
+    response.map(|response| response.status()).map_err(|error| format!("no answer: {error}"))
+}
+
+/// Why a request to a server that the operator configured failed.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+pub struct FetchError(String);
+
+/// Sends any request to a server that the operator configured.
+pub async fn fetch(
+    shared: &Shared,
+    request: http::Request<Vec<u8>>,
+) -> Result<http::Response<Vec<u8>>, FetchError> {
+    let connector = Connector::new(Vec::new(), &shared.settings().egress, shared.roots());
+    let connector = connector.map_err(|error| FetchError(error.to_string()))?;
+    fetch_with(&connector.for_operators_server(), request).await
+}
+
+/// Like [`fetch`], with a connector.
+pub async fn fetch_with(
+    connector: &Connector,
+    request: http::Request<Vec<u8>>,
+) -> Result<http::Response<Vec<u8>>, FetchError> {
+    let url = parse_url(&request.uri().to_string())
+        .map_err(|rule| FetchError(format!("its URL {rule}")))?;
+    let (mut parts, body) = request.into_parts();
+    parts.uri = path(&url).parse().map_err(|_| FetchError("its URL has no path".to_owned()))?;
+    let host = host(&url).parse().map_err(|_| FetchError("its URL has no host".to_owned()))?;
+    parts.headers.insert(http::header::HOST, host);
+    let asking = async {
+        let mut link = connect(connector, &url).await.map_err(FetchError)?;
+        let request = http::Request::from_parts(parts, Full::new(Bytes::from(body)));
+        let unanswered = |error: hyper::Error| FetchError(format!("no answer: {error}"));
+        let (parts, body) = link.send(&url, request).await.map_err(unanswered)?.into_parts();
+        let body = Limited::new(body, FETCHED_BYTES).collect().await;
+        let body = body.map_err(|error| FetchError(format!("no whole answer: {error}")))?;
+        Ok(http::Response::from_parts(parts, body.to_bytes().to_vec()))
+    };
+    let late = |_| FetchError("no answer in time".to_owned());
+    tokio::time::timeout(CHANNEL_TEST, asking).await.map_err(late)?
+}
+
+async fn connect(connector: &Connector, url: &Url) -> Result<Link, String> {
+    // Boxed: the state of a TLS handshake is large, and most messages reuse a connection.
+    let Connection { stream, may_quote, proxy_login } =
+        Box::pin(connector.to_url(url)).await.map_err(|error| error.to_string())?;
+    let handshake = http1::Builder::new()
+        .max_buf_size(RECEIVER_ANSWER_BYTES)
+        .handshake(TokioIo::new(stream))
+        .await;
+    let (sender, connection) = handshake.map_err(|error| format!("no HTTP: {error}"))?;
+    let driver = AbortOnDropHandle::new(tokio::spawn(async move {
+        if let Err(error) = connection.await {
+            debug!(%error, "a receiver's connection ended with an error");
+        }
+    }));
+    Ok(Link { sender, _driver: driver, may_quote, proxy_login: proxy_login.map(Secret::new) })
+}
+
+fn failed(why: String) -> AttemptResult {
+    AttemptResult::Failed { why, retry_after: None }
+}
+
+fn build(
+    url: &Url,
+    channel: &OpenChannel,
+    id: Uuid,
+    HttpRequest { method, content_type, body, headers, .. }: HttpRequest,
+) -> Result<http::Request<Full<Bytes>>, http::Error> {
+    let mut request = http::Request::builder()
+        .method(method)
+        .uri(path(url))
+        .header(http::header::HOST, host(url))
+        .header(http::header::CONTENT_TYPE, content_type)
+        .header(http::header::USER_AGENT, AGENT);
+    for (name, value) in headers {
+        request = request.header(name, value);
+    }
+    if let Some(keys) = &channel.signing {
+        let (id, timestamp) = (id.to_string(), clock::wall_ms().div_euclid(1_000));
+        let signature = keys.header(&id, timestamp, body.as_bytes());
+        request = request
+            .header("webhook-id", id)
+            .header("webhook-timestamp", timestamp)
+            .header("webhook-signature", signature);
+    }
+    request.body(Full::new(Bytes::from(body)))
+}
+
+fn path(url: &Url) -> &str {
+    &url[url::Position::BeforePath..url::Position::AfterQuery]
+}
+
+/// The host, with the port if it is not the default one.
+fn host(url: &Url) -> &str {
+    &url[url::Position::BeforeHost..url::Position::AfterPort]
+}
+
+/// The answer, and whether it was read completely.
+async fn read(
+    response: http::Response<Incoming>,
+    config: &ChannelConfig,
+    may_quote: bool,
+) -> (HttpAnswer, bool) {
+    let status = response.status();
+    let retry_after = retry_after(response.headers(), clock::wall_ms());
+    let mut why = format!("answered {status}");
+    if status.is_redirection() {
+        why.push_str("; redirects are not followed");
+    }
+    let (body, is_over) = match status.is_success() && !config.reads_answers() {
+        // Read only what arrived together with the headers.
+        true => {
+            (String::new(), text(response.into_body()).now_or_never().is_some_and(|read| read.1))
+        }
+        false => text(response.into_body()).await,
+    };
+    let excerpt = super::attempt::one_line(&redact_answer(config, &body), DELIVERY_ERROR_CHARS);
+    if may_quote && !excerpt.is_empty() {
+        why = format!("{why}: {excerpt}");
+    }
+    (HttpAnswer { status: status.as_u16(), retry_after, body, why }, is_over)
+}
+
+/// `Retry-After` as seconds or as an HTTP date.
+fn retry_after(headers: &http::HeaderMap, wall_ms: i64) -> Option<Duration> {
+    let text = headers.get(http::header::RETRY_AFTER)?.to_str().ok()?.trim();
+    if let Ok(seconds) = text.parse::<u64>() {
+        return Some(Duration::from_secs(seconds));
+    }
+    let at = jiff::fmt::rfc2822::DateTimeParser::new().parse_timestamp(text).ok()?.as_millisecond();
+    Some(Duration::from_millis(u64::try_from(at.saturating_sub(wall_ms)).unwrap_or(0)))
+}
+
+/// A receiver's answer and true, or empty and false if it is too long or too slow.
+async fn text(body: Incoming) -> (String, bool) {
+    let read = Limited::new(body, RECEIVER_ANSWER_BYTES).collect();
+    match tokio::time::timeout(ANSWER_WAIT, read).await {
+        Ok(Ok(body)) => (String::from_utf8_lossy(&body.to_bytes()).into_owned(), true),
+        Ok(Err(_)) | Err(_) => (String::new(), false),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn retry_after_is_seconds_or_a_date() {
+        let asked = |text: &str| {
+            let mut headers = http::HeaderMap::new();
+            headers.insert(http::header::RETRY_AFTER, text.parse().unwrap());
+            retry_after(&headers, 1_445_412_480_000)
+        };
+        assert_eq!(asked("120"), Some(Duration::from_secs(120)));
+        assert_eq!(asked("Wed, 21 Oct 2015 07:28:30 GMT"), Some(Duration::from_secs(30)));
+        assert_eq!(asked("Wed, 21 Oct 2015 07:00:00 GMT"), Some(Duration::ZERO));
+        for text in ["", "-5", "soon", "1.5"] {
+            assert_eq!(asked(text), None, "{text}");
+        }
+    }
+
+    #[test]
+    fn the_host_header_names_a_port_only_where_it_must() {
+        let host = |text: &str| host(&Url::parse(text).unwrap()).to_owned();
+        assert_eq!(host("https://example.com/x"), "example.com");
+        assert_eq!(host("https://example.com:443/x"), "example.com");
+        assert_eq!(host("http://[::1]:8080/x"), "[::1]:8080");
+    }
+}

@@ -1,0 +1,76 @@
+//! Repeats open incidents to receivers that close an alert unless it is repeated.
+
+use super::config::OpenChannel;
+use super::http;
+use super::sender::{Progress, Senders};
+use crate::shared::Shared;
+use hyperverge_control_base::clock;
+use hyperverge_control_core::notification::AttemptResult;
+use hyperverge_control_store::{StoreError, channels, deliveries, organisations};
+use hyperverge_logging::warn;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio_util::sync::CancellationToken;
+
+const PERIOD: Duration = Duration::from_secs(60);
+/// Incidents that were resolved within this time are sent too, ms, because the first message may be
+/// lost.
+const ENDED_MS: i64 = 300_000;
+/// How long one receiver may take.
+const CALL: Duration = Duration::from_secs(20);
+
+/// Runs until stopped. Several processes may send the same reminders.
+pub(super) async fn run(shared: Arc<Shared>, stop: CancellationToken) {
+    while stop.run_until_cancelled(tokio::time::sleep(PERIOD)).await.is_some() {
+        if let Err(error) = remind(&shared).await {
+            warn!(%error, "cannot refresh alerts in channels where they expire");
+        }
+    }
+}
+
+/// Sends one reminder to each such channel.
+pub async fn remind(shared: &Shared) -> Result<(), StoreError> {
+    let mut requests = Vec::new();
+    let mut tx = shared.store.read().await?;
+    let now = tx.now().await?;
+    for organisation in organisations::ids(&mut tx).await? {
+        for channel in channels::all(&mut tx, organisation).await? {
+            if !channel.kind().info().forgets || channel.disabled.is_some() {
+                continue;
+            }
+            let since = now.saturating_sub(ENDED_MS);
+            let known = deliveries::references(&mut tx, organisation, channel.id, since).await?;
+            let Ok(opened) = OpenChannel::open(&shared.keys, &channel, now) else { continue };
+            if let Some(request) = opened.config.remind(known, now) {
+                requests.push((channel.name, opened, request));
+            }
+        }
+    }
+    drop(tx);
+    if requests.is_empty() {
+        return Ok(());
+    }
+    let senders = match Senders::new(&shared.settings(), shared.roots()) {
+        Ok(senders) => senders,
+        Err(error) => {
+            warn!(%error, "cannot refresh alerts in channels where they expire");
+            return Ok(());
+        }
+    };
+    let sending = requests.into_iter().map(|(name, channel, request)| {
+        let connector = senders.connector();
+        async move {
+            let progress = Progress::default();
+            let post = http::send(connector, &channel, clock::new_id(), request, &progress);
+            match tokio::time::timeout(CALL, post).await {
+                Ok(AttemptResult::Accepted) => {}
+                Ok(result) => {
+                    warn!(channel = name, ?result, "cannot refresh a channel's alerts");
+                }
+                Err(_) => warn!(channel = name, "refreshing a channel's alerts timed out"),
+            }
+        }
+    });
+    futures_util::future::join_all(sending).await;
+    Ok(())
+}

@@ -1,0 +1,48 @@
+//! A report as a mail: its main figures as text, and the whole report in attachments.
+
+use super::sender::Senders;
+use crate::reports::{self, CsvTable, Report};
+use crate::shared::Shared;
+use hyperverge_control_core::notification::AttemptResult;
+use hyperverge_control_store::report_mails::QueuedMail;
+use lettre::message::header::ContentType;
+use lettre::message::{Attachment, MultiPart, SinglePart};
+
+/// What each recipient of a report gets.
+#[derive(Debug)]
+pub struct ReportLetter {
+    subject: String,
+    text: String,
+    file_stem: String,
+    html: String,
+    csv: String,
+}
+
+impl ReportLetter {
+    pub fn new(report: &Report) -> Self {
+        Self {
+            subject: format!("{}: {}", report.title, report.period),
+            text: reports::text(report),
+            file_stem: report.file_stem(),
+            html: reports::html(report),
+            csv: reports::csv(report, CsvTable::Monitors),
+        }
+    }
+
+    /// The size of the attachments.
+    pub fn bytes(&self) -> usize {
+        self.html.len() + self.csv.len()
+    }
+
+    /// Makes one attempt.
+    pub async fn send(&self, shared: &Shared, mail: &QueuedMail) -> anyhow::Result<AttemptResult> {
+        let mut body = MultiPart::mixed().singlepart(SinglePart::plain(self.text.clone()));
+        for (format, content) in [("html", &self.html), ("csv", &self.csv)] {
+            let file = Attachment::new(format!("{}.{format}", self.file_stem));
+            let kind = ContentType::parse(&format!("text/{format}; charset=utf-8"))?;
+            body = body.singlepart(file.body(content.clone(), kind));
+        }
+        let senders = Senders::new(&shared.settings(), shared.roots())?;
+        Ok(senders.email().send_parts((mail.id, &mail.recipient, &self.subject), body).await)
+    }
+}

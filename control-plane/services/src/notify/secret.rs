@@ -1,0 +1,63 @@
+//! Signing secrets: `whsec_` and 24 to 64 random bytes in base64.
+//!
+//! A secret is shown once, when it is created. It is stored encrypted with the wrapping key, and
+//! bound to its channel.
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use hyperverge_control_base::keys::{Keys, SealError};
+use hyperverge_control_store::channels::Channel;
+use rand::{CryptoRng, RngExt};
+use uuid::Uuid;
+
+const PREFIX: &str = "whsec_";
+const BYTES: usize = 32;
+
+/// A webhook's signing key. Only [`Self::reveal`] shows it as text.
+#[derive(Clone, PartialEq, Eq)]
+pub struct SigningSecret(Vec<u8>);
+
+/// Why a stored secret cannot be used.
+#[derive(Debug, thiserror::Error)]
+pub enum SecretError {
+    #[error("the channel has no signing secret")]
+    Missing,
+    #[error("cannot decrypt the channel's signing secret")]
+    Sealed(#[from] SealError),
+}
+
+impl SigningSecret {
+    /// Creates a random secret.
+    pub fn generate(rng: &mut impl CryptoRng) -> Self {
+        let key: [u8; BYTES] = rng.random();
+        Self(key.to_vec())
+    }
+
+    /// The text with which the owner configures the receiver.
+    pub fn reveal(&self) -> String {
+        format!("{PREFIX}{}", STANDARD.encode(&self.0))
+    }
+
+    /// Encrypts the secret for this channel.
+    pub fn seal(&self, keys: &Keys, organisation_id: Uuid, channel_id: Uuid) -> Vec<u8> {
+        keys.seal(sealed_secret_place(organisation_id, channel_id).as_bytes(), &self.0)
+    }
+
+    /// The secret of a stored channel.
+    pub fn open(keys: &Keys, channel: &Channel) -> Result<Self, SecretError> {
+        let sealed = channel.sealed_secret.as_ref().ok_or(SecretError::Missing)?;
+        let place = sealed_secret_place(channel.organisation_id, channel.id);
+        Ok(Self(keys.open_sealed(place.as_bytes(), sealed)?))
+    }
+}
+
+/// The encryption binds a secret to its channel.
+pub fn sealed_secret_place(organisation_id: Uuid, channel_id: Uuid) -> String {
+    format!("channel/{organisation_id}/{channel_id}")
+}
+
+impl std::fmt::Debug for SigningSecret {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("SigningSecret")
+    }
+}

@@ -1,0 +1,126 @@
+//! Starts attempts to subscribers whenever their page has a free place.
+//!
+//! No attempt waits for another one. [`Places`] keeps a page with hanging subscribers from taking
+//! the places of other pages, and subscribers that fail have a queue of their own.
+
+use super::{attempt, for_visitors, write};
+use crate::limits::{
+    STATUS_LETTER, STATUS_LETTER_POLL, STATUS_MAILS, STATUS_RETRIES, STATUS_WEBHOOKS,
+};
+use crate::notify::attempt::error_chain;
+use crate::notify::sender::{NotifyError, Senders};
+use crate::shared::Shared;
+use hyperverge_control_base::settings::Settings;
+use hyperverge_control_core::status_page::{PageKey, Places, SubscriberKind};
+use hyperverge_control_store::StoreError;
+use hyperverge_control_store::status_subscribers::{self, Queue};
+use hyperverge_logging::warn;
+use std::sync::Arc;
+use tokio::sync::Notify;
+use tokio::task::{AbortHandle, JoinSet};
+use tokio_util::sync::CancellationToken;
+
+/// Why no attempt was started.
+#[derive(Debug, thiserror::Error)]
+enum DispatchError {
+    #[error(transparent)]
+    Store(#[from] StoreError),
+    #[error(transparent)]
+    Configuration(#[from] NotifyError),
+}
+
+/// Notifies subscribers until stopped.
+pub(in crate::notify) async fn run(shared: Arc<Shared>, stop: CancellationToken) {
+    let queues = Queue::ALL.into_iter().zip(&shared.wake.letters).map(|(queue, hint)| {
+        let (attempts, running) = (JoinSet::new(), Vec::new());
+        Dispatcher { shared: &shared, queue, senders: None, attempts, running }.run(hint)
+    });
+    stop.run_until_cancelled(futures_util::future::join_all(queues)).await;
+}
+
+/// The attempts of one queue.
+struct Dispatcher<'a> {
+    shared: &'a Arc<Shared>,
+    queue: Queue,
+    /// With the settings that they were made for.
+    senders: Option<(Arc<Settings>, Arc<Senders>)>,
+    attempts: JoinSet<()>,
+    running: Vec<(AbortHandle, PageKey)>,
+}
+
+impl Dispatcher<'_> {
+    async fn run(mut self, hint: &Notify) {
+        loop {
+            while self.attempts.try_join_next().is_some() {}
+            self.running.retain(|(attempt, _)| !attempt.is_finished());
+            if let Err(error) = self.start_due().await {
+                let error = error_chain(&error);
+                warn!(error, "subscribers of status pages are not notified yet");
+            }
+            tokio::select! {
+                Some(_) = self.attempts.join_next() => {}
+                () = hint.notified() => {}
+                () = tokio::time::sleep(STATUS_LETTER_POLL) => {}
+            }
+        }
+    }
+
+    async fn start_due(&mut self) -> Result<(), DispatchError> {
+        let mut tx = self.shared.store.read().await?;
+        let now = tx.now().await?;
+        let pages = status_subscribers::due(&mut tx, self.queue, now).await?;
+        drop(tx);
+        for page in pages {
+            let free = self.places().free(page, self.running.iter().map(|(_, page)| *page));
+            if free > 0 {
+                self.start(page, free).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Claims up to `free` messages of a page, and starts their attempts.
+    async fn start(&mut self, page: PageKey, free: usize) -> Result<(), DispatchError> {
+        let (shared, senders) = (self.shared, self.senders()?);
+        let mut tx = shared.store.begin().await?;
+        let now = tx.now().await?;
+        let lease = (now, now + i64::try_from(STATUS_LETTER.as_millis() * 2).unwrap_or(i64::MAX));
+        let (whose, limit) = ((self.queue, page), i64::try_from(free).unwrap_or(i64::MAX));
+        let mut messages = Vec::new();
+        for letter in status_subscribers::claim(&mut tx, &shared.keys, whose, lease, limit).await? {
+            match write(shared, &mut tx, &letter).await? {
+                Some(message) => messages.push((letter, message)),
+                None => {
+                    status_subscribers::settle(&mut tx, &letter, None).await?;
+                    // No attempt will end and ask for the next messages.
+                    shared.wake.tell_subscribers();
+                }
+            }
+        }
+        tx.commit().await?;
+        for (letter, message) in messages {
+            let attempt = attempt(Arc::clone(shared), Arc::clone(&senders), letter, message);
+            self.running.push((self.attempts.spawn(attempt), page));
+        }
+        Ok(())
+    }
+
+    fn places(&self) -> Places {
+        match self.queue {
+            Queue { is_failing: true, .. } => STATUS_RETRIES,
+            Queue { kind: SubscriberKind::Email, .. } => STATUS_MAILS,
+            Queue { kind: SubscriberKind::Webhook, .. } => STATUS_WEBHOOKS,
+        }
+    }
+
+    /// The senders for the present settings.
+    fn senders(&mut self) -> Result<Arc<Senders>, NotifyError> {
+        let settings = self.shared.settings();
+        let senders = match self.senders.take() {
+            Some((known, senders)) if Arc::ptr_eq(&known, &settings) => senders,
+            _ => Arc::new(for_visitors(self.shared)?),
+        };
+        self.senders = Some((settings, Arc::clone(&senders)));
+        Ok(senders)
+    }
+}

@@ -1,0 +1,138 @@
+//! Composes messages for subscribers of a status page, as a mail or as JSON for a webhook.
+
+use super::ticket::{Leaving, PendingSubscription};
+use crate::notify::config::OpenChannel;
+use crate::notify::http;
+use crate::notify::sender::{Progress, Senders};
+use crate::shared::Shared;
+use hyperverge_control_core::notification::{
+    AttemptResult, ChannelConfig, Content, HttpRequest, Link, Message, Outgoing, Subscription,
+    WebhookConfig,
+};
+use hyperverge_control_core::status_page::{
+    Post, StatusPage, SubscriberKind, letter, reported_update,
+};
+use hyperverge_control_store::status_subscribers::Letter;
+use serde_json::{Value, json};
+use sha2::{Digest, Sha256};
+use uuid::Uuid;
+
+/// A message to one address.
+pub(super) struct ToSubscriber {
+    /// Each attempt uses the same id.
+    id: Uuid,
+    kind: SubscriberKind,
+    address: String,
+    mail: Message,
+    subscription: Subscription,
+    body: Value,
+}
+
+impl ToSubscriber {
+    /// An update of `post`. `shown` is the post as the page's JSON shows it.
+    pub(super) fn update(
+        shared: &Shared,
+        page: &StatusPage,
+        (post, shown): (&Post, Value),
+        to: &Letter,
+    ) -> Self {
+        let page = &shared.settings().server.served(page);
+        let (public_url, subscriber) = (&shared.settings().server.public_url, &to.subscriber);
+        let leaving =
+            Leaving { organisation: subscriber.organisation_id, subscriber: subscriber.id };
+        let url = page.url(public_url);
+        let unsubscribe_url = format!("{url}/unsubscribe/{}", leaving.seal(&shared.keys));
+        let mut mail = letter(page, post, to.said_at, public_url);
+        mail.actions = vec![Link { label: "Unsubscribe", url: unsubscribe_url.clone() }];
+        let key = Sha256::digest(
+            [subscriber.id.as_bytes(), to.post_id.as_bytes(), &to.said_at.to_be_bytes()[..]]
+                .concat(),
+        );
+        let update = reported_update(post, to.said_at);
+        Self {
+            id: Uuid::from_slice(&key[..16]).unwrap_or_default(),
+            kind: subscriber.kind,
+            address: subscriber.address.clone(),
+            mail,
+            body: json!({
+                "type": "status.update",
+                "page": { "title": page.title, "url": url },
+                "update": update.map(|update| json!({ "state": update.state, "text": update.text })),
+                "post": shown,
+                "unsubscribe_url": unsubscribe_url,
+            }),
+            subscription: Subscription {
+                why: format!(
+                    "You get this because {} is subscribed to updates from {}.",
+                    subscriber.address, page.title
+                ),
+                unsubscribe_url: Some(unsubscribe_url),
+                markdown: update.map(|update| update.text.clone()),
+                colour: page.appearance.colour.clone(),
+            },
+        }
+    }
+
+    /// The question whether the address wants updates.
+    pub(super) fn question(
+        shared: &Shared,
+        page: &StatusPage,
+        kind: SubscriberKind,
+        asked: &PendingSubscription,
+    ) -> Self {
+        let server = &shared.settings().server;
+        let url = server.served(page).url(&server.public_url);
+        let confirm_url = format!("{url}/confirm/{}", asked.seal(&shared.keys));
+        let title = &page.title;
+        Self {
+            id: hyperverge_control_base::clock::new_id(),
+            kind,
+            address: asked.address.clone(),
+            mail: Message {
+                headline: format!("Do you want updates from {title}?"),
+                lead: format!("Do you want a mail when {title} has an incident or plans work?"),
+                notes: vec![
+                    "The link works for a day. If you did not ask for this, ignore it: no other mail follows.".to_owned(),
+                ],
+                facts: Vec::new(),
+                regions: Vec::new(),
+                members: Vec::new(),
+                link: String::new(),
+                actions: vec![Link { label: "Confirm", url: confirm_url.clone() }],
+            },
+            body: json!({
+                "type": "status.confirm",
+                "page": { "title": title, "url": url },
+                "confirm_url": confirm_url,
+            }),
+            subscription: Subscription {
+                why: format!("Somebody entered {} on the status page of {title}.", asked.address),
+                unsubscribe_url: None, markdown: None, colour: page.appearance.colour.clone(),
+            },
+        }
+    }
+
+    pub(super) async fn send(self, senders: &Senders) -> AttemptResult {
+        let progress = Progress::default();
+        if self.kind == SubscriberKind::Webhook {
+            let request = HttpRequest {
+                headers: vec![("webhook-id".to_owned(), self.id.to_string())],
+                ..HttpRequest::new(self.address.clone(), &self.body)
+            };
+            let config = ChannelConfig::Webhook(WebhookConfig { url: self.address });
+            let channel = OpenChannel { config, signing: None };
+            return http::send(senders.connector(), &channel, self.id, request, &progress).await;
+        }
+        let outgoing = Outgoing {
+            id: self.id,
+            channel_name: String::new(),
+            recipient: self.address,
+            content: Content::Test { at: hyperverge_control_base::clock::wall_ms() },
+            message: self.mail,
+            opening_id: None,
+            reference: None,
+            subscription: Some(self.subscription),
+        };
+        senders.mail(&outgoing, &progress).await
+    }
+}

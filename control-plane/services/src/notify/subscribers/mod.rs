@@ -1,0 +1,117 @@
+//! Notifies the subscribers of status pages about posts.
+//!
+//! Each update of a post adds a row for each subscriber. The row is claimed for a limited time,
+//! sent, and removed. After a crash in between, the message is sent again with the same id.
+//! `dispatch.rs` claims the rows.
+
+mod dispatch;
+mod message;
+mod ticket;
+
+pub(super) use dispatch::run;
+pub use ticket::{Leaving, PendingSubscription};
+
+use super::attempt::{error_chain, one_line};
+use super::sender::{NotifyError, Senders};
+use crate::limits::{CHANNEL_TEST, DELIVERY_ERROR_CHARS, STATUS_LETTER};
+use crate::shared::Shared;
+use crate::status::post_for_programs;
+use hyperverge_control_base::clock;
+use hyperverge_control_base::settings::Settings;
+use hyperverge_control_core::notification::{AttemptResult, Next, after_attempt};
+use hyperverge_control_core::status_page::{StatusPage, SubscriberKind};
+use hyperverge_control_store::status_pages::{STATUS_PAGES, STATUS_POSTS};
+use hyperverge_control_store::status_subscribers::{self, Letter};
+use hyperverge_control_store::{StoreError, Tx};
+use hyperverge_logging::warn;
+use message::ToSubscriber;
+use std::sync::Arc;
+
+/// Asks an address whether it wants updates. `Err` explains why it was not reached.
+pub async fn ask(
+    shared: &Shared,
+    page: &StatusPage,
+    kind: SubscriberKind,
+    asked: &PendingSubscription,
+) -> Result<(), String> {
+    let senders = for_visitors(shared).map_err(|error| error.to_string())?;
+    let sending = ToSubscriber::question(shared, page, kind, asked).send(&senders);
+    let why = match tokio::time::timeout(CHANNEL_TEST, sending).await {
+        Ok(AttemptResult::Accepted) => return Ok(()),
+        Ok(result) => why(&result),
+        Err(_) => "no answer in time".to_owned(),
+    };
+    Err(one_line(&why, DELIVERY_ERROR_CHARS))
+}
+
+/// Visitors choose these addresses, so `[egress] allow` does not count. Private networks must be
+/// listed in `[egress] subscribers`.
+fn for_visitors(shared: &Shared) -> Result<Senders, NotifyError> {
+    let mut settings = Settings::clone(&shared.settings());
+    settings.egress.allow = settings.egress.subscribers.clone();
+    Senders::new(&settings, shared.roots()).map(Senders::for_visitors)
+}
+
+/// Makes one attempt, and stores how it ended.
+async fn attempt(
+    shared: Arc<Shared>,
+    senders: Arc<Senders>,
+    letter: Letter,
+    message: ToSubscriber,
+) {
+    let result = tokio::time::timeout(STATUS_LETTER, message.send(&senders)).await;
+    let late = |_| AttemptResult::Unknown { why: "no answer in time".to_owned() };
+    if let Err(error) = record(&shared, &letter, result.unwrap_or_else(late)).await {
+        warn!(error = error_chain(&error), "a subscriber may be notified twice");
+    }
+}
+
+/// The message; `None` if the post or the published page is gone.
+async fn write(
+    shared: &Shared,
+    tx: &mut Tx,
+    letter: &Letter,
+) -> Result<Option<ToSubscriber>, StoreError> {
+    let organisation = letter.subscriber.organisation_id;
+    let post = STATUS_POSTS.get(tx, organisation, letter.post_id).await?;
+    let page = STATUS_PAGES.get(tx, organisation, letter.subscriber.page_id).await?;
+    let both = post.zip(page).filter(|(_, page)| page.page.published);
+    let Some((post, page)) = both else { return Ok(None) };
+    let shown = post_for_programs(&post.post, tx.now().await?);
+    Ok(Some(ToSubscriber::update(shared, &page.page, (&post.post, shown), letter)))
+}
+
+async fn record(shared: &Shared, letter: &Letter, result: AttemptResult) -> Result<(), StoreError> {
+    let mut tx = shared.store.begin().await?;
+    let now = tx.now().await?;
+    let (subscriber, is_gone) = (&letter.subscriber, matches!(result, AttemptResult::Gone { .. }));
+    let reason = why(&result);
+    let is_failing = result != AttemptResult::Accepted;
+    let is_moved = status_subscribers::set_failing(&mut tx, subscriber, is_failing).await?;
+    match after_attempt(letter.attempts, false, result, now, &mut clock::rng()).next {
+        Next::Delivered => status_subscribers::settle(&mut tx, letter, None).await?,
+        Next::RetryAt(at) => status_subscribers::settle(&mut tx, letter, Some(at)).await?,
+        Next::Dead => {
+            warn!(subscriber = %subscriber.id, reason, "a subscriber of a status page is not notified");
+            status_subscribers::settle(&mut tx, letter, None).await?;
+        }
+    }
+    if is_gone {
+        status_subscribers::remove(&mut tx, subscriber.organisation_id, subscriber.id).await?;
+    }
+    tx.commit().await?;
+    if is_moved {
+        shared.wake.tell_subscribers();
+    }
+    Ok(())
+}
+
+fn why(result: &AttemptResult) -> String {
+    match result {
+        AttemptResult::Accepted => String::new(),
+        AttemptResult::Failed { why, .. }
+        | AttemptResult::Rejected { why }
+        | AttemptResult::Gone { why }
+        | AttemptResult::Unknown { why } => why.clone(),
+    }
+}

@@ -1,0 +1,82 @@
+//! The contents of the links for subscribers. They are encrypted, so nobody can forge a link.
+
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use hyperverge_control_base::keys::Keys;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use uuid::Uuid;
+
+const CONFIRM: &[u8] = b"status-confirm";
+const LEAVE: &[u8] = b"status-leave";
+
+/// Somebody who asked for updates and has not confirmed it. Nothing is stored until then.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PendingSubscription {
+    pub page: Uuid,
+    pub address: String,
+    /// The link works before this time, ms.
+    pub until: i64,
+}
+
+/// The subscription that a link ends.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Leaving {
+    pub organisation: Uuid,
+    pub subscriber: Uuid,
+}
+
+impl PendingSubscription {
+    pub fn seal(&self, keys: &Keys) -> String {
+        seal(keys, CONFIRM, self)
+    }
+
+    pub fn open(keys: &Keys, token: &str) -> Option<Self> {
+        open(keys, CONFIRM, token)
+    }
+}
+
+impl Leaving {
+    pub fn seal(&self, keys: &Keys) -> String {
+        seal(keys, LEAVE, self)
+    }
+
+    pub fn open(keys: &Keys, token: &str) -> Option<Self> {
+        open(keys, LEAVE, token)
+    }
+}
+
+fn seal<T: Serialize>(keys: &Keys, place: &[u8], ticket: &T) -> String {
+    // This cannot fail, because the tickets contain no maps.
+    let plain = serde_json::to_vec(ticket).unwrap_or_default();
+    URL_SAFE_NO_PAD.encode(keys.seal_repeatably(place, &plain))
+}
+
+fn open<T: DeserializeOwned>(keys: &Keys, place: &[u8], token: &str) -> Option<T> {
+    let plain = keys.open_sealed(place, &URL_SAFE_NO_PAD.decode(token).ok()?).ok()?;
+    serde_json::from_slice(&plain).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_ticket_opens_only_as_what_it_is() {
+        let keys = Keys::generate(&mut hyperverge_control_base::clock::rng());
+        let asked =
+            PendingSubscription { page: Uuid::nil(), address: "a@b.example".into(), until: 7 };
+        let leaving = Leaving { organisation: Uuid::nil(), subscriber: Uuid::max() };
+        let (confirm, leave) = (asked.seal(&keys), leaving.seal(&keys));
+        assert_eq!(PendingSubscription::open(&keys, &confirm), Some(asked));
+        assert_eq!(Leaving::open(&keys, &leave), Some(leaving));
+        assert_eq!(
+            (PendingSubscription::open(&keys, &leave), Leaving::open(&keys, &confirm)),
+            (None, None)
+        );
+        assert_eq!(
+            Leaving::open(&Keys::generate(&mut hyperverge_control_base::clock::rng()), &leave),
+            None
+        );
+    }
+}

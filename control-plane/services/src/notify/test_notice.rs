@@ -1,0 +1,100 @@
+//! Tests a channel: sends one message at once, without the outbox, and returns the result.
+
+use super::attempt::one_line;
+use super::config::OpenChannel;
+use super::sender::{NotifyError, Progress, Senders};
+use crate::limits::{CHANNEL_TEST, CHANNEL_TESTS, DELIVERY_ERROR_CHARS};
+use crate::shared::Shared;
+use futures_util::future::join_all;
+use hyperverge_control_base::clock;
+use hyperverge_control_core::notification::{AttemptResult, Content, Message, Outgoing};
+use hyperverge_control_store::channels::Channel;
+use tokio::sync::Semaphore;
+
+static PLACES: Semaphore = Semaphore::const_new(CHANNEL_TESTS);
+
+/// Why a channel was not tested.
+#[derive(Debug, thiserror::Error)]
+pub enum TestError {
+    #[error("too many channels are being tried out")]
+    Busy,
+    #[error(transparent)]
+    Configuration(#[from] NotifyError),
+}
+
+/// The result of a test for one recipient.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Tested {
+    /// Empty if this kind of channel has no recipients.
+    pub recipient: String,
+    pub accepted: bool,
+    /// Why the message was not accepted.
+    pub error: Option<String>,
+}
+
+/// Sends a test message to each recipient of `channel` and waits for the answers.
+pub async fn send_test(shared: &Shared, channel: &Channel) -> Result<Vec<Tested>, TestError> {
+    let _place = PLACES.try_acquire().map_err(|_| TestError::Busy)?;
+    let senders = Senders::new(&shared.settings(), shared.roots())?;
+    let tests = channel.config.recipients().into_iter().map(|recipient| {
+        let senders = &senders;
+        async move {
+            let result = send_one(shared, senders, channel, &recipient).await;
+            let error = match result {
+                AttemptResult::Accepted => None,
+                AttemptResult::Failed { why, .. }
+                | AttemptResult::Rejected { why }
+                | AttemptResult::Gone { why }
+                | AttemptResult::Unknown { why } => Some(one_line(&why, DELIVERY_ERROR_CHARS)),
+            };
+            Tested { recipient, accepted: error.is_none(), error }
+        }
+    });
+    Ok(join_all(tests).await)
+}
+
+async fn send_one(
+    shared: &Shared,
+    senders: &Senders,
+    channel: &Channel,
+    recipient: &str,
+) -> AttemptResult {
+    let opened = match OpenChannel::open(&shared.keys, channel, clock::wall_ms()) {
+        Ok(opened) => opened,
+        Err(why) => return AttemptResult::Failed { why, retry_after: None },
+    };
+    let outgoing = Outgoing {
+        id: clock::new_id(),
+        channel_name: channel.name.clone(),
+        recipient: recipient.to_owned(),
+        content: Content::Test { at: clock::wall_ms() },
+        message: words(channel, shared),
+        opening_id: None,
+        reference: None,
+        subscription: None,
+    };
+    let progress = Progress::default();
+    let sending = senders.send(&opened, &outgoing, None, &progress);
+    match tokio::time::timeout(CHANNEL_TEST, sending).await {
+        Ok(result) => {
+            if result == AttemptResult::Accepted {
+                senders.follow_up(&opened, &outgoing).await;
+            }
+            result
+        }
+        Err(_) => AttemptResult::Unknown { why: "no answer in time".to_owned() },
+    }
+}
+
+fn words(channel: &Channel, shared: &Shared) -> Message {
+    Message {
+        headline: format!("[TEST] {}: a test message", channel.name),
+        lead: "This is a test message. Nothing is wrong.".to_owned(),
+        notes: Vec::new(),
+        facts: Vec::new(),
+        regions: Vec::new(),
+        members: Vec::new(),
+        link: shared.settings().server.public_url.clone(),
+        actions: Vec::new(),
+    }
+}

@@ -1,0 +1,50 @@
+//! Reads the past of an objective's monitors, for its state and for reports.
+
+mod slow;
+
+use crate::limits::PASTS_READ;
+use hyperverge_control_core::objective::burn::LOOK_BACK_MS;
+use hyperverge_control_core::objective::slow::with_slow_times;
+use hyperverge_control_core::objective::{MemberPast, ObjectivePast, ObjectiveSpec};
+use hyperverge_control_core::selection::Member;
+use hyperverge_control_store::slow_days::SlowKey;
+use hyperverge_control_store::{Store, StoreError, pasts, suppressions};
+use std::ops::Range;
+use uuid::Uuid;
+
+/// The past of an objective's `members` within `range`.
+pub async fn past(
+    store: &Store,
+    organisation: Uuid,
+    (spec, members): (&ObjectiveSpec, &[Member<'_>]),
+    range: &Range<i64>,
+) -> Result<ObjectivePast, StoreError> {
+    let (mut whole, recent) = (ObjectivePast::default(), range.end - LOOK_BACK_MS..range.end);
+    for some in members.chunks(PASTS_READ) {
+        let ids = Vec::from_iter(some.iter().map(|it| it.monitor.id));
+        let mut tx = store.read().await?;
+        let mut pasts = pasts::read(&mut tx, organisation, &ids, range).await?;
+        let mut incidents = pasts::outage_incidents(&mut tx, organisation, &ids, &recent).await?;
+        let mut suppressed = suppressions::covering(&mut tx, organisation, ids, &recent).await?;
+        drop(tx);
+        let mut parts = vec![whole];
+        for member in some {
+            let monitor = member.monitor.id;
+            let mut past = pasts.remove(&monitor).unwrap_or_default();
+            if let Some(limit) = spec.latency {
+                let key = SlowKey { organisation, monitor, limit_ms: limit.as_millis() as i64 };
+                past.record =
+                    with_slow_times(&past.record, &slow::timeline(store, key, range).await?);
+            }
+            let member = MemberPast {
+                past,
+                selected: member.times(),
+                suppressed: suppressed.remove(&monitor).unwrap_or_default(),
+                incidents: incidents.remove(&monitor).unwrap_or_default(),
+            };
+            parts.push(ObjectivePast::of(spec, member, range.end));
+        }
+        whole = ObjectivePast::worst(&parts);
+    }
+    Ok(whole)
+}

@@ -1,0 +1,74 @@
+//! Finds the slow times of a monitor. A day that is over is calculated once, and again only if late
+//! results add to it.
+
+use crate::limits::SLOW_DAYS_READ;
+use hyperverge_control_core::objective::slow::{SlowPolicy, SlowRule};
+use hyperverge_control_core::uptime::Timeline;
+use hyperverge_control_store::slow_days::{self, SlowDay, SlowKey};
+use hyperverge_control_store::{Store, StoreError, Tx, durations, history, series};
+use std::ops::Range;
+
+const DAY_MS: i64 = 86_400_000;
+
+/// The slow times of the days of `range`.
+pub(super) async fn timeline(
+    store: &Store,
+    key: SlowKey,
+    range: &Range<i64>,
+) -> Result<Timeline, StoreError> {
+    let mut tx = store.read().await?;
+    let (now, days) = (tx.now().await?, range.start / DAY_MS..=(range.end - 1) / DAY_MS);
+    let revisions = history::revisions(&mut tx, key.organisation, key.monitor, now).await?;
+    let policies = revisions.iter().map(|it| SlowPolicy::of(&it.spec, it.created_at));
+    let Some(rule) = SlowRule::new(key.limit_ms, policies.collect()) else {
+        return Ok(Timeline::default());
+    };
+    let mut known = slow_days::read(&mut tx, key, &days).await?;
+    let mut counts = slow_days::check_counts(&mut tx, key, &days).await?;
+    // Until its first check, today rests on those of yesterday.
+    if days.contains(&(now / DAY_MS)) {
+        counts.entry(now / DAY_MS).or_default();
+    }
+    counts.retain(|day, checks| known.get(day).is_none_or(|it| it.checks < *checks));
+    let (outdated, mut new) = (Vec::from_iter(counts), Vec::new());
+    for run in outdated.chunk_by(|one, next| one.0 + 1 == next.0) {
+        for some in run.chunks(SLOW_DAYS_READ) {
+            new.extend(calculate(&mut tx, key, &rule, some, now).await?);
+        }
+    }
+    drop(tx);
+    let over = new.partition_point(|it| time_of(it.day).end + rule.margin_ms() <= now);
+    if over > 0 {
+        let mut tx = store.begin().await?;
+        for day in &new[..over] {
+            slow_days::put(&mut tx, key, day).await?;
+        }
+        tx.commit().await?;
+    }
+    known.extend(new.into_iter().map(|it| (it.day, it)));
+    Ok(Timeline::worst(known.values().map(|it| &it.timeline)))
+}
+
+/// `days` follow each other, and each has its number of checks.
+async fn calculate(
+    tx: &mut Tx,
+    key: SlowKey,
+    rule: &SlowRule,
+    days: &[(i64, i64)],
+    now: i64,
+) -> Result<Vec<SlowDay>, StoreError> {
+    let (first, last) = (time_of(days[0].0), time_of(days[days.len() - 1].0));
+    let read = first.start - rule.margin_ms()..last.end + rule.margin_ms();
+    let mut regions = Vec::new();
+    for series in series::of_monitor(tx, key.organisation, key.monitor, None).await? {
+        regions
+            .push(rule.region(&durations::timings(tx, series.id, &read).await?, now.min(read.end)));
+    }
+    let whole = rule.monitor(regions);
+    let day = |&(day, checks)| SlowDay { day, checks, timeline: whole.within(&[time_of(day)]) };
+    Ok(days.iter().map(day).collect())
+}
+
+fn time_of(day: i64) -> Range<i64> {
+    day * DAY_MS..(day + 1) * DAY_MS
+}

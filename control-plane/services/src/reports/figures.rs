@@ -1,0 +1,121 @@
+//! The figures that rows of a report have. `GET /history` shows some of them too.
+
+use hyperverge_control_core::report::Tally;
+use hyperverge_control_core::series::Histogram;
+use hyperverge_control_core::uptime::TimeSpent;
+use serde::Serialize;
+use utoipa::ToSchema;
+
+/// The seconds that a monitor had each verdict.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct TimeByVerdict {
+    /// The share of time in which the monitor was not down, from 0 to 1, rounded down.
+    pub(super) uptime: Option<f64>,
+    pub(super) up: f64,
+    pub(super) degraded: f64,
+    pub(super) down: f64,
+    pub(super) unknown: f64,
+    pub(super) maintenance: f64,
+    /// The seconds that corrections exclude. Absent if there are none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) excluded: Option<f64>,
+}
+
+impl From<TimeSpent> for TimeByVerdict {
+    fn from(time: TimeSpent) -> Self {
+        Self {
+            uptime: time.uptime(),
+            up: seconds(time.up),
+            degraded: seconds(time.degraded),
+            down: seconds(time.down),
+            unknown: seconds(time.unknown),
+            maintenance: seconds(time.maintenance),
+            excluded: (time.excluded > 0).then(|| seconds(time.excluded)),
+        }
+    }
+}
+
+/// The scheduled checks of all regions, also those during maintenance.
+#[derive(Debug, Serialize, ToSchema)]
+pub struct CheckCounts {
+    /// The share of them that did not fail, from 0 to 1, rounded down. Null without checks.
+    pub(super) good_share: Option<f64>,
+    pub(super) total: u64,
+    pub(super) failed: u64,
+}
+
+impl CheckCounts {
+    pub fn new((total, failed): (u64, u64)) -> Self {
+        let millionths = ((total - failed) * 1_000_000).checked_div(total);
+        Self { good_share: millionths.map(|good| good as f64 / 1e6), total, failed }
+    }
+}
+
+/// Scheduled checks, and the durations of the successful ones. Corrections do not change them.
+#[derive(Debug, Serialize, ToSchema)]
+pub(super) struct ReportChecks {
+    #[serde(flatten)]
+    pub(super) counts: CheckCounts,
+    pub(super) p50_ms: Option<f64>,
+    pub(super) p95_ms: Option<f64>,
+    pub(super) p99_ms: Option<f64>,
+}
+
+impl From<&Histogram> for ReportChecks {
+    fn from(checks: &Histogram) -> Self {
+        let counts = CheckCounts::new((checks.successes() + checks.failed, checks.failed));
+        let [p50_ms, p95_ms, p99_ms] =
+            [0.5, 0.95, 0.99].map(|share| checks.quantile(share).map(|us| us as f64 / 1e3));
+        Self { counts, p50_ms, p95_ms, p99_ms }
+    }
+}
+
+/// What one region saw.
+#[derive(Debug, Serialize, ToSchema)]
+pub(super) struct ReportRegion {
+    pub(super) region: String,
+    pub(super) checks: ReportChecks,
+}
+
+impl ReportRegion {
+    pub(super) fn new((region, checks): (String, Histogram)) -> Self {
+        Self { region, checks: (&checks).into() }
+    }
+}
+
+/// The figures of one monitor. For several, times are added, so the uptime is their average.
+#[derive(Debug, Serialize, ToSchema)]
+pub(super) struct ReportFigures {
+    pub(super) monitors: usize,
+    pub(super) time: TimeByVerdict,
+    /// The same without corrections.
+    pub(super) measured: TimeByVerdict,
+    /// The seconds in which it was paused, or did not exist yet.
+    pub(super) unchecked_seconds: f64,
+    pub(super) checks: ReportChecks,
+    /// The outages that lower the uptime.
+    pub(super) outages: usize,
+    /// Of the outages that somebody acknowledged.
+    pub(super) mean_seconds_to_acknowledge: Option<f64>,
+    /// Of the outages that ended with a recovery.
+    pub(super) mean_seconds_to_recover: Option<f64>,
+}
+
+impl From<&Tally> for ReportFigures {
+    fn from(tally: &Tally) -> Self {
+        Self {
+            monitors: tally.monitors,
+            time: tally.time.into(),
+            measured: tally.measured.into(),
+            unchecked_seconds: seconds(tally.unchecked_ms),
+            checks: (&tally.checks).into(),
+            outages: tally.outages,
+            mean_seconds_to_acknowledge: tally.to_acknowledge.ms().map(seconds),
+            mean_seconds_to_recover: tally.to_recover.ms().map(seconds),
+        }
+    }
+}
+
+pub(super) fn seconds(ms: i64) -> f64 {
+    ms as f64 / 1e3
+}

@@ -1,0 +1,101 @@
+//! A report as one HTML page, without scripts and without anything to download.
+
+mod charts;
+mod events;
+mod tables;
+
+use super::model::Report;
+use super::text::{duration, latency, percent};
+use hyperverge_control_core::calendar::Calendar;
+use maud::{DOCTYPE, Markup, PreEscaped, html};
+
+/// The page's style sheet. A Content Security Policy must allow it.
+pub const STYLE: &str = include_str!("report.css");
+
+pub fn html(report: &Report) -> String {
+    let calendar = Calendar::new(Some(&report.time_zone));
+    let page = html! {
+        (DOCTYPE)
+        html lang="en" {
+            head {
+                meta charset="utf-8";
+                meta name="viewport" content="width=device-width, initial-scale=1";
+                title { (report.title) ": " (report.period) }
+                style { (PreEscaped(STYLE)) }
+            }
+            body {
+                header {
+                    p class="quiet" { (report.organisation) }
+                    h1 { (report.title) }
+                    p { (report.period) span class="quiet" { " · times in " (report.time_zone) } }
+                }
+                main {
+                    @if report.monitors.is_empty() {
+                        p { "No service matched in this period. A label counts only for the time in which a service had it." }
+                    } @else {
+                        (summary(report))
+                        @if let Some(until) = report.checks_until {
+                            p class="quiet" { "Checks after " (events::moment(&calendar, until)) " count for uptime, but not for response times and regions." }
+                        }
+                        (tables::objectives(report))
+                        section class="whole" { h2 { "Uptime by day" } (charts::days(&report.days)) }
+                        (tables::labels(report))
+                        (tables::monitors(report))
+                        (tables::regions(report))
+                        (events::outages(report, &calendar))
+                        (events::corrections(report, &calendar))
+                    }
+                }
+                footer {
+                    p {
+                        "Uptime is the share of time in which a service was not down. Maintenance, excluded time and "
+                        "time without data count neither as up nor as down. For several services, times are added, and "
+                        "uptime is their average. An objective fails whenever one of its services does. "
+                        "Half of the successful checks were faster than p50, and 95% were faster than p95."
+                    }
+                    p { "Made by HyperVerge on " (calendar.local(report.created_at.0).strftime("%-d %B %Y")) "." }
+                }
+            }
+        }
+    };
+    page.into_string()
+}
+
+fn summary(Report { total, .. }: &Report) -> Markup {
+    let without_data = total.time.unknown + total.unchecked_seconds;
+    html! {
+        dl {
+            div {
+                dt { @if total.monitors == 1 { "Uptime" } @else { "Average uptime" } }
+                dd { (corrected(total.time.uptime, total.measured.uptime)) }
+            }
+            div { dt { "Outages" } dd { (total.outages) } }
+            div { dt { "Mean time to acknowledge" } dd { (duration(total.mean_seconds_to_acknowledge)) } }
+            div { dt { "Mean time to recover" } dd { (duration(total.mean_seconds_to_recover)) } }
+            div { dt { "Down" } dd { (duration(total.time.down)) } }
+            div { dt { "Maintenance" } dd { (duration(total.time.maintenance)) } }
+            div { dt { "No data, or not checked" } dd { (duration(without_data)) } }
+            div { dt { "Response time, p95" } dd { (latency(total.checks.p95_ms)) } }
+        }
+    }
+}
+
+/// A share, with the measured one if a correction has changed it.
+fn corrected(share: Option<f64>, measured: Option<f64>) -> Markup {
+    html! { b { (percent(share)) } @if share != measured { small { "measured " (percent(measured)) } } }
+}
+
+/// A section with a table, or nothing without rows.
+fn table<T>(title: &str, head: &[&str], rows: &[T], cells: impl Fn(&T) -> Markup) -> Markup {
+    html! {
+        @if !rows.is_empty() {
+            section {
+                h2 { (title) }
+                table {
+                    thead { tr { @for name in head { th scope="col" { (name) } } } }
+                    tbody { @for row in rows { tr { (cells(row)) } } }
+                }
+            }
+        }
+    }
+}

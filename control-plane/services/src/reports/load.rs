@@ -1,0 +1,77 @@
+//! Reads what a report needs of some monitors.
+
+use hyperverge_control_core::selection::Member;
+use hyperverge_control_core::series::Histogram;
+use hyperverge_control_core::uptime::{MonitorPast, OutageIncident};
+use hyperverge_control_store::{Store, StoreError, durations, monitors, pasts, series};
+use std::ops::Range;
+use uuid::Uuid;
+
+/// A monitor of a report.
+#[derive(Debug)]
+pub(super) struct LoadedMonitor<'a> {
+    pub(super) member: &'a Member<'a>,
+    /// Its present title, so that people can give it one for a customer's report.
+    pub(super) title: Option<String>,
+    /// Its target at the end of the period.
+    pub(super) target: Option<String>,
+    pub(super) past: MonitorPast,
+    pub(super) incidents: Vec<OutageIncident>,
+    pub(super) checks: Vec<RegionChecks>,
+}
+
+/// The checks of one region within one of [`Member::parts`].
+#[derive(Debug)]
+pub(super) struct RegionChecks {
+    pub(super) region: String,
+    pub(super) starts_at: i64,
+    pub(super) histogram: Histogram,
+}
+
+pub(super) async fn monitors<'a>(
+    store: &Store,
+    organisation: Uuid,
+    members: &'a [Member<'a>],
+    period: &Range<i64>,
+    checks_until: Option<i64>,
+) -> Result<Vec<LoadedMonitor<'a>>, StoreError> {
+    let tx = &mut store.read().await?;
+    let ids = Vec::from_iter(members.iter().map(|it| it.monitor.id));
+    // An outage of the period may end after it.
+    let until_now = period.start..tx.now().await? + 1;
+    let mut pasts = pasts::read(tx, organisation, &ids, &until_now).await?;
+    let mut incidents = pasts::outage_incidents(tx, organisation, &ids, period).await?;
+    let mut then = pasts::specs_before(tx, organisation, &ids, period.end).await?;
+    let mut present = monitors::newest_specs(tx, organisation, ids.clone()).await?;
+    let all_series = series::of_monitors(tx, organisation, ids).await?;
+    let (mut loaded, mut wanted, mut owners) = (Vec::new(), Vec::new(), Vec::new());
+    for member in members {
+        let id = &member.monitor.id;
+        for series in all_series.iter().filter(|it| it.monitor_id == *id) {
+            let until = checks_until.unwrap_or(period.end);
+            for (time, _) in member.parts.iter().filter(|(time, _)| time.start < until) {
+                wanted.push((series.id, time.start..time.end.min(until)));
+                owners.push((loaded.len(), series, time.start));
+            }
+        }
+        loaded.push(LoadedMonitor {
+            member,
+            title: present.remove(id).and_then(|spec| spec.title),
+            target: then.remove(id).map(|spec| spec.target),
+            past: pasts.remove(id).unwrap_or_default(),
+            incidents: incidents.remove(id).unwrap_or_default(),
+            checks: Vec::new(),
+        });
+    }
+    let histograms = durations::histograms(tx, &wanted).await?;
+    for ((place, series, starts_at), histogram) in owners.into_iter().zip(histograms) {
+        if histogram != Histogram::default() {
+            loaded[place].checks.push(RegionChecks {
+                region: series.region.clone(),
+                starts_at,
+                histogram,
+            });
+        }
+    }
+    Ok(loaded)
+}

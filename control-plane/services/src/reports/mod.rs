@@ -1,0 +1,173 @@
+//! Makes reports, for the API and for schedules.
+//!
+//! `load.rs` reads monitors in batches, and `sums.rs` adds each to the rows that it belongs to.
+//! `model.rs` is the finished report, from which all formats are written.
+
+mod csv;
+mod figures;
+mod html;
+mod load;
+mod model;
+mod public;
+mod sums;
+mod text;
+
+pub use csv::{CsvTable, csv};
+pub use figures::{CheckCounts, TimeByVerdict};
+pub use html::{STYLE, html};
+pub use model::Report;
+pub use text::text;
+
+use crate::limits::{
+    COMPACTED_AFTER, COMPACTION_INTERVAL, PASTS_READ, REPORT_MONITORS, REPORT_READERS,
+    REPORTS_AT_ONCE,
+};
+use crate::objectives;
+use futures_util::{StreamExt, TryStreamExt, stream};
+use hyperverge_api_types::{ErrorBudget, Timestamp};
+use hyperverge_control_core::calendar::Calendar;
+use hyperverge_control_core::notification::Labels;
+use hyperverge_control_core::objective::Budget;
+use hyperverge_control_core::report::ScheduleSpec;
+use hyperverge_control_core::selection::{KnownMonitor, Member, Selection};
+use hyperverge_control_store::charts::SUMMARISED_FROM_US;
+use hyperverge_control_store::objectives::StoredObjective;
+use hyperverge_control_store::{Store, StoreError, definitions, organisations, pasts};
+use hyperverge_protocol::problem::FieldProblem;
+use model::ReportObjective;
+use std::collections::BTreeMap;
+use std::ops::Range;
+use sums::Sums;
+use tokio::sync::Semaphore;
+use uuid::Uuid;
+
+static PLACES: Semaphore = Semaphore::const_new(REPORTS_AT_ONCE);
+
+/// What a report is about.
+#[derive(Debug)]
+pub struct ReportRequest {
+    /// In the past, ms.
+    pub period: Range<i64>,
+    pub calendar: Calendar,
+    pub monitors: Vec<String>,
+    pub labels: Labels,
+    pub group_by: Option<String>,
+    pub title: Option<String>,
+    pub is_public: bool,
+    /// With more monitors than this, the checks of the last hours are left out.
+    pub recent_monitors: usize,
+}
+
+impl ReportRequest {
+    pub fn of_schedule(schedule: ScheduleSpec, period: Range<i64>) -> Self {
+        let calendar = schedule.calendar();
+        let ScheduleSpec { monitors, labels, group_by, title, public: is_public, .. } = schedule;
+        Self {
+            period,
+            calendar,
+            monitors,
+            labels,
+            group_by,
+            title,
+            is_public,
+            recent_monitors: REPORT_MONITORS,
+        }
+    }
+
+    /// The time from which on checks are left out, if any are.
+    fn checks_until(&self, monitors: usize, now: i64) -> Option<i64> {
+        let packed_until = now - (COMPACTED_AFTER + COMPACTION_INTERVAL).as_millis() as i64;
+        let summarised_until = packed_until - packed_until % (SUMMARISED_FROM_US / 1_000);
+        (monitors > self.recent_monitors && packed_until < self.period.end)
+            .then_some(summarised_until)
+    }
+
+    pub fn selection(&self) -> Selection<'_> {
+        Selection { monitors: &self.monitors, labels: &self.labels }
+    }
+}
+
+/// Why there is no report.
+#[derive(Debug, thiserror::Error)]
+pub enum ReportError {
+    #[error(transparent)]
+    Store(#[from] StoreError),
+    #[error("{0}")]
+    TooLarge(FieldProblem),
+}
+
+/// Makes a report. Each batch has its own transaction, so that a large report holds none for long.
+pub async fn build(
+    store: &Store,
+    organisation: Uuid,
+    request: &ReportRequest,
+) -> Result<Report, ReportError> {
+    let (_place, period) = (PLACES.acquire().await, &request.period);
+    let mut tx = store.read().await?;
+    let known = pasts::known(&mut tx, organisation, period.start).await?;
+    let name = organisations::name(&mut tx, organisation).await?;
+    let name = name.filter(|name| name != organisations::FIRST_NAME).unwrap_or_default();
+    let now = tx.now().await?;
+    drop(tx);
+    let mut members = request.selection().members(&known, period);
+    if members.len() > REPORT_MONITORS {
+        let rule = format!("must select at most {REPORT_MONITORS} monitors");
+        return Err(ReportError::TooLarge(FieldProblem::new("label", rule)));
+    }
+    members.sort_by_key(|it| (it.identity().name.clone(), it.monitor.id));
+    let mut sums = Sums::new(request, &members).map_err(ReportError::TooLarge)?;
+    let checks_until = request.checks_until(members.len(), now);
+    let read = |some| load::monitors(store, organisation, some, period, checks_until);
+    let batches = Vec::from_iter(members.chunks(PASTS_READ).map(read));
+    let mut batches = stream::iter(batches).buffered(REPORT_READERS);
+    while let Some(batch) = batches.try_next().await? {
+        batch.iter().for_each(|monitor| sums.add(monitor));
+    }
+    let mut report = sums.finish(name, now);
+    report.checks_until = checks_until.map(Timestamp);
+    report.objectives = judge(store, organisation, (&known, &members), period).await?;
+    if request.is_public {
+        public::remove_internals(&mut report);
+    }
+    Ok(report)
+}
+
+/// Judges the objectives whose monitors and times are all in the report. Others may be another customer's.
+async fn judge(
+    store: &Store,
+    organisation: Uuid,
+    (known, reported): (&[KnownMonitor], &[Member<'_>]),
+    period: &Range<i64>,
+) -> Result<Vec<ReportObjective>, StoreError> {
+    let reported = BTreeMap::from_iter(reported.iter().map(|it| (it.monitor.id, it)));
+    let is_reported =
+        |member: &Member<'_>| reported.get(&member.monitor.id).is_some_and(|it| it.covers(member));
+    let all: Vec<StoredObjective> =
+        definitions::find(&mut store.read().await?, organisation, None).await?;
+    let mut judged = Vec::new();
+    for StoredObjective { spec, .. } in all {
+        let mut members = spec.selection().members(known, period);
+        members.retain(|it| is_reported(it) || it.monitor.existed_before(period.end));
+        if members.is_empty() || !members.iter().all(is_reported) {
+            continue;
+        }
+        let past = objectives::past(store, organisation, (&spec, &members), period).await?;
+        let budget = Budget::of(&past.corrected, spec.target, period, period.end);
+        if budget.time.known() == 0
+            && !members.iter().any(|it| it.monitor.existed_before(period.end))
+        {
+            continue;
+        }
+        judged.push(ReportObjective {
+            name: spec.name,
+            title: spec.title,
+            target: spec.target.percent(),
+            latency: spec.latency.map(|it| it.to_string()),
+            count_maintenance: spec.count_maintenance,
+            budget: ErrorBudget::new(&budget, past.measured.spent(period.clone()).uptime()),
+            curve: budget.curve(&past.corrected, period),
+        });
+    }
+    judged.sort_by(|one, other| one.name.cmp(&other.name));
+    Ok(judged)
+}

@@ -1,0 +1,74 @@
+//! Figures for people, and the text of a report's mail.
+
+use super::model::{Report, ReportObjective};
+use hyperverge_control_core::time_text::{self, elapsed};
+
+/// Objectives that a mail names. Missed ones come first.
+const NAMED: usize = 20;
+const NEARLY_ALL: f64 = 0.99;
+/// Stands for a figure that does not exist.
+pub(super) const NONE: &str = "–";
+
+/// The main figures.
+pub fn text(report: &Report) -> String {
+    let Report { title, period, time_zone, organisation, total, .. } = report;
+    let mut lines = vec![
+        format!("{title}: {period} ({time_zone})\n"),
+        format!("Services: {}", total.monitors),
+        format!("Average uptime: {}", percent(total.time.uptime)),
+    ];
+    if !report.corrections.is_empty() {
+        lines.push(format!("Measured, before corrections: {}", percent(total.measured.uptime)));
+    }
+    if total.time.unknown > 0.0 {
+        lines.push(format!("Without data: {}", duration(total.time.unknown)));
+    }
+    lines.push(format!("Outages: {}\n", total.outages));
+    let mut objectives = Vec::from_iter(&report.objectives);
+    objectives.sort_by_key(|it| it.budget.left.is_none_or(|left| left >= 0.0));
+    lines.extend(objectives.iter().take(NAMED).map(|it| {
+        let (name, achieved) = (it.title.as_ref().unwrap_or(&it.name), percent(it.budget.achieved));
+        let coverage = coverage(report, it).map(|text| format!(", {text}")).unwrap_or_default();
+        format!("{name} ({}): {}, {achieved}{coverage}", promise(it), it.budget.status)
+    }));
+    lines.push(
+        "\nThe attached page has the whole report. The CSV file has a row for each service.".into(),
+    );
+    let sender =
+        if organisation.is_empty() { "the operator of these services" } else { organisation };
+    lines.push(format!(
+        "\n-- \nSent by HyperVerge for {sender}. Ask them to change or stop this report.\n"
+    ));
+    lines.join("\n")
+}
+
+/// Says how much of the period an objective's result rests on, unless that is nearly all of it.
+pub(super) fn coverage(report: &Report, objective: &ReportObjective) -> Option<String> {
+    let counted = objective.budget.good_seconds + objective.budget.bad_seconds;
+    let period = (report.to.0 - report.from.0) as f64 / 1e3;
+    let is_partial = counted > 0.0 && counted < period * NEARLY_ALL;
+    is_partial.then(|| format!("judged on {} of {}", duration(counted), duration(period)))
+}
+
+/// `99.9% up`, `99% within 300ms`.
+pub(super) fn promise(objective: &ReportObjective) -> String {
+    let good = objective.latency.as_ref().map_or("up".to_owned(), |it| format!("within {it}"));
+    let maintenance = if objective.count_maintenance { ", maintenance included" } else { "" };
+    format!("{}% {good}{maintenance}", objective.target)
+}
+
+pub(super) fn percent(share: Option<f64>) -> String {
+    share.map_or("no data".to_owned(), |share| time_text::percent(share, 3))
+}
+
+pub(super) fn duration(seconds: impl Into<Option<f64>>) -> String {
+    match seconds.into() {
+        None | Some(0.0) => NONE.to_owned(),
+        Some(..1.0) => "<1s".to_owned(),
+        Some(seconds) => elapsed((seconds * 1e3) as i64),
+    }
+}
+
+pub(super) fn latency(ms: Option<f64>) -> String {
+    ms.map_or(NONE.to_owned(), |ms| time_text::latency((ms * 1e3) as i64))
+}

@@ -1,0 +1,57 @@
+//! Reads a secret from AWS Secrets Manager, with the keys of the configuration and no others.
+
+use super::Managers;
+use hyperverge_control_base::clock;
+use hyperverge_protocol::egress::parse_url;
+use hyperverge_protocol::monitor::AwsSigv4;
+use hyperverge_protocol::redaction::excerpt;
+use hyperverge_protocol::sigv4;
+use serde::Deserialize;
+use serde_json::json;
+
+const HEADERS: [(&str, &str); 2] = [
+    ("content-type", "application/x-amz-json-1.1"),
+    ("x-amz-target", "secretsmanager.GetSecretValue"),
+];
+/// How much of the type of an error is shown.
+const ERROR_CHARS: usize = 100;
+
+#[derive(Default, Deserialize)]
+struct Answer {
+    #[serde(rename = "SecretString")]
+    text: Option<String>,
+    #[serde(rename = "__type", default)]
+    error: String,
+}
+
+/// The present version of the secret with this name or ARN.
+pub(super) async fn read(managers: &Managers, id: &str) -> Result<String, String> {
+    let settings = &managers.settings;
+    let url = match settings.aws_url.as_str() {
+        "" => parse_url(&format!("https://secretsmanager.{}.amazonaws.com/", settings.aws_region)),
+        url => parse_url(url),
+    };
+    let url = url.map_err(|rule| format!("aws_url {rule}"))?;
+    let token = settings.aws_session_token.expose().trim();
+    let keys = AwsSigv4 {
+        access_key_id: settings.aws_access_key_id.trim().to_owned(),
+        secret_access_key: settings.aws_secret_access_key.expose().trim().to_owned(),
+        session_token: (!token.is_empty()).then(|| token.to_owned()),
+        region: settings.aws_region.clone(),
+        service: "secretsmanager".to_owned(),
+    };
+    let body = json!({ "SecretId": id }).to_string().into_bytes();
+    let signed = sigv4::Request { method: "POST", url: &url, headers: HEADERS.into(), body: &body };
+    let mut request = http::Request::post(url.as_str());
+    let own = HEADERS.map(|(name, value)| (name, value.to_owned()));
+    for (name, value) in own.into_iter().chain(sigv4::sign(&keys, &signed, clock::wall_ms())) {
+        request = request.header(name, value);
+    }
+    let response = managers.send(request.body(body)).await?;
+    let answer: Answer = serde_json::from_slice(response.body()).unwrap_or_default();
+    if !response.status().is_success() {
+        let error = excerpt(&answer.error, ERROR_CHARS);
+        return Err(format!("AWS answered {} {error}", response.status()).trim_end().to_owned());
+    }
+    answer.text.ok_or_else(|| "it has no SecretString".to_owned())
+}

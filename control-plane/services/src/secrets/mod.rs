@@ -1,0 +1,106 @@
+//! Reads values from secret managers, and passes changed secrets on to monitors and channels.
+//!
+//! `hyperverge_control_core::secrets::named` decides who may get a value.
+
+mod aws;
+mod file;
+mod owners;
+mod settings;
+mod vault;
+
+pub use owners::{RenewError, renew_owners};
+pub use settings::{load_settings, read_settings};
+
+use crate::limits::SECRET_READ;
+use crate::notify::{Connector, fetch_with};
+use futures_util::{StreamExt, stream};
+use hyperverge_control_base::settings::{SecretsSettings, Settings};
+use hyperverge_control_core::secrets::named::normal_value;
+use hyperverge_control_core::secrets::source::{Manager, SecretSource};
+use hyperverge_trust::Roots;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use uuid::Uuid;
+
+/// The value of each source, or why it has none.
+pub type SourceValues = BTreeMap<SecretSource, Result<String, String>>;
+
+/// Reads the managers of the operator's configuration.
+#[derive(Debug)]
+pub struct Managers {
+    settings: SecretsSettings,
+    connector: Result<Connector, String>,
+}
+
+impl Managers {
+    pub fn new(settings: &Settings, roots: Arc<Roots>) -> Self {
+        let connector = Connector::new(Vec::new(), &settings.egress, roots);
+        let connector = connector.map(|it| it.for_operators_server()).map_err(|it| it.to_string());
+        Self { settings: settings.secrets.clone(), connector }
+    }
+
+    /// Reads the values of an organisation's secrets. After a manager has given no answer in time,
+    /// it is not asked again, so that a manager that hangs costs the wait only once.
+    pub async fn values(&self, organisation: Uuid, sources: Vec<SecretSource>) -> SourceValues {
+        let late = std::sync::Mutex::new(Vec::new());
+        let is_late = |manager| late.lock().is_ok_and(|late| late.contains(&manager));
+        let value = |source: SecretSource| async {
+            let answer = match is_late(source.manager) {
+                true => None,
+                false => {
+                    tokio::time::timeout(SECRET_READ, self.value(organisation, &source)).await.ok()
+                }
+            };
+            if let (None, Ok(mut late)) = (&answer, late.lock()) {
+                late.push(source.manager);
+            }
+            (source, answer.unwrap_or_else(|| Err(no_answer())))
+        };
+        stream::iter(sources)
+            .map(value)
+            .buffer_unordered(crate::limits::SECRET_READS)
+            .collect()
+            .await
+    }
+
+    async fn value(&self, organisation: Uuid, source: &SecretSource) -> Result<String, String> {
+        let granted = self.settings.granted(organisation, source);
+        if granted.is_empty() {
+            return Err(
+                "the operator's `[secrets] allow` does not list this path for your organisation"
+                    .into(),
+            );
+        }
+        let value = self.read(source, Some(granted)).await?;
+        normal_value(&value).map_err(|rule| format!("its value {rule}"))
+    }
+
+    /// Reads any source. A file must be within one of the `granted` paths, also after its links.
+    async fn read(
+        &self,
+        source: &SecretSource,
+        granted: Option<Vec<String>>,
+    ) -> Result<String, String> {
+        if let Some(keys) = self.settings.missing(source.manager) {
+            return Err(format!("the operator's `[secrets]` needs {keys}"));
+        }
+        source.select(match source.manager {
+            Manager::File => file::read(source.path.clone(), granted).await?,
+            Manager::Vault => vault::read(self, &source.path).await?,
+            Manager::Aws => aws::read(self, &source.path).await?,
+        })
+    }
+
+    async fn send(
+        &self,
+        request: http::Result<http::Request<Vec<u8>>>,
+    ) -> Result<http::Response<Vec<u8>>, String> {
+        let request = request.map_err(|error| format!("no request: {error}"))?;
+        let connector = self.connector.as_ref().map_err(Clone::clone)?;
+        fetch_with(connector, request).await.map_err(|error| error.to_string())
+    }
+}
+
+fn no_answer() -> String {
+    format!("no answer within {} s", SECRET_READ.as_secs())
+}

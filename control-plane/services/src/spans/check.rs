@@ -1,0 +1,133 @@
+//! The spans of a stored check: its phases, its ingest, and the changes of its incident.
+//!
+//! They need the names of monitor and region. So they are made in rounds, outside of ingest.
+
+use super::span::Span;
+use super::{Exporter, IncidentEvent};
+use crate::limits::SPAN_CHECKS;
+use hyperverge_api_types::Word;
+use hyperverge_control_core::results::NewResult;
+use hyperverge_control_store::results::Origin;
+use hyperverge_control_store::{Store, StoreError, history, spans};
+use hyperverge_logging::debug;
+use hyperverge_protocol::outcome::Outcome;
+use hyperverge_protocol::trace_context::TraceContext;
+use opentelemetry::trace::SpanKind;
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use uuid::Uuid;
+
+const PHASES: [&str; 5] = ["resolve", "connect", "tls", "processing", "transfer"];
+
+type Names = BTreeMap<Uuid, String>;
+
+#[derive(Debug)]
+pub(super) struct TracedCheck {
+    pub(super) context: TraceContext,
+    pub(super) origin: Origin,
+    pub(super) row: NewResult,
+    /// The transaction that stored it.
+    pub(super) ingest: Range<SystemTime>,
+    pub(super) events: Vec<IncidentEvent>,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct WaitingChecks(Mutex<Vec<TracedCheck>>);
+
+impl WaitingChecks {
+    /// Drops the check if too many wait.
+    pub(super) fn push(&self, check: TracedCheck) {
+        let limit = if check.events.is_empty() { SPAN_CHECKS } else { 2 * SPAN_CHECKS };
+        let mut waiting = self.lock();
+        if waiting.len() < limit {
+            waiting.push(check);
+        }
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Vec<TracedCheck>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Exporter {
+    /// Queues the spans of the waiting checks.
+    pub async fn export_checks(&self, store: &Store) {
+        let mut checks = std::mem::take(&mut *self.checks.lock());
+        if checks.is_empty() {
+            return;
+        }
+        let names = names(store, &checks).await.unwrap_or_else(|error| {
+            debug!(%error, "spans lack the names of monitors and regions");
+            Names::new()
+        });
+        // A full queue drops the last ones.
+        checks.sort_by_key(|check| check.events.is_empty());
+        for check in checks {
+            check.export_root(self, &names);
+            check.export_phases(self);
+            check.export_ingest(self);
+        }
+    }
+}
+
+async fn names(store: &Store, checks: &[TracedCheck]) -> Result<Names, StoreError> {
+    let mut monitors: BTreeMap<Uuid, Vec<Uuid>> = BTreeMap::new();
+    for check in checks {
+        monitors.entry(check.origin.organisation_id).or_default().push(check.row.monitor_id);
+    }
+    let (mut tx, mut names) = (store.read().await?, Names::new());
+    for (organisation_id, ids) in monitors {
+        names.extend(spans::names(&mut tx, organisation_id, ids).await?);
+    }
+    Ok(names)
+}
+
+impl TracedCheck {
+    fn export_root(&self, exporter: &Exporter, names: &Names) {
+        let Self { origin, row, .. } = self;
+        let outcome = history::outcome(row.outcome);
+        Span::new("check", self.context, None, time(row.started_us))
+            .kind(SpanKind::Client)
+            .with("hyperverge.organisation.id", origin.organisation_id.to_string())
+            .with("hyperverge.monitor.id", row.monitor_id.to_string())
+            .with_some("hyperverge.monitor.name", names.get(&row.monitor_id).cloned())
+            .with_some("hyperverge.region", names.get(&origin.region_id).cloned())
+            .with("hyperverge.agent.id", origin.agent_id.clone())
+            .with("hyperverge.check.confirmation", row.burst_index > 0)
+            .with("hyperverge.check.outcome", Word::from(outcome).to_string())
+            .with_some("hyperverge.check.reason", row.reason.clone())
+            .with_some("hyperverge.check.status", row.status)
+            .error(row.reason.as_deref().filter(|_| outcome == Outcome::Fail))
+            .end(exporter, time(row.ended_us));
+    }
+
+    /// Results have only the durations of phases, so each begins where the last one ended.
+    fn export_phases(&self, exporter: &Exporter) {
+        let mut at_us = self.row.started_us;
+        for (name, duration_us) in PHASES.into_iter().zip(self.row.phases_us()) {
+            let Some(duration_us) = duration_us else { continue };
+            Span::new(name, self.context.child(name.as_bytes()), Some(self.context), time(at_us))
+                .end(exporter, time(at_us + duration_us));
+            at_us += duration_us;
+        }
+    }
+
+    fn export_ingest(&self, exporter: &Exporter) {
+        let (ingest, Range { start, end }) = (self.context.child(b"ingest"), self.ingest.clone());
+        Span::new("ingest", ingest, Some(self.context), start).end(exporter, end);
+        for event in &self.events {
+            let name = format!("incident {}", event.kind);
+            Span::new(name, event.context(self.context), Some(ingest), start)
+                .with("hyperverge.incident.id", event.key.incident_id.to_string())
+                .with("hyperverge.incident.verdict", event.verdict.as_str())
+                .with("hyperverge.incident.scope", event.scope.as_str())
+                .end(exporter, end);
+        }
+    }
+}
+
+fn time(unix_us: i64) -> SystemTime {
+    UNIX_EPOCH + Duration::from_micros(unix_us.max(0).unsigned_abs())
+}

@@ -1,0 +1,60 @@
+//! The span of an attempt to notify. It continues the trace of the check that changed the incident,
+//! which the database keeps for other processes and later runs.
+
+use super::Exporter;
+use super::span::{Span, parse_context, random_context};
+use hyperverge_control_base::clock;
+use hyperverge_control_core::notification::ChannelKind;
+use hyperverge_control_store::deliveries::Delivery;
+use hyperverge_control_store::incidents::EventKey;
+use hyperverge_control_store::{StoreError, Tx, spans};
+use hyperverge_protocol::trace_context::TraceContext;
+use opentelemetry::trace::SpanKind;
+use std::time::Duration;
+
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct DeliveryTrace {
+    pub(crate) context: TraceContext,
+    /// `None` if no check has changed the incident, as for a job or an offline agent.
+    parent: Option<TraceContext>,
+}
+
+impl DeliveryTrace {
+    /// `None` if attempts are not exported.
+    pub(crate) async fn read(
+        tx: &mut Tx,
+        exporter: Option<&Exporter>,
+        delivery: &Delivery,
+    ) -> Result<Option<Self>, StoreError> {
+        if !exporter.is_some_and(Exporter::samples_incidents) {
+            return Ok(None);
+        }
+        let notice = &delivery.notice;
+        let event = EventKey { incident_id: notice.incident_id, number: notice.event_number };
+        let stored = spans::traceparent(tx, delivery.organisation_id, event).await?;
+        let parent = stored.as_deref().and_then(parse_context).map(|(parent, _)| parent);
+        Ok(Some(Self { context: random_context(parent), parent }))
+    }
+
+    /// `error` is the word for an attempt that was not accepted.
+    pub(crate) fn end(
+        self,
+        exporter: &Exporter,
+        delivery: &Delivery,
+        kind: ChannelKind,
+        error: Option<&'static str>,
+        took: Duration,
+    ) {
+        let now = clock::wall();
+        Span::new(format!("notify {}", kind.as_str()), self.context, self.parent, now - took)
+            .kind(SpanKind::Client)
+            .with("hyperverge.incident.id", delivery.notice.incident_id.to_string())
+            .with("hyperverge.channel.id", delivery.channel_id.to_string())
+            .with("hyperverge.delivery.id", delivery.id.to_string())
+            .with("hyperverge.delivery.kind", delivery.notice.kind.as_str())
+            .with("hyperverge.delivery.attempt", i64::from(delivery.attempts))
+            .with("hyperverge.delivery.result", error.unwrap_or("accepted"))
+            .error(error)
+            .end(exporter, now);
+    }
+}

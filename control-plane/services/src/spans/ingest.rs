@@ -1,0 +1,135 @@
+//! Chooses the checks of one transaction to export: sampled ones, and those that changed an incident.
+
+use super::Exporter;
+use super::check::TracedCheck;
+use hyperverge_control_base::clock;
+use hyperverge_control_core::correlation::{Scope, Verdict};
+use hyperverge_control_core::incident::EventKind;
+use hyperverge_control_core::results::NewResult;
+use hyperverge_control_store::incidents::{EventKey, NewChange};
+use hyperverge_control_store::results::Origin;
+use hyperverge_control_store::{StoreError, Tx, spans};
+use hyperverge_logging::info;
+use hyperverge_protocol::trace_context::{TraceContext, TraceSeed};
+use std::collections::BTreeMap;
+use std::time::Duration;
+use uuid::Uuid;
+
+/// A change of a monitor's incident.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct IncidentEvent {
+    monitor_id: Uuid,
+    pub(super) key: EventKey,
+    pub(super) kind: EventKind,
+    pub(super) verdict: Verdict,
+    pub(super) scope: Scope,
+}
+
+impl IncidentEvent {
+    pub fn new((key, new): (EventKey, &NewChange)) -> Option<Self> {
+        let (monitor_id, change) = (new.subject.id.parse().ok()?, &new.change);
+        Some(Self {
+            monitor_id,
+            key,
+            kind: change.kind,
+            verdict: change.verdict,
+            scope: change.scope,
+        })
+    }
+
+    /// Its span in the trace of `check`.
+    pub(super) fn context(&self, check: TraceContext) -> TraceContext {
+        check.child(self.key.incident_id.as_bytes()).child(&self.key.number.to_be_bytes())
+    }
+}
+
+/// The results that a transaction has stored. It keeps none if nothing is exported.
+#[derive(Debug, Default)]
+pub struct StoredChecks {
+    is_exported: bool,
+    batches: Vec<(Origin, Vec<NewResult>)>,
+    /// By the trace id of the check that caused them.
+    events: BTreeMap<[u8; 16], Vec<IncidentEvent>>,
+}
+
+impl StoredChecks {
+    pub fn new(exporter: Option<&Exporter>) -> Self {
+        Self { is_exported: exporter.is_some_and(Exporter::samples_incidents), ..Self::default() }
+    }
+
+    pub fn add(&mut self, origin: Origin, rows: Vec<NewResult>) {
+        if self.is_exported && !origin.undated {
+            self.batches.push((origin, rows));
+        }
+    }
+
+    /// Stores with each event the trace of its cause: the monitor's last failure in this
+    /// transaction, or the last success if the event is a recovery.
+    pub async fn connect(
+        &mut self,
+        tx: &mut Tx,
+        events: &[IncidentEvent],
+    ) -> Result<(), StoreError> {
+        if events.is_empty() {
+            return Ok(());
+        }
+        let mut by_monitor: BTreeMap<Uuid, Vec<_>> = BTreeMap::new();
+        for (origin, rows) in &self.batches {
+            for row in rows {
+                by_monitor.entry(row.monitor_id).or_default().push((origin, row));
+            }
+        }
+        let mut by_organisation: BTreeMap<Uuid, Vec<_>> = BTreeMap::new();
+        for event in events {
+            let is_recovery = matches!(event.kind, EventKind::Resolved | EventKind::Narrowed);
+            let checks = by_monitor.get(&event.monitor_id).into_iter().flatten();
+            let cause =
+                checks.max_by_key(|(_, row)| (row.reason.is_none() == is_recovery, row.started_us));
+            let Some((origin, row)) = cause else { continue };
+            let check = context(origin, row);
+            self.events.entry(check.trace_id).or_default().push(*event);
+            let traceparent = event.context(check).traceparent();
+            by_organisation
+                .entry(origin.organisation_id)
+                .or_default()
+                .push((event.key, traceparent));
+        }
+        for (organisation_id, events) in by_organisation {
+            spans::set_traceparents(tx, organisation_id, &events).await?;
+        }
+        Ok(())
+    }
+
+    /// Call this after the commit. The transaction `took` this long.
+    pub fn export(mut self, exporter: Option<&Exporter>, took: Duration) {
+        let Some(exporter) = exporter else { return };
+        let now = clock::wall();
+        for (origin, rows) in self.batches {
+            for row in rows {
+                let context = context(&origin, &row);
+                let events = self.events.remove(&context.trace_id).unwrap_or_default();
+                if events.is_empty() && !exporter.samples(context.trace_id, None) {
+                    continue;
+                }
+                for event in &events {
+                    info!(
+                        trace_id = context.trace_id_hex(), monitor = %row.monitor_id,
+                        incident = %event.key.incident_id, kind = %event.kind,
+                        "a check changed an incident"
+                    );
+                }
+                let row = NewResult { message: None, sample: None, details: None, ..row };
+                let (origin, ingest) = (origin.clone(), now - took..now);
+                exporter.checks.push(TracedCheck { context, origin, row, ingest, events });
+            }
+        }
+    }
+}
+
+/// The span that the agent has named to the target. A check without the header gets one too.
+fn context(origin: &Origin, row: &NewResult) -> TraceContext {
+    let seed = row.details.as_deref().and_then(TraceSeed::from_details).unwrap_or_else(|| {
+        TraceSeed::new(row.monitor_id, row.revision.unsigned_abs(), origin.region_id.as_bytes())
+    });
+    seed.check(row.slot, row.burst_id, row.burst_index)
+}

@@ -1,0 +1,41 @@
+//! The span of an API request. It names the route's pattern, because a path may hold a token.
+
+use super::Exporter;
+use super::span::{Span, parse_context, random_context};
+use http::{HeaderMap, StatusCode};
+use hyperverge_control_base::clock;
+use hyperverge_protocol::trace_context::{TRACEPARENT, TraceContext};
+use opentelemetry::trace::SpanKind;
+use std::time::Duration;
+
+#[derive(Debug)]
+pub struct RequestSpan<'a> {
+    /// `None` unless the request is sampled.
+    exporter: Option<&'a Exporter>,
+    pub context: TraceContext,
+    parent: Option<TraceContext>,
+}
+
+impl<'a> RequestSpan<'a> {
+    /// `None` if the request is not sampled and names no trace of its caller.
+    pub fn start(exporter: Option<&'a Exporter>, headers: &HeaderMap) -> Option<Self> {
+        let header = headers.get(TRACEPARENT).and_then(|value| value.to_str().ok());
+        let (parent, caller) = header.and_then(parse_context).unzip();
+        let context = random_context(parent);
+        let exporter = exporter.filter(|it| it.samples(context.trace_id, caller.as_ref()));
+        (exporter.is_some() || parent.is_some()).then_some(Self { exporter, context, parent })
+    }
+
+    pub fn end(self, method: &str, route: &str, id: &str, status: StatusCode, took: Duration) {
+        let Some(exporter) = self.exporter else { return };
+        let now = clock::wall();
+        Span::new(format!("{method} {route}"), self.context, self.parent, now - took)
+            .kind(SpanKind::Server)
+            .with("http.request.method", method.to_owned())
+            .with("http.route", route.to_owned())
+            .with("http.response.status_code", i64::from(status.as_u16()))
+            .with("hyperverge.request.id", id.to_owned())
+            .error(status.is_server_error().then_some(status.as_str()))
+            .end(exporter, now);
+    }
+}

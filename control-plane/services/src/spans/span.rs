@@ -1,0 +1,96 @@
+//! A span under way, and the contexts that connect spans.
+
+use super::Exporter;
+use hyperverge_control_base::clock;
+use hyperverge_protocol::trace_context::{TRACEPARENT, TraceContext};
+use opentelemetry::propagation::TextMapPropagator;
+use opentelemetry::trace::{
+    SpanContext, SpanId, SpanKind, Status, TraceContextExt, TraceFlags, TraceId, TraceState,
+};
+use opentelemetry::{Context, InstrumentationScope, KeyValue, Value};
+use opentelemetry_sdk::propagation::TraceContextPropagator;
+use opentelemetry_sdk::trace::{SpanData, SpanEvents, SpanLinks};
+use std::borrow::Cow;
+use std::collections::HashMap;
+use std::time::SystemTime;
+
+#[derive(Debug)]
+#[must_use = "only an ended span is exported"]
+pub(super) struct Span(SpanData);
+
+impl Span {
+    pub(super) fn new(
+        name: impl Into<Cow<'static, str>>,
+        context: TraceContext,
+        parent: Option<TraceContext>,
+        start: SystemTime,
+    ) -> Self {
+        let (trace, span) =
+            (TraceId::from_bytes(context.trace_id), SpanId::from_bytes(context.span_id));
+        Self(SpanData {
+            span_context: SpanContext::new(
+                trace,
+                span,
+                TraceFlags::SAMPLED,
+                false,
+                TraceState::NONE,
+            ),
+            parent_span_id: parent.map_or(SpanId::INVALID, |it| SpanId::from_bytes(it.span_id)),
+            parent_span_is_remote: false,
+            span_kind: SpanKind::Internal,
+            name: name.into(),
+            start_time: start,
+            end_time: start,
+            attributes: Vec::new(),
+            dropped_attributes_count: 0,
+            events: SpanEvents::default(),
+            links: SpanLinks::default(),
+            status: Status::Unset,
+            instrumentation_scope: InstrumentationScope::builder("hyperverge").build(),
+        })
+    }
+
+    pub(super) fn kind(mut self, kind: SpanKind) -> Self {
+        self.0.parent_span_is_remote =
+            kind == SpanKind::Server && self.0.parent_span_id != SpanId::INVALID;
+        self.0.span_kind = kind;
+        self
+    }
+
+    pub(super) fn with(self, key: &'static str, value: impl Into<Value>) -> Self {
+        self.with_some(key, Some(value))
+    }
+
+    pub(super) fn with_some(mut self, key: &'static str, value: Option<impl Into<Value>>) -> Self {
+        self.0.attributes.extend(value.map(|value| KeyValue::new(key, value)));
+        self
+    }
+
+    /// Marks the span as failed, if there is a word for its error.
+    pub(super) fn error(mut self, word: Option<&str>) -> Self {
+        if word.is_some() {
+            self.0.status = Status::error("");
+        }
+        self.with_some("error.type", word.map(str::to_owned))
+    }
+
+    pub(super) fn end(mut self, exporter: &Exporter, at: SystemTime) {
+        self.0.end_time = at.max(self.0.start_time);
+        exporter.queue(self.0);
+    }
+}
+
+/// A new span below `parent`, or in a new trace.
+pub(super) fn random_context(parent: Option<TraceContext>) -> TraceContext {
+    let trace_id = parent.map_or_else(clock::random_bytes, |parent| parent.trace_id);
+    TraceContext { trace_id, span_id: clock::random_bytes() }
+}
+
+/// Reads a `traceparent`. The second part has its flags, for the sampler.
+pub(super) fn parse_context(traceparent: &str) -> Option<(TraceContext, Context)> {
+    let headers = HashMap::from([(TRACEPARENT.to_owned(), traceparent.to_owned())]);
+    let whole = TraceContextPropagator::new().extract(&headers);
+    let span = whole.span().span_context().clone();
+    let (trace_id, span_id) = (span.trace_id().to_bytes(), span.span_id().to_bytes());
+    span.is_valid().then_some((TraceContext { trace_id, span_id }, whole))
+}

@@ -1,0 +1,62 @@
+//! Reads the data of a status page from the database.
+
+use hyperverge_control_core::correlation::Verdict;
+use hyperverge_control_core::status_page::{DAYS, MonitorFacts, Standing, StatusPage, standing};
+use hyperverge_control_store::{Store, StoreError, Tx, monitors, pasts, states, status_pages};
+use uuid::Uuid;
+
+const DAY_MS: i64 = 86_400_000;
+
+/// The published page with this name, and its present state.
+pub(super) async fn standing_of(
+    store: &Store,
+    name: &str,
+) -> Result<Option<(StatusPage, Standing)>, StoreError> {
+    let mut tx = store.read().await?;
+    let found = status_pages::by_name(&mut tx, name).await?;
+    let Some((organisation, stored)) = found.filter(|(_, stored)| stored.page.published) else {
+        return Ok(None);
+    };
+    let standing = now(&mut tx, organisation, (&stored.page, Some(stored.id))).await?;
+    Ok(Some((stored.page, standing)))
+}
+
+/// The present state of a page. The posts come from the stored page, if there is one.
+pub(super) async fn now(
+    tx: &mut Tx,
+    organisation: Uuid,
+    (page, stored): (&StatusPage, Option<Uuid>),
+) -> Result<Standing, StoreError> {
+    let now = tx.now().await?;
+    let range = now - DAYS * DAY_MS..now;
+    let mut names: Vec<String> = page.monitors().into_iter().collect();
+    let mut ids = monitors::ids_of(tx, organisation, names.clone()).await?;
+    names.retain(|name| !ids.contains_key(name));
+    ids.extend(monitors::deleted_ids_of(tx, organisation, &names, range.start).await?);
+    let all: Vec<Uuid> = ids.values().copied().collect();
+    let verdicts = states::verdicts(tx, organisation, all.clone()).await?;
+    let mut pasts = pasts::read(tx, organisation, &all, &(range.start..now + 1)).await?;
+    let failing = verdicts.values().filter(|state| state.verdict.gravity() > 0);
+    let failing: Vec<Uuid> = failing.map(|state| state.monitor_id).collect();
+    let mut in_part = states::watched(tx, organisation, &failing).await?;
+    in_part.retain(|monitor| monitor.vote(now, Verdict::Degraded).is_partial());
+    let specs = monitors::newest_specs(tx, organisation, all).await?;
+    let facts = ids.into_iter().map(|(name, id)| {
+        let state = verdicts.get(&id);
+        let facts = MonitorFacts {
+            verdict: state.map_or(Verdict::Unknown, |state| state.verdict),
+            since: state.map_or(now, |state| state.since),
+            is_deleted: names.contains(&name),
+            is_paused: specs.get(&id).is_some_and(|spec| !spec.enabled),
+            fails_in_part: in_part.iter().any(|monitor| monitor.monitor_id == id),
+            past: pasts.remove(&id).unwrap_or_default(),
+        };
+        (name, facts)
+    });
+    let facts = facts.collect();
+    let posts = match stored {
+        Some(id) => status_pages::posts(tx, organisation, id, range.start).await?,
+        None => Vec::new(),
+    };
+    Ok(standing(page, &facts, posts, now))
+}

@@ -1,0 +1,57 @@
+//! The colour of a page as a style, and what its Content Security Policy allows beyond the usual.
+
+use base64::prelude::{BASE64_STANDARD, Engine};
+use http::header::{CONTENT_SECURITY_POLICY, X_FRAME_OPTIONS};
+use http::{HeaderMap, HeaderValue};
+use hyperverge_control_core::status_page::{Appearance, Colour};
+use sha2::{Digest, Sha256};
+
+/// The grounds of `status.css` on which text has the least contrast: light, then dark.
+const GROUNDS: [Colour; 2] = [Colour([0xf6, 0xf7, 0xf9]), Colour([0x14, 0x17, 0x1b])];
+
+pub(super) fn style(appearance: &Appearance) -> Option<String> {
+    let colour = appearance.colour()?;
+    let [light, dark] = GROUNDS.map(|ground| colour.readable_on(ground));
+    Some(format!(":root{{--brand:{colour};--link:light-dark({light},{dark})}}"))
+}
+
+/// An extension of the response with a page.
+#[derive(Debug, Clone)]
+pub struct PagePolicy {
+    style_hash: Option<String>,
+    ancestors: String,
+}
+
+impl PagePolicy {
+    pub(super) fn of(appearance: &Appearance) -> Self {
+        Self {
+            style_hash: style(appearance).as_deref().map(hash),
+            ancestors: appearance.embed_in.join(" "),
+        }
+    }
+
+    /// For another page with an inline style sheet.
+    pub fn with_style(style: &str) -> Self {
+        Self { style_hash: Some(hash(style)), ancestors: String::new() }
+    }
+
+    /// Widens the usual headers.
+    pub fn apply(&self, usual_policy: &str, headers: &mut HeaderMap) {
+        let mut policy = usual_policy.to_owned();
+        if let Some(hash) = &self.style_hash {
+            policy = policy.replace("style-src", &format!("style-src 'sha256-{hash}'"));
+        }
+        if !self.ancestors.is_empty() {
+            policy = policy
+                .replace("frame-ancestors 'none'", &format!("frame-ancestors {}", self.ancestors));
+            headers.remove(X_FRAME_OPTIONS);
+        }
+        if let Ok(policy) = HeaderValue::try_from(policy) {
+            headers.insert(CONTENT_SECURITY_POLICY, policy);
+        }
+    }
+}
+
+fn hash(style: &str) -> String {
+    BASE64_STANDARD.encode(Sha256::digest(style))
+}

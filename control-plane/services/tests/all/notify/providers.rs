@@ -1,0 +1,400 @@
+//! Chats, push messages and pagers, each against a receiver that answers as its provider does.
+
+use crate::notify::stage::{QUICK, Stage, notice, opened};
+use hyperverge_control_base::clock;
+use hyperverge_control_core::notification::{
+    ChannelConfig, ChannelKind, DeliveryState, NoticeKind,
+};
+use hyperverge_control_services::notify::send_test;
+use hyperverge_test_servers::receiver::{Answer, Received, Receiver};
+use serde_json::{Value, json};
+
+const HEADLINE: &str = "[DOWN] checkout-api: connection refused, 3 of 3 regions";
+
+/// What is particular to one provider.
+pub(crate) struct Provider {
+    pub(crate) kind: ChannelKind,
+    /// With `URL` in place of the receiver's address.
+    config: Value,
+    line: &'static str,
+    pub(crate) answer: (u16, &'static str),
+    /// Where the headline is.
+    headline: &'static str,
+    /// Where the link to the incident is.
+    link: &'static str,
+}
+
+pub(crate) fn providers() -> Vec<Provider> {
+    chats().into_iter().chain(more_chats()).chain(alerting_systems()).collect()
+}
+
+fn chats() -> [Provider; 5] {
+    [
+        Provider {
+            kind: ChannelKind::Slack,
+            config: json!({ "token": "xoxb-1", "channel": "#ops", "url": "URL/api" }),
+            line: "POST /api/chat.postMessage HTTP/1.1",
+            answer: (200, r#"{"ok":true,"channel":"C1","ts":"17.1"}"#),
+            headline: "/blocks/0/text/text",
+            link: "/blocks/1/text/text",
+        },
+        Provider {
+            kind: ChannelKind::Discord,
+            config: json!({ "url": "URL/api/webhooks/123/abc?thread_id=7" }),
+            line: "POST /api/webhooks/123/abc?thread_id=7&wait=true HTTP/1.1",
+            answer: (200, "{\"id\":\"1\"}"),
+            headline: "/embeds/0/title",
+            link: "/embeds/0/url",
+        },
+        Provider {
+            kind: ChannelKind::Teams,
+            config: json!({ "url": "URL/workflows/1?sig=abc" }),
+            line: "POST /workflows/1?sig=abc HTTP/1.1",
+            answer: (202, ""),
+            headline: "/attachments/0/content/body/0/inlines/0/text",
+            link: "/attachments/0/content/actions/0/url",
+        },
+        Provider {
+            kind: ChannelKind::Telegram,
+            config: json!({ "token": "123:abc", "chat_id": -1001, "topic_id": "42", "url": "URL" }),
+            line: "POST /bot123:abc/sendMessage HTTP/1.1",
+            answer: (200, r#"{"ok":true,"result":{"message_id":9}}"#),
+            headline: "/text",
+            link: "/text",
+        },
+        Provider {
+            kind: ChannelKind::Ntfy,
+            config: json!({ "url": "URL/ops-x8k2?auth=QmFzaWM", "token": "tk_1" }),
+            line: "POST /?auth=QmFzaWM HTTP/1.1",
+            answer: (200, "{}"),
+            headline: "/title",
+            link: "/click",
+        },
+    ]
+}
+
+fn more_chats() -> [Provider; 3] {
+    [
+        Provider {
+            kind: ChannelKind::GoogleChat,
+            config: json!({ "url": "URL/v1/spaces/A/messages?key=k&token=t" }),
+            line: "POST /v1/spaces/A/messages?key=k&token=t\
+                &messageReplyOption=REPLY_MESSAGE_FALLBACK_TO_NEW_THREAD HTTP/1.1",
+            answer: (200, "{}"),
+            headline: "/cardsV2/0/card/header/title",
+            link: "/cardsV2/0/card/sections/0/widgets/3/buttonList/buttons/0/onClick/openLink/url",
+        },
+        Provider {
+            kind: ChannelKind::Mattermost,
+            config: json!({ "url": "URL/hooks/abc" }),
+            line: "POST /hooks/abc HTTP/1.1",
+            answer: (200, "ok"),
+            headline: "/text",
+            link: "/attachments/0/text",
+        },
+        Provider {
+            kind: ChannelKind::Pushover,
+            config: json!({ "token": "a1", "user": "u1", "url": "URL" }),
+            line: "POST /1/messages.json HTTP/1.1",
+            answer: (200, r#"{"status":1}"#),
+            headline: "/title",
+            link: "/url",
+        },
+    ]
+}
+
+fn alerting_systems() -> [Provider; 4] {
+    [
+        Provider {
+            kind: ChannelKind::Alertmanager,
+            config: json!({ "url": "URL" }),
+            line: "POST /api/v2/alerts HTTP/1.1",
+            answer: (200, ""),
+            headline: "/0/annotations/summary",
+            link: "/0/generatorURL",
+        },
+        Provider {
+            kind: ChannelKind::Custom,
+            config: json!({
+                "url": "URL/x", "method": "put", "headers": { "X-Api-Key": "k1" },
+                "body": { "text": "{{headline}}", "link": "{{incident_url}}", "regions": "{{regions}}", "what": "{{target}}" },
+            }),
+            line: "PUT /x HTTP/1.1",
+            answer: (200, ""),
+            headline: "/text",
+            link: "/link",
+        },
+        Provider {
+            kind: ChannelKind::Pagerduty,
+            config: json!({ "routing_key": "R0123", "url": "URL" }),
+            line: "POST /v2/enqueue HTTP/1.1",
+            answer: (202, "{\"status\":\"success\"}"),
+            headline: "/payload/summary",
+            link: "/links/0/href",
+        },
+        Provider {
+            kind: ChannelKind::Opsgenie,
+            config: json!({ "api_key": "k1", "url": "URL/jsm/ops/integration" }),
+            line: "POST /jsm/ops/integration/v2/alerts HTTP/1.1",
+            answer: (202, "{}"),
+            headline: "/message",
+            link: "/description",
+        },
+    ]
+}
+
+impl Provider {
+    pub(crate) fn read(&self, port: u16) -> ChannelConfig {
+        let config = self.config.to_string().replace("URL", &format!("http://127.0.0.1:{port}"));
+        ChannelConfig::read(self.kind, serde_json::from_str(&config).unwrap()).unwrap()
+    }
+}
+
+fn text<'a>(message: &'a Value, place: &str) -> &'a str {
+    message.pointer(place).and_then(Value::as_str).unwrap_or_else(|| panic!("{place}: {message}"))
+}
+
+fn assert_links_and_credentials(provider: &Provider, first: &Received) {
+    let message = first.json();
+    // Links without an account, where the provider has none of its own.
+    let has_own = [ChannelKind::Pagerduty, ChannelKind::Opsgenie, ChannelKind::Alertmanager];
+    let has_links = message.to_string().contains("/acknowledge/");
+    let is_custom = provider.kind == ChannelKind::Custom;
+    assert_eq!(has_links, !has_own.contains(&provider.kind) && !is_custom, "{message}");
+    let (authorization, topic) = match provider.kind {
+        ChannelKind::Ntfy => ("Bearer tk_1", json!("ops-x8k2")),
+        ChannelKind::Opsgenie => ("GenieKey k1", Value::Null),
+        ChannelKind::Slack => ("Bearer xoxb-1", Value::Null),
+        _ => ("", Value::Null),
+    };
+    assert_eq!(first.header("authorization"), authorization);
+    assert_eq!(message["topic"], topic);
+}
+
+/// `changes` are the requests that change the first message.
+fn assert_later_messages(
+    provider: &Provider,
+    incident: uuid::Uuid,
+    received: &[Received],
+    changes: &[Received],
+) {
+    let (message, last) = (received[0].json(), received[2].json());
+    match provider.kind {
+        ChannelKind::Slack => {
+            assert_eq!(message["thread_ts"], Value::Null);
+            assert_eq!((&last["channel"], &last["thread_ts"]), (&json!("C1"), &json!("17.1")));
+            assert_eq!(changes[1].json()["ts"], "17.1");
+        }
+        ChannelKind::Discord => {
+            assert_eq!(
+                changes[1].line,
+                "PATCH /api/webhooks/123/abc/messages/1?thread_id=7 HTTP/1.1"
+            );
+            assert_eq!(changes[1].json(), last);
+        }
+        ChannelKind::Telegram => {
+            assert_eq!(last["reply_parameters"]["message_id"], 9);
+            assert_eq!(last["message_thread_id"], 42);
+        }
+        ChannelKind::GoogleChat => assert_eq!(last["thread"]["threadKey"], json!(incident)),
+        ChannelKind::Pushover => {
+            assert_eq!([&message["priority"], &last["priority"]], [1, -1]);
+        }
+        ChannelKind::Custom => {
+            assert_eq!(received[0].header("x-api-key"), "k1");
+            assert_eq!(message["regions"][0]["region"], "eu-west");
+        }
+        _ => assert!(changes.is_empty(), "{}", provider.kind),
+    }
+}
+
+#[tokio::test]
+async fn each_provider_gets_an_incident_in_its_own_form() {
+    let stage = Stage::new().await;
+    for provider in providers() {
+        let (status, body) = provider.answer;
+        let receiver = Receiver::start(vec![Answer::Text(status, body); 9]).await;
+        let channel = stage.configured(provider.read(receiver.port)).await;
+        let incident = clock::new_id();
+        let kinds = [NoticeKind::Opened, NoticeKind::Widened, NoticeKind::Resolved];
+        for (number, kind) in (1..).zip(kinds) {
+            // What is known of the first message outlives a restart.
+            let running = stage.run(QUICK);
+            let id = stage.tell_one(channel, &notice(incident, number, kind)).await;
+            stage.until(id, |d| d.state == DeliveryState::Delivered).await;
+            running.stop().await;
+        }
+        let is_change =
+            |one: &Received| one.line.starts_with("PATCH") || one.line.contains("update");
+        let (changes, received): (Vec<_>, Vec<_>) =
+            receiver.received().into_iter().partition(is_change);
+        assert_eq!(received.len(), 3, "{}", provider.kind);
+        assert_eq!(received[0].line, provider.line);
+        let message = received[0].json();
+        // Discord shows a sign after a backslash as it is.
+        let headline = text(&message, provider.headline).replace('\\', "");
+        assert!(headline.starts_with(HEADLINE), "{message}");
+        let link = text(&message, provider.link);
+        assert!(link.contains("https://hv.example.com/incidents/7"), "{message}");
+        let last = received[2].json();
+        match provider.kind {
+            ChannelKind::Pagerduty => {
+                assert_eq!(last["event_action"], "resolve");
+                assert_eq!(last["dedup_key"], message["dedup_key"]);
+                assert_eq!(last["routing_key"], "R0123");
+                assert_eq!(message["payload"]["severity"], "critical");
+            }
+            ChannelKind::Opsgenie => {
+                let path = format!("/v2/alerts/{incident}/close?identifierType=alias HTTP/1.1");
+                assert!(received[2].line.ends_with(&path), "{}", received[2].line);
+                assert_eq!(message["alias"], incident.to_string());
+            }
+            _ => assert!(text(&last, provider.headline).contains("RESOLVED"), "{last}"),
+        }
+        assert_later_messages(&provider, incident, &received, &changes);
+        assert_links_and_credentials(&provider, &received[0]);
+
+        let channel = stage.channel(channel).await;
+        let tested = send_test(&stage.shared, &channel).await.unwrap();
+        assert!(tested[0].accepted, "{tested:?}");
+        let tested = &receiver.received()[received.len() + changes.len()..];
+        let test = tested[0].json();
+        assert!(text(&test, provider.headline).contains("TEST"), "{test}");
+        // It leaves no alert behind that a person would have to close.
+        let ends = [ChannelKind::Pagerduty, ChannelKind::Opsgenie].contains(&provider.kind);
+        assert_eq!(tested.len(), if ends { 2 } else { 1 }, "{}", provider.kind);
+    }
+}
+
+#[tokio::test]
+async fn texts_from_outside_mention_nobody_and_are_no_markup() {
+    let stage = Stage::new().await;
+    let _running = stage.run(QUICK);
+    let hostile = "@everyone <@1> **a** [b](https://example.org) `c`";
+    for provider in providers() {
+        let receiver = Receiver::start([]).await;
+        let channel = stage.configured(provider.read(receiver.port)).await;
+        let mut notice = opened(clock::new_id());
+        notice.summary = hostile.into();
+        notice.subject.name = hostile.into();
+        notice.regions[0].message = Some(hostile.into());
+        let id = stage.tell_one(channel, &notice).await;
+        stage.until(id, |d| d.state == DeliveryState::Delivered).await;
+        let message = receiver.received()[0].json();
+        match provider.kind {
+            ChannelKind::Discord => {
+                assert_eq!(message["allowed_mentions"], json!({ "parse": [] }));
+                let text = text(&message, "/embeds/0/description");
+                let safe = "@\u{200b}everyone \\<@\u{200b}1\\> \\*\\*a\\*\\* \\[b\\](https\\://example.org) \\`c\\`";
+                assert!(text.contains(safe), "{text}");
+            }
+            ChannelKind::Slack => {
+                let message = message.to_string();
+                assert!(!message.contains("<@") && message.contains("&lt;@"), "{message}");
+            }
+            ChannelKind::Telegram => {
+                assert!(!text(&message, "/text").contains("@everyone"), "{message}");
+                assert_eq!(message["parse_mode"], Value::Null);
+            }
+            ChannelKind::GoogleChat => assert!(!message.to_string().contains("<@"), "{message}"),
+            ChannelKind::Mattermost => {
+                let message = message.to_string();
+                let is_safe = ["@everyone", "<"].iter().all(|text| !message.contains(text));
+                assert!(is_safe && message.contains(r"\\*\\*a"), "{message}");
+            }
+            // A text run is never read as markup; a text block is.
+            ChannelKind::Teams => {
+                assert!(!message.to_string().contains("TextBlock\",\"text"), "{message}")
+            }
+            // Plain text by contract, unless one asks for markup.
+            _ => assert_eq!(message["markdown"], Value::Null),
+        }
+    }
+}
+
+#[tokio::test]
+async fn refusals_are_explained_and_final_ones_disable_the_channel() {
+    let stage = Stage::new().await;
+    let _running = stage.run(QUICK);
+    for (kind, status, body, why, is_final) in [
+        (ChannelKind::Slack, 200, r#"{"ok":false,"error":"is_archived"}"#, "is archived", true),
+        (ChannelKind::Slack, 200, r#"{"ok":false,"error":"not_in_channel"}"#, "/invite", false),
+        (ChannelKind::Alertmanager, 400, "bad", "answered 400", false),
+        (ChannelKind::Discord, 404, "{\"code\":10015}", "does not exist in Discord", true),
+        (ChannelKind::Discord, 400, "{\"embeds\":[\"0\"]}", "answered 400", false),
+        (ChannelKind::Telegram, 401, "{\"ok\":false}", "does not know this bot's token", true),
+        (ChannelKind::Telegram, 403, "{\"ok\":false}", "may not write into this chat", true),
+        (
+            ChannelKind::Telegram,
+            400,
+            r#"{"ok":false,"parameters":{"migrate_to_chat_id":-1009}}"#,
+            "change chat_id to -1009",
+            true,
+        ),
+        (
+            ChannelKind::Telegram,
+            429,
+            r#"{"ok":false,"parameters":{"retry_after":30}}"#,
+            "answered 429",
+            false,
+        ),
+        (ChannelKind::Pushover, 400, r#"{"user":"invalid","status":0}"#, "this user", true),
+        (ChannelKind::Pushover, 400, r#"{"message":"blank","status":0}"#, "answered 400", false),
+        (ChannelKind::Ntfy, 403, "{\"code\":40301}", "answered 403", false),
+        (ChannelKind::Pagerduty, 400, "{\"errors\":[]}", "answered 400", false),
+        (ChannelKind::Teams, 410, "", "answered 410", true),
+        (ChannelKind::Opsgenie, 403, "{}", "does not exist or is switched off", true),
+    ] {
+        let receiver = Receiver::start([Answer::Text(status, body)]).await;
+        let provider = providers().into_iter().find(|one| one.kind == kind).unwrap();
+        let channel = stage.configured(provider.read(receiver.port)).await;
+        let id = stage.tell_one(channel, &opened(clock::new_id())).await;
+        let tried = stage.until(id, |d| d.last_error.is_some()).await;
+        let error = tried.last_error.clone().unwrap();
+        assert!(error.contains(why), "{kind}: {error}");
+        let state = if is_final { DeliveryState::Dead } else { DeliveryState::Pending };
+        assert_eq!(tried.state, state, "{kind} {status}");
+        assert_eq!(stage.channel(channel).await.disabled.is_some(), is_final, "{kind} {status}");
+        if status == 429 {
+            assert!(tried.next_at >= tried.created_at + 30_000, "{kind} asked for 30 s");
+        }
+    }
+}
+
+#[test]
+fn what_cannot_work_is_refused_before_it_is_stored() {
+    for (kind, config, field) in [
+        (ChannelKind::Discord, json!({ "url": "https://discord.com/channels/1/2" }), "config.url"),
+        (
+            ChannelKind::Teams,
+            json!({ "url": "https://a.webhook.office.com/webhookb2/1" }),
+            "config.url",
+        ),
+        (ChannelKind::Telegram, json!({ "token": "1:a/b", "chat_id": "1" }), "config.token"),
+        (ChannelKind::Telegram, json!({ "token": "1:a", "chat_id": "a b" }), "config.chat_id"),
+        (ChannelKind::Telegram, json!({ "token": "1:a" }), "config"),
+        (
+            ChannelKind::Telegram,
+            json!({ "token": "1:a", "chat_id": 1, "topic_id": "x" }),
+            "config.topic_id",
+        ),
+        (ChannelKind::Ntfy, json!({ "url": "https://ntfy.sh" }), "config.url"),
+        (ChannelKind::Ntfy, json!({ "url": "https://ntfy.sh/a", "token": " " }), "config.token"),
+        (ChannelKind::Pagerduty, json!({ "routing_key": "" }), "config.routing_key"),
+        (ChannelKind::Slack, json!({ "token": "a" }), "config"),
+        (
+            ChannelKind::Custom,
+            json!({ "url": "https://a.test", "body": "{{headline}}" }),
+            "config.body",
+        ),
+        (ChannelKind::Custom, json!({ "url": "https://a.test", "body": ["{{x}}"] }), "config.body"),
+        (
+            ChannelKind::Custom,
+            json!({ "url": "https://a.test", "body": [], "headers": { "Host": "b" } }),
+            "config.headers.Host",
+        ),
+    ] {
+        let problems = ChannelConfig::read(kind, config).unwrap_err();
+        assert_eq!(problems[0].field, field, "{kind}");
+    }
+}

@@ -1,0 +1,107 @@
+//! Locks the lanes of many agents, and moves them past their batches.
+
+use super::{AgentState, Batch};
+use crate::{Row, StoreError, Tx, listed_bytes, listed_id, rows_text};
+use crate::{from_row, params};
+use hyperverge_control_core::record::LATE_AFTER_MS;
+use serde_json::json;
+use std::collections::BTreeMap;
+use uuid::Uuid;
+
+/// A lane that is locked until the commit.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct LockedLane {
+    pub organisation_id: Uuid,
+    pub next_number: i64,
+    /// Whether the agent may take part.
+    pub state: AgentState,
+    /// The version of the set that last changed the agent's assignments.
+    pub content_version: Option<i64>,
+}
+
+macro_rules! lanes {
+    ($among:literal, $lock:literal) => {
+        concat!(
+            "SELECT a.organisation_id, a.id, a.state, l.lane, l.next_number,
+                (SELECT content_version FROM assignment_sets s
+                    WHERE s.organisation_id = a.organisation_id AND s.agent_id = a.id) AS content_version
+            FROM agents a CROSS JOIN agent_lanes l
+            WHERE l.organisation_id = a.organisation_id AND l.agent_id = a.id AND a.id ",
+            $among, " ORDER BY a.id, l.lane", $lock
+        )
+    };
+}
+
+/// Locks these agents and their lanes. All replicas use the same order, so they cannot deadlock.
+pub async fn lock_lanes(
+    tx: &mut Tx,
+    agent_ids: Vec<String>,
+) -> Result<BTreeMap<(String, i64), LockedLane>, StoreError> {
+    let sql = tx.for_update(
+        lanes!("IN (SELECT value FROM json_each($1))", ""),
+        lanes!("= ANY($1)", " FOR NO KEY UPDATE OF l, a"),
+    );
+    let read = |row: &Row| {
+        let lane = from_row!(row => LockedLane {
+            get: organisation_id, next_number, content_version;
+            word: state;
+        });
+        Ok(((row.get("id")?, row.get("lane")?), lane))
+    };
+    tx.fetch_all(sql, params![agent_ids]).await?.iter().map(read).collect()
+}
+
+/// Stores one batch of each agent, given with its organisation, and moves the lanes on. Fails with
+/// a conflict if a lane expects another number.
+pub async fn insert_batches(
+    tx: &mut Tx,
+    batches: &[(Uuid, &str, Batch)],
+    now: i64,
+) -> Result<(), StoreError> {
+    let advance = crate::listed!(tx, "$1", [organisation_id uuid, agent_id text, lane bigint, number bigint],
+        "UPDATE agent_lanes SET next_number = next_number + 1
+        WHERE (organisation_id, agent_id, lane, next_number)
+            IN (SELECT organisation_id, agent_id, lane, number FROM listed)");
+    let insert = crate::listed!(tx, "$1", [organisation_id uuid, agent_id text, lane bigint,
+            number bigint, payload_hash bytea, stored bigint, duplicates bigint, refused bigint,
+            complete_through bigint],
+        "INSERT INTO agent_batches (organisation_id, agent_id, lane, number, payload_hash, stored,
+            duplicates, refused, complete_through, received_at) SELECT l.*, $2 FROM listed l");
+    let rows = rows_text(batches.iter().map(|(organisation_id, agent_id, batch)| {
+        json!({
+            "organisation_id": listed_id(*organisation_id), "agent_id": agent_id,
+            "lane": batch.lane, "number": batch.number,
+            "payload_hash": listed_bytes(batch.payload_hash.clone()),
+            "stored": batch.stored, "duplicates": batch.duplicates, "refused": batch.refused,
+            "complete_through": batch.complete_through,
+        })
+    }));
+    if tx.execute(advance, params![&rows]).await? != batches.len() as u64 {
+        return Err(StoreError::Conflict);
+    }
+    tx.execute(insert, params![rows, now]).await.map(drop)
+}
+
+/// Stores that each agent has reported everything up to its time. Lowers a stored time only if it
+/// is after `latest`, because then the clock was set back since. Returns how many changed.
+pub async fn raise_complete_through(
+    tx: &mut Tx,
+    reported: &[(&str, i64)],
+    latest: i64,
+) -> Result<u64, StoreError> {
+    if reported.is_empty() {
+        return Ok(0);
+    }
+    let sql = crate::listed!(tx, "$1", [id text, through bigint],
+        "UPDATE agents SET complete_through = l.through FROM listed l WHERE agents.id = l.id
+            AND (complete_through IS NULL OR complete_through < l.through OR complete_through > $2)");
+    let rows = reported.iter().map(|(id, through)| json!({ "id": id, "through": through }));
+    tx.execute(sql, params![rows_text(rows), latest]).await
+}
+
+/// Whether a connected agent's results are late, for example because they wait for the database.
+pub async fn any_behind(tx: &mut Tx, organisation_id: Uuid, now: i64) -> Result<bool, StoreError> {
+    const SQL: &str = "SELECT 1 AS n FROM agents
+        WHERE organisation_id = $1 AND last_heartbeat_at > $2 AND complete_through < $2 LIMIT 1";
+    Ok(tx.fetch_optional(SQL, params![organisation_id, now - LATE_AFTER_MS]).await?.is_some())
+}

@@ -1,0 +1,67 @@
+//! An agent's own key, and the keys of the control plane that it trusts.
+
+use super::{Agent, read};
+use crate::params;
+use crate::{StoreError, Tx};
+use hyperverge_control_base::keys::Fingerprints;
+use std::collections::BTreeMap;
+
+/// The agent whose first, present or next key has this fingerprint, in any organisation.
+pub async fn find_by_key(tx: &mut Tx, key_id: &str) -> Result<Option<Agent>, StoreError> {
+    const SQL: &str = "SELECT a.*, r.name AS region FROM agents a
+        JOIN regions r ON r.organisation_id = a.organisation_id AND r.id = a.region_id
+        WHERE a.id = $1 OR a.key_id = $1 OR a.next_key_id = $1 ORDER BY a.enrolled_at LIMIT 1";
+    tx.fetch_optional(SQL, params![key_id]).await?.as_ref().map(read).transpose()
+}
+
+/// Stores the key that the agent will use next.
+pub async fn announce_key(tx: &mut Tx, agent: &Agent, key_id: &str) -> Result<(), StoreError> {
+    const SQL: &str = "UPDATE agents SET next_key_id = $3 WHERE organisation_id = $1 AND id = $2";
+    tx.execute(SQL, params![agent.organisation_id, &agent.id, key_id]).await.map(drop)
+}
+
+/// Makes the announced key the agent's only one.
+pub async fn use_next_key(tx: &mut Tx, agent: &Agent, public_key: &[u8]) -> Result<(), StoreError> {
+    const SQL: &str = "UPDATE agents SET public_key = $4, key_id = next_key_id, next_key_id = NULL
+        WHERE organisation_id = $1 AND id = $2 AND next_key_id = $3";
+    let values = params![agent.organisation_id, &agent.id, agent.next_key_id.clone(), public_key];
+    tx.execute(SQL, values).await.map(drop)
+}
+
+/// Those of these agents that have replaced their first key, with the fingerprint of the present one.
+pub async fn later_keys(
+    tx: &mut Tx,
+    ids: Vec<String>,
+) -> Result<Vec<(String, String)>, StoreError> {
+    let sql = crate::among!(tx, "SELECT id, key_id FROM agents WHERE id ", texts "$1",
+        " AND key_id IS NOT NULL");
+    let rows = tx.fetch_all(sql, params![ids]).await?;
+    rows.iter().map(|row| Ok((row.get("id")?, row.get("key_id")?))).collect()
+}
+
+/// Stores which keys of the control plane the agent trusts.
+pub async fn trust(tx: &mut Tx, id: &str, trusted: &Fingerprints) -> Result<(), StoreError> {
+    const SQL: &str = "UPDATE agents SET trusted_keys = $2 WHERE id = $1";
+    tx.execute(SQL, params![id, trusted.to_string()]).await.map(drop)
+}
+
+/// The keys that each of these agents trusts.
+pub async fn trusted_keys(
+    tx: &mut Tx,
+    ids: Vec<String>,
+) -> Result<BTreeMap<String, Fingerprints>, StoreError> {
+    if ids.is_empty() {
+        return Ok(BTreeMap::new());
+    }
+    let sql = crate::among!(tx, "SELECT id, trusted_keys FROM agents WHERE id ", texts "$1", "");
+    let rows = tx.fetch_all(sql, params![ids]).await?;
+    rows.iter().map(|row| Ok((row.get("id")?, row.word("trusted_keys")?))).collect()
+}
+
+/// The agents of all organisations that may take part.
+pub async fn all_enrolled(tx: &mut Tx) -> Result<Vec<Agent>, StoreError> {
+    const SQL: &str = "SELECT a.*, r.name AS region FROM agents a
+        JOIN regions r ON r.organisation_id = a.organisation_id AND r.id = a.region_id
+        WHERE a.state = 'enrolled' ORDER BY r.name, a.host_name, a.id";
+    tx.fetch_all(SQL, params![]).await?.iter().map(read).collect()
+}

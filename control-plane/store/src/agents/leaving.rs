@@ -1,0 +1,34 @@
+//! Agents that give up their monitors: stopping, draining and ephemeral ones.
+
+use crate::params;
+use crate::{StoreError, Tx};
+use uuid::Uuid;
+
+/// Stores that the agent of this session stops. Returns whether its region has another one online.
+pub async fn leave(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    agent_id: &str,
+    session_id: Uuid,
+) -> Result<bool, StoreError> {
+    const LEAVE: &str = "UPDATE agents SET has_left = TRUE
+        WHERE organisation_id = $1 AND id = $2 AND session_id = $3 RETURNING region_id";
+    const OTHER: &str = "SELECT id FROM agents WHERE organisation_id = $1 AND region_id = $2
+        AND state = 'enrolled' AND last_heartbeat_at IS NOT NULL AND lost_at IS NULL
+        AND NOT has_left LIMIT 1";
+    let left = tx.fetch_optional(LEAVE, params![organisation_id, agent_id, session_id]).await?;
+    let Some(left) = left else { return Ok(false) };
+    let region_id: Uuid = left.get("region_id")?;
+    Ok(tx.fetch_optional(OTHER, params![organisation_id, region_id]).await?.is_some())
+}
+
+/// Begins or ends the draining of an agent.
+pub async fn set_draining(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    agent_id: &str,
+    is_draining: bool,
+) -> Result<(), StoreError> {
+    const SQL: &str = "UPDATE agents SET is_draining = $3 WHERE organisation_id = $1 AND id = $2";
+    tx.execute(SQL, params![organisation_id, agent_id, is_draining]).await.map(drop)
+}

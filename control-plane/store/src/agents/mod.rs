@@ -1,0 +1,215 @@
+//! Agents: their state, their last heartbeat, and how far each has reported.
+//!
+//! An agent's id is the fingerprint of its first key, and unique in the whole installation. A connection
+//! shows only the key, and the agent's row names its organisation.
+
+mod batches;
+mod keys;
+mod lanes;
+mod leaving;
+mod presence;
+mod reports;
+
+use super::{Row, StoreError, Tx};
+use crate::{from_row, params};
+use hyperverge_control_base::keys::Fingerprints;
+use uuid::Uuid;
+
+pub use batches::{LockedLane, any_behind, insert_batches, lock_lanes, raise_complete_through};
+pub use keys::{
+    all_enrolled, announce_key, find_by_key, later_keys, trust, trusted_keys, use_next_key,
+};
+pub use lanes::{Batch, LaneMark, find_batch, lanes, raise_lane};
+pub use leaving::{leave, set_draining};
+pub use presence::{
+    Heartbeat, Hello, begin_session, heartbeats, lose_trust, mark_found, mark_lost, regain_trust,
+    standings,
+};
+pub use reports::{SessionReport, store_reports};
+
+/// Whether an agent may take part.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::VariantArray)]
+pub enum AgentState {
+    Enrolled,
+    /// It sent contradictory data. A person must check it.
+    Quarantined,
+    /// Revoked for ever.
+    Revoked,
+}
+
+/// The text is not a state of an agent.
+#[derive(Debug, thiserror::Error)]
+#[error("`{0}` is not a state of an agent")]
+pub struct UnknownAgentState(String);
+
+impl AgentState {
+    /// The word in the database.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Enrolled => "enrolled",
+            Self::Quarantined => "quarantined",
+            Self::Revoked => "revoked",
+        }
+    }
+}
+
+impl std::str::FromStr for AgentState {
+    type Err = UnknownAgentState;
+    fn from_str(word: &str) -> Result<Self, Self::Err> {
+        [Self::Enrolled, Self::Quarantined, Self::Revoked]
+            .into_iter()
+            .find(|state| state.as_str() == word)
+            .ok_or_else(|| UnknownAgentState(word.to_owned()))
+    }
+}
+
+/// A stored agent, with the name of its region.
+#[derive(Debug, Clone)]
+pub struct Agent {
+    pub organisation_id: Uuid,
+    pub id: String,
+    /// Raw ed25519 key, 32 bytes.
+    pub public_key: Vec<u8>,
+    pub region_id: Uuid,
+    pub region: String,
+    pub state: AgentState,
+    pub state_reason: Option<String>,
+    pub host_name: String,
+    pub version: String,
+    pub capabilities: Vec<String>,
+    pub enrolled_at: i64,
+    pub last_heartbeat_at: Option<i64>,
+    pub session_id: Option<Uuid>,
+    pub wall_skew_ms: Option<i64>,
+    /// The agent has reported everything up to this time.
+    pub complete_through: Option<i64>,
+    /// The set that the agent says it works from.
+    pub accepted_version: Option<i64>,
+    pub lost_at: Option<i64>,
+    /// The process of its newest session.
+    pub process_id: Option<Uuid>,
+    /// The enrolment token that it used last.
+    pub token_id: Option<Uuid>,
+    pub is_draining: bool,
+    pub is_ephemeral: bool,
+    /// The fingerprint of `public_key`, if that is not its first key.
+    pub key_id: Option<String>,
+    /// The fingerprint of a key that it has announced and not used yet.
+    pub next_key_id: Option<String>,
+    /// The keys of the control plane that it knows.
+    pub trusted_keys: Fingerprints,
+}
+
+/// Which agents a list shows.
+#[derive(Debug, Clone)]
+pub struct AgentFilter {
+    pub states: Vec<AgentState>,
+    /// The name of a region.
+    pub region: Option<String>,
+}
+
+/// An agent that enrols.
+#[derive(Debug, Clone)]
+pub struct NewAgent<'a> {
+    pub organisation_id: Uuid,
+    pub id: &'a str,
+    pub public_key: &'a [u8],
+    pub region_id: Uuid,
+    pub host_name: &'a str,
+    pub version: &'a str,
+}
+
+/// Enrols an agent with its two lanes, and notes that its region has had an agent. Returns
+/// [`StoreError::Conflict`] if the key is already enrolled.
+pub async fn enroll(tx: &mut Tx, new: &NewAgent<'_>, now: i64) -> Result<(), StoreError> {
+    const AGENT: &str = "INSERT INTO agents (organisation_id, id, public_key, region_id, state,
+            host_name, version, capabilities, enrolled_at)
+        VALUES ($1, $2, $3, $4, 'enrolled', $5, $6, '[]', $7)";
+    const LANES: &str = "INSERT INTO agent_lanes (organisation_id, agent_id, lane, next_number)
+        VALUES ($1, $2, 1, 1), ($1, $2, 2, 1)";
+    const REGION: &str = "UPDATE regions SET first_agent_at = $3
+        WHERE organisation_id = $1 AND id = $2 AND first_agent_at IS NULL";
+    let values = params![
+        new.organisation_id,
+        new.id,
+        new.public_key,
+        new.region_id,
+        new.host_name,
+        new.version,
+        now
+    ];
+    tx.execute(AGENT, values).await?;
+    tx.execute(LANES, params![new.organisation_id, new.id]).await?;
+    tx.execute(REGION, params![new.organisation_id, new.region_id, now]).await?;
+    super::votes::follow_agents(tx, new.organisation_id, new.region_id, now).await
+}
+
+/// The agent with this id, in any organisation.
+pub async fn find(tx: &mut Tx, id: &str) -> Result<Option<Agent>, StoreError> {
+    const SQL: &str = "SELECT a.*, r.name AS region FROM agents a
+        JOIN regions r ON r.organisation_id = a.organisation_id AND r.id = a.region_id
+        WHERE a.id = $1";
+    tx.fetch_optional(SQL, params![id]).await?.as_ref().map(read).transpose()
+}
+
+/// A page of the organisation's agents in the order of their ids, after `after`.
+pub async fn list(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    filter: &AgentFilter,
+    after: Option<&str>,
+    limit: i64,
+) -> Result<Vec<Agent>, StoreError> {
+    let sql = crate::among!(tx, "SELECT a.*, r.name AS region FROM agents a
+        JOIN regions r ON r.organisation_id = a.organisation_id AND r.id = a.region_id
+        WHERE a.organisation_id = $1 AND a.id > $2 AND ($4 OR r.name = $5) AND a.state ",
+        texts "$6", " ORDER BY a.id LIMIT $3");
+    let states: Vec<String> = filter.states.iter().map(|it| it.as_str().to_owned()).collect();
+    let (any_region, region) = (filter.region.is_none(), filter.region.as_deref().unwrap_or(""));
+    let values = params![organisation_id, after.unwrap_or(""), limit, any_region, region, states];
+    tx.fetch_all(sql, values).await?.iter().map(read).collect()
+}
+
+/// Changes whether the agent may take part. Returns whether that was a change. A revoked agent
+/// stays revoked.
+pub async fn set_state(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    id: &str,
+    state: AgentState,
+    reason: &str,
+) -> Result<bool, StoreError> {
+    const SQL: &str = "UPDATE agents SET state = $3, state_reason = $4
+        WHERE organisation_id = $1 AND id = $2 AND state <> $3 AND state <> 'revoked'
+        RETURNING region_id";
+    let values = params![organisation_id, id, state.as_str(), reason];
+    let Some(changed) = tx.fetch_optional(SQL, values).await? else { return Ok(false) };
+    if state == AgentState::Revoked {
+        let now = tx.now().await?;
+        super::votes::follow_agents(tx, organisation_id, changed.get("region_id")?, now).await?;
+    }
+    Ok(true)
+}
+
+/// Those of these agents that may not take part, with their state. A gateway asks this every second
+/// for its sessions.
+pub async fn barred(
+    tx: &mut Tx,
+    ids: Vec<String>,
+) -> Result<Vec<(String, AgentState)>, StoreError> {
+    let sql = crate::among!(tx, "SELECT id, state FROM agents WHERE id ", texts "$1",
+        " AND state <> 'enrolled' ORDER BY id");
+    let rows = tx.fetch_all(sql, params![ids]).await?;
+    rows.iter().map(|row| Ok((row.get("id")?, row.word("state")?))).collect()
+}
+
+fn read(row: &Row) -> Result<Agent, StoreError> {
+    Ok(from_row!(row => Agent {
+        get: organisation_id, id, public_key, region_id, region, state_reason, host_name, version,
+            enrolled_at, last_heartbeat_at, session_id, wall_skew_ms, complete_through,
+            accepted_version, lost_at, process_id, token_id, is_draining, is_ephemeral, key_id,
+            next_key_id;
+        word: state, trusted_keys;
+        json: capabilities;
+    }))
+}

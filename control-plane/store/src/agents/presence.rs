@@ -1,0 +1,151 @@
+//! What a session reports about its agent. Each write names the session, so that an older session
+//! that still runs somewhere cannot overwrite the newer one.
+
+use super::AgentState;
+use crate::limits::{SETTLE_AFTER_LOSS_MS, SETTLE_MS};
+use crate::{StoreError, Tx, json_text};
+use crate::{from_row, params};
+use hyperverge_control_core::vantage::AgentTrust;
+use uuid::Uuid;
+
+/// What an agent says about itself when its session begins.
+#[derive(Debug, Clone)]
+pub struct Hello<'a> {
+    pub session_id: Uuid,
+    pub process_id: Uuid,
+    pub version: &'a str,
+    pub host_name: &'a str,
+    pub capabilities: &'a [String],
+    /// The agent's wall clock minus the database's. People see it, and nothing else uses it.
+    pub wall_skew_ms: i64,
+}
+
+/// Makes this session the agent's newest, and counts as a heartbeat. Returns false if the agent may
+/// not take part.
+pub async fn begin_session(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    agent_id: &str,
+    hello: &Hello<'_>,
+    now: i64,
+) -> Result<bool, StoreError> {
+    const SQL: &str = "UPDATE agents SET session_id = $3, version = $4, host_name = $5,
+            capabilities = $6, wall_skew_ms = $7, last_heartbeat_at = $8, process_id = $9,
+            has_left = FALSE, settled_at = CASE WHEN has_left OR last_heartbeat_at IS NULL THEN $10
+                WHEN lost_at IS NOT NULL THEN $11 ELSE settled_at END
+        WHERE organisation_id = $1 AND id = $2 AND state = 'enrolled'";
+    let capabilities = json_text("capabilities", &hello.capabilities)?;
+    let values = params![
+        organisation_id,
+        agent_id,
+        hello.session_id,
+        hello.version,
+        hello.host_name,
+        capabilities,
+        hello.wall_skew_ms,
+        now,
+        hello.process_id,
+        now + SETTLE_MS,
+        now + SETTLE_AFTER_LOSS_MS
+    ];
+    Ok(tx.execute(SQL, values).await? == 1)
+}
+
+/// Marks the agent as offline from `now` on.
+pub async fn mark_lost(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    agent_id: &str,
+    now: i64,
+) -> Result<bool, StoreError> {
+    const SQL: &str = "UPDATE agents SET lost_at = $3
+        WHERE organisation_id = $1 AND id = $2 AND lost_at IS NULL";
+    Ok(tx.execute(SQL, params![organisation_id, agent_id, now]).await? == 1)
+}
+
+/// Marks the agent as online again.
+pub async fn mark_found(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    agent_id: &str,
+) -> Result<bool, StoreError> {
+    const SQL: &str = "UPDATE agents SET lost_at = NULL
+        WHERE organisation_id = $1 AND id = $2 AND lost_at IS NOT NULL";
+    Ok(tx.execute(SQL, params![organisation_id, agent_id]).await? == 1)
+}
+
+/// When an agent last reported, and whether it is offline.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Heartbeat {
+    pub id: String,
+    pub region_id: Uuid,
+    pub last_heartbeat_at: Option<i64>,
+    pub lost_at: Option<i64>,
+    pub is_draining: bool,
+    pub is_ephemeral: bool,
+}
+
+/// The last heartbeat of each agent in `state`, by id.
+pub async fn heartbeats(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    state: AgentState,
+) -> Result<Vec<Heartbeat>, StoreError> {
+    const SQL: &str = "SELECT id, region_id, last_heartbeat_at, lost_at, is_draining, is_ephemeral
+        FROM agents WHERE organisation_id = $1 AND state = $2 ORDER BY id";
+    let rows = tx.fetch_all(SQL, params![organisation_id, state.as_str()]).await?;
+    rows.iter()
+        .map(|row| {
+            Ok(from_row!(row => Heartbeat {
+                get: id, region_id, last_heartbeat_at, lost_at, is_draining, is_ephemeral;
+            }))
+        })
+        .collect()
+}
+
+/// Marks these agents as distrusted from `now` on.
+pub async fn lose_trust(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    agent_ids: Vec<String>,
+    now: i64,
+) -> Result<(), StoreError> {
+    let lost = crate::among!(tx, "UPDATE agents SET discredited_at = $2
+        WHERE organisation_id = $1 AND id ", texts "$3", "");
+    let noted = crate::among!(tx, "INSERT INTO discredits (organisation_id, agent_id, lost_at)
+        SELECT organisation_id, id, discredited_at FROM agents
+        WHERE organisation_id = $1 AND discredited_at = $2 AND id ", texts "$3",
+        " ON CONFLICT DO NOTHING");
+    tx.execute(lost, params![organisation_id, now, agent_ids.clone()]).await?;
+    tx.execute(noted, params![organisation_id, now, agent_ids]).await.map(drop)
+}
+
+/// Marks these agents as trusted again from `now` on.
+pub async fn regain_trust(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    agent_ids: Vec<String>,
+    now: i64,
+) -> Result<(), StoreError> {
+    let regained = crate::among!(tx, "UPDATE agents SET discredited_at = NULL
+        WHERE organisation_id = $1 AND id ", texts "$2", "");
+    let noted = crate::among!(tx, "UPDATE discredits SET regained_at = $2
+        WHERE organisation_id = $1 AND regained_at IS NULL AND agent_id ", texts "$3", "");
+    tx.execute(regained, params![organisation_id, agent_ids.clone()]).await?;
+    tx.execute(noted, params![organisation_id, now, agent_ids]).await.map(drop)
+}
+
+/// Every enrolled agent, by id.
+pub async fn standings(tx: &mut Tx, organisation_id: Uuid) -> Result<Vec<AgentTrust>, StoreError> {
+    const SQL: &str = "SELECT id, host_name, region_id, discredited_at FROM agents
+        WHERE organisation_id = $1 AND state = 'enrolled' ORDER BY id";
+    let rows = tx.fetch_all(SQL, params![organisation_id]).await?;
+    rows.iter()
+        .map(|row| {
+            Ok(from_row!(row => AgentTrust {
+                get: id, host_name, region_id;
+                .. distrusted_at: row.get("discredited_at")?,
+            }))
+        })
+        .collect()
+}

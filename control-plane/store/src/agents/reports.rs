@@ -1,0 +1,52 @@
+//! Stores the heartbeats and accepted sets of many sessions at once, because results wait meanwhile.
+
+use crate::params;
+use crate::{Dialect, StoreError, Tx, listed_id, rows_text};
+use serde_json::json;
+use std::collections::BTreeSet;
+use uuid::Uuid;
+
+/// What a session has reported since the last write.
+#[derive(Debug, Clone, Copy)]
+pub struct SessionReport<'a> {
+    pub agent_id: &'a str,
+    pub session_id: Uuid,
+    /// `None` without a heartbeat.
+    pub wall_skew_ms: Option<i64>,
+    pub accepted_version: Option<i64>,
+}
+
+/// Returns the sessions that may go on. The agents of the others have a newer one, or sent a
+/// heartbeat although they may not take part.
+pub async fn store_reports(
+    tx: &mut Tx,
+    reports: &[SessionReport<'_>],
+    now: i64,
+) -> Result<BTreeSet<Uuid>, StoreError> {
+    // Ingest locks agents in the same order.
+    const LOCK: &str = "SELECT 1 FROM agents WHERE id = ANY($1) ORDER BY id FOR NO KEY UPDATE";
+    if reports.is_empty() {
+        return Ok(BTreeSet::new());
+    }
+    if tx.dialect() == Dialect::Postgres {
+        let ids: Vec<String> = reports.iter().map(|it| it.agent_id.to_owned()).collect();
+        tx.execute(LOCK, params![ids]).await?;
+    }
+    let sql = crate::listed!(tx, "$1", [agent text, sender uuid, skew bigint, accepted bigint],
+        "UPDATE agents SET wall_skew_ms = COALESCE(l.skew, wall_skew_ms),
+            last_heartbeat_at = CASE WHEN l.skew IS NULL THEN last_heartbeat_at ELSE $2 END,
+            accepted_version = COALESCE(l.accepted, accepted_version)
+        FROM listed l WHERE id = l.agent AND session_id = l.sender
+            AND (state = 'enrolled' OR l.skew IS NULL)
+        RETURNING session_id");
+    let rows = reports.iter().map(|report| {
+        json!({
+            "agent": report.agent_id,
+            "sender": listed_id(report.session_id),
+            "skew": report.wall_skew_ms,
+            "accepted": report.accepted_version,
+        })
+    });
+    let stored = tx.fetch_all(sql, params![rows_text(rows), now]).await?;
+    stored.iter().map(|row| row.get("session_id")).collect()
+}

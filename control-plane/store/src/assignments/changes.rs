@@ -1,0 +1,62 @@
+//! Begins and ends assignments.
+
+use super::Assignment;
+use crate::params;
+use crate::{StoreError, Tx, listed_id, rows_text};
+use serde_json::json;
+use uuid::Uuid;
+
+/// Stores new assignments, or resumes ended ones with the same first slot. Returns
+/// [`StoreError::Conflict`] if one of the regions has a current one.
+pub async fn assign(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    all: &[Assignment],
+) -> Result<(), StoreError> {
+    let sql = crate::listed!(tx, "$2",
+        [monitor_id uuid, region_id uuid, agent_id text, revision bigint, first_slot bigint,
+         anchor_ms bigint, interval_ms bigint, assigned_at bigint, predecessor_through bigint,
+         first_due_ms bigint],
+        "INSERT INTO assignments (organisation_id, monitor_id, region_id, agent_id, revision,
+            first_slot, anchor_ms, interval_ms, assigned_at, predecessor_through, first_due_ms)
+        SELECT $1, l.* FROM listed l WHERE TRUE
+        ON CONFLICT (organisation_id, monitor_id, region_id, revision, agent_id, first_slot)
+        DO UPDATE SET ended_at = NULL, last_slot = NULL, assigned_at = excluded.assigned_at,
+            predecessor_through = excluded.predecessor_through, first_due_ms = excluded.first_due_ms
+        WHERE assignments.ended_at IS NOT NULL");
+    let rows = all.iter().map(|new| {
+        json!({
+            "monitor_id": listed_id(new.monitor_id),
+            "region_id": listed_id(new.region_id),
+            "agent_id": new.agent_id,
+            "revision": new.revision,
+            "first_slot": new.first_slot,
+            "anchor_ms": new.anchor_ms,
+            "interval_ms": new.interval_ms,
+            "assigned_at": new.assigned_at,
+            "predecessor_through": new.predecessor_through,
+            "first_due_ms": new.first_due_ms,
+        })
+    });
+    let stored = tx.execute(sql, params![organisation_id, rows_text(rows)]).await?;
+    if stored == all.len() as u64 { Ok(()) } else { Err(StoreError::Conflict) }
+}
+
+/// Ends current assignments. Each has its monitor, its region and its last slot. Returns how many
+/// there were.
+pub async fn end(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    all: &[(Uuid, Uuid, i64)],
+    now: i64,
+) -> Result<u64, StoreError> {
+    let sql = crate::listed!(tx, "$2", [monitor uuid, region uuid, slot bigint],
+        "UPDATE assignments SET ended_at = $3, last_slot = l.slot FROM listed l
+        WHERE organisation_id = $1 AND monitor_id = l.monitor AND region_id = l.region
+            AND ended_at IS NULL",
+        hint "monitor_id IN (SELECT monitor FROM listed)");
+    let rows = all.iter().map(|(monitor, region, slot)| {
+        json!({ "monitor": listed_id(*monitor), "region": listed_id(*region), "slot": slot })
+    });
+    tx.execute(sql, params![organisation_id, rows_text(rows), now]).await
+}

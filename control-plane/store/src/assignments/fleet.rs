@@ -1,0 +1,140 @@
+//! An organisation's regions and agents, as the planner needs them.
+
+use crate::agents::AgentState;
+use crate::{StoreError, Tx};
+use crate::{from_row, params};
+use hyperverge_control_core::assignment::{Agent, Current, Health, Region};
+use std::collections::BTreeSet;
+use uuid::Uuid;
+
+/// Regions and agents.
+#[derive(Debug, Clone)]
+pub struct Fleet {
+    /// Regions that have had an agent and are not retired.
+    pub regions: Vec<Region>,
+    pub agents: Vec<FleetAgent>,
+}
+
+/// An agent.
+#[derive(Debug, Clone)]
+pub struct FleetAgent {
+    pub id: String,
+    pub region_id: Uuid,
+    pub state: AgentState,
+    pub capabilities: Vec<String>,
+    pub last_heartbeat_at: Option<i64>,
+    pub lost_at: Option<i64>,
+    pub complete_through: Option<i64>,
+    /// Whether the agent is distrusted.
+    pub distrusted: bool,
+    pub version: String,
+    pub settled_at: Option<i64>,
+    /// It has announced that it stops.
+    pub has_left: bool,
+    pub is_draining: bool,
+    pub trusted_keys: hyperverge_control_base::keys::Fingerprints,
+}
+
+impl FleetAgent {
+    /// Whether the agent may have assignments.
+    pub fn takes_part(&self) -> bool {
+        self.state == AgentState::Enrolled
+    }
+
+    /// Whether it can take monitors and orders.
+    pub fn is_online(&self) -> bool {
+        let is_heard = self.last_heartbeat_at.is_some() && self.lost_at.is_none();
+        self.takes_part() && is_heard && !self.has_left
+    }
+
+    /// The agent as the planner sees it at `now`.
+    pub fn at(&self, now: i64) -> Agent {
+        Agent {
+            id: self.id.clone(),
+            region_id: self.region_id,
+            health: match (self.takes_part(), self.is_online()) {
+                (_, true) => Health::Healthy,
+                (true, false) => Health::Silent,
+                (false, false) => Health::Barred,
+            },
+            capabilities: self.capabilities.iter().cloned().collect(),
+            complete_through: self.complete_through,
+            distrusted: self.distrusted,
+            is_draining: self.is_draining,
+            is_settled: self.settled_at.is_none_or(|at| at <= now),
+        }
+    }
+}
+
+/// Reads the organisation's regions and agents, agents in the order of their ids. A revoked agent
+/// is left out once its monitors have moved.
+pub async fn fleet(tx: &mut Tx, organisation_id: Uuid) -> Result<Fleet, StoreError> {
+    const AGENTS: &str = "SELECT id, region_id, state, capabilities, last_heartbeat_at, lost_at,
+            complete_through, discredited_at, version, settled_at, has_left, is_draining,
+            trusted_keys
+        FROM agents a WHERE organisation_id = $1 AND (state <> 'revoked' OR EXISTS (
+            SELECT 1 FROM assignments
+            WHERE organisation_id = $1 AND agent_id = a.id AND ended_at IS NULL))
+        ORDER BY id";
+    let agents = tx.fetch_all(AGENTS, params![organisation_id]).await?;
+    Ok(Fleet {
+        regions: regions(tx, organisation_id).await?,
+        agents: agents
+            .iter()
+            .map(|row| {
+                Ok(from_row!(row => FleetAgent {
+                    get: id, region_id, last_heartbeat_at, lost_at, complete_through, version,
+                        settled_at, has_left, is_draining;
+                    word: state, trusted_keys;
+                    json: capabilities;
+                    .. distrusted: row.get::<Option<i64>>("discredited_at")?.is_some(),
+                }))
+            })
+            .collect::<Result<_, StoreError>>()?,
+    })
+}
+
+/// The regions that have had an agent and are not retired, by name.
+pub async fn regions(tx: &mut Tx, organisation_id: Uuid) -> Result<Vec<Region>, StoreError> {
+    const SQL: &str = "SELECT id, name, CAST(CASE WHEN private_from IS NOT NULL
+            AND private_until IS NULL THEN 1 ELSE 0 END AS BIGINT) AS is_private
+        FROM regions WHERE organisation_id = $1
+            AND first_agent_at IS NOT NULL AND retired_at IS NULL
+        ORDER BY name";
+    let rows = tx.fetch_all(SQL, params![organisation_id]).await?;
+    rows.iter().map(|row| Ok(from_row!(row => Region { get: id, name; .. is_private: row.get::<i64>("is_private")? == 1 }))).collect()
+}
+
+/// How many monitors the agent checks.
+pub async fn count_of(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    agent_id: &str,
+) -> Result<i64, StoreError> {
+    const SQL: &str = "SELECT COUNT(*) AS monitors FROM assignments
+        WHERE organisation_id = $1 AND agent_id = $2 AND ended_at IS NULL";
+    let row = tx.fetch_optional(SQL, params![organisation_id, agent_id]).await?;
+    row.map_or(Ok(0), |row| row.get("monitors"))
+}
+
+/// The assignments with results of monitors that fail somewhere, and whether each fails. At most
+/// `limit` failures are read.
+pub async fn of_failing(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    limit: i64,
+) -> Result<Vec<(Current, bool)>, StoreError> {
+    const SQL: &str = "SELECT monitor_id, region_id FROM region_states
+        WHERE organisation_id = $1 AND failures > 0 ORDER BY monitor_id LIMIT $2";
+    let mut failing: BTreeSet<(Uuid, Uuid)> = BTreeSet::new();
+    for row in tx.fetch_all(SQL, params![organisation_id, limit]).await? {
+        failing.insert((row.get("monitor_id")?, row.get("region_id")?));
+    }
+    let monitors = failing.iter().map(|(monitor_id, _)| *monitor_id).collect();
+    let current = super::current_of(tx, organisation_id, monitors).await?.into_iter();
+    let judged = current.filter(|it| it.able_at.is_some() && it.refusal.is_none()).map(|it| {
+        let fails = failing.contains(&(it.monitor_id, it.region_id));
+        (it.into(), fails)
+    });
+    Ok(judged.collect())
+}

@@ -1,0 +1,118 @@
+//! Assignments, current and ended ones, and each agent's signed set.
+
+mod changes;
+mod fleet;
+mod held;
+mod monitors;
+mod refusals;
+mod sets;
+mod signatures;
+mod unplanned;
+
+use super::{Row, StoreError, Tx};
+use crate::{from_row, params};
+use hyperverge_control_core::assignment::{Current, Slots};
+use uuid::Uuid;
+
+pub use changes::{assign, end};
+pub use fleet::{Fleet, FleetAgent, count_of, fleet, of_failing, regions};
+pub use held::{HeldAssignment, held_by};
+pub use monitors::{AssignedMonitor, PlannedMonitor, asked_of, ids_after, planned};
+pub use refusals::{doubt_refusals, note_refusals, refusals};
+pub use sets::sealed_part_place;
+pub use sets::{
+    SetHead, StoredSet, change_set, doubt_set, due_for_renewal, newest_set, put_set, set_head,
+    set_versions,
+};
+pub use signatures::{note_signed, signed_for_other_keys};
+pub use unplanned::{Unplanned, add_unplanned, is_on_its_way, remove_unplanned, unplanned};
+
+/// A stored assignment.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Assignment {
+    pub monitor_id: Uuid,
+    pub region_id: Uuid,
+    pub agent_id: String,
+    pub revision: i64,
+    /// Slot k is due at `anchor_ms` + k × `interval_ms`.
+    pub first_slot: i64,
+    pub anchor_ms: i64,
+    pub interval_ms: i64,
+    /// When the first slot is due, if that is later than its beginning.
+    pub first_due_ms: Option<i64>,
+    pub assigned_at: i64,
+    pub ended_at: Option<i64>,
+    /// The last slot of an ended assignment.
+    pub last_slot: Option<i64>,
+    /// How far the previous agent had reported, if it checked the same revision.
+    pub predecessor_through: Option<i64>,
+    /// When its first check started that succeeded or failed.
+    pub able_at: Option<i64>,
+    /// Its agent refused the newest check: `current`, or `earlier` if it has restarted since.
+    pub refusal: Option<String>,
+}
+
+impl Assignment {
+    /// When its slots are due.
+    pub fn slots(&self) -> Slots {
+        let Self { anchor_ms, interval_ms, first_due_ms, .. } = *self;
+        Slots { anchor_ms, interval_ms, first_due_ms }
+    }
+}
+
+/// Reads the three columns of an assignment's slots.
+pub(super) fn slots(row: &Row) -> Result<Slots, StoreError> {
+    Ok(from_row!(row => Slots { get: anchor_ms, interval_ms, first_due_ms; }))
+}
+
+impl From<Assignment> for Current {
+    fn from(row: Assignment) -> Self {
+        Self {
+            monitor_id: row.monitor_id,
+            region_id: row.region_id,
+            slots: row.slots(),
+            agent_id: row.agent_id,
+            revision: row.revision,
+            first_slot: row.first_slot,
+            predecessor_through: row.predecessor_through,
+        }
+    }
+}
+
+/// The current assignments of these monitors, by monitor and region.
+pub async fn current_of(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_ids: Vec<Uuid>,
+) -> Result<Vec<Assignment>, StoreError> {
+    let sql = crate::among!(tx, "SELECT * FROM assignments
+        WHERE organisation_id = $1 AND ended_at IS NULL AND monitor_id ", uuids "$2",
+        " ORDER BY monitor_id, region_id");
+    tx.fetch_all(sql, params![organisation_id, monitor_ids]).await?.iter().map(read).collect()
+}
+
+/// The newest ended assignment of each monitor and region without a current one. The next
+/// assignment continues after its last slot.
+pub async fn newest_ended(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_ids: Vec<Uuid>,
+) -> Result<Vec<Assignment>, StoreError> {
+    let sql = crate::among!(tx, "SELECT a.* FROM assignments a
+        JOIN monitors m ON m.organisation_id = a.organisation_id AND m.id = a.monitor_id
+            AND m.revision = a.revision
+        WHERE a.organisation_id = $1 AND a.ended_at IS NOT NULL AND NOT EXISTS (
+            SELECT 1 FROM assignments b
+            WHERE b.organisation_id = a.organisation_id AND b.monitor_id = a.monitor_id
+                AND b.region_id = a.region_id AND (b.ended_at IS NULL
+                    OR (b.revision = a.revision AND b.first_slot > a.first_slot)))
+            AND a.monitor_id ", uuids "$2", " ORDER BY a.monitor_id, a.region_id, a.last_slot");
+    tx.fetch_all(sql, params![organisation_id, monitor_ids]).await?.iter().map(read).collect()
+}
+
+fn read(row: &Row) -> Result<Assignment, StoreError> {
+    Ok(from_row!(row => Assignment {
+        get: monitor_id, region_id, agent_id, revision, first_slot, anchor_ms, interval_ms,
+            assigned_at, ended_at, last_slot, predecessor_through, first_due_ms, able_at, refusal;
+    }))
+}

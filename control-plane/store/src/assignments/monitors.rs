@@ -1,0 +1,111 @@
+//! Monitors as the planner reads them, and as agents receive them.
+
+use crate::{StoreError, Tx, specs};
+use crate::{from_row, params};
+use hyperverge_control_base::keys::Keys;
+use std::ops::Range;
+use uuid::Uuid;
+
+/// A monitor with its stored specification.
+#[derive(Debug, Clone)]
+pub struct PlannedMonitor {
+    pub id: Uuid,
+    pub revision: i64,
+    pub enabled: bool,
+    /// JSON with a marker in place of each secret.
+    pub open_spec: String,
+    pub sealed_spec: Option<Vec<u8>>,
+}
+
+impl PlannedMonitor {
+    /// The JSON of the specification with its secrets.
+    pub fn whole_spec(&self, keys: &Keys, organisation_id: Uuid) -> Result<String, StoreError> {
+        specs::whole(keys, organisation_id, self.id, &self.open_spec, self.sealed_spec.as_deref())
+    }
+}
+
+/// What an agent must check for one monitor.
+#[derive(Debug)]
+pub struct AssignedMonitor {
+    pub monitor_id: Uuid,
+    pub revision: i64,
+    pub first_slot: i64,
+    pub anchor_ms: i64,
+    pub interval_ms: i64,
+    pub first_due_ms: Option<i64>,
+    /// The JSON of the specification with its secrets, or an error if they cannot be read.
+    pub spec: Result<String, StoreError>,
+}
+
+/// The existing ones of these monitors, by id.
+pub async fn planned(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_ids: Vec<Uuid>,
+) -> Result<Vec<PlannedMonitor>, StoreError> {
+    let sql = crate::among!(tx, "SELECT m.id, m.revision, m.enabled, m.open_spec, r.sealed_spec
+        FROM monitors m JOIN monitor_revisions r ON r.organisation_id = m.organisation_id
+            AND r.monitor_id = m.id AND r.revision = m.revision
+        WHERE m.organisation_id = $1 AND m.id ", uuids "$2", " ORDER BY m.id");
+    let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids]).await?;
+    rows.iter()
+        .map(|row| {
+            Ok(from_row!(row => PlannedMonitor {
+                get: id, revision, enabled, open_spec, sealed_spec;
+            }))
+        })
+        .collect()
+}
+
+/// Up to `limit` ids after `after`, of all monitors that exist or that an agent still has.
+pub async fn ids_after(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    after: Uuid,
+    limit: i64,
+) -> Result<Vec<Uuid>, StoreError> {
+    const SQL: &str = "SELECT * FROM (SELECT id FROM monitors
+            WHERE organisation_id = $1 AND id > $2 ORDER BY id LIMIT $3) AS present
+        UNION SELECT * FROM (SELECT DISTINCT monitor_id FROM assignments
+            WHERE organisation_id = $1 AND monitor_id > $2 AND ended_at IS NULL
+            ORDER BY monitor_id LIMIT $3) AS assigned
+        ORDER BY 1 LIMIT $3";
+    let rows = tx.fetch_all(SQL, params![organisation_id, after, limit]).await?;
+    rows.iter().map(|row| row.get("id")).collect()
+}
+
+/// What the agent must check for the monitors with these ids, in their order. The specification is
+/// that of the assigned revision, even if the monitor has changed since.
+pub async fn asked_of(
+    tx: &mut Tx,
+    keys: &Keys,
+    organisation_id: Uuid,
+    agent_id: &str,
+    ids: Range<Uuid>,
+) -> Result<Vec<AssignedMonitor>, StoreError> {
+    const SQL: &str = "SELECT a.monitor_id, a.revision, a.first_slot, a.anchor_ms, a.interval_ms,
+            a.first_due_ms, r.open_spec, r.sealed_spec
+        FROM assignments a JOIN monitor_revisions r ON r.organisation_id = a.organisation_id
+            AND r.monitor_id = a.monitor_id AND r.revision = a.revision
+        WHERE a.organisation_id = $1 AND a.agent_id = $2 AND a.ended_at IS NULL
+            AND a.monitor_id >= $3 AND a.monitor_id < $4
+        ORDER BY a.monitor_id";
+    let values = params![organisation_id, agent_id, ids.start, ids.end];
+    let rows = tx.fetch_all(SQL, values).await?;
+    rows.iter()
+        .map(|row| {
+            let monitor_id: Uuid = row.get("monitor_id")?;
+            let open: String = row.get("open_spec")?;
+            let sealed: Option<Vec<u8>> = row.get("sealed_spec")?;
+            Ok(AssignedMonitor {
+                monitor_id,
+                revision: row.get("revision")?,
+                first_slot: row.get("first_slot")?,
+                anchor_ms: row.get("anchor_ms")?,
+                interval_ms: row.get("interval_ms")?,
+                first_due_ms: row.get("first_due_ms")?,
+                spec: specs::whole(keys, organisation_id, monitor_id, &open, sealed.as_deref()),
+            })
+        })
+        .collect()
+}

@@ -1,0 +1,66 @@
+//! Which agents have refused to check a monitor, so that the planner prefers others.
+
+use crate::{StoreError, Tx, listed_id, rows_text};
+use crate::{from_row, params};
+use hyperverge_control_core::assignment::Refusal;
+use serde_json::json;
+use std::collections::BTreeMap;
+use uuid::Uuid;
+
+/// Stores whether the agent refuses these monitors and revisions, and has refused ones planned again.
+pub async fn note_refusals(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    (region_id, agent_id): (Uuid, &str),
+    changed: &BTreeMap<(Uuid, i64), bool>,
+) -> Result<(), StoreError> {
+    if changed.is_empty() {
+        return Ok(());
+    }
+    let note = crate::listed!(tx, "$4", [monitor_id uuid, revision bigint, refuses boolean],
+        "UPDATE assignments SET refusal = CASE WHEN l.refuses THEN 'current' END
+        FROM listed l WHERE assignments.organisation_id = $1
+            AND assignments.monitor_id = l.monitor_id
+            AND assignments.region_id = $2
+            AND assignments.agent_id = $3 AND (assignments.revision = l.revision
+                OR (NOT l.refuses AND assignments.revision < l.revision AND refusal IS NOT NULL))",
+        hint "assignments.monitor_id IN (SELECT monitor_id FROM listed)");
+    let plan = crate::listed!(tx, "$2", [monitor_id uuid, refuses boolean],
+        "INSERT INTO unplanned_monitors (organisation_id, monitor_id, revision)
+        SELECT organisation_id, id, revision FROM monitors
+        WHERE organisation_id = $1 AND id IN (SELECT monitor_id FROM listed WHERE refuses)
+        ON CONFLICT DO NOTHING");
+    let rows = rows_text(changed.iter().map(|((monitor_id, revision), refuses)| {
+        json!({ "monitor_id": listed_id(*monitor_id), "revision": revision, "refuses": refuses })
+    }));
+    tx.execute(note, params![organisation_id, region_id, agent_id, rows.clone()]).await?;
+    tx.execute(plan, params![organisation_id, rows]).await.map(drop)
+}
+
+/// The agent has restarted, perhaps with another configuration.
+pub async fn doubt_refusals(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    agent_id: &str,
+) -> Result<(), StoreError> {
+    const SQL: &str = "UPDATE assignments SET refusal = 'earlier'
+        WHERE organisation_id = $1 AND agent_id = $2 AND refusal = 'current'";
+    tx.execute(SQL, params![organisation_id, agent_id]).await.map(drop)
+}
+
+/// The refusals of these monitors.
+pub async fn refusals(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_ids: Vec<Uuid>,
+) -> Result<Vec<Refusal>, StoreError> {
+    let sql = crate::among!(tx, "SELECT monitor_id, agent_id,
+            MAX(CASE WHEN refusal = 'current' THEN revision END) AS current_revision
+        FROM assignments WHERE organisation_id = $1 AND refusal IS NOT NULL AND monitor_id ",
+        uuids "$2", " GROUP BY monitor_id, agent_id");
+    let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids]).await?;
+    let read = |row: &crate::Row| {
+        Ok(from_row!(row => Refusal { get: monitor_id, agent_id, current_revision; }))
+    };
+    rows.iter().map(read).collect()
+}

@@ -1,0 +1,33 @@
+//! Finds sets that a key rotation has outdated.
+
+use crate::params;
+use crate::{StoreError, Tx};
+use hyperverge_control_base::keys::Fingerprints;
+use uuid::Uuid;
+
+/// Stores that the agent's set names the assignment keys `active`, and that its signer was chosen
+/// among `trusted`.
+pub async fn note_signed(
+    tx: &mut Tx,
+    (organisation_id, agent_id): (Uuid, &str),
+    active: &Fingerprints,
+    trusted: &Fingerprints,
+) -> Result<(), StoreError> {
+    const SQL: &str = "UPDATE assignment_sets SET signed_for = $3
+        WHERE organisation_id = $1 AND agent_id = $2 AND signed_for <> $3";
+    let values = params![organisation_id, agent_id, format!("{active}/{trusted}")];
+    tx.execute(SQL, values).await.map(drop)
+}
+
+/// Agents whose sets were signed when the installation or the agent had other keys.
+pub async fn signed_for_other_keys(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    active: &Fingerprints,
+) -> Result<Vec<String>, StoreError> {
+    const SQL: &str = "SELECT a.id FROM agents a JOIN assignment_sets s
+            ON s.organisation_id = a.organisation_id AND s.agent_id = a.id
+        WHERE a.organisation_id = $1 AND a.state = 'enrolled' AND s.signed_for <> $2 || a.trusted_keys";
+    let rows = tx.fetch_all(SQL, params![organisation_id, format!("{active}/")]).await?;
+    rows.iter().map(|row| row.get("id")).collect()
+}

@@ -1,0 +1,98 @@
+//! Monitors that were created, changed or deleted since they were last planned.
+//!
+//! The transaction that changes a monitor adds it to this list. The transaction that writes the
+//! plan removes it.
+
+use crate::params;
+use crate::{StoreError, Tx, listed_id, rows_text};
+use serde_json::json;
+use uuid::Uuid;
+
+/// A monitor to plan.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Unplanned {
+    pub monitor_id: Uuid,
+    /// The newest revision, or the last one of a deleted monitor.
+    pub revision: i64,
+}
+
+/// Adds monitors to the list, each with its newest revision.
+pub async fn add_unplanned(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitors: &[(Uuid, i64)],
+) -> Result<(), StoreError> {
+    let sql = crate::listed!(tx, "$2", [id uuid, revision bigint],
+        "INSERT INTO unplanned_monitors (organisation_id, monitor_id, revision)
+        SELECT $1, l.id, l.revision FROM listed l WHERE TRUE
+        ON CONFLICT (organisation_id, monitor_id) DO UPDATE SET revision = excluded.revision");
+    let rows = monitors.iter().map(|(id, it)| json!({ "id": listed_id(*id), "revision": it }));
+    tx.execute(sql, params![organisation_id, rows_text(rows)]).await.map(drop)
+}
+
+/// Up to `limit` monitors of the list, by id.
+pub async fn unplanned(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    limit: i64,
+) -> Result<Vec<Unplanned>, StoreError> {
+    const SQL: &str = "SELECT monitor_id, revision FROM unplanned_monitors
+        WHERE organisation_id = $1 ORDER BY monitor_id LIMIT $2";
+    let rows = tx.fetch_all(SQL, params![organisation_id, limit]).await?;
+    let read = |row: &crate::Row| {
+        Ok(Unplanned { monitor_id: row.get("monitor_id")?, revision: row.get("revision")? })
+    };
+    rows.iter().map(read).collect()
+}
+
+/// Removes monitors from the list, except those that have changed again. Their earlier revisions
+/// lose their secrets, because the plan assigns them to nobody.
+pub async fn remove_unplanned(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    planned: &[Unplanned],
+) -> Result<(), StoreError> {
+    let sql = crate::listed!(tx, "$2", [monitor_id uuid, revision bigint],
+        "DELETE FROM unplanned_monitors WHERE organisation_id = $1
+            AND (monitor_id, revision) IN (SELECT monitor_id, revision FROM listed)");
+    let forget = crate::listed!(tx, "$2", [monitor_id uuid, revision bigint],
+        "UPDATE monitor_revisions SET sealed_spec = NULL
+        WHERE organisation_id = $1 AND monitor_id IN (SELECT monitor_id FROM listed WHERE revision > 1)
+            AND sealed_spec IS NOT NULL
+            AND revision < (SELECT l.revision FROM listed l
+                WHERE l.monitor_id = monitor_revisions.monitor_id)
+            AND NOT EXISTS (SELECT 1 FROM assignments a WHERE a.organisation_id = $1
+                AND a.monitor_id = monitor_revisions.monitor_id
+                AND a.revision = monitor_revisions.revision AND a.ended_at IS NULL)");
+    if planned.is_empty() {
+        return Ok(());
+    }
+    let rows = planned
+        .iter()
+        .map(|one| json!({ "monitor_id": listed_id(one.monitor_id), "revision": one.revision }));
+    let values = params![organisation_id, rows_text(rows)];
+    tx.execute(forget, values.clone()).await?;
+    tx.execute(sql, values).await.map(drop)
+}
+
+/// Whether a monitor has changed after `since`, and one of its agents may not have the change yet.
+pub async fn is_on_its_way(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_id: Uuid,
+    since: i64,
+) -> Result<bool, StoreError> {
+    const SQL: &str = "SELECT m.id FROM monitors m
+        WHERE m.organisation_id = $1 AND m.id = $2 AND m.enabled AND m.updated_at > $3
+            AND EXISTS (SELECT 1 FROM agents g WHERE g.organisation_id = $1
+                AND g.session_id IS NOT NULL AND g.lost_at IS NULL)
+            AND (EXISTS (SELECT 1 FROM unplanned_monitors u
+                    WHERE u.organisation_id = $1 AND u.monitor_id = $2)
+                OR EXISTS (SELECT 1 FROM assignments a
+                    JOIN agents g ON g.organisation_id = $1 AND g.id = a.agent_id
+                    JOIN assignment_sets s ON s.organisation_id = $1 AND s.agent_id = a.agent_id
+                    WHERE a.organisation_id = $1 AND a.monitor_id = $2 AND a.ended_at IS NULL
+                        AND g.session_id IS NOT NULL AND g.lost_at IS NULL
+                        AND COALESCE(g.accepted_version, 0) < s.version))";
+    Ok(tx.fetch_optional(SQL, params![organisation_id, monitor_id, since]).await?.is_some())
+}

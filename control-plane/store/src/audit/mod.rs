@@ -1,0 +1,134 @@
+//! The audit log: who changed what. A change and its entry are committed together.
+
+mod author;
+mod many;
+mod people;
+
+pub use author::Author;
+pub use many::record_all;
+pub use people::{about_person, fields, refused_sign_in, role_change, sign_in};
+
+use super::{Row, StoreError, Tx};
+use crate::{from_row, params};
+pub use hyperverge_control_core::audit::Changes;
+use hyperverge_control_core::people::Caller;
+use uuid::Uuid;
+
+/// What somebody did.
+#[derive(Debug)]
+pub struct Act<'a> {
+    /// A word such as `created`.
+    pub action: &'static str,
+    /// A word such as `monitor`.
+    pub kind: &'a str,
+    pub id: String,
+    pub name: &'a str,
+    pub changes: Changes,
+}
+
+/// An entry of the log.
+#[derive(Debug, Clone)]
+pub struct Entry {
+    pub id: Uuid,
+    pub at: i64,
+    pub actor: String,
+    pub origin: String,
+    pub action: String,
+    pub kind: String,
+    pub subject_id: String,
+    pub subject: String,
+    pub changes: Changes,
+}
+
+/// Which entries to return.
+#[derive(Debug, Clone, Default)]
+pub struct Filter {
+    pub actor: Option<String>,
+    pub kind: Option<String>,
+    /// An id or a name.
+    pub subject: Option<String>,
+    pub from: i64,
+    pub to: i64,
+}
+
+/// Records what `caller` does in this transaction.
+pub async fn record(tx: &mut Tx, caller: &Caller, act: Act<'_>) -> Result<(), StoreError> {
+    write(tx, &caller.into(), act).await
+}
+
+/// Records what any author does.
+pub async fn write(tx: &mut Tx, author: &Author, act: Act<'_>) -> Result<(), StoreError> {
+    insert(tx, author, act).await.map(drop)
+}
+
+/// Returns the id of the entry.
+async fn insert(tx: &mut Tx, author: &Author, act: Act<'_>) -> Result<Uuid, StoreError> {
+    // Store the present name, because people leave and tokens end.
+    const SQL: &str =
+        "INSERT INTO audit_log (organisation_id, id, at, actor_id, actor, origin, action,
+            kind, subject_id, subject, changes)
+        VALUES ($1, $2, $3, $4, COALESCE($11,
+            (SELECT email FROM users WHERE organisation_id = $1 AND id = $4),
+            (SELECT 'token ' || name FROM api_tokens WHERE organisation_id = $1 AND id = $4),
+            (SELECT 'channel ' || name FROM channels WHERE organisation_id = $1 AND id = $4), ''),
+            $5, $6, $7, $8, $9, $10)";
+    let now = tx.now().await?;
+    let Act { action, kind, id, name, changes } = act;
+    let changes = serde_json::Value::Object(changes).to_string();
+    let entry = hyperverge_control_base::clock::new_id();
+    let values = params![
+        author.organisation,
+        entry,
+        now,
+        author.id,
+        author.network.map(|network| network.to_string()).unwrap_or_default(),
+        action,
+        kind,
+        id,
+        name,
+        changes,
+        author.name.clone()
+    ];
+    tx.execute(SQL, values).await.map(|_| entry)
+}
+
+/// The change of a secret's value, without the values.
+pub fn new_value() -> (String, serde_json::Value) {
+    ("value".to_owned(), serde_json::json!(["a secret", "another secret"]))
+}
+
+/// Like [`record`], if `action` alone says what changed.
+pub async fn note(
+    tx: &mut Tx,
+    caller: &Caller,
+    action: &'static str,
+    (kind, id, name): (&str, impl std::fmt::Display, &str),
+) -> Result<(), StoreError> {
+    let (id, changes) = (id.to_string(), Changes::new());
+    record(tx, caller, Act { action, kind, id, name, changes }).await
+}
+
+/// At most `limit` entries before `before`, the newest first.
+pub async fn page(
+    tx: &mut Tx,
+    organisation: Uuid,
+    filter: &Filter,
+    before: Uuid,
+    limit: i64,
+) -> Result<Vec<Entry>, StoreError> {
+    const SQL: &str = "SELECT id, at, actor, origin, action, kind, subject_id, subject, changes
+        FROM audit_log WHERE organisation_id = $1 AND id < $2 AND at >= $3 AND at <= $4
+            AND ($5 IS NULL OR actor = $5) AND ($6 IS NULL OR kind = $6)
+            AND ($7 IS NULL OR subject = $7 OR subject_id = $7)
+        ORDER BY id DESC LIMIT $8";
+    let Filter { actor, kind, subject, from, to } = filter.clone();
+    let values = params![organisation, before, from, to, actor, kind, subject, limit];
+    tx.fetch_all(SQL, values).await?.iter().map(read).collect()
+}
+
+fn read(row: &Row) -> Result<Entry, StoreError> {
+    Ok(from_row!(row => Entry {
+        get: id, at, actor, origin, action, kind, subject_id, subject;
+        json: changes;
+    }))
+}

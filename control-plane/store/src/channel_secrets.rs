@@ -1,0 +1,75 @@
+//! Stores a channel's configuration twice: readable without its secrets, and complete but
+//! encrypted.
+
+use super::StoreError;
+use super::channels::Channel;
+use hyperverge_control_base::keys::Keys;
+use hyperverge_control_core::notification::{ChannelConfig, redact_channel};
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use uuid::Uuid;
+
+/// What is encrypted for a channel with named secrets. Another channel has only its configuration.
+#[derive(Serialize, Deserialize)]
+struct WithValues<T> {
+    with_references: T,
+    with_values: T,
+}
+
+/// Returns the configuration without secrets and, if it has any, the complete one encrypted.
+pub fn conceal(
+    keys: &Keys,
+    organisation_id: Uuid,
+    channel_id: Uuid,
+    config: &ChannelConfig,
+) -> Result<(ChannelConfig, Option<Vec<u8>>), StoreError> {
+    conceal_filled(keys, (organisation_id, channel_id), config, config)
+}
+
+/// Like [`conceal`]. `filled` is the configuration with the values of its named secrets.
+pub fn conceal_filled(
+    keys: &Keys,
+    (organisation_id, channel_id): (Uuid, Uuid),
+    config: &ChannelConfig,
+    filled: &ChannelConfig,
+) -> Result<(ChannelConfig, Option<Vec<u8>>), StoreError> {
+    let shown = redact_channel(config);
+    let json = match filled == config {
+        true if shown == *config => return Ok((shown, None)),
+        true => serde_json::to_vec(config),
+        false => serde_json::to_vec(&WithValues { with_references: config, with_values: filled }),
+    };
+    let place = sealed_config_place(organisation_id, channel_id);
+    Ok((shown, Some(keys.seal(place.as_bytes(), &json.map_err(unreadable)?))))
+}
+
+/// The configuration with its own secrets, as somebody wrote it.
+pub fn whole_config(keys: &Keys, channel: &Channel) -> Result<ChannelConfig, StoreError> {
+    open(keys, channel, |both| both.with_references)
+}
+
+/// The configuration with the values of its named secrets too.
+pub fn sent_config(keys: &Keys, channel: &Channel) -> Result<ChannelConfig, StoreError> {
+    open(keys, channel, |both| both.with_values)
+}
+
+fn open(
+    keys: &Keys,
+    channel: &Channel,
+    choose: fn(WithValues<Value>) -> Value,
+) -> Result<ChannelConfig, StoreError> {
+    let Some(sealed) = &channel.sealed_config else { return Ok(channel.config.clone()) };
+    let place = sealed_config_place(channel.organisation_id, channel.id);
+    let json = keys.open_sealed(place.as_bytes(), sealed).map_err(unreadable)?;
+    let json = serde_json::from_slice(&json).map(choose).or_else(|_| serde_json::from_slice(&json));
+    ChannelConfig::stored(channel.kind(), json.map_err(unreadable)?).map_err(unreadable)
+}
+
+/// The encryption binds a configuration to its channel.
+pub fn sealed_config_place(organisation_id: Uuid, channel_id: Uuid) -> String {
+    format!("channel-config/{organisation_id}/{channel_id}")
+}
+
+fn unreadable(error: impl std::error::Error + Send + Sync + 'static) -> StoreError {
+    StoreError::Column { column: "sealed_config", source: Box::new(error) }
+}

@@ -1,0 +1,217 @@
+//! Moves older checks of a series from rows into the segments of their days. Reading and packing
+//! come first and lock nothing, writing comes second. Only one process may do this at a time, which
+//! the caller ensures.
+
+use super::latency::bands;
+use super::results::{self, Direction, NewResult, Origin, old, recent};
+use super::segments::{self, PackedDay};
+use super::series::{self, Series};
+use super::{StoreError, Tx};
+use crate::history::DATED_FROM_US;
+use crate::params;
+use hyperverge_control_core::series::{DAY_US, StoredCheck, day_of};
+use std::collections::BTreeMap;
+use uuid::Uuid;
+
+/// Packed checks of a series that are not yet written.
+#[derive(Debug)]
+pub struct PackedChecks {
+    series: i64,
+    /// When the first and the last of them were due, µs.
+    range: Option<(i64, i64)>,
+    /// How many there are.
+    pub checks: usize,
+    /// Whether more checks are old enough.
+    pub has_more: bool,
+    days: Vec<PackedDay>,
+}
+
+/// Series that were last compacted before `before`, the longest ago first.
+pub async fn due(tx: &mut Tx, before: i64, most: i64) -> Result<Vec<Series>, StoreError> {
+    const SQL: &str = "SELECT id, organisation_id, monitor_id, region_id FROM series
+        WHERE compacted_at < $1 ORDER BY compacted_at LIMIT $2";
+    let rows = tx.fetch_all(SQL, params![before, most]).await?;
+    rows.iter()
+        .map(|row| {
+            Ok(Series {
+                id: row.get("id")?,
+                organisation_id: row.get("organisation_id")?,
+                monitor_id: row.get("monitor_id")?,
+                region_id: row.get("region_id")?,
+                region: String::new(),
+            })
+        })
+        .collect()
+}
+
+/// Packs the first `most` checks of a series that were due before `before_us`. The newest regular
+/// check of the series, and everything after it, stays a row.
+pub async fn pack(
+    tx: &mut Tx,
+    series: &Series,
+    before_us: i64,
+    most: usize,
+) -> Result<PackedChecks, StoreError> {
+    const NEWEST: &str = "SELECT due_us FROM checks WHERE series = $1 AND burst_index = 0
+        ORDER BY due_us DESC LIMIT 1";
+    let newest = tx.fetch_optional(NEWEST, params![series.id]).await?;
+    let newest: i64 = newest.map_or(Ok(0), |row| row.get("due_us"))?;
+    let range = DATED_FROM_US..=before_us.min(newest) - 1;
+    let mut checks = recent(tx, series, &range, Direction::OldestFirst, most).await?;
+    let has_more = checks.len() >= most;
+    if let Some(last) = checks.last().filter(|_| has_more).map(|last| last.row.due_us) {
+        // More checks may be due at the same time as the last one. Leave them for the next round,
+        // if others are left.
+        let whole = checks.partition_point(|check| check.row.due_us < last);
+        checks.truncate(if whole > 0 { whole } else { checks.len() });
+    }
+    let ends = checks.first().zip(checks.last());
+    Ok(PackedChecks {
+        series: series.id,
+        range: ends.map(|(first, last)| (first.row.due_us, last.row.due_us)),
+        checks: checks.len(),
+        has_more,
+        days: merged(tx, series.id, checks).await?,
+    })
+}
+
+/// The days of these checks, together with their stored checks.
+async fn merged(
+    tx: &mut Tx,
+    series: i64,
+    checks: Vec<StoredCheck>,
+) -> Result<Vec<PackedDay>, StoreError> {
+    let mut days: BTreeMap<i64, Vec<StoredCheck>> = BTreeMap::new();
+    for check in checks {
+        days.entry(day_of(check.row.due_us)).or_default().push(check);
+    }
+    let mut packed = Vec::new();
+    for (day, checks) in days {
+        let mut content = segments::get(tx, series, day).await?.unwrap_or_default();
+        content.add(checks);
+        packed.push(PackedDay::new(day, &content));
+    }
+    Ok(packed)
+}
+
+/// Writes packed checks and deletes their rows. Returns [`StoreError::Conflict`] if a late check
+/// arrived meanwhile.
+pub async fn write(tx: &mut Tx, packed: PackedChecks, now: i64) -> Result<(), StoreError> {
+    const DELETE: &str = "DELETE FROM checks
+        WHERE series = $1 AND due_us BETWEEN $2 AND $3 AND burst_index >= 0";
+    const DONE: &str = "UPDATE series SET compacted_at = $2 WHERE id = $1";
+    if let Some((first, last)) = packed.range {
+        let deleted = tx.execute(DELETE, params![packed.series, first, last]).await?;
+        if deleted != packed.checks as u64 {
+            return Err(StoreError::Conflict);
+        }
+    }
+    for day in packed.days {
+        segments::put(tx, packed.series, day).await?;
+    }
+    if !packed.has_more {
+        tx.execute(DONE, params![packed.series, now]).await?;
+    }
+    Ok(())
+}
+
+/// Deletes results and summaries that are older than these times. Returns how many results.
+pub async fn forget(
+    tx: &mut Tx,
+    series: &Series,
+    results_before: i64,
+    summaries_before: i64,
+) -> Result<u64, StoreError> {
+    const SEGMENTS: &str = "DELETE FROM segments WHERE series = $1 AND day < $2 RETURNING checks";
+    const ROWS: &str = "DELETE FROM checks WHERE series = $1 AND due_us < $2
+        AND due_us / 1000 + arrival_ms < $3";
+    const SUMMARIES: &str = "DELETE FROM summaries WHERE series = $1 AND day < $2";
+    const VERDICTS: &str = "DELETE FROM verdicts
+        WHERE organisation_id = $1 AND monitor_id = $2 AND since < $3 AND (
+            since < (SELECT MAX(v.since) FROM verdicts v WHERE v.organisation_id = $1
+                AND v.monitor_id = $2 AND v.since <= $3)
+            OR NOT EXISTS (SELECT 1 FROM monitor_revisions r
+                WHERE r.organisation_id = $1 AND r.monitor_id = $2))";
+    const SERIES: &str = "DELETE FROM series WHERE id = $1
+        AND NOT EXISTS (SELECT 1 FROM assignments a WHERE a.organisation_id = $2
+            AND a.monitor_id = $3 AND a.region_id = $4)
+        AND NOT EXISTS (SELECT 1 FROM checks c WHERE c.series = $1)
+        AND NOT EXISTS (SELECT 1 FROM summaries s WHERE s.series = $1)";
+    let day = day_of(results_before * 1_000);
+    let rows = tx.fetch_all(SEGMENTS, params![series.id, day]).await?;
+    let mut forgotten = 0;
+    for row in &rows {
+        forgotten += row.get::<i64>("checks")?.unsigned_abs();
+    }
+    let values = params![series.id, day * DAY_US, results_before];
+    forgotten += tx.execute(ROWS, values).await?;
+    let day = day_of(summaries_before * 1_000);
+    tx.execute(SUMMARIES, params![series.id, day]).await?;
+    let (organisation_id, monitor_id) = (series.organisation_id, series.monitor_id);
+    tx.execute(VERDICTS, params![organisation_id, monitor_id, summaries_before]).await?;
+    let values = params![series.id, organisation_id, monitor_id, series.region_id];
+    if tx.execute(SERIES, values).await? > 0 {
+        bands::forget(tx, series.id).await?;
+    }
+    Ok(forgotten)
+}
+
+/// Packed results of an older version that are not yet written.
+#[derive(Debug)]
+pub struct PackedOld {
+    /// Organisation, monitor and region.
+    pub place: [Uuid; 3],
+    series: i64,
+    last: (i64, i64),
+    pub results: u64,
+    undated: Vec<StoredCheck>,
+    days: Vec<PackedDay>,
+}
+
+/// Packs up to `most` results of an older version; `None` if there are none.
+pub async fn pack_old(tx: &mut Tx, most: i64) -> Result<Option<PackedOld>, StoreError> {
+    let Some(place) = old::next(tx).await? else { return Ok(None) };
+    let mut found = old::first(tx, place, most).await?;
+    let slot = |check: &StoredCheck| (check.row.revision, check.row.slot);
+    let Some(mut last) = found.last().map(slot) else { return Ok(None) };
+    // The last slot may be incomplete, so leave it for the next round.
+    let whole = found.partition_point(|check| slot(check) < last);
+    if found.len() as i64 >= most && whole > 0 {
+        found.truncate(whole);
+        last = slot(&found[whole - 1]);
+    }
+    let [organisation_id, monitor_id, region_id] = place;
+    let series = series::find(tx, organisation_id, monitor_id, region_id).await?;
+    let results = found.len() as u64;
+    let (undated, dated) = found.into_iter().partition(StoredCheck::is_undated);
+    let days = merged(tx, series.unwrap_or(-1), dated).await?;
+    Ok(Some(PackedOld { place, series: series.unwrap_or(-1), last, results, undated, days }))
+}
+
+/// Writes packed results and deletes them from the older version's table.
+pub async fn write_old(tx: &mut Tx, packed: PackedOld) -> Result<(), StoreError> {
+    let [organisation_id, monitor_id, region_id] = packed.place;
+    if old::remove(tx, packed.place, packed.last).await? != packed.results {
+        return Err(StoreError::Conflict);
+    }
+    for check in packed.undated {
+        let origin = Origin {
+            organisation_id,
+            region_id,
+            agent_id: check.agent_id,
+            undated: true,
+            received_at: check.received_at,
+            complete_through: None,
+        };
+        let row = NewResult { burst_index: 0, ..check.row };
+        results::insert(tx, &origin, &[row]).await?;
+    }
+    let series = match packed.series {
+        -1 => series::find_or_add(tx, organisation_id, monitor_id, region_id).await?,
+        known => known,
+    };
+    for day in packed.days {
+        segments::put(tx, series, day).await?;
+    }
+    Ok(())
+}

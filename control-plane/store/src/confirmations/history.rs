@@ -1,0 +1,143 @@
+//! Past confirmation checks, which explain an incident or why there is none.
+
+use crate::{Row, StoreError, Tx};
+use crate::{from_row, params};
+use serde::Serialize;
+use uuid::Uuid;
+
+/// A round of confirmation checks, with the orders for each region.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct ConfirmationRound {
+    pub id: Uuid,
+    pub revision: i64,
+    /// The region whose failure started the round, and the agent that saw it.
+    pub region: String,
+    pub agent_id: String,
+    pub failures: u32,
+    pub asked_at: i64,
+    pub expires_at: i64,
+    pub settled_at: Option<i64>,
+    /// `answered`, `expired` or `ended`.
+    pub outcome: Option<String>,
+    /// By the regions' names.
+    pub orders: Vec<Order>,
+}
+
+/// What one region was asked, and what it answered.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct Order {
+    pub region: String,
+    pub agent_id: String,
+    pub sent_at: Option<i64>,
+    pub failures: u32,
+    pub successes: u32,
+    pub answered_at: Option<i64>,
+}
+
+/// A monitor began to fail, but no confirmation checks were asked for.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct KeptBack {
+    pub at: i64,
+    pub region: String,
+    pub reason: String,
+}
+
+/// The confirmation checks of a monitor, and the failures without any. Both have the oldest first.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Confirmation {
+    pub rounds: Vec<ConfirmationRound>,
+    pub kept: Vec<KeptBack>,
+    /// Whether the time has older ones.
+    pub more: bool,
+}
+
+/// The newest `limit` of both for a monitor in `from..=to`.
+pub async fn confirmation(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_id: Uuid,
+    span: (i64, i64),
+    limit: i64,
+) -> Result<Confirmation, StoreError> {
+    let mut rounds = of_monitor(tx, organisation_id, monitor_id, span, limit + 1).await?;
+    let mut kept = kept_back(tx, organisation_id, monitor_id, span, limit + 1).await?;
+    let most = usize::try_from(limit).unwrap_or(usize::MAX);
+    let more = rounds.len().max(kept.len()) > most;
+    rounds.truncate(most);
+    kept.truncate(most);
+    rounds.reverse();
+    kept.reverse();
+    Ok(Confirmation { rounds, kept, more })
+}
+
+async fn kept_back(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_id: Uuid,
+    (from, to): (i64, i64),
+    limit: i64,
+) -> Result<Vec<KeptBack>, StoreError> {
+    const SQL: &str = "SELECT k.kept_at, k.reason, r.name AS region FROM bursts_kept_back k
+        JOIN regions r ON r.organisation_id = k.organisation_id AND r.id = k.region_id
+        WHERE k.organisation_id = $1 AND k.monitor_id = $2 AND k.kept_at >= $3 AND k.kept_at <= $4
+        ORDER BY k.kept_at DESC, r.name DESC LIMIT $5";
+    let values = params![organisation_id, monitor_id, from, to, limit];
+    let rows = tx.fetch_all(SQL, values).await?;
+    rows.iter()
+        .map(|row| {
+            Ok(KeptBack {
+                at: row.get("kept_at")?,
+                region: row.get("region")?,
+                reason: row.get("reason")?,
+            })
+        })
+        .collect()
+}
+
+/// The newest first.
+async fn of_monitor(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_id: Uuid,
+    (from, to): (i64, i64),
+    limit: i64,
+) -> Result<Vec<ConfirmationRound>, StoreError> {
+    const ROUNDS: &str = "SELECT b.*, r.name AS region FROM bursts b
+        JOIN regions r ON r.organisation_id = b.organisation_id AND r.id = b.region_id
+        WHERE b.organisation_id = $1 AND b.monitor_id = $2 AND b.asked_at >= $3 AND b.asked_at <= $4
+        ORDER BY b.asked_at DESC, b.id DESC LIMIT $5";
+    let values = params![organisation_id, monitor_id, from, to, limit];
+    let rows = tx.fetch_all(ROUNDS, values).await?;
+    let mut rounds = rows.iter().map(read).collect::<Result<Vec<_>, _>>()?;
+    let ids: Vec<Uuid> = rounds.iter().map(|round| round.id).collect();
+    let sql = crate::among!(tx, "SELECT o.*, r.name AS region FROM burst_orders o
+        JOIN regions r ON r.organisation_id = o.organisation_id AND r.id = o.region_id
+        WHERE o.organisation_id = $1 AND o.burst_id ", uuids "$2", " ORDER BY r.name");
+    for row in tx.fetch_all(sql, params![organisation_id, ids]).await? {
+        let id: Uuid = row.get("burst_id")?;
+        if let Some(round) = rounds.iter_mut().find(|round| round.id == id) {
+            round.orders.push(read_order(&row)?);
+        }
+    }
+    Ok(rounds)
+}
+
+fn count(row: &Row, column: &'static str) -> Result<u32, StoreError> {
+    Ok(u32::try_from(row.get::<i64>(column)?).unwrap_or(u32::MAX))
+}
+
+fn read(row: &Row) -> Result<ConfirmationRound, StoreError> {
+    Ok(from_row!(row => ConfirmationRound {
+        get: id, revision, region, agent_id, asked_at, expires_at, settled_at, outcome;
+        .. failures: count(row, "failures")?,
+        orders: Vec::new(),
+    }))
+}
+
+fn read_order(row: &Row) -> Result<Order, StoreError> {
+    Ok(from_row!(row => Order {
+        get: region, agent_id, sent_at, answered_at;
+        .. failures: count(row, "failures")?,
+        successes: count(row, "successes")?,
+    }))
+}

@@ -1,0 +1,119 @@
+//! Orders: stored without a signature, signed by a scheduler, and sent by the gateway that has the
+//! agent's session.
+
+use crate::{StoreError, Tx};
+use crate::{from_row, params};
+use uuid::Uuid;
+
+/// An order that waits for its signature.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct UnsignedOrder {
+    pub organisation_id: Uuid,
+    pub burst_id: Uuid,
+    pub region_id: Uuid,
+    pub agent_id: String,
+    pub monitor_id: Uuid,
+    pub revision: i64,
+    pub failures: u32,
+    pub asked_at: i64,
+    pub expires_at: i64,
+}
+
+/// What is ordered.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum OrderKind {
+    Confirmation,
+    /// A trial check of a monitor that is not saved (`store::trials`).
+    Trial,
+    /// A route trace (`store::traces`).
+    Trace,
+}
+
+/// A signed order that its agent has not answered completely.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct OpenOrder {
+    pub kind: OrderKind,
+    pub agent_id: String,
+    pub id: Uuid,
+    /// Encoded wire `Envelope`.
+    pub envelope: Vec<u8>,
+}
+
+/// Valid orders of every organisation that wait for a signature.
+pub async fn unsigned(tx: &mut Tx, now: i64, limit: i64) -> Result<Vec<UnsignedOrder>, StoreError> {
+    const SQL: &str = "SELECT o.organisation_id, o.burst_id, o.region_id, o.agent_id,
+            b.monitor_id, b.revision, b.failures, b.asked_at, b.expires_at
+        FROM burst_orders o JOIN bursts b
+            ON b.organisation_id = o.organisation_id AND b.id = o.burst_id
+        WHERE o.envelope IS NULL AND o.expires_at > $1 AND b.settled_at IS NULL
+        ORDER BY b.asked_at LIMIT $2";
+    let rows = tx.fetch_all(SQL, params![now, limit]).await?;
+    rows.iter()
+        .map(|row| {
+            Ok(from_row!(row => UnsignedOrder {
+                get: organisation_id, burst_id, region_id, agent_id, monitor_id, revision, asked_at,
+                    expires_at;
+                .. failures: u32::try_from(row.get::<i64>("failures")?).unwrap_or(u32::MAX),
+            }))
+        })
+        .collect()
+}
+
+/// Stores a signed order, unless another scheduler was first. Its signature is the same.
+pub async fn put_envelope(
+    tx: &mut Tx,
+    order: &UnsignedOrder,
+    envelope: &[u8],
+) -> Result<bool, StoreError> {
+    const SQL: &str = "UPDATE burst_orders SET envelope = $4
+        WHERE organisation_id = $1 AND burst_id = $2 AND region_id = $3 AND envelope IS NULL";
+    let values = params![order.organisation_id, order.burst_id, order.region_id, envelope];
+    Ok(tx.execute(SQL, values).await? == 1)
+}
+
+/// The open orders of these agents. A gateway asks this every second for its sessions.
+pub async fn open_orders(
+    tx: &mut Tx,
+    agent_ids: Vec<String>,
+    now: i64,
+    limit: i64,
+) -> Result<Vec<OpenOrder>, StoreError> {
+    let sql = crate::among!(tx, "SELECT o.agent_id, o.burst_id, o.envelope
+        FROM burst_orders o JOIN bursts b
+            ON b.organisation_id = o.organisation_id AND b.id = o.burst_id
+        WHERE o.expires_at > $2 AND o.envelope IS NOT NULL AND o.answered_at IS NULL
+            AND b.settled_at IS NULL AND o.agent_id ", texts "$1",
+        " ORDER BY o.agent_id, o.burst_id LIMIT $3");
+    let rows = tx.fetch_all(sql, params![agent_ids, now, limit]).await?;
+    rows.iter()
+        .map(|row| {
+            Ok(OpenOrder {
+                kind: OrderKind::Confirmation,
+                agent_id: row.get("agent_id")?,
+                id: row.get("burst_id")?,
+                envelope: row.get("envelope")?,
+            })
+        })
+        .collect()
+}
+
+/// Notes that these orders were sent to the agent. An order may be sent several times, but is
+/// carried out once.
+pub async fn sent(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    agent_id: &str,
+    confirmation_ids: Vec<Uuid>,
+    now: i64,
+) -> Result<(), StoreError> {
+    let plain = crate::among!(tx, "UPDATE burst_orders SET sent_at = $3
+        WHERE organisation_id = $1 AND agent_id = $2 AND sent_at IS NULL AND burst_id ", uuids "$4", "");
+    // Waiting for an order that is being answered could deadlock. The answer sets the time then.
+    let locking = crate::among!(tx, "UPDATE burst_orders SET sent_at = $3
+        WHERE (organisation_id, burst_id, region_id) IN (
+            SELECT organisation_id, burst_id, region_id FROM burst_orders
+            WHERE organisation_id = $1 AND agent_id = $2 AND sent_at IS NULL AND burst_id ",
+        uuids "$4", " FOR UPDATE SKIP LOCKED)");
+    let sql = tx.for_update(plain, locking);
+    tx.execute(sql, params![organisation_id, agent_id, now, confirmation_ids]).await.map(drop)
+}

@@ -1,0 +1,260 @@
+//! Claims deliveries for sending.
+//!
+//! A claim is committed before anything is sent. It starts the lease, raises the fence, counts the
+//! attempt and marks its outcome as unknown. If the process crashes, another one takes the delivery
+//! after the lease, with the same id.
+//!
+//! The deliveries about one incident to one recipient form a lane. Only its first delivery is
+//! locked, so two replicas cannot send two of them at once, and do not wait for each other.
+
+use super::{Delivery, attempts, collect, read};
+use crate::{Row, StoreError, Tx, Value};
+use crate::{from_row, params};
+use hyperverge_control_core::notification::limits::LANE_ROWS;
+use hyperverge_control_core::notification::{LanePlan, LaneRow, plan_lane};
+use uuid::Uuid;
+
+/// What to claim, for whom and for how long. Times are in ms.
+#[derive(Debug, Clone)]
+pub struct Claim {
+    pub organisation_id: Uuid,
+    pub channel_id: Uuid,
+    pub holder: Uuid,
+    pub now: i64,
+    pub lease_ms: i64,
+    pub limit: i64,
+    /// Whether people read the channel. Then it may have summaries to send.
+    pub is_read: bool,
+}
+
+/// A delivery to send now. Its row already counts this attempt.
+#[derive(Debug, Clone)]
+pub struct Claimed {
+    pub delivery: Delivery,
+    /// Whether an earlier attempt may have arrived.
+    pub was_unknown: bool,
+    /// Whether the recipient has no other delivery about the incident.
+    pub is_only: bool,
+}
+
+/// Channels with a delivery that is due, the longest waiting first.
+pub async fn due_channels(
+    tx: &mut Tx,
+    now: i64,
+    limit: i64,
+) -> Result<Vec<(Uuid, Uuid)>, StoreError> {
+    const SQL: &str = "SELECT organisation_id, channel_id FROM
+            (SELECT c.organisation_id, c.id AS channel_id, (SELECT d.next_at FROM deliveries d
+                WHERE d.organisation_id = c.organisation_id AND d.channel_id = c.id
+                    AND d.state = 'pending' AND d.next_at <= $1
+                    AND (d.lease_until IS NULL OR d.lease_until <= $1)
+                ORDER BY d.next_at LIMIT 1) AS since
+            FROM channels c) waiting
+        WHERE since IS NOT NULL ORDER BY since LIMIT $2";
+    keys(tx, SQL, params![now, limit]).await
+}
+
+/// Deleted channels that still have a delivery, because it was created at the same time.
+pub async fn deleted_channels(tx: &mut Tx, limit: i64) -> Result<Vec<(Uuid, Uuid)>, StoreError> {
+    const SQL: &str = "SELECT DISTINCT organisation_id, channel_id FROM deliveries d
+        WHERE state = 'pending' AND NOT EXISTS (SELECT 1 FROM channels c
+            WHERE c.organisation_id = d.organisation_id AND c.id = d.channel_id) LIMIT $1";
+    keys(tx, SQL, params![limit]).await
+}
+
+async fn keys(
+    tx: &mut Tx,
+    sql: &'static str,
+    values: Vec<Value>,
+) -> Result<Vec<(Uuid, Uuid)>, StoreError> {
+    let rows = tx.fetch_all(sql, values).await?;
+    rows.iter().map(|row| Ok((row.get("organisation_id")?, row.get("channel_id")?))).collect()
+}
+
+/// Claims the deliveries of one channel that are next.
+pub async fn claim(tx: &mut Tx, claim: &Claim) -> Result<Vec<Claimed>, StoreError> {
+    let mut claimed = Vec::new();
+    if claim.is_read {
+        for summary in collect::summaries(tx, claim).await? {
+            claimed.push(take(tx, claim, summary).await?);
+        }
+    }
+    let summaries = claimed.len();
+    let (alone, others): (Vec<_>, Vec<_>) =
+        heads(tx, claim).await?.into_iter().partition(|(_, is_only)| *is_only);
+    claimed.extend(take_alone(tx, claim, alone).await?);
+    for (head, _) in others {
+        let plan = if head.replayed_at.is_some() {
+            LanePlan { send: Some(head.id), ..LanePlan::default() }
+        } else {
+            plan_lane(&lane(tx, &head, claim.now).await?, claim.now)
+        };
+        for id in &plan.supersede {
+            supersede(tx, claim, *id).await?;
+        }
+        let Some(id) = plan.send else { continue };
+        let taken = if id == head.id {
+            Some(head)
+        } else {
+            super::get(tx, claim.organisation_id, id).await?
+        };
+        let Some(mut delivery) = taken else { continue };
+        delivery.notice.opening_included |= plan.opening_included;
+        claimed.push(take(tx, claim, delivery).await?);
+    }
+    claimed[summaries..].sort_by_key(|Claimed { delivery, .. }| {
+        (delivery.next_at, delivery.notice.event_number, delivery.id)
+    });
+    Ok(claimed)
+}
+
+macro_rules! heads_sql {
+    ($due:literal, $lock:literal) => {
+        concat!(
+            "SELECT d.*, CAST(CASE WHEN d.kind <> 'resolved' AND NOT EXISTS (SELECT 1 FROM deliveries o
+                WHERE o.organisation_id = d.organisation_id AND o.incident_id = d.incident_id
+                    AND o.event_number >= 0 AND o.channel_id = d.channel_id
+                    AND o.recipient = d.recipient AND o.id <> d.id)
+                THEN 1 ELSE 0 END AS BIGINT) AS is_only
+            FROM deliveries d
+            WHERE d.organisation_id = $1 AND d.channel_id = $2 AND d.state = 'pending'
+                AND (d.lease_until IS NULL OR d.lease_until <= $3)
+                AND (d.replayed_at IS NOT NULL OR NOT EXISTS (SELECT 1 FROM deliveries e
+                    WHERE e.organisation_id = d.organisation_id AND e.incident_id = d.incident_id
+                        AND e.channel_id = d.channel_id AND e.recipient = d.recipient
+                        AND e.event_number < d.event_number AND e.state = 'pending'
+                        AND e.replayed_at IS NULL))
+                AND ",
+            $due,
+            " ORDER BY d.next_at, d.event_number, d.id LIMIT $4",
+            $lock
+        )
+    };
+}
+
+macro_rules! due {
+    ($lock:literal) => {
+        heads_sql!("d.next_at <= $3", $lock)
+    };
+}
+
+// `+ 0` keeps SQLite from reading everything that is due in the channel.
+macro_rules! ended {
+    ($lock:literal) => {
+        heads_sql!(
+            "d.next_at > $3 AND d.replayed_at IS NULL AND NOT d.outcome_unknown
+                AND EXISTS (SELECT 1 FROM deliveries r
+                    WHERE r.organisation_id = d.organisation_id AND r.incident_id = d.incident_id
+                        AND r.event_number > d.event_number
+                        AND r.channel_id = d.channel_id AND r.recipient = d.recipient
+                        AND r.kind = 'resolved' AND r.state = 'pending' AND r.attempts = 0
+                        AND r.replayed_at IS NULL AND r.next_at + 0 <= $3)",
+            $lock
+        )
+    };
+}
+
+/// The first delivery of each lane that is due, or whose incident has a due resolution. With each,
+/// whether it is the only one of its lane.
+async fn heads(tx: &mut Tx, claim: &Claim) -> Result<Vec<(Delivery, bool)>, StoreError> {
+    let mut found = Vec::new();
+    for sql in [
+        tx.for_update(due!(""), due!(" FOR UPDATE OF d SKIP LOCKED")),
+        tx.for_update(ended!(""), ended!(" FOR UPDATE OF d SKIP LOCKED")),
+    ] {
+        let left = claim.limit.saturating_sub(i64::try_from(found.len()).unwrap_or(i64::MAX));
+        if left > 0 {
+            let values = params![claim.organisation_id, claim.channel_id, claim.now, left];
+            for row in &tx.fetch_all(sql, values).await? {
+                found.push((read(row)?, row.get::<i64>("is_only")? == 1));
+            }
+        }
+    }
+    Ok(found)
+}
+
+async fn lane(tx: &mut Tx, head: &Delivery, now: i64) -> Result<Vec<LaneRow>, StoreError> {
+    const SQL: &str = "SELECT id, event_number, kind, state, attempts, next_at, lease_until,
+            outcome_unknown, replayed_at
+        FROM deliveries
+        WHERE organisation_id = $1 AND incident_id = $2 AND channel_id = $3 AND recipient = $4
+        ORDER BY event_number DESC LIMIT $5";
+    let values = params![
+        head.organisation_id,
+        head.notice.incident_id,
+        head.channel_id,
+        &head.recipient,
+        i64::try_from(LANE_ROWS).unwrap_or(i64::MAX)
+    ];
+    let rows = tx.fetch_all(SQL, values).await?;
+    rows.iter().map(|row| lane_row(row, now)).collect()
+}
+
+fn lane_row(row: &Row, now: i64) -> Result<LaneRow, StoreError> {
+    Ok(from_row!(row => LaneRow {
+        get: id, event_number, next_at, outcome_unknown;
+        word: kind, state;
+        .. attempts: attempts(row)?,
+        leased: row.get::<Option<i64>>("lease_until")?.is_some_and(|until| until > now),
+        replayed: row.get::<Option<i64>>("replayed_at")?.is_some(),
+    }))
+}
+
+async fn supersede(tx: &mut Tx, claim: &Claim, id: Uuid) -> Result<(), StoreError> {
+    const SQL: &str = "UPDATE deliveries SET state = 'superseded', settled_at = $3,
+            lease_holder = NULL, lease_until = NULL
+        WHERE organisation_id = $1 AND id = $2 AND state = 'pending'";
+    tx.execute(SQL, params![claim.organisation_id, id, claim.now]).await?;
+    Ok(())
+}
+
+async fn take(tx: &mut Tx, claim: &Claim, mut delivery: Delivery) -> Result<Claimed, StoreError> {
+    const SQL: &str = "UPDATE deliveries SET attempts = $3, fence = $4, outcome_unknown = TRUE,
+            lease_holder = $5, lease_until = $6, notice = $7
+        WHERE organisation_id = $1 AND id = $2";
+    let was_unknown = delivery.outcome_unknown;
+    delivery.attempts = delivery.attempts.saturating_add(1);
+    delivery.fence += 1;
+    delivery.outcome_unknown = true;
+    let values = params![
+        delivery.organisation_id,
+        delivery.id,
+        delivery.attempts,
+        delivery.fence,
+        claim.holder,
+        claim.now.saturating_add(claim.lease_ms),
+        crate::json_text("notice", &delivery.notice)?
+    ];
+    tx.execute(SQL, values).await?;
+    Ok(Claimed { delivery, was_unknown, is_only: false })
+}
+
+/// Like [`take`], for many deliveries whose notices do not change.
+async fn take_alone(
+    tx: &mut Tx,
+    claim: &Claim,
+    alone: Vec<(Delivery, bool)>,
+) -> Result<Vec<Claimed>, StoreError> {
+    if alone.is_empty() {
+        return Ok(Vec::new());
+    }
+    let sql = crate::among!(
+        tx,
+        "UPDATE deliveries SET attempts = attempts + 1, fence = fence + 1, outcome_unknown = TRUE,
+            lease_holder = $3, lease_until = $4
+        WHERE organisation_id = $1 AND id ",
+        uuids "$2",
+        ""
+    );
+    let ids: Vec<Uuid> = alone.iter().map(|(delivery, _)| delivery.id).collect();
+    let until = claim.now.saturating_add(claim.lease_ms);
+    tx.execute(sql, params![claim.organisation_id, ids, claim.holder, until]).await?;
+    let taken = alone.into_iter().map(|(mut delivery, is_only)| {
+        let was_unknown = delivery.outcome_unknown;
+        delivery.attempts = delivery.attempts.saturating_add(1);
+        delivery.fence += 1;
+        delivery.outcome_unknown = true;
+        Claimed { delivery, was_unknown, is_only }
+    });
+    Ok(taken.collect())
+}

@@ -1,0 +1,91 @@
+//! Summaries: combines notifications to people that follow each other too fast.
+
+use super::claim::Claim;
+use super::{Delivery, NewDelivery, read};
+use crate::params;
+use crate::{StoreError, Tx};
+use hyperverge_control_core::notification::pace::{self, Lately, WITHIN_MS};
+use hyperverge_control_core::notification::{Notice, NoticeKind};
+use std::collections::BTreeMap;
+
+/// How many notifications one summary combines. The rest follows in the next one.
+const COLLECTED: i64 = 500;
+
+/// Postpones a new delivery if its recipient got many recently. `together` says how many that are
+/// not critical were created with it.
+pub async fn pace(tx: &mut Tx, new: &NewDelivery<'_>, together: usize) -> Result<(), StoreError> {
+    const LATELY: &str = "SELECT
+            COUNT(CASE WHEN state <> 'superseded'
+                AND NOT (state = 'pending' AND attempts = 0 AND next_at > created_at)
+                THEN 1 END) AS messages,
+            MAX(CASE WHEN state = 'pending' AND attempts = 0 AND next_at > created_at
+                THEN next_at END) AS collects_until
+        FROM deliveries WHERE organisation_id = $1 AND channel_id = $2 AND recipient = $3
+            AND created_at > $4 AND id <> $5 AND (kind <> 'reminder' OR ($6 AND incident_id <> $7))";
+    const POSTPONE: &str =
+        "UPDATE deliveries SET next_at = $3 WHERE organisation_id = $1 AND id = $2";
+    let since = new.now - WITHIN_MS;
+    let mut values = params![new.organisation_id, new.channel_id, new.recipient, since, new.id];
+    // Reminders delay only the reminders of other incidents.
+    values.extend(params![new.notice.kind == NoticeKind::Reminder, new.notice.incident_id]);
+    let Some(row) = tx.fetch_optional(LATELY, values).await? else { return Ok(()) };
+    let lately = Lately {
+        messages: usize::try_from(row.get::<i64>("messages")?).unwrap_or(usize::MAX),
+        collects_until: row.get("collects_until")?,
+    };
+    let due = pace::due(lately, together, new.now);
+    if due > new.now {
+        tx.execute(POSTPONE, params![new.organisation_id, new.id, due]).await?;
+    }
+    Ok(())
+}
+
+macro_rules! collected {
+    ($lock:literal) => {
+        concat!(
+            "SELECT d.* FROM deliveries d
+            WHERE d.organisation_id = $1 AND d.channel_id = $2 AND d.state = 'pending'
+                AND d.attempts = 0 AND d.replayed_at IS NULL
+                AND d.next_at > d.created_at AND d.next_at <= $3
+                AND (d.lease_until IS NULL OR d.lease_until <= $3)
+                AND NOT EXISTS (SELECT 1 FROM deliveries e
+                    WHERE e.organisation_id = d.organisation_id AND e.incident_id = d.incident_id
+                        AND e.channel_id = d.channel_id AND e.recipient = d.recipient
+                        AND e.event_number < d.event_number AND e.state = 'pending'
+                        AND e.attempts > 0)
+            ORDER BY d.created_at, d.event_number, d.id LIMIT $4",
+            $lock
+        )
+    };
+}
+
+/// One delivery for each recipient with several postponed ones. It combines all of them, and the
+/// others are settled with it.
+pub(super) async fn summaries(tx: &mut Tx, claim: &Claim) -> Result<Vec<Delivery>, StoreError> {
+    let sql = tx.for_update(collected!(""), collected!(" FOR UPDATE OF d SKIP LOCKED"));
+    let values = params![claim.organisation_id, claim.channel_id, claim.now, COLLECTED];
+    let mut of_recipient: BTreeMap<String, Vec<Delivery>> = BTreeMap::new();
+    for row in &tx.fetch_all(sql, values).await? {
+        let delivery = read(row)?;
+        of_recipient.entry(delivery.recipient.clone()).or_default().push(delivery);
+    }
+    let mut summaries = Vec::new();
+    for mut deliveries in of_recipient.into_values().filter(|those| those.len() > 1) {
+        let notices: Vec<Notice> = deliveries.iter().map(|one| one.notice.clone()).collect();
+        let Some(mut carrier) = deliveries.pop() else { continue };
+        carrier.notice = pace::collected(&notices).unwrap_or(carrier.notice);
+        for other in &deliveries {
+            settle(tx, claim, other).await?;
+        }
+        summaries.push(carrier);
+    }
+    Ok(summaries)
+}
+
+/// Settles a delivery whose notice is in a summary. Whether the summary arrives is known later.
+async fn settle(tx: &mut Tx, claim: &Claim, delivery: &Delivery) -> Result<(), StoreError> {
+    const SQL: &str = "UPDATE deliveries SET state = 'superseded', settled_at = $3,
+            outcome_unknown = TRUE
+        WHERE organisation_id = $1 AND id = $2 AND state = 'pending'";
+    tx.execute(SQL, params![claim.organisation_id, delivery.id, claim.now]).await.map(drop)
+}

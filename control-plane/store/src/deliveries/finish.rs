@@ -1,0 +1,85 @@
+//! Stores the result of an attempt. The fence shows whether another process has taken the delivery
+//! over.
+
+use super::Claimed;
+use crate::params;
+use crate::{StoreError, Tx, listed_id, rows_text};
+use hyperverge_control_core::notification::{AfterAttempt, Next};
+use serde_json::json;
+use std::collections::BTreeSet;
+use uuid::Uuid;
+
+/// Stores accepted deliveries. Returns the ids of those whose lease still held.
+pub async fn finish_delivered(
+    tx: &mut Tx,
+    claimed: &[&Claimed],
+    now: i64,
+) -> Result<BTreeSet<Uuid>, StoreError> {
+    if claimed.is_empty() {
+        return Ok(BTreeSet::new());
+    }
+    let sql = crate::listed!(tx, "$1", [place uuid, delivery uuid, held bigint],
+        "UPDATE deliveries SET state = 'delivered', settled_at = $2, outcome_unknown = FALSE,
+            last_error = NULL, lease_holder = NULL, lease_until = NULL
+        FROM listed WHERE organisation_id = place AND id = delivery AND fence = held
+            AND state = 'pending' RETURNING id");
+    let rows = claimed.iter().map(|Claimed { delivery, .. }| {
+        json!({
+            "place": listed_id(delivery.organisation_id),
+            "delivery": listed_id(delivery.id),
+            "held": delivery.fence,
+        })
+    });
+    let settled = tx.fetch_all(sql, params![rows_text(rows), now]).await?;
+    settled.iter().map(|row| row.get("id")).collect()
+}
+
+/// Stores the result of an attempt. Returns false and changes nothing if the lease was lost and
+/// another process has the delivery.
+pub async fn finish(
+    tx: &mut Tx,
+    claimed: &Claimed,
+    after: &AfterAttempt,
+    now: i64,
+) -> Result<bool, StoreError> {
+    const SQL: &str = "UPDATE deliveries SET state = $4, next_at = $5, settled_at = $6,
+            outcome_unknown = $7, last_error = $8, lease_holder = NULL, lease_until = NULL
+        WHERE organisation_id = $1 AND id = $2 AND fence = $3 AND state = 'pending'";
+    let delivery = &claimed.delivery;
+    let (state, next_at, settled_at) = match after.next {
+        Next::Delivered => ("delivered", delivery.next_at, Some(now)),
+        Next::RetryAt(at) => ("pending", at, None),
+        Next::Dead => ("dead", delivery.next_at, Some(now)),
+    };
+    let values = params![
+        delivery.organisation_id,
+        delivery.id,
+        delivery.fence,
+        state,
+        next_at,
+        settled_at,
+        after.outcome_unknown,
+        after.error.clone()
+    ];
+    Ok(tx.execute(SQL, values).await? == 1)
+}
+
+/// Extends the lease of a delivery. Returns false if another process has it.
+pub async fn renew(tx: &mut Tx, claimed: &Claimed, until: i64) -> Result<bool, StoreError> {
+    const SQL: &str = "UPDATE deliveries SET lease_until = $4
+        WHERE organisation_id = $1 AND id = $2 AND fence = $3 AND state = 'pending'";
+    let delivery = &claimed.delivery;
+    let values = params![delivery.organisation_id, delivery.id, delivery.fence, until];
+    Ok(tx.execute(SQL, values).await? == 1)
+}
+
+/// Releases a delivery that was certainly not sent, as if it had not been claimed.
+pub async fn release(tx: &mut Tx, claimed: &Claimed) -> Result<bool, StoreError> {
+    const SQL: &str = "UPDATE deliveries SET attempts = attempts - 1, outcome_unknown = $4,
+            lease_holder = NULL, lease_until = NULL
+        WHERE organisation_id = $1 AND id = $2 AND fence = $3 AND state = 'pending'";
+    let delivery = &claimed.delivery;
+    let values =
+        params![delivery.organisation_id, delivery.id, delivery.fence, claimed.was_unknown];
+    Ok(tx.execute(SQL, values).await? == 1)
+}

@@ -1,0 +1,225 @@
+//! Jobs that report by themselves. Before you change what is stored about one, lock its verdict
+//! ([`super::states::lock`]).
+
+use super::{Row, StoreError, Tx, presence};
+use crate::limits::JOB_REPORTS;
+use crate::{from_row, params};
+use hyperverge_control_base::keys::Keys;
+use hyperverge_control_base::roles::Role;
+use hyperverge_control_core::heartbeat::{Recoveries, Report, Reported};
+use sha2::{Digest, Sha256};
+use std::collections::BTreeMap;
+use uuid::Uuid;
+
+/// One report of a job.
+#[derive(Debug, Clone)]
+pub struct JobReport {
+    pub id: Uuid,
+    pub at: i64,
+    pub kind: Report,
+    pub exit_code: Option<i64>,
+    pub log: String,
+}
+
+/// Expects reports of the monitor's job. The address contains `key`, unless the job already has
+/// one. If `is_resumed`, earlier reports do not count.
+pub async fn expect(
+    tx: &mut Tx,
+    keys: &Keys,
+    job @ (organisation_id, monitor_id): (Uuid, Uuid),
+    key: &str,
+    is_resumed: bool,
+    now: i64,
+) -> Result<(), StoreError> {
+    const FORGET: &str = "UPDATE heartbeats SET watched_since = $3, started_at = NULL,
+            ended_at = NULL, failure = NULL, settles_at = NULL
+        WHERE organisation_id = $1 AND monitor_id = $2";
+    const EXPECT: &str =
+        "INSERT INTO heartbeats (organisation_id, monitor_id, key_hash, sealed_key,
+            watched_since, look_at)
+        VALUES ($1, $2, $3, $4, $5, 0)
+        ON CONFLICT (organisation_id, monitor_id) DO UPDATE SET look_at = 0";
+    if is_resumed {
+        tx.execute(FORGET, params![organisation_id, monitor_id, now]).await?;
+    }
+    let values = params![organisation_id, monitor_id, hash(key), seal(keys, job, key), now];
+    tx.execute(EXPECT, values).await.map(drop)
+}
+
+/// Replaces the secret part of a job's address.
+pub async fn set_key(
+    tx: &mut Tx,
+    keys: &Keys,
+    job @ (organisation_id, monitor_id): (Uuid, Uuid),
+    key: &str,
+) -> Result<(), StoreError> {
+    const SQL: &str = "UPDATE heartbeats SET key_hash = $3, sealed_key = $4
+        WHERE organisation_id = $1 AND monitor_id = $2";
+    let values = params![organisation_id, monitor_id, hash(key), seal(keys, job, key)];
+    tx.execute(SQL, values).await.map(drop)
+}
+
+/// The organisation and the monitor whose job reports to this address.
+pub async fn by_key(tx: &mut Tx, key: &str) -> Result<Option<(Uuid, Uuid)>, StoreError> {
+    const SQL: &str = "SELECT organisation_id, monitor_id FROM heartbeats WHERE key_hash = $1";
+    let row = tx.fetch_optional(SQL, params![hash(key)]).await?;
+    row.map(|row| Ok((row.get("organisation_id")?, row.get("monitor_id")?))).transpose()
+}
+
+/// The secret part of a job's address. `None` if it is missing or cannot be decrypted.
+pub async fn key(
+    tx: &mut Tx,
+    keys: &Keys,
+    (organisation_id, monitor_id): (Uuid, Uuid),
+) -> Result<Option<String>, StoreError> {
+    const SQL: &str =
+        "SELECT sealed_key FROM heartbeats WHERE organisation_id = $1 AND monitor_id = $2";
+    let row = tx.fetch_optional(SQL, params![organisation_id, monitor_id]).await?;
+    let sealed: Option<Vec<u8>> = row.map_or(Ok(None), |row| row.get("sealed_key"))?;
+    let place = sealed_key_place(organisation_id, monitor_id);
+    let key = sealed.and_then(|sealed| keys.open_sealed(place.as_bytes(), &sealed).ok());
+    Ok(key.and_then(|key| String::from_utf8(key).ok()))
+}
+
+/// The encryption binds a key to its monitor.
+pub fn sealed_key_place(organisation_id: Uuid, monitor_id: Uuid) -> String {
+    format!("heartbeat/{organisation_id}/{monitor_id}")
+}
+
+fn seal(keys: &Keys, (organisation_id, monitor_id): (Uuid, Uuid), key: &str) -> Vec<u8> {
+    keys.seal(sealed_key_place(organisation_id, monitor_id).as_bytes(), key.as_bytes())
+}
+
+/// A key has 128 random bits, so a plain hash does not reveal it.
+fn hash(key: &str) -> String {
+    hex::encode(Sha256::digest(key))
+}
+
+/// What these monitors' jobs have reported.
+pub async fn reported(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_ids: Vec<Uuid>,
+) -> Result<BTreeMap<Uuid, Reported>, StoreError> {
+    let sql = crate::among!(tx, "SELECT * FROM heartbeats
+        WHERE organisation_id = $1 AND monitor_id ", uuids "$2", "");
+    let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids]).await?;
+    let read = |row: &Row| {
+        let recoveries = from_row!(row => Recoveries {
+            get: refilled_at, settles_at;
+            .. fault: row.json("last_fault")?,
+        });
+        let known = from_row!(row => Reported {
+            get: watched_since, started_at, ended_at, failure;
+            .. recoveries: recoveries, absences: Vec::new(),
+        });
+        Ok((row.get("monitor_id")?, known))
+    };
+    let mut jobs: BTreeMap<Uuid, Reported> =
+        rows.iter().map(read).collect::<Result<_, StoreError>>()?;
+    let Some(since) = jobs.values().map(Reported::last_at).min() else { return Ok(jobs) };
+    let now = tx.now().await?;
+    let absences = presence::absences(tx, Role::Api, since, now).await?;
+    for job in jobs.values_mut() {
+        let last = job.last_at();
+        job.absences = absences.iter().filter(|absence| absence.end > last).cloned().collect();
+    }
+    Ok(jobs)
+}
+
+/// Monitors whose verdict may have changed by `now` without a report.
+pub async fn due(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    now: i64,
+    limit: i64,
+) -> Result<Vec<Uuid>, StoreError> {
+    const SQL: &str = "SELECT monitor_id FROM heartbeats
+        WHERE organisation_id = $1 AND look_at <= $2 ORDER BY look_at LIMIT $3";
+    let rows = tx.fetch_all(SQL, params![organisation_id, now, limit]).await?;
+    rows.iter().map(|row| row.get("monitor_id")).collect()
+}
+
+/// Stores when to check a job next.
+pub async fn look_at(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_id: Uuid,
+    at: i64,
+) -> Result<(), StoreError> {
+    const SQL: &str = "UPDATE heartbeats SET look_at = $3
+        WHERE organisation_id = $1 AND monitor_id = $2 AND look_at <> $3";
+    tx.execute(SQL, params![organisation_id, monitor_id, at]).await.map(drop)
+}
+
+/// Stores a report, and what is `known` after it.
+pub async fn add(
+    tx: &mut Tx,
+    (organisation_id, monitor_id): (Uuid, Uuid),
+    report: &JobReport,
+    known: &Reported,
+) -> Result<(), StoreError> {
+    const KNOWN: &str = "UPDATE heartbeats SET started_at = $3, ended_at = $4, failure = $5,
+            refilled_at = $6, settles_at = $7, last_fault = $8
+        WHERE organisation_id = $1 AND monitor_id = $2";
+    const ADD: &str = "INSERT INTO heartbeat_reports (organisation_id, monitor_id, id, at, kind,
+            exit_code, log)
+        VALUES ($1, $2, $3, $4, $5, $6, $7)";
+    const FORGET: &str = "DELETE FROM heartbeat_reports
+        WHERE organisation_id = $1 AND monitor_id = $2 AND id NOT IN (
+            SELECT id FROM heartbeat_reports WHERE organisation_id = $1 AND monitor_id = $2
+            ORDER BY id DESC LIMIT $3)";
+    let Reported { started_at, ended_at, failure, recoveries, .. } = known;
+    let mut values = params![organisation_id, monitor_id, *started_at, *ended_at, failure.clone()];
+    let fault = super::json_text("last_fault", &recoveries.fault)?;
+    values.extend(params![recoveries.refilled_at, recoveries.settles_at, fault]);
+    tx.execute(KNOWN, values).await?;
+    let JobReport { id, at, kind, exit_code, log } = report;
+    let kind = kind.as_str();
+    let values = params![organisation_id, monitor_id, *id, *at, kind, *exit_code, log.clone()];
+    tx.execute(ADD, values).await?;
+    tx.execute(FORGET, params![organisation_id, monitor_id, JOB_REPORTS]).await.map(drop)
+}
+
+/// The stored reports, the newest first.
+pub async fn reports(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_id: Uuid,
+) -> Result<Vec<JobReport>, StoreError> {
+    const SQL: &str = "SELECT * FROM heartbeat_reports
+        WHERE organisation_id = $1 AND monitor_id = $2 ORDER BY id DESC";
+    let rows = tx.fetch_all(SQL, params![organisation_id, monitor_id]).await?;
+    let read =
+        |row: &Row| Ok(from_row!(row => JobReport { get: id, at, exit_code, log; word: kind; }));
+    rows.iter().map(read).collect()
+}
+
+/// What these jobs wrote last in their present or failed run, for a notification.
+pub async fn outputs(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_ids: Vec<Uuid>,
+) -> Result<BTreeMap<Uuid, String>, StoreError> {
+    if monitor_ids.is_empty() {
+        return Ok(BTreeMap::new());
+    }
+    let sql = crate::among!(tx, "SELECT h.monitor_id, (SELECT r.log FROM heartbeat_reports r
+            WHERE r.organisation_id = h.organisation_id AND r.monitor_id = h.monitor_id
+                AND r.log <> '' AND NOT EXISTS (SELECT 1 FROM heartbeat_reports n
+                    WHERE n.organisation_id = r.organisation_id AND n.monitor_id = r.monitor_id
+                        AND ((n.id >= r.id AND n.kind = 'success') OR (n.id > r.id AND n.kind = 'start')
+                            OR (n.id > r.id AND n.kind = 'failure' AND r.kind = 'failure')))
+            ORDER BY r.id DESC LIMIT 1) AS log
+        FROM heartbeats h WHERE h.organisation_id = $1 AND h.monitor_id ", uuids "$2", "");
+    let mut found = BTreeMap::new();
+    for row in &tx.fetch_all(sql, params![organisation_id, monitor_ids]).await? {
+        if let Some(log) = row.get::<Option<String>>("log")? {
+            found.insert(
+                row.get("monitor_id")?,
+                hyperverge_control_core::heartbeat::last_words(&log),
+            );
+        }
+    }
+    Ok(found)
+}

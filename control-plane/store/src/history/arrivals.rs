@@ -1,0 +1,132 @@
+//! The results of the regions, in the order in which they arrived.
+
+use crate::params;
+use crate::results::{self, Direction, missed_word};
+use crate::series::{self, Series};
+use crate::{Row, StoreError, Tx};
+use hyperverge_control_core::correlation::{CheckReport, ConfirmationMark, SlotReport};
+use hyperverge_control_core::history::{Arrival, Through};
+use hyperverge_control_core::series::StoredCheck;
+use hyperverge_protocol::outcome::Outcome;
+use hyperverge_protocol::wire::{self, MissedReason};
+use std::ops::RangeInclusive;
+use uuid::Uuid;
+
+/// The earliest time of a dated row, µs. Undated rows count from the boot of their host, so their
+/// times are lower.
+pub const DATED_FROM_US: i64 = 1_000_000_000_000_000;
+
+/// Which results to read: the monitor, due from `from` (ms), and arrived by `until` (ms).
+#[derive(Debug, Clone, Copy)]
+pub struct Span {
+    pub organisation_id: Uuid,
+    pub monitor_id: Uuid,
+    pub from: i64,
+    pub until: i64,
+}
+
+/// How many results `span` has.
+pub async fn count(tx: &mut Tx, span: Span) -> Result<i64, StoreError> {
+    results::count(tx, span.organisation_id, span.monitor_id, &micros(span)).await
+}
+
+/// How many results of `span` arrived without a time.
+pub async fn undated(tx: &mut Tx, span: Span) -> Result<i64, StoreError> {
+    const SQL: &str = "SELECT (SELECT COUNT(*) FROM series s
+                JOIN checks c ON c.series = s.id AND c.due_us < $3 AND c.burst_index < 0
+            WHERE s.organisation_id = $1 AND s.monitor_id = $2
+                AND c.due_us / 1000 + c.arrival_ms BETWEEN $4 AND $5)
+        + (SELECT COUNT(*) FROM results r
+            WHERE r.organisation_id = $1 AND r.monitor_id = $2 AND r.due_us < $3 AND r.undated
+                AND r.received_at BETWEEN $4 AND $5) AS n";
+    let values =
+        params![span.organisation_id, span.monitor_id, DATED_FROM_US, span.from, span.until];
+    let row = tx.fetch_optional(SQL, values).await?;
+    row.map_or(Ok(0), |row| row.get("n"))
+}
+
+/// The results of `span`, at most `most`, in the order in which they arrived. Messages change no
+/// decision, so they are read only if `messages` is set.
+pub async fn arrivals(
+    tx: &mut Tx,
+    span: Span,
+    most: usize,
+    messages: bool,
+) -> Result<Vec<Arrival>, StoreError> {
+    let mut found = Vec::new();
+    for series in series::of_monitor(tx, span.organisation_id, span.monitor_id, None).await? {
+        let checks = results::span(tx, &series, micros(span), Direction::OldestFirst, most).await?;
+        let arrived = checks
+            .into_iter()
+            .filter(|check| !check.is_undated() && check.received_at <= span.until);
+        found.extend(arrived.map(|check| (check.row.due_us, arrival(&series, check, messages))));
+    }
+    found.sort_by_key(|(due_us, arrival)| (*due_us, arrival.region_id));
+    found.truncate(most);
+    let mut found: Vec<Arrival> = found.into_iter().map(|(_, arrival)| arrival).collect();
+    found.sort_by_key(|arrival| arrival.received_at);
+    Ok(found)
+}
+
+/// The ranges of missed slots that arrived within `span`, in the order in which they arrived.
+pub async fn missed(tx: &mut Tx, span: Span, most: i64) -> Result<Vec<Arrival>, StoreError> {
+    const SQL: &str = "SELECT region_id, revision, last_slot, reason, received_at FROM missed_slots
+        WHERE organisation_id = $1 AND monitor_id = $2 AND received_at BETWEEN $3 AND $4
+        ORDER BY received_at, region_id, last_slot LIMIT $5";
+    let values = params![span.organisation_id, span.monitor_id, span.from, span.until, most];
+    let rows = tx.fetch_all(SQL, values).await?;
+    let ranges = rows.iter().filter_map(|row| missed_range(row).transpose());
+    ranges.collect()
+}
+
+pub(super) fn micros(span: Span) -> RangeInclusive<i64> {
+    span.from.saturating_mul(1_000)..=span.until.saturating_mul(1_000)
+}
+
+pub(crate) fn arrival(series: &Series, check: StoredCheck, messages: bool) -> Arrival {
+    let StoredCheck { received_at, through, row, .. } = check;
+    let index = u32::try_from(row.burst_index).unwrap_or(u32::MAX);
+    Arrival {
+        received_at,
+        region_id: series.region_id,
+        revision: row.revision,
+        step: SlotReport::Check(CheckReport {
+            slot: row.slot,
+            confirmation: (index > 0).then_some(ConfirmationMark { id: row.burst_id, index }),
+            started_at: row.started_us.div_euclid(1_000),
+            outcome: outcome(row.outcome),
+            reason: row.reason,
+            message: row.message.filter(|_| messages),
+        }),
+        through,
+    }
+}
+
+/// A stored outcome. One that only a newer version knows counts as `Unsupported`, which says
+/// nothing about the target.
+pub fn outcome(stored: i64) -> Outcome {
+    let wire = i32::try_from(stored).ok().and_then(|number| wire::Outcome::try_from(number).ok());
+    match wire {
+        Some(wire::Outcome::Ok) => Outcome::Ok,
+        Some(wire::Outcome::Degraded) => Outcome::Degraded,
+        Some(wire::Outcome::Fail) => Outcome::Fail,
+        Some(wire::Outcome::Policy) => Outcome::Policy,
+        Some(wire::Outcome::Unsupported | wire::Outcome::Unspecified) | None => {
+            Outcome::Unsupported
+        }
+    }
+}
+
+/// `None` if the slots were checked and only their rows are missing.
+fn missed_range(row: &Row) -> Result<Option<Arrival>, StoreError> {
+    let stored: i64 = row.get("reason")?;
+    let reason = i32::try_from(stored).ok().and_then(|number| MissedReason::try_from(number).ok());
+    let Some(word) = reason.and_then(missed_word) else { return Ok(None) };
+    Ok(Some(Arrival {
+        received_at: row.get("received_at")?,
+        region_id: row.get("region_id")?,
+        revision: row.get("revision")?,
+        step: SlotReport::Missed { last_slot: row.get("last_slot")?, reason: word.to_owned() },
+        through: Through::Unsaid,
+    }))
+}

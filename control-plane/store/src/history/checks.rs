@@ -1,0 +1,69 @@
+//! Single checks, which people see beside a decision.
+
+use super::Span;
+use super::arrivals::{DATED_FROM_US, micros};
+use crate::results::{self, Direction};
+use crate::{StoreError, Tx, series};
+use hyperverge_control_core::series::StoredCheck;
+
+/// How many more checks are read, because some may have arrived after the span.
+const ARRIVED_LATER: usize = 200;
+
+/// A check with its region and agent.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Check {
+    pub region: String,
+    pub agent_id: String,
+    pub revision: i64,
+    pub slot: i64,
+    /// Above 0 for confirmation checks.
+    pub burst_index: i64,
+    pub due_us: i64,
+    pub started_us: i64,
+    pub ended_us: i64,
+    /// Wire `Outcome`.
+    pub outcome: i64,
+    pub reason: Option<String>,
+    pub message: Option<String>,
+    pub received_at: i64,
+}
+
+/// The checks of `span` from the region, the newest first, at most `most`.
+pub async fn checks(
+    tx: &mut Tx,
+    span: Span,
+    region: &str,
+    most: usize,
+) -> Result<Vec<Check>, StoreError> {
+    let all = micros(span);
+    let range = (*all.start()).max(DATED_FROM_US)..=*all.end();
+    let mut found = Vec::new();
+    let (organisation_id, monitor_id) = (span.organisation_id, span.monitor_id);
+    for series in series::of_monitor(tx, organisation_id, monitor_id, Some(region)).await? {
+        // Only a few checks arrived after the span, and they are among the newest.
+        let most = most + ARRIVED_LATER;
+        let checks =
+            results::span(tx, &series, range.clone(), Direction::NewestFirst, most).await?;
+        found.extend(checks.into_iter().filter(|check| check.received_at <= span.until));
+    }
+    found.truncate(most);
+    Ok(found.into_iter().map(|check| shown(region, check)).collect())
+}
+
+fn shown(region: &str, check: StoredCheck) -> Check {
+    let StoredCheck { agent_id, received_at, row, .. } = check;
+    Check {
+        region: region.to_owned(),
+        agent_id,
+        revision: row.revision,
+        slot: row.slot,
+        burst_index: row.burst_index,
+        due_us: row.due_us,
+        started_us: row.started_us,
+        ended_us: row.ended_us,
+        outcome: row.outcome,
+        reason: row.reason,
+        message: row.message,
+        received_at,
+    }
+}

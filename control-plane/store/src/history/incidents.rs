@@ -1,0 +1,197 @@
+//! What really happened: a monitor's incidents, and how people were notified.
+
+use super::{IncidentDelivery, Span, incident_deliveries, tells_the_beginning};
+use crate::incidents::{self, Event};
+use crate::{StoreError, Tx};
+use crate::{from_row, params};
+use hyperverge_control_core::backtest::{Outage, Page};
+use hyperverge_control_core::correlation::{FAILURE_RATE, RegionState, Verdict};
+use hyperverge_control_core::incident::Input;
+use std::collections::BTreeSet;
+use uuid::Uuid;
+
+/// How many decisions are read from one timeline, the newest ones.
+const EVENTS: i64 = 200;
+/// How many pending or past notifications of one incident are read.
+const INTENTS: i64 = 500;
+
+/// The incidents of the monitor that were open at any time of `span`, in order, at most `most`.
+pub async fn outages(tx: &mut Tx, span: Span, most: i64) -> Result<Vec<Outage>, StoreError> {
+    const SQL: &str = "SELECT id FROM incidents
+        WHERE organisation_id = $1 AND subject_kind = 'monitor' AND subject_id = $2
+            AND track <> 'certificate'
+            AND opened_at <= $4 AND (resolved_at IS NULL OR resolved_at >= $3)
+        ORDER BY opened_at LIMIT $5";
+    let organisation_id = span.organisation_id;
+    let subject = span.monitor_id.to_string();
+    let values = params![organisation_id, subject, span.from, span.until, most];
+    let rows = tx.fetch_all(SQL, values).await?;
+    let mut found = Vec::with_capacity(rows.len());
+    for row in &rows {
+        found.extend(outage(tx, organisation_id, row.get("id")?, span).await?);
+    }
+    Ok(found)
+}
+
+/// A notification that an incident's change asked for, and its result.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct StoredIntent {
+    pub event_number: i64,
+    pub kind: String,
+    /// Low priority: the monitor is not down by its quorum. Its channels are notified too if it is
+    /// degraded or has too little data.
+    pub quiet: bool,
+    /// It moves while the notification is suppressed.
+    pub due_at: i64,
+    /// Why it was last suppressed, as text.
+    pub suppression_reason: Option<String>,
+    pub created_at: i64,
+    /// `None` while it waits.
+    pub settled_at: Option<i64>,
+    /// How it ended, as text.
+    pub outcome: Option<String>,
+}
+
+/// The incident's notifications, settled or not, in the order of their events.
+pub async fn intents(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    incident_id: Uuid,
+) -> Result<Vec<StoredIntent>, StoreError> {
+    const SQL: &str = "SELECT * FROM page_intents WHERE organisation_id = $1 AND incident_id = $2
+        ORDER BY event_number LIMIT $3";
+    let rows = tx.fetch_all(SQL, params![organisation_id, incident_id, INTENTS]).await?;
+    rows.iter()
+        .map(|row| {
+            Ok(from_row!(row => StoredIntent {
+                get: event_number, kind, quiet, due_at, created_at, settled_at, outcome;
+                .. suppression_reason: row.get("hold_reason")?,
+            }))
+        })
+        .collect()
+}
+
+/// The incident of the monitor that was open at `at`, if there was one.
+pub async fn incident_at(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_id: Uuid,
+    at: i64,
+) -> Result<Option<Uuid>, StoreError> {
+    const SQL: &str = "SELECT id FROM incidents
+        WHERE organisation_id = $1 AND subject_kind = 'monitor' AND subject_id = $2
+            AND track <> 'certificate'
+            AND opened_at <= $3 AND (resolved_at IS NULL OR resolved_at > $3)
+        ORDER BY opened_at DESC LIMIT 1";
+    let values = params![organisation_id, monitor_id.to_string(), at];
+    tx.fetch_optional(SQL, values).await?.map(|row| row.get("id")).transpose()
+}
+
+async fn outage(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    id: Uuid,
+    span: Span,
+) -> Result<Option<Outage>, StoreError> {
+    let Some(incident) = incidents::get(tx, organisation_id, id).await? else { return Ok(None) };
+    let events = incidents::decisions(tx, organisation_id, id, span.until, EVENTS).await?;
+    let resolved_at = incident.resolved_at.filter(|at| *at <= span.until);
+    let deliveries = incident_deliveries(tx, organisation_id, id, resolved_at, span.until).await?;
+    let mut outage = Outage {
+        opened_at: incident.opened_at,
+        resolved_at,
+        first_failed_at: incident.started_at,
+        verdict: incident.verdict,
+        scope: incident.scope,
+        cause: incident.cause,
+        regions: Vec::new(),
+        summary: incident.summary,
+        pages: pages(&events, &deliveries, span),
+        acknowledged: incident.acknowledged_at.is_some(),
+    };
+    let mut failing = BTreeSet::new();
+    for event in &events {
+        if (badness(event.verdict), event.scope) > (badness(outage.verdict), outage.scope) {
+            (outage.verdict, outage.scope) = (event.verdict, event.scope);
+        }
+        let Some(input) = input(event) else { continue };
+        let first = input.evaluation.first_failing();
+        outage.first_failed_at = first.unwrap_or(i64::MAX).min(outage.first_failed_at);
+        failing.extend(failing_regions(&input));
+    }
+    outage.regions = failing.into_iter().collect();
+    Ok(Some(outage))
+}
+
+/// The notifications, each once, however many people got it. Includes those of the group's lead,
+/// and leaves out those of low priority, unless they are about a failure rate.
+fn pages(events: &[Event], deliveries: &[IncidentDelivery], span: Span) -> Vec<Page> {
+    let mut pages: Vec<(Key, Page)> = Vec::new();
+    let within = |sent: &&IncidentDelivery| (span.from..=span.until).contains(&sent.at);
+    let counts = |sent: &&IncidentDelivery| {
+        !sent.quiet || sent.delivery.notice.cause.as_deref() == Some(FAILURE_RATE)
+    };
+    for sent in deliveries.iter().filter(within).filter(counts) {
+        let notice = &sent.delivery.notice;
+        let key = match sent.through {
+            None => Key::Event(notice.event_number),
+            // A group that widens says nothing new about its members.
+            Some(_) if tells_the_beginning(notice) => Key::Began,
+            Some(_) => Key::Ended,
+        };
+        if pages.iter().any(|(other, _)| *other == key) {
+            continue;
+        }
+        let number = match sent.through {
+            None => Some(notice.event_number),
+            Some(_) => events.iter().rfind(|event| event.at <= sent.at).map(|last| last.number),
+        };
+        let Some(place) = events.iter().position(|event| Some(event.number) == number) else {
+            continue;
+        };
+        let event = &events[place];
+        // A group's notification has no decision of its own, so use the last one before it.
+        let vote = match sent.through {
+            None => input(event),
+            Some(_) => events[..=place].iter().rev().find_map(input),
+        };
+        let page = Page {
+            at: sent.at,
+            kind: notice.kind,
+            opening_included: notice.opening_included,
+            scope: event.scope,
+            regions: vote.map(|input| failing_regions(&input).collect()).unwrap_or_default(),
+        };
+        pages.push((key, page));
+    }
+    pages.into_iter().map(|(_, page)| page).collect()
+}
+
+/// What counts as one notification, however many people get it.
+#[derive(PartialEq, Eq)]
+enum Key {
+    Event(i64),
+    /// The beginning of its group.
+    Began,
+    /// The end of its group.
+    Ended,
+}
+
+/// The planner's input, if the event has one.
+fn input(event: &Event) -> Option<Input> {
+    serde_json::from_value(event.evidence.get("input")?.clone()).ok()
+}
+
+fn failing_regions(input: &Input) -> impl Iterator<Item = String> + '_ {
+    let evaluation = &input.evaluation;
+    let failing = evaluation.of(RegionState::Down).chain(evaluation.of(RegionState::Degraded));
+    failing.map(|region| region.region.clone())
+}
+
+fn badness(verdict: Verdict) -> u8 {
+    match verdict {
+        Verdict::Down => 2,
+        Verdict::Degraded => 1,
+        Verdict::Up | Verdict::Unknown => 0,
+    }
+}

@@ -1,0 +1,98 @@
+//! The past of one monitor, for `hyperverge_control_core::history`: what another policy would have
+//! decided, and what the state was at a time.
+//!
+//! All reads have limits. What retention has deleted is missing, and the caller must say so.
+
+mod arrivals;
+mod checks;
+mod company;
+mod incidents;
+mod past;
+mod revisions;
+mod surroundings;
+
+use super::{StoreError, Tx};
+use crate::{from_row, params};
+use hyperverge_control_core::history::{DistrustPeriod, Mark, Place};
+use uuid::Uuid;
+
+pub use arrivals::DATED_FROM_US;
+pub(crate) use arrivals::arrival;
+pub use arrivals::outcome;
+pub use arrivals::{Span, arrivals, count, missed, undated};
+pub use checks::{Check, checks};
+pub use company::{
+    IncidentDelivery, Joined, incident_deliveries, joins, subject_name, tells_the_beginning,
+};
+pub use incidents::{StoredIntent, incident_at, intents, outages};
+pub use past::{Depth, moment, read, run_up};
+pub use revisions::{revisions, revisions_of};
+pub(crate) use surroundings::{by_monitor, listed_spans, surroundings};
+
+/// How many times of distrust are read, the newest ones.
+const DISTRUST_PERIODS: i64 = 1_000;
+
+/// When these agents were distrusted, at any time from `from` to `until`.
+pub async fn distrust_periods(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    agent_ids: Vec<String>,
+    from: i64,
+    until: i64,
+) -> Result<Vec<DistrustPeriod>, StoreError> {
+    let sql = crate::among!(tx, "SELECT agent_id, lost_at, regained_at FROM discredits
+        WHERE organisation_id = $1 AND lost_at <= $3
+            AND (regained_at IS NULL OR regained_at >= $2) AND agent_id ", texts "$4",
+        " ORDER BY lost_at DESC, agent_id LIMIT $5");
+    let values = params![organisation_id, from, until, agent_ids, DISTRUST_PERIODS];
+    let rows = tx.fetch_all(sql, values).await?;
+    rows.iter()
+        .rev()
+        .map(|row| {
+            Ok(DistrustPeriod {
+                agent_id: row.get("agent_id")?,
+                from: row.get("lost_at")?,
+                until: row.get("regained_at")?,
+            })
+        })
+        .collect()
+}
+
+/// Up to what time each of these agents had reported everything by `until`, from its batches since
+/// `from`.
+pub async fn marks(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    agent_ids: Vec<String>,
+    from: i64,
+    until: i64,
+) -> Result<Vec<Mark>, StoreError> {
+    let sql = crate::among!(tx, "SELECT agent_id, MAX(received_at) AS received_at,
+            MAX(complete_through) AS through
+        FROM agent_batches WHERE received_at BETWEEN $2 AND $3 AND organisation_id = $1
+            AND complete_through IS NOT NULL AND agent_id ", texts "$4",
+        " GROUP BY agent_id ORDER BY received_at, agent_id");
+    let rows = tx.fetch_all(sql, params![organisation_id, from, until, agent_ids]).await?;
+    rows.iter()
+        .map(|row| {
+            Ok(Mark {
+                agent_id: row.get("agent_id")?,
+                received_at: row.get("received_at")?,
+                through: row.get("through")?,
+            })
+        })
+        .collect()
+}
+
+/// Every region that the organisation has or had, by name.
+pub async fn places(tx: &mut Tx, organisation_id: Uuid) -> Result<Vec<Place>, StoreError> {
+    const SQL: &str = "SELECT * FROM regions WHERE organisation_id = $1 ORDER BY name";
+    let rows = tx.fetch_all(SQL, params![organisation_id]).await?;
+    rows.iter()
+        .map(|row| {
+            Ok(from_row!(row => Place {
+                get: id, name, first_agent_at, retired_at, private_from, private_until;
+            }))
+        })
+        .collect()
+}

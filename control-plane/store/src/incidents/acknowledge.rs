@@ -1,0 +1,93 @@
+//! Stores that somebody takes care of an incident.
+//!
+//! The notification of a group names only its lead. So acknowledging the lead acknowledges the group.
+
+use super::{Incident, insert_event_of, read};
+use crate::params;
+use crate::{StoreError, Tx, users};
+use uuid::Uuid;
+
+/// The open members of the group that the incident `$2` leads, if people were notified of them.
+macro_rules! members {
+    () => {
+        "resolved_at IS NULL AND (paged OR told_quietly) AND group_id IN (SELECT g.id
+            FROM incident_groups g WHERE g.organisation_id = $1 AND g.lead_incident_id = $2
+                AND g.state = 'open')"
+    };
+}
+
+/// Who acknowledges.
+#[derive(Debug, Clone, Copy)]
+pub struct Acknowledger<'a> {
+    /// A person, a token, or the channel whose link somebody used.
+    pub id: Uuid,
+    /// For the timeline.
+    pub description: &'a str,
+    /// The name that somebody without an account gave.
+    pub name: Option<&'a str>,
+}
+
+/// Stores that `user_id` takes care of an incident. Returns false if it is resolved, already
+/// acknowledged, or does not exist.
+pub async fn acknowledge(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    id: Uuid,
+    user_id: Uuid,
+    now: i64,
+) -> Result<bool, StoreError> {
+    let user = users::get(tx, organisation_id, user_id).await?;
+    let description = user.map_or_else(|| "somebody".to_owned(), |user| user.email);
+    let by = Acknowledger { id: user_id, description: &description, name: None };
+    acknowledge_as(tx, organisation_id, id, by, now).await
+}
+
+/// Like [`acknowledge`], for anybody. Reminders that still wait are not sent.
+pub async fn acknowledge_as(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    id: Uuid,
+    by: Acknowledger<'_>,
+    now: i64,
+) -> Result<bool, StoreError> {
+    const INCIDENTS: &str = concat!(
+        "UPDATE incidents SET state = 'acknowledged', acknowledged_at = $3, acknowledged_by = $4,
+            acknowledged_as = $5, last_event = last_event + 1
+        WHERE organisation_id = $1 AND resolved_at IS NULL AND state = 'open' AND (id = $2 OR (",
+        members!(),
+        ")) RETURNING id"
+    );
+    const REMINDERS: &str = "UPDATE deliveries SET state = 'superseded', settled_at = $3
+        WHERE organisation_id = $1 AND incident_id = $2 AND kind = 'reminder' AND state = 'pending'
+            AND lease_until IS NULL";
+    let values = params![organisation_id, id, now, by.id, by.name.map(str::to_owned)];
+    let rows = tx.fetch_all(INCIDENTS, values).await?;
+    let summary = format!("{} takes care of it", by.description);
+    for row in &rows {
+        insert_event_of(
+            tx,
+            organisation_id,
+            row.get("id")?,
+            by.id,
+            ("acknowledged", &summary),
+            now,
+        )
+        .await?;
+    }
+    tx.execute(REMINDERS, params![organisation_id, id, now]).await?;
+    Ok(!rows.is_empty())
+}
+
+/// An open member of the group that `lead` leads, if possible one that nobody has acknowledged.
+pub async fn open_member(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    lead: Uuid,
+) -> Result<Option<Incident>, StoreError> {
+    const SQL: &str = concat!(
+        "SELECT * FROM incidents WHERE organisation_id = $1 AND ",
+        members!(),
+        " ORDER BY state DESC, id LIMIT 1"
+    );
+    tx.fetch_optional(SQL, params![organisation_id, lead]).await?.as_ref().map(read).transpose()
+}

@@ -1,0 +1,57 @@
+//! Finds the open incidents that a decision about notifications depends on.
+
+use super::{Incident, read};
+use crate::params;
+use crate::{StoreError, Tx};
+use uuid::Uuid;
+
+/// The open incidents of monitors that are down, or degraded since after `recent`, the newest first.
+pub async fn open_and_failing(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    recent: i64,
+    limit: i64,
+) -> Result<Vec<Incident>, StoreError> {
+    const SQL: &str = "SELECT * FROM incidents WHERE organisation_id = $1
+            AND subject_kind = 'monitor' AND resolved_at IS NULL
+            AND (verdict = 'down' OR (verdict = 'degraded' AND track = 'verdict' AND started_at > $3))
+        ORDER BY id DESC LIMIT $2";
+    tx.fetch_as(SQL, params![organisation_id, limit, recent], read).await
+}
+
+/// Those of [`open_and_failing`] that others may form a group with, and of each notified group a
+/// member that people know to be down.
+pub async fn influential(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    recent: i64,
+    limit: i64,
+) -> Result<Vec<Uuid>, StoreError> {
+    const SQL: &str = "SELECT id FROM (SELECT id FROM incidents WHERE organisation_id = $1
+                AND subject_kind || '' = 'monitor' AND resolved_at IS NULL
+                AND ((verdict = 'degraded' AND track = 'verdict' AND started_at > $3)
+                    OR (verdict = 'down' AND paged AND (group_id IS NULL OR group_id NOT IN (
+                        SELECT id FROM incident_groups
+                        WHERE organisation_id = $1 AND state = 'open' AND paged AND NOT quiet))))
+                ORDER BY id DESC LIMIT $2) AS ungrouped
+        UNION SELECT COALESCE((SELECT i.id FROM incidents i
+                WHERE i.organisation_id = $1 AND i.group_id = g.id
+                    AND +i.resolved_at IS NULL AND i.verdict = 'down' AND i.paged
+                    AND 0 = (SELECT COUNT(*) - COUNT(p.settled_at) FROM page_intents p
+                        WHERE p.organisation_id = $1 AND p.incident_id = i.id)
+                LIMIT 1), g.lead_incident_id)
+            FROM incident_groups g WHERE g.organisation_id = $1 AND g.state = 'open' AND g.paged";
+    tx.fetch_as(SQL, params![organisation_id, limit, recent], |row| row.get("id")).await
+}
+
+/// The open incidents of those of these monitors that are down.
+pub async fn outages_of(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_ids: &[Uuid],
+) -> Result<Vec<Incident>, StoreError> {
+    let sql = crate::among!(tx, "SELECT * FROM incidents WHERE organisation_id = $1 AND verdict = 'down'
+        AND subject_kind = 'monitor' AND resolved_at IS NULL AND subject_id ", texts "$2", "");
+    let subjects: Vec<String> = monitor_ids.iter().map(Uuid::to_string).collect();
+    tx.fetch_as(sql, params![organisation_id, subjects], read).await
+}

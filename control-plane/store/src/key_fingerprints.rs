@@ -1,0 +1,131 @@
+//! The fingerprints of the installation's keys, and their states in a rotation.
+
+use super::{StoreError, Tx};
+use crate::{from_row, params};
+use hyperverge_control_base::keys::{Fingerprints, KeyKind, KeyState, Keys, KnownKey};
+
+/// Why the keys are not accepted.
+#[derive(Debug, thiserror::Error)]
+pub enum KeyMismatch {
+    #[error(
+        "the {name} key is not this installation's: its fingerprint is {ours}, the database knows {known}; \
+         give this process the same keys as the others ([keys] dir). \
+         If they are lost, run `hyperverge-control-plane keys reset`"
+    )]
+    Differs { name: &'static str, ours: String, known: String },
+    #[error(
+        "the old {name} key {known} is missing, and is not retired yet; put it back beside the \
+         current one. If it is lost, run `hyperverge-control-plane keys reset`"
+    )]
+    LacksOld { name: &'static str, known: String },
+    #[error(transparent)]
+    Store(#[from] StoreError),
+}
+
+impl KeyMismatch {
+    /// The process with `keys` lacks this one.
+    pub fn of(missing: &KnownKey, keys: &Keys) -> Self {
+        let (name, known) = (missing.kind.name(), missing.fingerprint.clone());
+        match missing.state {
+            KeyState::Old => Self::LacksOld { name, known },
+            _ => Self::Differs { name, ours: keys.current(missing.kind), known },
+        }
+    }
+}
+
+/// All keys that are not retired. The old ones come first, and the next ones last.
+pub async fn all(tx: &mut Tx) -> Result<Vec<KnownKey>, StoreError> {
+    const SQL: &str = "SELECT name AS kind, fingerprint, 'current' AS state, created_at
+        FROM key_fingerprints UNION ALL SELECT name, fingerprint, state, created_at FROM other_keys";
+    let rows = tx.fetch_all(SQL, params![]).await?;
+    let mut keys = Vec::new();
+    for row in &rows {
+        keys.push(from_row!(row => KnownKey { get: fingerprint, created_at; word: kind, state; }));
+    }
+    keys.sort_by_key(|key| (key.state, key.created_at));
+    Ok(keys)
+}
+
+/// Makes other changes of keys wait until the commit.
+pub async fn lock(tx: &mut Tx) -> Result<(), StoreError> {
+    const SQL: &str = "UPDATE key_fingerprints SET name = name WHERE name = 'link'";
+    tx.execute(SQL, params![]).await.map(drop)
+}
+
+/// Stores the current key, unless there is one.
+pub async fn add(
+    tx: &mut Tx,
+    kind: KeyKind,
+    fingerprint: &str,
+    now: i64,
+) -> Result<(), StoreError> {
+    const SQL: &str = "INSERT INTO key_fingerprints (name, fingerprint, created_at)
+        VALUES ($1, $2, $3) ON CONFLICT (name) DO NOTHING";
+    tx.execute(SQL, params![kind.name(), fingerprint, now]).await.map(drop)
+}
+
+/// Stores the next key, in the place of an earlier one that never became current.
+pub async fn put_next(
+    tx: &mut Tx,
+    kind: KeyKind,
+    fingerprint: &str,
+    now: i64,
+) -> Result<(), StoreError> {
+    const SQL: &str = "INSERT INTO other_keys (name, fingerprint, state, created_at)
+        VALUES ($1, $2, 'next', $3)";
+    fill_trusted_keys(tx).await?;
+    forget(tx, kind, KeyState::Next).await?;
+    tx.execute(SQL, params![kind.name(), fingerprint, now]).await.map(drop)
+}
+
+/// Makes the next key the current one, and that an old one.
+pub async fn promote(tx: &mut Tx, next: &KnownKey) -> Result<(), StoreError> {
+    const OLD: &str = "INSERT INTO other_keys (name, fingerprint, state, created_at)
+        SELECT name, fingerprint, 'old', created_at FROM key_fingerprints WHERE name = $1";
+    forget(tx, next.kind, KeyState::Next).await?;
+    tx.execute(OLD, params![next.kind.name()]).await?;
+    set_current(tx, next.kind, &next.fingerprint, next.created_at).await
+}
+
+/// Makes this the only key of its kind.
+pub async fn replace(
+    tx: &mut Tx,
+    kind: KeyKind,
+    fingerprint: &str,
+    now: i64,
+) -> Result<(), StoreError> {
+    fill_trusted_keys(tx).await?;
+    tx.execute("DELETE FROM other_keys WHERE name = $1", params![kind.name()]).await?;
+    set_current(tx, kind, fingerprint, now).await
+}
+
+/// Forgets the old keys of a kind, or its next one.
+pub async fn forget(tx: &mut Tx, kind: KeyKind, state: KeyState) -> Result<(), StoreError> {
+    const SQL: &str = "DELETE FROM other_keys WHERE name = $1 AND state = $2";
+    tx.execute(SQL, params![kind.name(), <&str>::from(state)]).await.map(drop)
+}
+
+async fn set_current(
+    tx: &mut Tx,
+    kind: KeyKind,
+    fingerprint: &str,
+    at: i64,
+) -> Result<(), StoreError> {
+    const SQL: &str =
+        "UPDATE key_fingerprints SET fingerprint = $2, created_at = $3 WHERE name = $1";
+    tx.execute(SQL, params![kind.name(), fingerprint, at]).await.map(drop)
+}
+
+/// Agents and tokens of older versions do not say which keys they trust. They know the present ones.
+async fn fill_trusted_keys(tx: &mut Tx) -> Result<(), StoreError> {
+    let known = all(tx).await?.into_iter();
+    let known = known.filter(|key| key.kind.is_for_agents() && key.state == KeyState::Current);
+    let present = known.map(|key| key.fingerprint).collect::<Fingerprints>().to_string();
+    for sql in [
+        "UPDATE enrollment_tokens SET trusted_keys = $1 WHERE trusted_keys = ''",
+        "UPDATE agents SET trusted_keys = $1 WHERE trusted_keys = ''",
+    ] {
+        tx.execute(sql, params![&present]).await?;
+    }
+    Ok(())
+}

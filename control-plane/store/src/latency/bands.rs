@@ -1,0 +1,165 @@
+//! What was learned of each series, and which series need a visit.
+
+use crate::params;
+use crate::series::Series;
+use crate::{Row, StoreError, Tx, listed_bytes, rows_text};
+use hyperverge_control_core::latency::{Band, Baseline, CertificateSighting, Detector, Rule};
+use hyperverge_protocol::duration::Span;
+use hyperverge_protocol::monitor::Kind;
+use prost::Message;
+use serde::Deserialize;
+use serde_json::json;
+use std::collections::{BTreeMap, BTreeSet};
+use uuid::Uuid;
+
+/// The time of the next visit while learning is off.
+pub const WHEN_LEARNING: i64 = -1;
+
+/// A series to visit.
+#[derive(Debug)]
+pub struct DueSeries {
+    pub series: Series,
+    pub baseline: Baseline,
+    pub rule: Rule,
+    /// The monitor's. `None` if it is paused or deleted, or has left the region.
+    pub target_revision: Option<i64>,
+}
+
+#[derive(Deserialize)]
+struct Schedule {
+    #[serde(default)]
+    kind: Kind,
+    interval: Span,
+    regions: Vec<String>,
+}
+
+/// Asks for a visit of these series. It locks no row that the task writes.
+pub async fn mark(tx: &mut Tx, series: BTreeSet<i64>) -> Result<(), StoreError> {
+    if series.is_empty() {
+        return Ok(());
+    }
+    let sql = crate::listed!(tx, "$1", [series bigint],
+        "INSERT INTO unusual_series (series) SELECT series FROM listed WHERE TRUE
+        ON CONFLICT DO NOTHING");
+    tx.execute(sql, params![numbers(series)]).await.map(drop)
+}
+
+/// Returns up to `most` marked series, and as many that are due. Removes their marks.
+pub async fn take_due(
+    tx: &mut Tx,
+    is_learning: bool,
+    now: i64,
+    most: i64,
+) -> Result<BTreeSet<i64>, StoreError> {
+    const MARKED: &str = "DELETE FROM unusual_series
+        WHERE series IN (SELECT series FROM unusual_series LIMIT $1) RETURNING series";
+    const DUE: &str = "SELECT series FROM bands WHERE visit_at BETWEEN $1 AND $2
+        ORDER BY visit_at LIMIT $3";
+    let (first, last) = if is_learning { (WHEN_LEARNING, now) } else { (0, i64::MAX) };
+    let mut rows = tx.fetch_all(MARKED, params![most]).await?;
+    rows.extend(tx.fetch_all(DUE, params![first, last, most]).await?);
+    rows.iter().map(|row| row.get("series")).collect()
+}
+
+/// These series with their monitors.
+pub async fn load(tx: &mut Tx, series: BTreeSet<i64>) -> Result<Vec<DueSeries>, StoreError> {
+    let sql = crate::listed!(tx, "$1", [series bigint],
+        "SELECT b.*, s.organisation_id, s.monitor_id, s.region_id, d.body, m.open_spec,
+            m.target_revision AS present_target, r.name AS region
+        FROM listed l CROSS JOIN bands b JOIN series s ON s.id = b.series
+            LEFT JOIN regions r ON r.organisation_id = s.organisation_id AND r.id = s.region_id
+            LEFT JOIN detectors d ON d.series = b.series
+            LEFT JOIN monitors m ON m.organisation_id = s.organisation_id AND m.id = s.monitor_id
+                AND m.enabled
+        WHERE b.series = l.series");
+    let read = |row: &Row| {
+        // Only a newer version can read some monitors. They count as paused.
+        let schedule = row.json::<Schedule>("open_spec").ok();
+        let region = row.get::<Option<String>>("region")?.unwrap_or_default();
+        let schedule =
+            schedule.filter(|it| it.regions.iter().any(|name| name == "*" || *name == region));
+        let (kind, interval) =
+            schedule.as_ref().map(|it| (it.kind, it.interval.as_millis())).unwrap_or_default();
+        Ok(DueSeries {
+            series: crate::from_row!(row => Series {
+                get: organisation_id, monitor_id, region_id;
+                .. id: row.get("series")?, region: String::new(),
+            }),
+            baseline: crate::from_row!(row => Baseline {
+                get: read_until_us, target_revision;
+                .. detector: detector(row)?, certificate: certificate(row)?,
+            }),
+            rule: Rule::of(kind, interval.cast_signed()),
+            target_revision: schedule.and(row.get::<Option<i64>>("present_target")?),
+        })
+    };
+    tx.fetch_all(sql, params![numbers(series)]).await?.iter().map(read).collect()
+}
+
+/// Stores what was learned of each series that still exists, and the time of its next visit.
+pub async fn save(tx: &mut Tx, visits: &[(i64, &Baseline, i64)]) -> Result<(), StoreError> {
+    let bands = crate::listed!(tx, "$1", [series bigint, visit_at bigint, read_until_us bigint,
+            target_revision bigint, limit_us bigint, expires_s bigint, since bigint],
+        "UPDATE bands SET visit_at = l.visit_at, read_until_us = l.read_until_us,
+            target_revision = l.target_revision, limit_us = l.limit_us,
+            certificate_expires_s = l.expires_s, certificate_since = l.since
+        FROM listed l WHERE bands.series = l.series",
+        hint "bands.series IN (SELECT series FROM listed)");
+    let detectors = crate::listed!(tx, "$1", [series bigint, body bytea],
+        "INSERT INTO detectors (series, body) SELECT l.series, l.body FROM listed l CROSS JOIN bands b
+        WHERE b.series = l.series ON CONFLICT (series) DO UPDATE SET body = excluded.body");
+    let rows = rows_text(visits.iter().map(|(series, baseline, visit_at)| {
+        let (expires_s, since) = baseline.certificate.map(|it| (it.expires_s, it.since)).unzip();
+        json!({
+            "series": series, "visit_at": visit_at, "read_until_us": baseline.read_until_us,
+            "target_revision": baseline.target_revision, "expires_s": expires_s, "since": since,
+            "limit_us": baseline.detector.band().map(|band| band.limit),
+        })
+    }));
+    tx.execute(bands, params![rows]).await?;
+    let rows = rows_text(visits.iter().map(|(series, baseline, _)| {
+        json!({ "series": series, "body": listed_bytes(baseline.detector.encode_to_vec()) })
+    }));
+    tx.execute(detectors, params![rows]).await.map(drop)
+}
+
+/// Deletes what was learned of a deleted series.
+pub async fn forget(tx: &mut Tx, series: i64) -> Result<(), StoreError> {
+    tx.execute("DELETE FROM bands WHERE series = $1", params![series]).await?;
+    tx.execute("DELETE FROM detectors WHERE series = $1", params![series]).await.map(drop)
+}
+
+/// The bands of these monitors' present targets, by series.
+pub async fn of_monitors(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_ids: Vec<Uuid>,
+) -> Result<BTreeMap<i64, Band>, StoreError> {
+    let sql = crate::among!(tx, "SELECT s.id, d.body
+        FROM monitors m JOIN series s ON s.organisation_id = m.organisation_id AND s.monitor_id = m.id
+            JOIN bands b ON b.series = s.id AND b.target_revision = m.target_revision
+            JOIN detectors d ON d.series = s.id
+        WHERE m.organisation_id = $1 AND m.id ", uuids "$2", "");
+    let mut found = BTreeMap::new();
+    for row in &tx.fetch_all(sql, params![organisation_id, monitor_ids]).await? {
+        let id: i64 = row.get("id")?;
+        found.extend(detector(row)?.band().map(|band| (id, band.clone())));
+    }
+    Ok(found)
+}
+
+/// One that cannot be read is learned again.
+fn detector(row: &Row) -> Result<Detector, StoreError> {
+    let body: Option<Vec<u8>> = row.get("body")?;
+    Ok(body.and_then(|body| Detector::decode(body.as_slice()).ok()).unwrap_or_default())
+}
+
+pub(super) fn certificate(row: &Row) -> Result<Option<CertificateSighting>, StoreError> {
+    let expires_s: Option<i64> = row.get("certificate_expires_s")?;
+    let both = expires_s.zip(row.get::<Option<i64>>("certificate_since")?);
+    Ok(both.map(|(expires_s, since)| CertificateSighting { expires_s, since }))
+}
+
+fn numbers(series: BTreeSet<i64>) -> String {
+    rows_text(series.into_iter().map(|series| json!({ "series": series })))
+}

@@ -1,0 +1,133 @@
+//! Finds monitors whose regions differ, and reads what each region sees now.
+
+use super::{bands, slowdowns};
+use crate::params;
+use crate::{Row, StoreError, Tx, results, states};
+use hyperverge_control_core::correlation::{Seat, Thresholds, view};
+use hyperverge_control_core::differences::{ComparedMonitor, ComparedRegion};
+use hyperverge_control_core::latency::CertificateSighting;
+use std::collections::BTreeMap;
+use std::ops::Range;
+use uuid::Uuid;
+
+/// Up to `most` monitors that fail in some regions, are slow, or have several certificates.
+pub async fn differing(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    most: i64,
+) -> Result<Vec<Uuid>, StoreError> {
+    const SQL: &str = "SELECT monitor_id FROM (
+            SELECT monitor_id, 0 AS place FROM monitor_states
+                WHERE organisation_id = $1 AND scope IN ('local', 'regional')
+            UNION ALL SELECT monitor_id, 1 FROM slowdowns
+                WHERE organisation_id = $1 AND resolved_at IS NULL
+            UNION ALL SELECT r.monitor_id, 2 FROM region_states r JOIN monitor_states m
+                    ON m.organisation_id = r.organisation_id AND m.monitor_id = r.monitor_id
+                WHERE r.organisation_id = $1 AND r.state IN ('down', 'degraded')
+                    AND (m.scope IS NULL OR (m.verdict <> 'down' AND r.state = 'down'))
+            UNION ALL SELECT s.monitor_id, 3 FROM series s JOIN bands b ON b.series = s.id
+                WHERE s.organisation_id = $1 GROUP BY s.monitor_id
+                HAVING MIN(b.certificate_expires_s) < MAX(b.certificate_expires_s)
+        ) AS found GROUP BY monitor_id ORDER BY MIN(place), monitor_id LIMIT $2";
+    let rows = tx.fetch_all(SQL, params![organisation_id, most]).await?;
+    rows.iter().map(|row| row.get("monitor_id")).collect()
+}
+
+/// Monitors with an incident or a slowdown in `range`, as far as that was known `at` a time.
+/// Their rank is 0 if it went on then, and 1 if it was over.
+pub async fn ranks(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    range: &Range<i64>,
+    at: i64,
+) -> Result<BTreeMap<Uuid, u8>, StoreError> {
+    const SLOWDOWNS: &str = "SELECT monitor_id, MAX(COALESCE(resolved_at, $4)) AS until_at
+        FROM slowdowns WHERE organisation_id = $1 AND started_at < $3 AND opened_at < $4
+            AND (resolved_at IS NULL OR resolved_at >= $4 OR ended_at > $2)
+        GROUP BY monitor_id";
+    const INCIDENTS: &str = "SELECT subject_id, MAX(COALESCE(resolved_at, $4)) AS until_at
+        FROM incidents WHERE organisation_id = $1 AND subject_kind = 'monitor'
+            AND started_at < $3 AND opened_at < $4 AND (resolved_at IS NULL OR resolved_at > $2)
+        GROUP BY subject_id";
+    let values = params![organisation_id, range.start, range.end, at];
+    let mut found: BTreeMap<Uuid, u8> = BTreeMap::new();
+    let mut add = |id: Uuid, until: i64| {
+        let rank = found.entry(id).or_insert(1);
+        *rank = (*rank).min(u8::from(until < at));
+    };
+    for row in &tx.fetch_all(SLOWDOWNS, values.clone()).await? {
+        add(row.get("monitor_id")?, row.get("until_at")?);
+    }
+    for row in &tx.fetch_all(INCIDENTS, values).await? {
+        add(row.word("subject_id")?, row.get("until_at")?);
+    }
+    Ok(found)
+}
+
+/// Those of these monitors that are enabled, with the regions that can check them.
+pub async fn monitors(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    ids: &[Uuid],
+    now: i64,
+) -> Result<Vec<ComparedMonitor>, StoreError> {
+    if ids.is_empty() {
+        return Ok(Vec::new());
+    }
+    let watched = states::watched(tx, organisation_id, ids).await?;
+    let mut newest = results::current(tx, organisation_id, ids.to_vec()).await?;
+    let open = i64::MAX - 1..i64::MAX;
+    let mut open = slowdowns::overlapping(tx, organisation_id, ids.to_vec(), &open, 1).await?;
+    let usual = usual(tx, organisation_id, ids).await?;
+    let enabled = watched.into_iter().filter(|monitor| monitor.spec.enabled);
+    let compared = enabled.map(|monitor| {
+        let (id, spec) = (monitor.monitor_id, &monitor.spec);
+        let region = |seat: &Seat| {
+            let place = (id, seat.region_id?);
+            let seen = view(seat, Thresholds::of(spec).stale_after_ms, now);
+            let (limit, certificate) = usual.get(&place).copied().unwrap_or_default();
+            let (check, slowdown) = (newest.remove(&place), open.remove(&place));
+            let duration = check.as_ref().and_then(results::CurrentResult::duration_us);
+            (seat.no_vote.is_none() || slowdown.is_some()).then(|| ComparedRegion {
+                id: place.1,
+                name: seen.region,
+                state: seen.state,
+                since: seen.since.unwrap_or(now),
+                reason: seen.reason,
+                message: seen.message,
+                checked_at: check.as_ref().map_or(now, |check| check.started_us / 1_000),
+                address: check.and_then(|check| check.address),
+                slowdown: slowdown.and_then(|mut found| found.pop()),
+                is_above_band: duration.zip(limit).map(|(duration, limit)| duration > limit),
+                certificate,
+            })
+        };
+        ComparedMonitor {
+            id,
+            name: spec.name.clone(),
+            labels: spec.labels.clone(),
+            interval_ms: spec.interval.as_millis().cast_signed(),
+            regions: monitor.seats.iter().filter_map(region).collect(),
+        }
+    });
+    Ok(compared.collect())
+}
+
+/// The limit and the certificate of a series.
+type Usual = (Option<i64>, Option<CertificateSighting>);
+
+async fn usual(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    ids: &[Uuid],
+) -> Result<BTreeMap<(Uuid, Uuid), Usual>, StoreError> {
+    let sql = crate::among!(tx, "SELECT s.monitor_id, s.region_id, b.*
+        FROM monitors m JOIN series s ON s.organisation_id = m.organisation_id AND s.monitor_id = m.id
+            JOIN bands b ON b.series = s.id AND b.target_revision = m.target_revision
+        WHERE m.organisation_id = $1 AND m.id ", uuids "$2", "");
+    let read = |row: &Row| {
+        let place = (row.get("monitor_id")?, row.get("region_id")?);
+        Ok((place, (row.get("limit_us")?, bands::certificate(row)?)))
+    };
+    tx.fetch_all(sql, params![organisation_id, ids.to_vec()]).await?.iter().map(read).collect()
+}

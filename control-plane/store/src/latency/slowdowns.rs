@@ -1,0 +1,96 @@
+//! Times of unusual latency.
+
+use crate::params;
+use crate::series::Series;
+use crate::{Row, StoreError, Tx};
+use hyperverge_control_core::latency::{Ending, Slowdown};
+use std::collections::BTreeMap;
+use std::ops::Range;
+use uuid::Uuid;
+
+/// Stores a new slowdown, or the news of one that goes on.
+pub async fn put(
+    tx: &mut Tx,
+    series: &Series,
+    slowdown: &Slowdown,
+    now: i64,
+) -> Result<(), StoreError> {
+    const SQL: &str = "INSERT INTO slowdowns (organisation_id, monitor_id, region_id, started_at,
+            ended_at, ending, opened_at, resolved_at, phase, usual_us, observed_us, factor)
+        VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12)
+        ON CONFLICT (organisation_id, monitor_id, region_id, started_at) DO UPDATE
+        SET ended_at = $5, ending = $6, resolved_at = $8, phase = $9, usual_us = $10,
+            observed_us = $11, factor = $12";
+    let Slowdown { started_at, end, phase, usual, observed, factor } = *slowdown;
+    let (ended_at, ending) = end.map(|(at, ending)| (at, ending.as_str())).unzip();
+    let mut values = params![series.organisation_id, series.monitor_id, series.region_id];
+    values.extend(params![started_at, ended_at, ending, now, end.map(|_| now)]);
+    values.extend(params![phase.map(|phase| phase.as_str()), usual, observed, factor]);
+    tx.execute(SQL, values).await.map(drop)
+}
+
+/// The `most` newest slowdowns that overlap `range`, by monitor and region.
+pub async fn overlapping(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_ids: Vec<Uuid>,
+    range: &Range<i64>,
+    most: i64,
+) -> Result<BTreeMap<(Uuid, Uuid), Vec<Slowdown>>, StoreError> {
+    let sql = crate::among!(tx, "SELECT * FROM (SELECT *, ROW_NUMBER() OVER (
+                PARTITION BY monitor_id, region_id ORDER BY started_at DESC) AS place
+            FROM slowdowns WHERE organisation_id = $1 AND (ended_at IS NULL OR ended_at > $3)
+                AND started_at < $4 AND monitor_id ", uuids "$2", ") AS found
+        WHERE place <= $5 ORDER BY place");
+    let values = params![organisation_id, monitor_ids, range.start, range.end, most];
+    let mut found: BTreeMap<_, Vec<Slowdown>> = BTreeMap::new();
+    for row in &tx.fetch_all(sql, values).await? {
+        found.entry((row.get("monitor_id")?, row.get("region_id")?)).or_default().push(read(row)?);
+    }
+    Ok(found)
+}
+
+/// Up to `most` monitors with a slowdown that goes on.
+pub async fn slow_monitors(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    most: i64,
+) -> Result<Vec<Uuid>, StoreError> {
+    const SQL: &str = "SELECT DISTINCT monitor_id FROM slowdowns
+        WHERE organisation_id = $1 AND resolved_at IS NULL ORDER BY monitor_id LIMIT $2";
+    let rows = tx.fetch_all(SQL, params![organisation_id, most]).await?;
+    rows.iter().map(|row| row.get("monitor_id")).collect()
+}
+
+/// When and how the newest slowdown of a region, or of any, has ended since a time.
+pub async fn newest_ending(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    region_id: Option<Uuid>,
+    since: i64,
+) -> Result<Option<(i64, Ending)>, StoreError> {
+    const SQL: &str = "SELECT ended_at, ending FROM slowdowns
+        WHERE organisation_id = $1 AND region_id = COALESCE($2, region_id) AND resolved_at >= $3
+        ORDER BY resolved_at DESC, ended_at DESC LIMIT 1";
+    let row = tx.fetch_optional(SQL, params![organisation_id, region_id, since]).await?;
+    row.map(|row| Ok((row.get("ended_at")?, row.word("ending")?))).transpose()
+}
+
+/// The organisations with a slowdown that goes on, or an open incident about one.
+pub async fn organisations(tx: &mut Tx) -> Result<Vec<Uuid>, StoreError> {
+    const SQL: &str = "SELECT organisation_id FROM slowdowns WHERE resolved_at IS NULL
+        UNION SELECT organisation_id FROM incidents
+            WHERE resolved_at IS NULL AND subject_kind <> 'monitor' AND subject_kind = 'latency'";
+    tx.fetch_all(SQL, params![]).await?.iter().map(|row| row.get("organisation_id")).collect()
+}
+
+fn read(row: &Row) -> Result<Slowdown, StoreError> {
+    Ok(Slowdown {
+        started_at: row.get("started_at")?,
+        end: row.get::<Option<i64>>("ended_at")?.zip(row.optional_word("ending")?),
+        phase: row.optional_word("phase")?,
+        usual: row.get("usual_us")?,
+        observed: row.get("observed_us")?,
+        factor: row.get("factor")?,
+    })
+}

@@ -1,0 +1,414 @@
+//! Step 1: monitors, and every specification they ever had.
+//!
+//! A new monitor also gets its first revision and a row in `monitor_states`. Lock that row to
+//! change its verdict. A revision keeps its secrets only while an agent may need them.
+
+use super::specs::{self, Stored};
+use super::{Row, StoreError, Tx, assignments, listed_bytes, listed_id, rows_text};
+use crate::{from_row, params};
+use hyperverge_control_base::keys::Keys;
+use hyperverge_control_core::vantage::FleetMonitor;
+use hyperverge_protocol::monitor::MonitorSpec;
+use serde_json::json;
+use std::collections::BTreeMap;
+use uuid::Uuid;
+
+/// How many of the newest deleted monitors are searched for a name.
+const DELETED_MONITORS: i64 = 10_000;
+
+/// A stored monitor.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Monitor {
+    pub id: Uuid,
+    /// Starts at 1. Each change raises it.
+    pub revision: i64,
+    /// The specification with a marker in place of each secret.
+    pub spec: MonitorSpec,
+    /// The complete specification, encrypted; `None` if it has no secrets.
+    pub sealed_spec: Option<Vec<u8>>,
+    pub created_at: i64,
+    pub updated_at: i64,
+    pub verdict: String,
+    /// `None` while nothing fails.
+    pub scope: Option<String>,
+    /// The source whose files describe it.
+    pub source: Option<String>,
+}
+
+impl Monitor {
+    /// The specification with its secrets.
+    pub fn whole_spec(&self, keys: &Keys, organisation: Uuid) -> Result<MonitorSpec, StoreError> {
+        let Some(sealed) = &self.sealed_spec else { return Ok(self.spec.clone()) };
+        let json = specs::whole(keys, organisation, self.id, "", Some(sealed))?;
+        serde_json::from_str(&json)
+            .map_err(|error| StoreError::Column { column: "sealed_spec", source: Box::new(error) })
+    }
+}
+
+macro_rules! select {
+    ($which:literal) => {
+        concat!(
+            "SELECT m.id, m.revision, m.open_spec, m.sealed_spec, m.created_at, m.updated_at,
+                s.verdict, s.scope, o.source
+            FROM monitors m JOIN monitor_states s
+                ON s.organisation_id = m.organisation_id AND s.monitor_id = m.id
+            LEFT JOIN sources o ON o.organisation_id = m.organisation_id
+                AND o.kind = 'Monitor' AND o.resource_id = m.id
+            WHERE m.organisation_id = $1 AND ",
+            $which
+        )
+    };
+}
+
+/// A new revision of a monitor.
+struct Revision {
+    monitor_id: Uuid,
+    number: i64,
+    open: String,
+    filled: Option<Vec<u8>>,
+}
+
+/// Stores revisions, and has their monitors planned.
+async fn add_revisions(
+    tx: &mut Tx,
+    organisation: Uuid,
+    revisions: Vec<Revision>,
+    are_deleted: bool,
+    now: i64,
+) -> Result<(), StoreError> {
+    let sql = crate::listed!(tx, "$2", [id uuid, revision bigint, spec text, filled bytea],
+        "INSERT INTO monitor_revisions
+            (organisation_id, monitor_id, revision, open_spec, sealed_spec, created_at, deleted)
+        SELECT $1, l.id, l.revision, l.spec, l.filled, $3, $4 FROM listed l");
+    let unplanned: Vec<_> = revisions.iter().map(|it| (it.monitor_id, it.number)).collect();
+    let rows = revisions.into_iter().map(|it| {
+        let (id, filled) = (listed_id(it.monitor_id), it.filled.map(listed_bytes));
+        json!({ "id": id, "revision": it.number, "spec": it.open, "filled": filled })
+    });
+    tx.execute(sql, params![organisation, rows_text(rows), now, are_deleted]).await?;
+    assignments::add_unplanned(tx, organisation, &unplanned).await
+}
+
+/// Stores a new monitor. Returns [`StoreError::Conflict`] if the name is taken.
+pub async fn insert(
+    tx: &mut Tx,
+    keys: &Keys,
+    organisation: Uuid,
+    id: Uuid,
+    spec: &MonitorSpec,
+    now: i64,
+) -> Result<(), StoreError> {
+    insert_all(tx, keys, organisation, &[(id, spec)], now).await
+}
+
+/// Like [`insert`], for any number.
+pub async fn insert_all(
+    tx: &mut Tx,
+    keys: &Keys,
+    organisation: Uuid,
+    monitors: &[(Uuid, &MonitorSpec)],
+    now: i64,
+) -> Result<(), StoreError> {
+    let sql = crate::listed!(tx, "$2", [id uuid, name text, spec text, sealed bytea, enabled boolean],
+        "INSERT INTO monitors (organisation_id, id, name, revision, open_spec, sealed_spec,
+            enabled, created_at, updated_at)
+        SELECT $1, l.id, l.name, 1, l.spec, l.sealed, l.enabled, $3, $3 FROM listed l");
+    let states = crate::listed!(tx, "$2", [id uuid],
+        "INSERT INTO monitor_states (organisation_id, monitor_id, generation, verdict, since)
+        SELECT $1, l.id, 1, 'unknown', $3 FROM listed l");
+    let (mut rows, mut revisions) = (Vec::new(), Vec::new());
+    for &(id, spec) in monitors {
+        let Stored { open, sealed, filled } =
+            specs::store(tx, keys, (organisation, id), spec).await?;
+        rows.push(json!({
+            "id": listed_id(id), "name": spec.name, "spec": open,
+            "sealed": sealed.map(listed_bytes), "enabled": spec.enabled,
+        }));
+        revisions.push(Revision { monitor_id: id, number: 1, open, filled });
+    }
+    tx.execute(sql, params![organisation, rows_text(rows.into_iter()), now]).await?;
+    let ids = monitors.iter().map(|(id, _)| json!({ "id": listed_id(*id) }));
+    tx.execute(states, params![organisation, rows_text(ids), now]).await?;
+    add_revisions(tx, organisation, revisions, false, now).await
+}
+
+/// One monitor.
+pub async fn get(tx: &mut Tx, organisation: Uuid, id: Uuid) -> Result<Option<Monitor>, StoreError> {
+    const SQL: &str = select!("m.id = $2");
+    let row = tx.fetch_optional(SQL, params![organisation, id]).await?;
+    row.map(|row| read(&row)).transpose()
+}
+
+/// The monitor with this name.
+pub async fn by_name(
+    tx: &mut Tx,
+    organisation: Uuid,
+    name: &str,
+) -> Result<Option<Monitor>, StoreError> {
+    const SQL: &str = select!("m.name = $2");
+    let row = tx.fetch_optional(SQL, params![organisation, name]).await?;
+    row.map(|row| read(&row)).transpose()
+}
+
+/// Locks a monitor until the commit, so that nobody else changes it after it was read.
+pub async fn lock(
+    tx: &mut Tx,
+    organisation: Uuid,
+    id: Uuid,
+) -> Result<Option<Monitor>, StoreError> {
+    if lock_all(tx, organisation, vec![id]).await?.is_empty() {
+        return Ok(None);
+    }
+    get(tx, organisation, id).await
+}
+
+/// Locks these monitors in the order of their ids. Returns id and name of those that exist.
+pub async fn lock_all(
+    tx: &mut Tx,
+    organisation: Uuid,
+    ids: Vec<Uuid>,
+) -> Result<Vec<(Uuid, String)>, StoreError> {
+    let plain = crate::among!(tx, "SELECT id, name FROM monitors
+        WHERE organisation_id = $1 AND id ", uuids "$2", " ORDER BY id");
+    let locking = crate::among!(tx, "SELECT id, name FROM monitors
+        WHERE organisation_id = $1 AND id ", uuids "$2", " ORDER BY id FOR UPDATE");
+    let rows = tx.fetch_all(tx.for_update(plain, locking), params![organisation, ids]).await?;
+    rows.iter().map(|row| Ok((row.get("id")?, row.get("name")?))).collect()
+}
+
+/// A page of monitors by name, after `after`.
+pub async fn page(
+    tx: &mut Tx,
+    organisation: Uuid,
+    after: &str,
+    limit: i64,
+) -> Result<Vec<Monitor>, StoreError> {
+    const SQL: &str = select!("m.name > $2 ORDER BY m.name LIMIT $3");
+    let rows = tx.fetch_all(SQL, params![organisation, after, limit]).await?;
+    rows.iter().map(read).collect()
+}
+
+/// The monitors with these ids, by name.
+pub async fn these(
+    tx: &mut Tx,
+    organisation: Uuid,
+    ids: Vec<Uuid>,
+) -> Result<Vec<Monitor>, StoreError> {
+    // With the plain name, SQLite would read all monitors in the order of its index. With joins,
+    // PostgreSQL would read all states for each monitor until it has statistics of a large apply.
+    let sql = crate::among!(tx, "SELECT m.id, m.revision, m.open_spec, m.sealed_spec, m.created_at, m.updated_at,
+            (SELECT verdict FROM monitor_states WHERE organisation_id = $1 AND monitor_id = m.id) AS verdict,
+            (SELECT scope FROM monitor_states WHERE organisation_id = $1 AND monitor_id = m.id) AS scope,
+            (SELECT source FROM sources
+                WHERE organisation_id = $1 AND kind = 'Monitor' AND resource_id = m.id) AS source
+        FROM monitors m WHERE m.organisation_id = $1 AND m.id ", uuids "$2", " ORDER BY m.name || ''");
+    let rows = tx.fetch_all(sql, params![organisation, ids]).await?;
+    rows.iter().map(read).collect()
+}
+
+/// The ids and names of the monitors that name a region, by name.
+pub async fn naming_region(
+    tx: &mut Tx,
+    organisation: Uuid,
+    region: &str,
+) -> Result<Vec<(Uuid, String)>, StoreError> {
+    // LIKE finds candidates, and the specification decides, because a label may have the same text.
+    // A name has no character that LIKE treats as a pattern.
+    const SQL: &str = "SELECT id, name, open_spec FROM monitors
+        WHERE organisation_id = $1 AND open_spec LIKE $2 ORDER BY name";
+    let rows = tx.fetch_all(SQL, params![organisation, format!("%\"{region}\"%")]).await?;
+    let mut names = Vec::new();
+    for row in &rows {
+        let spec = specs::read(row)?;
+        if spec.regions.iter().any(|name| name == region) {
+            names.push((row.get("id")?, row.get("name")?));
+        }
+    }
+    Ok(names)
+}
+
+/// Whether the monitor exists or existed.
+pub async fn existed(tx: &mut Tx, organisation: Uuid, id: Uuid) -> Result<bool, StoreError> {
+    const SQL: &str = "SELECT revision FROM monitor_revisions
+        WHERE organisation_id = $1 AND monitor_id = $2 LIMIT 1";
+    Ok(tx.fetch_optional(SQL, params![organisation, id]).await?.is_some())
+}
+
+/// How many monitors an organisation has.
+pub async fn count(tx: &mut Tx, organisation: Uuid) -> Result<i64, StoreError> {
+    const SQL: &str = "SELECT COUNT(*) AS monitors FROM monitors WHERE organisation_id = $1";
+    let row = tx.fetch_optional(SQL, params![organisation]).await?;
+    row.map_or(Ok(0), |row| row.get("monitors"))
+}
+
+/// How many monitors follow this one, itself included, in the order of organisations and ids.
+pub async fn count_from(tx: &mut Tx, organisation: Uuid, id: Uuid) -> Result<i64, StoreError> {
+    const SQL: &str =
+        "SELECT COUNT(*) AS monitors FROM monitors WHERE (organisation_id, id) >= ($1, $2)";
+    let row = tx.fetch_optional(SQL, params![organisation, id]).await?;
+    row.map_or(Ok(0), |row| row.get("monitors"))
+}
+
+/// Stores the next revision of a monitor. Returns [`StoreError::Conflict`] if the new name is
+/// taken.
+pub async fn replace(
+    tx: &mut Tx,
+    keys: &Keys,
+    organisation: Uuid,
+    id: Uuid,
+    revision: i64,
+    spec: &MonitorSpec,
+    now: i64,
+) -> Result<(), StoreError> {
+    const SQL: &str = "UPDATE monitors
+        SET name = $3, revision = $4, open_spec = $5, sealed_spec = $6, enabled = $7,
+            updated_at = $8
+        WHERE organisation_id = $1 AND id = $2";
+    const RETARGET: &str =
+        "UPDATE monitors SET target_revision = $3 WHERE organisation_id = $1 AND id = $2";
+    // Stored specifications have markers in place of secrets.
+    let shown = hyperverge_control_core::secrets::redact(spec);
+    if get(tx, organisation, id).await?.is_some_and(|old| !old.spec.has_target_of(&shown)) {
+        tx.execute(RETARGET, params![organisation, id, revision]).await?;
+        let series = super::series::of_monitor(tx, organisation, id, None).await?;
+        super::latency::bands::mark(tx, series.iter().map(|it| it.id).collect()).await?;
+    }
+    let Stored { open, sealed, filled } = specs::store(tx, keys, (organisation, id), spec).await?;
+    let (name, enabled) = (&spec.name, spec.enabled);
+    let values = params![organisation, id, name, revision, &open, sealed, enabled, now];
+    tx.execute(SQL, values).await?;
+    super::states::set_unchanged(tx, organisation, &[(id, 0)]).await?;
+    let revisions = vec![Revision { monitor_id: id, number: revision, open, filled }];
+    add_revisions(tx, organisation, revisions, false, now).await
+}
+
+/// Deletes a monitor and its present state. Results, incidents and revisions stay, so that people
+/// can still look them up.
+pub async fn delete(
+    tx: &mut Tx,
+    organisation: Uuid,
+    monitor: &Monitor,
+    now: i64,
+) -> Result<(), StoreError> {
+    delete_all(tx, organisation, std::slice::from_ref(monitor), now).await
+}
+
+/// Like [`delete`], for any number.
+pub async fn delete_all(
+    tx: &mut Tx,
+    organisation: Uuid,
+    monitors: &[Monitor],
+    now: i64,
+) -> Result<(), StoreError> {
+    let ids: Vec<Uuid> = monitors.iter().map(|monitor| monitor.id).collect();
+    for sql in [
+        crate::among!(tx, "DELETE FROM monitors
+            WHERE organisation_id = $1 AND id ", uuids "$2", ""),
+        crate::among!(tx, "DELETE FROM monitor_states
+            WHERE organisation_id = $1 AND monitor_id ", uuids "$2", ""),
+        crate::among!(tx, "DELETE FROM region_states
+            WHERE organisation_id = $1 AND monitor_id ", uuids "$2", ""),
+        crate::among!(tx, "DELETE FROM heartbeats
+            WHERE organisation_id = $1 AND monitor_id ", uuids "$2", ""),
+        crate::among!(tx, "DELETE FROM comparisons
+            WHERE organisation_id = $1 AND monitor_id ", uuids "$2", ""),
+        crate::among!(tx, "DELETE FROM secret_uses
+            WHERE organisation_id = $1 AND owner_id ", uuids "$2", ""),
+        crate::among!(tx, "DELETE FROM heartbeat_reports
+            WHERE organisation_id = $1 AND monitor_id ", uuids "$2", ""),
+    ] {
+        tx.execute(sql, params![organisation, ids.clone()]).await?;
+    }
+    let mut revisions = Vec::new();
+    for monitor in monitors {
+        let (number, open) = (monitor.revision + 1, super::json_text("open_spec", &monitor.spec)?);
+        revisions.push(Revision { monitor_id: monitor.id, number, open, filled: None });
+    }
+    add_revisions(tx, organisation, revisions, true, now).await
+}
+
+/// The newest specification of these monitors, also of deleted ones. One that only a newer version
+/// can read is left out, so that it does not block notifications.
+pub async fn newest_specs(
+    tx: &mut Tx,
+    organisation: Uuid,
+    ids: Vec<Uuid>,
+) -> Result<BTreeMap<Uuid, MonitorSpec>, StoreError> {
+    let sql = crate::among!(tx, "SELECT r.monitor_id, r.open_spec FROM monitor_revisions r
+        WHERE r.organisation_id = $1 AND r.revision = (SELECT MAX(n.revision)
+                FROM monitor_revisions n WHERE n.organisation_id = r.organisation_id
+                    AND n.monitor_id = r.monitor_id)
+            AND r.monitor_id ", uuids "$2", "");
+    let rows = tx.fetch_all(sql, params![organisation, ids]).await?;
+    let mut specs = BTreeMap::new();
+    for row in &rows {
+        if let Ok(spec) = specs::read(row) {
+            specs.insert(row.get("monitor_id")?, spec);
+        }
+    }
+    Ok(specs)
+}
+
+/// The ids of the monitors with these names.
+pub async fn ids_of(
+    tx: &mut Tx,
+    organisation: Uuid,
+    names: Vec<String>,
+) -> Result<BTreeMap<String, Uuid>, StoreError> {
+    let sql = crate::among!(tx, "SELECT id, name FROM monitors
+        WHERE organisation_id = $1 AND name ", texts "$2", "");
+    let rows = tx.fetch_all(sql, params![organisation, names]).await?;
+    rows.iter().map(|row| Ok((row.get("name")?, row.get("id")?))).collect()
+}
+
+/// The ids of the monitors that were last deleted under these names, at `since` or later.
+pub async fn deleted_ids_of(
+    tx: &mut Tx,
+    organisation: Uuid,
+    names: &[String],
+    since: i64,
+) -> Result<BTreeMap<String, Uuid>, StoreError> {
+    const SQL: &str = "SELECT monitor_id, open_spec FROM monitor_revisions
+        WHERE organisation_id = $1 AND deleted AND created_at >= $2 ORDER BY created_at DESC LIMIT $3";
+    let mut found = BTreeMap::new();
+    if names.is_empty() {
+        return Ok(found);
+    }
+    for row in &tx.fetch_all(SQL, params![organisation, since, DELETED_MONITORS]).await? {
+        if let Some(spec) = specs::read(row).ok().filter(|spec| names.contains(&spec.name)) {
+            found.entry(spec.name).or_insert(row.get("monitor_id")?);
+        }
+    }
+    Ok(found)
+}
+
+/// Every enabled monitor that this version can read.
+pub async fn enabled(
+    tx: &mut Tx,
+    organisation: Uuid,
+) -> Result<BTreeMap<Uuid, FleetMonitor>, StoreError> {
+    let ids = super::samples::all(tx, organisation).await?;
+    enabled_of(tx, organisation, ids).await
+}
+
+/// The enabled ones of these monitors.
+pub async fn enabled_of(
+    tx: &mut Tx,
+    organisation: Uuid,
+    ids: Vec<Uuid>,
+) -> Result<BTreeMap<Uuid, FleetMonitor>, StoreError> {
+    let sql = crate::among!(tx, "SELECT id, revision, open_spec FROM monitors
+        WHERE organisation_id = $1 AND enabled AND id ", uuids "$2", "");
+    let read = |row: &Row| {
+        let (id, revision): (Uuid, i64) = (row.get("id")?, row.get("revision")?);
+        Ok(specs::read(row).ok().map(|spec| (id, FleetMonitor::new(revision, spec))))
+    };
+    Ok(tx.fetch_as(sql, params![organisation, ids], read).await?.into_iter().flatten().collect())
+}
+
+fn read(row: &Row) -> Result<Monitor, StoreError> {
+    Ok(from_row!(row => Monitor {
+        get: id, revision, sealed_spec, created_at, updated_at, verdict, scope, source;
+        .. spec: specs::read(row)?,
+    }))
+}

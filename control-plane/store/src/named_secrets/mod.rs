@@ -1,0 +1,135 @@
+//! Named secrets, and the monitors and channels that use them.
+
+pub mod uses;
+
+use super::{Record, Row, StoreError, Table, Tx, Value, json_text};
+use crate::{from_row, limits, params};
+use hyperverge_control_base::keys::Keys;
+use hyperverge_control_core::secrets::named::NamedSecret;
+use uuid::Uuid;
+
+/// A stored secret.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct StoredSecret {
+    pub id: Uuid,
+    pub name: String,
+    pub hosts: Vec<String>,
+    /// Where a manager keeps the value. `None` if somebody entered it.
+    pub source: Option<String>,
+    pub sealed_value: Vec<u8>,
+    pub value_changed_at: i64,
+    pub refreshed_at: Option<i64>,
+    pub failing_since: Option<i64>,
+    pub failure: Option<String>,
+    /// Starts at 1. A refresh raises it only if the value changes.
+    pub revision: i64,
+    pub created_at: i64,
+    pub updated_at: i64,
+}
+
+pub const SECRETS: Table<StoredSecret> = Table {
+    get: "SELECT * FROM secrets WHERE organisation_id = $1 AND id = $2",
+    lock: "SELECT * FROM secrets WHERE organisation_id = $1 AND id = $2 FOR UPDATE",
+    list: "SELECT * FROM secrets WHERE organisation_id = $1 AND id > $2 ORDER BY id LIMIT $3",
+    newest_first: false,
+    count: "SELECT COUNT(*) AS found FROM secrets WHERE organisation_id = $1",
+    insert: "INSERT INTO secrets (organisation_id, id, name, lower_name, hosts, source,
+            sealed_value, value_changed_at, refreshed_at, failing_since, failure, revision,
+            created_at, updated_at)
+        VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14)",
+    update: "UPDATE secrets SET name = $3, lower_name = $4, hosts = $5, source = $6,
+            sealed_value = $7, value_changed_at = $8, refreshed_at = $9, failing_since = $10,
+            failure = $11, revision = $12, created_at = $13, updated_at = $14
+        WHERE organisation_id = $1 AND id = $2",
+    read,
+};
+
+impl StoredSecret {
+    /// The secret with its value.
+    pub fn open(&self, keys: &Keys, organisation: Uuid) -> Result<NamedSecret, StoreError> {
+        let place = sealed_value_place(organisation, self.id);
+        let value = keys.open_sealed(place.as_bytes(), &self.sealed_value).map_err(unreadable)?;
+        let value = String::from_utf8(value).map_err(unreadable)?;
+        Ok(NamedSecret { name: self.name.clone(), hosts: self.hosts.clone(), value })
+    }
+
+    /// Encrypts `value`, unless the secret has it already. Returns whether it is new.
+    pub fn set_value(&mut self, keys: &Keys, organisation: Uuid, value: &str, now: i64) -> bool {
+        if self.open(keys, organisation).is_ok_and(|known| known.value == value) {
+            return false;
+        }
+        let place = sealed_value_place(organisation, self.id);
+        self.sealed_value = keys.seal(place.as_bytes(), value.as_bytes());
+        self.value_changed_at = now;
+        true
+    }
+}
+
+/// The encryption binds a value to its secret.
+pub fn sealed_value_place(organisation: Uuid, secret: Uuid) -> String {
+    format!("secret/{organisation}/{secret}")
+}
+
+/// The secret with this name. Keeps it from changing until the commit, because a change cannot
+/// see a use that is not committed. Call it only for a new use: a change locks the owners of stored
+/// ones, and the two would wait for each other.
+pub async fn hold(
+    tx: &mut Tx,
+    organisation: Uuid,
+    lower_name: &str,
+) -> Result<Option<StoredSecret>, StoreError> {
+    const PLAIN: &str = "SELECT * FROM secrets WHERE organisation_id = $1 AND lower_name = $2";
+    const LOCKING: &str =
+        "SELECT * FROM secrets WHERE organisation_id = $1 AND lower_name = $2 FOR SHARE";
+    let sql = tx.for_update(PLAIN, LOCKING);
+    tx.fetch_optional(sql, params![organisation, lower_name]).await?.as_ref().map(read).transpose()
+}
+
+/// The secrets that come from a manager, by name.
+pub async fn managed(tx: &mut Tx, organisation: Uuid) -> Result<Vec<StoredSecret>, StoreError> {
+    const SQL: &str = "SELECT * FROM secrets WHERE organisation_id = $1 AND source IS NOT NULL
+        ORDER BY lower_name LIMIT $2";
+    tx.fetch_all(SQL, params![organisation, limits::SECRETS]).await?.iter().map(read).collect()
+}
+
+pub async fn delete(tx: &mut Tx, organisation: Uuid, id: Uuid) -> Result<(), StoreError> {
+    const SQL: &str = "DELETE FROM secrets WHERE organisation_id = $1 AND id = $2";
+    tx.execute(SQL, params![organisation, id]).await.map(drop)
+}
+
+fn read(row: &Row) -> Result<StoredSecret, StoreError> {
+    Ok(from_row!(row => StoredSecret {
+        get: id, name, source, sealed_value, value_changed_at, refreshed_at, failing_since,
+            failure, revision, created_at, updated_at;
+        json: hosts;
+    }))
+}
+
+fn unreadable(error: impl std::error::Error + Send + Sync + 'static) -> StoreError {
+    StoreError::Column { column: "sealed_value", source: Box::new(error) }
+}
+
+impl Record for StoredSecret {
+    fn id(&self) -> Uuid {
+        self.id
+    }
+
+    fn revision(&self) -> i64 {
+        self.revision
+    }
+
+    fn revise(&mut self, now: i64) {
+        self.revision += 1;
+        self.updated_at = now;
+    }
+
+    fn values(&self) -> Result<Vec<Value>, StoreError> {
+        let (lower_name, hosts) =
+            (self.name.to_ascii_lowercase(), json_text("hosts", &self.hosts)?);
+        let mut values = params![self.id, &self.name, lower_name, hosts, self.source.clone()];
+        values.extend(params![self.sealed_value.clone(), self.value_changed_at, self.refreshed_at]);
+        values.extend(params![self.failing_since, self.failure.clone(), self.revision]);
+        values.extend(params![self.created_at, self.updated_at]);
+        Ok(values)
+    }
+}

@@ -1,0 +1,84 @@
+//! Which monitor or channel uses which secret. Both are the *owner* of such a use.
+
+use super::{SECRETS, StoredSecret};
+use crate::{StoreError, Tx};
+use crate::{from_row, params};
+use hyperverge_control_base::keys::Keys;
+use hyperverge_control_core::secrets::named::NamedSecrets;
+use uuid::Uuid;
+
+/// A monitor or channel that uses a secret.
+#[derive(Debug, Clone)]
+pub struct Owner {
+    /// `monitor` or `channel`.
+    pub kind: String,
+    pub id: Uuid,
+    pub name: String,
+}
+
+/// The secrets that a monitor or channel uses.
+pub async fn of(
+    tx: &mut Tx,
+    organisation: Uuid,
+    owner: Uuid,
+) -> Result<Vec<StoredSecret>, StoreError> {
+    const SQL: &str = "SELECT s.* FROM secret_uses u
+        JOIN secrets s ON s.organisation_id = u.organisation_id AND s.id = u.secret_id
+        WHERE u.organisation_id = $1 AND u.owner_id = $2";
+    tx.fetch_all(SQL, params![organisation, owner]).await?.iter().map(SECRETS.read).collect()
+}
+
+/// Like [`of`], with their values.
+pub async fn values(
+    tx: &mut Tx,
+    keys: &Keys,
+    organisation: Uuid,
+    owner: Uuid,
+) -> Result<NamedSecrets, StoreError> {
+    let open =
+        |row: &StoredSecret| Ok((row.name.to_ascii_lowercase(), row.open(keys, organisation)?));
+    of(tx, organisation, owner).await?.iter().map(open).collect()
+}
+
+/// Replaces the secrets that a monitor or channel uses.
+pub async fn set(
+    tx: &mut Tx,
+    organisation: Uuid,
+    owner: Uuid,
+    secrets: &[Uuid],
+) -> Result<(), StoreError> {
+    const FORGET: &str = "DELETE FROM secret_uses WHERE organisation_id = $1 AND owner_id = $2";
+    const ADD: &str =
+        "INSERT INTO secret_uses (organisation_id, secret_id, owner_id) VALUES ($1, $2, $3)";
+    tx.execute(FORGET, params![organisation, owner]).await?;
+    for secret in secrets {
+        tx.execute(ADD, params![organisation, *secret, owner]).await?;
+    }
+    Ok(())
+}
+
+/// Up to `limit` owners of a secret: channels before monitors, by name.
+pub async fn owners(
+    tx: &mut Tx,
+    organisation: Uuid,
+    secret: Uuid,
+    limit: i64,
+) -> Result<Vec<Owner>, StoreError> {
+    const SQL: &str = "SELECT 'monitor' AS kind, m.id AS id, m.name AS name FROM secret_uses u
+            JOIN monitors m ON m.organisation_id = u.organisation_id AND m.id = u.owner_id
+            WHERE u.organisation_id = $1 AND u.secret_id = $2
+        UNION ALL SELECT 'channel', c.id, c.name FROM secret_uses u
+            JOIN channels c ON c.organisation_id = u.organisation_id AND c.id = u.owner_id
+            WHERE u.organisation_id = $1 AND u.secret_id = $2
+        ORDER BY 1, 3 LIMIT $3";
+    let rows = tx.fetch_all(SQL, params![organisation, secret, limit]).await?;
+    rows.iter().map(|row| Ok(from_row!(row => Owner { get: kind, id, name; }))).collect()
+}
+
+/// How many monitors and channels use a secret.
+pub async fn count(tx: &mut Tx, organisation: Uuid, secret: Uuid) -> Result<i64, StoreError> {
+    const SQL: &str =
+        "SELECT COUNT(*) AS found FROM secret_uses WHERE organisation_id = $1 AND secret_id = $2";
+    let row = tx.fetch_optional(SQL, params![organisation, secret]).await?;
+    row.map_or(Ok(0), |row| row.get("found"))
+}

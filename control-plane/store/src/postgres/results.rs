@@ -1,0 +1,70 @@
+//! Inserts results into PostgreSQL, with one array for each column.
+
+use super::{Transaction, limited};
+use crate::StoreError;
+use crate::results::NewCheck;
+use sqlx::Arguments;
+use sqlx::postgres::PgArguments;
+use std::collections::HashMap;
+
+const SQL: &str = "WITH stored AS (
+    INSERT INTO checks (series, due_us, revision, burst_index, slot, agent, outcome,
+        late_us, total_us, resolve_us, connect_us, tls_us, processing_us, transfer_us, address,
+        status, body_bytes, details, arrival_ms, behind_ms, burst_id, reason, message, sample,
+        redirects, certificate_expires_s)
+    SELECT * FROM UNNEST($1::bigint[], $2::bigint[], $3::bigint[], $4::bigint[], $5::bigint[],
+        $6::bigint[], $7::bigint[], $8::bigint[], $9::bigint[], $10::bigint[], $11::bigint[],
+        $12::bigint[], $13::bigint[], $14::bigint[], $15::text[], $16::bigint[], $17::bigint[],
+        $18::bytea[], $19::bigint[], $20::bigint[], $21::uuid[], $22::text[], $23::text[],
+        $24::bytea[], $25::bigint[], $26::bigint[])
+    ON CONFLICT DO NOTHING RETURNING agent)
+    SELECT agent, COUNT(*) FROM stored GROUP BY agent";
+
+impl Transaction {
+    /// Returns how many rows of each agent were new.
+    pub(crate) async fn insert_checks(
+        &mut self,
+        checks: &[NewCheck<'_>],
+    ) -> Result<HashMap<i64, u64>, StoreError> {
+        let arguments =
+            bind(checks).map_err(|error| StoreError::Database(sqlx::Error::Encode(error)))?;
+        let query = sqlx::query_as_with(SQL, arguments).persistent(false);
+        let outcome = limited(query.fetch_all(self.held.connection())).await;
+        let counts: Vec<(i64, i64)> = self.settle(outcome)?;
+        Ok(counts.into_iter().map(|(agent, count)| (agent, count.unsigned_abs())).collect())
+    }
+}
+
+fn bind(checks: &[NewCheck<'_>]) -> Result<PgArguments, sqlx::error::BoxDynError> {
+    fn column<T>(checks: &[NewCheck<'_>], of: impl Fn(&NewCheck<'_>) -> T) -> Vec<T> {
+        checks.iter().map(of).collect()
+    }
+    let mut a = PgArguments::default();
+    a.add(column(checks, |check| check.series))?;
+    a.add(column(checks, |check| check.row.due_us))?;
+    a.add(column(checks, |check| check.row.revision))?;
+    a.add(column(checks, |check| check.burst_index))?;
+    a.add(column(checks, |check| check.row.slot))?;
+    a.add(column(checks, |check| check.agent))?;
+    a.add(column(checks, |check| check.row.outcome))?;
+    a.add(column(checks, |check| check.row.started_us - check.row.due_us))?;
+    a.add(column(checks, |check| check.row.ended_us - check.row.started_us))?;
+    a.add(column(checks, |check| check.row.resolve_us))?;
+    a.add(column(checks, |check| check.row.connect_us))?;
+    a.add(column(checks, |check| check.row.tls_us))?;
+    a.add(column(checks, |check| check.row.processing_us))?;
+    a.add(column(checks, |check| check.row.transfer_us))?;
+    a.add(column(checks, |check| check.row.address.clone()))?;
+    a.add(column(checks, |check| check.row.status))?;
+    a.add(column(checks, |check| check.row.body_bytes))?;
+    a.add(column(checks, |check| check.row.details.clone()))?;
+    a.add(column(checks, |check| check.arrival_ms))?;
+    a.add(column(checks, |check| check.behind_ms))?;
+    a.add(column(checks, |check| check.burst_id))?;
+    a.add(column(checks, |check| check.row.reason.clone()))?;
+    a.add(column(checks, |check| check.row.message.clone()))?;
+    a.add(column(checks, |check| check.row.sample.clone()))?;
+    a.add(column(checks, |check| (check.row.redirects > 0).then_some(check.row.redirects)))?;
+    a.add(column(checks, |check| check.row.certificate_expires_s))?;
+    Ok(a)
+}

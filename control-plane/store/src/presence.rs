@@ -1,0 +1,67 @@
+//! When gateways were running to receive results, and the API to receive the reports of jobs.
+
+use super::{Row, StoreError, Tx, leases};
+use crate::{from_row, params};
+use hyperverge_control_base::roles::Role;
+use hyperverge_control_core::liveness::{self, Listener, PAUSE_MS};
+use std::ops::Range;
+use uuid::Uuid;
+
+/// How many rows are read. Each start of a process adds one, and so does each pause.
+const RUNS: i64 = 10_000;
+/// How far back it matters since when gateways are running, ms.
+const RECENT_MS: i64 = 86_400_000;
+const DELAY: &str = "delayed_heartbeats";
+
+/// Stores that this run of a service works at `now`. After a pause, or if the clock was set back,
+/// its time starts again. Then this returns when any run of the service was last heard.
+pub async fn hear(tx: &mut Tx, role: Role, run: Uuid, now: i64) -> Result<Option<i64>, StoreError> {
+    const GO_ON: &str = "UPDATE presence SET heard_at = $3
+        WHERE role = $1 AND run = $2 AND heard_at BETWEEN $3 - $4 AND $3";
+    const LAST: &str =
+        "SELECT MAX(heard_at) AS at FROM presence WHERE role = $1 AND heard_at <= $2";
+    const BEGIN: &str = "INSERT INTO presence (role, run, since, heard_at) VALUES ($1, $2, $3, $3)
+        ON CONFLICT (role, run, since) DO UPDATE SET heard_at = excluded.heard_at";
+    if tx.execute(GO_ON, params![role.as_str(), run, now, PAUSE_MS]).await? > 0 {
+        return Ok(None);
+    }
+    let last = tx.fetch_optional(LAST, params![role.as_str(), now + PAUSE_MS]).await?;
+    tx.execute(BEGIN, params![role.as_str(), run, now]).await?;
+    last.map_or(Ok(None), |row| row.get("at"))
+}
+
+/// Stores that a gateway has heartbeats which it could not write yet.
+pub async fn note_delay(tx: &mut Tx) -> Result<(), StoreError> {
+    leases::stamp(tx, DELAY).await
+}
+
+/// The later of `since` and the last delay of heartbeats.
+pub async fn undelayed_since(tx: &mut Tx, since: i64, now: i64) -> Result<i64, StoreError> {
+    // A time in the future comes from before the clock was set back.
+    let delayed_at = leases::stamped_at(tx, DELAY).await?.filter(|at| *at <= now + PAUSE_MS);
+    Ok(delayed_at.map_or(since, |at| at.min(now).max(since)))
+}
+
+/// The recent runs of gateways.
+pub async fn listeners(tx: &mut Tx, now: i64) -> Result<Vec<Listener>, StoreError> {
+    runs(tx, Role::Gateway, now - RECENT_MS).await
+}
+
+/// The times after `since` in which no process ran the service, in order.
+pub async fn absences(
+    tx: &mut Tx,
+    role: Role,
+    since: i64,
+    now: i64,
+) -> Result<Vec<Range<i64>>, StoreError> {
+    Ok(liveness::absences(&runs(tx, role, since).await?, now))
+}
+
+/// The runs that ended after `since`, and the one before them.
+async fn runs(tx: &mut Tx, role: Role, since: i64) -> Result<Vec<Listener>, StoreError> {
+    const SQL: &str = "SELECT since, heard_at FROM presence WHERE role = $1 AND heard_at >=
+            COALESCE((SELECT MAX(heard_at) FROM presence WHERE role = $1 AND heard_at < $2), 0)
+        ORDER BY heard_at DESC LIMIT $3";
+    let rows = tx.fetch_all(SQL, params![role.as_str(), since, RUNS]).await?;
+    rows.iter().map(|row: &Row| Ok(from_row!(row => Listener { get: since, heard_at; }))).collect()
+}

@@ -1,0 +1,56 @@
+//! Ends the claims on marks of one organisation. They are all of an upgrade, or none is.
+
+use crate::params;
+use crate::{StoreError, Tx, listed_id, rows_text};
+use hyperverge_control_core::record::Mark;
+use serde_json::json;
+use std::collections::BTreeSet;
+use uuid::Uuid;
+
+/// The monitors for which no new mark has come since the claim. Locks their marks until the commit.
+/// Skips a mark that another transaction renews, because waiting for it could deadlock.
+pub async fn still_claimed(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    is_upgrade: bool,
+    monitor_ids: Vec<Uuid>,
+) -> Result<BTreeSet<Uuid>, StoreError> {
+    let sql = tx.for_update(
+        "SELECT monitor_id FROM outdated_records WHERE organisation_id = $1 AND is_upgrade = $2
+            AND is_claimed AND monitor_id IN (SELECT unhex(value) FROM json_each($3))",
+        "SELECT monitor_id FROM outdated_records WHERE organisation_id = $1 AND is_upgrade = $2
+            AND is_claimed AND monitor_id = ANY($3) FOR UPDATE SKIP LOCKED",
+    );
+    let rows = tx.fetch_all(sql, params![organisation_id, is_upgrade, monitor_ids]).await?;
+    rows.iter().map(|row| row.get("monitor_id")).collect()
+}
+
+/// Replaces each monitor's mark by what remains of it, with the time when that is due.
+pub async fn finish(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    is_upgrade: bool,
+    remainders: &[(Uuid, Option<(Mark, i64)>)],
+) -> Result<(), StoreError> {
+    let delete = crate::among!(tx, "DELETE FROM outdated_records
+        WHERE organisation_id = $1 AND is_upgrade = $2 AND monitor_id ", uuids "$3", "");
+    let update = crate::listed!(tx, "$3", [id uuid, cause text, from_at bigint, marked_at bigint, due_at bigint],
+        "UPDATE outdated_records SET cause = l.cause, from_at = l.from_at, marked_at = l.marked_at,
+            due_at = l.due_at, is_claimed = FALSE
+        FROM listed l WHERE organisation_id = $1 AND is_upgrade = $2 AND monitor_id = l.id",
+        hint "monitor_id IN (SELECT id FROM listed)");
+    let (mut done, mut rows) = (Vec::new(), Vec::new());
+    for (id, remainder) in remainders {
+        match remainder {
+            None => done.push(*id),
+            Some((mark, due_at)) => rows.push(json!({
+                "id": listed_id(*id), "cause": mark.cause.as_str(), "from_at": mark.from,
+                "marked_at": mark.marked_at, "due_at": due_at,
+            })),
+        }
+    }
+    tx.execute(delete, params![organisation_id, is_upgrade, done]).await?;
+    tx.execute(update, params![organisation_id, is_upgrade, rows_text(rows.into_iter())])
+        .await
+        .map(drop)
+}

@@ -1,0 +1,65 @@
+//! Writes a computed record, and keeps what it corrected.
+
+use crate::history::Span;
+use crate::params;
+use crate::{StoreError, Tx, listed_id, rows_text, uptime};
+use hyperverge_control_core::correlation::Verdict;
+use hyperverge_control_core::record::{Correction, Rewrite};
+use serde_json::json;
+use std::iter::repeat;
+use uuid::Uuid;
+
+/// Writes the record of each span. Lock the monitors' verdicts first.
+pub async fn write(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    records: &[(Span, &Rewrite)],
+    now: i64,
+) -> Result<(), StoreError> {
+    let changed: Vec<_> =
+        records.iter().filter_map(|(span, it)| Some((*span, it.changes.as_deref()?))).collect();
+    if !changed.is_empty() {
+        uptime::replace(tx, organisation_id, &changed).await?;
+    }
+    if records.iter().all(|(_, rewrite)| rewrite.corrections.is_empty()) {
+        return Ok(());
+    }
+    let sql = crate::listed!(tx, "$3",
+        [id uuid, from_at bigint, until_at bigint, before_verdict text, after_verdict text],
+        "INSERT INTO corrections (organisation_id, monitor_id, corrected_at, from_at, until_at,
+            before_verdict, after_verdict)
+        SELECT $1, l.id, $2, l.from_at, l.until_at, l.before_verdict, l.after_verdict FROM listed l
+        WHERE TRUE ON CONFLICT DO NOTHING");
+    let all = records.iter().flat_map(|(span, it)| repeat(span.monitor_id).zip(&it.corrections));
+    let rows = rows_text(all.map(|(monitor_id, one)| {
+        json!({
+            "id": listed_id(monitor_id),
+            "from_at": one.range.start,
+            "until_at": one.range.end,
+            "before_verdict": one.before.map(Verdict::as_str),
+            "after_verdict": one.after.map(Verdict::as_str),
+        })
+    }));
+    tx.execute(sql, params![organisation_id, now, rows]).await.map(drop)
+}
+
+/// The newest correction of a monitor's verdict at the time `at`, and when it was made.
+pub async fn correction_at(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_id: Uuid,
+    at: i64,
+) -> Result<Option<(Correction, i64)>, StoreError> {
+    const SQL: &str = "SELECT * FROM corrections
+        WHERE organisation_id = $1 AND monitor_id = $2 AND from_at <= $3 AND until_at > $3
+        ORDER BY corrected_at DESC LIMIT 1";
+    let Some(row) = tx.fetch_optional(SQL, params![organisation_id, monitor_id, at]).await? else {
+        return Ok(None);
+    };
+    let correction = Correction {
+        range: row.get("from_at")?..row.get("until_at")?,
+        before: row.optional_word("before_verdict")?,
+        after: row.optional_word("after_verdict")?,
+    };
+    Ok(Some((correction, row.get("corrected_at")?)))
+}

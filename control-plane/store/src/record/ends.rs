@@ -1,0 +1,127 @@
+//! Lets the notification of an incident's end wait until the record has its span.
+
+use super::Claimed;
+use crate::history::listed_spans;
+use crate::params;
+use crate::{StoreError, Tx, rows_text};
+use hyperverge_control_core::record::{Cause, HOLD_MS};
+use serde_json::json;
+use std::collections::BTreeSet;
+use uuid::Uuid;
+
+const HOLD_REASON: &str = "late results may change when it ended";
+/// How long an end still waits when the next outage has begun, ms.
+const HURRIED_MS: i64 = 3_000;
+
+/// An incident that has just resolved.
+#[derive(Debug, Clone, Copy)]
+pub struct End {
+    pub incident_id: Uuid,
+    pub monitor_id: Uuid,
+    /// It waits even without late results.
+    pub is_uncertain: bool,
+}
+
+/// Delays the notifications of ends that are uncertain, or whose monitor has late results that are
+/// not in its record yet. Puts those records first.
+pub async fn hold_ends(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    ends: &[End],
+    now: i64,
+) -> Result<(), StoreError> {
+    if ends.is_empty() {
+        return Ok(());
+    }
+    let late = crate::among!(tx, "SELECT monitor_id FROM outdated_records
+        WHERE organisation_id = $1 AND cause = 'late' AND monitor_id ", uuids "$2", "");
+    // The delay is added, so that an opening keeps its group wait after the release.
+    let hold = crate::among!(tx, "UPDATE page_intents SET hold_reason = $4,
+            due_at = CASE WHEN due_at > $2 THEN due_at ELSE $2 END + $3
+        WHERE organisation_id = $1 AND settled_at IS NULL AND incident_id ", uuids "$5", "");
+    let monitors: Vec<Uuid> = ends.iter().map(|end| end.monitor_id).collect();
+    let rows = tx.fetch_all(late, params![organisation_id, monitors]).await?;
+    let late = rows.iter().map(|row| row.get::<Uuid>("monitor_id"));
+    let late = late.collect::<Result<BTreeSet<Uuid>, _>>()?;
+    let held = ends.iter().filter(|end| end.is_uncertain || late.contains(&end.monitor_id));
+    let (held, monitors): (Vec<Uuid>, _) =
+        held.map(|end| (end.incident_id, end.monitor_id)).unzip();
+    if !held.is_empty() {
+        tx.execute(hold, params![organisation_id, now, HOLD_MS, HOLD_REASON, held]).await?;
+        put_first(tx, organisation_id, monitors).await?;
+    }
+    Ok(())
+}
+
+async fn put_first(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_ids: Vec<Uuid>,
+) -> Result<(), StoreError> {
+    let sql = crate::among!(tx, "UPDATE outdated_records SET due_at = 0
+        WHERE organisation_id = $1 AND NOT is_upgrade AND monitor_id ", uuids "$2", "");
+    tx.execute(sql, params![organisation_id, monitor_ids]).await.map(drop)
+}
+
+/// Leaves the ends of these monitors only the time to read what is stored.
+pub async fn hurry_ends(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_ids: &[Uuid],
+    now: i64,
+) -> Result<(), StoreError> {
+    if monitor_ids.is_empty() {
+        return Ok(());
+    }
+    let sql = crate::among!(tx, "UPDATE page_intents SET due_at = $2
+        WHERE organisation_id = $1 AND settled_at IS NULL AND hold_reason = $3 AND due_at > $2
+            AND incident_id IN (SELECT id FROM incidents WHERE organisation_id = $1
+                AND subject_kind = 'monitor' AND subject_id ", texts "$4", ")");
+    let monitors: Vec<String> = monitor_ids.iter().map(Uuid::to_string).collect();
+    if tx.execute(sql, params![organisation_id, now + HURRIED_MS, HOLD_REASON, monitors]).await? > 0
+    {
+        put_first(tx, organisation_id, monitor_ids.to_vec()).await?;
+    }
+    Ok(())
+}
+
+/// The monitors for whose record the end of an incident waits, and cannot wait for every agent.
+/// Without late results it need not: the regions that ended it have reported everything before.
+pub async fn with_urgent_ends(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    claimed: &[Claimed],
+    now: i64,
+) -> Result<BTreeSet<Uuid>, StoreError> {
+    let sql = crate::listed!(tx, "$3", [monitor_id uuid, subject_id text, until_at bigint],
+        "SELECT l.monitor_id FROM listed l CROSS JOIN incidents i CROSS JOIN page_intents p
+        WHERE i.organisation_id = $1 AND i.subject_kind = 'monitor' AND i.subject_id = l.subject_id
+            AND p.organisation_id = $1 AND p.incident_id = i.id AND p.settled_at IS NULL
+            AND p.hold_reason = $2 AND +p.due_at <= l.until_at");
+    let due_by = |cause| if cause == Cause::Change { i64::MAX } else { now + HURRIED_MS };
+    let spans: Vec<_> = claimed.iter().map(|one| one.span(0..due_by(one.mark.cause))).collect();
+    let rows =
+        tx.fetch_all(sql, params![organisation_id, HOLD_REASON, listed_spans(&spans)]).await?;
+    rows.iter().map(|row| row.get("monitor_id")).collect()
+}
+
+/// Ends the wait of [`hold_ends`] for incidents that ended within their monitor's record. `recorded`
+/// has the time up to which that is computed. Returns how many notifications waited.
+pub async fn release_ends(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    recorded: &[(Uuid, i64)],
+) -> Result<u64, StoreError> {
+    if recorded.is_empty() {
+        return Ok(0);
+    }
+    let sql = crate::listed!(tx, "$4", [subject_id text, until_at bigint],
+        "UPDATE page_intents SET due_at = due_at - $2, hold_reason = NULL
+        WHERE organisation_id = $1 AND settled_at IS NULL AND hold_reason = $3
+            AND incident_id IN (SELECT i.id FROM listed l CROSS JOIN incidents i
+                WHERE i.organisation_id = $1 AND i.subject_kind = 'monitor'
+                    AND i.subject_id = l.subject_id
+                    AND COALESCE(i.recovered_at, i.resolved_at, 0) <= l.until_at)");
+    let rows = recorded.iter().map(|(id, until)| json!({ "subject_id": id, "until_at": until }));
+    tx.execute(sql, params![organisation_id, HOLD_MS, HOLD_REASON, rows_text(rows)]).await
+}

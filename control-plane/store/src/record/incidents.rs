@@ -1,0 +1,77 @@
+//! Reads and corrects the incidents that follow a record.
+
+use super::Claimed;
+use crate::history::{Span, by_monitor, listed_spans};
+use crate::{Row, StoreError, Tx};
+use crate::{from_row, params};
+use hyperverge_control_core::correlation::FAILURE_RATE;
+use hyperverge_control_core::incident::CorrectedSpan;
+use hyperverge_control_core::record::KnownIncident;
+use std::collections::BTreeMap;
+use uuid::Uuid;
+
+/// How many incidents of one step are read. A step has fewer checks than they would need.
+const INCIDENTS: i64 = 10_000;
+
+/// The incidents that touch these spans, by monitor.
+pub async fn known_incidents(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    spans: &[Span],
+) -> Result<BTreeMap<Uuid, Vec<KnownIncident>>, StoreError> {
+    let sql = crate::listed!(tx, "$2", [monitor_id uuid, subject_id text, from_at bigint, until_at bigint],
+        "SELECT * FROM (SELECT l.monitor_id, i.id, i.started_at, i.flaps, i.cause,
+            ROW_NUMBER() OVER (PARTITION BY l.monitor_id ORDER BY i.id) AS place,
+            COALESCE(i.recovered_at, i.resolved_at) AS ended_at,
+            (SELECT MAX(e.at) FROM incident_events e
+                WHERE e.organisation_id = i.organisation_id AND e.incident_id = i.id
+                    AND e.verdict = 'down' AND e.kind IN ('opened', 'widened')) AS last_down_at,
+            (SELECT MIN(e.at) FROM incident_events e
+                WHERE e.organisation_id = i.organisation_id AND e.incident_id = i.id
+                    AND e.verdict = 'down' AND e.kind = 'paged'
+                    AND (i.resolved_at IS NULL OR e.at < i.resolved_at)) AS notified_at
+        FROM listed l CROSS JOIN incidents i
+        WHERE i.organisation_id = $1 AND i.subject_kind = 'monitor' AND i.subject_id = l.subject_id
+            AND i.track <> 'certificate'
+            AND COALESCE(i.resolved_at, l.from_at) >= l.from_at AND +i.started_at <= l.until_at) k
+        WHERE place <= $3 ORDER BY place");
+    let values = params![organisation_id, listed_spans(spans), INCIDENTS];
+    let read = |row: &Row| {
+        Ok(from_row!(row => KnownIncident {
+            get: id, started_at, ended_at, last_down_at, notified_at, flaps;
+            .. is_rate: row.get::<Option<String>>("cause")?.as_deref() == Some(FAILURE_RATE),
+        }))
+    };
+    by_monitor(&tx.fetch_all(sql, values).await?, read)
+}
+
+/// Gives an incident another span. Notifications that were made stay as they are.
+pub async fn correct(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    id: Uuid,
+    span: &CorrectedSpan,
+    now: i64,
+) -> Result<(), StoreError> {
+    const INCIDENT: &str = "UPDATE incidents SET started_at = $3, recovered_at = $4, summary = $5,
+            last_event = last_event + $6
+        WHERE organisation_id = $1 AND id = $2";
+    const EVENT: &str = "INSERT INTO incident_events (organisation_id, incident_id, number, at,
+            kind, verdict, scope, summary, evidence)
+        SELECT organisation_id, id, last_event, $3, 'corrected', verdict, scope, $4,
+            '{\"input\":{\"recorded\":true}}'
+        FROM incidents WHERE organisation_id = $1 AND id = $2";
+    let CorrectedSpan { started_at, recovered_at, summary, event } = span;
+    let events = i64::from(event.is_some());
+    let values = params![organisation_id, id, *started_at, *recovered_at, summary, events];
+    tx.execute(INCIDENT, values).await?;
+    let Some(event) = event else { return Ok(()) };
+    tx.execute(EVENT, params![organisation_id, id, now, event]).await.map(drop)
+}
+
+/// Stores when the outage of a monitor's open incident ended, unless it is down again.
+pub async fn set_recovered(tx: &mut Tx, claimed: &Claimed, at: i64) -> Result<(), StoreError> {
+    const SQL: &str = "UPDATE monitor_states SET recovered_at = $3
+        WHERE organisation_id = $1 AND monitor_id = $2 AND verdict <> 'down'";
+    tx.execute(SQL, params![claimed.organisation_id, claimed.monitor_id, at]).await.map(drop)
+}

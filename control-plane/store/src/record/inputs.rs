@@ -1,0 +1,122 @@
+//! Reads the checks of monitors, and everything else that their records depend on.
+
+use super::Claimed;
+use crate::history::{self, DATED_FROM_US, Span, by_monitor, listed_spans};
+use crate::results::{self, Direction};
+use crate::{StoreError, Tx, series};
+use crate::{from_row, params};
+use hyperverge_control_core::history::{CountedSuccesses, History};
+use hyperverge_control_core::record::Window;
+use hyperverge_protocol::wire::MissedReason;
+use std::collections::BTreeMap;
+use uuid::Uuid;
+
+/// How many checks of a region one step reads at most. It needs about a quarter of them.
+const CHECKS: usize = 50_000;
+const DAY_MS: i64 = 86_400_000;
+
+/// Up to what time the online agents of each monitor have reported everything since its span began.
+/// That is the end of the span at most.
+pub async fn complete_through(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    spans: &[Span],
+) -> Result<Vec<i64>, StoreError> {
+    let sql = crate::listed!(tx, "$2", [monitor_id uuid, from_at bigint],
+        "SELECT a.monitor_id, COALESCE(g.complete_through, a.assigned_at) AS through
+        FROM listed l CROSS JOIN assignments a CROSS JOIN agents g
+        WHERE a.organisation_id = $1 AND a.monitor_id = l.monitor_id AND g.id = a.agent_id
+            AND g.state = 'enrolled' AND g.lost_at IS NULL
+            AND (a.ended_at IS NULL OR (+a.ended_at >= l.from_at AND g.complete_through < +a.ended_at))");
+    let rows = tx.fetch_all(sql, params![organisation_id, listed_spans(spans)]).await?;
+    let mut found = by_monitor(&rows, |row| row.get("through"))?;
+    let earliest =
+        |it: &Span| found.remove(&it.monitor_id).into_iter().flatten().fold(it.until, i64::min);
+    Ok(spans.iter().map(earliest).collect())
+}
+
+/// The beginning of the day of a monitor's oldest stored check, or of today. Results are deleted by
+/// whole days.
+pub async fn kept_from(tx: &mut Tx, claimed: &Claimed, now: i64) -> Result<i64, StoreError> {
+    const SQL: &str = "SELECT MIN(day) AS day FROM (
+            SELECT (SELECT MIN(d.day) FROM segments d WHERE d.series = s.id) AS day FROM series s
+                WHERE s.organisation_id = $1 AND s.monitor_id = $2
+            UNION ALL SELECT (SELECT MIN(c.due_us) FROM checks c
+                    WHERE c.series = s.id AND c.due_us >= $3) / 86400000000 FROM series s
+                WHERE s.organisation_id = $1 AND s.monitor_id = $2
+            UNION ALL SELECT MIN(r.due_us) / 86400000000 FROM results r
+                WHERE r.organisation_id = $1 AND r.monitor_id = $2 AND r.due_us >= $3
+        ) AS oldest";
+    let values = params![claimed.organisation_id, claimed.monitor_id, DATED_FROM_US];
+    let row = tx.fetch_optional(SQL, values).await?;
+    let day: Option<i64> = row.map_or(Ok(None), |row| row.get("day"))?;
+    Ok(day.unwrap_or(now.div_euclid(DAY_MS)) * DAY_MS)
+}
+
+/// Everything that the record of each monitor's window depends on, except the revisions. Shortens
+/// a window that has too many checks.
+pub async fn inputs(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    windows: &mut [(Uuid, &mut Window)],
+) -> Result<Vec<History>, StoreError> {
+    let mut spans = Vec::new();
+    for (monitor_id, Window { read, .. }) in windows.iter() {
+        spans.push(Span {
+            organisation_id,
+            monitor_id: *monitor_id,
+            from: read.start,
+            until: read.end,
+        });
+    }
+    let monitor_ids = spans.iter().map(|span| span.monitor_id).collect();
+    let all = series::of_monitors(tx, organisation_id, monitor_ids).await?;
+    let mut ranges = Vec::new();
+    for span in &spans {
+        let range = (span.from * 1_000).max(DATED_FROM_US)..=span.until * 1_000;
+        ranges.extend(
+            all.iter().filter(|it| it.monitor_id == span.monitor_id).map(|it| (it, range.clone())),
+        );
+    }
+    let checks = results::spans(tx, &ranges, Direction::OldestFirst, CHECKS).await?;
+    let mut found = history::surroundings(tx, &spans).await?;
+    let mut successes = successes(tx, organisation_id, &spans).await?;
+    let mut checks = ranges.iter().map(|(series, _)| series).zip(checks).peekable();
+    for ((monitor_id, window), history) in windows.iter_mut().zip(&mut found) {
+        while let Some((series, checks)) = checks.next_if(|(it, _)| it.monitor_id == *monitor_id) {
+            if let Some(last) = checks.get(CHECKS - 1) {
+                window.read.end = window.read.end.min(last.row.due_us / 1_000);
+                window.range.end =
+                    window.range.end.min(window.read.end).max(window.range.start + 1);
+            }
+            let dated = checks.into_iter().filter(|check| !check.is_undated());
+            history.arrivals.extend(dated.map(|check| history::arrival(series, check, true)));
+        }
+        history.successes = successes.remove(monitor_id).unwrap_or_default();
+    }
+    Ok(found)
+}
+
+/// The successes that agents only counted. They arrived after they were due.
+async fn successes(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    spans: &[Span],
+) -> Result<BTreeMap<Uuid, Vec<CountedSuccesses>>, StoreError> {
+    let sql = crate::listed!(tx, "$2", [monitor_id uuid, from_at bigint, until_at bigint],
+        "SELECT s.monitor_id, s.region_id, s.revision, s.first_slot, s.last_slot
+        FROM listed l CROSS JOIN missed_slots s
+        WHERE s.organisation_id = $1 AND s.monitor_id = l.monitor_id AND s.reason = $3
+            AND s.received_at >= l.from_at
+            AND EXISTS (SELECT 1 FROM assignments a WHERE a.organisation_id = s.organisation_id
+                AND a.monitor_id = s.monitor_id AND a.region_id = s.region_id AND a.revision = s.revision
+                AND a.anchor_ms + s.first_slot * a.interval_ms <= l.until_at
+                AND a.anchor_ms + (s.last_slot + 1) * a.interval_ms >= l.from_at)
+        ORDER BY s.first_slot LIMIT $4");
+    let (reason, most) = (i64::from(i32::from(MissedReason::SpoolFull)), 4 * CHECKS as i64);
+    let rows =
+        tx.fetch_all(sql, params![organisation_id, listed_spans(spans), reason, most]).await?;
+    by_monitor(&rows, |row| {
+        Ok(from_row!(row => CountedSuccesses { get: region_id, revision, first_slot, last_slot; }))
+    })
+}

@@ -1,0 +1,135 @@
+//! Marks on monitors whose record must be computed again.
+//!
+//! A task claims a mark, computes without a lock, and writes only if the mark is still claimed. A
+//! new mark resets the claim.
+
+use crate::history::Span;
+use crate::limits::RECORD_BACKLOG;
+use crate::{Row, StoreError, Tx, listed_id, rows_text};
+use crate::{from_row, params};
+use hyperverge_control_core::evaluation::Outdated;
+use hyperverge_control_core::record::{Cause, LATE_AFTER_MS, Mark};
+use serde_json::json;
+use std::collections::BTreeMap;
+use std::ops::Range;
+use uuid::Uuid;
+
+/// How long a new mark waits, ms. Other regions usually follow within this time.
+const WAIT_MS: i64 = 3_000;
+/// In a backlog, a monitor must not have changed for this long, ms. So one step covers all its regions.
+const SETTLED_MS: i64 = 15_000;
+/// A mark that is due further in the future comes from before the clock was set back, ms.
+const LONGEST_WAIT_MS: i64 = 600_000;
+
+/// A mark that a task works on.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Claimed {
+    pub organisation_id: Uuid,
+    pub monitor_id: Uuid,
+    pub mark: Mark,
+}
+
+impl Claimed {
+    /// A time of this monitor.
+    pub fn span(&self, range: Range<i64>) -> Span {
+        let Self { organisation_id, monitor_id, .. } = *self;
+        Span { organisation_id, monitor_id, from: range.start, until: range.end }
+    }
+}
+
+/// Marks the records of these monitors as outdated until `now`. With `is_backlog`, only results are
+/// meant that are at least [`LATE_AFTER_MS`] old. So most batches of a backlog write nothing.
+pub async fn mark(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitors: &BTreeMap<Uuid, Outdated>,
+    is_backlog: bool,
+    now: i64,
+) -> Result<(), StoreError> {
+    if monitors.is_empty() {
+        return Ok(());
+    }
+    let sql = crate::listed!(tx, "$2", [monitor_id uuid, cause text, from_at bigint],
+        "INSERT INTO outdated_records AS o (organisation_id, monitor_id, is_upgrade, cause, from_at,
+            until_at, marked_at, due_at, is_claimed)
+        SELECT $1, l.monitor_id, FALSE, l.cause, l.from_at, $3, $3, $4, FALSE FROM listed l
+        WHERE TRUE ORDER BY l.monitor_id
+        ON CONFLICT (organisation_id, monitor_id, is_upgrade) DO UPDATE SET
+            cause = CASE WHEN o.cause = 'late' THEN o.cause ELSE excluded.cause END,
+            from_at = CASE WHEN o.from_at < excluded.from_at THEN o.from_at ELSE excluded.from_at END,
+            due_at = CASE WHEN o.due_at < excluded.due_at THEN o.due_at ELSE excluded.due_at END,
+            until_at = excluded.until_at, is_claimed = FALSE
+        WHERE o.is_claimed OR excluded.from_at < o.from_at OR o.until_at < $5
+            OR (excluded.cause = 'late' AND o.cause <> 'late')");
+    let rows = monitors.iter().map(|(monitor_id, outdated)| {
+        let cause = if outdated.is_late { Cause::Late } else { Cause::Change };
+        json!({ "monitor_id": listed_id(*monitor_id), "cause": cause.as_str(), "from_at": outdated.from })
+    });
+    let covered = if is_backlog { now - LATE_AFTER_MS } else { now };
+    let values = params![organisation_id, rows_text(rows), now, now + WAIT_MS, covered];
+    tx.execute(sql, values).await.map(drop)
+}
+
+/// Marks the records of all monitors, after no gateway was running since `from`.
+pub async fn mark_all(tx: &mut Tx, from: i64, now: i64) -> Result<(), StoreError> {
+    const SQL: &str = "INSERT INTO outdated_records AS o (organisation_id, monitor_id, is_upgrade,
+            cause, from_at, until_at, marked_at, due_at, is_claimed)
+        SELECT organisation_id, id, FALSE, 'late', $1, $2, $2, $3, FALSE FROM monitors
+        WHERE enabled OR updated_at >= $1 ORDER BY organisation_id, id
+        ON CONFLICT (organisation_id, monitor_id, is_upgrade) DO UPDATE SET
+            from_at = CASE WHEN o.from_at < excluded.from_at THEN o.from_at ELSE excluded.from_at END,
+            cause = excluded.cause, until_at = excluded.until_at, marked_at = excluded.marked_at,
+            due_at = excluded.due_at, is_claimed = FALSE";
+    tx.execute(SQL, params![from, now, now + WAIT_MS]).await.map(drop)
+}
+
+macro_rules! due {
+    ($lock:literal) => {
+        concat!(
+            "SELECT * FROM outdated_records WHERE is_upgrade = $1 AND (due_at <= $2 OR due_at > $3)
+                AND (cause <> 'change' OR due_at = 0 OR until_at NOT BETWEEN $2 - $5 AND $2 + $5
+                    OR (SELECT 1 FROM outdated_records WHERE is_upgrade = $1 LIMIT 1 OFFSET $6) IS NULL)
+            ORDER BY (cause = 'change' AND due_at > 0), due_at LIMIT $4",
+            $lock
+        )
+    };
+}
+
+/// Whether a mark is due, of an upgrade or of anything else.
+pub async fn any_due(tx: &mut Tx, is_upgrade: bool, now: i64) -> Result<bool, StoreError> {
+    let values = params![is_upgrade, now, now + LONGEST_WAIT_MS, 1i64, SETTLED_MS, RECORD_BACKLOG];
+    Ok(tx.fetch_optional(due!(""), values).await?.is_some())
+}
+
+/// Claims up to `most` due marks. Those come first that a notification may depend on, and then
+/// those that have been due longest.
+pub async fn claim(
+    tx: &mut Tx,
+    is_upgrade: bool,
+    most: i64,
+    now: i64,
+) -> Result<Vec<Claimed>, StoreError> {
+    let claim = crate::listed!(tx, "$1", [organisation_id uuid, monitor_id uuid],
+        "UPDATE outdated_records SET is_claimed = TRUE WHERE is_upgrade = $2 AND NOT is_claimed
+            AND (organisation_id, monitor_id) IN (SELECT organisation_id, monitor_id FROM listed)");
+    let sql = tx.for_update(due!(""), due!(" FOR UPDATE SKIP LOCKED"));
+    let values = params![is_upgrade, now, now + LONGEST_WAIT_MS, most, SETTLED_MS, RECORD_BACKLOG];
+    let rows = tx.fetch_all(sql, values).await?;
+    let claimed: Vec<Claimed> = rows.iter().map(read).collect::<Result<_, _>>()?;
+    let keys = claimed.iter().map(|one| {
+        let (organisation_id, monitor_id) =
+            (listed_id(one.organisation_id), listed_id(one.monitor_id));
+        json!({ "organisation_id": organisation_id, "monitor_id": monitor_id })
+    });
+    tx.execute(claim, params![rows_text(keys), is_upgrade]).await?;
+    Ok(claimed)
+}
+
+fn read(row: &Row) -> Result<Claimed, StoreError> {
+    let mark = from_row!(row => Mark {
+        get: marked_at;
+        word: cause;
+        .. from: row.get("from_at")?, until: row.get("until_at")?,
+    });
+    Ok(from_row!(row => Claimed { get: organisation_id, monitor_id; .. mark: mark }))
+}

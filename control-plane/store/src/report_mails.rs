@@ -1,0 +1,132 @@
+//! The queue of mailed reports, and when each schedule adds to it.
+
+use super::definitions::{self, Definition};
+use super::{Row, StoreError, Tx};
+use crate::{from_row, params};
+use hyperverge_api_types::{ReportMail, Timestamp};
+use hyperverge_control_base::clock;
+use hyperverge_control_core::report::ScheduleSpec;
+use std::ops::Range;
+use uuid::Uuid;
+
+pub type StoredSchedule = Definition<ScheduleSpec>;
+
+/// A mail that a process has claimed.
+#[derive(Debug, Clone)]
+pub struct QueuedMail {
+    pub organisation_id: Uuid,
+    pub schedule_id: Uuid,
+    pub id: Uuid,
+    pub recipient: String,
+    pub period: Range<i64>,
+    /// With this one.
+    pub attempts: i64,
+}
+
+/// Whether a schedule or a mail is due.
+pub async fn any_due(tx: &mut Tx, now: i64) -> Result<bool, StoreError> {
+    const SQL: &str = "SELECT id FROM report_schedules WHERE due_at <= $1
+        UNION ALL SELECT id FROM report_mails WHERE next_at <= $1 LIMIT 1";
+    Ok(tx.fetch_optional(SQL, params![now]).await?.is_some())
+}
+
+/// Queues the next report of one schedule that is due. Returns whether there was one.
+pub async fn queue_due(tx: &mut Tx, now: i64) -> Result<bool, StoreError> {
+    const PLAIN: &str = "SELECT * FROM report_schedules WHERE due_at <= $1 LIMIT 1";
+    const LOCKING: &str =
+        "SELECT * FROM report_schedules WHERE due_at <= $1 LIMIT 1 FOR UPDATE SKIP LOCKED";
+    let sql = tx.for_update(PLAIN, LOCKING);
+    let Some(row) = tx.fetch_optional(sql, params![now]).await? else { return Ok(false) };
+    let (schedule, organisation): (StoredSchedule, _) =
+        (definitions::read(&row)?, row.get("organisation_id")?);
+    let (period, due_at) = schedule.spec.next(row.get::<i64>("due_at")? - 1);
+    queue(tx, organisation, &schedule, &period, now).await?;
+    plan_next(tx, organisation, &schedule, due_at).await?;
+    Ok(true)
+}
+
+/// Makes the schedule due at its first time later than `after`.
+pub async fn plan_next(
+    tx: &mut Tx,
+    organisation: Uuid,
+    schedule: &StoredSchedule,
+    after: i64,
+) -> Result<(), StoreError> {
+    const SQL: &str =
+        "UPDATE report_schedules SET due_at = $3 WHERE organisation_id = $1 AND id = $2";
+    let (_, due_at) = schedule.spec.next(after);
+    tx.execute(SQL, params![organisation, schedule.id, due_at]).await.map(drop)
+}
+
+/// Queues a mail to each recipient of a locked schedule, in place of earlier ones of that period.
+pub async fn queue(
+    tx: &mut Tx,
+    organisation: Uuid,
+    schedule: &StoredSchedule,
+    period: &Range<i64>,
+    now: i64,
+) -> Result<(), StoreError> {
+    const DELETE: &str = "DELETE FROM report_mails WHERE organisation_id = $1 AND schedule_id = $2
+        AND (next_at IS NULL OR (from_at = $3 AND until_at = $4))";
+    const INSERT: &str =
+        "INSERT INTO report_mails (organisation_id, schedule_id, from_at, until_at,
+        id, recipient, next_at, attempts) VALUES ($1, $2, $3, $4, $5, $6, $7, 0)";
+    let key = || params![organisation, schedule.id, period.start, period.end];
+    tx.execute(DELETE, key()).await?;
+    for recipient in &schedule.spec.to {
+        let mut values = key();
+        values.extend(params![clock::new_id(), recipient, now]);
+        tx.execute(INSERT, values).await?;
+    }
+    Ok(())
+}
+
+/// Claims the mail that has waited longest. If this process ends, it is due again at `until`.
+pub async fn claim(tx: &mut Tx, now: i64, until: i64) -> Result<Option<QueuedMail>, StoreError> {
+    const SQL: &str = "UPDATE report_mails SET next_at = $2, attempts = attempts + 1
+        WHERE next_at <= $1 AND id = (SELECT id FROM report_mails WHERE next_at <= $1
+            ORDER BY next_at, id LIMIT 1) RETURNING *";
+    let Some(row) = tx.fetch_optional(SQL, params![now, until]).await? else { return Ok(None) };
+    Ok(Some(from_row!(row => QueuedMail {
+        get: organisation_id, schedule_id, id, recipient, attempts;
+        .. period: row.get("from_at")?..row.get("until_at")?
+    })))
+}
+
+/// Stores when a mail was sent, or why it was not and when it is tried again.
+pub async fn finish(
+    tx: &mut Tx,
+    mail: &QueuedMail,
+    sent: Result<i64, (String, Option<i64>)>,
+) -> Result<(), StoreError> {
+    const SQL: &str = "UPDATE report_mails SET sent_at = $4, failure = $5, next_at = $6
+        WHERE organisation_id = $1 AND schedule_id = $2 AND id = $3";
+    let (sent_at, failure, next_at) = match sent {
+        Ok(at) => (Some(at), None, None),
+        Err((why, next_at)) => (None, Some(why), next_at),
+    };
+    let values =
+        params![mail.organisation_id, mail.schedule_id, mail.id, sent_at, failure, next_at];
+    tx.execute(SQL, values).await.map(drop)
+}
+
+/// The newest mail to each recipient of a schedule.
+pub async fn newest(
+    tx: &mut Tx,
+    organisation: Uuid,
+    schedule: &StoredSchedule,
+) -> Result<Vec<ReportMail>, StoreError> {
+    const SQL: &str = "SELECT * FROM report_mails WHERE organisation_id = $1 AND schedule_id = $2 ORDER BY id DESC";
+    let read = |row: &Row| {
+        let time = |column| row.get::<Option<i64>>(column).map(|at| at.map(Timestamp));
+        Ok(from_row!(row => ReportMail {
+            get: recipient, failure;
+            .. from: Timestamp(row.get("from_at")?), to: Timestamp(row.get("until_at")?),
+            sent_at: time("sent_at")?, next_at: time("next_at")?
+        }))
+    };
+    let rows = tx.fetch_all(SQL, params![organisation, schedule.id]).await?;
+    let mails = rows.iter().map(read).collect::<Result<Vec<_>, StoreError>>()?;
+    let newest = |to: &String| mails.iter().find(|mail| mail.recipient == *to).cloned();
+    Ok(schedule.spec.to.iter().filter_map(newest).collect())
+}

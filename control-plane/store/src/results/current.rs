@@ -1,0 +1,72 @@
+//! The newest result of each region.
+
+use crate::history::outcome;
+use crate::states::phases;
+use crate::{Row, StoreError, Tx};
+use crate::{from_row, params};
+use hyperverge_protocol::outcome::{Outcome, Phases};
+use std::collections::BTreeMap;
+use uuid::Uuid;
+
+/// The newest result of a monitor in a region.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct CurrentResult {
+    pub region: String,
+    /// The agent that has the monitor at present. Its predecessor may have made the check.
+    pub assigned_agent: String,
+    pub started_us: i64,
+    pub ended_us: i64,
+    pub outcome: Outcome,
+    pub reason: Option<String>,
+    pub phases: Phases,
+    pub address: Option<String>,
+    pub status: Option<i64>,
+    pub certificate_expires_s: Option<i64>,
+    /// Wire `Details`, encoded.
+    pub details: Option<Vec<u8>>,
+}
+
+impl CurrentResult {
+    /// The sum of its phases, if it succeeded.
+    pub fn duration_us(&self) -> Option<i64> {
+        let duration = self.phases.total().as_micros() as i64;
+        matches!(self.outcome, Outcome::Ok | Outcome::Degraded).then_some(duration)
+    }
+}
+
+/// The newest result of each region to which these monitors are assigned, by monitor and region.
+pub async fn current(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_ids: Vec<Uuid>,
+) -> Result<BTreeMap<(Uuid, Uuid), CurrentResult>, StoreError> {
+    // Take the result that was due last. Of confirmation checks, that is the last one to start.
+    let sql = crate::among!(tx, "SELECT s.monitor_id, s.region_id, g.name AS region,
+            a.agent_id AS assigned_agent, c.reason,
+            c.due_us + c.late_us AS started_us, c.due_us + c.late_us + c.total_us AS ended_us,
+            c.outcome, c.resolve_us, c.connect_us, c.tls_us, c.processing_us,
+            c.transfer_us, c.address, c.status, c.certificate_expires_s, c.details
+        FROM assignments a
+            JOIN regions g ON g.organisation_id = a.organisation_id AND g.id = a.region_id
+            JOIN series s ON s.organisation_id = a.organisation_id
+                AND s.monitor_id = a.monitor_id AND s.region_id = a.region_id
+            JOIN checks c ON c.series = s.id AND c.revision = a.revision AND c.burst_index >= 0
+                AND c.due_us = (SELECT n.due_us FROM checks n
+                    WHERE n.series = s.id AND n.revision = a.revision AND n.burst_index >= 0
+                    ORDER BY n.due_us DESC LIMIT 1)
+        WHERE a.organisation_id = $1 AND a.ended_at IS NULL AND a.monitor_id ",
+        uuids "$2", " ORDER BY c.burst_index");
+    let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids]).await?;
+    rows.iter()
+        .map(|row| Ok(((row.get("monitor_id")?, row.get("region_id")?), read(row)?)))
+        .collect()
+}
+
+fn read(row: &Row) -> Result<CurrentResult, StoreError> {
+    Ok(from_row!(row => CurrentResult {
+        get: region, assigned_agent, started_us, ended_us, reason, address, status,
+            certificate_expires_s, details;
+        .. outcome: outcome(row.get("outcome")?),
+        phases: phases(row)?,
+    }))
+}

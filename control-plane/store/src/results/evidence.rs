@@ -1,0 +1,123 @@
+//! Finds the check that shows an incident's failure best, and a successful one to compare it with.
+
+use super::read::read;
+use super::span::{Selection, selected};
+use super::{Direction, Outcomes, StoredResult};
+use crate::incidents::Incident;
+use crate::limits::{EVIDENCE_LEAD_MS, EVIDENCE_REACH_MS, EVIDENCE_RESULTS};
+use crate::series::{self, Series};
+use crate::{StoreError, Tx};
+use hyperverge_control_core::correlation::Verdict;
+use hyperverge_control_core::incident::Track;
+use hyperverge_protocol::wire::Outcome;
+use std::cmp::Reverse;
+use uuid::Uuid;
+
+const LEAD_US: i64 = EVIDENCE_LEAD_MS * 1_000;
+const REACH_US: i64 = EVIDENCE_REACH_MS * 1_000;
+
+/// Two checks of an incident's monitor.
+#[derive(Debug)]
+pub struct Evidence {
+    pub failed: StoredResult,
+    /// The next check of a region that was healthy, or else the last success before `failed`.
+    pub healthy: Option<StoredResult>,
+}
+
+/// `None` if the incident is not about failed checks, or if they are deleted.
+pub async fn evidence(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    incident: &Incident,
+) -> Result<Option<Evidence>, StoreError> {
+    let monitor_id = incident.monitor_id().filter(|_| incident.track != Track::Certificate);
+    let Some(monitor_id) = monitor_id else { return Ok(None) };
+    let all = series::of_monitor(tx, organisation_id, monitor_id, None).await?;
+    let ended_at = match incident.ended_at() {
+        Some(at) => at,
+        None => tx.now().await?,
+    };
+    let (start, end) = (incident.started_at * 1_000, ended_at * 1_000);
+    let mut failures = failures(tx, &all, incident.verdict, (start, end)).await?;
+    // The best comes last.
+    failures.sort_by_key(|one| {
+        let is_failure = one.outcome == i64::from(Outcome::Fail as i32);
+        let is_within = one.started_us >= start;
+        (one.reason == incident.cause, is_failure, one.has_answer(), is_within, Reverse(one.due_us))
+    });
+    let Some(failed) = failures.pop() else { return Ok(None) };
+    let mut next = next_successes(tx, &all, &failed, end).await?;
+    // A region that fails later is the second choice.
+    next.sort_by_key(|one| {
+        (failures.iter().all(|it| it.region != one.region), Reverse(one.due_us))
+    });
+    let healthy = match next.pop() {
+        Some(healthy) => Some(healthy),
+        None => last_success(tx, &all, &failed).await?,
+    };
+    Ok(Some(Evidence { failed, healthy }))
+}
+
+/// The first and the last failures of each region. Packing keeps the answers of those.
+async fn failures(
+    tx: &mut Tx,
+    all: &[Series],
+    verdict: Verdict,
+    (start, end): (i64, i64),
+) -> Result<Vec<StoredResult>, StoreError> {
+    let degraded = matches!(verdict, Verdict::Up | Verdict::Degraded).then_some(Outcome::Degraded);
+    let outcomes = Outcomes::of(degraded.into_iter().chain([Outcome::Fail]));
+    let ends = [
+        (start - LEAD_US..=end.min(start + REACH_US), Direction::OldestFirst),
+        (start.max(end - REACH_US)..=end, Direction::NewestFirst),
+    ];
+    let mut found = Vec::new();
+    for (range, direction) in ends {
+        let selection = Selection { range, outcomes, direction, most: EVIDENCE_RESULTS };
+        found.extend(results(tx, all, &selection).await?);
+    }
+    Ok(found)
+}
+
+/// The next check of each other region after `failed`, if it succeeded before the incident's `end`.
+async fn next_successes(
+    tx: &mut Tx,
+    all: &[Series],
+    failed: &StoredResult,
+    end: i64,
+) -> Result<Vec<StoredResult>, StoreError> {
+    let range = failed.due_us..=(end - 1).min(failed.due_us + REACH_US);
+    let next = Selection::all(range, Direction::OldestFirst, 1);
+    let mut found = results(tx, all, &next).await?;
+    found.retain(|one| one.region != failed.region && one.outcome == i64::from(Outcome::Ok as i32));
+    Ok(found)
+}
+
+/// The last success before `failed`, of the same region if it has one.
+async fn last_success(
+    tx: &mut Tx,
+    all: &[Series],
+    failed: &StoredResult,
+) -> Result<Option<StoredResult>, StoreError> {
+    let last = Selection {
+        range: failed.due_us - REACH_US..=failed.due_us - 1,
+        outcomes: Outcomes::of([Outcome::Ok]),
+        direction: Direction::NewestFirst,
+        most: 1,
+    };
+    let found = results(tx, all, &last).await?;
+    Ok(found.into_iter().max_by_key(|one| (one.region == failed.region, one.due_us)))
+}
+
+async fn results(
+    tx: &mut Tx,
+    all: &[Series],
+    selection: &Selection,
+) -> Result<Vec<StoredResult>, StoreError> {
+    let mut found = Vec::new();
+    for series in all {
+        let checks = selected(tx, series, selection).await?;
+        found.extend(checks.into_iter().map(|check| read(series, check)));
+    }
+    Ok(found)
+}

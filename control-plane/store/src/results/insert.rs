@@ -1,0 +1,122 @@
+//! Stores results and missed slots.
+
+use super::{NewMissed, NewResult, Origin};
+use crate::latency::bands;
+use crate::params;
+use crate::{StoreError, Tx, TxKind, series};
+use hyperverge_control_core::latency::is_unusual;
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use uuid::Uuid;
+
+/// A row for the table `checks`. The databases bind its values in this order.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct NewCheck<'a> {
+    pub(crate) series: i64,
+    pub(crate) agent: i64,
+    pub(crate) burst_index: i64,
+    pub(crate) burst_id: Option<Uuid>,
+    pub(crate) arrival_ms: i64,
+    pub(crate) behind_ms: Option<i64>,
+    pub(crate) row: &'a NewResult,
+}
+
+/// Stores rows. Returns how many were new; the slots of the others already had a result.
+pub async fn insert(tx: &mut Tx, origin: &Origin, rows: &[NewResult]) -> Result<u64, StoreError> {
+    Ok(insert_all(tx, &[(origin, rows)]).await?.iter().sum())
+}
+
+/// Stores the rows of different agents. Returns how many of each agent were new.
+pub async fn insert_all(
+    tx: &mut Tx,
+    batches: &[(&Origin, &[NewResult])],
+) -> Result<Vec<u64>, StoreError> {
+    let place = |origin: &Origin| (origin.organisation_id, origin.region_id);
+    let mut monitors: BTreeMap<_, BTreeSet<Uuid>> = BTreeMap::new();
+    for (origin, rows) in batches.iter().filter(|(_, rows)| !rows.is_empty()) {
+        monitors.entry(place(origin)).or_default().extend(rows.iter().map(|row| row.monitor_id));
+    }
+    if monitors.is_empty() {
+        return Ok(vec![0; batches.len()]);
+    }
+    let ids = batches.iter().map(|(origin, _)| origin.agent_id.clone()).collect();
+    let agents = agent_numbers(tx, ids).await?;
+    let mut series = BTreeMap::new();
+    for (place, monitor_ids) in monitors {
+        series.insert(place, series::numbers(tx, place, monitor_ids).await?);
+    }
+    let (mut checks, mut unusual) = (Vec::new(), Vec::new());
+    for (&(origin, rows), &agent) in batches.iter().zip(&agents) {
+        let Some(series) = series.get(&place(origin)) else { continue };
+        for row in rows {
+            let known = series.get(&row.monitor_id).ok_or(StoreError::Conflict)?;
+            if is_unusual(row, known.limit_us, known.certificate_expires_s) {
+                unusual.push(known.id);
+            }
+            checks.push(NewCheck {
+                series: known.id,
+                agent,
+                burst_index: match origin.undated {
+                    true => undated_index(row.burst_id),
+                    false => row.burst_index,
+                },
+                burst_id: (!row.burst_id.is_nil()).then_some(row.burst_id),
+                arrival_ms: origin.received_at - row.due_us.div_euclid(1_000),
+                behind_ms: origin.complete_through.map(|through| origin.received_at - through),
+                row,
+            });
+        }
+    }
+    bands::mark(tx, unusual.into_iter().collect()).await?;
+    let mut stored = HashMap::new();
+    match &mut tx.0 {
+        TxKind::Sqlite(tx) => {
+            for checks in checks.chunk_by(|a, b| a.agent == b.agent).collect::<Vec<_>>() {
+                let count = tx.insert_checks(checks).await?;
+                stored.extend(checks.first().map(|check| (check.agent, count)));
+            }
+        }
+        TxKind::Postgres(tx) => stored = tx.insert_checks(&checks).await?,
+    }
+    Ok(agents.iter().map(|agent| stored.get(agent).copied().unwrap_or(0)).collect())
+}
+
+/// The numbers by which rows refer to these agents, in their order.
+async fn agent_numbers(tx: &mut Tx, ids: Vec<String>) -> Result<Vec<i64>, StoreError> {
+    let sql = crate::among!(tx, "SELECT id, number FROM agents WHERE id ", texts "$1", "");
+    let mut numbers: HashMap<String, i64> = HashMap::new();
+    for row in tx.fetch_all(sql, params![ids.clone()]).await? {
+        numbers.insert(row.get("id")?, row.get("number")?);
+    }
+    ids.iter().map(|id| numbers.get(id).copied().ok_or(StoreError::Conflict)).collect()
+}
+
+/// The index of checks without a date. Each boot has its own, because all of them count from 0.
+pub(super) fn undated_index(boot: Uuid) -> i64 {
+    -1 - (boot.as_u64_pair().1 >> 1).cast_signed()
+}
+
+/// Stores ranges of missed slots. A known one stays unchanged.
+pub async fn insert_missed(
+    tx: &mut Tx,
+    origin: &Origin,
+    ranges: &[NewMissed],
+) -> Result<(), StoreError> {
+    const SQL: &str = "INSERT INTO missed_slots (organisation_id, monitor_id, region_id, revision,
+            first_slot, last_slot, agent_id, reason, received_at)
+        VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9) ON CONFLICT DO NOTHING";
+    for range in ranges {
+        let values = params![
+            origin.organisation_id,
+            range.monitor_id,
+            origin.region_id,
+            range.revision,
+            range.first_slot,
+            range.last_slot,
+            &origin.agent_id,
+            range.reason,
+            origin.received_at
+        ];
+        tx.execute(SQL, values).await?;
+    }
+    Ok(())
+}

@@ -1,0 +1,170 @@
+//! The table `results`, which has the results of older versions until they are converted.
+
+use super::Direction;
+use super::insert::undated_index;
+use super::span::Selection;
+use crate::history::DATED_FROM_US;
+use crate::params;
+use crate::series::Series;
+use crate::{Row, StoreError, Tx};
+use hyperverge_control_core::history::Through;
+use hyperverge_control_core::results::NewResult;
+use hyperverge_control_core::series::StoredCheck;
+use std::ops::{Range, RangeInclusive};
+use uuid::Uuid;
+
+macro_rules! select {
+    ($where:literal) => {
+        concat!(
+            "SELECT r.*, b.number AS batch, b.complete_through FROM results r
+            LEFT JOIN agent_batches b ON b.organisation_id = r.organisation_id
+                AND b.agent_id = r.agent_id AND b.lane = r.lane AND b.number = r.batch_number
+            WHERE r.organisation_id = $1 AND r.monitor_id = $2 AND r.region_id = $3 ",
+            $where
+        )
+    };
+}
+
+/// The first `most` results of a series that were due in `range` (µs).
+pub(crate) async fn old(
+    tx: &mut Tx,
+    series: &Series,
+    range: &RangeInclusive<i64>,
+    direction: Direction,
+    most: usize,
+) -> Result<Vec<StoredCheck>, StoreError> {
+    selected_old(tx, series, &Selection::all(range.clone(), direction, most)).await
+}
+
+/// Like [`old`], for some outcomes.
+pub(super) async fn selected_old(
+    tx: &mut Tx,
+    series: &Series,
+    selection: &Selection,
+) -> Result<Vec<StoredCheck>, StoreError> {
+    let Selection { ref range, outcomes, direction, most } = *selection;
+    let sql = match direction {
+        Direction::OldestFirst => select!(
+            "AND r.due_us BETWEEN $4 AND $5 AND (($7 >> CAST(r.outcome AS INTEGER)) & 1) = 1
+            ORDER BY r.due_us LIMIT $6"
+        ),
+        Direction::NewestFirst => select!(
+            "AND r.due_us BETWEEN $4 AND $5 AND (($7 >> CAST(r.outcome AS INTEGER)) & 1) = 1
+            ORDER BY r.due_us DESC LIMIT $6"
+        ),
+    };
+    let most = i64::try_from(most).unwrap_or(i64::MAX);
+    let values = params![
+        series.organisation_id,
+        series.monitor_id,
+        series.region_id,
+        *range.start(),
+        *range.end(),
+        most,
+        outcomes.0
+    ];
+    tx.fetch_all(sql, values).await?.iter().map(check).collect()
+}
+
+/// Organisation, monitor and region of the first result that is left.
+pub(crate) async fn next(tx: &mut Tx) -> Result<Option<[Uuid; 3]>, StoreError> {
+    const SQL: &str = "SELECT organisation_id, monitor_id, region_id FROM results
+        ORDER BY organisation_id, monitor_id, region_id LIMIT 1";
+    let row = tx.fetch_optional(SQL, params![]).await?;
+    row.map(|row| Ok([row.get("organisation_id")?, row.get("monitor_id")?, row.get("region_id")?]))
+        .transpose()
+}
+
+/// The first `most` results of a series in the order of revisions and slots.
+pub(crate) async fn first(
+    tx: &mut Tx,
+    [organisation_id, monitor_id, region_id]: [Uuid; 3],
+    most: i64,
+) -> Result<Vec<StoredCheck>, StoreError> {
+    let sql = select!("ORDER BY r.revision, r.slot, r.burst_id, r.burst_index LIMIT $4");
+    let values = params![organisation_id, monitor_id, region_id, most];
+    tx.fetch_all(sql, values).await?.iter().map(check).collect()
+}
+
+/// Deletes the results of a series up to a slot of a revision. Returns how many there were.
+pub(crate) async fn remove(
+    tx: &mut Tx,
+    [organisation_id, monitor_id, region_id]: [Uuid; 3],
+    (revision, slot): (i64, i64),
+) -> Result<u64, StoreError> {
+    const SQL: &str = "DELETE FROM results WHERE organisation_id = $1 AND monitor_id = $2
+        AND region_id = $3 AND (revision, slot) <= ($4, $5)";
+    let values = params![organisation_id, monitor_id, region_id, revision, slot];
+    tx.execute(SQL, values).await
+}
+
+/// The times in which a monitor had results, without gaps longer than `gap_ms`.
+pub async fn watched(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_id: Uuid,
+    gap_ms: i64,
+) -> Result<Vec<Range<i64>>, StoreError> {
+    const SQL: &str = "SELECT due_us, earlier FROM (SELECT due_us,
+                LAG(due_us) OVER (ORDER BY due_us) AS earlier FROM results
+            WHERE organisation_id = $1 AND monitor_id = $2 AND due_us >= $3
+            UNION ALL SELECT NULL, MAX(due_us) FROM results
+            WHERE organisation_id = $1 AND monitor_id = $2 AND due_us >= $3) AS times
+        WHERE earlier IS NULL OR due_us IS NULL OR due_us - earlier > $4
+        ORDER BY COALESCE(due_us, earlier + 1)";
+    let values = params![organisation_id, monitor_id, DATED_FROM_US, gap_ms * 1_000];
+    let mut watched: Vec<Range<i64>> = Vec::new();
+    for row in &tx.fetch_all(SQL, values).await? {
+        if let (Some(last), Some(earlier)) =
+            (watched.last_mut(), row.get::<Option<i64>>("earlier")?)
+        {
+            last.end = earlier / 1_000 + gap_ms;
+        }
+        if let Some(due_us) = row.get::<Option<i64>>("due_us")? {
+            watched.push(due_us / 1_000..due_us / 1_000);
+        }
+    }
+    Ok(watched)
+}
+
+fn check(row: &Row) -> Result<StoredCheck, StoreError> {
+    let through = match (row.get::<Option<i64>>("batch")?, row.get("complete_through")?) {
+        (None, _) => Through::Forgotten,
+        (Some(_), None) => Through::Unsaid,
+        (Some(_), Some(through)) => Through::Said(through),
+    };
+    let burst_id: Uuid = row.get("burst_id")?;
+    Ok(StoredCheck {
+        agent_id: row.get("agent_id")?,
+        received_at: row.get("received_at")?,
+        through,
+        row: NewResult {
+            monitor_id: row.get("monitor_id")?,
+            revision: row.get("revision")?,
+            slot: row.get("slot")?,
+            burst_id,
+            burst_index: match row.get("undated")? {
+                true => undated_index(burst_id),
+                false => row.get("burst_index")?,
+            },
+            due_us: row.get("due_us")?,
+            started_us: row.get("started_us")?,
+            ended_us: row.get("ended_us")?,
+            outcome: row.get("outcome")?,
+            reason: row.get("reason")?,
+            message: row.get("message")?,
+            resolve_us: row.get("resolve_us")?,
+            connect_us: row.get("connect_us")?,
+            tls_us: row.get("tls_us")?,
+            processing_us: row.get("processing_us")?,
+            transfer_us: row.get("transfer_us")?,
+            address: row.get("address")?,
+            status: row.get("status")?,
+            certificate_expires_s: row.get("certificate_expires_s")?,
+            sample: row.get("sample")?,
+            redirects: row.get("redirects")?,
+            body_bytes: row.get("body_bytes")?,
+            details: row.get("details")?,
+        },
+    })
+}

@@ -1,0 +1,168 @@
+//! Pages of a monitor's results.
+
+use super::span::{Selection, selected};
+use super::{Direction, Outcomes};
+use crate::series::{self, Series};
+use crate::{StoreError, Tx};
+use hyperverge_control_core::results::NewResult;
+use hyperverge_control_core::series::StoredCheck;
+use hyperverge_protocol::outcome::Phases;
+use hyperverge_protocol::wire;
+use prost::Message;
+use std::cmp::Reverse;
+use std::ops::RangeInclusive;
+use std::time::Duration;
+use uuid::Uuid;
+
+/// More results than may be due at the same time in a region.
+const SAME_TIME: usize = 16;
+
+/// A stored result.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct StoredResult {
+    pub region: String,
+    pub agent_id: String,
+    pub revision: i64,
+    pub slot: i64,
+    pub burst_index: i64,
+    pub due_us: i64,
+    pub started_us: i64,
+    pub ended_us: i64,
+    /// Wire `Outcome`.
+    pub outcome: i64,
+    pub reason: Option<String>,
+    pub message: Option<String>,
+    pub phases: Phases,
+    pub address: Option<String>,
+    pub status: Option<i64>,
+    pub certificate_expires_s: Option<i64>,
+    pub sample: Option<Vec<u8>>,
+    pub redirects: i64,
+    pub body_bytes: i64,
+    /// Wire `Details`, encoded.
+    pub details: Option<Vec<u8>>,
+    /// Times count from a boot of the agent's host that never had a connection.
+    pub undated: bool,
+    pub position: Position,
+}
+
+impl StoredResult {
+    /// Whether it has the headers or the beginning of an answer.
+    pub(super) fn has_answer(&self) -> bool {
+        let details = self.details.as_deref().and_then(|bytes| wire::Details::decode(bytes).ok());
+        self.sample.is_some() || details.is_some_and(|details| !details.headers.is_empty())
+    }
+}
+
+/// The position of a result in a monitor's history, newest first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Position {
+    pub due_us: i64,
+    pub region_id: Uuid,
+    pub burst_id: Uuid,
+    pub burst_index: i64,
+}
+
+impl Position {
+    /// The position before which all results come that were due at `due_us` or earlier.
+    pub(super) fn after_all_at(due_us: i64) -> Self {
+        Self { due_us, region_id: Uuid::max(), burst_id: Uuid::max(), burst_index: i64::MAX }
+    }
+}
+
+/// Which results of a monitor to read.
+#[derive(Debug, Clone)]
+pub struct Filter<'a> {
+    pub region: Option<&'a str>,
+    pub outcomes: Outcomes,
+    pub due_us: RangeInclusive<i64>,
+}
+
+/// A page of a monitor's results before `before`, the newest first. `region` limits it to one
+/// region.
+pub async fn page(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_id: Uuid,
+    region: Option<&str>,
+    before: Option<Position>,
+    limit: i64,
+) -> Result<Vec<StoredResult>, StoreError> {
+    let limit = usize::try_from(limit).unwrap_or(0);
+    let newest = before.map_or(i64::MAX, |before| before.due_us);
+    let filter = Filter { region, outcomes: Outcomes::ALL, due_us: i64::MIN..=newest };
+    filtered_page(tx, organisation_id, monitor_id, &filter, before, limit).await
+}
+
+/// Like [`page`]. The range of `filter` must end at `before` at the latest.
+pub(super) async fn filtered_page(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_id: Uuid,
+    filter: &Filter<'_>,
+    before: Option<Position>,
+    limit: usize,
+) -> Result<Vec<StoredResult>, StoreError> {
+    let selection = Selection {
+        range: filter.due_us.clone(),
+        outcomes: filter.outcomes,
+        direction: Direction::NewestFirst,
+        // The first results may be due at the same time as the last one of the previous page, which
+        // may have them.
+        most: limit + SAME_TIME,
+    };
+    let mut found = Vec::new();
+    for series in series::of_monitor(tx, organisation_id, monitor_id, filter.region).await? {
+        let checks = selected(tx, &series, &selection).await?;
+        let results = checks.into_iter().map(|check| read(&series, check));
+        found.extend(results.filter(|result| before.is_none_or(|before| result.position < before)));
+    }
+    found.sort_by_key(|result| Reverse(result.position));
+    found.truncate(limit);
+    Ok(found)
+}
+
+pub(super) fn read(series: &Series, check: StoredCheck) -> StoredResult {
+    let undated = check.is_undated();
+    let region = (series.region_id, series.region.clone());
+    StoredResult { undated, ..seen(region, check.agent_id, check.row) }
+}
+
+/// Converts a check that an agent made in the region.
+pub fn seen((region_id, region): (Uuid, String), agent_id: String, row: NewResult) -> StoredResult {
+    let phase = |us: Option<i64>| us.map(|us| Duration::from_micros(us.max(0).unsigned_abs()));
+    StoredResult {
+        region,
+        agent_id,
+        revision: row.revision,
+        slot: row.slot,
+        burst_index: row.burst_index.max(0),
+        due_us: row.due_us,
+        started_us: row.started_us,
+        ended_us: row.ended_us,
+        outcome: row.outcome,
+        reason: row.reason,
+        message: row.message,
+        phases: Phases {
+            resolve: phase(row.resolve_us),
+            connect: phase(row.connect_us),
+            tls: phase(row.tls_us),
+            processing: phase(row.processing_us),
+            transfer: phase(row.transfer_us),
+        },
+        address: row.address,
+        status: row.status,
+        certificate_expires_s: row.certificate_expires_s,
+        sample: row.sample,
+        redirects: row.redirects,
+        body_bytes: row.body_bytes,
+        details: row.details,
+        undated: false,
+        position: Position {
+            due_us: row.due_us,
+            region_id,
+            burst_id: row.burst_id,
+            burst_index: row.burst_index,
+        },
+    }
+}

@@ -1,0 +1,189 @@
+//! Reads rows of the table `checks`.
+
+use super::span::Selection;
+use super::spans::{SeriesRange, listed_ranges};
+use super::{Direction, Outcomes};
+use crate::params;
+use crate::series::Series;
+use crate::{Dialect, StoreError, Tx, gather, gathered};
+use hyperverge_control_core::history::Through;
+use hyperverge_control_core::results::NewResult;
+use hyperverge_control_core::series::StoredCheck;
+use serde::Deserialize;
+use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
+use uuid::Uuid;
+
+/// A row, with its columns in the order of the query.
+#[derive(Deserialize)]
+struct CheckRow {
+    series: i64,
+    due_us: i64,
+    late_us: i64,
+    total_us: i64,
+    revision: i64,
+    burst_index: i64,
+    slot: i64,
+    outcome: i64,
+    arrival_ms: i64,
+    behind_ms: Option<i64>,
+    resolve_us: Option<i64>,
+    connect_us: Option<i64>,
+    tls_us: Option<i64>,
+    processing_us: Option<i64>,
+    transfer_us: Option<i64>,
+    address: Option<String>,
+    status: Option<i64>,
+    body_bytes: i64,
+    reason: Option<String>,
+    message: Option<String>,
+    redirects: Option<i64>,
+    certificate_expires_s: Option<i64>,
+    agent_id: String,
+    /// This and the following columns are hexadecimal digits, and empty if the column is null.
+    details: Option<String>,
+    sample: Option<String>,
+    burst_id: Option<String>,
+}
+
+macro_rules! select {
+    ($tx:expr, $direction:ident, $and:literal) => {
+        match $direction {
+            Direction::OldestFirst => select!($tx, $and, "due_us, revision, burst_index"),
+            Direction::NewestFirst => {
+                select!($tx, $and, "due_us DESC, revision DESC, burst_index DESC")
+            }
+        }
+    };
+    ($tx:expr, $and:literal, $order:literal) => {
+        select!($tx, concat!(
+            "SELECT * FROM checks WHERE series = $1 AND due_us BETWEEN $2 AND $3 ",
+            $and, " ORDER BY ", $order, " LIMIT $4"
+        ))
+    };
+    ($tx:expr, $rows:expr) => {
+        gathered!(
+            $tx,
+            "c.series, c.due_us, c.late_us, c.total_us, c.revision, c.burst_index, c.slot, c.outcome,
+            c.arrival_ms, c.behind_ms, c.resolve_us, c.connect_us, c.tls_us, c.processing_us,
+            c.transfer_us, c.address, c.status, c.body_bytes, c.reason, c.message, c.redirects,
+            c.certificate_expires_s, a.id",
+            bytes ["c.details", "c.sample"],
+            uuids ["c.burst_id"],
+            concat!("FROM (", $rows, ") c CROSS JOIN agents a WHERE a.number = c.agent")
+        )
+    };
+}
+
+/// All rows of these ranges, by series. The caller must know that they are few.
+pub(super) async fn all_recent(
+    tx: &mut Tx,
+    ranges: &[SeriesRange<'_>],
+) -> Result<BTreeMap<i64, Vec<StoredCheck>>, StoreError> {
+    // OFFSET keeps PostgreSQL from joining the whole table.
+    let sql = match tx.dialect() {
+        Dialect::Sqlite => select!(tx, "SELECT k.* FROM json_each($1) l CROSS JOIN checks k
+            WHERE k.series = l.value ->> 'series'
+                AND k.due_us BETWEEN l.value ->> 'from_us' AND l.value ->> 'until_us'"),
+        Dialect::Postgres => select!(tx, "SELECT k.*
+            FROM jsonb_to_recordset(CAST($1 AS jsonb)) AS l(series bigint, from_us bigint, until_us bigint),
+            LATERAL (SELECT * FROM checks
+                WHERE series = l.series AND due_us BETWEEN l.from_us AND l.until_us OFFSET 0) k"),
+    };
+    let monitors: BTreeMap<_, _> = ranges.iter().map(|(it, _)| (it.id, it.monitor_id)).collect();
+    let mut found: BTreeMap<i64, Vec<StoredCheck>> = BTreeMap::new();
+    for row in gather::<CheckRow>(tx, sql, params![listed_ranges(ranges)]).await? {
+        let monitor_id = monitors.get(&row.series).copied().unwrap_or_default();
+        found.entry(row.series).or_default().push(row.check(monitor_id)?);
+    }
+    Ok(found)
+}
+
+/// The first `most` rows of a series that were due in `range` (µs), in the order of their keys.
+pub(crate) async fn recent(
+    tx: &mut Tx,
+    series: &Series,
+    range: &RangeInclusive<i64>,
+    direction: Direction,
+    most: usize,
+) -> Result<Vec<StoredCheck>, StoreError> {
+    selected_recent(tx, series, &Selection::all(range.clone(), direction, most)).await
+}
+
+/// Like [`recent`], for some outcomes.
+pub(super) async fn selected_recent(
+    tx: &mut Tx,
+    series: &Series,
+    selection: &Selection,
+) -> Result<Vec<StoredCheck>, StoreError> {
+    let Selection { ref range, outcomes, direction, most } = *selection;
+    let most = i64::try_from(most).unwrap_or(i64::MAX);
+    let (start, end) = (*range.start(), *range.end());
+    // The usual query has no condition on the outcome, which would make PostgreSQL sort the range.
+    let rows: Vec<CheckRow> = if outcomes == Outcomes::ALL {
+        let sql = select!(tx, direction, "");
+        gather(tx, sql, params![series.id, start, end, most]).await?
+    } else {
+        let sql = select!(tx, direction, "AND (($5 >> CAST(outcome AS INTEGER)) & 1) = 1");
+        gather(tx, sql, params![series.id, start, end, most, outcomes.0]).await?
+    };
+    let checks = rows.into_iter().map(|row| row.check(series.monitor_id));
+    let mut checks: Vec<StoredCheck> = checks.collect::<Result<_, _>>()?;
+    checks.sort_by_key(StoredCheck::key);
+    Ok(checks)
+}
+
+impl CheckRow {
+    fn check(self, monitor_id: Uuid) -> Result<StoredCheck, StoreError> {
+        let started_us = self.due_us + self.late_us;
+        let received_at = self.due_us.div_euclid(1_000) + self.arrival_ms;
+        let burst_id = self.burst_id.filter(|digits| !digits.is_empty());
+        let burst_id = burst_id.map_or(Ok(Uuid::nil()), |digits| digits.parse());
+        Ok(StoredCheck {
+            agent_id: self.agent_id,
+            received_at,
+            through: match self.behind_ms {
+                Some(behind) => Through::Said(received_at - behind),
+                None => Through::Unsaid,
+            },
+            row: NewResult {
+                monitor_id,
+                revision: self.revision,
+                slot: self.slot,
+                burst_id: burst_id.map_err(|error| unreadable("burst_id", error))?,
+                burst_index: self.burst_index,
+                due_us: self.due_us,
+                started_us,
+                ended_us: started_us + self.total_us,
+                outcome: self.outcome,
+                reason: self.reason,
+                message: self.message,
+                resolve_us: self.resolve_us,
+                connect_us: self.connect_us,
+                tls_us: self.tls_us,
+                processing_us: self.processing_us,
+                transfer_us: self.transfer_us,
+                address: self.address,
+                status: self.status,
+                certificate_expires_s: self.certificate_expires_s,
+                sample: bytes("sample", self.sample)?,
+                redirects: self.redirects.unwrap_or(0),
+                body_bytes: self.body_bytes,
+                details: bytes("details", self.details)?,
+            },
+        })
+    }
+}
+
+/// Neither column ever has empty bytes, so empty digits mean null.
+fn bytes(column: &'static str, digits: Option<String>) -> Result<Option<Vec<u8>>, StoreError> {
+    let digits = digits.filter(|digits| !digits.is_empty());
+    digits.map(|digits| hex::decode(digits).map_err(|error| unreadable(column, error))).transpose()
+}
+
+fn unreadable(
+    column: &'static str,
+    error: impl std::error::Error + Send + Sync + 'static,
+) -> StoreError {
+    StoreError::Column { column, source: Box::new(error) }
+}

@@ -1,0 +1,99 @@
+//! Searches a monitor's results by outcome and time, with a limit on the work of one request.
+//!
+//! Packed days have no index of outcomes, so a search unpacks them. It stops at a time that the
+//! numbers of stored checks give, and the next request continues there.
+
+use super::read::{Filter, filtered_page};
+use super::{Outcomes, Position, StoredResult};
+use crate::limits::{SEARCHED_DAYS, SEARCHED_RESULTS};
+use crate::params;
+use crate::series::{self, Series};
+use crate::{StoreError, Tx};
+use hyperverge_control_core::series::{DAY_US, day_of};
+use std::ops::RangeInclusive;
+use uuid::Uuid;
+
+/// A page of a search.
+#[derive(Debug)]
+pub struct Found {
+    /// The newest first. There may be none, although older results match.
+    pub results: Vec<StoredResult>,
+    /// The `before` of the next page. `None` if everything has been searched.
+    pub next: Option<Position>,
+}
+
+/// At most `limit` results before `before` that match `filter`.
+pub async fn search(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_id: Uuid,
+    mut filter: Filter<'_>,
+    before: Option<Position>,
+    limit: usize,
+) -> Result<Found, StoreError> {
+    let newest = before.map_or(i64::MAX, |before| before.due_us).min(*filter.due_us.end());
+    filter.due_us = *filter.due_us.start()..=newest;
+    let mut stop = None;
+    if filter.outcomes != Outcomes::ALL {
+        let all = series::of_monitor(tx, organisation_id, monitor_id, filter.region).await?;
+        let packed = packed_stop(tx, &all, &filter.due_us).await?;
+        stop = packed.max(recent_stop(tx, &all, &filter.due_us).await?);
+    }
+    filter.due_us = stop.unwrap_or(*filter.due_us.start())..=newest;
+    let mut results =
+        filtered_page(tx, organisation_id, monitor_id, &filter, before, limit + 1).await?;
+    let has_more = results.len() > limit;
+    results.truncate(limit);
+    let next = match has_more {
+        true => results.last().map(|result| result.position),
+        false => stop.map(|due_us| Position::after_all_at(due_us - 1)),
+    };
+    Ok(Found { results, next })
+}
+
+/// The start of the oldest packed day to search, if `range` has older ones. One day is always
+/// searched.
+async fn packed_stop(
+    tx: &mut Tx,
+    all: &[Series],
+    range: &RangeInclusive<i64>,
+) -> Result<Option<i64>, StoreError> {
+    const SQL: &str = "SELECT day, checks FROM segments
+        WHERE series = $1 AND day BETWEEN $2 AND $3 ORDER BY day DESC LIMIT $4";
+    let (first, last) = (day_of(*range.start()), day_of(*range.end()));
+    let mut days: Vec<(i64, i64)> = Vec::new();
+    for series in all {
+        for row in tx.fetch_all(SQL, params![series.id, first, last, SEARCHED_DAYS + 1]).await? {
+            days.push((row.get("day")?, row.get("checks")?));
+        }
+    }
+    days.sort_unstable_by_key(|(day, _)| std::cmp::Reverse(*day));
+    let (mut searched_days, mut searched_results) = (0, 0);
+    for pair in days.windows(2) {
+        let ((day, checks), (older, _)) = (pair[0], pair[1]);
+        searched_days += 1;
+        searched_results += checks;
+        if older < day && (searched_days >= SEARCHED_DAYS || searched_results >= SEARCHED_RESULTS) {
+            return Ok(Some(day * DAY_US));
+        }
+    }
+    Ok(None)
+}
+
+/// The same for rows, of which there are many if packing is behind.
+async fn recent_stop(
+    tx: &mut Tx,
+    all: &[Series],
+    range: &RangeInclusive<i64>,
+) -> Result<Option<i64>, StoreError> {
+    const SQL: &str = "SELECT due_us FROM checks
+        WHERE series = $1 AND due_us BETWEEN $2 AND $3 ORDER BY due_us DESC LIMIT 1 OFFSET $4";
+    let each = SEARCHED_RESULTS / i64::try_from(all.len().max(1)).unwrap_or(1);
+    let mut stop = None;
+    for series in all {
+        let values = params![series.id, *range.start(), *range.end(), each];
+        let row = tx.fetch_optional(SQL, values).await?;
+        stop = stop.max(row.map(|row| row.get::<i64>("due_us")).transpose()?);
+    }
+    Ok(stop)
+}

@@ -1,0 +1,133 @@
+//! Reads all results of a time range, in whichever table they are.
+
+use super::Outcomes;
+use super::old::selected_old;
+use super::recent::selected_recent;
+use crate::params;
+use crate::series::{self, Series};
+use crate::{StoreError, Tx, segments};
+use hyperverge_control_core::series::{StoredCheck, day_of};
+use std::ops::RangeInclusive;
+use uuid::Uuid;
+
+/// From which end to read results.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Direction {
+    OldestFirst,
+    NewestFirst,
+}
+
+/// The first `most` results with these outcomes that were due in `range` (µs).
+#[derive(Debug)]
+pub(super) struct Selection {
+    pub(super) range: RangeInclusive<i64>,
+    pub(super) outcomes: Outcomes,
+    pub(super) direction: Direction,
+    pub(super) most: usize,
+}
+
+impl Selection {
+    /// Results with any outcome.
+    pub(super) fn all(range: RangeInclusive<i64>, direction: Direction, most: usize) -> Self {
+        Self { range, outcomes: Outcomes::ALL, direction, most }
+    }
+
+    /// Merges the checks of several tables. Packed ones must come first.
+    pub(super) fn first_of(&self, mut found: Vec<StoredCheck>) -> Vec<StoredCheck> {
+        // A packed check may have arrived again as a row. The packed one counts, until its day is
+        // packed again.
+        found.sort_by_key(StoredCheck::key);
+        found.dedup_by_key(|check| check.key());
+        if self.direction == Direction::NewestFirst {
+            found.reverse();
+        }
+        found.truncate(self.most);
+        found
+    }
+}
+
+/// The first `most` results of a series that were due in `range` (µs).
+pub async fn span(
+    tx: &mut Tx,
+    series: &Series,
+    range: RangeInclusive<i64>,
+    direction: Direction,
+    most: usize,
+) -> Result<Vec<StoredCheck>, StoreError> {
+    selected(tx, series, &Selection::all(range, direction, most)).await
+}
+
+/// Like [`span`]. With a rare outcome it reads the whole range, so the caller must limit that.
+pub(super) async fn selected(
+    tx: &mut Tx,
+    series: &Series,
+    selection: &Selection,
+) -> Result<Vec<StoredCheck>, StoreError> {
+    let mut found = packed(tx, series, selection).await?;
+    found.extend(selected_old(tx, series, selection).await?);
+    found.extend(selected_recent(tx, series, selection).await?);
+    Ok(selection.first_of(found))
+}
+
+pub(super) async fn packed(
+    tx: &mut Tx,
+    series: &Series,
+    selection: &Selection,
+) -> Result<Vec<StoredCheck>, StoreError> {
+    let Selection { ref range, outcomes, direction, most } = *selection;
+    let (mut first, mut last) = (day_of(*range.start()), day_of(*range.end()));
+    let mut found = Vec::new();
+    while found.len() < most && first <= last {
+        let Some((day, content)) = segments::next(tx, series.id, first..=last, direction).await?
+        else {
+            break;
+        };
+        let room = most - found.len();
+        let stored = |check| content.stored(check, series.monitor_id);
+        let within = content.checks().iter().filter(|check| range.contains(&check.due_us));
+        let within = within.filter(|check| outcomes.has(content.outcome(check)));
+        match direction {
+            Direction::OldestFirst => {
+                found.extend(within.take(room).map(stored));
+                first = day + 1;
+            }
+            Direction::NewestFirst => {
+                found.extend(within.rev().take(room).map(stored));
+                last = day - 1;
+            }
+        }
+    }
+    Ok(found)
+}
+
+/// How many results of a monitor were due in `range` (µs).
+pub async fn count(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_id: Uuid,
+    range: &RangeInclusive<i64>,
+) -> Result<i64, StoreError> {
+    const SQL: &str = "SELECT (SELECT COUNT(*) FROM series s
+                JOIN checks c ON c.series = s.id AND c.due_us BETWEEN $3 AND $4
+            WHERE s.organisation_id = $1 AND s.monitor_id = $2)
+        + (SELECT COUNT(*) FROM results r
+            WHERE r.organisation_id = $1 AND r.monitor_id = $2 AND r.due_us BETWEEN $3 AND $4)
+        + (SELECT CAST(COALESCE(SUM(d.checks), 0) AS BIGINT) FROM series s
+                JOIN segments d ON d.series = s.id AND d.day > $5 AND d.day < $6
+            WHERE s.organisation_id = $1 AND s.monitor_id = $2) AS n";
+    let (start, end) = (*range.start(), *range.end());
+    let (first, last) = (day_of(start), day_of(end));
+    let values = params![organisation_id, monitor_id, start, end, first, last];
+    let row = tx.fetch_optional(SQL, values).await?;
+    let mut count: i64 = row.map_or(Ok(0), |row| row.get("n"))?;
+    // Count the first and the last day by their checks, because the range may contain only a part
+    // of them.
+    for series in series::of_monitor(tx, organisation_id, monitor_id, None).await? {
+        for day in [Some(first), (last > first).then_some(last)].into_iter().flatten() {
+            let Some(day) = segments::get(tx, series.id, day).await? else { continue };
+            let within = day.checks().iter().filter(|check| range.contains(&check.due_us));
+            count += within.count() as i64;
+        }
+    }
+    Ok(count)
+}

@@ -1,0 +1,123 @@
+//! Removes copies of secrets from notifications, incidents and the audit log.
+
+use super::ROWS;
+use crate::params;
+use crate::{StoreError, Tx};
+use hyperverge_control_core::secrets::{redact_message, redact_steps, redact_target};
+use hyperverge_protocol::probes::flow::FlowStep;
+use serde_json::Value;
+use uuid::Uuid;
+
+/// The statements for a column of texts.
+struct Column {
+    read: &'static str,
+    write: &'static str,
+}
+
+/// The texts of a column that are `LIKE` one of the patterns. Several rows may have the same `$id`.
+macro_rules! texts {
+    ($table:literal, $id:literal, $column:literal, $like:literal $(, $or:literal)*) => {
+        Column {
+            read: concat!(
+                "SELECT organisation_id, ", $id, " AS id, ", $column, " AS text FROM ", $table,
+                " WHERE (organisation_id, ", $id, ") IN (SELECT organisation_id, ", $id,
+                " FROM ", $table, " WHERE (organisation_id, ", $id, ") > ($1, $2) AND (",
+                $column, " LIKE '", $like, "'", $(" OR ", $column, " LIKE '", $or, "'",)*
+                ") ORDER BY 1, 2 LIMIT $3) AND ", $column, " IS NOT NULL ORDER BY 1, 2"
+            ),
+            write: concat!(
+                "UPDATE ", $table, " SET ", $column, " = $4 WHERE organisation_id = $1 AND ", $id,
+                " = $2 AND ", $column, " = $3"
+            ),
+        }
+    };
+}
+
+/// A column that may quote the message of a result.
+macro_rules! quoting {
+    ($table:literal, $id:literal, $column:literal) => {
+        texts!($table, $id, $column, "%step %is false: %", "%refuses the login: %", "%answered: %")
+    };
+}
+
+/// Notifications contain their target, whose URL may contain secrets.
+pub(super) async fn targets(tx: &mut Tx) -> Result<u64, StoreError> {
+    let redact = |notice: &mut Value| {
+        if let Some(Value::String(target)) = notice.get_mut("target") {
+            *target = redact_target(target);
+        }
+    };
+    change(tx, texts!("deliveries", "id", "notice", "%://%=%"), |text| in_json(text, redact)).await
+}
+
+/// The audit log has the steps of a flow before and after each change.
+pub(super) async fn audited_steps(tx: &mut Tx) -> Result<u64, StoreError> {
+    let redact = |changes: &mut Value| {
+        let versions = changes.get_mut("flow.steps").and_then(Value::as_array_mut);
+        for version in versions.into_iter().flatten() {
+            if let Ok(mut steps) = serde_json::from_value::<Vec<FlowStep>>(version.clone()) {
+                redact_steps(&mut steps);
+                *version = serde_json::to_value(steps).unwrap_or_default();
+            }
+        }
+    };
+    let column = texts!("audit_log", "id", "changes", "%flow.steps%{{%");
+    change(tx, column, |text| in_json(text, redact)).await
+}
+
+/// States, incidents and notifications quote the messages of results.
+pub(super) async fn messages(tx: &mut Tx) -> Result<u64, StoreError> {
+    let states = quoting!("region_states", "monitor_id", "message");
+    let mut changed = change(tx, states, redact_message).await?;
+    for column in [
+        quoting!("incidents", "id", "regions"),
+        quoting!("incident_events", "incident_id", "evidence"),
+        quoting!("deliveries", "id", "notice"),
+    ] {
+        changed += change(tx, column, |text| in_json(text, redact_messages)).await?;
+    }
+    Ok(changed)
+}
+
+fn redact_messages(json: &mut Value) {
+    match json {
+        Value::String(text) => {
+            if let Some(shown) = redact_message(text) {
+                *text = shown;
+            }
+        }
+        Value::Array(items) => items.iter_mut().for_each(redact_messages),
+        Value::Object(fields) => fields.values_mut().for_each(redact_messages),
+        _ => {}
+    }
+}
+
+/// The JSON text after `redact`; `None` if that changes nothing.
+fn in_json(text: &str, redact: impl Fn(&mut Value)) -> Option<String> {
+    let before: Value = serde_json::from_str(text).ok()?;
+    let mut after = before.clone();
+    redact(&mut after);
+    (after != before).then(|| after.to_string())
+}
+
+/// Replaces each text for which `redact` has another. Returns how many rows it changed.
+async fn change(
+    tx: &mut Tx,
+    column: Column,
+    redact: impl Fn(&str) -> Option<String>,
+) -> Result<u64, StoreError> {
+    let (mut after, mut changed) = ((Uuid::nil(), Uuid::nil()), 0);
+    loop {
+        let rows = tx.fetch_all(column.read, params![after.0, after.1, ROWS]).await?;
+        for row in &rows {
+            after = (row.get("organisation_id")?, row.get("id")?);
+            let text: String = row.get("text")?;
+            if let Some(shown) = redact(&text) {
+                changed += tx.execute(column.write, params![after.0, after.1, text, shown]).await?;
+            }
+        }
+        if rows.is_empty() {
+            return Ok(changed);
+        }
+    }
+}

@@ -1,0 +1,92 @@
+//! Second factors: the encrypted secret of a person's authenticator, and recovery codes.
+
+use super::{StoreError, Tx};
+use crate::params;
+use hyperverge_control_base::keys::Keys;
+use hyperverge_control_core::people::second_factor::SecondFactor;
+use uuid::Uuid;
+
+/// The encryption binds a secret to its person.
+pub fn sealed_factor_place(organisation: Uuid, user: Uuid) -> String {
+    format!("second-factor/{organisation}/{user}")
+}
+
+/// Stores a secret. It counts once it is confirmed.
+pub async fn put(
+    tx: &mut Tx,
+    keys: &Keys,
+    (organisation, user): (Uuid, Uuid),
+    factor: &SecondFactor,
+) -> Result<(), StoreError> {
+    const SQL: &str = "UPDATE users SET sealed_factor = $3, factor_step = NULL
+        WHERE organisation_id = $1 AND id = $2";
+    let sealed = keys.seal(sealed_factor_place(organisation, user).as_bytes(), factor.bytes());
+    tx.execute(SQL, params![organisation, user, sealed]).await.map(drop)
+}
+
+/// The secret, and the step of the newest used code. The step is `None` until the secret is
+/// confirmed.
+pub async fn get(
+    tx: &mut Tx,
+    keys: &Keys,
+    (organisation, user): (Uuid, Uuid),
+) -> Result<Option<(SecondFactor, Option<i64>)>, StoreError> {
+    const SQL: &str = "SELECT sealed_factor, factor_step FROM users
+        WHERE organisation_id = $1 AND id = $2 AND sealed_factor IS NOT NULL";
+    let Some(row) = tx.fetch_optional(SQL, params![organisation, user]).await? else {
+        return Ok(None);
+    };
+    let sealed: Vec<u8> = row.get("sealed_factor")?;
+    let place = sealed_factor_place(organisation, user);
+    let secret = keys
+        .open_sealed(place.as_bytes(), &sealed)
+        .map_err(|error| StoreError::Column { column: "sealed_factor", source: Box::new(error) })?;
+    Ok(Some((SecondFactor::from_bytes(secret), row.get("factor_step")?)))
+}
+
+/// Stores the step of a used code. `false` if it or a later one was used before.
+pub async fn used(
+    tx: &mut Tx,
+    (organisation, user): (Uuid, Uuid),
+    step: i64,
+) -> Result<bool, StoreError> {
+    const SQL: &str = "UPDATE users SET factor_step = $3
+        WHERE organisation_id = $1 AND id = $2 AND (factor_step IS NULL OR factor_step < $3)";
+    Ok(tx.execute(SQL, params![organisation, user, step]).await? == 1)
+}
+
+/// Removes the second factor and its recovery codes.
+pub async fn remove(tx: &mut Tx, organisation: Uuid, user: Uuid) -> Result<(), StoreError> {
+    const SQL: &str = "UPDATE users SET sealed_factor = NULL, factor_step = NULL
+        WHERE organisation_id = $1 AND id = $2";
+    tx.execute(SQL, params![organisation, user]).await?;
+    put_codes(tx, organisation, user, Vec::new()).await
+}
+
+/// Replaces the recovery codes.
+pub async fn put_codes(
+    tx: &mut Tx,
+    organisation: Uuid,
+    user: Uuid,
+    hashes: Vec<Vec<u8>>,
+) -> Result<(), StoreError> {
+    const FORGET: &str = "DELETE FROM recovery_codes WHERE organisation_id = $1 AND user_id = $2";
+    const SQL: &str = "INSERT INTO recovery_codes (organisation_id, user_id, code_hash)
+        VALUES ($1, $2, $3)";
+    tx.execute(FORGET, params![organisation, user]).await?;
+    for hash in hashes {
+        tx.execute(SQL, params![organisation, user, hash]).await?;
+    }
+    Ok(())
+}
+
+/// Uses a recovery code, which deletes it. Returns whether it was valid.
+pub async fn take_code(
+    tx: &mut Tx,
+    (organisation, user): (Uuid, Uuid),
+    hash: Vec<u8>,
+) -> Result<bool, StoreError> {
+    const SQL: &str = "DELETE FROM recovery_codes
+        WHERE organisation_id = $1 AND user_id = $2 AND code_hash = $3";
+    Ok(tx.execute(SQL, params![organisation, user, hash]).await? == 1)
+}

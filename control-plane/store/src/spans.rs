@@ -1,0 +1,51 @@
+//! What OpenTelemetry spans need of the database: names, and the span of an incident's event.
+
+use super::incidents::EventKey;
+use super::{StoreError, Tx, listed_id, rows_text};
+use crate::params;
+use serde_json::json;
+use std::collections::BTreeMap;
+use uuid::Uuid;
+
+/// Stores the `traceparent` of each event.
+pub async fn set_traceparents(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    events: &[(EventKey, String)],
+) -> Result<(), StoreError> {
+    let sql = crate::listed!(tx, "$2", [incident_id uuid, number bigint, traceparent text],
+        "UPDATE incident_events SET traceparent = l.traceparent FROM listed l
+        WHERE incident_events.organisation_id = $1 AND incident_events.incident_id = l.incident_id
+            AND incident_events.number = l.number",
+        hint "incident_events.incident_id IN (SELECT incident_id FROM listed)");
+    let rows = events.iter().map(|(event, traceparent)| {
+        let incident_id = listed_id(event.incident_id);
+        json!({ "incident_id": incident_id, "number": event.number, "traceparent": traceparent })
+    });
+    tx.execute(sql, params![organisation_id, rows_text(rows)]).await.map(drop)
+}
+
+/// The `traceparent` of `event`, or else of the last event before it that has one.
+pub async fn traceparent(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    event: EventKey,
+) -> Result<Option<String>, StoreError> {
+    const SQL: &str = "SELECT traceparent FROM incident_events
+        WHERE organisation_id = $1 AND incident_id = $2 AND number <= $3 AND traceparent IS NOT NULL
+        ORDER BY number DESC LIMIT 1";
+    let values = params![organisation_id, event.incident_id, event.number];
+    tx.fetch_optional(SQL, values).await?.map(|row| row.get("traceparent")).transpose()
+}
+
+/// The names of these monitors and of all regions, by id.
+pub async fn names(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_ids: Vec<Uuid>,
+) -> Result<BTreeMap<Uuid, String>, StoreError> {
+    let sql = crate::among!(tx, "SELECT id, name FROM monitors WHERE organisation_id = $1 AND id ",
+        uuids "$2", " UNION ALL SELECT id, name FROM regions WHERE organisation_id = $1");
+    let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids]).await?;
+    rows.iter().map(|row| Ok((row.get("id")?, row.get("name")?))).collect()
+}

@@ -1,0 +1,85 @@
+//! Inserting results into SQLite: several rows a statement, of a few fixed sizes,
+//! so that the statements stay prepared.
+//!
+//! Parameters have no names, though that repeats what all rows share: the driver asks
+//! for each one's name, and SQLite finds a named one by walking through all of them. With
+//! thousands of parameters that took longer than everything else about an insert.
+
+use super::Transaction;
+use crate::StoreError;
+use crate::results::NewCheck;
+use sqlx::sqlite::SqliteArguments;
+use sqlx::{Arguments, AssertSqlSafe};
+use std::sync::LazyLock;
+
+/// Rows of one statement, largest first. A row binds 26 values, and SQLite takes 32 766.
+const SIZES: [usize; 4] = [128, 32, 8, 1];
+const ROW_PARAMS: usize = 26;
+
+static STATEMENTS: LazyLock<[String; 4]> = LazyLock::new(|| SIZES.map(statement));
+
+fn statement(rows: usize) -> String {
+    let row = format!("({})", ["?"; ROW_PARAMS].join(","));
+    format!(
+        "INSERT INTO checks (series, due_us, revision, burst_index, slot, agent, outcome, late_us,
+            total_us, resolve_us, connect_us, tls_us, processing_us, transfer_us, address, status,
+            body_bytes, details, arrival_ms, behind_ms, burst_id, reason, message, sample,
+            redirects, certificate_expires_s)
+        VALUES {} ON CONFLICT DO NOTHING",
+        vec![row; rows].join(",")
+    )
+}
+
+impl Transaction {
+    /// See [`crate::results::insert`].
+    pub(crate) async fn insert_checks(&mut self, rows: &[NewCheck<'_>]) -> Result<u64, StoreError> {
+        let mut stored = 0;
+        let mut rest = rows;
+        for (size, sql) in SIZES.iter().zip(STATEMENTS.iter()) {
+            let whole = rest.len() - rest.len() % size;
+            let (now, later) = rest.split_at(whole);
+            for chunk in now.chunks(*size) {
+                let arguments = bind(chunk)
+                    .map_err(|error| StoreError::Database(sqlx::Error::Encode(error)))?;
+                let query = sqlx::query_with(AssertSqlSafe(sql.as_str()), arguments);
+                stored += self.run(query).await?;
+            }
+            rest = later;
+        }
+        Ok(stored)
+    }
+}
+
+fn bind(checks: &[NewCheck<'_>]) -> Result<SqliteArguments, sqlx::error::BoxDynError> {
+    let mut a = SqliteArguments::default();
+    for check in checks {
+        let row = check.row;
+        a.add(check.series)?;
+        a.add(row.due_us)?;
+        a.add(row.revision)?;
+        a.add(check.burst_index)?;
+        a.add(row.slot)?;
+        a.add(check.agent)?;
+        a.add(row.outcome)?;
+        a.add(row.started_us - row.due_us)?;
+        a.add(row.ended_us - row.started_us)?;
+        a.add(row.resolve_us)?;
+        a.add(row.connect_us)?;
+        a.add(row.tls_us)?;
+        a.add(row.processing_us)?;
+        a.add(row.transfer_us)?;
+        a.add(row.address.clone())?;
+        a.add(row.status)?;
+        a.add(row.body_bytes)?;
+        a.add(row.details.clone())?;
+        a.add(check.arrival_ms)?;
+        a.add(check.behind_ms)?;
+        a.add(check.burst_id)?;
+        a.add(row.reason.clone())?;
+        a.add(row.message.clone())?;
+        a.add(row.sample.clone())?;
+        a.add((row.redirects > 0).then_some(row.redirects))?;
+        a.add(row.certificate_expires_s)?;
+    }
+    Ok(a)
+}

@@ -1,0 +1,80 @@
+//! Free pages: the leaves of the freelist hold old content, its trunks hold it behind their list.
+
+use super::pages;
+use super::{Found, Limit};
+use crate::{StoreError, Tx};
+use hyperverge_control_core::sqlite_file::{Layout, Trunk, clear};
+use std::slice::from_ref;
+
+/// Pages that are overwritten between two looks at the clock.
+const CHUNK: usize = 64;
+
+/// Looks at the trunks before `place`, counted from the end of the list, until one has remains.
+pub(super) async fn look(tx: &mut Tx, place: u32, limit: Limit) -> Result<Found, StoreError> {
+    let (layout, _) = pages::layout(tx).await?;
+    let trunks = pages::trunks(tx).await?;
+    let mut found = Found::default();
+    for (trunk, place) in trunks.iter().rev().zip(1..).skip(place as usize) {
+        let Some((mut page, read)) = trunk_page(tx, &layout, *trunk).await? else { continue };
+        found.pages += 1 + read.leaves.len() as u64;
+        let is_dirty = clear(&mut page, from_ref(&read.unused))
+            || !pages::not_zero(tx, &layout, &read.leaves).await?.is_empty();
+        if is_dirty {
+            found.work.push(*trunk);
+        }
+        if is_dirty || limit.is_over() {
+            found.next = Some(place);
+            break;
+        }
+    }
+    Ok(found)
+}
+
+/// Overwrites the remains of the last trunks in `work` and of the pages they list.
+pub(super) async fn overwrite(
+    tx: &mut Tx,
+    work: &mut Vec<u32>,
+    limit: Limit,
+) -> Result<u64, StoreError> {
+    let (layout, _) = pages::layout(tx).await?;
+    // One that was taken from the list since the look may hold anything.
+    let trunks = pages::trunks(tx).await?;
+    work.retain(|trunk| trunks.contains(trunk));
+    let mut overwritten = 0;
+    while let Some(trunk) = work.last() {
+        if let Some((mut page, read)) = trunk_page(tx, &layout, *trunk).await? {
+            if clear(&mut page, from_ref(&read.unused)) {
+                pages::write(tx, *trunk, page).await?;
+                overwritten += 1;
+            }
+            for chunk in pages::not_zero(tx, &layout, &read.leaves).await?.chunks(CHUNK) {
+                pages::zero(tx, &layout, chunk).await?;
+                overwritten += chunk.len() as u64;
+                if limit.is_over() {
+                    return Ok(overwritten);
+                }
+            }
+        }
+        work.pop();
+    }
+    Ok(overwritten)
+}
+
+/// All pages that are free, in order, but for the trunks themselves.
+pub(super) async fn leaves(tx: &mut Tx, layout: &Layout) -> Result<Vec<u32>, StoreError> {
+    let trunks = pages::trunks(tx).await?;
+    let trunks = pages::read(tx, &trunks).await?;
+    let lists = trunks.iter().filter_map(|(_, page)| Trunk::read(layout, page));
+    let mut leaves: Vec<u32> = lists.flat_map(|trunk| trunk.leaves).collect();
+    leaves.sort_unstable();
+    Ok(leaves)
+}
+
+async fn trunk_page(
+    tx: &mut Tx,
+    layout: &Layout,
+    number: u32,
+) -> Result<Option<(Vec<u8>, Trunk)>, StoreError> {
+    let page = pages::read(tx, &[number]).await?.pop();
+    Ok(page.and_then(|(_, page)| Trunk::read(layout, &page).map(|trunk| (page, trunk))))
+}

@@ -1,0 +1,92 @@
+//! B-tree pages, and the last overflow page of each row.
+
+use super::pages::{self, End, Page};
+use super::{Found, Limit, free};
+use crate::{StoreError, Tx};
+use hyperverge_control_core::sqlite_file::{Chain, Layout, Node, clear};
+use std::slice::from_ref;
+
+/// Pages that are read, or overwritten, between two looks at the clock.
+const READ_CHUNK: u32 = 256;
+const WRITE_CHUNK: usize = 32;
+/// Pages with remains after which a look ends, so that a call does not take much longer than its budget.
+const MAX_WORK: usize = 1_024;
+
+/// Looks at the pages from `place` on, and finds those with remains.
+pub(super) async fn look(tx: &mut Tx, place: u32, limit: Limit) -> Result<Found, StoreError> {
+    let (layout, last) = pages::layout(tx).await?;
+    let mut found = Found::default();
+    let mut from = place.max(1);
+    while from <= last {
+        let to = last.min(from + READ_CHUNK - 1);
+        let numbers: Vec<u32> = (from..=to).collect();
+        let judged = judge(&layout, pages::read(tx, &numbers).await?);
+        found.work.extend(judged.dirty.iter().map(|(number, _)| number));
+        found.work.extend(pages::ends(tx, &layout, &judged.chains).await?.iter().map(|e| e.owner));
+        found.pages += u64::from(to - from + 1);
+        from = to + 1;
+        if limit.is_over() || found.work.len() >= MAX_WORK {
+            break;
+        }
+    }
+    found.work.sort_unstable();
+    found.work.dedup();
+    found.next = (from <= last).then_some(from);
+    Ok(found)
+}
+
+/// Overwrites the remains of the last pages in `work`.
+pub(super) async fn overwrite(
+    tx: &mut Tx,
+    work: &mut Vec<u32>,
+    limit: Limit,
+) -> Result<u64, StoreError> {
+    let (layout, _) = pages::layout(tx).await?;
+    let mut free = None;
+    let mut overwritten = 0;
+    while !work.is_empty() {
+        let chunk = work.split_off(work.len().saturating_sub(WRITE_CHUNK));
+        let judged = judge(&layout, pages::read(tx, &chunk).await?);
+        for (number, page) in judged.dirty {
+            pages::write(tx, number, page).await?;
+            overwritten += 1;
+        }
+        for end in pages::ends(tx, &layout, &judged.chains).await? {
+            // The rows on a free page are gone, and their overflow pages may be another row's.
+            let free = match &mut free {
+                Some(free) => free,
+                none => none.insert(free::leaves(tx, &layout).await?),
+            };
+            let End { owner, number, used, mut page } = end;
+            let unused = used..layout.usable;
+            if free.binary_search(&owner).is_err() && clear(&mut page, from_ref(&unused)) {
+                pages::write(tx, number, page).await?;
+                overwritten += 1;
+            }
+        }
+        if limit.is_over() {
+            break;
+        }
+    }
+    Ok(overwritten)
+}
+
+#[derive(Default)]
+struct Judged {
+    /// Pages that had remains, without them.
+    dirty: Vec<Page>,
+    /// The overflow pages of all rows, with the page that the row begins on.
+    chains: Vec<(u32, Chain)>,
+}
+
+fn judge(layout: &Layout, pages: Vec<Page>) -> Judged {
+    let mut judged = Judged::default();
+    for (number, mut page) in pages {
+        let Some(node) = Node::read(layout, number, &page) else { continue };
+        judged.chains.extend(node.chains.iter().map(|chain| (number, *chain)));
+        if clear(&mut page, &node.unused) {
+            judged.dirty.push((number, page));
+        }
+    }
+    judged
+}

@@ -1,0 +1,46 @@
+//! Finds until when the results of monitors were only delayed, and not missing.
+
+use crate::params;
+use crate::{StoreError, Tx, presence};
+use hyperverge_control_core::liveness::listening_since;
+use hyperverge_control_core::record::LATE_AFTER_MS;
+use hyperverge_protocol::wire::Lane;
+use std::collections::BTreeMap;
+use uuid::Uuid;
+
+/// For each monitor, when the gateways began to listen, or when an agent of it that is still behind
+/// last sent a part of its backlog, whichever is later.
+pub async fn delayed_until(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_ids: Vec<Uuid>,
+) -> Result<BTreeMap<Uuid, i64>, StoreError> {
+    let mut found = BTreeMap::new();
+    if monitor_ids.is_empty() {
+        return Ok(found);
+    }
+    let now = tx.now().await?;
+    let since = listening_since(&presence::listeners(tx, now).await?, now);
+    // Without any gateway, the results are missing for good.
+    if since < now {
+        let since = presence::undelayed_since(tx, since, now).await?;
+        found.extend(monitor_ids.iter().map(|id| (*id, since)));
+    }
+    let sql = crate::among!(tx, "SELECT a.monitor_id, MAX(b.received_at) AS at FROM assignments a
+        JOIN agents g ON g.organisation_id = a.organisation_id AND g.id = a.agent_id
+        JOIN agent_lanes l
+            ON l.organisation_id = a.organisation_id AND l.agent_id = a.agent_id AND l.lane = $2
+        JOIN agent_batches b ON b.organisation_id = l.organisation_id AND b.agent_id = l.agent_id
+            AND b.lane = l.lane AND b.number = l.next_number - 1
+        WHERE a.organisation_id = $1 AND a.ended_at IS NULL
+            AND g.complete_through < b.received_at - $3
+            AND a.monitor_id ", uuids "$4", " GROUP BY a.monitor_id");
+    let lane = i64::from(i32::from(Lane::Backlog));
+    let values = params![organisation_id, lane, LATE_AFTER_MS, monitor_ids];
+    for row in &tx.fetch_all(sql, values).await? {
+        let at = row.get::<i64>("at")?.min(now);
+        let until = found.entry(row.get("monitor_id")?).or_insert(at);
+        *until = at.max(*until);
+    }
+    Ok(found)
+}

@@ -1,0 +1,103 @@
+//! Finds the monitors to evaluate although no failure has arrived.
+
+use crate::params;
+use crate::{StoreError, Tx};
+use hyperverge_control_core::evaluation::LONGEST_UNCHANGED_MS;
+use hyperverge_control_core::record::LATE_AFTER_MS;
+use hyperverge_protocol::wire::Lane;
+use std::ops::RangeInclusive;
+use uuid::Uuid;
+
+/// Those of these monitors that successes in `region_id` may still change: the region has a row, or
+/// the verdict is not steadily up.
+///
+/// Unknown monitors wait while an agent of the region is behind and sends its backlog. Evaluating
+/// each success would keep it from catching up. [`due_for_evaluation`] finds those of other agents.
+pub async fn unsteady(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    region_id: Uuid,
+    monitor_ids: Vec<Uuid>,
+    now: i64,
+) -> Result<Vec<Uuid>, StoreError> {
+    let sql = crate::among!(tx, "SELECT m.monitor_id FROM monitor_states m
+        WHERE m.organisation_id = $1
+            AND ((m.verdict <> 'up' AND (m.verdict <> 'unknown' OR NOT EXISTS (SELECT 1 FROM agents g
+                    WHERE g.organisation_id = $1 AND g.region_id = $2 AND g.complete_through < $4
+                        AND $4 < (SELECT b.received_at FROM agent_batches b
+                            WHERE b.organisation_id = $1 AND b.agent_id = g.id AND b.lane = $5
+                            ORDER BY b.number DESC LIMIT 1))))
+                OR m.hold_until IS NOT NULL OR m.scope IS NOT NULL OR m.is_watched
+                OR 1 = (SELECT 1 FROM region_states r
+                    WHERE r.organisation_id = $1 AND r.monitor_id = m.monitor_id AND r.region_id = $2))
+            AND m.monitor_id ", uuids "$3", " ORDER BY m.monitor_id");
+    let lane = i64::from(i32::from(Lane::Backlog));
+    let values = params![organisation_id, region_id, monitor_ids, now - LATE_AFTER_MS, lane];
+    tx.fetch_as(sql, values, |row| row.get("monitor_id")).await
+}
+
+/// Monitors after the id `after`, up to `last`, whose verdict or incident may change only because time passes:
+///
+/// - a region is not steadily up
+/// - the monitor is degraded or down, or its resolution waits because it flaps or was edited
+/// - its failures are scattered
+/// - its agent's newest report is not in `fresh`, because it is late or the clock was set back.
+///   After the first check, it must be two intervals late, the shortest `stale_after`
+/// - the verdict is unknown, but an agent that reports checks the monitor
+///
+/// A monitor that nobody checks is not included. The planner handles it when its last agent goes.
+/// Neither is an outage that only goes on ([`super::set_unchanged`]), unless one of its agents is late.
+pub async fn due_for_evaluation(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    fresh: RangeInclusive<i64>,
+    (after, last): (Uuid, Uuid),
+    limit: i64,
+) -> Result<Vec<Uuid>, StoreError> {
+    // Without CROSS, SQLite would read every assignment. With EXISTS in the second part, so could PostgreSQL.
+    const SQL: &str = "SELECT monitor_id FROM (SELECT m.monitor_id FROM monitor_states m
+            WHERE m.organisation_id = $1 AND m.monitor_id > $4 AND m.monitor_id <= $8 AND CASE
+                WHEN m.unchanged_until BETWEEN $6 AND $7 THEN FALSE
+                WHEN m.verdict NOT IN ('up', 'unknown') OR m.hold_until IS NOT NULL OR m.is_watched
+                    OR (m.verdict = 'up' AND m.scope IS NOT NULL) THEN TRUE
+                WHEN EXISTS (SELECT 1 FROM region_states r
+                    WHERE r.organisation_id = $1 AND r.monitor_id = m.monitor_id) THEN TRUE
+                WHEN m.verdict = 'unknown' AND EXISTS (SELECT 1 FROM agents
+                    WHERE organisation_id = $1 AND complete_through BETWEEN $2 AND $3)
+                THEN 1 = (SELECT 1 FROM assignments a CROSS JOIN agents g
+                    WHERE a.organisation_id = $1 AND a.monitor_id = m.monitor_id AND a.ended_at IS NULL
+                        AND g.organisation_id = $1 AND g.id = a.agent_id
+                        AND g.complete_through BETWEEN $2 AND $3 LIMIT 1)
+                END
+            ORDER BY m.monitor_id LIMIT $5) AS unsteady
+        UNION SELECT a.monitor_id FROM agents g CROSS JOIN assignments a
+            WHERE g.organisation_id = $1
+                AND (g.complete_through IS NULL OR g.complete_through NOT BETWEEN $2 AND $3)
+                AND a.organisation_id = $1 AND a.agent_id = g.id AND a.ended_at IS NULL
+                AND a.monitor_id > $4 AND a.monitor_id <= $8
+                AND (COALESCE(g.complete_through, 0) NOT BETWEEN $6 - 2 * a.interval_ms AND $3
+                    OR g.complete_through < a.assigned_at + a.interval_ms)
+                AND (SELECT verdict FROM monitor_states m
+                    WHERE m.organisation_id = g.organisation_id
+                        AND m.monitor_id = a.monitor_id) <> 'unknown'
+        ORDER BY 1 LIMIT $5";
+    let (since, until) = fresh.into_inner();
+    let now = tx.now().await?;
+    let values =
+        params![organisation_id, since, until, after, limit, now, now + LONGEST_UNCHANGED_MS, last];
+    let rows = tx.fetch_all(SQL, values).await?;
+    rows.iter().map(|row| row.get("monitor_id")).collect()
+}
+
+/// The id of the last of `count` monitors after the id `after`, unless there are fewer.
+pub async fn nth_after(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    after: Uuid,
+    count: i64,
+) -> Result<Option<Uuid>, StoreError> {
+    const SQL: &str = "SELECT monitor_id FROM monitor_states
+        WHERE organisation_id = $1 AND monitor_id > $2 ORDER BY monitor_id LIMIT 1 OFFSET $3";
+    let row = tx.fetch_optional(SQL, params![organisation_id, after, count - 1]).await?;
+    row.map(|row| row.get("monitor_id")).transpose()
+}

@@ -1,0 +1,201 @@
+//! Reads monitors with their regions, for an evaluation. The number of queries does not depend on
+//! the number of monitors.
+
+use super::rows;
+use crate::params;
+use crate::{StoreError, Tx, assignments, comparisons, heartbeats, votes};
+use hyperverge_control_core::assignment::seat_names;
+use hyperverge_control_core::correlation::{Ability, Seat, SeatAssignment, StateRow, without_vote};
+use hyperverge_control_core::evaluation::WatchedMonitor;
+use hyperverge_control_core::heartbeat::{Reported, seat, standing};
+use hyperverge_logging::error;
+use hyperverge_protocol::monitor::{Kind, MonitorSpec};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use uuid::Uuid;
+
+/// A monitor and a region.
+type Place = (Uuid, Uuid);
+
+/// These monitors with their regions, without deleted ones and those whose specification only a
+/// newer version can read.
+pub async fn watched(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_ids: &[Uuid],
+) -> Result<Vec<WatchedMonitor>, StoreError> {
+    let regions = assignments::regions(tx, organisation_id).await?;
+    let (mut held, proven) = holders(tx, organisation_id, monitor_ids).await?;
+    let mut states: BTreeMap<(Uuid, Uuid), StateRow> =
+        rows(tx, organisation_id, monitor_ids.to_vec())
+            .await?
+            .into_iter()
+            .map(|(monitor, region, row)| ((monitor, region), row))
+            .collect();
+    let (specs, mut revised) = revised_specs(tx, organisation_id, monitor_ids).await?;
+    let jobs = specs.iter().filter(|(_, _, spec)| spec.kind == Kind::Heartbeat);
+    let jobs = seats_of_jobs(tx, organisation_id, jobs.collect()).await?;
+    let compared = specs.iter().filter(|(_, _, spec)| !spec.agree.is_empty());
+    let compared = compared.map(|(id, ..)| *id).collect();
+    let differences = comparisons::differences(tx, organisation_id, compared).await?;
+    let mut recent = super::recent::recent(tx, organisation_id, monitor_ids).await?;
+    let mut found = Vec::new();
+    for (monitor_id, revision, spec) in specs {
+        let revised_at = revised.remove(&monitor_id);
+        if let Some(seat) = jobs.get(&monitor_id) {
+            let seats = vec![seat.clone()];
+            found.push(WatchedMonitor {
+                monitor_id,
+                revision,
+                revised_at,
+                spec: Arc::new(spec),
+                seats,
+                recent: Default::default(),
+            });
+            continue;
+        }
+        let difference = differences.get(&monitor_id);
+        let named = spec.regions.iter().map(String::as_str);
+        let known = regions.iter().filter(|it| !it.is_private).map(|it| it.name.as_str());
+        let seats = seat_names(named, known)
+            .into_iter()
+            .map(|name| {
+                let region = regions.iter().find(|region| region.name == name);
+                let place = region.map(|region| (monitor_id, region.id));
+                Seat {
+                    region_id: region.map(|region| region.id),
+                    // Ignore an assignment of an older revision. The planner has yet to assign the
+                    // new one.
+                    held: place
+                        .and_then(|place| held.remove(&place))
+                        .filter(|held| held.revision == revision),
+                    row: place.and_then(|place| states.remove(&place)),
+                    differs: difference.and_then(|it| it.of(revision, &name)),
+                    no_vote: None,
+                    rate: None,
+                    region: name,
+                }
+            })
+            .collect();
+        found.push(WatchedMonitor {
+            monitor_id,
+            revision,
+            revised_at,
+            spec: Arc::new(spec),
+            seats,
+            recent: recent.remove(&monitor_id).unwrap_or_default(),
+        });
+    }
+    found.iter_mut().for_each(|monitor| monitor.recent.apply(&mut monitor.seats));
+    decide_votes(tx, organisation_id, &mut found, &proven).await?;
+    Ok(found)
+}
+
+/// Marks the regions without a vote. The `proven` ones have checked in their present assignment,
+/// so a healthy fleet needs no further rows.
+async fn decide_votes(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitors: &mut [WatchedMonitor],
+    proven: &BTreeSet<Place>,
+) -> Result<(), StoreError> {
+    let revoked = votes::revoked_regions(tx, organisation_id).await?;
+    let is_in_doubt = |monitor: &&mut WatchedMonitor| {
+        let votes = |id: Uuid| proven.contains(&(monitor.monitor_id, id)) && !revoked.contains(&id);
+        let all_vote =
+            monitor.seats.iter().all(|it| it.held.is_some() && it.region_id.is_some_and(votes));
+        monitor.spec.kind != Kind::Heartbeat && !all_vote
+    };
+    let in_doubt: Vec<&mut WatchedMonitor> = monitors.iter_mut().filter(is_in_doubt).collect();
+    let ids = in_doubt.iter().map(|monitor| monitor.monitor_id).collect();
+    let abilities = votes::abilities(tx, organisation_id, ids).await?;
+    for monitor in in_doubt {
+        let ability = |seat: &Seat| {
+            let known = seat.region_id.and_then(|id| abilities.get(&(monitor.monitor_id, id)));
+            let is_revoked = seat.region_id.is_some_and(|id| revoked.contains(&id));
+            Ability { is_revoked, ..known.copied().unwrap_or_default() }
+        };
+        let decided = without_vote(&monitor.seats.iter().map(ability).collect::<Vec<_>>());
+        monitor.seats.iter_mut().zip(decided).for_each(|(seat, no_vote)| seat.no_vote = no_vote);
+    }
+    Ok(())
+}
+
+/// The state of heartbeat monitors, whose jobs report by themselves.
+async fn seats_of_jobs(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    jobs: Vec<&(Uuid, i64, MonitorSpec)>,
+) -> Result<BTreeMap<Uuid, Seat>, StoreError> {
+    if jobs.is_empty() {
+        return Ok(BTreeMap::new());
+    }
+    let now = tx.now().await?;
+    let ids = jobs.iter().map(|(id, ..)| *id).collect();
+    let reported = heartbeats::reported(tx, organisation_id, ids).await?;
+    let unknown = Reported { watched_since: now, ..Reported::default() };
+    let seat = |(id, revision, spec): &(Uuid, i64, MonitorSpec)| {
+        let standing = standing(spec, reported.get(id).unwrap_or(&unknown), now);
+        (*id, seat(*revision, standing, now))
+    };
+    Ok(jobs.into_iter().map(seat).collect())
+}
+
+/// The specifications of these monitors, with their revisions.
+pub async fn specs(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_ids: &[Uuid],
+) -> Result<Vec<(Uuid, i64, MonitorSpec)>, StoreError> {
+    Ok(revised_specs(tx, organisation_id, monitor_ids).await?.0)
+}
+
+/// The same, and when each monitor with several revisions got its last one.
+async fn revised_specs(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_ids: &[Uuid],
+) -> Result<(Vec<(Uuid, i64, MonitorSpec)>, BTreeMap<Uuid, i64>), StoreError> {
+    let sql = crate::among!(tx, "SELECT id, revision, open_spec, updated_at FROM monitors
+        WHERE organisation_id = $1 AND id ", uuids "$2", " ORDER BY id");
+    let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids.to_vec()]).await?;
+    let (mut specs, mut revised) = (Vec::with_capacity(rows.len()), BTreeMap::new());
+    for row in &rows {
+        let id: Uuid = row.get("id")?;
+        if row.get::<i64>("revision")? > 1 {
+            revised.insert(id, row.get("updated_at")?);
+        }
+        match crate::specs::read(row) {
+            Ok(spec) => specs.push((id, row.get("revision")?, spec)),
+            Err(error) => error!(monitor = %id, %error, "specification cannot be read"),
+        }
+    }
+    Ok((specs, revised))
+}
+
+/// The present assignments, and those of them that have a check which succeeded or failed.
+async fn holders(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_ids: &[Uuid],
+) -> Result<(BTreeMap<Place, SeatAssignment>, BTreeSet<Place>), StoreError> {
+    let sql = crate::among!(tx, "SELECT a.monitor_id, a.region_id, a.revision, a.first_slot,
+            a.anchor_ms, a.interval_ms, a.predecessor_through, g.complete_through,
+            g.discredited_at, a.first_due_ms, a.able_at
+        FROM assignments a JOIN agents g
+            ON g.organisation_id = a.organisation_id AND g.id = a.agent_id
+        WHERE a.organisation_id = $1 AND a.ended_at IS NULL AND a.monitor_id ", uuids "$2", "");
+    let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids.to_vec()]).await?;
+    let (mut held, mut proven) = (BTreeMap::new(), BTreeSet::new());
+    for row in &rows {
+        let place = (row.get("monitor_id")?, row.get("region_id")?);
+        proven.extend(row.get::<Option<i64>>("able_at")?.map(|_| place));
+        let assignment = crate::from_row!(row => SeatAssignment {
+            get: revision, first_slot, predecessor_through, complete_through;
+            .. slots: assignments::slots(row)?,
+            distrusted: row.get::<Option<i64>>("discredited_at")?.is_some(),
+        });
+        held.insert(place, assignment);
+    }
+    Ok((held, proven))
+}

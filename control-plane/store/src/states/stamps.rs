@@ -1,0 +1,38 @@
+//! Shows which monitors have changed, at little cost for each.
+
+use crate::params;
+use crate::{StoreError, Tx, gather, gathered};
+use hyperverge_control_core::correlation::{Scope, Verdict};
+use std::collections::BTreeMap;
+use uuid::Uuid;
+
+/// It changes with each edit of a monitor, and with its verdict.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Stamp {
+    revision: i64,
+    verdict: Verdict,
+    scope: Option<Scope>,
+    since: i64,
+}
+
+/// The stamps of all monitors.
+pub async fn stamps(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+) -> Result<BTreeMap<Uuid, Stamp>, StoreError> {
+    // Without a join, no plan depends on statistics.
+    let revisions = gathered!(tx, "revision", bytes [], uuids ["id"], "FROM monitors WHERE organisation_id = $1");
+    let verdicts = gathered!(tx, "verdict, scope, since", bytes [], uuids ["monitor_id"],
+        "FROM monitor_states WHERE organisation_id = $1");
+    let revisions: Vec<(i64, Uuid)> = gather(tx, revisions, params![organisation_id]).await?;
+    let revisions: BTreeMap<Uuid, i64> =
+        revisions.into_iter().map(|(revision, id)| (id, revision)).collect();
+    let stamp = |(verdict, scope, since, id): (Verdict, Option<Scope>, i64, Uuid)| {
+        Some((id, Stamp { revision: *revisions.get(&id)?, verdict, scope, since }))
+    };
+    Ok(gather(tx, verdicts, params![organisation_id])
+        .await?
+        .into_iter()
+        .filter_map(stamp)
+        .collect())
+}

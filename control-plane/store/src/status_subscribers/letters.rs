@@ -1,0 +1,159 @@
+//! The messages that subscribers have yet to get.
+
+use super::{Subscriber, read};
+use crate::params;
+use crate::{Row, StoreError, Tx};
+use hyperverge_control_base::keys::Keys;
+use hyperverge_control_core::status_page::{PageKey, SubscriberKind};
+use std::collections::BTreeMap;
+use uuid::Uuid;
+
+/// An update of a post that a subscriber has yet to get.
+#[derive(Debug, Clone)]
+pub struct Letter {
+    pub subscriber: Subscriber,
+    pub post_id: Uuid,
+    /// When the update was written, ms.
+    pub said_at: i64,
+    /// Attempts that were started.
+    pub attempts: u32,
+}
+
+/// Messages that never wait for those of another queue.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Queue {
+    pub kind: SubscriberKind,
+    /// Whether the last attempt to their subscribers failed.
+    pub is_failing: bool,
+}
+
+impl Queue {
+    /// Every queue.
+    pub const ALL: [Self; 4] = [
+        Self { kind: SubscriberKind::Email, is_failing: false },
+        Self { kind: SubscriberKind::Email, is_failing: true },
+        Self { kind: SubscriberKind::Webhook, is_failing: false },
+        Self { kind: SubscriberKind::Webhook, is_failing: true },
+    ];
+}
+
+/// Adds a message about an update for every subscriber of the page.
+pub async fn tell(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    (page_id, post_id): (Uuid, Uuid),
+    said_at: i64,
+    now: i64,
+) -> Result<(), StoreError> {
+    const SQL: &str =
+        "INSERT INTO status_letters (organisation_id, subscriber_id, page_id, kind, is_failing,
+            post_id, said_at, attempts, next_at)
+        SELECT organisation_id, id, page_id, kind, is_failing, $3, $4, 0, $5 FROM status_subscribers
+        WHERE organisation_id = $1 AND page_id = $2
+        ON CONFLICT DO NOTHING";
+    let values = params![organisation_id, page_id, post_id, said_at, now];
+    tx.execute(SQL, values).await.map(drop)
+}
+
+/// The pages with due messages in a queue. The page that has waited longest comes first.
+pub async fn due(tx: &mut Tx, queue: Queue, now: i64) -> Result<Vec<PageKey>, StoreError> {
+    const SQL: &str = "SELECT organisation_id, id FROM (
+            SELECT p.organisation_id, p.id, (SELECT MIN(l.next_at) FROM status_letters l
+                WHERE l.page_id = p.id AND l.kind = $1 AND l.is_failing = $2) AS next_at
+            FROM status_pages p) pages
+        WHERE next_at <= $3 ORDER BY next_at";
+    let rows = tx.fetch_all(SQL, params![queue.kind.as_str(), queue.is_failing, now]).await?;
+    let key = |row: &Row| {
+        Ok(PageKey { organisation_id: row.get("organisation_id")?, page_id: row.get("id")? })
+    };
+    rows.iter().map(key).collect()
+}
+
+macro_rules! claim_sql {
+    ($lock:literal) => {
+        concat!(
+            "WITH due AS MATERIALIZED (SELECT l.subscriber_id, l.post_id, l.said_at
+                FROM status_letters l
+                WHERE l.page_id = $4 AND l.kind = $5 AND l.is_failing = $6 AND l.next_at <= $1
+                    AND NOT EXISTS (SELECT 1 FROM status_letters e
+                        WHERE e.subscriber_id = l.subscriber_id AND e.post_id = l.post_id
+                            AND e.said_at < l.said_at)
+                ORDER BY l.next_at LIMIT $3",
+            $lock,
+            ") UPDATE status_letters SET attempts = attempts + 1, next_at = $2
+            WHERE (subscriber_id, post_id, said_at) IN
+                (SELECT subscriber_id, post_id, said_at FROM due)
+            RETURNING subscriber_id, post_id, said_at, attempts"
+        )
+    };
+}
+
+/// Claims due messages of a page until `until`. Of several about one post, a subscriber gets the
+/// first one first.
+pub async fn claim(
+    tx: &mut Tx,
+    keys: &Keys,
+    (queue, page): (Queue, PageKey),
+    (now, until): (i64, i64),
+    limit: i64,
+) -> Result<Vec<Letter>, StoreError> {
+    let sql = tx.for_update(claim_sql!(""), claim_sql!(" FOR UPDATE OF l SKIP LOCKED"));
+    let values = params![now, until, limit, page.page_id, queue.kind.as_str(), queue.is_failing];
+    let taken = tx.fetch_all(sql, values).await?;
+    let ids: Vec<Uuid> =
+        taken.iter().map(|row| row.get("subscriber_id")).collect::<Result<_, _>>()?;
+    let sql = crate::among!(tx, "SELECT * FROM status_subscribers
+        WHERE organisation_id = $1 AND id ", uuids "$2", "");
+    let mut subscribers = BTreeMap::new();
+    for row in &tx.fetch_all(sql, params![page.organisation_id, ids]).await? {
+        let subscriber = read(keys, row)?;
+        subscribers.insert(subscriber.id, subscriber);
+    }
+    let mut letters = Vec::with_capacity(taken.len());
+    for row in &taken {
+        let Some(subscriber) = subscribers.get(&row.get("subscriber_id")?) else { continue };
+        letters.push(Letter {
+            subscriber: subscriber.clone(),
+            post_id: row.get("post_id")?,
+            said_at: row.get("said_at")?,
+            attempts: u32::try_from(row.get::<i64>("attempts")?).unwrap_or(u32::MAX),
+        });
+    }
+    Ok(letters)
+}
+
+/// Postpones a message until `again`, or deletes it.
+pub async fn settle(tx: &mut Tx, letter: &Letter, again: Option<i64>) -> Result<(), StoreError> {
+    const LATER: &str = "UPDATE status_letters SET next_at = $4, is_failing = TRUE
+        WHERE subscriber_id = $1 AND post_id = $2 AND said_at = $3";
+    const ENDED: &str = "DELETE FROM status_letters
+        WHERE subscriber_id = $1 AND post_id = $2 AND said_at = $3";
+    let mut values = params![letter.subscriber.id, letter.post_id, letter.said_at];
+    let sql = match again {
+        Some(at) => {
+            values.push(at.into());
+            LATER
+        }
+        None => ENDED,
+    };
+    tx.execute(sql, values).await.map(drop)
+}
+
+/// Moves a subscriber and its messages to the queue of failing subscribers, or back. Returns whether
+/// it was in the other one.
+pub async fn set_failing(
+    tx: &mut Tx,
+    subscriber: &Subscriber,
+    is_failing: bool,
+) -> Result<bool, StoreError> {
+    const SUBSCRIBER: &str = "UPDATE status_subscribers SET is_failing = $3
+        WHERE organisation_id = $1 AND id = $2 AND is_failing <> $3";
+    const LETTERS: &str = "UPDATE status_letters SET is_failing = $3
+        WHERE organisation_id = $1 AND subscriber_id = $2";
+    let values = params![subscriber.organisation_id, subscriber.id, is_failing];
+    let is_moved = tx.execute(SUBSCRIBER, values.clone()).await? > 0;
+    if is_moved {
+        tx.execute(LETTERS, values).await?;
+    }
+    Ok(is_moved)
+}

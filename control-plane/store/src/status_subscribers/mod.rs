@@ -1,0 +1,130 @@
+//! Subscribers of status pages. Their addresses are encrypted, because a URL may contain a key.
+
+mod letters;
+
+pub use letters::{Letter, Queue, claim, due, set_failing, settle, tell};
+
+use super::{Row, StoreError, Tx, Value};
+use crate::{from_row, params};
+use hyperverge_control_base::keys::Keys;
+use hyperverge_control_core::secrets::MARKER;
+use hyperverge_control_core::status_page::SubscriberKind;
+use uuid::Uuid;
+
+/// Somebody who confirmed that they want updates.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Subscriber {
+    pub organisation_id: Uuid,
+    pub id: Uuid,
+    pub page_id: Uuid,
+    pub kind: SubscriberKind,
+    pub address: String,
+    pub created_at: i64,
+}
+
+/// Adds a subscriber, unless the address has already subscribed.
+pub async fn add(tx: &mut Tx, keys: &Keys, new: &Subscriber) -> Result<(), StoreError> {
+    const SQL: &str = "INSERT INTO status_subscribers (organisation_id, id, address_hash,
+            sealed_address, page_id, kind, created_at)
+        VALUES ($1, $2, $3, $4, $5, $6, $7) ON CONFLICT DO NOTHING";
+    let mut values = sealed(keys, new);
+    values.extend(params![new.page_id, new.kind.as_str(), new.created_at]);
+    tx.execute(SQL, values).await.map(drop)
+}
+
+/// Encrypts with `new` the address of each subscriber that `address` can read from its row. Returns
+/// how many there were, and the organisations and ids of the others.
+pub async fn seal_all(
+    tx: &mut Tx,
+    new: &Keys,
+    address: impl Fn(&Row) -> Option<String>,
+) -> Result<(u64, Vec<(Uuid, Uuid)>), StoreError> {
+    const READ: &str = "SELECT * FROM status_subscribers WHERE (organisation_id, id) > ($1, $2)
+        ORDER BY organisation_id, id LIMIT 500";
+    const WRITE: &str = "UPDATE status_subscribers SET address_hash = $3, sealed_address = $4
+        WHERE organisation_id = $1 AND id = $2";
+    let (mut after, mut changed, mut others) = ((Uuid::nil(), Uuid::nil()), 0, Vec::new());
+    loop {
+        let rows = tx.fetch_all(READ, params![after.0, after.1]).await?;
+        for row in &rows {
+            after = (row.get("organisation_id")?, row.get("id")?);
+            match address(row) {
+                Some(address) => {
+                    changed += tx.execute(WRITE, sealed(new, &with(row, address)?)).await?;
+                }
+                None => others.push(after),
+            }
+        }
+        if rows.is_empty() {
+            return Ok((changed, others));
+        }
+    }
+}
+
+/// How many subscribers a page has.
+pub async fn count(tx: &mut Tx, organisation_id: Uuid, page_id: Uuid) -> Result<i64, StoreError> {
+    const SQL: &str = "SELECT COUNT(*) AS found FROM status_subscribers
+        WHERE organisation_id = $1 AND page_id = $2";
+    let row = tx.fetch_optional(SQL, params![organisation_id, page_id]).await?;
+    row.map_or(Ok(0), |row| row.get("found"))
+}
+
+/// Subscribers of all pages after the id `after`, the oldest first, with the names of their pages.
+pub async fn page(
+    tx: &mut Tx,
+    keys: &Keys,
+    organisation_id: Uuid,
+    after: Option<Uuid>,
+    limit: i64,
+) -> Result<Vec<(Subscriber, String)>, StoreError> {
+    const SQL: &str = "SELECT s.*, p.name AS page FROM status_subscribers s
+        JOIN status_pages p ON p.organisation_id = s.organisation_id AND p.id = s.page_id
+        WHERE s.organisation_id = $1 AND s.id > $2 ORDER BY s.id LIMIT $3";
+    let values = params![organisation_id, after.unwrap_or(Uuid::nil()), limit];
+    let rows = tx.fetch_all(SQL, values).await?;
+    rows.iter().map(|row| Ok((read(keys, row)?, row.get("page")?))).collect()
+}
+
+/// Ends a subscription. Returns whether there was one.
+pub async fn remove(tx: &mut Tx, organisation_id: Uuid, id: Uuid) -> Result<bool, StoreError> {
+    const LETTERS: &str =
+        "DELETE FROM status_letters WHERE organisation_id = $1 AND subscriber_id = $2";
+    const SUBSCRIBER: &str =
+        "DELETE FROM status_subscribers WHERE organisation_id = $1 AND id = $2";
+    tx.execute(LETTERS, params![organisation_id, id]).await?;
+    Ok(tx.execute(SUBSCRIBER, params![organisation_id, id]).await? == 1)
+}
+
+/// The address in a row; `None` if `keys` cannot decrypt it.
+pub fn address(keys: &Keys, row: &Row) -> Option<String> {
+    let place = sealed_address_place(row.get("organisation_id").ok()?, row.get("id").ok()?);
+    let sealed: Vec<u8> = row.get("sealed_address").ok()?;
+    String::from_utf8(keys.open_sealed(place.as_bytes(), &sealed).ok()?).ok()
+}
+
+/// The columns `organisation_id`, `id`, `address_hash` and `sealed_address`.
+fn sealed(keys: &Keys, subscriber: &Subscriber) -> Vec<Value> {
+    let Subscriber { organisation_id, id, page_id, address, .. } = subscriber;
+    let hash = keys.hash(format!("subscribers/{page_id}").as_bytes(), address.as_bytes());
+    let place = sealed_address_place(*organisation_id, *id);
+    params![organisation_id, id, hex::encode(hash), keys.seal(place.as_bytes(), address.as_bytes())]
+}
+
+/// The encryption binds an address to its subscriber.
+fn sealed_address_place(organisation_id: Uuid, id: Uuid) -> String {
+    format!("subscriber/{organisation_id}/{id}")
+}
+
+/// A damaged address becomes the marker, so that the other subscribers are still listed and
+/// notified.
+fn read(keys: &Keys, row: &Row) -> Result<Subscriber, StoreError> {
+    with(row, address(keys, row).unwrap_or_else(|| MARKER.to_owned()))
+}
+
+fn with(row: &Row, address: String) -> Result<Subscriber, StoreError> {
+    Ok(from_row!(row => Subscriber {
+        get: organisation_id, id, page_id, created_at;
+        word: kind;
+        .. address: address,
+    }))
+}

@@ -1,0 +1,173 @@
+//! Enrolment tokens. Each works for a number of agents, until it expires. The database has only
+//! their hashes.
+
+use super::{Row, StoreError, Tx};
+use crate::{from_row, params};
+use hyperverge_control_base::keys::Fingerprints;
+use uuid::Uuid;
+
+/// A token without its secret.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct EnrollmentToken {
+    pub id: Uuid,
+    pub region: String,
+    pub created_at: i64,
+    pub created_by: Uuid,
+    pub expires_at: i64,
+    pub used_at: Option<i64>,
+    /// The last agent that enrolled with it.
+    pub used_by: Option<String>,
+    pub uses: i64,
+    pub used: i64,
+    pub is_ephemeral: bool,
+    /// The keys of the control plane that it contains.
+    pub trusted_keys: Fingerprints,
+}
+
+/// A token to store.
+#[derive(Debug)]
+pub struct NewToken {
+    pub id: Uuid,
+    /// SHA-256 of the secret.
+    pub secret_hash: Vec<u8>,
+    pub region_id: Uuid,
+    pub created_by: Uuid,
+    pub created_at: i64,
+    pub expires_at: i64,
+    pub uses: i64,
+    pub is_ephemeral: bool,
+    /// The keys of the control plane that it contains.
+    pub trusted_keys: Fingerprints,
+}
+
+/// Stores a token.
+pub async fn insert(tx: &mut Tx, organisation: Uuid, token: NewToken) -> Result<(), StoreError> {
+    const SQL: &str = "INSERT INTO enrollment_tokens (organisation_id, id, secret_hash, region_id,
+            created_at, created_by, expires_at, uses, is_ephemeral, trusted_keys)
+        VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)";
+    let values = params![
+        organisation,
+        token.id,
+        token.secret_hash,
+        token.region_id,
+        token.created_at,
+        token.created_by,
+        token.expires_at,
+        token.uses,
+        token.is_ephemeral,
+        token.trusted_keys.to_string(),
+    ];
+    tx.execute(SQL, values).await.map(drop)
+}
+
+/// The parts of a token that enrolment needs.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Claimable {
+    pub organisation: Uuid,
+    pub id: Uuid,
+    pub region_id: Uuid,
+    pub expires_at: i64,
+    /// The last agent that enrolled with it.
+    pub used_by: Option<String>,
+    pub uses: i64,
+    pub used: i64,
+    pub is_ephemeral: bool,
+    /// The keys of the control plane that it contains.
+    pub trusted_keys: Fingerprints,
+}
+
+/// The token with this secret, locked until the commit. So if two agents use it at once, the second
+/// one sees that it is used.
+pub async fn lock_by_secret(
+    tx: &mut Tx,
+    secret_hash: Vec<u8>,
+) -> Result<Option<Claimable>, StoreError> {
+    const PLAIN: &str = "SELECT * FROM enrollment_tokens WHERE secret_hash = $1";
+    const LOCKING: &str = "SELECT * FROM enrollment_tokens WHERE secret_hash = $1 FOR UPDATE";
+    let sql = tx.for_update(PLAIN, LOCKING);
+    let Some(row) = tx.fetch_optional(sql, params![secret_hash]).await? else { return Ok(None) };
+    Ok(Some(from_row!(row => Claimable {
+        get: id, region_id, expires_at, used_by, uses, used, is_ephemeral;
+        word: trusted_keys;
+        .. organisation: row.get("organisation_id")?,
+    })))
+}
+
+/// Counts a use of a locked token by an enrolled agent.
+pub async fn spend(
+    tx: &mut Tx,
+    token: &Claimable,
+    agent_id: &str,
+    now: i64,
+) -> Result<(), StoreError> {
+    const TOKEN: &str = "UPDATE enrollment_tokens SET used = used + 1, used_at = $4, used_by = $3
+        WHERE organisation_id = $1 AND id = $2";
+    const AGENT: &str = "UPDATE agents SET token_id = $2, is_ephemeral = $4
+        WHERE organisation_id = $1 AND id = $3";
+    tx.execute(TOKEN, params![token.organisation, token.id, agent_id, now]).await?;
+    let values = params![token.organisation, token.id, agent_id, token.is_ephemeral];
+    tx.execute(AGENT, values).await.map(drop)
+}
+
+macro_rules! select {
+    ($which:literal) => {
+        concat!(
+            "SELECT t.*, r.name AS region
+            FROM enrollment_tokens t JOIN regions r
+                ON r.organisation_id = t.organisation_id AND r.id = t.region_id
+            WHERE t.organisation_id = $1 AND ",
+            $which
+        )
+    };
+}
+
+/// A page of tokens with an id below `before`, the newest first.
+pub async fn page(
+    tx: &mut Tx,
+    organisation: Uuid,
+    before: Uuid,
+    limit: i64,
+) -> Result<Vec<EnrollmentToken>, StoreError> {
+    const SQL: &str = select!("t.id < $2 ORDER BY t.id DESC LIMIT $3");
+    let rows = tx.fetch_all(SQL, params![organisation, before, limit]).await?;
+    rows.iter().map(read).collect()
+}
+
+/// The tokens that can still be used, the newest first.
+pub async fn open(
+    tx: &mut Tx,
+    organisation: Uuid,
+    now: i64,
+) -> Result<Vec<EnrollmentToken>, StoreError> {
+    const SQL: &str = select!("t.used < t.uses AND t.expires_at > $2 ORDER BY t.id DESC");
+    tx.fetch_all(SQL, params![organisation, now]).await?.iter().map(read).collect()
+}
+
+/// Ends a token at `now`.
+pub async fn expire(tx: &mut Tx, organisation: Uuid, id: Uuid, now: i64) -> Result<(), StoreError> {
+    const SQL: &str =
+        "UPDATE enrollment_tokens SET expires_at = $3 WHERE organisation_id = $1 AND id = $2";
+    tx.execute(SQL, params![organisation, id, now]).await.map(drop)
+}
+
+/// How many tokens can still be used.
+pub async fn count_open(tx: &mut Tx, organisation: Uuid, now: i64) -> Result<i64, StoreError> {
+    const SQL: &str = "SELECT COUNT(*) AS tokens FROM enrollment_tokens
+        WHERE organisation_id = $1 AND used < uses AND expires_at > $2";
+    let row = tx.fetch_optional(SQL, params![organisation, now]).await?;
+    row.map_or(Ok(0), |row| row.get("tokens"))
+}
+
+/// Deletes a token; `false` if it does not exist.
+pub async fn delete(tx: &mut Tx, organisation: Uuid, id: Uuid) -> Result<bool, StoreError> {
+    const SQL: &str = "DELETE FROM enrollment_tokens WHERE organisation_id = $1 AND id = $2";
+    Ok(tx.execute(SQL, params![organisation, id]).await? == 1)
+}
+
+fn read(row: &Row) -> Result<EnrollmentToken, StoreError> {
+    Ok(from_row!(row => EnrollmentToken {
+        get: id, region, created_at, created_by, expires_at, used_at, used_by, uses, used,
+            is_ephemeral;
+        word: trusted_keys;
+    }))
+}

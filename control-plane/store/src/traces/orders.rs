@@ -1,0 +1,78 @@
+//! The orders for traces, and their answers.
+
+use crate::confirmations::{OpenOrder, OrderKind};
+use crate::limits::{AGENT_INCIDENT_TRACES, AGENT_TRACES};
+use crate::{StoreError, Tx};
+use crate::{from_row, params};
+use hyperverge_control_core::trace::Path;
+use prost::Message;
+use uuid::Uuid;
+
+/// An order that waits for its signature.
+#[derive(Debug)]
+pub struct UnsignedTrace {
+    pub organisation_id: Uuid,
+    pub id: Uuid,
+    pub agent_id: String,
+    pub address: String,
+}
+
+/// Valid orders of every organisation that wait for a signature, as far as their agents have room.
+/// Those of people come first.
+pub async fn unsigned(tx: &mut Tx, now: i64) -> Result<Vec<UnsignedTrace>, StoreError> {
+    const SQL: &str = "SELECT organisation_id, id, agent_id, address FROM (
+            SELECT organisation_id, id, agent_id, address, request_id, envelope,
+                ROW_NUMBER() OVER (PARTITION BY agent_id
+                    ORDER BY envelope IS NULL, request_id IS NULL, asked_at, id) AS place
+            FROM traces WHERE answer IS NULL AND expires_at > $1) q
+        WHERE envelope IS NULL AND (place <= $2 OR request_id IS NOT NULL AND place <= $3)
+        ORDER BY id";
+    let rows = tx.fetch_all(SQL, params![now, AGENT_INCIDENT_TRACES, AGENT_TRACES]).await?;
+    rows.iter()
+        .map(|row| {
+            Ok(from_row!(row => UnsignedTrace { get: organisation_id, id, agent_id, address; }))
+        })
+        .collect()
+}
+
+/// Stores the envelope of a signed order, unless another scheduler was first.
+pub async fn put_envelope(
+    tx: &mut Tx,
+    order: &UnsignedTrace,
+    envelope: &[u8],
+    expires_at: i64,
+) -> Result<(), StoreError> {
+    const SQL: &str = "UPDATE traces SET envelope = $3, expires_at = $4
+        WHERE organisation_id = $1 AND id = $2 AND envelope IS NULL AND answer IS NULL";
+    tx.execute(SQL, params![order.organisation_id, order.id, envelope, expires_at]).await.map(drop)
+}
+
+/// Signed orders that these agents have not answered.
+pub async fn open_orders(
+    tx: &mut Tx,
+    agent_ids: Vec<String>,
+    now: i64,
+) -> Result<Vec<OpenOrder>, StoreError> {
+    let sql = crate::among!(tx, "SELECT id, agent_id, envelope FROM traces
+        WHERE answer IS NULL AND expires_at > $2 AND envelope IS NOT NULL AND agent_id ", texts "$1", "");
+    let rows = tx.fetch_all(sql, params![agent_ids, now]).await?;
+    rows.iter()
+        .map(|row| {
+            Ok(from_row!(row => OpenOrder { get: id, agent_id, envelope; .. kind: OrderKind::Trace }))
+        })
+        .collect()
+}
+
+/// Stores an agent's first answer, if it was asked.
+pub async fn answer(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    agent_id: &str,
+    id: Uuid,
+    path: &Path,
+) -> Result<(), StoreError> {
+    const SQL: &str = "UPDATE traces SET answer = $4, answered_at = $5, envelope = NULL
+        WHERE organisation_id = $1 AND id = $2 AND agent_id = $3 AND envelope IS NOT NULL";
+    let (answer, now) = (path.to_wire().encode_to_vec(), tx.now().await?);
+    tx.execute(SQL, params![organisation_id, id, agent_id, answer, now]).await.map(drop)
+}

@@ -1,0 +1,98 @@
+//! Which monitors need traces, and who traces what for them.
+
+use crate::{StoreError, Tx, assignments, results};
+use crate::{from_row, params};
+use hyperverge_control_core::trace::{CONNECT_FAILURES, is_connect_failure};
+use hyperverge_protocol::TRACE_CAPABILITY;
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use uuid::Uuid;
+
+/// A monitor with regions that are down because they cannot connect.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct FailingMonitor {
+    pub organisation_id: Uuid,
+    pub monitor_id: Uuid,
+    pub regions: i64,
+    /// When the last of them began to fail.
+    pub since: i64,
+}
+
+/// A region of a monitor, as its newest check shows it.
+#[derive(Debug, Clone)]
+pub struct TraceSource {
+    pub region: String,
+    /// The agent that checks the monitor there.
+    pub agent_id: String,
+    /// The address of the check, with the port.
+    pub address: Option<String>,
+    /// Whether the check could not connect.
+    pub is_failing: bool,
+    pub is_online: bool,
+    pub is_able: bool,
+}
+
+impl TraceSource {
+    /// Why its agent cannot get an order.
+    pub fn obstacle(&self) -> Option<&'static str> {
+        match self {
+            Self { is_online: false, .. } => Some("the agent is offline"),
+            Self { is_able: false, .. } => Some("the agent is too old for traces: upgrade it"),
+            Self { address: None, .. } => Some("the newest check tried no address"),
+            _ => None,
+        }
+    }
+}
+
+/// The failing monitors of every organisation.
+pub async fn failing(tx: &mut Tx, limit: i64) -> Result<Vec<FailingMonitor>, StoreError> {
+    let sql = crate::among!(tx, "SELECT organisation_id, monitor_id, COUNT(*) AS regions,
+            MAX(since) AS since
+        FROM region_states WHERE failures > 0 AND state = 'down' AND reason ", texts "$1",
+        " GROUP BY organisation_id, monitor_id LIMIT $2");
+    let reasons: Vec<String> = CONNECT_FAILURES.map(str::to_owned).into();
+    let rows = tx.fetch_all(sql, params![reasons, limit]).await?;
+    rows.iter()
+        .map(|row| {
+            Ok(from_row!(row => FailingMonitor { get: organisation_id, monitor_id, regions, since; }))
+        })
+        .collect()
+}
+
+/// The regions that have checked the present revision of each of these monitors.
+pub async fn sources(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_ids: Vec<Uuid>,
+) -> Result<BTreeMap<Uuid, Vec<TraceSource>>, StoreError> {
+    let agents = assignments::fleet(tx, organisation_id).await?.agents;
+    let mut found: BTreeMap<Uuid, Vec<TraceSource>> = BTreeMap::new();
+    for ((monitor_id, _), check) in results::current(tx, organisation_id, monitor_ids).await? {
+        let agent = agents.iter().find(|agent| agent.id == check.assigned_agent);
+        let capabilities = agent.iter().flat_map(|agent| &agent.capabilities);
+        found.entry(monitor_id).or_default().push(TraceSource {
+            region: check.region,
+            agent_id: check.assigned_agent,
+            address: check.address.filter(|address| address.parse::<SocketAddr>().is_ok()),
+            is_failing: is_connect_failure(check.reason.as_deref()),
+            is_online: agent.is_some_and(|agent| agent.is_online()),
+            is_able: capabilities.into_iter().any(|word| word == TRACE_CAPABILITY),
+        });
+    }
+    Ok(found)
+}
+
+/// The open incidents of these monitors besides those of certificates, each with its monitor.
+pub async fn open_incidents(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_ids: &[Uuid],
+) -> Result<BTreeMap<Uuid, Uuid>, StoreError> {
+    let sql = crate::among!(tx, "SELECT id, subject_id FROM incidents
+        WHERE organisation_id = $1 AND subject_kind = 'monitor' AND resolved_at IS NULL
+            AND track <> 'certificate' AND subject_id ", texts "$2", "");
+    let subjects: Vec<String> = monitor_ids.iter().map(Uuid::to_string).collect();
+    let rows = tx.fetch_all(sql, params![organisation_id, subjects]).await?;
+    let monitor = |subject: String| subject.parse().unwrap_or_default();
+    rows.iter().map(|row| Ok((row.get("id")?, monitor(row.get("subject_id")?)))).collect()
+}

@@ -1,0 +1,62 @@
+//! Reads the tables and columns of a PostgreSQL database.
+
+use super::rows::ColumnType;
+use sqlx::{AssertSqlSafe, PgConnection};
+
+/// Name, type, and whether a sequence numbers it.
+type Column = (String, ColumnType, bool);
+
+/// A table that both databases have.
+#[derive(Debug)]
+pub struct TableSchema {
+    pub name: String,
+    pub(super) columns: Vec<Column>,
+}
+
+impl TableSchema {
+    /// The quoted columns, each after `prefix`.
+    pub(super) fn column_list(&self, prefix: &str) -> String {
+        let names = self.columns.iter().map(|(name, ..)| format!("{prefix}{}", quoted(name)));
+        names.collect::<Vec<_>>().join(", ")
+    }
+
+    /// Reads all rows. Without the prefix, SQLite would take a missing column for a text.
+    pub(super) fn select(&self) -> AssertSqlSafe<String> {
+        AssertSqlSafe(format!("SELECT {} FROM {} t", self.column_list("t."), quoted(&self.name)))
+    }
+}
+
+pub(super) fn quoted(name: &str) -> String {
+    format!("\"{}\"", name.replace('"', "\"\""))
+}
+
+/// The tables with these names. Each comes after those that its foreign keys refer to.
+pub(super) async fn tables(
+    server: &mut PgConnection,
+    names: &[String],
+) -> sqlx::Result<Vec<TableSchema>> {
+    const SQL: &str = "WITH RECURSIVE chains (id, depth) AS (
+            SELECT CAST(to_regclass(quote_ident(name)) AS oid), 0 FROM unnest($1) AS name
+            UNION SELECT k.conrelid, c.depth + 1 FROM chains c
+                JOIN pg_constraint k ON k.confrelid = c.id AND k.conrelid <> c.id
+                WHERE c.depth < cardinality($1))
+        SELECT CAST(t.relname AS TEXT), CAST(a.attname AS TEXT), format_type(a.atttypid, NULL),
+            pg_get_serial_sequence(quote_ident(t.relname), a.attname) IS NOT NULL
+        FROM (SELECT id, MAX(depth) AS depth FROM chains GROUP BY id) AS c
+        JOIN pg_class t ON t.oid = c.id AND t.relname = ANY($1)
+        JOIN pg_attribute a ON a.attrelid = c.id
+        WHERE a.attnum > 0 AND NOT a.attisdropped AND a.attgenerated = ''
+        ORDER BY c.depth, t.relname, a.attnum";
+    let rows: Vec<(String, String, String, bool)> =
+        sqlx::query_as(SQL).bind(names).fetch_all(server).await?;
+    let mut tables = Vec::new();
+    for rows in rows.chunk_by(|a, b| a.0 == b.0) {
+        let columns = rows.iter().map(|(_, name, kind, is_numbered)| {
+            let unknown = |_| sqlx::Error::TypeNotFound { type_name: kind.clone() };
+            Ok((name.clone(), kind.parse().map_err(unknown)?, *is_numbered))
+        });
+        let columns = columns.collect::<sqlx::Result<_>>()?;
+        tables.push(TableSchema { name: rows[0].0.clone(), columns });
+    }
+    Ok(tables)
+}

@@ -1,0 +1,56 @@
+//! The SQLite file of a copy. It is opened only for reading.
+
+use super::schema::quoted;
+use super::{Checksum, TableSchema, rows};
+use crate::migrator;
+use futures_util::{Stream, StreamExt, TryStreamExt};
+use sqlx::sqlite::SqliteConnectOptions;
+use sqlx::{AssertSqlSafe, ConnectOptions, SqliteConnection};
+use std::path::Path;
+
+#[derive(Debug)]
+pub struct Source(SqliteConnection);
+
+impl Source {
+    pub async fn open(file: &Path) -> sqlx::Result<Self> {
+        SqliteConnectOptions::new().filename(file).read_only(true).connect().await.map(Self)
+    }
+
+    /// Whether it has exactly the migrations of this program.
+    pub async fn is_of_this_version(&mut self) -> sqlx::Result<bool> {
+        const SQL: &str = "SELECT version FROM _sqlx_migrations ORDER BY version";
+        let applied: Vec<i64> = sqlx::query_scalar(SQL).fetch_all(&mut self.0).await?;
+        Ok(migrator::sqlite().iter().map(|migration| migration.version).eq(applied))
+    }
+
+    /// A number that changes when another process writes to the file.
+    pub async fn data_version(&mut self) -> sqlx::Result<i64> {
+        sqlx::query_scalar("PRAGMA data_version").fetch_one(&mut self.0).await
+    }
+
+    pub async fn table_names(&mut self) -> sqlx::Result<Vec<String>> {
+        const SQL: &str = "SELECT name FROM sqlite_schema
+            WHERE type = 'table' AND name NOT GLOB 'sqlite_*' AND name <> '_sqlx_migrations'";
+        sqlx::query_scalar(SQL).fetch_all(&mut self.0).await
+    }
+
+    pub async fn count(&mut self, table: &TableSchema) -> sqlx::Result<u64> {
+        let sql = AssertSqlSafe(format!("SELECT COUNT(*) FROM {}", quoted(&table.name)));
+        sqlx::query_scalar(sql).fetch_one(&mut self.0).await
+    }
+
+    pub async fn checksum(&mut self, table: &TableSchema) -> sqlx::Result<Checksum> {
+        let (mut rows, mut checksum) = (self.rows(table), Checksum::default());
+        while let Some(row) = rows.try_next().await? {
+            checksum.add(&row);
+        }
+        Ok(checksum)
+    }
+
+    pub(super) fn rows(
+        &mut self,
+        table: &TableSchema,
+    ) -> impl Stream<Item = sqlx::Result<Vec<u8>>> + Unpin {
+        sqlx::query(table.select()).fetch(&mut self.0).map(|row| rows::of_sqlite(table, &row?))
+    }
+}

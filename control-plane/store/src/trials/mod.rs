@@ -1,0 +1,142 @@
+//! Trial checks of monitors that are not saved: who asked, and what the agents answered.
+
+mod orders;
+pub mod previews;
+
+pub use orders::{UnsignedTrial, open_orders, put_envelope, unsigned};
+
+use super::{StoreError, Tx};
+use crate::{from_row, params};
+use hyperverge_control_base::keys::Keys;
+use orders::seal;
+use std::collections::BTreeSet;
+use uuid::Uuid;
+
+/// A trial to store.
+#[derive(Debug)]
+pub struct NewTrial<'a> {
+    pub organisation_id: Uuid,
+    pub id: Uuid,
+    pub asked_by: Uuid,
+    pub asked_at: i64,
+    pub expires_at: i64,
+    /// The test that it belongs to, and the ms that an agent has from the signature on.
+    pub test: Option<(Uuid, i64)>,
+    /// Whether the agents also send the answers that they get.
+    pub preview: bool,
+    /// The specification as the order contains it.
+    pub spec_json: &'a str,
+}
+
+/// The order for one region, and its answer.
+#[derive(Debug)]
+pub struct TrialAnswer {
+    pub region: String,
+    pub agent_id: String,
+    /// Wire `ResultRow`, as the agent sent it.
+    pub answer: Option<Vec<u8>>,
+}
+
+/// How many trials a person has asked for after `since`.
+pub async fn recent(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    asked_by: Uuid,
+    since: i64,
+) -> Result<i64, StoreError> {
+    const SQL: &str = "SELECT COUNT(DISTINCT id) AS n FROM trials
+        WHERE organisation_id = $1 AND asked_by = $2 AND asked_at > $3 AND test_id IS NULL";
+    let row = tx.fetch_optional(SQL, params![organisation_id, asked_by, since]).await?;
+    row.map_or(Ok(0), |row| row.get("n"))
+}
+
+/// How many monitors the tests of an organisation have checked after `since`.
+pub async fn recently_tested(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    since: i64,
+) -> Result<i64, StoreError> {
+    const SQL: &str = "SELECT COUNT(DISTINCT id) AS n FROM trials
+        WHERE organisation_id = $1 AND asked_at > $2 AND test_id IS NOT NULL";
+    let row = tx.fetch_optional(SQL, params![organisation_id, since]).await?;
+    row.map_or(Ok(0), |row| row.get("n"))
+}
+
+/// The trials of a test that may still get an answer.
+pub async fn unanswered(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    test_id: Uuid,
+    now: i64,
+) -> Result<BTreeSet<Uuid>, StoreError> {
+    const SQL: &str = "SELECT DISTINCT id FROM trials
+        WHERE organisation_id = $1 AND test_id = $2 AND answer IS NULL AND expires_at > $3";
+    let rows = tx.fetch_all(SQL, params![organisation_id, test_id, now]).await?;
+    rows.iter().map(|row| row.get("id")).collect()
+}
+
+/// Deletes trials whose orders have all expired before `old`.
+pub async fn forget(tx: &mut Tx, organisation_id: Uuid, old: i64) -> Result<(), StoreError> {
+    const SQL: &str = "DELETE FROM trials WHERE organisation_id = $1 AND id IN
+        (SELECT id FROM trials WHERE organisation_id = $1 GROUP BY id HAVING MAX(expires_at) < $2)";
+    tx.execute(SQL, params![organisation_id, old]).await.map(drop)
+}
+
+/// Stores an order for each of `agents` (region and agent).
+pub async fn ask(
+    tx: &mut Tx,
+    keys: &Keys,
+    new: &NewTrial<'_>,
+    agents: &[(String, String)],
+) -> Result<(), StoreError> {
+    const SQL: &str =
+        "INSERT INTO trials (organisation_id, id, agent_id, region, asked_by, asked_at,
+            expires_at, is_signed, sealed_order, test_id, wait_ms, wants_preview)
+        VALUES ($1, $2, $3, $4, $5, $6, $7, 0, $8, $9, $10, $11)";
+    let (test_id, wait_ms) = new.test.unzip();
+    for (region, agent_id) in agents {
+        let sealed = seal(keys, new.organisation_id, new.id, agent_id, new.spec_json.as_bytes());
+        let values = params![
+            new.organisation_id,
+            new.id,
+            agent_id,
+            region,
+            new.asked_by,
+            new.asked_at,
+            new.expires_at,
+            sealed,
+            test_id,
+            wait_ms,
+            i64::from(new.preview)
+        ];
+        tx.execute(SQL, values).await?;
+    }
+    Ok(())
+}
+
+/// Stores an agent's first answer, if it was asked.
+pub async fn answer(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    agent_id: &str,
+    id: Uuid,
+    row: &[u8],
+) -> Result<bool, StoreError> {
+    const SQL: &str = "UPDATE trials SET answer = $4
+        WHERE organisation_id = $1 AND id = $2 AND agent_id = $3 AND answer IS NULL";
+    Ok(tx.execute(SQL, params![organisation_id, id, agent_id, row]).await? == 1)
+}
+
+/// The orders of a trial and their answers, by the regions' names.
+pub async fn answers(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    id: Uuid,
+) -> Result<Vec<TrialAnswer>, StoreError> {
+    const SQL: &str = "SELECT region, agent_id, answer FROM trials
+        WHERE organisation_id = $1 AND id = $2 ORDER BY region";
+    let rows = tx.fetch_all(SQL, params![organisation_id, id]).await?;
+    rows.iter()
+        .map(|row| Ok(from_row!(row => TrialAnswer { get: region, agent_id, answer; })))
+        .collect()
+}

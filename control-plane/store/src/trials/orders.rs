@@ -1,0 +1,118 @@
+//! The queue of trial orders: they wait for a signature, and then for their agent.
+//!
+//! An order may contain secrets, so it is stored encrypted: first the specification, then the
+//! signed envelope.
+
+use crate::confirmations::{OpenOrder, OrderKind};
+use crate::limits::{AGENT_TEST_TRIALS, AGENT_TRIALS};
+use crate::params;
+use crate::{StoreError, Tx};
+use hyperverge_control_base::keys::Keys;
+use uuid::Uuid;
+
+/// An order that waits for its signature.
+#[derive(Debug)]
+pub struct UnsignedTrial {
+    pub organisation_id: Uuid,
+    pub id: Uuid,
+    pub agent_id: String,
+    pub region: String,
+    pub expires_at: i64,
+    pub spec_json: Vec<u8>,
+    pub preview: bool,
+}
+
+/// Valid orders of every organisation that wait for a signature, as far as their agents have room.
+/// Those of people come before those of tests.
+pub async fn unsigned(
+    tx: &mut Tx,
+    keys: &Keys,
+    now: i64,
+    limit: i64,
+) -> Result<Vec<UnsignedTrial>, StoreError> {
+    const SQL: &str = "SELECT t.* FROM (
+            SELECT organisation_id, id, agent_id, ROW_NUMBER() OVER (PARTITION BY agent_id
+                ORDER BY is_signed DESC, test_id IS NOT NULL, asked_at, id) AS place
+            FROM trials WHERE answer IS NULL AND expires_at > $1) q
+        JOIN trials t ON t.organisation_id = q.organisation_id AND t.id = q.id
+            AND t.agent_id = q.agent_id
+        WHERE t.is_signed = 0 AND (q.place <= $3 OR t.test_id IS NULL AND q.place <= $4)
+        ORDER BY q.place LIMIT $2";
+    let rows = tx.fetch_all(SQL, params![now, limit, AGENT_TEST_TRIALS, AGENT_TRIALS]).await?;
+    rows.iter()
+        .map(|row| {
+            let (organisation_id, id, agent_id): (Uuid, Uuid, String) =
+                (row.get("organisation_id")?, row.get("id")?, row.get("agent_id")?);
+            let sealed: Vec<u8> = row.get("sealed_order")?;
+            let spec_json = open(keys, organisation_id, id, &agent_id, &sealed)?;
+            let (region, wait_ms) = (row.get("region")?, row.get::<Option<i64>>("wait_ms")?);
+            let expires_at = wait_ms.map_or(row.get("expires_at")?, |wait_ms| now + wait_ms);
+            let preview = row.get::<i64>("wants_preview")? == 1;
+            Ok(UnsignedTrial {
+                organisation_id,
+                id,
+                agent_id,
+                region,
+                expires_at,
+                spec_json,
+                preview,
+            })
+        })
+        .collect()
+}
+
+/// Stores the envelope of a signed order, unless another scheduler was first.
+pub async fn put_envelope(
+    tx: &mut Tx,
+    keys: &Keys,
+    trial: &UnsignedTrial,
+    envelope: &[u8],
+) -> Result<bool, StoreError> {
+    const SQL: &str = "UPDATE trials SET is_signed = 1, sealed_order = $4, expires_at = $5
+        WHERE organisation_id = $1 AND id = $2 AND agent_id = $3 AND is_signed = 0";
+    let UnsignedTrial { organisation_id, id, agent_id, expires_at, .. } = trial;
+    let sealed = seal(keys, *organisation_id, *id, agent_id, envelope);
+    Ok(tx.execute(SQL, params![*organisation_id, *id, agent_id, sealed, *expires_at]).await? == 1)
+}
+
+/// Signed orders that these agents have not answered.
+pub async fn open_orders(
+    tx: &mut Tx,
+    keys: &Keys,
+    agent_ids: Vec<String>,
+    now: i64,
+) -> Result<Vec<OpenOrder>, StoreError> {
+    let sql = crate::among!(tx, "SELECT organisation_id, id, agent_id, sealed_order FROM trials
+        WHERE is_signed = 1 AND answer IS NULL AND expires_at > $2 AND agent_id ", texts "$1", "");
+    let rows = tx.fetch_all(sql, params![agent_ids, now]).await?;
+    rows.iter()
+        .map(|row| {
+            let (id, agent_id): (Uuid, String) = (row.get("id")?, row.get("agent_id")?);
+            let sealed: Vec<u8> = row.get("sealed_order")?;
+            let envelope = open(keys, row.get("organisation_id")?, id, &agent_id, &sealed)?;
+            Ok(OpenOrder { kind: OrderKind::Trial, agent_id, id, envelope })
+        })
+        .collect()
+}
+
+pub(super) fn seal(
+    keys: &Keys,
+    organisation: Uuid,
+    id: Uuid,
+    agent: &str,
+    plain: &[u8],
+) -> Vec<u8> {
+    keys.seal(format!("trial/{organisation}/{id}/{agent}").as_bytes(), plain)
+}
+
+fn open(
+    keys: &Keys,
+    organisation: Uuid,
+    id: Uuid,
+    agent: &str,
+    sealed: &[u8],
+) -> Result<Vec<u8>, StoreError> {
+    let place = format!("trial/{organisation}/{id}/{agent}");
+    keys.open_sealed(place.as_bytes(), sealed)
+        .map_err(|error| StoreError::Column { column: "sealed_order", source: Box::new(error) })
+}

@@ -1,0 +1,54 @@
+//! The previews of a trial, on their way from the gateway to the API. They are encrypted, and
+//! deleted when the request ends.
+
+use crate::params;
+use crate::{StoreError, Tx};
+use hyperverge_control_base::keys::Keys;
+use hyperverge_protocol::wire::Preview;
+use prost::Message;
+use uuid::Uuid;
+
+/// Stores the preview of an agent, if somebody waits for it.
+pub async fn put(
+    tx: &mut Tx,
+    keys: &Keys,
+    organisation: Uuid,
+    id: Uuid,
+    agent: &str,
+    preview: &Preview,
+) -> Result<(), StoreError> {
+    const SQL: &str = "UPDATE trials SET sealed_preview = $4
+        WHERE organisation_id = $1 AND id = $2 AND agent_id = $3 AND wants_preview = 1";
+    let sealed = keys.seal(place(organisation, id, agent).as_bytes(), &preview.encode_to_vec());
+    tx.execute(SQL, params![organisation, id, agent, sealed]).await.map(drop)
+}
+
+/// The preview of an agent, if it has sent one that can be read.
+pub async fn get(
+    tx: &mut Tx,
+    keys: &Keys,
+    organisation: Uuid,
+    id: Uuid,
+    agent: &str,
+) -> Result<Option<Preview>, StoreError> {
+    const SQL: &str = "SELECT sealed_preview FROM trials
+        WHERE organisation_id = $1 AND id = $2 AND agent_id = $3 AND sealed_preview IS NOT NULL";
+    let Some(row) = tx.fetch_optional(SQL, params![organisation, id, agent]).await? else {
+        return Ok(None);
+    };
+    let sealed: Vec<u8> = row.get("sealed_preview")?;
+    let plain = keys.open_sealed(place(organisation, id, agent).as_bytes(), &sealed).ok();
+    Ok(plain.and_then(|plain| Preview::decode(plain.as_slice()).ok()))
+}
+
+/// Deletes the previews of a trial, and refuses later ones. The results go too, because their samples
+/// have a part of the body. An empty one still marks its order as answered.
+pub async fn delete(tx: &mut Tx, organisation: Uuid, id: Uuid) -> Result<(), StoreError> {
+    const SQL: &str = "UPDATE trials SET wants_preview = 0, sealed_preview = NULL, answer = $3
+        WHERE organisation_id = $1 AND id = $2";
+    tx.execute(SQL, params![organisation, id, Vec::<u8>::new()]).await.map(drop)
+}
+
+fn place(organisation: Uuid, id: Uuid, agent: &str) -> String {
+    format!("preview/{organisation}/{id}/{agent}")
+}

@@ -1,0 +1,49 @@
+//! Every table has a rule of retention, or a reason why it needs none.
+
+use super::schema::columns;
+use hyperverge_control_store::retention;
+use hyperverge_test_servers::back_ends::on_both;
+use std::collections::BTreeSet;
+
+/// Reasons, each with its tables.
+const WITHOUT_RULE: &[(&str, &str)] = &[
+    ("compaction deletes them", "bands checks detectors results segments series summaries"),
+    ("a fixed number of rows", "installation key_fingerprints leases upgrades"),
+    ("each write deletes the oldest", "heartbeat_reports key_holders known_addresses"),
+    (
+        "work that is deleted when done",
+        "expiring_certificates outdated_records status_letters unplanned_monitors unusual_series upkeep",
+    ),
+    (
+        "people create and delete them",
+        "channels monitors objectives other_keys report_schedules
+        routes secrets status_pages status_posts status_subscribers users",
+    ),
+    (
+        "deleted with their monitor, channel or person",
+        "comparisons heartbeats identities monitor_states recovery_codes region_states secret_uses",
+    ),
+    ("deleted by the next prune", "sources"),
+    (
+        "people create them, and the past names them",
+        "api_tokens former_region_names organisations regions",
+    ),
+    ("a revoked key must stay refused", "agent_lanes agents"),
+    (
+        "the manual promises to keep them",
+        "incident_comments incident_events incident_groups incidents",
+    ),
+];
+
+#[tokio::test]
+async fn every_table_has_a_retention_rule_or_a_reason() {
+    on_both(async |store| {
+        let columns = columns(&store).await;
+        let tables: BTreeSet<&str> = columns.iter().map(|(table, _)| table.as_str()).collect();
+        let excused = WITHOUT_RULE.iter().flat_map(|(_, tables)| tables.split_whitespace());
+        let known = retention::TABLES.iter().map(|rule| rule.table()).chain(excused).collect();
+        let different: Vec<_> = tables.symmetric_difference(&known).collect();
+        assert!(different.is_empty(), "add or remove a rule or a reason for {different:?}");
+    })
+    .await;
+}

@@ -1,0 +1,78 @@
+//! PgBouncer in transaction mode may stand between, from the first migration on.
+
+use hyperverge_control_base::clock;
+use hyperverge_control_store::{Store, leases};
+use hyperverge_test_servers::back_ends::fresh_postgres;
+use std::os::unix::fs::PermissionsExt;
+use std::process::{Child, Command, Stdio};
+use tempfile::TempDir;
+use tokio::net::UnixStream;
+use uuid::Uuid;
+
+/// A running PgBouncer; ended when dropped.
+struct Pooler {
+    process: Child,
+    dir: TempDir,
+}
+
+impl Pooler {
+    /// In front of the database of `url`, on a socket in a folder of its own.
+    fn before(url: &url::Url) -> Self {
+        let dir = tempfile::tempdir().unwrap();
+        let place = dir.path().display();
+        // It does not run as root.
+        std::fs::set_permissions(dir.path(), PermissionsExt::from_mode(0o777)).unwrap();
+        let (host, port) = (url.host_str().unwrap(), url.port().unwrap());
+        let (user, password) = (url.username(), url.password().unwrap());
+        let name = url.path().trim_start_matches('/');
+        let configuration = format!(
+            "[databases]\nhv = host={host} port={port} dbname={name} user={user} password={password}\n\
+             [pgbouncer]\nlisten_addr =\nlisten_port = 6432\nunix_socket_dir = {place}\nauth_type = any\n\
+             pool_mode = transaction\ndefault_pool_size = 3\n"
+        );
+        let file = dir.path().join("pgbouncer.ini");
+        std::fs::write(&file, configuration).unwrap();
+        let mut command = Command::new("pgbouncer");
+        if rustix::process::geteuid().is_root() {
+            command.args(["--user", "nobody"]);
+        }
+        let process =
+            command.arg(file).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
+        Self { process, dir }
+    }
+
+    fn url(&self) -> String {
+        format!("postgres://someone@localhost/hv?host={}&port=6432", self.dir.path().display())
+    }
+}
+
+impl Drop for Pooler {
+    fn drop(&mut self) {
+        self.process.kill().ok();
+        self.process.wait().ok();
+    }
+}
+
+#[tokio::test]
+async fn a_pooler_in_transaction_mode_may_stand_between() {
+    let url = url::Url::parse(&fresh_postgres().await).unwrap();
+    let pooler = Pooler::before(&url);
+    while UnixStream::connect(pooler.dir.path().join(".s.PGSQL.6432")).await.is_err() {
+        tokio::task::yield_now().await;
+    }
+    // Two replicas that migrate at once, and then share three connections.
+    let url = pooler.url();
+    let (first, second) = tokio::join!(Store::open(&url), Store::open(&url));
+    let (first, second) = (first.unwrap(), second.unwrap());
+    let write = async |store: &Store| {
+        for _ in 0..20 {
+            let mut tx = store.begin().await.unwrap();
+            leases::acquire(&mut tx, Uuid::nil(), "test", clock::new_id(), 0).await.unwrap();
+            tx.commit().await.unwrap();
+            store.now().await.unwrap();
+        }
+    };
+    tokio::join!(write(&first), write(&first), write(&second), write(&second));
+    first.close().await;
+    second.close().await;
+}

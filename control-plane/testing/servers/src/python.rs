@@ -1,0 +1,132 @@
+//! Other people's receivers, in Python.
+
+use serde_json::{Value, json};
+use std::process::Stdio;
+use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader, Lines};
+use tokio::process::{Child, ChildStdout, Command};
+
+const SMTP_SERVER: &str = include_str!("smtp_server.py");
+const VERIFY: &str = "
+import json, sys
+from standardwebhooks.webhooks import Webhook
+asked = json.load(sys.stdin)
+print(json.dumps(Webhook(asked['secret']).verify(asked['body'], asked['headers'])))
+";
+
+/// `v1a`, which the published library does not know, by the specification.
+const VERIFY_ASYMMETRIC: &str = "
+import base64, json, sys
+from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
+asked = json.load(sys.stdin)
+headers = asked['headers']
+key = Ed25519PublicKey.from_public_bytes(base64.b64decode(asked['secret'].removeprefix('whpk_')))
+signed = '.'.join([headers['webhook-id'], headers['webhook-timestamp'], asked['body']]).encode()
+signatures = [one[4:] for one in headers['webhook-signature'].split() if one.startswith('v1a,')]
+key.verify(base64.b64decode(signatures[0]), signed)
+print('{}')
+";
+
+fn python(script: &str) -> Command {
+    let python = std::env::var("HYPERVERGE_TEST_PYTHON").expect(
+        "HYPERVERGE_TEST_PYTHON must name a Python with standardwebhooks and aiosmtpd: run the tests by `make test`",
+    );
+    let mut command = Command::new(python);
+    command.args(["-c", script]).kill_on_drop(true);
+    command.stdin(Stdio::piped()).stdout(Stdio::piped());
+    command
+}
+
+/// Verifies a webhook with the published library; its body, or why not.
+pub async fn verify(secret: &str, headers: &Value, body: &str) -> Result<Value, String> {
+    verify_by(VERIFY, secret, headers, body).await
+}
+
+/// Verifies its newest `v1a` signature.
+pub async fn verify_asymmetric(
+    public_key: &str,
+    headers: &Value,
+    body: &str,
+) -> Result<Value, String> {
+    verify_by(VERIFY_ASYMMETRIC, public_key, headers, body).await
+}
+
+async fn verify_by(
+    script: &str,
+    secret: &str,
+    headers: &Value,
+    body: &str,
+) -> Result<Value, String> {
+    let mut child = python(script).stderr(Stdio::piped()).spawn().unwrap();
+    let asked = json!({ "secret": secret, "headers": headers, "body": body }).to_string();
+    let mut stdin = child.stdin.take().unwrap();
+    stdin.write_all(asked.as_bytes()).await.unwrap();
+    drop(stdin);
+    let output = child.wait_with_output().await.unwrap();
+    if output.status.success() {
+        Ok(serde_json::from_slice(&output.stdout).unwrap())
+    } else {
+        Err(String::from_utf8_lossy(&output.stderr).into_owned())
+    }
+}
+
+/// A running aiosmtpd. It refuses mail to `nobody` for good, and mail to `later` for now. After a mail to
+/// `hangup` it hangs up. It accepts a mail to `slow` only after [`SmtpServer::go_on`].
+pub struct SmtpServer {
+    pub port: u16,
+    lines: Lines<BufReader<ChildStdout>>,
+    child: Child,
+}
+
+/// A mail as it arrived.
+#[derive(Debug)]
+pub struct Mail {
+    pub to: String,
+    /// Header names in lower case.
+    pub headers: Value,
+    pub text: String,
+    pub html: String,
+    /// The text of each.
+    pub attachments: Value,
+}
+
+impl SmtpServer {
+    pub async fn start() -> Self {
+        Self::start_with(&[]).await
+    }
+
+    /// With what the head of the script tells of.
+    pub async fn start_with(environment: &[(&str, &str)]) -> Self {
+        let mut command = python(SMTP_SERVER);
+        let mut child = command.envs(environment.iter().copied()).spawn().unwrap();
+        let mut lines = BufReader::new(child.stdout.take().unwrap()).lines();
+        let port = lines.next_line().await.unwrap().expect("the port").parse().unwrap();
+        Self { port, lines, child }
+    }
+
+    /// Lets it accept a mail for `slow`.
+    pub async fn go_on(&mut self) {
+        self.child.stdin.as_mut().unwrap().write_all(b"\n").await.unwrap();
+    }
+
+    /// The next mail that arrived.
+    pub async fn next(&mut self) -> Mail {
+        let line = self.lines.next_line().await.unwrap().expect("a mail");
+        let mail: Value = serde_json::from_str(&line).unwrap();
+        let text = |key: &str| mail[key].as_str().unwrap().to_owned();
+        Mail {
+            to: text("to"),
+            headers: mail["headers"].clone(),
+            text: text("text"),
+            html: text("html"),
+            attachments: mail["attachments"].clone(),
+        }
+    }
+}
+
+/// Reads what is left, to see that nothing more came.
+pub async fn rest(mut server: SmtpServer) -> String {
+    server.child.start_kill().unwrap();
+    let mut left = String::new();
+    server.lines.into_inner().read_to_string(&mut left).await.unwrap();
+    left
+}

@@ -1,0 +1,134 @@
+//! A SQLite file as version 0.1.0 left it: texts that were deleted are still in its unused bytes.
+
+use sqlx::sqlite::{SqliteAutoVacuum, SqliteConnectOptions, SqliteJournalMode, SqliteSynchronous};
+use sqlx::{AssertSqlSafe, Connection, Row, SqliteConnection};
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+
+/// A part of every text that must not be found.
+const SECRET: &str = "hunter2-";
+const ROUNDS: i64 = 120;
+
+pub struct Remains {
+    pub file: PathBuf,
+    /// Open, since closing the last connection would remove the log.
+    pub connection: SqliteConnection,
+}
+
+impl Remains {
+    /// Writes, changes and deletes secrets, small and large, among other rows. `dropped` rows of 48 kB
+    /// become free pages.
+    pub async fn plant(
+        file: PathBuf,
+        page_size: u32,
+        vacuum: SqliteAutoVacuum,
+        dropped: u32,
+    ) -> Self {
+        let options = SqliteConnectOptions::new()
+            .filename(&file)
+            .create_if_missing(true)
+            .page_size(page_size)
+            .auto_vacuum(vacuum)
+            .journal_mode(SqliteJournalMode::Wal)
+            .synchronous(SqliteSynchronous::Off)
+            .pragma("secure_delete", "OFF");
+        let connection = SqliteConnection::connect_with(&options).await.unwrap();
+        let mut remains = Self { file, connection };
+        remains
+            .run(
+                "CREATE TABLE planted (id INTEGER PRIMARY KEY, text TEXT);
+                CREATE TABLE others (key BLOB PRIMARY KEY, value TEXT)",
+            )
+            .await;
+        for round in 0..ROUNDS {
+            // From a few bytes to several overflow pages.
+            let repeated = (1 + round * round * 37 % 2_000) * i64::from(page_size.div_ceil(4_096));
+            let insert = |id: i64, text: &str, times: i64| {
+                format!(
+                    "INSERT INTO planted VALUES ({id}, '{text}' || replace(hex(zeroblob({times})), '00', '{text}'));"
+                )
+            };
+            let other = |count: i64, length: i64| {
+                format!(
+                    "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < {count})
+                    INSERT INTO others SELECT randomblob(16), hex(randomblob({length})) FROM n;"
+                )
+            };
+            let (id, before) = (round * 10, round * 10 - 10);
+            let steps = [
+                (0..9).map(|n| insert(id + n, SECRET, n * 3)).collect::<String>()
+                    + &insert(id + 9, SECRET, repeated),
+                other(5, 40),
+                format!("UPDATE planted SET text = 'sealed' WHERE id = {before};")
+                    + &format!("DELETE FROM planted WHERE id = {before} + 9;")
+                    + &insert(before + 9, "sealed--", repeated / 3),
+                format!("DELETE FROM planted WHERE id > {before} AND id < {before} + 8;"),
+                other(1, 900 + round * 30),
+            ];
+            for step in steps {
+                remains.run(&format!("BEGIN; {step} COMMIT")).await;
+            }
+        }
+        remains.run("UPDATE planted SET text = 'sealed' WHERE text LIKE 'hunter2%'").await;
+        let drop = format!(
+            "CREATE TABLE dropped AS
+                WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < {dropped})
+                SELECT replace(hex(zeroblob(6000)), '00', '{SECRET}') FROM n;
+            DROP TABLE dropped"
+        );
+        remains.run(&drop).await;
+        remains.run("PRAGMA wal_checkpoint(TRUNCATE)").await;
+        remains.run(&format!("INSERT INTO planted VALUES (-99, '{SECRET}')")).await;
+        remains.run("UPDATE planted SET text = 'sealed' WHERE id = -99").await;
+        remains
+    }
+
+    pub async fn run(&mut self, sql: &str) {
+        let sql = AssertSqlSafe(sql.to_owned());
+        sqlx::raw_sql(sql).execute(&mut self.connection).await.unwrap();
+    }
+
+    pub async fn text(&mut self, sql: &'static str) -> String {
+        sqlx::query_scalar(sql).fetch_one(&mut self.connection).await.unwrap()
+    }
+
+    /// Every row that was planted.
+    pub async fn rows(&mut self) -> Vec<(Vec<u8>, String)> {
+        let sql =
+            "SELECT CAST(id AS BLOB), text FROM planted UNION ALL SELECT key, value FROM others";
+        let rows = sqlx::query(sql).fetch_all(&mut self.connection).await.unwrap();
+        let mut rows: Vec<_> = rows.iter().map(|row| (row.get(0), row.get(1))).collect();
+        rows.sort();
+        rows
+    }
+
+    /// The kinds of pages that hold a secret in the file, and `log` if the log does.
+    pub async fn places(&mut self) -> BTreeSet<String> {
+        let kinds = sqlx::query("SELECT pageno, pagetype FROM dbstat");
+        let kinds = kinds.fetch_all(&mut self.connection).await.unwrap();
+        let kinds: BTreeMap<i64, String> =
+            kinds.iter().map(|row| (row.get(0), row.get(1))).collect();
+        let size = "SELECT page_size FROM pragma_page_size";
+        let size: i64 = sqlx::query_scalar(size).fetch_one(&mut self.connection).await.unwrap();
+        let file = std::fs::read(&self.file).unwrap();
+        let pages = file.chunks(size as usize).zip(1i64..).filter(|(page, _)| has_secret(page));
+        let mut places: BTreeSet<String> = pages
+            .map(|(_, number)| kinds.get(&number).map_or("free", String::as_str).to_owned())
+            .collect();
+        if has_secret(&std::fs::read(log_of(&self.file)).unwrap_or_default()) {
+            places.insert("log".into());
+        }
+        places
+    }
+}
+
+fn log_of(file: &Path) -> PathBuf {
+    let mut name = file.as_os_str().to_owned();
+    name.push("-wal");
+    name.into()
+}
+
+fn has_secret(bytes: &[u8]) -> bool {
+    let (first, rest) = SECRET.as_bytes().split_first().unwrap();
+    bytes.split(|byte| byte == first).any(|after| after.starts_with(rest))
+}

@@ -1,0 +1,135 @@
+//! A database that was restored from a backup: what waited then notifies nobody, and what
+//! still fails notifies people anew.
+
+use hyperverge_control_core::notification::NoticeKind::{self, Opened, Resolved};
+use hyperverge_control_plane::backup::{Settled, settle};
+use hyperverge_control_store::{deliveries, params};
+use hyperverge_test_fixtures::scene::Scene;
+use hyperverge_test_servers::back_ends::on_both;
+use serde_json::json;
+
+/// Kinds and subjects of the notifications that wait, without dead letters.
+async fn pending(scene: &Scene) -> Vec<(NoticeKind, String)> {
+    let mut tx = scene.fixture.shared.store.read().await.unwrap();
+    let sql = "SELECT notice FROM deliveries WHERE state = 'pending' ORDER BY id";
+    let rows = tx.fetch_all(sql, params![]).await.unwrap();
+    let notices = rows.iter().map(|row| row.json("notice").unwrap());
+    let said =
+        |notice: hyperverge_control_core::notification::Notice| (notice.kind, notice.subject.name);
+    notices.map(said).collect()
+}
+
+async fn go_on(scene: &mut Scene) {
+    for _ in 0..3 {
+        scene.everything_is_due().await;
+        scene.round().await;
+    }
+}
+
+async fn restored(scene: &Scene) -> Settled {
+    let settled = settle(&scene.fixture.shared.store).await.unwrap();
+    let again = settle(&scene.fixture.shared.store).await.unwrap();
+    assert_eq!(again.count, 0, "once is enough");
+    settled
+}
+
+#[tokio::test]
+async fn waiting_alert_is_withheld_and_sent_anew_only_if_still_true() {
+    on_both(async |store| {
+        let mut scene = Scene::new(store, 3).await;
+        // One alert is in the outbox, and the other not even that far.
+        let sent = scene.monitor("sent", "a.example", json!({})).await;
+        scene.see(&[sent], &[0, 1]).await;
+        scene.everything_is_due().await;
+        scene.round().await;
+        let soon = scene.monitor("soon", "b.example", json!({})).await;
+        scene.see(&[soon], &[0, 1]).await;
+
+        let settled = restored(&scene).await;
+        let held: Vec<_> = settled.unsent.iter().map(|one| one.subject.as_str()).collect();
+        assert_eq!((settled.count, held), (2, vec!["sent", "soon"]));
+        assert_eq!(settled.unsent[0].to, Some(("hook".into(), String::new())));
+        assert_eq!(settled.unsent[1].to, None);
+        assert!(scene.incidents().await.iter().all(|incident| incident.resolved_at.is_some()));
+        go_on(&mut scene).await;
+        assert_eq!(pending(&scene).await, []);
+
+        scene.see(&[sent], &[]).await;
+        scene.see(&[soon], &[0, 1]).await;
+        go_on(&mut scene).await;
+        assert_eq!(pending(&scene).await, [(Opened, "soon".to_owned())]);
+        let mut tx = scene.begin().await;
+        let dead = deliveries::dead_letters(&mut tx, scene.organisation(), None, 9).await.unwrap();
+        assert_eq!(dead.len(), 1);
+        let why = dead[0].last_error.as_deref().unwrap();
+        assert!(why.starts_with("not sent: it waited in a backup"), "{why}");
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn an_alert_that_people_know_of_ends_with_one_notification() {
+    on_both(async |store| {
+        let mut scene = Scene::new(store, 3).await;
+        let shop = scene.monitor("shop", "a.example", json!({})).await;
+        scene.see(&[shop], &[0, 1]).await;
+        go_on(&mut scene).await;
+        let mut tx = scene.begin().await;
+        tx.execute("UPDATE deliveries SET state = 'delivered'", params![]).await.unwrap();
+        tx.commit().await.unwrap();
+
+        assert_eq!(restored(&scene).await.count, 0);
+        scene.see(&[shop], &[0, 1]).await;
+        go_on(&mut scene).await;
+        assert_eq!(pending(&scene).await, [], "people know that it is down");
+        scene.see(&[shop], &[]).await;
+        go_on(&mut scene).await;
+        assert_eq!(pending(&scene).await, [(Resolved, "shop".to_owned())]);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn a_group_that_nobody_was_notified_of_ends_with_its_members() {
+    on_both(async |store| {
+        let mut scene = Scene::new(store, 3).await;
+        let one = scene.monitor("one", "edge.example", json!({})).await;
+        let two = scene.monitor("two", "edge.example", json!({})).await;
+        scene.see(&[one, two], &[0, 1]).await;
+        go_on(&mut scene).await;
+        assert_eq!(pending(&scene).await.len(), 1, "one for both");
+
+        assert_eq!(restored(&scene).await.count, 1);
+        assert!(scene.incidents().await.iter().all(|incident| incident.resolved_at.is_some()));
+        scene.see(&[one, two], &[]).await;
+        go_on(&mut scene).await;
+        assert_eq!(pending(&scene).await, []);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn sign_ins_and_enrolment_tokens_of_the_backup_end() {
+    on_both(async |store| {
+        let scene = Scene::new(store, 1).await;
+        let id = scene.organisation();
+        let mut tx = scene.begin().await;
+        let rows = [
+            "INSERT INTO sessions (organisation_id, id, family_id, user_id, token_hash, generation,
+                created_at, expires_at) VALUES ($1, $1, $1, $1, $2, 1, 1, 9000000000000)",
+            "INSERT INTO enrollment_tokens (organisation_id, id, secret_hash, region_id, created_at,
+                created_by, expires_at) VALUES ($1, $1, $2, $1, 1, $1, 9000000000000)",
+        ];
+        for row in rows {
+            tx.execute(row, params![id, id.as_bytes().as_slice()]).await.unwrap();
+        }
+        tx.commit().await.unwrap();
+        restored(&scene).await;
+        let mut tx = scene.begin().await;
+        let usable = "SELECT (SELECT COUNT(*) FROM sessions WHERE revoked_at IS NULL)
+            + (SELECT COUNT(*) FROM enrollment_tokens WHERE expires_at > 8000000000000) AS n";
+        let row = tx.fetch_optional(usable, params![]).await.unwrap().unwrap();
+        assert_eq!(row.get::<i64>("n").unwrap(), 0);
+    })
+    .await;
+}
