@@ -23,6 +23,7 @@ use crate::{
     monitors, print, status,
 };
 use clap::{CommandFactory, Parser, Subcommand};
+use futures_util::future::LocalBoxFuture;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
@@ -143,58 +144,60 @@ enum Command {
 
 impl Arguments {
     /// Runs the command that was typed.
-    pub async fn run(self) -> anyhow::Result<ExitCode> {
-        let named = std::env::var_os("HYPERVERGE_CA_FILE").filter(|name| !name.is_empty());
-        if let Some(file) = self.ca_file.or_else(|| named.map(PathBuf::from)) {
-            client::trust(&file)?;
-        }
-        match self.command {
-            Command::Demo(options) => demo::run(options).await,
-            Command::Login(options) => login::run(options).await,
-            Command::Logout => login::logout().await,
-            Command::Whoami(output) => login::whoami(output).await,
-            Command::Status(options) => status::run(options).await,
-            Command::Check(options) => return check::run(options).await,
-            Command::Test(options) => return gate::run(options).await,
-            Command::Diff(options) => return code::diff(options).await,
-            Command::Apply(options) => return code::apply(options).await,
-            Command::Export(options) => code::export(options).await,
-            Command::Import(command) => import::run(command).await,
-            Command::Schema => code::schema(),
-            Command::Validate(options) => code::validate(&options),
-            Command::Sources(command) => command.run().await,
-            Command::Discover(command) => return discover::run(command).await,
-            Command::Incidents(command) => incidents::run(command).await,
-            Command::Monitors(command) => return monitors::run(command).await,
-            Command::Objectives(command) => command.run().await,
-            Command::Report(options) => options.run().await,
-            Command::ReportSchedules(command) => command.run().await,
-            Command::Corrections(command) => command.run().await,
-            Command::Backtest(options) => backtest::run(options).await,
-            Command::Agents(command) => command.run().await,
-            Command::Regions(command) => command.run().await,
-            Command::Channels(command) => return command.run().await,
-            Command::Routes(command) => command.run().await,
-            Command::Secrets(command) => command.run().await,
-            Command::Silences(command) => commands::silences(command).await,
-            Command::Maintenance(command) => commands::maintenance(command).await,
-            Command::Deliveries(command) => command.run().await,
-            Command::DeadLetters(command) => command.run().await,
-            Command::StatusPages(command) => command.run().await,
-            Command::Organisation(command) => command.run().await,
-            Command::People(command) => command.run().await,
-            Command::Tokens(command) => command.run().await,
-            Command::AuditLog(command) => command.run().await,
-            Command::Completion { shell } => {
-                // The generator panics if it cannot write, as into a closed pipe.
-                let mut script = Vec::new();
-                clap_complete::generate(shell, &mut Self::command(), "hyperverge", &mut script);
-                print::raw(&String::from_utf8_lossy(&script));
-                Ok(())
+    pub fn run(self) -> LocalBoxFuture<'static, anyhow::Result<ExitCode>> {
+        Box::pin(async move {
+            let named = std::env::var_os("HYPERVERGE_CA_FILE").filter(|name| !name.is_empty());
+            if let Some(file) = self.ca_file.or_else(|| named.map(PathBuf::from)) {
+                client::trust(&file)?;
             }
-            Command::Man { folder } => Ok(clap_mangen::generate_to(Self::command(), folder)?),
-        }?;
-        Ok(ExitCode::SUCCESS)
+            match self.command {
+                Command::Demo(options) => demo::run(options).await,
+                Command::Login(options) => login::run(options).await,
+                Command::Logout => login::logout().await,
+                Command::Whoami(output) => login::whoami(output).await,
+                Command::Status(options) => status::run(options).await,
+                Command::Check(options) => return check::run(options).await,
+                Command::Test(options) => return gate::run(options).await,
+                Command::Diff(options) => return code::diff(options).await,
+                Command::Apply(options) => return code::apply(options).await,
+                Command::Export(options) => code::export(options).await,
+                Command::Import(command) => import::run(command).await,
+                Command::Schema => code::schema(),
+                Command::Validate(options) => code::validate(&options),
+                Command::Sources(command) => command.run().await,
+                Command::Discover(command) => return discover::run(command).await,
+                Command::Incidents(command) => incidents::run(command).await,
+                Command::Monitors(command) => return monitors::run(command).await,
+                Command::Objectives(command) => command.run().await,
+                Command::Report(options) => options.run().await,
+                Command::ReportSchedules(command) => command.run().await,
+                Command::Corrections(command) => command.run().await,
+                Command::Backtest(options) => backtest::run(options).await,
+                Command::Agents(command) => command.run().await,
+                Command::Regions(command) => command.run().await,
+                Command::Channels(command) => return command.run().await,
+                Command::Routes(command) => command.run().await,
+                Command::Secrets(command) => command.run().await,
+                Command::Silences(command) => commands::silences(command).await,
+                Command::Maintenance(command) => commands::maintenance(command).await,
+                Command::Deliveries(command) => command.run().await,
+                Command::DeadLetters(command) => command.run().await,
+                Command::StatusPages(command) => command.run().await,
+                Command::Organisation(command) => command.run().await,
+                Command::People(command) => command.run().await,
+                Command::Tokens(command) => command.run().await,
+                Command::AuditLog(command) => command.run().await,
+                Command::Completion { shell } => {
+                    // The generator panics if it cannot write, as into a closed pipe.
+                    let mut script = Vec::new();
+                    clap_complete::generate(shell, &mut Self::command(), "hyperverge", &mut script);
+                    print::raw(&String::from_utf8_lossy(&script));
+                    Ok(())
+                }
+                Command::Man { folder } => Ok(clap_mangen::generate_to(Self::command(), folder)?),
+            }?;
+            Ok(ExitCode::SUCCESS)
+        })
     }
 }
 

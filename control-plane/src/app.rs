@@ -20,6 +20,7 @@ use crate::server::{self, Certificate, Readiness};
 use crate::startup::{self, Configured, known_keys};
 use anyhow::{Context, bail};
 use futures_util::FutureExt;
+use futures_util::future::LocalBoxFuture;
 use hyperverge_control_base::keys::{self, Absent};
 use hyperverge_control_base::roles::{Role, Roles};
 use hyperverge_control_base::settings::{Bound, with_port};
@@ -44,44 +45,46 @@ use tokio_util::sync::CancellationToken;
 
 /// Runs until `stop`, which the caller connects to signals. Each signal of `hangups` reloads the
 /// configuration.
-pub async fn serve(
+pub fn serve(
     configured: Configured,
     roles: Roles,
     hangups: Signal,
     stop: CancellationToken,
-) -> anyhow::Result<()> {
-    // With this handler, a write beyond the limit for file sizes fails. Without it, the process
-    // would be killed.
-    let _size_limit = signal(SignalKind::from_raw(libc::SIGXFSZ))?;
-    let opened = database::open(configured.settings.database.url.expose(), &stop).await;
-    let Some(store) = opened.context("database.url")? else { return Ok(()) };
-    let mut app = App::start(configured, store, &roles, hangups).await?;
-    let mut tasks = Tasks { set: JoinSet::new(), stop: stop.clone() };
-    app.spawn(&roles, &mut tasks).await?;
-    let early = tasks.first_to_end().await;
-    app.readiness.stop();
-    stop.cancel();
-    let finished = tokio::time::timeout(limits::SHUTDOWN, async {
-        tasks.all_end().await;
-        if roles.has(Role::Scheduler)
-            && let Err(error) = release_leases(&app.shared).await
-        {
-            warn!(%error, "the next process must wait until the leases of this one end");
+) -> LocalBoxFuture<'static, anyhow::Result<()>> {
+    Box::pin(async move {
+        // With this handler, a write beyond the limit for file sizes fails. Without it, the process
+        // would be killed.
+        let _size_limit = signal(SignalKind::from_raw(libc::SIGXFSZ))?;
+        let opened = database::open(configured.settings.database.url.expose(), &stop).await;
+        let Some(store) = opened.context("database.url")? else { return Ok(()) };
+        let mut app = App::start(configured, store, &roles, hangups).await?;
+        let mut tasks = Tasks { set: JoinSet::new(), stop: stop.clone() };
+        app.spawn(&roles, &mut tasks).await?;
+        let early = tasks.first_to_end().await;
+        app.readiness.stop();
+        stop.cancel();
+        let finished = tokio::time::timeout(limits::SHUTDOWN, async {
+            tasks.all_end().await;
+            if roles.has(Role::Scheduler)
+                && let Err(error) = release_leases(&app.shared).await
+            {
+                warn!(%error, "the next process must wait until the leases of this one end");
+            }
+        })
+        .await;
+        tokio::join!(app.shared.store.close(), collector::stop(app.shared.clone()));
+        match (early, finished) {
+            (Some(name), _) => bail!("the {name} task stopped unexpectedly"),
+            (None, Err(_)) => {
+                warn!(waited = ?limits::SHUTDOWN, "stopped before all work was finished");
+                Ok(())
+            }
+            (None, Ok(())) => {
+                info!("stopped");
+                Ok(())
+            }
         }
     })
-    .await;
-    tokio::join!(app.shared.store.close(), collector::stop(app.shared.clone()));
-    match (early, finished) {
-        (Some(name), _) => bail!("the {name} task stopped unexpectedly"),
-        (None, Err(_)) => {
-            warn!(waited = ?limits::SHUTDOWN, "stopped before all work was finished");
-            Ok(())
-        }
-        (None, Ok(())) => {
-            info!("stopped");
-            Ok(())
-        }
-    }
 }
 
 async fn release_leases(shared: &Shared) -> Result<(), StoreError> {

@@ -9,6 +9,8 @@
 //! - **Plans.** `+number` and `text || ''` keep SQLite from an index that would read far more rows.
 //! - **PgBouncer.** Every statement runs in an explicit transaction and is not prepared by name, so
 //!   transaction mode works.
+//! - **Boxed futures.** Rust compiles an async body again in each crate that awaits it. So the
+//!   functions that reach a driver return a boxed future.
 //! - **Time** is the database's: [`Tx::now`].
 //! - **Modules.** Each handles one kind of data, with functions that take `&mut Tx`. "Not found" is
 //!   `None`.
@@ -109,6 +111,7 @@ mod value;
 
 pub use bulk::BulkWrites;
 pub use error::StoreError;
+use futures_util::future::{BoxFuture, LocalBoxFuture};
 pub use postgres::servers::writable as writable_postgres;
 pub use sqlite::Overwritten;
 pub use sqlite::user as sqlite_user;
@@ -252,15 +255,17 @@ impl Store {
     /// Opens `url` and applies missing migrations. `url` is `sqlite:///path` or `postgres://…`. Of
     /// several PostgreSQL URLs, separated by commas, the first server that accepts writes is used.
     /// `sqlite::memory:` is refused.
-    pub async fn open(url: &str) -> Result<Self, StoreError> {
-        let backend = if url.starts_with("sqlite:") {
-            Backend::Sqlite(sqlite::Database::open(url).await?)
-        } else if url.starts_with("postgres:") || url.starts_with("postgresql:") {
-            Backend::Postgres(postgres::Database::open(url).await?)
-        } else {
-            return Err(StoreError::Url);
-        };
-        Ok(Self { backend })
+    pub fn open(url: &str) -> LocalBoxFuture<'_, Result<Self, StoreError>> {
+        Box::pin(async move {
+            let backend = if url.starts_with("sqlite:") {
+                Backend::Sqlite(sqlite::Database::open(url).await?)
+            } else if url.starts_with("postgres:") || url.starts_with("postgresql:") {
+                Backend::Postgres(postgres::Database::open(url).await?)
+            } else {
+                return Err(StoreError::Url);
+            };
+            Ok(Self { backend })
+        })
     }
 
     /// Which database this is.
@@ -272,19 +277,23 @@ impl Store {
     }
 
     /// Begins a transaction that writes. SQLite has one writer at a time.
-    pub async fn begin(&self) -> Result<Tx, StoreError> {
-        match &self.backend {
-            Backend::Sqlite(database) => database.begin().await,
-            Backend::Postgres(database) => database.begin().await,
-        }
+    pub fn begin(&self) -> BoxFuture<'_, Result<Tx, StoreError>> {
+        Box::pin(async move {
+            match &self.backend {
+                Backend::Sqlite(database) => database.begin().await,
+                Backend::Postgres(database) => database.begin().await,
+            }
+        })
     }
 
     /// Begins a transaction that only reads, from one snapshot.
-    pub async fn read(&self) -> Result<Tx, StoreError> {
-        match &self.backend {
-            Backend::Sqlite(database) => database.read().await,
-            Backend::Postgres(database) => database.read().await,
-        }
+    pub fn read(&self) -> BoxFuture<'_, Result<Tx, StoreError>> {
+        Box::pin(async move {
+            match &self.backend {
+                Backend::Sqlite(database) => database.read().await,
+                Backend::Postgres(database) => database.read().await,
+            }
+        })
     }
 
     /// The database's time, ms.
@@ -320,11 +329,13 @@ impl Store {
     }
 
     /// Closes every connection after its transaction.
-    pub async fn close(&self) {
-        match &self.backend {
-            Backend::Sqlite(database) => database.close().await,
-            Backend::Postgres(database) => database.close().await,
-        }
+    pub fn close(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            match &self.backend {
+                Backend::Sqlite(database) => database.close().await,
+                Backend::Postgres(database) => database.close().await,
+            }
+        })
     }
 }
 

@@ -1,6 +1,7 @@
 //! A transaction. If it is dropped without [`Tx::commit`], it is rolled back.
 
 use super::{Dialect, Row, StoreError, Value, postgres, sqlite};
+use futures_util::future::BoxFuture;
 
 /// An open transaction on either database.
 #[derive(Debug)]
@@ -22,15 +23,17 @@ impl Tx {
     }
 
     /// Runs a statement. Returns how many rows it changed.
-    pub async fn execute(
+    pub fn execute(
         &mut self,
         sql: &'static str,
         params: Vec<Value>,
-    ) -> Result<u64, StoreError> {
-        match &mut self.0 {
-            TxKind::Sqlite(tx) => tx.execute(sql, params).await,
-            TxKind::Postgres(tx) => tx.execute(sql, params).await,
-        }
+    ) -> BoxFuture<'_, Result<u64, StoreError>> {
+        Box::pin(async move {
+            match &mut self.0 {
+                TxKind::Sqlite(tx) => tx.execute(sql, params).await,
+                TxKind::Postgres(tx) => tx.execute(sql, params).await,
+            }
+        })
     }
 
     /// Runs a query and returns every row. The statement must have its own LIMIT.
@@ -44,16 +47,18 @@ impl Tx {
         Ok(rows)
     }
 
-    async fn fetch(
-        &mut self,
+    fn fetch<'a>(
+        &'a mut self,
         sql: &'static str,
         params: Vec<Value>,
-        add: &mut (dyn FnMut(Row) + Send),
-    ) -> Result<(), StoreError> {
-        match &mut self.0 {
-            TxKind::Sqlite(tx) => tx.fetch(sql, params, add).await,
-            TxKind::Postgres(tx) => tx.fetch(sql, params, add).await,
-        }
+        add: &'a mut (dyn FnMut(Row) + Send),
+    ) -> BoxFuture<'a, Result<(), StoreError>> {
+        Box::pin(async move {
+            match &mut self.0 {
+                TxKind::Sqlite(tx) => tx.fetch(sql, params, add).await,
+                TxKind::Postgres(tx) => tx.fetch(sql, params, add).await,
+            }
+        })
     }
 
     /// Like [`Self::fetch_all`], for thousands of rows. It keeps only what `read` makes of each.
@@ -98,10 +103,12 @@ impl Tx {
 
     /// Commits the transaction. After an error nothing has changed, unless the connection broke
     /// during the commit. Then the caller must check.
-    pub async fn commit(self) -> Result<(), StoreError> {
-        match self.0 {
-            TxKind::Sqlite(tx) => tx.commit().await,
-            TxKind::Postgres(tx) => tx.commit().await,
-        }
+    pub fn commit(self) -> BoxFuture<'static, Result<(), StoreError>> {
+        Box::pin(async move {
+            match self.0 {
+                TxKind::Sqlite(tx) => tx.commit().await,
+                TxKind::Postgres(tx) => tx.commit().await,
+            }
+        })
     }
 }

@@ -36,6 +36,7 @@ mod write;
 
 use crate::limits::{INGEST_QUEUE_BATCHES, INGEST_RETRY_AFTER};
 use ed25519_dalek::VerifyingKey;
+use futures_util::future::BoxFuture;
 use hyperverge_control_services::shared::Shared;
 use hyperverge_protocol::wire::{
     BatchAcknowledged, Envelope, Lane, Refusal, RefusalCode, control_frame::Body,
@@ -129,10 +130,10 @@ pub struct IngestHandle {
 pub fn ingest(
     shared: Arc<Shared>,
     stop: CancellationToken,
-) -> (IngestHandle, impl Future<Output = ()> + Send + 'static) {
+) -> (IngestHandle, BoxFuture<'static, ()>) {
     let (queue, waiting) = mpsc::channel(INGEST_QUEUE_BATCHES);
     let handle = IngestHandle { shared: shared.clone(), queue };
-    (handle, group::run(shared, waiting, stop))
+    (handle, Box::pin(group::run(shared, waiting, stop)))
 }
 
 impl IngestHandle {

@@ -15,6 +15,7 @@ use super::{Submit, arrival, reset, rounds};
 use crate::limits::{
     FIRST_FRAME, GATEWAY_POLL, LINK_IDLE, PENDING_SESSIONS, RETRY_ABOVE, SHUTDOWN,
 };
+use futures_util::future::BoxFuture;
 use hyper_util::rt::TokioIo;
 use hyperverge_control_base::keys::Keys;
 use hyperverge_control_services::metrics::labels::{self, Handshake};
@@ -151,39 +152,41 @@ impl Gateway {
     }
 
     /// Accepts agents until `stop`. Then lets each session finish its work and waits for it.
-    pub async fn run(mut self, stop: CancellationToken) {
-        let upgrades = self.upgrades.take();
-        let gateway = Arc::new(self);
-        let sessions = TaskTracker::new();
-        let after_sessions = CancellationToken::new();
-        let rounds = tokio::spawn({
-            let (gateway, stop) = (gateway.clone(), after_sessions.clone());
-            async move {
-                tokio::join!(
-                    rounds::run(&gateway, stop.clone()),
-                    super::reports::run(&gateway, stop)
-                )
+    pub fn run(mut self, stop: CancellationToken) -> BoxFuture<'static, ()> {
+        Box::pin(async move {
+            let upgrades = self.upgrades.take();
+            let gateway = Arc::new(self);
+            let sessions = TaskTracker::new();
+            let after_sessions = CancellationToken::new();
+            let rounds = tokio::spawn({
+                let (gateway, stop) = (gateway.clone(), after_sessions.clone());
+                async move {
+                    tokio::join!(
+                        rounds::run(&gateway, stop.clone()),
+                        super::reports::run(&gateway, stop)
+                    )
+                }
+            });
+            tokio::select! {
+                () = stop.cancelled() => {}
+                () = gateway.accept(&sessions, &stop) => {}
+                () = gateway.accept_websockets(upgrades, &sessions, &stop) => {}
+                () = gateway.contact.probe(&gateway.shared.store) => {}
+                () = gateway.send_away() => {}
             }
-        });
-        tokio::select! {
-            () = stop.cancelled() => {}
-            () = gateway.accept(&sessions, &stop) => {}
-            () = gateway.accept_websockets(upgrades, &sessions, &stop) => {}
-            () = gateway.contact.probe(&gateway.shared.store) => {}
-            () = gateway.send_away() => {}
-        }
-        // Refuse new connections and keep the existing ones.
-        gateway.endpoint.set_server_config(None);
-        sessions.close();
-        sessions.wait().await;
-        after_sessions.cancel();
-        if let Err(error) = rounds.await {
-            error!(%error, "the gateway's polling task failed");
-        }
-        gateway.endpoint.close(VarInt::from_u32(0), b"the control plane is stopping");
-        if tokio::time::timeout(SHUTDOWN / 2, gateway.endpoint.wait_idle()).await.is_err() {
-            debug!("some agents did not confirm that the link closed");
-        }
+            // Refuse new connections and keep the existing ones.
+            gateway.endpoint.set_server_config(None);
+            sessions.close();
+            sessions.wait().await;
+            after_sessions.cancel();
+            if let Err(error) = rounds.await {
+                error!(%error, "the gateway's polling task failed");
+            }
+            gateway.endpoint.close(VarInt::from_u32(0), b"the control plane is stopping");
+            if tokio::time::timeout(SHUTDOWN / 2, gateway.endpoint.wait_idle()).await.is_err() {
+                debug!("some agents did not confirm that the link closed");
+            }
+        })
     }
 
     async fn accept(self: &Arc<Self>, sessions: &TaskTracker, stop: &CancellationToken) {

@@ -1,6 +1,7 @@
 //! Ends the verdict and the incidents of a monitor that is deleted, disabled or restored.
 
 use super::EvaluationSummary;
+use futures_util::future::BoxFuture;
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::evaluation::Outdated;
 use hyperverge_control_core::incident::{Ending, end as end_incident};
@@ -27,55 +28,67 @@ pub async fn end(
 }
 
 /// Like [`end`], for any number of monitors.
-pub async fn end_all(
-    tx: &mut Tx,
+pub fn end_all<'a>(
+    tx: &'a mut Tx,
     organisation_id: Uuid,
-    monitors: &[(Uuid, &MonitorSpec)],
+    monitors: &'a [(Uuid, &'a MonitorSpec)],
     ending: Ending,
     now: i64,
-) -> Result<EvaluationSummary, StoreError> {
-    let ids: Vec<Uuid> = monitors.iter().map(|(id, _)| *id).collect();
-    let locked = states::lock(tx, organisation_id, ids.clone()).await?;
-    let mut summary = EvaluationSummary { verdicts: locked.len(), ..EvaluationSummary::default() };
-    let mut recovered: BTreeMap<Uuid, i64> =
-        locked.iter().filter_map(|it| Some((it.monitor_id, it.recovered_at?))).collect();
-    let stops_checks = matches!(ending, Ending::Deleted | Ending::Disabled);
-    reset(tx, organisation_id, locked, now).await?;
-    if stops_checks {
-        states::unwatch(tx, organisation_id, ids.clone(), now).await?;
-    }
-    states::delete_rows(tx, organisation_id, ids.clone()).await?;
-    confirmations::end(tx, organisation_id, ids.clone(), now).await?;
-    let kind = SubjectKind::Monitor;
-    // An outage, the warning before it, and the warning of a certificate.
-    for of_certificates in [false, false, true] {
-        let ids = ids.iter().map(Uuid::to_string).collect();
-        let mut found = incidents::open_on(tx, organisation_id, kind, ids, of_certificates).await?;
-        let (mut changes, mut ends) = (Vec::new(), Vec::new());
-        for &(monitor_id, MonitorSpec { name, labels, .. }) in monitors {
-            let Some((id, (incident, open))) = found.remove_entry(&monitor_id.to_string()) else {
-                continue;
-            };
-            let change = end_incident(name, labels, &open, ending, now);
-            let evidence = serde_json::json!({
-                "name": name, "labels": labels, "ending": ending, "open": open,
-            });
-            summary.note(name, &change);
-            if stops_checks && open.widest_down.is_some() {
-                ends.push(record::End {
-                    incident_id: incident.id,
-                    monitor_id,
-                    is_uncertain: false,
+) -> BoxFuture<'a, Result<EvaluationSummary, StoreError>> {
+    Box::pin(async move {
+        let ids: Vec<Uuid> = monitors.iter().map(|(id, _)| *id).collect();
+        let locked = states::lock(tx, organisation_id, ids.clone()).await?;
+        let mut summary =
+            EvaluationSummary { verdicts: locked.len(), ..EvaluationSummary::default() };
+        let mut recovered: BTreeMap<Uuid, i64> =
+            locked.iter().filter_map(|it| Some((it.monitor_id, it.recovered_at?))).collect();
+        let stops_checks = matches!(ending, Ending::Deleted | Ending::Disabled);
+        reset(tx, organisation_id, locked, now).await?;
+        if stops_checks {
+            states::unwatch(tx, organisation_id, ids.clone(), now).await?;
+        }
+        states::delete_rows(tx, organisation_id, ids.clone()).await?;
+        confirmations::end(tx, organisation_id, ids.clone(), now).await?;
+        let kind = SubjectKind::Monitor;
+        // An outage, the warning before it, and the warning of a certificate.
+        for of_certificates in [false, false, true] {
+            let ids = ids.iter().map(Uuid::to_string).collect();
+            let mut found =
+                incidents::open_on(tx, organisation_id, kind, ids, of_certificates).await?;
+            let (mut changes, mut ends) = (Vec::new(), Vec::new());
+            for &(monitor_id, MonitorSpec { name, labels, .. }) in monitors {
+                let Some((id, (incident, open))) = found.remove_entry(&monitor_id.to_string())
+                else {
+                    continue;
+                };
+                let change = end_incident(name, labels, &open, ending, now);
+                let evidence = serde_json::json!({
+                    "name": name, "labels": labels, "ending": ending, "open": open,
+                });
+                summary.note(name, &change);
+                if stops_checks && open.widest_down.is_some() {
+                    ends.push(record::End {
+                        incident_id: incident.id,
+                        monitor_id,
+                        is_uncertain: false,
+                    });
+                }
+                let (subject, track) = (Subject { kind, id, name: name.clone() }, incident.track);
+                let (incident, recovered_at) = (Some(incident), recovered.remove(&monitor_id));
+                changes.push(NewChange {
+                    subject,
+                    track,
+                    incident,
+                    change,
+                    evidence,
+                    recovered_at,
                 });
             }
-            let (subject, track) = (Subject { kind, id, name: name.clone() }, incident.track);
-            let (incident, recovered_at) = (Some(incident), recovered.remove(&monitor_id));
-            changes.push(NewChange { subject, track, incident, change, evidence, recovered_at });
+            incidents::record_all(tx, organisation_id, &changes, now).await?;
+            record::hold_ends(tx, organisation_id, &ends, now).await?;
         }
-        incidents::record_all(tx, organisation_id, &changes, now).await?;
-        record::hold_ends(tx, organisation_id, &ends, now).await?;
-    }
-    Ok(summary)
+        Ok(summary)
+    })
 }
 
 /// Makes the verdicts unknown, and forgets the recent checks.

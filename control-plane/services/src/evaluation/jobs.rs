@@ -1,6 +1,7 @@
 //! Evaluates heartbeat monitors, whose jobs report by themselves.
 
 use super::{EvaluationSummary, evaluate_locked};
+use futures_util::future::BoxFuture;
 use hyperverge_control_core::heartbeat::{Standing, standing};
 use hyperverge_control_core::incident::NO_DATA_AFTER_MS;
 use hyperverge_control_store::states::{self, MonitorState};
@@ -9,22 +10,25 @@ use hyperverge_protocol::monitor::Kind;
 use uuid::Uuid;
 
 /// Evaluates these monitors, and stores when each may change next without a report.
-pub async fn evaluate_jobs(
+pub fn evaluate_jobs(
     tx: &mut Tx,
     organisation_id: Uuid,
     locked: Vec<MonitorState>,
     group_wait_ms: i64,
     now: i64,
-) -> Result<EvaluationSummary, StoreError> {
-    let ids: Vec<Uuid> = locked.iter().map(|state| state.monitor_id).collect();
-    let summary = evaluate_locked(tx, organisation_id, locked, group_wait_ms, now).await?;
-    let reported = heartbeats::reported(tx, organisation_id, ids.clone()).await?;
-    for (id, _, spec) in states::specs(tx, organisation_id, &ids).await? {
-        let known = reported.get(&id).filter(|_| spec.kind == Kind::Heartbeat);
-        let look_at = known.map_or(i64::MAX, |known| next_look(&standing(&spec, known, now), now));
-        heartbeats::look_at(tx, organisation_id, id, look_at).await?;
-    }
-    Ok(summary)
+) -> BoxFuture<'_, Result<EvaluationSummary, StoreError>> {
+    Box::pin(async move {
+        let ids: Vec<Uuid> = locked.iter().map(|state| state.monitor_id).collect();
+        let summary = evaluate_locked(tx, organisation_id, locked, group_wait_ms, now).await?;
+        let reported = heartbeats::reported(tx, organisation_id, ids.clone()).await?;
+        for (id, _, spec) in states::specs(tx, organisation_id, &ids).await? {
+            let known = reported.get(&id).filter(|_| spec.kind == Kind::Heartbeat);
+            let look_at =
+                known.map_or(i64::MAX, |known| next_look(&standing(&spec, known, now), now));
+            heartbeats::look_at(tx, organisation_id, id, look_at).await?;
+        }
+        Ok(summary)
+    })
 }
 
 /// When the job's state may change, or its lack of data is worth a notification.

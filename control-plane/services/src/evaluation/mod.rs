@@ -20,6 +20,7 @@ mod load;
 mod summary;
 
 use crate::limits::LARGE_OUTAGE;
+use futures_util::future::BoxFuture;
 use hyperverge_control_core::evaluation as core;
 use hyperverge_control_store::states::{self, MonitorState};
 use hyperverge_control_store::{StoreError, Tx};
@@ -45,42 +46,46 @@ pub async fn evaluate(
 }
 
 /// Evaluates the monitors that [`states::lock`] returned.
-pub async fn evaluate_locked(
+pub fn evaluate_locked(
     tx: &mut Tx,
     organisation_id: Uuid,
     locked: Vec<MonitorState>,
     group_wait_ms: i64,
     now: i64,
-) -> Result<EvaluationSummary, StoreError> {
-    let mut monitors = load(tx, organisation_id, locked).await?;
-    for monitor in &mut monitors {
-        monitor.changes = core::evaluate(&mut monitor.snapshot, &[], group_wait_ms, now);
-    }
-    apply(tx, organisation_id, &mut monitors, group_wait_ms, now).await
+) -> BoxFuture<'_, Result<EvaluationSummary, StoreError>> {
+    Box::pin(async move {
+        let mut monitors = load(tx, organisation_id, locked).await?;
+        for monitor in &mut monitors {
+            monitor.changes = core::evaluate(&mut monitor.snapshot, &[], group_wait_ms, now);
+        }
+        apply(tx, organisation_id, &mut monitors, group_wait_ms, now).await
+    })
 }
 
 /// Like [`evaluate`], and asks the regions of those monitors that are due to be checked again. Also
 /// returns how many rounds of checks it has asked for.
-pub async fn evaluate_and_recheck(
+pub fn evaluate_and_recheck(
     tx: &mut Tx,
     organisation_id: Uuid,
     monitor_ids: Vec<Uuid>,
     group_wait_ms: i64,
     now: i64,
-) -> Result<(EvaluationSummary, u64), StoreError> {
-    let locked = states::lock(tx, organisation_id, monitor_ids).await?;
-    let mut monitors = load(tx, organisation_id, locked).await?;
-    for monitor in &mut monitors {
-        monitor.changes = core::evaluate(&mut monitor.snapshot, &[], group_wait_ms, now);
-        core::plan_recheck(&monitor.snapshot, &mut monitor.changes, now);
-    }
-    if monitors.len() >= LARGE_OUTAGE {
-        let lasting = monitors.iter().filter_map(|one| {
-            let until = core::unchanged_until(&one.snapshot, &one.changes, now)?;
-            Some((one.snapshot.state.monitor_id, until))
-        });
-        states::set_unchanged(tx, organisation_id, &lasting.collect::<Vec<_>>()).await?;
-    }
-    let summary = apply(tx, organisation_id, &mut monitors, group_wait_ms, now).await?;
-    Ok((summary, confirm::ask(tx, organisation_id, &monitors, now).await?.asked))
+) -> BoxFuture<'_, Result<(EvaluationSummary, u64), StoreError>> {
+    Box::pin(async move {
+        let locked = states::lock(tx, organisation_id, monitor_ids).await?;
+        let mut monitors = load(tx, organisation_id, locked).await?;
+        for monitor in &mut monitors {
+            monitor.changes = core::evaluate(&mut monitor.snapshot, &[], group_wait_ms, now);
+            core::plan_recheck(&monitor.snapshot, &mut monitor.changes, now);
+        }
+        if monitors.len() >= LARGE_OUTAGE {
+            let lasting = monitors.iter().filter_map(|one| {
+                let until = core::unchanged_until(&one.snapshot, &one.changes, now)?;
+                Some((one.snapshot.state.monitor_id, until))
+            });
+            states::set_unchanged(tx, organisation_id, &lasting.collect::<Vec<_>>()).await?;
+        }
+        let summary = apply(tx, organisation_id, &mut monitors, group_wait_ms, now).await?;
+        Ok((summary, confirm::ask(tx, organisation_id, &monitors, now).await?.asked))
+    })
 }

@@ -49,17 +49,23 @@ pub use subscribers::{Leaving, PendingSubscription, ask};
 pub use test_notice::{TestError, Tested, send_test};
 
 use crate::shared::Shared;
+use futures_util::future::BoxFuture;
 use std::sync::Arc;
 use tokio_util::sync::CancellationToken;
 
 /// Delivers until `cancel`. Then finishes attempts under way, or releases their deliveries.
-pub async fn run(shared: Arc<Shared>, cancel: CancellationToken) -> Result<(), NotifyError> {
-    let settings = shared.follow_settings();
-    let senders = Senders::new(&shared.settings(), shared.roots())?;
-    let watching = watchdog::run(shared.clone(), cancel.clone());
-    let reminding = reminders::run(shared.clone(), cancel.clone());
-    let updating = subscribers::run(shared.clone(), cancel.clone());
-    let notifier = Notifier::new(shared, senders, Pace::default()).following(settings);
-    tokio::join!(notifier.run(cancel), watching, reminding, updating);
-    Ok(())
+pub fn run(
+    shared: Arc<Shared>,
+    cancel: CancellationToken,
+) -> BoxFuture<'static, Result<(), NotifyError>> {
+    Box::pin(async move {
+        let settings = shared.follow_settings();
+        let senders = Senders::new(&shared.settings(), shared.roots())?;
+        let watching = watchdog::run(shared.clone(), cancel.clone());
+        let reminding = reminders::run(shared.clone(), cancel.clone());
+        let updating = subscribers::run(shared.clone(), cancel.clone());
+        let notifier = Notifier::new(shared, senders, Pace::default()).following(settings);
+        tokio::join!(notifier.run(cancel), watching, reminding, updating);
+        Ok(())
+    })
 }

@@ -23,6 +23,7 @@ use crate::limits::{
     REPORTS_AT_ONCE,
 };
 use crate::objectives;
+use futures_util::future::BoxFuture;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use hyperverge_api_types::{ErrorBudget, Timestamp};
 use hyperverge_control_core::calendar::Calendar;
@@ -97,39 +98,41 @@ pub enum ReportError {
 }
 
 /// Makes a report. Each batch has its own transaction, so that a large report holds none for long.
-pub async fn build(
-    store: &Store,
+pub fn build<'a>(
+    store: &'a Store,
     organisation: Uuid,
-    request: &ReportRequest,
-) -> Result<Report, ReportError> {
-    let (_place, period) = (PLACES.acquire().await, &request.period);
-    let mut tx = store.read().await?;
-    let known = pasts::known(&mut tx, organisation, period.start).await?;
-    let name = organisations::name(&mut tx, organisation).await?;
-    let name = name.filter(|name| name != organisations::FIRST_NAME).unwrap_or_default();
-    let now = tx.now().await?;
-    drop(tx);
-    let mut members = request.selection().members(&known, period);
-    if members.len() > REPORT_MONITORS {
-        let rule = format!("must select at most {REPORT_MONITORS} monitors");
-        return Err(ReportError::TooLarge(FieldProblem::new("label", rule)));
-    }
-    members.sort_by_key(|it| (it.identity().name.clone(), it.monitor.id));
-    let mut sums = Sums::new(request, &members).map_err(ReportError::TooLarge)?;
-    let checks_until = request.checks_until(members.len(), now);
-    let read = |some| load::monitors(store, organisation, some, period, checks_until);
-    let batches = Vec::from_iter(members.chunks(PASTS_READ).map(read));
-    let mut batches = stream::iter(batches).buffered(REPORT_READERS);
-    while let Some(batch) = batches.try_next().await? {
-        batch.iter().for_each(|monitor| sums.add(monitor));
-    }
-    let mut report = sums.finish(name, now);
-    report.checks_until = checks_until.map(Timestamp);
-    report.objectives = judge(store, organisation, (&known, &members), period).await?;
-    if request.is_public {
-        public::remove_internals(&mut report);
-    }
-    Ok(report)
+    request: &'a ReportRequest,
+) -> BoxFuture<'a, Result<Report, ReportError>> {
+    Box::pin(async move {
+        let (_place, period) = (PLACES.acquire().await, &request.period);
+        let mut tx = store.read().await?;
+        let known = pasts::known(&mut tx, organisation, period.start).await?;
+        let name = organisations::name(&mut tx, organisation).await?;
+        let name = name.filter(|name| name != organisations::FIRST_NAME).unwrap_or_default();
+        let now = tx.now().await?;
+        drop(tx);
+        let mut members = request.selection().members(&known, period);
+        if members.len() > REPORT_MONITORS {
+            let rule = format!("must select at most {REPORT_MONITORS} monitors");
+            return Err(ReportError::TooLarge(FieldProblem::new("label", rule)));
+        }
+        members.sort_by_key(|it| (it.identity().name.clone(), it.monitor.id));
+        let mut sums = Sums::new(request, &members).map_err(ReportError::TooLarge)?;
+        let checks_until = request.checks_until(members.len(), now);
+        let read = |some| load::monitors(store, organisation, some, period, checks_until);
+        let batches = Vec::from_iter(members.chunks(PASTS_READ).map(read));
+        let mut batches = stream::iter(batches).buffered(REPORT_READERS);
+        while let Some(batch) = batches.try_next().await? {
+            batch.iter().for_each(|monitor| sums.add(monitor));
+        }
+        let mut report = sums.finish(name, now);
+        report.checks_until = checks_until.map(Timestamp);
+        report.objectives = judge(store, organisation, (&known, &members), period).await?;
+        if request.is_public {
+            public::remove_internals(&mut report);
+        }
+        Ok(report)
+    })
 }
 
 /// Judges the objectives whose monitors and times are all in the report. Others may be another customer's.
