@@ -11,6 +11,7 @@ mod collector;
 mod database;
 mod link;
 mod routes;
+mod tasks;
 
 pub use routes::CONSOLE;
 
@@ -19,28 +20,22 @@ use crate::reload::Reload;
 use crate::server::{self, Certificate, Readiness};
 use crate::startup::{self, Configured, known_keys};
 use anyhow::{Context, bail};
-use futures_util::FutureExt;
 use futures_util::future::LocalBoxFuture;
 use hyperverge_control_base::keys::{self, Absent};
 use hyperverge_control_base::roles::{Role, Roles};
 use hyperverge_control_base::settings::{Bound, with_port};
 use hyperverge_control_gateway::ingest::{self, IngestHandle};
 use hyperverge_control_gateway::link::{Gateway, Submit, bind};
-use hyperverge_control_scheduler::{
-    capacity, census, certificates, channels, compaction, confirmations, correlator, latency,
-    liveness, objectives, planner, presence, provider, record, report_mails, retention, secrets,
-    statistics, status_pages, traces, trials, upkeep,
-};
+use hyperverge_control_scheduler::{Process, presence, upkeep};
 use hyperverge_control_services::notify;
 use hyperverge_control_services::shared::Shared;
-use hyperverge_control_store::{Dialect, Store, StoreError, leases, sealing};
+use hyperverge_control_store::{Store, StoreError, leases, sealing};
 use hyperverge_logging::{error, info, warn};
-use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
+use tasks::Tasks;
 use tokio::net::TcpListener;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::watch;
-use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
 /// Runs until `stop`, which the caller connects to signals. Each signal of `hangups` reloads the
@@ -58,7 +53,7 @@ pub fn serve(
         let opened = database::open(configured.settings.database.url.expose(), &stop).await;
         let Some(store) = opened.context("database.url")? else { return Ok(()) };
         let mut app = App::start(configured, store, &roles, hangups).await?;
-        let mut tasks = Tasks { set: JoinSet::new(), stop: stop.clone() };
+        let mut tasks = Tasks::new(stop.clone());
         app.spawn(&roles, &mut tasks).await?;
         let early = tasks.first_to_end().await;
         app.readiness.stop();
@@ -163,17 +158,14 @@ impl App {
 
     async fn spawn(&mut self, roles: &Roles, tasks: &mut Tasks) -> anyhow::Result<()> {
         let shared = &self.shared;
-        let keys = hyperverge_control_scheduler::keys::run(
-            shared.clone(),
-            roles.signs_assignments(),
-            tasks.stop.clone(),
-        );
-        tasks.spawn("keys", keys);
+        let (has_upkeep, stop) = (self.has_upkeep, tasks.stop.clone());
+        let process = Process { shared: shared.clone(), roles: roles.clone(), has_upkeep, stop };
+        tasks.spawn_periodic(&process, None);
         if roles.has(Role::Api) {
             // Jobs must not be judged before this absence is stored. The task logs a failure.
             presence::round(shared, shared.run).await.ok();
-            tasks.spawn("presence", presence::run(shared.clone(), shared.run, tasks.stop.clone()));
         }
+        tasks.spawn_periodic(&process, Some(Role::Api));
         let mut entrance = None;
         if let Some(endpoint) = self.link.take() {
             let (ingest, ingesting) = ingest::ingest(shared.clone(), tasks.stop.clone());
@@ -192,12 +184,7 @@ impl App {
         let (readiness, store, stop) =
             (self.readiness.clone(), shared.store.clone(), tasks.stop.clone());
         tasks.spawn("health", async move { readiness.stuck.watch(&store, stop).await });
-        if roles.has(Role::Api) {
-            tasks.spawn("status pages", status_pages::run(shared.clone(), tasks.stop.clone()));
-            tasks.spawn("provider", provider::run(shared.clone(), tasks.stop.clone()));
-        }
         if roles.has(Role::Notifier) {
-            tasks.spawn("report_mails", report_mails::run(shared.clone(), tasks.stop.clone()));
             let delivering = notify::run(shared.clone(), tasks.stop.clone());
             tasks.spawn("delivery", async {
                 if let Err(error) = delivering.await {
@@ -205,32 +192,8 @@ impl App {
                 }
             });
         }
-        if roles.has(Role::Scheduler) {
-            let stop = tasks.stop.clone();
-            tasks.spawn("census", census::run(shared.clone(), stop.clone()));
-            tasks.spawn("planner", planner::run(shared.clone(), stop.clone()));
-            tasks.spawn("bursts", confirmations::run(shared.clone(), stop.clone()));
-            tasks.spawn("trials", trials::run(shared.clone(), stop.clone()));
-            tasks.spawn("traces", traces::run(shared.clone(), stop.clone()));
-            tasks.spawn("liveness", liveness::run(shared.clone(), stop.clone()));
-            tasks.spawn("correlator", correlator::run(shared.clone(), stop.clone()));
-            tasks.spawn("follow_ups", correlator::follow_ups::run(shared.clone(), stop.clone()));
-            tasks.spawn("certificates", certificates::run(shared.clone(), stop.clone()));
-            tasks.spawn("latency", latency::run(shared.clone(), stop.clone()));
-            tasks.spawn("objectives", objectives::run(shared.clone(), stop.clone()));
-            tasks.spawn("record", record::run(shared.clone(), stop.clone()));
-            tasks.spawn("capacity", capacity::run(shared.clone(), stop.clone()));
-            tasks.spawn("channels", channels::run(shared.clone(), stop.clone()));
-            tasks.spawn("secrets", secrets::run(shared.clone(), stop.clone()));
-            tasks.spawn("compaction", compaction::run(shared.clone(), stop.clone()));
-            tasks.spawn("retention", retention::run(shared.clone(), stop.clone()));
-            if shared.store.dialect() == Dialect::Postgres {
-                tasks.spawn("statistics", statistics::run(shared.clone(), stop.clone()));
-            }
-            if self.has_upkeep {
-                tasks.spawn("upkeep", upkeep::run(shared.clone(), stop));
-            }
-        }
+        tasks.spawn_periodic(&process, Some(Role::Notifier));
+        tasks.spawn_periodic(&process, Some(Role::Scheduler));
         Ok(())
     }
 }
@@ -241,36 +204,4 @@ fn submit(ingest: IngestHandle) -> Submit {
         let ingest = ingest.clone();
         Box::pin(async move { ingest.answer(&source, &envelope).await })
     })
-}
-
-/// The tasks of this process, by name.
-struct Tasks {
-    set: JoinSet<&'static str>,
-    stop: CancellationToken,
-}
-
-impl Tasks {
-    fn spawn(&mut self, name: &'static str, task: impl Future<Output = ()> + Send + 'static) {
-        let stop = self.stop.clone();
-        self.set.spawn(async move {
-            let ended = AssertUnwindSafe(task).catch_unwind().await;
-            if ended.is_err() || !stop.is_cancelled() {
-                error!(task = name, panicked = ended.is_err(), "a task stopped unexpectedly");
-            }
-            name
-        });
-    }
-
-    /// Waits for `stop`, or for a task that ends earlier and so has failed.
-    async fn first_to_end(&mut self) -> Option<&'static str> {
-        tokio::select! {
-            biased;
-            () = self.stop.cancelled() => None,
-            Some(ended) = self.set.join_next() => Some(ended.unwrap_or("cancelled")),
-        }
-    }
-
-    async fn all_end(&mut self) {
-        while self.set.join_next().await.is_some() {}
-    }
 }

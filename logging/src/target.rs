@@ -5,11 +5,13 @@
 //! up the target at compile time.
 
 /// The start of a module's path, and the start of its target. The first match counts.
-const TARGETS: [(&str, &str); 7] = [
+const TARGETS: [(&str, &str); 9] = [
     ("hyperverge_control_api::pages", "hyperverge_control_plane::pages"),
     ("hyperverge_control_api", "hyperverge_control_plane::api"),
     ("hyperverge_control_base", "hyperverge_control_plane"),
     ("hyperverge_control_gateway", "hyperverge_control_plane"),
+    ("hyperverge_control_plane::app::tasks", "hyperverge_control_plane::app"),
+    ("hyperverge_control_scheduler::runner", "hyperverge_control_plane::tasks"),
     ("hyperverge_control_scheduler", "hyperverge_control_plane::tasks"),
     ("hyperverge_control_services", "hyperverge_control_plane"),
     ("hyperverge_control_store", "hyperverge_control_plane::store"),
@@ -133,7 +135,7 @@ mod tests {
             ("hyperverge_control_api::pages::action", "hyperverge_control_plane::pages::action"),
             ("hyperverge_control_base::keys", "hyperverge_control_plane::keys"),
             ("hyperverge_control_gateway::link", "hyperverge_control_plane::link"),
-            ("hyperverge_control_scheduler", "hyperverge_control_plane::tasks"),
+            ("hyperverge_control_scheduler::runner", "hyperverge_control_plane::tasks"),
             ("hyperverge_control_services::notify", "hyperverge_control_plane::notify"),
             ("hyperverge_control_store::older", "hyperverge_control_plane::store::older"),
             ("hyperverge_control_plane::app", "hyperverge_control_plane::app"),

@@ -1,31 +1,18 @@
 //! Notifies people days before the disk of the database is full.
 
-use super::reconcile;
+use crate::table::CAPACITY;
 use hyperverge_control_core::capacity::{Measured, NOTIFIED_DAYS};
 use hyperverge_control_core::incident::{fills_up, has_room};
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::incidents::{self, Subject};
-use hyperverge_control_store::{StoreError, leases, organisations, size};
+use hyperverge_control_store::{StoreError, organisations, size};
 use hyperverge_logging::warn;
 use serde_json::json;
-use std::sync::Arc;
-use std::time::Duration;
-use tokio::sync::Notify;
-use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
 
-const PERIOD: Duration = Duration::from_secs(600);
-const LEASE: &str = "capacity";
-const LEASE_MS: i64 = 60_000;
 /// The subject of the incident.
 const NAME: &str = "control-plane";
-
-/// Runs until stopped.
-pub async fn run(shared: Arc<Shared>, stop: CancellationToken) {
-    let (holder, nobody) = (shared.run, Notify::new());
-    reconcile("capacity", &shared, &nobody, PERIOD, stop, || round(&shared, holder)).await;
-}
 
 /// Measures the database. Notifies people if this process holds the lease.
 pub async fn round(shared: &Shared, holder: Uuid) -> Result<(), StoreError> {
@@ -47,7 +34,7 @@ async fn notify(
     days: Option<i64>,
 ) -> Result<(), StoreError> {
     let mut tx = shared.store.begin().await?;
-    if leases::acquire(&mut tx, Uuid::nil(), LEASE, holder, LEASE_MS).await?.is_none() {
+    if CAPACITY.lease(&mut tx, holder).await?.is_none() {
         return Ok(());
     }
     let Some(organisation) = organisations::first(&mut tx).await? else { return Ok(()) };

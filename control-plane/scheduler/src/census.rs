@@ -3,23 +3,10 @@
 //! The numbers come from the database, so every replica that runs this task shows the same ones. A
 //! dashboard must take their maximum, not their sum.
 
-use super::reconcile;
 use hyperverge_control_services::metrics::labels;
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::{StoreError, params};
 use prometheus::IntGaugeVec;
-use std::sync::Arc;
-use std::time::Duration;
-use tokio::sync::Notify;
-use tokio_util::sync::CancellationToken;
-
-const PERIOD: Duration = Duration::from_secs(15);
-
-/// Runs until stopped.
-pub async fn run(shared: Arc<Shared>, stop: CancellationToken) {
-    let nobody = Notify::new();
-    reconcile("census", &shared, &nobody, PERIOD, stop, || round(&shared)).await;
-}
 
 /// Counts once.
 pub async fn round(shared: &Shared) -> Result<(), StoreError> {

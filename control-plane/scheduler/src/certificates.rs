@@ -2,7 +2,8 @@
 //!
 //! Ingest notes the monitors. A round reads one page of them, and locks only those that change.
 
-use super::reconcile;
+use crate::task::{Outcome, Process, Worker};
+use async_trait::async_trait;
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::incident::Track;
 use hyperverge_control_core::incident::certificate::{Input, Warned, plan};
@@ -13,27 +14,21 @@ use hyperverge_control_store::certificates::{self, MonitorKey};
 use hyperverge_control_store::incidents::{self, NewChange, Subject};
 use hyperverge_control_store::{StoreError, Tx, states, upgrades};
 use serde_json::json;
-use std::sync::Arc;
-use std::time::Duration;
-use tokio::sync::{Mutex, Notify};
-use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
 
-const PERIOD: Duration = Duration::from_secs(2);
 /// Monitors of one round.
 const PAGE: i64 = 200;
 
-/// Runs until stopped.
-pub async fn run(shared: Arc<Shared>, stop: CancellationToken) {
-    let (cursor, more) = (Mutex::new(MonitorKey::default()), Notify::new());
-    reconcile("certificates", &shared, &more, PERIOD, stop, || async {
+/// Where the next round continues.
+#[derive(Debug, Default)]
+pub(crate) struct Cursor(MonitorKey);
+
+#[async_trait]
+impl Worker for Cursor {
+    async fn round(&mut self, process: &Process) -> Outcome {
         // The monitors of one certificate must be ready within the group wait.
-        if round(&shared, &mut *cursor.lock().await).await? {
-            more.notify_one();
-        }
-        Ok::<_, StoreError>(())
-    })
-    .await;
+        Ok(round(&process.shared, &mut self.0).await?.into())
+    }
 }
 
 /// Handles the page after `cursor`. Returns whether an incident changed.

@@ -4,10 +4,12 @@
 //! stored. It reads and packs first, so that it locks the database only briefly. If the process
 //! ends in between, nothing has changed.
 
-use super::reconcile;
 use crate::limits::{
     COMPACTED_AFTER, COMPACTED_CHECKS, COMPACTED_SERIES, COMPACTION_INTERVAL, CONVERTED_RESULTS,
 };
+use crate::table::COMPACTION;
+use crate::task::{Outcome, Process, Worker};
+use async_trait::async_trait;
 use hyperverge_control_core::correlation::Thresholds;
 use hyperverge_control_core::uptime::{VerdictChange, rebuild};
 use hyperverge_control_services::shared::Shared;
@@ -15,15 +17,10 @@ use hyperverge_control_store::compaction::{self, PackedChecks};
 use hyperverge_control_store::leases::{self, Lease};
 use hyperverge_control_store::{StoreError, Tx, history, monitors, results, uptime};
 use hyperverge_logging::info;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
-use tokio::sync::Notify;
-use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
 
-const PERIOD: Duration = Duration::from_secs(10);
-const LEASE: &str = "compaction";
-const LEASE_MS: i64 = 15_000;
 const DAY_MS: i64 = 86_400_000;
 
 /// What a process remembers between rounds.
@@ -35,17 +32,15 @@ pub struct Progress {
     converted: u64,
 }
 
-/// Runs until stopped.
-pub async fn run(shared: Arc<Shared>, stop: CancellationToken) {
-    let holder = shared.run;
-    let (more, progress) = (Notify::new(), Mutex::new(Progress::default()));
-    reconcile("compaction", &shared, &more, PERIOD, stop, || async {
-        if round(&shared, holder, &progress).await? {
-            more.notify_one();
-        }
-        Ok::<_, StoreError>(())
-    })
-    .await;
+/// The task, with its progress.
+#[derive(Debug, Default)]
+pub(crate) struct Compactor(Mutex<Progress>);
+
+#[async_trait]
+impl Worker for Compactor {
+    async fn round(&mut self, process: &Process) -> Outcome {
+        Ok(round(&process.shared, process.shared.run, &self.0).await?.into())
+    }
 }
 
 /// Runs one round, if this process holds the lease. Returns whether there is more to do at once.
@@ -55,7 +50,7 @@ pub async fn round(
     progress: &Mutex<Progress>,
 ) -> Result<bool, StoreError> {
     let mut tx = shared.store.begin().await?;
-    let lease = leases::acquire(&mut tx, Uuid::nil(), LEASE, holder, LEASE_MS).await?;
+    let lease = COMPACTION.lease(&mut tx, holder).await?;
     tx.commit().await?;
     let Some(lease) = lease else { return Ok(false) };
     let packed = compact(shared, &lease).await?;

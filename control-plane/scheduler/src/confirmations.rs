@@ -4,8 +4,7 @@
 //! orders from other processes. No lease is needed: if two schedulers sign the same order, the
 //! results are equal.
 
-use super::reconcile;
-use crate::limits::{CONFIRMATION_ORDERS_SIGNED, CONFIRMATION_POLL, CONFIRMATIONS_EXPIRED};
+use crate::limits::{CONFIRMATION_ORDERS_SIGNED, CONFIRMATIONS_EXPIRED};
 use bytes::Bytes;
 use ed25519_dalek::SigningKey;
 use hyperverge_control_services::shared::Shared;
@@ -16,8 +15,6 @@ use hyperverge_protocol::identity::{Fingerprint, IdentityError};
 use hyperverge_protocol::wire::BurstOrder;
 use prost::Message;
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
-use tokio_util::sync::CancellationToken;
 
 /// Why a run of this task failed.
 #[derive(Debug, thiserror::Error)]
@@ -28,14 +25,6 @@ pub enum ConfirmationError {
     NoKey,
     #[error("an agent's id is not a fingerprint")]
     AgentId(#[from] IdentityError),
-}
-
-/// Runs until stopped. Needs the assignment key.
-pub async fn run(shared: Arc<Shared>, stop: CancellationToken) {
-    reconcile("bursts", &shared, &shared.wake.confirmations, CONFIRMATION_POLL, stop, || {
-        round(&shared)
-    })
-    .await;
 }
 
 /// Signs waiting orders, and closes expired rounds.

@@ -3,8 +3,9 @@
 //! It reads the key files again while the database knows a key that the process lacks. It stores
 //! which keys the process has, and puts a next key into use once every process has it.
 
-use super::reconcile;
 use crate::limits::{KEY_HOLDER_RENEWAL, KEYS_POLL};
+use crate::task::{Outcome, Process, Worker};
+use async_trait::async_trait;
 use hyperverge_control_base::clock;
 use hyperverge_control_base::keys::{self, Absent, KeyKind, KeyState, KnownKey};
 use hyperverge_control_services::shared::Shared;
@@ -12,28 +13,30 @@ use hyperverge_control_store::StoreError;
 use hyperverge_control_store::key_fingerprints::{self, KeyMismatch};
 use hyperverge_control_store::key_holders::{self, KeyHolder};
 use hyperverge_logging::{debug, info};
-use std::sync::Arc;
 use std::time::Instant;
-use tokio::sync::{Mutex, Notify};
-use tokio_util::sync::CancellationToken;
 
 /// What the process stored about itself, and when.
 type Stored = Option<(KeyHolder, Instant)>;
 
-/// Runs until stopped. `with_assignment`: the process signs assignments.
-pub async fn run(shared: Arc<Shared>, with_assignment: bool, stop: CancellationToken) {
-    let stored = Mutex::new(None);
-    let round = || async { round(&shared, with_assignment, &mut *stored.lock().await).await };
-    let never = Notify::new();
-    let rounds = reconcile("keys", &shared, &never, KEYS_POLL, stop.clone(), round);
-    stop.run_until_cancelled(rounds).await;
-    let leave = async {
-        let mut tx = shared.store.begin().await?;
-        key_holders::remove(&mut tx, shared.run).await?;
-        tx.commit().await
-    };
-    if !matches!(tokio::time::timeout(KEYS_POLL, leave).await, Ok(Ok(()))) {
-        debug!("a key rotation may wait a minute for this process");
+/// The task, with what it has stored.
+#[derive(Debug, Default)]
+pub(crate) struct KeyFollower(Stored);
+
+#[async_trait]
+impl Worker for KeyFollower {
+    async fn round(&mut self, process: &Process) -> Outcome {
+        Ok(round(&process.shared, process.roles.signs_assignments(), &mut self.0).await?.into())
+    }
+
+    async fn finish(&mut self, process: &Process) {
+        let leave = async {
+            let mut tx = process.shared.store.begin().await?;
+            key_holders::remove(&mut tx, process.shared.run).await?;
+            tx.commit().await
+        };
+        if !matches!(tokio::time::timeout(KEYS_POLL, leave).await, Ok(Ok(()))) {
+            debug!("a key rotation may wait a minute for this process");
+        }
     }
 }
 

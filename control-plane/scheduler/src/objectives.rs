@@ -1,7 +1,7 @@
 //! Calculates the state of each objective, and opens and resolves its incident
 //! (`hyperverge_control_core::objective`).
 
-use super::reconcile;
+use crate::table::OBJECTIVES;
 use hyperverge_api_types::{ErrorBudget, ObjectiveState, Timestamp};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::incident::{Change, EventKind, Track};
@@ -12,41 +12,15 @@ use hyperverge_control_core::time_text::elapsed;
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::incidents::{self, Incident, NewChange, Subject};
 use hyperverge_control_store::objectives::{self, StoredObjective};
-use hyperverge_control_store::{StoreError, Tx, definitions, leases, pasts};
-use std::sync::Arc;
+use hyperverge_control_store::{StoreError, Tx, definitions, pasts};
 use std::time::Duration;
-use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
 
-const PERIOD: Duration = Duration::from_secs(10);
-/// A round is followed by a pause this many times as long, so that it takes 5 % of a core.
-const PAUSE_FACTOR: u32 = 19;
-/// The shortest window of a burn rate is 5 minutes.
-const LONGEST_PAUSE: Duration = Duration::from_secs(120);
-const LEASE: &str = "objectives";
-/// After a crash, states are this much late.
-const LEASE_MS: i64 = 20_000;
 /// After reading for this long, a round renews its lease before each objective.
 const RENEWAL: Duration = Duration::from_secs(3);
 /// Objectives that one transaction writes.
 const WRITTEN: usize = 20;
 const KIND: SubjectKind = SubjectKind::Objective;
-
-/// Runs until stopped.
-pub async fn run(shared: Arc<Shared>, stop: CancellationToken) {
-    let wake = &shared.wake.objectives;
-    let rounds = reconcile("objectives", &shared, wake, PERIOD, stop.clone(), || async {
-        let began = clock::monotonic();
-        round(&shared).await?;
-        let pause = (began.elapsed() * PAUSE_FACTOR).min(LONGEST_PAUSE).saturating_sub(PERIOD);
-        // An edit ends the pause, so that its new state appears at once.
-        if tokio::time::timeout(pause, wake.notified()).await.is_ok() {
-            wake.notify_one();
-        }
-        Ok::<_, StoreError>(())
-    });
-    stop.run_until_cancelled(rounds).await;
-}
 
 /// Handles each organisation whose lease this process holds. A failure in one does not stop the others.
 pub async fn round(shared: &Shared) -> Result<(), StoreError> {
@@ -115,7 +89,7 @@ async fn update(shared: &Shared, organisation: Uuid) -> Result<(), StoreError> {
 /// A transaction that has taken or renewed the lease.
 async fn leased(shared: &Shared, organisation: Uuid) -> Result<Option<Tx>, StoreError> {
     let mut tx = shared.store.begin().await?;
-    let lease = leases::acquire(&mut tx, organisation, LEASE, shared.run, LEASE_MS).await?;
+    let lease = OBJECTIVES.lease_of(&mut tx, organisation, shared.run).await?;
     Ok(lease.map(|_| tx))
 }
 

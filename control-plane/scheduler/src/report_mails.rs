@@ -1,6 +1,5 @@
 //! Mails the reports of schedules. After an absence, each period that was missed gets its report.
 
-use super::reconcile;
 use crate::limits::{REPORT_MAIL, REPORT_MAIL_BYTES};
 use hyperverge_control_core::notification::AttemptResult;
 use hyperverge_control_core::report::{ScheduleSpec, retry_at};
@@ -12,22 +11,10 @@ use hyperverge_control_store::definitions::Spec;
 use hyperverge_control_store::report_mails::{self, QueuedMail};
 use hyperverge_logging::warn;
 use std::ops::Range;
-use std::sync::Arc;
-use std::time::Duration;
-use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
-
-const PERIOD: Duration = Duration::from_secs(15);
 
 /// The last report with its schedule, revision and period. The next recipient gets the same one.
 type LastLetter = Option<((Uuid, i64, Range<i64>), ReportLetter)>;
-
-/// Runs until stopped.
-pub async fn run(shared: Arc<Shared>, stop: CancellationToken) {
-    let wake = &shared.wake.report_mails;
-    let rounds = reconcile("report_mails", &shared, wake, PERIOD, stop.clone(), || round(&shared));
-    stop.run_until_cancelled(rounds).await;
-}
 
 /// Queues the reports that are due, and makes one attempt for each mail that is due.
 pub async fn round(shared: &Shared) -> Result<(), StoreError> {

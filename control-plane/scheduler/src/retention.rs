@@ -2,35 +2,21 @@
 //!
 //! Small transactions leave room for results between them. What is left waits for the next round.
 
-use super::reconcile;
+use crate::table::RETENTION;
 use hyperverge_control_services::shared::Shared;
+use hyperverge_control_store::StoreError;
 use hyperverge_control_store::retention::{self, RetentionPeriod};
-use hyperverge_control_store::{StoreError, leases};
-use std::sync::Arc;
-use std::time::Duration;
-use tokio::sync::Notify;
-use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
 
-const PERIOD: Duration = Duration::from_secs(60);
-const LEASE: &str = "retention";
-const LEASE_MS: i64 = 120_000;
 const CHUNK_ROWS: i64 = 2_000;
 /// Chunks of each table in one round. So at most 100,000 rows of a table are deleted in a minute.
 const CHUNKS: usize = 50;
 const DAY_MS: i64 = 86_400_000;
 
-/// Runs until stopped.
-pub async fn run(shared: Arc<Shared>, stop: CancellationToken) {
-    let holder = shared.run;
-    let nobody = Notify::new();
-    reconcile("retention", &shared, &nobody, PERIOD, stop, || round(&shared, holder)).await;
-}
-
 /// Runs one round, if this process holds the lease.
 pub async fn round(shared: &Shared, holder: Uuid) -> Result<(), StoreError> {
     let mut tx = shared.store.begin().await?;
-    let lease = leases::acquire(&mut tx, Uuid::nil(), LEASE, holder, LEASE_MS).await?;
+    let lease = RETENTION.lease(&mut tx, holder).await?;
     let now = tx.now().await?;
     tx.commit().await?;
     if lease.is_none() {

@@ -1,6 +1,8 @@
 //! Refreshes named secrets from their managers, and warns of a manager that stays away.
 
-use super::reconcile;
+use crate::table;
+use crate::task::{Backlog, Outcome, Process, Worker};
+use async_trait::async_trait;
 use hyperverge_control_core::incident::secret::{StaleSecret, plan};
 use hyperverge_control_core::secrets::source::{Manager, SecretSource};
 use hyperverge_control_core::subject::SubjectKind;
@@ -12,29 +14,24 @@ use hyperverge_control_store::named_secrets::{self, SECRETS, StoredSecret};
 use hyperverge_control_store::{Record, StoreError, leases, organisations};
 use hyperverge_logging::warn;
 use serde_json::json;
-use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 use strum::VariantArray;
-use tokio::sync::{Mutex, Notify};
-use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
 
-/// How often it looks whether a refresh is due. A reload may change `[secrets] refresh`.
-const PERIOD: Duration = Duration::from_secs(1);
-const LEASE: &str = "secrets";
+/// When this process last refreshed the secrets.
+#[derive(Debug, Default)]
+pub(crate) struct LastRefresh(Option<Instant>);
 
-/// Runs until stopped.
-pub async fn run(shared: Arc<Shared>, stop: CancellationToken) {
-    let (last, nobody) = (Mutex::new(None::<Instant>), Notify::new());
-    reconcile("secrets", &shared, &nobody, PERIOD, stop.clone(), || async {
-        let (mut last, now) = (last.lock().await, hyperverge_control_base::clock::monotonic());
-        if last.is_some_and(|last| now < last + shared.settings().secrets.refresh.0) {
-            return Ok(());
+#[async_trait]
+impl Worker for LastRefresh {
+    async fn round(&mut self, process: &Process) -> Outcome {
+        let now = hyperverge_control_base::clock::monotonic();
+        if self.0.is_some_and(|last| now < last + process.shared.settings().secrets.refresh.0) {
+            return Ok(Backlog::Empty);
         }
-        *last = Some(now);
-        stop.run_until_cancelled(round(&shared)).await.unwrap_or(Ok(()))
-    })
-    .await;
+        self.0 = Some(now);
+        Ok(round(&process.shared).await?.into())
+    }
 }
 
 /// Refreshes every secret, if this process holds the lease. The lease only saves requests.
@@ -42,7 +39,10 @@ pub async fn round(shared: &Shared) -> Result<(), StoreError> {
     let settings = shared.settings();
     let mut tx = shared.store.begin().await?;
     let lease_ms = settings.secrets.refresh_ms() / 2;
-    if leases::acquire(&mut tx, Uuid::nil(), LEASE, shared.run, lease_ms).await?.is_none() {
+    if leases::acquire(&mut tx, Uuid::nil(), table::SECRETS.name, shared.run, lease_ms)
+        .await?
+        .is_none()
+    {
         return Ok(());
     }
     let organisations = organisations::ids(&mut tx).await?;

@@ -2,8 +2,7 @@
 //! answers, so a signal starts this task at once. The timer finds orders from other processes.
 
 use super::confirmations::{ConfirmationError, signers};
-use super::reconcile;
-use crate::limits::{CONFIRMATION_POLL, TRIAL_ORDERS_SIGNED};
+use crate::limits::TRIAL_ORDERS_SIGNED;
 use bytes::Bytes;
 use ed25519_dalek::SigningKey;
 use hyperverge_control_services::shared::Shared;
@@ -13,14 +12,6 @@ use hyperverge_protocol::identity::{Fingerprint, IdentityError};
 use hyperverge_protocol::monitor::{for_agents, sends_traceparent};
 use hyperverge_protocol::wire::TrialOrder;
 use prost::Message;
-use std::sync::Arc;
-use tokio_util::sync::CancellationToken;
-
-/// Runs until stopped. Needs the assignment key.
-pub async fn run(shared: Arc<Shared>, stop: CancellationToken) {
-    reconcile("trials", &shared, &shared.wake.trials, CONFIRMATION_POLL, stop, || round(&shared))
-        .await;
-}
 
 /// Signs waiting orders.
 pub async fn round(shared: &Shared) -> Result<(), ConfirmationError> {

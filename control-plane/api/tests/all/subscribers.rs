@@ -3,7 +3,9 @@
 use axum::body::Body;
 use http::header::{CONTENT_TYPE, HOST};
 use http::{Method, Request};
+use hyperverge_control_base::roles::Roles;
 use hyperverge_control_base::settings::{Secret, Settings};
+use hyperverge_control_scheduler::{Process, table};
 use hyperverge_control_services::notify;
 use hyperverge_test_fixtures::app::{Answer, App};
 use hyperverge_test_servers::python::{Mail, SmtpServer};
@@ -178,8 +180,9 @@ async fn a_page_has_a_host_of_its_own_and_only_its_networks_see_it() {
     }
     // As the task of each control plane does it every few seconds.
     let stop = CancellationToken::new();
-    let keeping = hyperverge_control_scheduler::status_pages::run(app.shared.clone(), stop.clone());
-    let keeping = tokio::spawn(keeping);
+    let (shared, roles) = (app.shared.clone(), Roles::new(&[]));
+    let process = Process { shared, roles, has_upkeep: false, stop: stop.clone() };
+    let keeping = tokio::spawn(table::STATUS_PAGES.run(process));
     let at_host = async |path: &str| {
         let request = Request::get(path).header(HOST, "status.example.com:443");
         app.send(request.body(Body::empty()).unwrap()).await

@@ -6,34 +6,23 @@
 use super::apply;
 use super::threads::{ENDED_MS, snapshot};
 use crate::limits::{CORRELATED_ORGANISATIONS, FOLLOWED_IN_VAIN, FOLLOWED_INCIDENTS};
-use crate::reconcile;
-use hyperverge_control_base::clock;
+use crate::task::{Outcome, Process, Worker};
+use async_trait::async_trait;
 use hyperverge_control_core::paging::{Agenda, ThreadSummary, follow_up, idle_until};
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::{StoreError, follow_ups, incidents, states};
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
-use std::time::Duration;
-use tokio::sync::{Mutex, Notify};
-use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
 
-const PERIOD: Duration = Duration::from_secs(1);
-/// After a round, the task rests this many times as long. Thousands of incidents take their time.
-const REST: u32 = 10;
-const LONGEST_REST: Duration = Duration::from_secs(15);
+/// The agenda of each organisation.
+#[derive(Debug, Default)]
+pub(crate) struct Agendas(BTreeMap<Uuid, Agenda>);
 
-/// Runs until stopped.
-pub async fn run(shared: Arc<Shared>, stop: CancellationToken) {
-    let (nobody, agendas) = (Notify::new(), Mutex::default());
-    reconcile("follow_ups", &shared, &nobody, PERIOD, stop.clone(), || async {
-        let began = clock::monotonic();
-        round(&shared, &mut *agendas.lock().await).await?;
-        let rest = (began.elapsed() * REST).min(LONGEST_REST).saturating_sub(PERIOD);
-        stop.run_until_cancelled(tokio::time::sleep(rest)).await;
-        Ok::<_, StoreError>(())
-    })
-    .await;
+#[async_trait]
+impl Worker for Agendas {
+    async fn round(&mut self, process: &Process) -> Outcome {
+        Ok(round(&process.shared, &mut self.0).await?.into())
+    }
 }
 
 /// Handles every organisation. A failure in one does not stop the others.

@@ -24,8 +24,10 @@ mod surroundings;
 mod threads;
 mod trust;
 
-use super::reconcile;
 use crate::limits;
+use crate::table::CORRELATOR;
+use crate::task::{Outcome, Process, Worker};
+use async_trait::async_trait;
 use fleet::LazyFleet;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::correlation::DISTRUSTED;
@@ -35,21 +37,13 @@ use hyperverge_control_services::evaluation::{self, EvaluationSummary};
 use hyperverge_control_services::metrics::labels::Retrying;
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::intents::{self, Waiting};
-use hyperverge_control_store::leases::{self, Lease};
+use hyperverge_control_store::leases::Lease;
 use hyperverge_control_store::{StoreError, Tx, groups, incidents, sightings, states};
 use hyperverge_logging::warn;
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 use std::time::Duration;
-use tokio::sync::Mutex;
-use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
 
-/// Notifications become due by time, without a signal.
-const PERIOD: Duration = Duration::from_millis(500);
-const LEASE: &str = "correlator";
-/// After a kill, notifications wait this long. A round that takes longer keeps the lease by its lock.
-const LEASE_MS: i64 = 3_000;
 /// The shortest and the longest pause between two comparisons of agents while no notification is
 /// due, ms. It grows while they find nothing. Before anybody is notified, suspicious agents are
 /// always compared.
@@ -72,17 +66,19 @@ impl Correlator {
     }
 }
 
-/// Runs until stopped.
-pub async fn run(shared: Arc<Shared>, stop: CancellationToken) {
-    let correlator = Mutex::new(Correlator::new(shared.run));
-    reconcile("correlator", &shared, &shared.wake.correlator, PERIOD, stop.clone(), || async {
-        let mut correlator = correlator.lock().await;
-        round(&shared, &mut correlator).await?;
-        let pause = std::mem::take(&mut correlator.pause);
-        stop.run_until_cancelled(tokio::time::sleep(pause)).await;
-        Ok::<_, StoreError>(())
-    })
-    .await;
+pub(crate) fn worker(process: &Process) -> Box<dyn Worker> {
+    Box::new(Correlator::new(process.shared.run))
+}
+
+#[async_trait]
+impl Worker for Correlator {
+    async fn round(&mut self, process: &Process) -> Outcome {
+        Ok(round(&process.shared, self).await?.into())
+    }
+
+    fn take_pause(&mut self) -> Duration {
+        std::mem::take(&mut self.pause)
+    }
 }
 
 /// Handles every organisation with work. A failure in one does not stop the others. Returns the
@@ -109,7 +105,7 @@ async fn organisation(
 ) -> Result<(), StoreError> {
     let mut tx = shared.store.begin().await?;
     let holder = correlator.holder;
-    let lease = leases::acquire(&mut tx, organisation_id, LEASE, holder, LEASE_MS).await?;
+    let lease = CORRELATOR.lease_of(&mut tx, organisation_id, holder).await?;
     tx.commit().await?;
     let Some(lease) = lease else { return Ok(()) };
     let Some(suspicious) = worth_it(shared, correlator, organisation_id, now).await? else {
@@ -181,7 +177,7 @@ pub async fn settle(
     let organisation_id = lease.organisation_id;
     let wait = shared.settings().correlator.group_wait_ms();
     let mut tx = shared.store.begin().await?;
-    if leases::acquire(&mut tx, organisation_id, LEASE, lease.holder, LEASE_MS).await?.is_none() {
+    if CORRELATOR.lease_of(&mut tx, organisation_id, lease.holder).await?.is_none() {
         return Ok(Duration::ZERO);
     }
     let now = tx.now().await?;

@@ -1,7 +1,7 @@
 //! Pauses after a slow round. It holds locks that results need, and the next one is due at once.
 
-use super::{LEASE, LEASE_MS, PERIOD};
 use crate::limits::{CORRELATOR_PAUSE, CORRELATOR_PAUSE_BEHIND};
+use crate::table::CORRELATOR;
 use hyperverge_control_store::leases::{self, Lease};
 use hyperverge_control_store::{StoreError, Tx, agents};
 use std::time::Duration;
@@ -9,14 +9,14 @@ use std::time::Duration;
 /// Returns the pause after a round that `took` this long. Extends the lease by it, because another
 /// replica would begin the next round at once.
 pub async fn reserve(tx: &mut Tx, lease: &Lease, took: Duration) -> Result<Duration, StoreError> {
-    let wanted = (2 * took).saturating_sub(PERIOD);
+    let wanted = (2 * took).saturating_sub(CORRELATOR.period);
     if wanted.is_zero() {
         return Ok(wanted);
     }
     let now = tx.now().await?;
     let is_behind = agents::any_behind(tx, lease.organisation_id, now).await?;
     let pause = wanted.min(if is_behind { CORRELATOR_PAUSE_BEHIND } else { CORRELATOR_PAUSE });
-    let for_ms = LEASE_MS + pause.as_millis() as i64;
-    leases::acquire(tx, lease.organisation_id, LEASE, lease.holder, for_ms).await?;
+    let for_ms = CORRELATOR.lease_ms + pause.as_millis() as i64;
+    leases::acquire(tx, lease.organisation_id, CORRELATOR.name, lease.holder, for_ms).await?;
     Ok(pause)
 }

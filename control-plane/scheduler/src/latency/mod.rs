@@ -3,8 +3,8 @@
 
 mod incidents;
 
-use super::backlog::{Backlog, catch_up};
 use crate::limits::{COMPACTED_AFTER, FIRST_LEARNED_CHECKS, LEARNED_CHECKS, LEARNED_SERIES};
+use crate::table::LATENCY;
 use hyperverge_control_core::latency::{Detector, Slowdown};
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::history::DATED_FROM_US;
@@ -15,23 +15,9 @@ use hyperverge_control_store::results::{self, Direction, NewResult};
 use hyperverge_control_store::series::Series;
 use hyperverge_control_store::{StoreError, Tx};
 use std::collections::BTreeSet;
-use std::sync::Arc;
-use std::time::Duration;
-use tokio_util::sync::CancellationToken;
 
-const PERIOD: Duration = Duration::from_secs(4);
-const LEASE: &str = "latency";
-const LEASE_MS: i64 = 30_000;
 /// After this many steps, a round updates the incidents even if more series wait.
 const STEPS: usize = 20;
-
-/// Runs until stopped.
-pub async fn run(shared: Arc<Shared>, stop: CancellationToken) {
-    catch_up("latency", &shared, PERIOD, stop, || async {
-        Ok(if round(&shared).await? { Backlog::CanWait } else { Backlog::Empty })
-    })
-    .await;
-}
 
 /// Runs one round, if this process holds the lease. Returns whether there is more to do at once.
 pub async fn round(shared: &Shared) -> Result<bool, StoreError> {
@@ -39,10 +25,9 @@ pub async fn round(shared: &Shared) -> Result<bool, StoreError> {
     let mut steps = 0;
     loop {
         let mut tx = shared.store.begin().await?;
-        let lease =
-            leases::acquire(&mut tx, uuid::Uuid::nil(), LEASE, shared.run, LEASE_MS).await?;
+        let lease = LATENCY.lease(&mut tx, shared.run).await?;
         let Some(lease) = lease else { return Ok(false) };
-        let now = lease.held_until - LEASE_MS;
+        let now = lease.held_until - LATENCY.lease_ms;
         let due = bands::take_due(&mut tx, is_learning, now, LEARNED_SERIES).await?;
         tx.commit().await?;
         let has_more = due.len() as i64 >= LEARNED_SERIES;

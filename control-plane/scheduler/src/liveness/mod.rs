@@ -18,37 +18,28 @@ mod fleet;
 mod jobs;
 mod stale;
 
-use super::reconcile;
+use crate::table::LIVENESS;
+use crate::task::{Outcome, Process, Worker};
+use async_trait::async_trait;
 use hyperverge_control_core::liveness::{Settings, listening_since};
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::leases::{self, Lease};
 use hyperverge_control_store::{StoreError, organisations, presence};
-use std::sync::Arc;
-use std::time::Duration;
-use tokio::sync::{Mutex, Notify};
-use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
 
 pub use stale::Cursor;
 
-const PERIOD: Duration = Duration::from_secs(1);
-const LEASE: &str = "liveness";
-const LEASE_MS: i64 = 15_000;
-/// Runs until stopped.
-pub async fn run(shared: Arc<Shared>, stop: CancellationToken) {
-    let holder = shared.run;
-    let cursor = Mutex::new(Cursor::default());
-    let nobody = Notify::new();
-    reconcile("liveness", &shared, &nobody, PERIOD, stop, || async {
-        round(&shared, holder, &mut *cursor.lock().await).await
-    })
-    .await;
+#[async_trait]
+impl Worker for Cursor {
+    async fn round(&mut self, process: &Process) -> Outcome {
+        Ok(round(&process.shared, process.shared.run, self).await?.into())
+    }
 }
 
 /// Runs one round for every organisation, if this process holds the lease.
 pub async fn round(shared: &Shared, holder: Uuid, cursor: &mut Cursor) -> Result<(), StoreError> {
     let mut tx = shared.store.begin().await?;
-    let lease = leases::acquire(&mut tx, Uuid::nil(), LEASE, holder, LEASE_MS).await?;
+    let lease = LIVENESS.lease(&mut tx, holder).await?;
     let everyone = organisations::ids(&mut tx).await?;
     tx.commit().await?;
     match lease {
@@ -74,7 +65,7 @@ pub async fn everywhere(
         let since = listening_since(&presence::listeners(&mut tx, now).await?, now);
         let undelayed = presence::undelayed_since(&mut tx, since, now).await?;
         drop(tx);
-        if lease.held_until - now < LEASE_MS / 2 {
+        if lease.held_until - now < LIVENESS.lease_ms / 2 {
             match renewed(shared, &lease).await? {
                 Some(longer) => lease = longer,
                 None => return failed,
@@ -93,7 +84,7 @@ pub async fn everywhere(
 
 async fn renewed(shared: &Shared, lease: &Lease) -> Result<Option<Lease>, StoreError> {
     let mut tx = shared.store.begin().await?;
-    let longer = leases::acquire(&mut tx, Uuid::nil(), LEASE, lease.holder, LEASE_MS).await?;
+    let longer = LIVENESS.lease(&mut tx, lease.holder).await?;
     tx.commit().await?;
     Ok(longer)
 }

@@ -14,27 +14,22 @@ mod pace;
 mod sets;
 mod step;
 
-use super::reconcile;
 use crate::limits::{PLANNED_CHANGES, PLANNED_MONITORS};
+use crate::table::PLANNER;
+use crate::task::{Backlog, Outcome, Process, Worker};
+use async_trait::async_trait;
 use hyperverge_control_base::clock;
 use hyperverge_control_base::keys::KeyKind;
 use hyperverge_control_core::assignment::{Agent, Region};
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::assignments::{self, Fleet};
-use hyperverge_control_store::leases::{self, Lease};
+use hyperverge_control_store::leases::Lease;
 use hyperverge_control_store::{StoreError, monitors, organisations};
 use pace::Pace;
 use std::collections::BTreeMap;
-use std::sync::Arc;
-use std::time::Duration;
 use step::Site;
-use tokio::sync::Mutex;
-use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
 
-const PERIOD: Duration = Duration::from_secs(5);
-const LEASE: &str = "planner";
-const LEASE_MS: i64 = 30_000;
 /// All monitors are planned this often,
 const EVERYTHING_MS: i64 = 60_000;
 /// or less often if there are many: after this long for each monitor.
@@ -70,20 +65,23 @@ struct Planned {
     monitors: i64,
 }
 
-/// Runs until stopped. Needs the assignment key.
-pub async fn run(shared: Arc<Shared>, stop: CancellationToken) {
-    let state = Mutex::new((Planner::new(shared.run), Pace::default()));
-    reconcile("planner", &shared, &shared.wake.planner, PERIOD, stop.clone(), || async {
-        let (planner, pace) = &mut *state.lock().await;
-        tokio::select! {
-            () = stop.cancelled() => return Ok(()),
-            () = tokio::time::sleep(pace.rest(clock::monotonic(), planner.agents())) => {}
+/// The process needs the assignment key.
+pub(crate) fn worker(process: &Process) -> Box<dyn Worker> {
+    Box::new((Planner::new(process.shared.run), Pace::default()))
+}
+
+#[async_trait]
+impl Worker for (Planner, Pace) {
+    async fn round(&mut self, process: &Process) -> Outcome {
+        let (planner, pace) = self;
+        let rest = tokio::time::sleep(pace.rest(clock::monotonic(), planner.agents()));
+        if process.stop.run_until_cancelled(rest).await.is_none() {
+            return Ok(Backlog::Empty);
         }
-        let round = planner.round(&shared).await;
+        let round = planner.round(&process.shared).await;
         pace.note(round.as_ref().is_ok_and(|signed| *signed > 0), clock::monotonic());
-        round.map(drop)
-    })
-    .await;
+        Ok(round.map(|_| Backlog::Empty)?)
+    }
 }
 
 /// Plans all monitors of every organisation once, if this process holds the lease.
@@ -101,7 +99,7 @@ impl Planner {
     /// sets it signed.
     pub async fn round(&mut self, shared: &Shared) -> Result<usize, PlannerError> {
         let mut tx = shared.store.begin().await?;
-        let lease = leases::acquire(&mut tx, Uuid::nil(), LEASE, self.holder, LEASE_MS).await?;
+        let lease = PLANNER.lease(&mut tx, self.holder).await?;
         tx.commit().await?;
         let Some(lease) = lease else { return Ok(0) };
         let mut tx = shared.store.read().await?;

@@ -1,12 +1,13 @@
 //! Plans some monitors of an organisation, and writes the plan in one short transaction.
 
 use super::sets::Signer;
-use super::{LEASE_MS, PlannerError, input};
+use super::{PlannerError, input};
+use crate::table::PLANNER;
 use hyperverge_control_core::assignment::{Input, Plan, monitors_without_votes, plan};
 use hyperverge_control_services::evaluation::{self, EvaluationSummary};
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::assignments::{self, Fleet, Unplanned};
-use hyperverge_control_store::leases::{self, Lease};
+use hyperverge_control_store::leases::Lease;
 use hyperverge_control_store::{StoreError, Tx, states};
 use hyperverge_logging::info;
 use std::collections::{BTreeMap, BTreeSet};
@@ -85,8 +86,8 @@ impl Site<'_> {
     /// Begins a transaction and renews the lease in it. Returns `None` if the lease is lost.
     async fn begin(&self) -> Result<Option<Tx>, StoreError> {
         let mut tx = self.shared.store.begin().await?;
-        let Lease { organisation_id, name, holder, fence, .. } = *self.lease;
-        let lease = leases::acquire(&mut tx, organisation_id, name, holder, LEASE_MS).await?;
+        let Lease { holder, fence, .. } = *self.lease;
+        let lease = PLANNER.lease(&mut tx, holder).await?;
         Ok(lease.is_some_and(|lease| lease.fence == fence).then_some(tx))
     }
 

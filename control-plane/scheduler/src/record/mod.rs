@@ -9,8 +9,9 @@ mod compute;
 mod parts;
 mod repair;
 
-use super::backlog::{Backlog, catch_up};
 use crate::limits::{RECORD_MARKS, RECORD_ROUND, UPGRADE_ROUND};
+use crate::table::RECORD;
+use crate::task::Backlog;
 use compute::Step;
 use hyperverge_control_base::{clock, telemetry};
 use hyperverge_control_services::evaluation::EvaluationSummary;
@@ -18,28 +19,17 @@ use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::record::{self, Claimed};
 use hyperverge_control_store::{StoreError, leases};
 use hyperverge_logging::error;
-use std::sync::Arc;
-use std::time::Duration;
-use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
 
-const PERIOD: Duration = Duration::from_secs(1);
-const LEASE: &str = "record";
-const LEASE_MS: i64 = 15_000;
 /// Monitors that share their statements.
 const AT_ONCE: usize = 50;
-
-/// Runs until stopped.
-pub async fn run(shared: Arc<Shared>, stop: CancellationToken) {
-    catch_up("record", &shared, PERIOD, stop, || work(&shared, shared.run)).await;
-}
 
 /// Runs one round, if this process holds the lease. Returns whether it had work.
 pub async fn round(shared: &Shared, holder: Uuid) -> Result<bool, StoreError> {
     Ok(work(shared, holder).await? != Backlog::Empty)
 }
 
-async fn work(shared: &Shared, holder: Uuid) -> Result<Backlog, StoreError> {
+pub(crate) async fn work(shared: &Shared, holder: Uuid) -> Result<Backlog, StoreError> {
     let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
     let is_upgrade = !record::any_due(&mut tx, false, now).await?;
@@ -49,7 +39,7 @@ async fn work(shared: &Shared, holder: Uuid) -> Result<Backlog, StoreError> {
     drop(tx);
 
     let mut tx = shared.store.begin().await?;
-    let lease = leases::acquire(&mut tx, Uuid::nil(), LEASE, holder, LEASE_MS).await?;
+    let lease = RECORD.lease(&mut tx, holder).await?;
     let Some(lease) = lease else { return Ok(Backlog::Empty) };
     let claimed = record::claim(&mut tx, is_upgrade, RECORD_MARKS, now).await?;
     tx.commit().await?;

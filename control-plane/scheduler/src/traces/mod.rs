@@ -5,8 +5,9 @@
 mod incidents;
 
 use super::confirmations::{ConfirmationError, signers};
-use super::reconcile;
-use crate::limits::{TRACE_FAILING, TRACE_MONITORS, TRACE_ORDER_MS, TRACE_POLL, TRACE_REVIEW_MS};
+use crate::limits::{TRACE_FAILING, TRACE_MONITORS, TRACE_ORDER_MS, TRACE_REVIEW_MS};
+use crate::task::{Outcome, Process, Worker};
+use async_trait::async_trait;
 use bytes::Bytes;
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::traces::{self, FailingMonitor};
@@ -15,20 +16,19 @@ use hyperverge_protocol::identity::Fingerprint;
 use hyperverge_protocol::wire::TraceOrder;
 use prost::Message;
 use std::collections::BTreeMap;
-use std::sync::Arc;
-use tokio::sync::Mutex;
-use tokio_util::sync::CancellationToken;
 
 /// When each failure was last examined. It only saves work during a long outage.
 pub type Examined = BTreeMap<FailingMonitor, i64>;
 
-/// Runs until stopped. Needs the assignment key.
-pub async fn run(shared: Arc<Shared>, stop: CancellationToken) {
-    let examined = Mutex::default();
-    reconcile("traces", &shared, &shared.wake.traces, TRACE_POLL, stop, || async {
-        round(&shared, &mut *examined.lock().await).await
-    })
-    .await;
+/// The task, with the monitors that it has examined.
+#[derive(Debug, Default)]
+pub(crate) struct Tracer(Examined);
+
+#[async_trait]
+impl Worker for Tracer {
+    async fn round(&mut self, process: &Process) -> Outcome {
+        Ok(round(&process.shared, &mut self.0).await?.into())
+    }
 }
 
 /// Stores the traces that incidents lack, and signs waiting orders.

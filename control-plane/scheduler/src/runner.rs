@@ -1,0 +1,127 @@
+//! Runs a task of the table in [`crate::table`]: its rounds, and the waits between them.
+
+use crate::task::{Backlog, OnStop, Pause, Process, Task, TaskError};
+use futures_util::future::BoxFuture;
+use hyperverge_control_base::clock;
+use hyperverge_logging::error;
+use std::time::Duration;
+use tokio::time::sleep;
+
+/// The shortest time between two rounds, however often a task is woken.
+const MIN_INTERVAL: Duration = Duration::from_millis(50);
+/// [`Pause::InLongBacklog`] begins after this much work without an end.
+const FULL_SPEED: Duration = Duration::from_secs(60);
+
+/// The wait between two rounds.
+#[derive(Debug, PartialEq, Eq)]
+struct Wait {
+    /// This time passes in any case.
+    pause: Duration,
+    /// Then this time passes, unless the task's signal comes.
+    idle: Duration,
+}
+
+impl Task {
+    /// Runs a round at once, on every signal and every period, until the process stops.
+    pub fn run(&'static self, process: Process) -> BoxFuture<'static, ()> {
+        Box::pin(async move {
+            let mut worker = self.work.start(&process);
+            let mut worked = Duration::ZERO;
+            loop {
+                let began = clock::monotonic();
+                let round = worker.round(&process);
+                let outcome = match self.on_stop {
+                    OnStop::Finish => Some(round.await),
+                    OnStop::Abandon => process.stop.run_until_cancelled(round).await,
+                };
+                let Some(outcome) = outcome else { break };
+                let backlog = self.report(&process, outcome);
+                let mut wait = self.wait(backlog, began.elapsed(), &mut worked);
+                wait.pause += worker.take_pause();
+                if process.stop.run_until_cancelled(self.sleep(&process, wait)).await.is_none() {
+                    break;
+                }
+            }
+            worker.finish(&process).await;
+        })
+    }
+
+    /// Logs a failed round, and returns `None` for it.
+    fn report(&self, process: &Process, outcome: Result<Backlog, TaskError>) -> Option<Backlog> {
+        match &outcome {
+            Ok(_) => {
+                let last_success = &process.shared.metrics.task_last_success_timestamp_seconds;
+                last_success.with_label_values(&[self.name]).set(clock::wall_ms() as f64 / 1_000.0);
+            }
+            Err(error) => {
+                let cause = error.source().map(ToString::to_string);
+                error!(task = self.name, %error, cause, "task failed; the next round tries again");
+            }
+        }
+        outcome.ok()
+    }
+
+    /// `worked` sums up the rounds since the backlog was last empty.
+    fn wait(&self, backlog: Option<Backlog>, took: Duration, worked: &mut Duration) -> Wait {
+        let idle = |idle| Wait { pause: Duration::ZERO, idle };
+        let Some(backlog) = backlog else { return idle(self.period) };
+        *worked = if backlog == Backlog::Empty { Duration::ZERO } else { *worked + took };
+        match (backlog, self.pause) {
+            (Backlog::Empty, Pause::AfterRound(rest)) => idle(rest.after(took).max(self.period)),
+            (Backlog::Empty, _) => idle(self.period),
+            (Backlog::CanWait, Pause::InLongBacklog(rest)) if *worked > FULL_SPEED => {
+                Wait { pause: rest.after(took), idle: Duration::ZERO }
+            }
+            (Backlog::CanWait | Backlog::Urgent, _) => idle(Duration::ZERO),
+        }
+    }
+
+    async fn sleep(&self, process: &Process, wait: Wait) {
+        if !wait.pause.is_zero() {
+            sleep(wait.pause).await;
+        }
+        match self.signal {
+            Some(signal) => {
+                tokio::time::timeout(wait.idle, signal(&process.shared.wake).notified()).await.ok();
+                sleep(MIN_INTERVAL).await;
+            }
+            None => sleep(wait.idle + MIN_INTERVAL).await,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::table::{COMPACTION, OBJECTIVES, RECORD};
+
+    /// The pause and the idle time after a round, in seconds.
+    fn wait(task: &Task, backlog: Option<Backlog>, took: u64, worked: &mut Duration) -> (u64, u64) {
+        let wait = task.wait(backlog, Duration::from_secs(took), worked);
+        (wait.pause.as_secs(), wait.idle.as_secs())
+    }
+
+    #[test]
+    fn slow_round_lengthens_the_period_up_to_a_limit() {
+        let after = |backlog, took| wait(&OBJECTIVES, backlog, took, &mut Duration::default());
+        assert_eq!([0, 1, 60].map(|took| after(Some(Backlog::Empty), took).1), [10, 19, 120]);
+        assert_eq!(after(None, 60), (0, 10), "a failed round is repeated after the period");
+    }
+
+    #[test]
+    fn long_backlog_pauses_unless_it_is_urgent() {
+        let mut worked = Duration::ZERO;
+        let mut after = |backlog, took| wait(&RECORD, Some(backlog), took, &mut worked);
+        assert_eq!(after(Backlog::CanWait, 60), (0, 0));
+        assert_eq!(after(Backlog::CanWait, 1), (4, 0));
+        assert_eq!(after(Backlog::CanWait, 5), (10, 0));
+        assert_eq!(after(Backlog::Urgent, 5), (0, 0));
+        assert_eq!(after(Backlog::Empty, 5), (0, 1));
+        assert_eq!(after(Backlog::CanWait, 5), (0, 0), "a new backlog starts at full speed");
+    }
+
+    #[test]
+    fn task_without_pause_works_off_its_backlog() {
+        assert_eq!(wait(&COMPACTION, Some(Backlog::CanWait), 99, &mut Duration::default()), (0, 0));
+    }
+}

@@ -1,0 +1,56 @@
+//! Holds the running tasks of this process, and notices one that ends by itself.
+
+use futures_util::FutureExt;
+use hyperverge_control_base::roles::Role;
+use hyperverge_control_scheduler::Process;
+use hyperverge_control_scheduler::table::tasks_of;
+use hyperverge_logging::error;
+use std::panic::AssertUnwindSafe;
+use tokio::task::JoinSet;
+use tokio_util::sync::CancellationToken;
+
+/// The tasks of this process, by name.
+pub(super) struct Tasks {
+    set: JoinSet<&'static str>,
+    pub(super) stop: CancellationToken,
+}
+
+impl Tasks {
+    pub(super) fn new(stop: CancellationToken) -> Self {
+        Self { set: JoinSet::new(), stop }
+    }
+
+    pub(super) fn spawn(
+        &mut self,
+        name: &'static str,
+        task: impl Future<Output = ()> + Send + 'static,
+    ) {
+        let stop = self.stop.clone();
+        self.set.spawn(async move {
+            let ended = AssertUnwindSafe(task).catch_unwind().await;
+            if ended.is_err() || !stop.is_cancelled() {
+                error!(task = name, panicked = ended.is_err(), "a task stopped unexpectedly");
+            }
+            name
+        });
+    }
+
+    pub(super) fn spawn_periodic(&mut self, process: &Process, role: Option<Role>) {
+        for task in tasks_of(process, role) {
+            self.spawn(task.name, task.run(process.clone()));
+        }
+    }
+
+    /// Waits for `stop`, or for a task that ends earlier and so has failed.
+    pub(super) async fn first_to_end(&mut self) -> Option<&'static str> {
+        tokio::select! {
+            biased;
+            () = self.stop.cancelled() => None,
+            Some(ended) = self.set.join_next() => Some(ended.unwrap_or("cancelled")),
+        }
+    }
+
+    pub(super) async fn all_end(&mut self) {
+        while self.set.join_next().await.is_some() {}
+    }
+}
