@@ -12,7 +12,7 @@
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
 use hyperverge_control_core::assignment::Slots;
 use hyperverge_control_core::correlation::{
-    CheckReport, Evaluation, Newest, Scope, Seat, SeatAssignment, SlotReport, StateRow,
+    CheckReport, Evaluation, MonitorRegion, Newest, RegionAssignment, Scope, SlotReport, StateRow,
     StreakCounter, Thresholds, Verdict, evaluate, view,
 };
 use hyperverge_control_core::incident::{self, flap};
@@ -36,7 +36,7 @@ fn slots() -> Slots {
     Slots { anchor_ms: 0, interval_ms: INTERVAL_MS, first_due_ms: None }
 }
 
-fn sight(slots_ago: i64, outcome: Outcome) -> SlotReport {
+fn check(slots_ago: i64, outcome: Outcome) -> SlotReport {
     let slot = NOW / INTERVAL_MS - slots_ago;
     SlotReport::Check(CheckReport {
         slot,
@@ -54,14 +54,14 @@ fn after_failures(failures: i64) -> Option<StateRow> {
     let newest = Newest { slot: before - 1, started_at: (before - 1) * INTERVAL_MS };
     let mut track = StreakCounter::new(1, THRESHOLDS, None, Some(newest));
     for ago in (0..failures).rev() {
-        track.step(&sight(ago, Outcome::Fail), NOW);
+        track.step(&check(ago, Outcome::Fail), NOW);
     }
     track.into_row()
 }
 
 fn vote(rows: [Option<StateRow>; 3]) -> Evaluation {
     let seats = REGIONS.iter().zip(rows).map(|(region, row)| {
-        let held = SeatAssignment {
+        let held = RegionAssignment {
             revision: 1,
             first_slot: 0,
             slots: slots(),
@@ -69,7 +69,7 @@ fn vote(rows: [Option<StateRow>; 3]) -> Evaluation {
             complete_through: Some(NOW),
             distrusted: false,
         };
-        let seat = Seat {
+        let seat = MonitorRegion {
             region: (*region).to_owned(),
             region_id: None,
             held: Some(held),
@@ -119,9 +119,9 @@ fn batch(steps: &[SlotReport]) -> usize {
 fn results(criterion: &mut Criterion) {
     let mut group = criterion.benchmark_group("results");
     group.throughput(Throughput::Elements(RESULTS as u64));
-    let steady = vec![sight(0, Outcome::Ok); RESULTS];
+    let steady = vec![check(0, Outcome::Ok); RESULTS];
     let mut some = steady.clone();
-    some.iter_mut().step_by(100).for_each(|step| *step = sight(0, Outcome::Fail));
+    some.iter_mut().step_by(100).for_each(|step| *step = check(0, Outcome::Fail));
     assert_eq!((batch(&steady), batch(&some)), (0, RESULTS / 100));
     group.bench_function("no_change", |bencher| bencher.iter(|| batch(black_box(&steady))));
     group.bench_function("one_in_a_hundred", |bencher| bencher.iter(|| batch(black_box(&some))));

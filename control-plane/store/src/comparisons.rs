@@ -5,7 +5,7 @@ use super::series::Series;
 use super::{StoreError, Tx, json_text};
 use crate::limits::COMPACTED_AFTER;
 use crate::params;
-use hyperverge_control_core::agreement::{CHECKS, Difference, Sight, sight};
+use hyperverge_control_core::agreement::{CHECKS, Difference, Reading, reading};
 use hyperverge_control_core::results::NewResult;
 use hyperverge_control_core::series::StoredCheck;
 use hyperverge_protocol::monitor::Aspect;
@@ -93,28 +93,28 @@ pub struct Compared {
 }
 
 /// What the newest successful checks of a region saw, the oldest first.
-pub async fn sights(
+pub async fn readings(
     tx: &mut Tx,
     series: &Series,
     compared: Compared,
     now: i64,
-) -> Result<Vec<Sight>, StoreError> {
+) -> Result<Vec<Reading>, StoreError> {
     let range = compared.since.saturating_mul(1_000)..=i64::MAX;
     let step = usize::try_from(compared.step).unwrap_or(1);
     // Some checks may have failed, or are confirmation checks.
     let most = CHECKS.saturating_mul(step).saturating_add(CHECKS);
     let newest = recent(tx, series, &range, Direction::NewestFirst, most).await?;
-    let mut sights = compared.sights(newest);
+    let mut readings = compared.readings(newest);
     let hour = i64::try_from(COMPACTED_AFTER.as_millis()).unwrap_or(i64::MAX);
-    if sights.len() < CHECKS && compared.since < now - hour {
+    if readings.len() < CHECKS && compared.since < now - hour {
         let all = span(tx, series, range, Direction::NewestFirst, most).await?;
-        sights = compared.sights(all);
+        readings = compared.readings(all);
     }
-    Ok(sights)
+    Ok(readings)
 }
 
 impl Compared {
-    fn sights(self, checks: Vec<StoredCheck>) -> Vec<Sight> {
+    fn readings(self, checks: Vec<StoredCheck>) -> Vec<Reading> {
         let is_well = |outcome| {
             [wire::Outcome::Ok, wire::Outcome::Degraded].iter().any(|one| *one as i64 == outcome)
         };
@@ -124,14 +124,14 @@ impl Compared {
                 && row.slot % self.step == 0
         };
         let rows = checks.into_iter().map(|check| check.row).filter(is_compared);
-        let mut sights: Vec<Sight> = rows
+        let mut readings: Vec<Reading> = rows
             .filter_map(|row| {
                 let details = wire::Details::decode(&row.details?[..]).unwrap_or_default();
-                sight(self.aspect, row.started_us / 1_000, &Details::from_wire(&details))
+                reading(self.aspect, row.started_us / 1_000, &Details::from_wire(&details))
             })
             .collect();
-        sights.sort_by_key(|sight| sight.at);
-        sights.drain(..sights.len().saturating_sub(CHECKS));
-        sights
+        readings.sort_by_key(|reading| reading.at);
+        readings.drain(..readings.len().saturating_sub(CHECKS));
+        readings
     }
 }

@@ -3,8 +3,8 @@
 
 use super::{Row, StoreError, Tx};
 use crate::params;
-use hyperverge_control_core::correlation::{SeatAssignment, StateRow};
-use hyperverge_control_core::vantage::AgentSeat;
+use hyperverge_control_core::correlation::{RegionAssignment, StateRow};
+use hyperverge_control_core::vantage::AgentRegion;
 use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
@@ -67,7 +67,7 @@ pub async fn seats(
     tx: &mut Tx,
     organisation_id: Uuid,
     monitor_ids: Vec<Uuid>,
-) -> Result<Vec<AgentSeat>, StoreError> {
+) -> Result<Vec<AgentRegion>, StoreError> {
     let sql = crate::among!(tx, "SELECT a.monitor_id, a.region_id, a.agent_id, a.revision, a.first_slot,
             a.anchor_ms, a.interval_ms, a.first_due_ms, g.complete_through, g.discredited_at
         FROM assignments a CROSS JOIN agents g
@@ -108,15 +108,15 @@ fn seat(
     row: &Row,
     states: &mut BTreeMap<(Uuid, Uuid), StateRow>,
     answered: &Answered,
-) -> Result<AgentSeat, StoreError> {
+) -> Result<AgentRegion, StoreError> {
     let (monitor_id, region_id) = (row.get("monitor_id")?, row.get("region_id")?);
     let (revision, agent_id): (i64, String) = (row.get("revision")?, row.get("agent_id")?);
-    Ok(AgentSeat {
+    Ok(AgentRegion {
         monitor_id,
         region_id,
         answered: answered.get(&(monitor_id, region_id, revision, agent_id.clone())).copied(),
         agent_id,
-        held: SeatAssignment {
+        held: RegionAssignment {
             revision,
             first_slot: row.get("first_slot")?,
             slots: super::assignments::slots(row)?,

@@ -4,7 +4,7 @@
 //! all of these. Two regions differ if they have no answer in common, or if each always sees the
 //! same answer and the two are not equal. This must last longer than name servers cache an answer.
 
-use super::{CHECKS, RegionSights};
+use super::{CHECKS, RegionReadings};
 use hyperverge_protocol::monitor::MonitorSpec;
 use std::collections::BTreeSet;
 
@@ -31,9 +31,9 @@ pub fn step(spec: &MonitorSpec, cached_ms: i64) -> i64 {
 }
 
 /// Since when two regions see different answers.
-pub(super) fn differ(spec: &MonitorSpec, regions: &[&RegionSights]) -> Option<i64> {
-    let all = regions.iter().flat_map(|region| &region.sights);
-    let span = span_ms(spec, all.map(|sight| sight.cached_ms).max()?);
+pub(super) fn differ(spec: &MonitorSpec, regions: &[&RegionReadings]) -> Option<i64> {
+    let all = regions.iter().flat_map(|region| &region.readings);
+    let span = span_ms(spec, all.map(|reading| reading.cached_ms).max()?);
     let seen: Vec<RegionAnswers<'_>> =
         regions.iter().filter_map(|region| RegionAnswers::over(span, region)).collect();
     let differs =
@@ -52,18 +52,18 @@ struct RegionAnswers<'a> {
 
 impl<'a> RegionAnswers<'a> {
     /// The answers within the last `span` ms. `None` if the region has checked for less than that.
-    fn over(span: i64, region: &'a RegionSights) -> Option<Self> {
-        let newest = region.sights.last()?;
+    fn over(span: i64, region: &'a RegionReadings) -> Option<Self> {
+        let newest = region.readings.last()?;
         // A check may start a little later than it was due.
         let begin = newest.at.saturating_sub(span);
         let slack = span / 50;
-        region.sights.first().filter(|oldest| oldest.at <= begin + slack)?;
-        let mut within = region.sights.iter().filter(|sight| sight.at >= begin - slack);
-        let all = within.clone().flat_map(|sight| sight.values.iter().map(String::as_str));
+        region.readings.first().filter(|oldest| oldest.at <= begin + slack)?;
+        let mut within = region.readings.iter().filter(|reading| reading.at >= begin - slack);
+        let all = within.clone().flat_map(|reading| reading.values.iter().map(String::as_str));
         Some(Self {
-            since: within.clone().map(|sight| sight.at).min()?,
+            since: within.clone().map(|reading| reading.at).min()?,
             answers: all.collect(),
-            is_steady: within.all(|sight| sight.values == newest.values),
+            is_steady: within.all(|reading| reading.values == newest.values),
         })
     }
 

@@ -5,7 +5,7 @@
 //! difference only if both values continue to appear.
 
 mod answers;
-mod sight;
+mod reading;
 mod versions;
 
 use hyperverge_protocol::duration::Span;
@@ -14,16 +14,16 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
 pub use answers::step;
-pub use sight::{Sight, sight};
+pub use reading::{Reading, reading};
 
 /// How many of the newest checks of each region are compared.
 pub const CHECKS: usize = 20;
 
 /// What one region's successful checks saw of one aspect, the oldest first.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct RegionSights {
+pub struct RegionReadings {
     pub region: String,
-    pub sights: Vec<Sight>,
+    pub readings: Vec<Reading>,
 }
 
 /// A difference between regions.
@@ -42,20 +42,21 @@ pub fn compare(
     spec: &MonitorSpec,
     revision: i64,
     aspect: Aspect,
-    regions: &[RegionSights],
+    regions: &[RegionReadings],
     before: Option<&Difference>,
     now: i64,
 ) -> Option<Difference> {
     let before = before.filter(|it| (it.revision, it.aspect) == (revision, aspect));
     let millis = |span: Span| i64::try_from(span.0.as_millis()).unwrap_or(i64::MAX);
-    let cached_ms = regions.iter().flat_map(|region| &region.sights).map(|sight| sight.cached_ms);
+    let cached_ms =
+        regions.iter().flat_map(|region| &region.readings).map(|reading| reading.cached_ms);
     // If not every check is compared, the newest of them may be some checks old.
     let apart = step(spec, cached_ms.max().unwrap_or(0)).saturating_mul(millis(spec.interval));
     let fresh_for = millis(spec.stale_after()).saturating_add(apart);
-    let is_fresh = |region: &&RegionSights| {
-        region.sights.last().is_some_and(|newest| (now - newest.at).abs() <= fresh_for)
+    let is_fresh = |region: &&RegionReadings| {
+        region.readings.last().is_some_and(|newest| (now - newest.at).abs() <= fresh_for)
     };
-    let seeing: Vec<&RegionSights> = regions.iter().filter(is_fresh).collect();
+    let seeing: Vec<&RegionReadings> = regions.iter().filter(is_fresh).collect();
     let since = match aspect {
         Aspect::Answers => answers::differ(spec, &seeing),
         _ => versions::differ(spec, &seeing, before.is_some()),
@@ -65,14 +66,14 @@ pub fn compare(
     Some(Difference { revision, aspect, since, seen: seen.collect() })
 }
 
-impl RegionSights {
+impl RegionReadings {
     /// The newest different values that it saw.
     fn newest_shown(&self) -> String {
         const SHOWN: usize = 3;
         let mut shown: Vec<&str> = Vec::new();
-        for sight in self.sights.iter().rev() {
-            if shown.len() < SHOWN && !shown.contains(&sight.shown.as_str()) {
-                shown.push(&sight.shown);
+        for reading in self.readings.iter().rev() {
+            if shown.len() < SHOWN && !shown.contains(&reading.shown.as_str()) {
+                shown.push(&reading.shown);
             }
         }
         shown.join(" and ")

@@ -7,15 +7,15 @@ fn regions(
     rounds: i64,
     count: i64,
     seen: impl Fn(i64, i64) -> Vec<&'static str>,
-) -> Vec<RegionSights> {
-    let sight = |region: i64, round: i64| {
+) -> Vec<RegionReadings> {
+    let reading = |region: i64, round: i64| {
         let values: Vec<String> = seen(region, round).into_iter().map(str::to_owned).collect();
         let at = round * SECOND + region * SECOND / count;
-        Sight { at, shown: values.join(", "), values, cached_ms: 0 }
+        Reading { at, shown: values.join(", "), values, cached_ms: 0 }
     };
-    let all = (0..count).map(|region| RegionSights {
+    let all = (0..count).map(|region| RegionReadings {
         region: format!("r{region}"),
-        sights: (0..rounds).map(|round| sight(region, round)).collect(),
+        readings: (0..rounds).map(|round| reading(region, round)).collect(),
     });
     all.collect()
 }
@@ -31,18 +31,18 @@ fn spec(aspect: &str, more: &str) -> MonitorSpec {
 
 fn found(
     aspect: &str,
-    regions: &[RegionSights],
+    regions: &[RegionReadings],
     before: Option<&Difference>,
 ) -> Option<Difference> {
     let spec = spec(aspect, "");
     compare(&spec, 1, spec.agree[0], regions, before, newest(regions))
 }
 
-fn newest(regions: &[RegionSights]) -> i64 {
+fn newest(regions: &[RegionReadings]) -> i64 {
     regions
         .iter()
-        .filter_map(|region| region.sights.last())
-        .map(|sight| sight.at)
+        .filter_map(|region| region.readings.last())
+        .map(|reading| reading.at)
         .max()
         .unwrap_or(0)
 }
@@ -134,15 +134,15 @@ fn a_region_with_other_answers_is_found() {
 fn answers_that_are_repeated_on_the_way_are_compared_for_longer() {
     let inside = |region, _| vec![if region == 2 { "10.0.0.7" } else { "192.0.2.7" }];
     let mut cached = regions(20, 3, inside);
-    cached[0].sights[3].cached_ms = 60 * SECOND;
+    cached[0].readings[3].cached_ms = 60 * SECOND;
     assert!(found("answers", &cached, None).is_none());
     let spec = spec("answers", "");
     assert_eq!(
         (step(&spec, 0), step(&spec, 60 * SECOND), step(&spec, 86_400 * SECOND)),
         (1, 40, 200)
     );
-    for sight in cached.iter_mut().flat_map(|region| &mut region.sights) {
-        sight.at *= 40;
+    for reading in cached.iter_mut().flat_map(|region| &mut region.readings) {
+        reading.at *= 40;
     }
     assert!(found("answers", &cached, None).is_some());
     // The next check to compare comes 40 s after the newest.

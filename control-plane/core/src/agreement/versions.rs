@@ -3,12 +3,12 @@
 //! Behind a load balancer, one region may see two values. So the checks of all regions are compared
 //! in the order of time. If a value returns after another one was seen, both are in use.
 
-use super::RegionSights;
+use super::RegionReadings;
 use hyperverge_protocol::monitor::MonitorSpec;
 use std::collections::BTreeSet;
 
 /// Since when two values are in use at the same time.
-pub(super) fn differ(spec: &MonitorSpec, regions: &[&RegionSights], known: bool) -> Option<i64> {
+pub(super) fn differ(spec: &MonitorSpec, regions: &[&RegionReadings], known: bool) -> Option<i64> {
     let (fail_after, recover_after) = (spec.policy.fail_after, spec.policy.recover_after);
     let newest = timeline(regions, if known { recover_after as usize } else { 1 });
     let is_one = newest.windows(2).all(|pair| pair[0].1 == pair[1].1);
@@ -31,9 +31,9 @@ pub(super) fn differ(spec: &MonitorSpec, regions: &[&RegionSights], known: bool)
 }
 
 /// The newest `most` checks of each region in the order of time.
-fn timeline<'a>(regions: &[&'a RegionSights], most: usize) -> Vec<(i64, &'a [String])> {
-    let newest = regions.iter().flat_map(|region| region.sights.iter().rev().take(most));
-    let mut checks: Vec<_> = newest.map(|sight| (sight.at, &sight.values[..])).collect();
+fn timeline<'a>(regions: &[&'a RegionReadings], most: usize) -> Vec<(i64, &'a [String])> {
+    let newest = regions.iter().flat_map(|region| region.readings.iter().rev().take(most));
+    let mut checks: Vec<_> = newest.map(|reading| (reading.at, &reading.values[..])).collect();
     checks.sort_unstable();
     checks
 }

@@ -28,8 +28,8 @@ pub use streak::{
 };
 pub use verdict::{Evaluation, TOO_FEW_REGIONS, evaluate, evaluate_votes};
 pub use view::{
-    DISTRUSTED, FAILURE_RATE, LastObservation, RegionRate, RegionView, SILENT, Seat,
-    SeatAssignment, last_observation, view,
+    DISTRUSTED, FAILURE_RATE, LastObservation, MonitorRegion, RegionAssignment, RegionRate,
+    RegionView, SILENT, last_observation, view,
 };
 
 /// The state of one monitor in one region.

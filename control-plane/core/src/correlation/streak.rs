@@ -117,7 +117,7 @@ impl SlotReport {
     /// The slot it is about, or the last of them.
     pub fn slot(&self) -> i64 {
         match self {
-            Self::Check(sight) => sight.slot,
+            Self::Check(check) => check.slot,
             Self::Missed { last_slot, .. } => *last_slot,
         }
     }
@@ -126,7 +126,7 @@ impl SlotReport {
     /// due, and a confirmation check may start in between.
     pub fn order(&self) -> (i64, i64) {
         match self {
-            Self::Check(sight) => (sight.slot, sight.started_at),
+            Self::Check(check) => (check.slot, check.started_at),
             Self::Missed { last_slot, .. } => (*last_slot, i64::MIN),
         }
     }
@@ -239,17 +239,17 @@ impl StreakCounter {
                 }
                 self.missed(*last_slot, reason);
             }
-            SlotReport::Check(sight) => {
-                if now - sight.started_at > HISTORY_AFTER_MS || self.is_known(sight) {
+            SlotReport::Check(check) => {
+                if now - check.started_at > HISTORY_AFTER_MS || self.is_known(check) {
                     return Taken::History;
                 }
                 let newest_at = match &self.row {
                     Some(row) => row.newest_at,
                     None => self.newest.map(|newest| newest.started_at),
                 };
-                match newest_at.filter(|at| sight.started_at <= *at) {
-                    Some(newest_at) => return self.count_late_report(sight, newest_at),
-                    None => self.sight(sight),
+                match newest_at.filter(|at| check.started_at <= *at) {
+                    Some(newest_at) => return self.count_late_report(check, newest_at),
+                    None => self.count_check(check),
                 }
             }
         }
@@ -275,9 +275,9 @@ impl StreakCounter {
         }
     }
 
-    fn is_known(&self, sight: &CheckReport) -> bool {
-        match sight.confirmation {
-            None => self.newest_slot().is_some_and(|slot| sight.slot <= slot),
+    fn is_known(&self, check: &CheckReport) -> bool {
+        match check.confirmation {
+            None => self.newest_slot().is_some_and(|slot| check.slot <= slot),
             Some(mark) => {
                 let marks = self.row.as_ref().and_then(|row| row.confirmation);
                 marks.is_some_and(|marks| marks.holds(mark))
@@ -286,18 +286,18 @@ impl StreakCounter {
     }
 
     /// Counts a check that started before the newest counted one.
-    fn count_late_report(&mut self, sight: &CheckReport, newest_at: i64) -> Taken {
-        let slot = self.newest_slot_with(sight);
+    fn count_late_report(&mut self, check: &CheckReport, newest_at: i64) -> Taken {
+        let slot = self.newest_slot_with(check);
         let Some(row) = &mut self.row else { return Taken::History };
-        let apart = newest_at - sight.started_at > self.thresholds.stale_after_ms;
-        if apart || row.broken_at.is_some_and(|at| sight.started_at <= at) {
+        let apart = newest_at - check.started_at > self.thresholds.stale_after_ms;
+        if apart || row.broken_at.is_some_and(|at| check.started_at <= at) {
             return Taken::History;
         }
         let began = row.streak_began;
-        match sight.leads_to() {
+        match check.leads_to() {
             Some(leads_to) if row.counts() == Some(leads_to) => {
                 row.failures = row.failures.saturating_add(1);
-                row.streak_began = began.map(|at| at.min(sight.started_at));
+                row.streak_began = began.map(|at| at.min(check.started_at));
                 if row.state == leads_to && row.since == began {
                     row.since = row.streak_began;
                 }
@@ -306,14 +306,14 @@ impl StreakCounter {
             // It splits the streak. The number of failures after it is not stored, but the newest
             // is one.
             _ => {
-                row.broken_at = Some(sight.started_at);
-                if row.failures > 0 && began.is_some_and(|at| at < sight.started_at) {
+                row.broken_at = Some(check.started_at);
+                if row.failures > 0 && began.is_some_and(|at| at < check.started_at) {
                     (row.failures, row.streak_began) = (1, Some(newest_at));
                 }
             }
         }
         row.newest_slot = row.newest_slot.max(slot);
-        row.confirmation = ConfirmationMarks::overtaken(row.confirmation, sight.confirmation);
+        row.confirmation = ConfirmationMarks::overtaken(row.confirmation, check.confirmation);
         Taken::Counted
     }
 
@@ -327,41 +327,41 @@ impl StreakCounter {
         self.row = Some(row);
     }
 
-    fn sight(&mut self, sight: &CheckReport) {
-        let leads_to = sight.leads_to();
-        self.end_stale_streak(sight.started_at);
-        let slot = self.newest_slot_with(sight);
+    fn count_check(&mut self, check: &CheckReport) {
+        let leads_to = check.leads_to();
+        self.end_stale_streak(check.started_at);
+        let slot = self.newest_slot_with(check);
         self.row = match (leads_to, self.row.take()) {
-            (None, None) if sight.outcome == Outcome::Ok => None,
-            (None, Some(row)) if sight.outcome == Outcome::Ok => self.succeeded(row, sight),
+            (None, None) if check.outcome == Outcome::Ok => None,
+            (None, Some(row)) if check.outcome == Outcome::Ok => self.succeeded(row, check),
             (leads_to, row) => {
-                let row = row.unwrap_or_else(|| self.fresh(slot, Some(sight.started_at)));
+                let row = row.unwrap_or_else(|| self.fresh(slot, Some(check.started_at)));
                 Some(match leads_to {
-                    Some(leads_to) => self.failed(row, sight, leads_to),
-                    None => self.degraded(row, sight),
+                    Some(leads_to) => self.failed(row, check, leads_to),
+                    None => self.degraded(row, check),
                 })
             }
         };
         if let Some(row) = &mut self.row {
             row.newest_slot = slot;
-            row.newest_at = Some(sight.started_at);
-            row.confirmation = ConfirmationMarks::newest(row.confirmation, sight.confirmation);
+            row.newest_at = Some(check.started_at);
+            row.confirmation = ConfirmationMarks::newest(row.confirmation, check.confirmation);
             if leads_to != Some(RegionState::Unknown) {
-                row.observed_at = Some(sight.started_at);
+                row.observed_at = Some(check.started_at);
             }
             if leads_to.is_none() {
-                row.broken_at = Some(sight.started_at);
+                row.broken_at = Some(check.started_at);
             }
         }
-        self.newest = Some(Newest { slot, started_at: sight.started_at });
+        self.newest = Some(Newest { slot, started_at: check.started_at });
     }
 
-    /// The newest slot after `sight` is counted. A confirmation check does not stand for its slot,
+    /// The newest slot after `check` is counted. A confirmation check does not stand for its slot,
     /// whose scheduled check may still come.
-    fn newest_slot_with(&self, sight: &CheckReport) -> i64 {
-        match sight.confirmation {
-            None => sight.slot,
-            Some(_) => self.newest_slot().unwrap_or(sight.slot - 1),
+    fn newest_slot_with(&self, check: &CheckReport) -> i64 {
+        match check.confirmation {
+            None => check.slot,
+            Some(_) => self.newest_slot().unwrap_or(check.slot - 1),
         }
     }
 
@@ -404,22 +404,22 @@ impl StreakCounter {
         }
     }
 
-    fn failed(&self, mut row: StateRow, sight: &CheckReport, leads_to: RegionState) -> StateRow {
+    fn failed(&self, mut row: StateRow, check: &CheckReport, leads_to: RegionState) -> StateRow {
         if row.counts().is_some_and(|counted| counted != leads_to) {
             row.break_streak();
         }
         row.successes = 0;
         row.failures = row.failures.saturating_add(1);
         if row.failures == 1 {
-            row.streak_began = Some(sight.started_at);
+            row.streak_began = Some(check.started_at);
         }
-        row.reason.clone_from(&sight.reason);
-        row.message.clone_from(&sight.message);
+        row.reason.clone_from(&check.reason);
+        row.message.clone_from(&check.message);
         move_down(&mut row, leads_to, self.thresholds.fail_after);
         row
     }
 
-    fn degraded(&self, mut row: StateRow, sight: &CheckReport) -> StateRow {
+    fn degraded(&self, mut row: StateRow, check: &CheckReport) -> StateRow {
         let needed = match row.state {
             RegionState::Down => Some(self.thresholds.recover_after),
             RegionState::Up => Some(self.thresholds.fail_after),
@@ -428,20 +428,20 @@ impl StreakCounter {
             RegionState::Degraded => None,
         };
         if let Some(needed) = needed {
-            count_success(&mut row, sight.started_at);
+            count_success(&mut row, check.started_at);
             row = move_after(row, needed, RegionState::Degraded);
         } else {
             (row.failures, row.successes, row.streak_began) = (0, 0, None);
         }
         // A region that is still down keeps the reason of its failure.
         if row.state != RegionState::Down {
-            row.reason.clone_from(&sight.reason);
-            row.message.clone_from(&sight.message);
+            row.reason.clone_from(&check.reason);
+            row.message.clone_from(&check.message);
         }
         row
     }
 
-    fn succeeded(&self, mut row: StateRow, sight: &CheckReport) -> Option<StateRow> {
+    fn succeeded(&self, mut row: StateRow, check: &CheckReport) -> Option<StateRow> {
         let needed = match row.state {
             // Too few failures to change the state keep the row for one more success. So a missing
             // row means that the newest two checks succeeded.
@@ -454,7 +454,7 @@ impl StreakCounter {
             RegionState::Unknown => 1,
             RegionState::Down | RegionState::Degraded => self.thresholds.recover_after,
         };
-        count_success(&mut row, sight.started_at);
+        count_success(&mut row, check.started_at);
         let mut row = move_after(row, needed, RegionState::Up);
         if row.state == RegionState::Up {
             (row.reason, row.message) = (None, None);

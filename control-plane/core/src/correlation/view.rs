@@ -16,12 +16,12 @@ pub const FAILURE_RATE: &str = "failure_rate";
 
 /// One region of a monitor, with its assignment and stored state.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Seat {
+pub struct MonitorRegion {
     pub region: String,
     /// `None`: no region of this name has had an agent.
     pub region_id: Option<Uuid>,
     /// The current assignment, if an agent has one.
-    pub held: Option<SeatAssignment>,
+    pub held: Option<RegionAssignment>,
     pub row: Option<StateRow>,
     /// Set if the region sees something else than other regions do.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -52,7 +52,7 @@ pub enum RegionRate {
 
 /// The assignment of an agent, and how far the agent has reported.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct SeatAssignment {
+pub struct RegionAssignment {
     pub revision: i64,
     pub first_slot: i64,
     pub slots: Slots,
@@ -80,7 +80,7 @@ pub struct RegionView {
 }
 
 /// The state of `seat` at `now`.
-pub fn view(seat: &Seat, stale_after_ms: i64, now: i64) -> RegionView {
+pub fn view(seat: &MonitorRegion, stale_after_ms: i64, now: i64) -> RegionView {
     let view = with_rate(alone(seat, stale_after_ms, now), seat);
     let Some(differs) = seat.differs.as_ref().filter(|_| view.state == RegionState::Up) else {
         return view;
@@ -94,7 +94,7 @@ pub fn view(seat: &Seat, stale_after_ms: i64, now: i64) -> RegionView {
     }
 }
 
-fn with_rate(view: RegionView, seat: &Seat) -> RegionView {
+fn with_rate(view: RegionView, seat: &MonitorRegion) -> RegionView {
     match (&seat.rate, view.state) {
         (Some(RegionRate::Ended { at }), RegionState::Up) => {
             RegionView { since: view.since.max(Some(*at)), ..view }
@@ -110,7 +110,7 @@ fn with_rate(view: RegionView, seat: &Seat) -> RegionView {
 }
 
 /// The state by the region's own checks, without a comparison with other regions.
-fn alone(seat: &Seat, stale_after_ms: i64, now: i64) -> RegionView {
+fn alone(seat: &MonitorRegion, stale_after_ms: i64, now: i64) -> RegionView {
     let tells = |state, since, reason: Option<&str>| RegionView {
         region: seat.region.clone(),
         region_id: seat.region_id,
@@ -186,7 +186,11 @@ pub struct LastObservation {
 ///
 /// Steady success has no row. Without a row, the newest slot and the one before it succeeded,
 /// because a row stays for one more success after any other state.
-pub fn last_observation(seat: &Seat, stale_after_ms: i64, now: i64) -> Option<LastObservation> {
+pub fn last_observation(
+    seat: &MonitorRegion,
+    stale_after_ms: i64,
+    now: i64,
+) -> Option<LastObservation> {
     let held = seat.held.as_ref()?;
     let begun = held.slots.due(held.first_slot);
     let through = held.complete_through.filter(|through| *through >= begun)?;
@@ -219,11 +223,11 @@ mod tests {
 
     const NOW: i64 = 1_000_500;
 
-    fn seat(row: Option<(u32, &str, i64)>) -> Seat {
-        Seat {
+    fn seat(row: Option<(u32, &str, i64)>) -> MonitorRegion {
+        MonitorRegion {
             region: "eu-west".to_owned(),
             region_id: None,
-            held: Some(SeatAssignment {
+            held: Some(RegionAssignment {
                 revision: 1,
                 first_slot: 0,
                 slots: Slots { anchor_ms: 0, interval_ms: 1_000, first_due_ms: None },
@@ -252,7 +256,7 @@ mod tests {
         }
     }
 
-    fn row_of(seat: &mut Seat) -> &mut StateRow {
+    fn row_of(seat: &mut MonitorRegion) -> &mut StateRow {
         seat.row.as_mut().expect("set")
     }
 

@@ -7,7 +7,7 @@ mod finding;
 pub mod incident;
 
 use crate::correlation::RegionState;
-use crate::latency::{CertificateSighting, Slowdown};
+use crate::latency::{SeenCertificate, Slowdown};
 use crate::notification::Labels;
 use crate::time_text::utc;
 use crate::words::words;
@@ -41,7 +41,7 @@ pub struct ComparedRegion {
     pub slowdown: Option<Slowdown>,
     /// Whether the newest check is above the band. `None` without a band.
     pub is_above_band: Option<bool>,
-    pub certificate: Option<CertificateSighting>,
+    pub certificate: Option<SeenCertificate>,
 }
 
 /// What differs, the worst first.

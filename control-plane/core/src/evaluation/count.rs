@@ -2,8 +2,8 @@
 
 use super::Outdated;
 use crate::correlation::{
-    CheckReport, HISTORY_AFTER_MS, Newest, RegionState, Seat, SlotReport, StateRow, StreakCounter,
-    Thresholds, confirmation, is_inconclusive,
+    CheckReport, HISTORY_AFTER_MS, MonitorRegion, Newest, RegionState, SlotReport, StateRow,
+    StreakCounter, Thresholds, confirmation, is_inconclusive,
 };
 use crate::failure_rate::{RateRule, RecentChecks};
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -76,7 +76,7 @@ pub fn count_reports(
 /// Counts the `reports` of a monitor's regions for its failure rate, and applies that to `seats`.
 pub fn count_for_rate<'a>(
     recent: &mut RecentChecks,
-    (spec, seats): (&MonitorSpec, &mut [Seat]),
+    (spec, seats): (&MonitorSpec, &mut [MonitorRegion]),
     reports: impl Iterator<Item = (Uuid, &'a SlotReport)>,
     now: i64,
 ) {

@@ -1,7 +1,7 @@
 //! Finds outages that only go on. Until their results become too old, only a new result changes them.
 
 use super::{Counted, MonitorChanges, MonitorSnapshot, count_reports};
-use crate::correlation::{RegionState, Seat, SlotReport, StateRow, Thresholds, Verdict};
+use crate::correlation::{MonitorRegion, RegionState, SlotReport, StateRow, Thresholds, Verdict};
 use crate::failure_rate::RecentChecks;
 use hyperverge_protocol::outcome::Outcome;
 use uuid::Uuid;
@@ -36,7 +36,7 @@ pub fn unchanged_until(
 }
 
 /// When a region last showed that it keeps failing, or keeps succeeding.
-fn steady_at(seat: &Seat) -> Option<i64> {
+fn steady_at(seat: &MonitorRegion) -> Option<i64> {
     let held = seat.held.as_ref().filter(|held| !held.distrusted)?;
     let Some(row) = &seat.row else { return held.complete_through };
     let fails = (row.state, row.revision) == (RegionState::Down, held.revision) && row.failures > 0;

@@ -18,7 +18,7 @@ mod restart;
 mod state;
 mod vote;
 
-use crate::correlation::{Newest, Scope, Seat, SlotReport, StateRow, Verdict};
+use crate::correlation::{MonitorRegion, Newest, Scope, SlotReport, StateRow, Verdict};
 use crate::failure_rate::RecentChecks;
 use crate::incident::flap::Turn;
 use crate::incident::{Change, Input, Open};
@@ -45,7 +45,7 @@ pub struct WatchedMonitor {
     pub revised_at: Option<i64>,
     pub spec: Arc<MonitorSpec>,
     /// Sorted by region name. `recent` is applied to them.
-    pub seats: Vec<Seat>,
+    pub seats: Vec<MonitorRegion>,
     pub recent: RecentChecks,
 }
 

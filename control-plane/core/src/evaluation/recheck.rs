@@ -12,7 +12,7 @@
 use super::vote::recovers;
 use super::{MonitorChanges, MonitorSnapshot, MonitorState};
 use crate::correlation::confirmation::{ASK_AGAIN_MS, RECHECK_MS};
-use crate::correlation::{Evaluation, RegionState, Seat};
+use crate::correlation::{Evaluation, MonitorRegion, RegionState};
 use crate::failure_rate::RateRule;
 use hyperverge_protocol::monitor::Kind;
 use serde::{Deserialize, Serialize};
@@ -83,6 +83,6 @@ fn pace(snapshot: &MonitorSnapshot, evaluation: &Evaluation, interval_ms: i64) -
     waits.then_some(Pace::Doubling)
 }
 
-fn has_unconfirmed_failure(seat: &Seat) -> bool {
+fn has_unconfirmed_failure(seat: &MonitorRegion) -> bool {
     seat.row.as_ref().is_some_and(|row| row.failures > 0 && row.state != RegionState::Down)
 }

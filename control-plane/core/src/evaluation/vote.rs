@@ -2,8 +2,8 @@
 
 use super::WatchedMonitor;
 use crate::correlation::{
-    Evaluation, RegionRate, RegionState, RegionView, Seat, Thresholds, Verdict, evaluate_votes,
-    last_observation, view,
+    Evaluation, MonitorRegion, RegionRate, RegionState, RegionView, Thresholds, Verdict,
+    evaluate_votes, last_observation, view,
 };
 use hyperverge_protocol::monitor::{Kind, MonitorSpec, Quorum};
 use hyperverge_protocol::outcome::Reason;
@@ -39,10 +39,10 @@ impl WatchedMonitor {
 
 /// Computes the verdict of `seats`. A region that was down counts as down until `recover_after` of
 /// its checks succeed. This can prolong a verdict, but never cause one.
-pub fn vote(seats: &[Seat], spec: &MonitorSpec, before: Verdict, now: i64) -> Evaluation {
+pub fn vote(seats: &[MonitorRegion], spec: &MonitorSpec, before: Verdict, now: i64) -> Evaluation {
     let evaluation = count(seats, spec, before, now);
     let is_down =
-        |seat: &&Seat| evaluation.of(RegionState::Down).any(|it| it.region == seat.region);
+        |seat: &&MonitorRegion| evaluation.of(RegionState::Down).any(|it| it.region == seat.region);
     let rows = seats.iter().filter(is_down).filter_map(|seat| seat.row.as_ref());
     let failures = rows.filter(|row| row.failures > 0).filter_map(|row| row.observed_at);
     let failed_at = (evaluation.verdict != Verdict::Down).then(|| failures.max()).flatten();
@@ -50,7 +50,7 @@ pub fn vote(seats: &[Seat], spec: &MonitorSpec, before: Verdict, now: i64) -> Ev
     Evaluation { failed_at, slow_at: slow_at(seats, spec, &evaluation), is_in_doubt, ..evaluation }
 }
 
-fn slow_at(seats: &[Seat], spec: &MonitorSpec, evaluation: &Evaluation) -> Option<i64> {
+fn slow_at(seats: &[MonitorRegion], spec: &MonitorSpec, evaluation: &Evaluation) -> Option<i64> {
     let is_slow = |it: &&RegionView| it.reason == Some(Reason::Latency.as_str());
     let slow = evaluation.of(RegionState::Degraded).filter(is_slow);
     let rows =
@@ -61,7 +61,7 @@ fn slow_at(seats: &[Seat], spec: &MonitorSpec, evaluation: &Evaluation) -> Optio
     newest.filter_map(|row| row.observed_at).max().filter(|_| evaluation.verdict == Verdict::Up)
 }
 
-fn count(seats: &[Seat], spec: &MonitorSpec, before: Verdict, now: i64) -> Evaluation {
+fn count(seats: &[MonitorRegion], spec: &MonitorSpec, before: Verdict, now: i64) -> Evaluation {
     let stale_after_ms = Thresholds::of(spec).stale_after_ms;
     // A job is the only region of its monitor.
     let quorum = if spec.kind == Kind::Heartbeat { Quorum::Any } else { spec.policy.quorum };
@@ -91,7 +91,7 @@ fn count(seats: &[Seat], spec: &MonitorSpec, before: Verdict, now: i64) -> Evalu
 }
 
 /// Whether its newest checks succeeded, but too few for the region to be up again.
-pub(super) fn recovers(seat: &Seat) -> bool {
+pub(super) fn recovers(seat: &MonitorRegion) -> bool {
     !matches!(seat.rate, Some(RegionRate::Failing { .. }))
         && seat.row.as_ref().is_some_and(|row| row.successes > 0 && row.state != RegionState::Up)
 }

@@ -1,7 +1,9 @@
 //! Says in one sentence why people were notified at a given time, or why not.
 
 use super::votes;
-use crate::correlation::{Evaluation, FAILURE_RATE, RegionState, Seat, Thresholds, Verdict};
+use crate::correlation::{
+    Evaluation, FAILURE_RATE, MonitorRegion, RegionState, Thresholds, Verdict,
+};
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 
 /// The state of a monitor at a given time.
@@ -13,7 +15,7 @@ pub struct At<'a> {
     /// `None`: the results of that time are deleted.
     pub evaluation: Option<&'a Evaluation>,
     /// With the streaks, if they are known.
-    pub seats: &'a [Seat],
+    pub seats: &'a [MonitorRegion],
     pub notified: NotificationState<'a>,
 }
 
@@ -81,7 +83,12 @@ fn forgotten(name: &str, spec: &MonitorSpec, notified: NotificationState<'_>) ->
 }
 
 /// What the regions saw, and which of them had no data.
-fn seen(name: &str, spec: &MonitorSpec, evaluation: &Evaluation, seats: &[Seat]) -> String {
+fn seen(
+    name: &str,
+    spec: &MonitorSpec,
+    evaluation: &Evaluation,
+    seats: &[MonitorRegion],
+) -> String {
     let Evaluation { seats: all, needed, down, degraded, up, silent, .. } = *evaluation;
     let place = |count: u32| {
         // A job has no regions.
@@ -123,7 +130,7 @@ fn without_data(evaluation: &Evaluation) -> impl Iterator<Item = String> {
 }
 
 /// The regions that fail but are not down yet.
-fn streaks(spec: &MonitorSpec, seats: &[Seat]) -> impl Iterator<Item = String> {
+fn streaks(spec: &MonitorSpec, seats: &[MonitorRegion]) -> impl Iterator<Item = String> {
     let needed = Thresholds::of(spec).fail_after;
     seats.iter().filter_map(move |seat| {
         let row = seat.row.as_ref()?;

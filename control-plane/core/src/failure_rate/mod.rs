@@ -18,7 +18,7 @@ mod evidence;
 mod rule;
 mod window;
 
-use crate::correlation::{RegionRate, RegionState, Seat};
+use crate::correlation::{MonitorRegion, RegionRate, RegionState};
 use crate::time_text::utc;
 use cause::Cause;
 use serde::{Deserialize, Serialize};
@@ -147,7 +147,7 @@ impl RecentChecks {
     }
 
     /// Tells the monitor's regions what this means for them.
-    pub fn apply(&self, seats: &mut [Seat]) {
+    pub fn apply(&self, seats: &mut [MonitorRegion]) {
         for seat in seats {
             seat.rate = seat.region_id.and_then(|id| self.of_region(id));
         }

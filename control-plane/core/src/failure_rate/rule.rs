@@ -1,6 +1,6 @@
 //! A monitor's `policy.failure_rate`, with what else the rule depends on.
 
-use crate::correlation::{Seat, Thresholds};
+use crate::correlation::{MonitorRegion, Thresholds};
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 use std::time::Duration;
 use uuid::Uuid;
@@ -44,7 +44,7 @@ impl RateRule {
     }
 
     /// The same for the present regions of a monitor.
-    pub fn of(spec: &MonitorSpec, seats: &[Seat]) -> Option<Self> {
+    pub fn of(spec: &MonitorSpec, seats: &[MonitorRegion]) -> Option<Self> {
         let voters = seats.iter().filter(|seat| seat.no_vote.is_none());
         Self::new(spec, &voters.map(|seat| seat.region_id).collect::<Vec<_>>())
     }

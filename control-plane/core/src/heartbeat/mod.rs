@@ -9,7 +9,7 @@ mod flood;
 mod schedule;
 
 use crate::assignment::Slots;
-use crate::correlation::{RegionState, Seat, SeatAssignment, StateRow};
+use crate::correlation::{MonitorRegion, RegionAssignment, RegionState, StateRow};
 use crate::secrets::MARKER;
 use crate::time_text::utc;
 use crate::words::words;
@@ -215,7 +215,7 @@ fn by_reports(spec: &MonitorSpec, reported: &Reported, now: i64) -> Standing {
 }
 
 /// Turns the state of a job at `now` into the only region of its monitor.
-pub fn seat(revision: i64, standing: Standing, now: i64) -> Seat {
+pub fn seat(revision: i64, standing: Standing, now: i64) -> MonitorRegion {
     let missing_since = standing.no_data.as_ref().map_or(0, |no_data| no_data.missing_since);
     let fault = standing.fault.map(|it| (it.state, it.since, it.reason.word, Some(it.message)));
     let no_data = standing.no_data.map(|it| (RegionState::Unknown, it.since, it.reason, None));
@@ -234,7 +234,7 @@ pub fn seat(revision: i64, standing: Standing, now: i64) -> Seat {
         reason: Some(reason.to_owned()),
         message,
     });
-    let held = SeatAssignment {
+    let held = RegionAssignment {
         revision,
         first_slot: 0,
         // No report is missing before the first slot.
@@ -243,7 +243,7 @@ pub fn seat(revision: i64, standing: Standing, now: i64) -> Seat {
         complete_through: Some(now),
         distrusted: false,
     };
-    Seat {
+    MonitorRegion {
         region: JOB.to_owned(),
         region_id: None,
         held: Some(held),

@@ -32,7 +32,7 @@ pub struct History {
     /// Every region the organisation has or had.
     pub regions: Vec<Place>,
     /// The assignments, in the order of `assigned_at`.
-    pub tenures: Vec<Tenure>,
+    pub assignments: Vec<PastAssignment>,
     /// The reports of the regions, in the order of `received_at`.
     pub arrivals: Vec<Arrival>,
     /// How far agents had reported, besides what the reports of this monitor show.
@@ -97,7 +97,7 @@ impl Place {
 
 /// An assignment of the monitor to an agent of a region.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Tenure {
+pub struct PastAssignment {
     pub region_id: Uuid,
     pub agent_id: String,
     pub revision: i64,
@@ -108,7 +108,7 @@ pub struct Tenure {
     pub predecessor_through: Option<i64>,
 }
 
-impl Tenure {
+impl PastAssignment {
     fn holds(&self, now: i64) -> bool {
         self.assigned_at <= now && self.ended_at.is_none_or(|at| at > now)
     }
@@ -185,7 +185,9 @@ impl History {
     /// Whether the agent that had the monitor in this region was distrusted at `now`.
     pub fn is_region_distrusted(&self, region_id: Uuid, now: i64) -> bool {
         !self.distrust_periods.is_empty()
-            && self.tenure(region_id, now).is_some_and(|it| self.is_distrusted(&it.agent_id, now))
+            && self
+                .assignment(region_id, now)
+                .is_some_and(|it| self.is_distrusted(&it.agent_id, now))
     }
 
     /// The regions that `["*"]` included at `now`.
@@ -195,8 +197,10 @@ impl History {
     }
 
     /// The assignment in `region_id` at `now`.
-    fn tenure(&self, region_id: Uuid, now: i64) -> Option<&Tenure> {
-        self.tenures.iter().rfind(|tenure| tenure.region_id == region_id && tenure.holds(now))
+    fn assignment(&self, region_id: Uuid, now: i64) -> Option<&PastAssignment> {
+        self.assignments
+            .iter()
+            .rfind(|assignment| assignment.region_id == region_id && assignment.holds(now))
     }
 
     fn is_distrusted(&self, agent_id: &str, now: i64) -> bool {
@@ -210,8 +214,8 @@ impl History {
     /// Every time at which something other than a report may change the verdict, in order.
     pub fn turns(&self) -> Vec<i64> {
         let mut turns: Vec<i64> = self.revisions.iter().map(|r| r.created_at).collect();
-        for tenure in &self.tenures {
-            turns.extend([Some(tenure.assigned_at), tenure.ended_at].into_iter().flatten());
+        for assignment in &self.assignments {
+            turns.extend([Some(assignment.assigned_at), assignment.ended_at].into_iter().flatten());
         }
         for place in &self.regions {
             turns.extend([place.first_agent_at, place.retired_at].into_iter().flatten());

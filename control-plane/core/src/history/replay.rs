@@ -2,8 +2,8 @@
 
 use super::{Arrival, History, Mark, PastRegion, Revision, Through};
 use crate::correlation::{
-    Evaluation, Newest, RegionState, Seat, SeatAssignment, SlotReport, StateRow, Thresholds,
-    Verdict,
+    Evaluation, MonitorRegion, Newest, RegionAssignment, RegionState, SlotReport, StateRow,
+    Thresholds, Verdict,
 };
 use crate::evaluation::{count_for_rate, count_reports, vote};
 use crate::failure_rate::RecentChecks;
@@ -36,7 +36,7 @@ pub struct Replay<'a> {
     newest: BTreeMap<(Uuid, i64), Newest>,
     rows: BTreeMap<Uuid, StateRow>,
     recent: RecentChecks,
-    seats: Vec<Seat>,
+    seats: Vec<MonitorRegion>,
     /// The agent of each seat.
     holders: Vec<Option<&'a str>>,
     /// When a result becomes too old, which may change the verdict.
@@ -134,7 +134,7 @@ impl<'a> Replay<'a> {
     }
 
     /// The seats at this moment, sorted by region name.
-    pub fn seats(&self) -> &[Seat] {
+    pub fn seats(&self) -> &[MonitorRegion] {
         &self.seats
     }
 
@@ -175,7 +175,8 @@ impl<'a> Replay<'a> {
         let (history, now) = (self.history, self.now);
         for period in history.distrust_periods.iter().filter(|one| one.ended(since, now)) {
             for (region_id, row) in &mut self.rows {
-                let holder = history.tenure(*region_id, now).map(|tenure| &tenure.agent_id);
+                let holder =
+                    history.assignment(*region_id, now).map(|assignment| &assignment.agent_id);
                 let says = row.state != RegionState::Up || row.failures > 0;
                 if holder == Some(&period.agent_id) && says {
                     *row = row.clone().without_votes();
@@ -189,21 +190,21 @@ impl<'a> Replay<'a> {
         self.holders.clear();
         let (Some(revision), Some(spec)) = (self.in_force(), self.spec()) else { return };
         let history = self.history;
-        for PastRegion { name, id: region_id, tenure, no_vote } in
+        for PastRegion { name, id: region_id, assignment, no_vote } in
             history.regions_at(spec, self.now)
         {
             // An assignment of an older revision does not count.
-            let tenure = tenure.filter(|tenure| tenure.revision == revision.number);
-            let held = tenure.map(|tenure| SeatAssignment {
-                revision: tenure.revision,
-                first_slot: tenure.first_slot,
-                slots: tenure.slots,
-                predecessor_through: tenure.predecessor_through,
-                complete_through: self.through.get(tenure.agent_id.as_str()).copied(),
-                distrusted: self.history.is_distrusted(&tenure.agent_id, self.now),
+            let assignment = assignment.filter(|assignment| assignment.revision == revision.number);
+            let held = assignment.map(|assignment| RegionAssignment {
+                revision: assignment.revision,
+                first_slot: assignment.first_slot,
+                slots: assignment.slots,
+                predecessor_through: assignment.predecessor_through,
+                complete_through: self.through.get(assignment.agent_id.as_str()).copied(),
+                distrusted: self.history.is_distrusted(&assignment.agent_id, self.now),
             });
             let row = region_id.and_then(|id| self.rows.get(&id)).cloned();
-            self.seats.push(Seat {
+            self.seats.push(MonitorRegion {
                 region: name,
                 region_id,
                 held,
@@ -212,7 +213,7 @@ impl<'a> Replay<'a> {
                 no_vote,
                 rate: None,
             });
-            self.holders.push(tenure.map(|tenure| tenure.agent_id.as_str()));
+            self.holders.push(assignment.map(|assignment| assignment.agent_id.as_str()));
         }
     }
 
@@ -243,16 +244,16 @@ impl<'a> Replay<'a> {
 
     fn hear(&mut self, arrival: &'a Arrival) {
         let slot = arrival.step.slot();
-        let asked = |tenure: &&super::Tenure| {
-            tenure.region_id == arrival.region_id
-                && tenure.revision == arrival.revision
-                && tenure.first_slot <= slot
+        let asked = |assignment: &&super::PastAssignment| {
+            assignment.region_id == arrival.region_id
+                && assignment.revision == arrival.revision
+                && assignment.first_slot <= slot
         };
-        let Some(tenure) = self.history.tenures.iter().rfind(asked) else { return };
+        let Some(assignment) = self.history.assignments.iter().rfind(asked) else { return };
         match arrival.through {
-            Through::Said(through) => raise(&mut self.through, &tenure.agent_id, through),
+            Through::Said(through) => raise(&mut self.through, &assignment.agent_id, through),
             Through::Forgotten => {
-                raise(&mut self.through, &tenure.agent_id, tenure.slots.due(slot));
+                raise(&mut self.through, &assignment.agent_id, assignment.slots.due(slot));
             }
             Through::Unsaid => {}
         }
@@ -293,10 +294,10 @@ impl<'a> Replay<'a> {
     }
 
     fn remember(&mut self, arrival: &Arrival) {
-        let SlotReport::Check(sight) = &arrival.step else { return };
+        let SlotReport::Check(check) = &arrival.step else { return };
         // A confirmation check does not stand for its slot, whose scheduled check may still come.
-        let own = sight.confirmation.is_none().then_some(sight.slot);
-        let seen = Newest { slot: own.unwrap_or(sight.slot - 1), started_at: sight.started_at };
+        let own = check.confirmation.is_none().then_some(check.slot);
+        let seen = Newest { slot: own.unwrap_or(check.slot - 1), started_at: check.started_at };
         let newest = self.newest.entry((arrival.region_id, arrival.revision)).or_insert(seen);
         newest.slot = newest.slot.max(own.unwrap_or(newest.slot));
         newest.started_at = newest.started_at.max(seen.started_at);

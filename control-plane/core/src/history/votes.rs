@@ -1,6 +1,6 @@
 //! Finds the regions of a monitor at a past time, and which of them had a vote.
 
-use super::{History, Revision, Tenure};
+use super::{History, PastAssignment, Revision};
 use crate::assignment::seat_names;
 use crate::correlation::{Ability, NoVote, without_vote};
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -31,7 +31,7 @@ pub struct PastRegion<'a> {
     pub name: String,
     /// `None`: no region of this name had an agent.
     pub id: Option<Uuid>,
-    pub tenure: Option<&'a Tenure>,
+    pub assignment: Option<&'a PastAssignment>,
     pub no_vote: Option<NoVote>,
 }
 
@@ -43,7 +43,12 @@ impl History {
         let regions = seat_names(named, self.known(now)).into_iter().map(|name| {
             let place = self.regions.iter().find(|place| place.name == name);
             let id = place.filter(|place| place.is_known(now)).map(|place| place.id);
-            PastRegion { name, id, tenure: id.and_then(|id| self.tenure(id, now)), no_vote: None }
+            PastRegion {
+                name,
+                id,
+                assignment: id.and_then(|id| self.assignment(id, now)),
+                no_vote: None,
+            }
         });
         let mut regions: Vec<PastRegion<'_>> = regions.collect();
         let ability = |region: &PastRegion<'_>| {
@@ -53,7 +58,7 @@ impl History {
             Ability {
                 able_at: shown.clone().filter_map(|one| one.able_at).min().filter(|at| *at <= now),
                 has_refused: shown.clone().any(|one| one.has_refused),
-                assigned_at: region.tenure.map(|tenure| tenure.assigned_at),
+                assigned_at: region.assignment.map(|assignment| assignment.assigned_at),
                 is_revoked: self.revocations.iter().any(|one| {
                     Some(one.region_id) == region.id
                         && (one.from..one.until.unwrap_or(i64::MAX)).contains(&now)

@@ -23,7 +23,8 @@ pub const TURNS: usize = 32;
 pub struct Turn {
     pub at: i64,
     /// The quorum was reached: people were notified, or were to be.
-    pub loud: bool,
+    #[serde(rename = "loud")]
+    pub is_outage: bool,
 }
 
 /// The `flap` of a policy, as numbers.
@@ -49,15 +50,15 @@ impl Rule {
     /// How many of `turns` count towards `next`.
     pub fn counted(self, turns: &[Turn], next: Turn) -> usize {
         let counts = |turn: &&Turn| {
-            turn.loud == next.loud && (0..=self.within_ms).contains(&(next.at - turn.at))
+            turn.is_outage == next.is_outage && (0..=self.within_ms).contains(&(next.at - turn.at))
         };
         turns.iter().filter(counts).count()
     }
 }
 
-/// Marks the turns from `since` on as not loud, because nobody was notified of them.
+/// Marks the turns from `since` on as no outage, because nobody was notified of them.
 pub fn unheard(turns: &[Turn], since: i64) -> Vec<Turn> {
-    let heard = |turn: &Turn| Turn { loud: turn.loud && turn.at < since, ..*turn };
+    let heard = |turn: &Turn| Turn { is_outage: turn.is_outage && turn.at < since, ..*turn };
     turns.iter().map(heard).collect()
 }
 
@@ -72,34 +73,37 @@ mod tests {
     use super::*;
 
     fn turns(at: &[i64]) -> Vec<Turn> {
-        at.iter().map(|at| Turn { at: *at, loud: true }).collect()
+        at.iter().map(|at| Turn { at: *at, is_outage: true }).collect()
     }
 
     #[test]
     fn the_fourth_turn_within_the_window_is_flapping() {
         let rule = Rule { changes: 4, within_ms: 1_000, settle_ms: 0 };
-        let flaps = |at: &[i64], now| rule.flaps(&turns(at), Turn { at: now, loud: true });
+        let flaps = |at: &[i64], now| rule.flaps(&turns(at), Turn { at: now, is_outage: true });
         assert!(!flaps(&[100, 200], 300));
         assert!(flaps(&[100, 200, 300], 400));
         assert!(flaps(&[100, 200, 300], 1_100));
         assert!(!flaps(&[100, 200, 300], 1_101));
         let never = Rule { changes: 0, ..rule };
-        assert!(!never.flaps(&turns(&[1; 30]), Turn { at: 2, loud: true }));
+        assert!(!never.flaps(&turns(&[1; 30]), Turn { at: 2, is_outage: true }));
     }
 
     #[test]
     fn what_nobody_was_paged_for_makes_no_page_flap() {
         let rule = Rule { changes: 4, within_ms: 1_000, settle_ms: 0 };
         let mut turns = turns(&[100, 200, 300]);
-        turns[0].loud = false;
-        assert!(!rule.flaps(&turns, Turn { at: 400, loud: true }));
-        assert!(!rule.flaps(&turns, Turn { at: 400, loud: false }), "a warning, then an outage");
-        assert!(rule.flaps(&unheard(&turns, 0), Turn { at: 400, loud: false }));
+        turns[0].is_outage = false;
+        assert!(!rule.flaps(&turns, Turn { at: 400, is_outage: true }));
+        assert!(
+            !rule.flaps(&turns, Turn { at: 400, is_outage: false }),
+            "a warning, then an outage"
+        );
+        assert!(rule.flaps(&unheard(&turns, 0), Turn { at: 400, is_outage: false }));
     }
 
     #[test]
     fn only_the_newest_turns_are_remembered() {
-        let all = (0..100).fold(Vec::new(), |all, at| turned(&all, Turn { at, loud: true }));
+        let all = (0..100).fold(Vec::new(), |all, at| turned(&all, Turn { at, is_outage: true }));
         assert_eq!(all, turns(&(68..100).collect::<Vec<i64>>()));
     }
 }

@@ -212,7 +212,7 @@ pub struct Open {
 
 impl Open {
     /// Whether people were notified that its quorum was reached, or will be.
-    fn is_loud(&self) -> bool {
+    fn is_notified_as_outage(&self) -> bool {
         self.paged || (self.opening_waits && !self.opening_suppressed)
     }
 }

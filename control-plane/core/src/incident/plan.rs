@@ -71,17 +71,17 @@ fn change_of(input: &Input, now: i64) -> (Option<Change>, Option<i64>) {
 
 /// The turns to store after this change.
 fn turns(input: &Input, change: &Change, now: i64) -> Vec<flap::Turn> {
-    let turned = |loud| flap::turned(&input.turns, flap::Turn { at: now, loud });
+    let turned = |is_outage| flap::turned(&input.turns, flap::Turn { at: now, is_outage });
     match (&input.open, change.kind) {
         (Some(open), EventKind::Resolved) if is_no_turn(input, open, now) => {
             input.turns.iter().copied().filter(|turn| turn.at < open.opened_at).collect()
         }
-        (Some(open), EventKind::Resolved) if open.is_loud() => turned(true),
+        (Some(open), EventKind::Resolved) if open.is_notified_as_outage() => turned(true),
         (Some(open), EventKind::Resolved) if !open.is_outage() => turned(false),
-        // Nobody was notified of this outage, so its turns do not count as loud.
+        // Nobody was notified of this outage, so its turns do not count as those of an outage.
         (Some(open), EventKind::Resolved) => flap::turned(
             &flap::unheard(&input.turns, open.opened_at),
-            flap::Turn { at: now, loud: false },
+            flap::Turn { at: now, is_outage: false },
         ),
         (Some(open), _) if open.paged && returns(open, &input.evaluation) => turned(true),
         // To reach the quorum is a turn, also for an open incident. A further low-priority
@@ -100,7 +100,7 @@ fn is_no_turn(input: &Input, open: &Open, now: i64) -> bool {
     let is_ignored = input.notify_after_ms.is_some_and(|least| length() < least);
     over_before(open, &input.evaluation).is_some()
         || (open.is_rate() && !open.is_above_warning)
-        || (open.is_above_warning && !open.is_loud())
+        || (open.is_above_warning && !open.is_notified_as_outage())
         || (is_ignored && !open.paged && !open.is_noticed)
 }
 
@@ -119,7 +119,7 @@ fn well(input: &Input, open: &Open, now: i64) -> (Option<Change>, Option<i64>) {
         Some(until) => Some(until.min(latest)).filter(|until| now < *until),
         None if is_no_turn(input, open, now) => None,
         None => {
-            let next = flap::Turn { at: now, loud: open.is_loud() };
+            let next = flap::Turn { at: now, is_outage: open.is_notified_as_outage() };
             let flaps = input.flap.flaps(&input.turns, next)
                 // An incident that flapped once must settle, however slowly it comes and goes.
                 || (open.flaps && input.flap.changes > 0);
@@ -169,7 +169,7 @@ pub fn recovered_at(input: &Input, now: i64) -> i64 {
 fn over_before(open: &Open, evaluation: &Evaluation) -> Option<i64> {
     let failing: BTreeSet<&str> = failing_regions(&open.regions).map(|(name, _)| name).collect();
     let recovered = evaluation.of(RegionState::Up).filter(|now| failing.contains(&*now.region));
-    let is_quiet = !open.is_loud() && !open.flaps && open.widest_down.is_none();
+    let is_quiet = !open.is_notified_as_outage() && !open.flaps && open.widest_down.is_none();
     let ended_at = recovered.filter_map(|region| region.since).max();
     ended_at.filter(|at| is_quiet && *at > open.started_at && open.opened_at - at > LATE_MS)
 }
@@ -207,7 +207,7 @@ fn delayed_resolution(input: &Input, open: &Open, now: i64) -> Change {
 /// Why it counts as flapping.
 fn too_many(input: &Input, open: &Open, now: i64) -> String {
     let within = elapsed(input.flap.within_ms);
-    let next = flap::Turn { at: now, loud: open.is_loud() };
+    let next = flap::Turn { at: now, is_outage: open.is_notified_as_outage() };
     match (input.flap.counted(&input.turns, next), input.flap.changes) {
         (counted, changes) if counted + 1 >= changes as usize => format!(
             "it opened or resolved {counted} times within {within} already, \
@@ -314,7 +314,7 @@ fn altered(input: &Input, open: &Open, (kind, finding): (EventKind, Finding), no
     let is_scattered = evaluation.is_rate() || evaluation.is_in_doubt;
     let is_wider = returns || (everywhere && open.notified != Some(Scope::Global));
     let news = is_total || (is_wider && !is_scattered);
-    let flaps = || input.flap.flaps(&input.turns, flap::Turn { at: now, loud: true });
+    let flaps = || input.flap.flaps(&input.turns, flap::Turn { at: now, is_outage: true });
     let later = now + input.group_wait_ms;
     let is_worse = finding > Finding::stored(open.verdict, open.scope);
     let (intent, why_silent) = if finding != Finding::Down {
@@ -386,11 +386,11 @@ pub(super) fn resolved(
     why: String,
     now: i64,
 ) -> Change {
-    let loud = open.paged || open.opening_waits;
-    let intent = (loud || open.notified_quietly).then_some(Intent {
+    let is_outage = open.paged || open.opening_waits;
+    let intent = (is_outage || open.notified_quietly).then_some(Intent {
         kind: NoticeKind::Resolved,
         due_at: now,
-        quiet: !loud,
+        quiet: !is_outage,
     });
     let widest_down = open.widest_down.filter(|_| open.is_outage());
     let verdict = if widest_down.is_some() { Verdict::Down } else { open.verdict };

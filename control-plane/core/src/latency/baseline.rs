@@ -12,7 +12,7 @@ const SHORTEST_WAIT_MS: i64 = 2_000;
 
 /// The certificate that a region sees.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct CertificateSighting {
+pub struct SeenCertificate {
     pub expires_s: i64,
     /// When the first check with it was due, ms.
     pub since: i64,
@@ -22,7 +22,7 @@ pub struct CertificateSighting {
 #[derive(Debug, Clone, Default)]
 pub struct Baseline {
     pub detector: Detector,
-    pub certificate: Option<CertificateSighting>,
+    pub certificate: Option<SeenCertificate>,
     /// When the newest check that was read was due. Older ones that arrive later are left out.
     pub read_until_us: Option<i64>,
     /// Checks of earlier revisions had another target.
@@ -51,7 +51,7 @@ impl Baseline {
         if let Some(expires_s) = row.certificate_expires_s
             && self.certificate.is_none_or(|known| known.expires_s != expires_s)
         {
-            self.certificate = Some(CertificateSighting { expires_s, since: row.due_us / 1_000 });
+            self.certificate = Some(SeenCertificate { expires_s, since: row.due_us / 1_000 });
         }
         match Sample::of(row) {
             Some(sample) => self.detector.observe(sample, rule?),

@@ -11,7 +11,7 @@ mod sample;
 mod slowdown;
 
 pub use band::Band;
-pub use baseline::{Baseline, CertificateSighting, is_unusual};
+pub use baseline::{Baseline, SeenCertificate, is_unusual};
 pub use detector::Detector;
 pub use rule::{FIRST_SAMPLES, Rule};
 pub use sample::{Phase, Sample, Timing, duration_us};

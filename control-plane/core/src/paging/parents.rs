@@ -32,7 +32,7 @@ const PATIENCE: i64 = 3;
 
 /// How long a child waits for a parent that was down when its data ended, ms. By then, its agent
 /// has reconnected, or another agent has taken over and reported.
-const OUT_OF_SIGHT_MS: i64 = 120_000;
+const NO_DATA_MS: i64 = 120_000;
 
 /// How long a child waits for the next check of its parent, ms.
 const UNSEEN_MS: i64 = 60_000;
@@ -110,10 +110,10 @@ impl<'a> Graph<'a> {
             // The child began to fail after the parent's data ended, so nothing connects the two.
             ParentState::Lost { since } if child.started_at >= since => None,
             // A time far in the future comes from before the clock was set back.
-            ParentState::Lost { since } if (now - since).abs() >= OUT_OF_SIGHT_MS => None,
+            ParentState::Lost { since } if (now - since).abs() >= NO_DATA_MS => None,
             ParentState::Lost { .. } if self.comes_first(child, name) => None,
             ParentState::Lost { since } => Some(ParentSuppression {
-                until: since.saturating_add(OUT_OF_SIGHT_MS).min(until),
+                until: since.saturating_add(NO_DATA_MS).min(until),
                 why: format!("it depends on {name}, which was down when it was last seen"),
                 down: Some(name),
             }),

@@ -124,8 +124,8 @@ fn opens<'a>(
         if candidate.notify_at.is_some_and(|at| candidate.ended_at.unwrap_or(now) < at) {
             return unnotified(candidate, ended, "it was shorter than `notify_after`");
         }
-        let loud = ended.filter(|ended| !ended.quiet);
-        return match (suppressed_stage(), loud) {
+        let outage = ended.filter(|ended| !ended.quiet);
+        return match (suppressed_stage(), outage) {
             // One that waits for its group's next notification must not miss the group's end.
             (None, Some(_)) if !due && !candidate.is_collected => Stage::Rests,
             (None, Some(ended)) => {

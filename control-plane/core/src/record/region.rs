@@ -49,12 +49,12 @@ pub(super) fn checks(history: &mut History, read: &Range<i64>) -> BTreeMap<Uuid,
         }
     }
     for counted in &history.successes {
-        let mut tenures = history.tenures.iter();
-        let tenure = tenures.rfind(|one| {
+        let mut assignments = history.assignments.iter();
+        let assignment = assignments.rfind(|one| {
             (one.region_id, one.revision) == (counted.region_id, counted.revision)
                 && one.first_slot <= counted.first_slot
         });
-        let Some(slots) = tenure.map(|tenure| tenure.slots) else { continue };
+        let Some(slots) = assignment.map(|assignment| assignment.slots) else { continue };
         let first = counted.first_slot.max(slots.first_after(read.start - 1));
         let last = counted.last_slot.min(slots.first_after(read.end - 1) - 1);
         let checks = (first..=last).map(|slot| (counted.revision, success(slots.due(slot))));

@@ -5,8 +5,8 @@ use super::incidents::{leave_distrusted, lose_trust, regain_trust};
 use super::{Agent, Fault, Input, Look, Plan, Watch, plan, settles_ms};
 use crate::assignment::seat_names;
 use crate::correlation::{
-    DISTRUSTED, LastObservation, RegionState, Seat, SeatAssignment, StateRow, Thresholds,
-    last_observation,
+    DISTRUSTED, LastObservation, MonitorRegion, RegionAssignment, RegionState, StateRow,
+    Thresholds, last_observation,
 };
 use crate::incident::{Change, Open};
 use crate::subject::SubjectKind;
@@ -27,18 +27,18 @@ pub struct AgentTrust {
 
 /// A monitor that an agent checks in a region, with the stored state.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct AgentSeat {
+pub struct AgentRegion {
     pub monitor_id: Uuid,
     pub region_id: Uuid,
     pub agent_id: String,
-    pub held: SeatAssignment,
+    pub held: RegionAssignment,
     pub row: Option<StateRow>,
     /// When the newest confirmation was requested that the agent answered with a success. A steady
     /// success is not stored anywhere else.
     pub answered: Option<i64>,
 }
 
-impl AgentSeat {
+impl AgentRegion {
     /// The agent's newest observation, including answers to confirmations.
     fn look(&self, stale_after_ms: i64, now: i64) -> Option<Look> {
         let observation = self.last_observation(stale_after_ms, now)?;
@@ -46,7 +46,7 @@ impl AgentSeat {
     }
 
     fn last_observation(&self, stale_after_ms: i64, now: i64) -> Option<LastObservation> {
-        let seat = Seat {
+        let seat = MonitorRegion {
             region: String::new(),
             region_id: None,
             held: Some(self.held.clone()),
@@ -83,7 +83,7 @@ pub struct FleetSnapshot {
     /// Those of them that `*` leaves out.
     pub private_regions: BTreeSet<Uuid>,
     /// Sorted by monitor.
-    pub seats: Vec<AgentSeat>,
+    pub seats: Vec<AgentRegion>,
     /// Enabled monitors.
     pub monitors: BTreeMap<Uuid, FleetMonitor>,
     /// The known networks of monitors that some agent sees fail.
@@ -95,7 +95,7 @@ pub struct FleetSnapshot {
 impl FleetSnapshot {
     /// Monitors that some agent sees fail.
     pub fn failing(&self) -> BTreeSet<Uuid> {
-        let fails = |seat: &&AgentSeat| seat.row.as_ref().is_some_and(|row| row.failures > 0);
+        let fails = |seat: &&AgentRegion| seat.row.as_ref().is_some_and(|row| row.failures > 0);
         self.seats.iter().filter(fails).map(|seat| seat.monitor_id).collect()
     }
 
@@ -145,7 +145,7 @@ impl FleetSnapshot {
     }
 
     fn watches(&self, now: i64) -> Vec<Watch> {
-        let of_one = |seats: &[AgentSeat]| {
+        let of_one = |seats: &[AgentRegion]| {
             let monitor_id = seats.first()?.monitor_id;
             let FleetMonitor { revision, spec, host } = self.monitors.get(&monitor_id)?;
             let current = seats.iter().filter(|seat| seat.held.revision == *revision);

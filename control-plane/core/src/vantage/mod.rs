@@ -44,7 +44,7 @@ use hyperverge_protocol::monitor::MonitorSpec;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
-pub use decide::{AgentSeat, AgentTrust, FleetMonitor, FleetSnapshot, TrustChanges, decide};
+pub use decide::{AgentRegion, AgentTrust, FleetMonitor, FleetSnapshot, TrustChanges, decide};
 pub use incidents::{leave_distrusted, lose_trust, regain_trust};
 
 /// Observations up to this age are the newest, ms.

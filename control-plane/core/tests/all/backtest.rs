@@ -9,7 +9,7 @@ use hyperverge_control_core::backtest::{
 };
 use hyperverge_control_core::correlation::{CheckReport, Scope, SlotReport, Verdict};
 use hyperverge_control_core::history::{
-    Arrival, History, Mark, Place, Replay, ReplayPolicy, Revision, Tenure, Through,
+    Arrival, History, Mark, PastAssignment, Place, Replay, ReplayPolicy, Revision, Through,
 };
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::Outcome;
@@ -45,7 +45,7 @@ fn history(arrivals: Vec<Arrival>) -> History {
         private_from: None,
         private_until: None,
     };
-    let tenure = |index| Tenure {
+    let assignment = |index| PastAssignment {
         region_id: region(index),
         agent_id: format!("agent-{index}"),
         revision: 1,
@@ -63,7 +63,7 @@ fn history(arrivals: Vec<Arrival>) -> History {
             deleted: false,
         }],
         regions: REGIONS.iter().enumerate().map(place).collect(),
-        tenures: (0..REGIONS.len()).map(tenure).collect(),
+        assignments: (0..REGIONS.len()).map(assignment).collect(),
         arrivals,
         ..History::default()
     }

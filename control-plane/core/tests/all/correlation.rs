@@ -2,8 +2,9 @@
 
 use hyperverge_control_core::assignment::{Slots, seat_names};
 use hyperverge_control_core::correlation::{
-    CheckReport, ConfirmationMark, Newest, RegionState, RegionView, Scope, Seat, SeatAssignment,
-    SlotReport, StateRow, StreakCounter, Taken, Thresholds, Verdict, evaluate, view,
+    CheckReport, ConfirmationMark, MonitorRegion, Newest, RegionAssignment, RegionState,
+    RegionView, Scope, SlotReport, StateRow, StreakCounter, Taken, Thresholds, Verdict, evaluate,
+    view,
 };
 use hyperverge_protocol::monitor::Quorum;
 use hyperverge_protocol::outcome::Outcome;
@@ -185,11 +186,11 @@ fn a_recovered_region_keeps_its_row_for_one_more_success() {
     assert_eq!(track.into_row(), None);
 }
 
-fn seat(complete_through: Option<i64>, row: Option<StateRow>) -> Seat {
-    Seat {
+fn seat(complete_through: Option<i64>, row: Option<StateRow>) -> MonitorRegion {
+    MonitorRegion {
         region: "eu".into(),
         region_id: None,
-        held: Some(SeatAssignment {
+        held: Some(RegionAssignment {
             revision: 1,
             first_slot: 10,
             slots: Slots { anchor_ms: 0, interval_ms: STEP_MS, first_due_ms: None },
@@ -204,7 +205,7 @@ fn seat(complete_through: Option<i64>, row: Option<StateRow>) -> Seat {
     }
 }
 
-fn judged(seat: &Seat, now: i64) -> (RegionState, Option<String>) {
+fn judged(seat: &MonitorRegion, now: i64) -> (RegionState, Option<String>) {
     let view = view(seat, POLICY.stale_after_ms, now);
     (view.state, view.reason)
 }
@@ -212,7 +213,7 @@ fn judged(seat: &Seat, now: i64) -> (RegionState, Option<String>) {
 #[test]
 fn nobody_looked_is_never_up() {
     let unknown = |reason: &str| (RegionState::Unknown, Some(reason.to_owned()));
-    let nobody = Seat { held: None, ..seat(None, None) };
+    let nobody = MonitorRegion { held: None, ..seat(None, None) };
     assert_eq!(judged(&nobody, 0), unknown("unassigned"));
     assert_eq!(judged(&seat(None, None), 100_000), unknown("pending"));
     assert_eq!(judged(&seat(Some(99_999), None), 100_000), unknown("pending"));

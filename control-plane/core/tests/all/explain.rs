@@ -124,7 +124,7 @@ proptest! {
         let verdict = if paged { Verdict::Down } else { Verdict::Up };
         let mut asked = input(&states, is_open.then(|| open(verdict, scope, paged)));
         asked.flap = flap::Rule { changes: 4, within_ms: 1_800_000, settle_ms: 600_000 };
-        asked.turns = turns.into_iter().map(|at| flap::Turn { at, loud: true }).collect();
+        asked.turns = turns.into_iter().map(|at| flap::Turn { at, is_outage: true }).collect();
         asked.settle_until = settle_until;
         if let Some(change) = plan(&asked, NOW).change {
             let kept = evidence(&asked, &change);

@@ -351,7 +351,7 @@ fn day_of_flapping_notifies_a_few_times() {
 
 #[test]
 fn delayed_resolution_counts_turns_within_the_window() {
-    let turns = vec![Turn { at: 0, loud: true }; 9];
+    let turns = vec![Turn { at: 0, is_outage: true }; 9];
     let mut life = Life { turns, ..Life::default() };
     let now = 10 * DAY;
     for (minute, states) in (0..).zip([[D, D, D], [O, O, O], [D, D, D]]) {

@@ -6,8 +6,8 @@ use hyperverge_control_core::assignment::Slots;
 use hyperverge_control_core::correlation::Verdict::{Degraded, Down, Unknown, Up};
 use hyperverge_control_core::correlation::{CheckReport, SlotReport};
 use hyperverge_control_core::history::{
-    Arrival, CountedSuccesses, DistrustPeriod, History, Place, RegionAbility, Revision, Revocation,
-    Tenure, Through,
+    Arrival, CountedSuccesses, DistrustPeriod, History, PastAssignment, Place, RegionAbility,
+    Revision, Revocation, Through,
 };
 use hyperverge_control_core::record::{
     Cause, KnownIncident, Mark, Record, Repair, Window, record, repairs, rewrite,
@@ -46,7 +46,7 @@ fn history(regions: &[&str], edits: &[(i64, Value)]) -> History {
             private_from: None,
             private_until: None,
         });
-        history.tenures.push(Tenure {
+        history.assignments.push(PastAssignment {
             region_id,
             agent_id,
             revision: 1,

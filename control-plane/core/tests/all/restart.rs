@@ -3,7 +3,7 @@
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use hyperverge_control_core::assignment::Slots;
-use hyperverge_control_core::correlation::{Scope, Seat, SeatAssignment, Verdict};
+use hyperverge_control_core::correlation::{MonitorRegion, RegionAssignment, Scope, Verdict};
 use hyperverge_control_core::evaluation::{
     MonitorChanges, MonitorSnapshot, MonitorState, Outdated, RegionReports, WatchedMonitor,
     evaluate, plan_recheck,
@@ -15,8 +15,8 @@ use uuid::Uuid;
 
 const EDITED_AT: i64 = 100_000;
 
-fn seat(region: &str, complete_through: Option<i64>) -> Seat {
-    let held = SeatAssignment {
+fn seat(region: &str, complete_through: Option<i64>) -> MonitorRegion {
+    let held = RegionAssignment {
         revision: 2,
         first_slot: EDITED_AT / 1_000,
         slots: Slots::new(0, 1_000),
@@ -25,7 +25,15 @@ fn seat(region: &str, complete_through: Option<i64>) -> Seat {
         distrusted: false,
     };
     let (region, held) = (region.to_owned(), Some(held));
-    Seat { region, region_id: None, held, row: None, differs: None, no_vote: None, rate: None }
+    MonitorRegion {
+        region,
+        region_id: None,
+        held,
+        row: None,
+        differs: None,
+        no_vote: None,
+        rate: None,
+    }
 }
 
 fn evaluate_at(now: i64, east_reported: bool) -> MonitorChanges {

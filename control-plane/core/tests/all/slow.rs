@@ -4,7 +4,7 @@
 
 use hyperverge_control_core::assignment::Slots;
 use hyperverge_control_core::correlation::{
-    CheckReport, Newest, Scope, Seat, SeatAssignment, SlotReport, Verdict,
+    CheckReport, MonitorRegion, Newest, RegionAssignment, Scope, SlotReport, Verdict,
 };
 use hyperverge_control_core::evaluation::{
     MonitorSnapshot, MonitorState, RegionReports, WatchedMonitor, evaluate,
@@ -18,8 +18,8 @@ use uuid::Uuid;
 
 const INTERVAL_MS: i64 = 30_000;
 
-fn seat((number, region): (u128, &str)) -> Seat {
-    let held = SeatAssignment {
+fn seat((number, region): (u128, &str)) -> MonitorRegion {
+    let held = RegionAssignment {
         revision: 1,
         first_slot: 0,
         slots: Slots::new(0, INTERVAL_MS),
@@ -28,7 +28,7 @@ fn seat((number, region): (u128, &str)) -> Seat {
         distrusted: false,
     };
     let (region, region_id, held) = (region.to_owned(), Some(Uuid::from_u128(number)), Some(held));
-    Seat { region, region_id, held, row: None, differs: None, no_vote: None, rate: None }
+    MonitorRegion { region, region_id, held, row: None, differs: None, no_vote: None, rate: None }
 }
 
 fn snapshot(recover_after: u32) -> MonitorSnapshot {

@@ -3,7 +3,7 @@
 use super::guarded;
 use crate::limits::COMPARED;
 use hyperverge_control_base::clock;
-use hyperverge_control_core::agreement::{CHECKS, Difference, RegionSights, compare, step};
+use hyperverge_control_core::agreement::{CHECKS, Difference, RegionReadings, compare, step};
 use hyperverge_control_services::evaluation;
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::comparisons::{self, Compared};
@@ -95,14 +95,14 @@ impl Monitor<'_> {
                 step,
                 since: self.now - BEHIND_MS - interval.saturating_mul(step * (CHECKS as i64 + 2)),
             };
-            let mut sights = self.sights(tx, &series, compared(1)).await?;
-            let all = sights.iter().flat_map(|region| &region.sights);
-            let step = step(self.spec, all.map(|sight| sight.cached_ms).max().unwrap_or(0));
+            let mut readings = self.readings(tx, &series, compared(1)).await?;
+            let all = readings.iter().flat_map(|region| &region.readings);
+            let step = step(self.spec, all.map(|reading| reading.cached_ms).max().unwrap_or(0));
             if aspect == Aspect::Answers && step > 1 {
-                sights = self.sights(tx, &series, compared(step)).await?;
+                readings = self.readings(tx, &series, compared(step)).await?;
                 wait = interval.saturating_mul(step);
             }
-            found = compare(self.spec, self.revision, aspect, &sights, before, self.now);
+            found = compare(self.spec, self.revision, aspect, &readings, before, self.now);
             if found.is_some() {
                 break;
             }
@@ -110,16 +110,16 @@ impl Monitor<'_> {
         Ok((found, wait))
     }
 
-    async fn sights(
+    async fn readings(
         &self,
         tx: &mut Tx,
         series: &[Series],
         compared: Compared,
-    ) -> Result<Vec<RegionSights>, StoreError> {
+    ) -> Result<Vec<RegionReadings>, StoreError> {
         let mut regions = Vec::new();
         for series in series {
-            let sights = comparisons::sights(tx, series, compared, self.now).await?;
-            regions.push(RegionSights { region: series.region.clone(), sights });
+            let readings = comparisons::readings(tx, series, compared, self.now).await?;
+            regions.push(RegionReadings { region: series.region.clone(), readings });
         }
         Ok(regions)
     }

@@ -4,11 +4,11 @@
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod ability;
-mod bursts;
 mod causes;
 mod certificates;
 mod channels;
 mod compaction;
+mod confirmations;
 mod correlator;
 mod follow_ups;
 mod large;
@@ -25,6 +25,6 @@ mod report_mails;
 mod retention;
 mod stopped_members;
 mod teams;
-mod told;
+mod unsent_reasons;
 mod upgraded;
 mod vantage;

@@ -5,8 +5,8 @@
 
 mod arrivals;
 mod checks;
-mod company;
 mod incidents;
+mod membership;
 mod past;
 mod revisions;
 mod surroundings;
@@ -21,10 +21,10 @@ pub(crate) use arrivals::arrival;
 pub use arrivals::outcome;
 pub use arrivals::{Span, arrivals, count, missed, undated};
 pub use checks::{Check, checks};
-pub use company::{
+pub use incidents::{StoredIntent, incident_at, intents, outages};
+pub use membership::{
     IncidentDelivery, Joined, incident_deliveries, joins, subject_name, tells_the_beginning,
 };
-pub use incidents::{StoredIntent, incident_at, intents, outages};
 pub use past::{Depth, moment, read, run_up};
 pub use revisions::{revisions, revisions_of};
 pub(crate) use surroundings::{by_monitor, listed_spans, surroundings};

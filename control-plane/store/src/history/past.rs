@@ -77,7 +77,7 @@ pub async fn moment(
     let from = at.saturating_sub(run_up);
     let span = Span { organisation_id, monitor_id, from, until: at };
     let (mut history, found) = read(tx, span, depth).await?;
-    let agents = agents_of(&history.tenures);
+    let agents = agents_of(&history.assignments);
     let since = from.max(at.saturating_sub(MARKS_MS));
     history.marks = marks(tx, organisation_id, agents, since, at).await?;
     Ok((span, history, found))

@@ -3,13 +3,13 @@
 use super::{Span, distrust_periods, places};
 use crate::{Row, StoreError, Tx, assignments, listed_id, rows_text, votes};
 use crate::{from_row, params};
-use hyperverge_control_core::history::{History, Tenure};
+use hyperverge_control_core::history::{History, PastAssignment};
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
 /// How many assignments of one monitor are read, the newest ones.
-const TENURES: i64 = 10_000;
+const ASSIGNMENTS: i64 = 10_000;
 
 /// The history of each span, without its revisions and reports.
 pub(crate) async fn surroundings(tx: &mut Tx, spans: &[Span]) -> Result<Vec<History>, StoreError> {
@@ -17,22 +17,22 @@ pub(crate) async fn surroundings(tx: &mut Tx, spans: &[Span]) -> Result<Vec<Hist
         return Ok(Vec::new());
     };
     let until = spans.iter().map(|span| span.until).fold(from, i64::max);
-    let mut tenures = tenures(tx, organisation_id, spans).await?;
-    let agents = agents_of(tenures.values().flatten());
+    let mut assignments = assignments(tx, organisation_id, spans).await?;
+    let agents = agents_of(assignments.values().flatten());
     let distrust = distrust_periods(tx, organisation_id, agents, from, until).await?;
     let regions = places(tx, organisation_id).await?;
     let monitor_ids = spans.iter().map(|span| span.monitor_id).collect();
     let mut abilities = votes::past_abilities(tx, organisation_id, monitor_ids).await?;
     let revocations = votes::revocations(tx, organisation_id, from).await?;
     let history = |span: &Span| {
-        let tenures = tenures.remove(&span.monitor_id).unwrap_or_default();
-        let (agents, lasts) = (agents_of(&tenures), |until: i64| until >= span.from);
+        let assignments = assignments.remove(&span.monitor_id).unwrap_or_default();
+        let (agents, lasts) = (agents_of(&assignments), |until: i64| until >= span.from);
         let distrust = distrust.iter().filter(|it| {
             agents.contains(&it.agent_id) && it.from <= span.until && it.until.is_none_or(lasts)
         });
         History {
             regions: regions.clone(),
-            tenures,
+            assignments,
             distrust_periods: distrust.cloned().collect(),
             abilities: abilities.remove(&span.monitor_id).unwrap_or_default(),
             revocations: revocations
@@ -47,11 +47,11 @@ pub(crate) async fn surroundings(tx: &mut Tx, spans: &[Span]) -> Result<Vec<Hist
 }
 
 /// The agents that were assigned at any time of each span, in order.
-async fn tenures(
+async fn assignments(
     tx: &mut Tx,
     organisation_id: Uuid,
     spans: &[Span],
-) -> Result<BTreeMap<Uuid, Vec<Tenure>>, StoreError> {
+) -> Result<BTreeMap<Uuid, Vec<PastAssignment>>, StoreError> {
     let sql = crate::listed!(tx, "$2", [monitor_id uuid, from_at bigint, until_at bigint],
         "SELECT * FROM (SELECT a.*, ROW_NUMBER() OVER (
                 PARTITION BY l.monitor_id ORDER BY assigned_at DESC, first_slot DESC) AS place
@@ -59,9 +59,10 @@ async fn tenures(
             WHERE a.organisation_id = $1 AND a.monitor_id = l.monitor_id AND assigned_at <= l.until_at
                 AND COALESCE(ended_at, l.from_at) >= l.from_at) t
         WHERE place <= $3 ORDER BY place DESC");
-    let rows = tx.fetch_all(sql, params![organisation_id, listed_spans(spans), TENURES]).await?;
+    let rows =
+        tx.fetch_all(sql, params![organisation_id, listed_spans(spans), ASSIGNMENTS]).await?;
     by_monitor(&rows, |row| {
-        Ok(from_row!(row => Tenure {
+        Ok(from_row!(row => PastAssignment {
             get: region_id, agent_id, revision, first_slot, assigned_at, ended_at, predecessor_through;
             .. slots: assignments::slots(row)?,
         }))
@@ -69,8 +70,10 @@ async fn tenures(
 }
 
 /// The agents that were assigned, each once.
-pub(super) fn agents_of<'a>(tenures: impl IntoIterator<Item = &'a Tenure>) -> Vec<String> {
-    let agents: BTreeSet<&String> = tenures.into_iter().map(|one| &one.agent_id).collect();
+pub(super) fn agents_of<'a>(
+    assignments: impl IntoIterator<Item = &'a PastAssignment>,
+) -> Vec<String> {
+    let agents: BTreeSet<&String> = assignments.into_iter().map(|one| &one.agent_id).collect();
     agents.into_iter().cloned().collect()
 }
 

@@ -3,7 +3,7 @@
 use crate::params;
 use crate::series::Series;
 use crate::{Row, StoreError, Tx, listed_bytes, rows_text};
-use hyperverge_control_core::latency::{Band, Baseline, CertificateSighting, Detector, Rule};
+use hyperverge_control_core::latency::{Band, Baseline, Detector, Rule, SeenCertificate};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::monitor::Kind;
 use prost::Message;
@@ -154,10 +154,10 @@ fn detector(row: &Row) -> Result<Detector, StoreError> {
     Ok(body.and_then(|body| Detector::decode(body.as_slice()).ok()).unwrap_or_default())
 }
 
-pub(super) fn certificate(row: &Row) -> Result<Option<CertificateSighting>, StoreError> {
+pub(super) fn certificate(row: &Row) -> Result<Option<SeenCertificate>, StoreError> {
     let expires_s: Option<i64> = row.get("certificate_expires_s")?;
     let both = expires_s.zip(row.get::<Option<i64>>("certificate_since")?);
-    Ok(both.map(|(expires_s, since)| CertificateSighting { expires_s, since }))
+    Ok(both.map(|(expires_s, since)| SeenCertificate { expires_s, since }))
 }
 
 fn numbers(series: BTreeSet<i64>) -> String {

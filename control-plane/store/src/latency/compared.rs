@@ -3,9 +3,9 @@
 use super::{bands, slowdowns};
 use crate::params;
 use crate::{Row, StoreError, Tx, results, states};
-use hyperverge_control_core::correlation::{Seat, Thresholds, view};
+use hyperverge_control_core::correlation::{MonitorRegion, Thresholds, view};
 use hyperverge_control_core::differences::{ComparedMonitor, ComparedRegion};
-use hyperverge_control_core::latency::CertificateSighting;
+use hyperverge_control_core::latency::SeenCertificate;
 use std::collections::BTreeMap;
 use std::ops::Range;
 use uuid::Uuid;
@@ -82,7 +82,7 @@ pub async fn monitors(
     let enabled = watched.into_iter().filter(|monitor| monitor.spec.enabled);
     let compared = enabled.map(|monitor| {
         let (id, spec) = (monitor.monitor_id, &monitor.spec);
-        let region = |seat: &Seat| {
+        let region = |seat: &MonitorRegion| {
             let place = (id, seat.region_id?);
             let seen = view(seat, Thresholds::of(spec).stale_after_ms, now);
             let (limit, certificate) = usual.get(&place).copied().unwrap_or_default();
@@ -114,7 +114,7 @@ pub async fn monitors(
 }
 
 /// The limit and the certificate of a series.
-type Usual = (Option<i64>, Option<CertificateSighting>);
+type Usual = (Option<i64>, Option<SeenCertificate>);
 
 async fn usual(
     tx: &mut Tx,

@@ -8,7 +8,7 @@ mod due;
 mod lasting;
 mod overview;
 mod recent;
-mod seats;
+mod regions;
 mod stamps;
 
 use super::{Row, StoreError, Tx, json_text, listed_id, rows_text};
@@ -26,8 +26,8 @@ pub use lasting::{rows_in, set_unchanged};
 pub(crate) use overview::phases;
 pub use overview::{MonitorRegions, RegionItem, monitor_regions, overview};
 pub use recent::{recent, set_recent};
-pub use seats::specs;
-pub use seats::watched;
+pub use regions::specs;
+pub use regions::watched;
 pub use stamps::{Stamp, stamps};
 
 /// How many rows one statement writes.

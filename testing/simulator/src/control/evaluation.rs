@@ -5,7 +5,9 @@ use super::database::{Database, IncidentId};
 use super::incidents::{open_of, record_with_recovery};
 use super::note::Note;
 use crate::world::cast::{Cast, MonitorIndex, RegionIndex};
-use hyperverge_control_core::correlation::{Ability, NoVote, Seat, SeatAssignment, without_vote};
+use hyperverge_control_core::correlation::{
+    Ability, MonitorRegion, NoVote, RegionAssignment, without_vote,
+};
 use hyperverge_control_core::evaluation::{
     MonitorChanges, MonitorSnapshot, RegionReports, WatchedMonitor, evaluate as decide,
     plan_recheck,
@@ -82,7 +84,7 @@ pub(super) fn watched(db: &Database, cast: &Cast, monitor: MonitorIndex) -> Watc
     let no_votes = without_vote(&watched.seats.iter().map(ability).collect::<Vec<_>>());
     let seats = watched.seats.iter().zip(no_votes);
     let revised = db.revisions.get(&(monitor, watched.revision)).filter(|it| it.number > 1);
-    let mut seats: Vec<Seat> =
+    let mut seats: Vec<MonitorRegion> =
         seats.map(|(region, no_vote)| seat(db, cast, (monitor, *region), no_vote)).collect();
     let recent = db.recent.get(&monitor).cloned().unwrap_or_default();
     recent.apply(&mut seats);
@@ -101,13 +103,13 @@ fn seat(
     cast: &Cast,
     (monitor, region): (MonitorIndex, RegionIndex),
     no_vote: Option<NoVote>,
-) -> Seat {
+) -> MonitorRegion {
     let revision = cast.monitors[monitor].revision;
     let current = db.current.get(&(monitor, region)).filter(|it| it.revision == revision);
-    Seat {
+    MonitorRegion {
         region: cast.regions[region].name.clone(),
         region_id: Some(cast.regions[region].id),
-        held: current.map(|current| SeatAssignment {
+        held: current.map(|current| RegionAssignment {
             revision: current.revision,
             first_slot: current.first_slot,
             slots: current.slots,

@@ -4,7 +4,9 @@
 use super::EPOCH_MS;
 use super::database::Database;
 use crate::world::cast::{Cast, MonitorIndex};
-use hyperverge_control_core::history::{Arrival, DistrustPeriod, History, Place, Tenure, Through};
+use hyperverge_control_core::history::{
+    Arrival, DistrustPeriod, History, PastAssignment, Place, Through,
+};
 use hyperverge_control_core::record::{Window, record};
 use hyperverge_control_core::uptime::VerdictChange;
 
@@ -24,7 +26,7 @@ pub fn verdicts(db: &Database, cast: &Cast, monitor: MonitorIndex, now: i64) -> 
     let history = History {
         revisions: db.revisions_of(monitor).cloned().collect(),
         regions: regions.collect(),
-        tenures: tenures(db, cast, monitor),
+        assignments: assignments(db, cast, monitor),
         arrivals: arrivals(db, cast, monitor, now),
         distrust_periods: distrust_periods.collect(),
         ..History::default()
@@ -33,9 +35,9 @@ pub fn verdicts(db: &Database, cast: &Cast, monitor: MonitorIndex, now: i64) -> 
     record(history, &[], &window).changes
 }
 
-fn tenures(db: &Database, cast: &Cast, monitor: MonitorIndex) -> Vec<Tenure> {
+fn assignments(db: &Database, cast: &Cast, monitor: MonitorIndex) -> Vec<PastAssignment> {
     let rows = (0..cast.agents.len()).filter_map(|agent| db.asked.get(&(agent, monitor)));
-    let tenures = rows.flatten().map(|row| Tenure {
+    let assignments = rows.flatten().map(|row| PastAssignment {
         region_id: cast.regions[cast.agents[row.agent].region].id,
         agent_id: cast.agents[row.agent].name.clone(),
         revision: row.revision,
@@ -45,9 +47,9 @@ fn tenures(db: &Database, cast: &Cast, monitor: MonitorIndex) -> Vec<Tenure> {
         ended_at: row.ended_at,
         predecessor_through: row.predecessor_through,
     });
-    let mut tenures: Vec<Tenure> = tenures.collect();
-    tenures.sort_by_key(|tenure| tenure.assigned_at);
-    tenures
+    let mut assignments: Vec<PastAssignment> = assignments.collect();
+    assignments.sort_by_key(|assignment| assignment.assigned_at);
+    assignments
 }
 
 /// History does not depend on when results arrived, so they all arrive `now`.

@@ -5,9 +5,9 @@ use super::incidents::{open_of, platform_incidents, record, subject_id, subject_
 use super::note::Note;
 use super::{confirmations, evaluation};
 use crate::world::cast::{AgentIndex, Cast, MonitorIndex};
-use hyperverge_control_core::correlation::{DISTRUSTED, SeatAssignment};
+use hyperverge_control_core::correlation::{DISTRUSTED, RegionAssignment};
 use hyperverge_control_core::vantage::{
-    AgentSeat, AgentTrust, FleetMonitor, FleetSnapshot, UNRELATED, decide,
+    AgentRegion, AgentTrust, FleetMonitor, FleetSnapshot, UNRELATED, decide,
 };
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -82,11 +82,11 @@ pub(super) fn fleet(db: &Database, cast: &Cast) -> FleetSnapshot {
         region_id: cast.regions[agent.region].id,
         distrusted_at: db.distrusted.get(&index).copied(),
     });
-    let seats = db.current.iter().map(|((monitor, region), current)| AgentSeat {
+    let seats = db.current.iter().map(|((monitor, region), current)| AgentRegion {
         monitor_id: cast.monitors[*monitor].id,
         region_id: cast.regions[*region].id,
         agent_id: cast.agents[current.agent].name.clone(),
-        held: SeatAssignment {
+        held: RegionAssignment {
             revision: current.revision,
             first_slot: current.first_slot,
             slots: current.slots,

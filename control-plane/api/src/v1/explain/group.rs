@@ -6,7 +6,7 @@ use crate::v1::groups::member;
 use crate::v1::incidents::group_cause;
 use crate::{Problem, Timestamp};
 use hyperverge_api_types as types;
-use hyperverge_control_core::explain::{Role, in_company};
+use hyperverge_control_core::explain::{Role, membership_clause};
 use hyperverge_control_store::history::{self, Joined};
 use hyperverge_control_store::incidents::{self, Incident};
 use hyperverge_control_store::{Tx, groups};
@@ -48,7 +48,7 @@ pub(super) async fn group(
         resolved_at: group.resolved_at.map(Timestamp),
         role: role.into(),
         joined_at: Timestamp(joined_at),
-        told: in_company(role, &name, group.paged),
+        told: membership_clause(role, &name, group.paged),
         lead: types::ExplainedLead { id: lead, name },
         paged: group.paged,
         member_count: size.members,

@@ -1,7 +1,7 @@
 //! `GET /incidents/{id}/explain`.
 
 use super::group::group;
-use super::told::waiting;
+use super::notifications::waiting;
 use super::views;
 use crate::caller::Viewer;
 use crate::from_stored::FromStored;
@@ -63,7 +63,7 @@ pub(super) async fn explain(
     let now = tx.now().await?;
     let deleted = over
         .filter(|_| told.is_empty())
-        .and_then(|at| super::told::beyond_retention(&api, at, now));
+        .and_then(|at| super::notifications::beyond_retention(&api, at, now));
     let shown = view(&mut tx, organisation, incident.clone()).await?;
     drop(tx);
     Ok(Json(types::IncidentExplanation {
@@ -256,7 +256,7 @@ fn summary(
         })
         .collect();
     let worst = events.iter().filter_map(evaluation).max_by_key(|vote| (vote.down, vote.degraded));
-    let loud: Vec<&StoredIntent> = intents.iter().filter(|intent| !intent.quiet).collect();
+    let outages: Vec<&StoredIntent> = intents.iter().filter(|intent| !intent.quiet).collect();
     // Once people were notified, only a notification that the monitor is down can be missing.
     let waits = waiting(intents, incident.verdict, i64::MAX)
         .filter(|intent| !intent.quiet || notices.is_empty());
@@ -270,9 +270,9 @@ fn summary(
                 .clone()
                 .unwrap_or_else(|| "its notification waits".to_owned()),
         ),
-        None if loud.is_empty() && !notices.is_empty() => None,
+        None if outages.is_empty() && !notices.is_empty() => None,
         None if intents.is_empty() => Some("it needed no notification".to_owned()),
-        None => settled(&loud).or_else(|| settled(&all)),
+        None => settled(&outages).or_else(|| settled(&all)),
     };
     incident_headline(&HeadlineInput {
         summary: &incident.summary,

@@ -1,10 +1,10 @@
 //! Explains why people were notified: for an incident, and for a monitor at any time.
 
-mod bursts;
+mod confirmations;
 mod group;
 mod incident;
 mod monitor;
-mod told;
+mod notifications;
 mod views;
 
 use crate::Api;

@@ -1,7 +1,7 @@
 //! `GET /monitors/{id}/explain`: explains the state of a monitor at a time, and why people were
 //! notified or not.
 
-use super::told::{Then, then};
+use super::notifications::{Then, then};
 use super::views;
 use crate::caller::Viewer;
 use crate::from_stored::FromStored;
@@ -14,7 +14,7 @@ use axum::extract::State;
 use hyperverge_api_types as types;
 use hyperverge_api_types::{ExplanationSource, timestamp};
 use hyperverge_control_core::backtest::Read;
-use hyperverge_control_core::correlation::{Evaluation, Scope, Seat};
+use hyperverge_control_core::correlation::{Evaluation, MonitorRegion, Scope};
 use hyperverge_control_core::explain::{At, why_at};
 use hyperverge_control_core::history::{History, Replay, ReplayPolicy};
 use hyperverge_control_core::incident::severity;
@@ -88,7 +88,7 @@ pub(super) async fn explain(
     let hold = hold(&mut tx, organisation_id, &replay, evaluation, at).await?;
     let corrected = record::correction_at(&mut tx, organisation_id, monitor_id, at).await?;
     drop(tx);
-    let deleted = super::told::beyond_retention(&api, at, now);
+    let deleted = super::notifications::beyond_retention(&api, at, now);
     let unknown = unknown(&read, (forgotten && !is_job).then_some(days));
     let rebuilt_from = match rebuilt {
         Some(_) if stored.is_none() => rebuilt_from(&history, &read, span),
@@ -130,7 +130,11 @@ fn moment(text: Option<&str>, now: i64) -> Result<i64, Problem> {
     if at > now { Err(Problem::field("at", "must not be in the future")) } else { Ok(at) }
 }
 
-async fn checks(tx: &mut Tx, span: Span, seats: &[Seat]) -> Result<Vec<Check>, StoreError> {
+async fn checks(
+    tx: &mut Tx,
+    span: Span,
+    seats: &[MonitorRegion],
+) -> Result<Vec<Check>, StoreError> {
     let mut found = Vec::new();
     for seat in seats {
         let mut of_region = history::checks(tx, span, &seat.region, CHECKS).await?;
@@ -223,7 +227,7 @@ fn rebuilt_from(history: &History, read: &Read, span: Span) -> Vec<String> {
         let since = utc(revision.created_at);
         said.push(format!("revision {} of the monitor, of {since}", revision.number));
     }
-    said.push(format!("{} assignments of that time", history.tenures.len()));
+    said.push(format!("{} assignments of that time", history.assignments.len()));
     said.push("the time up to which each agent had sent its results".to_owned());
     said
 }

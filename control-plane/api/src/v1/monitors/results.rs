@@ -1,6 +1,6 @@
 //! `GET /monitors/{id}/results`.
 
-use super::seats::{phases, read_details};
+use super::region_states::{phases, read_details};
 use crate::caller::Viewer;
 use crate::input::{Id, Params};
 use crate::page::{Page, PageQuery, Paged};

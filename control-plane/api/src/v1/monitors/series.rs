@@ -1,6 +1,6 @@
 //! `GET /monitors/{id}/series`.
 
-use super::seats::phases;
+use super::region_states::phases;
 use crate::caller::Viewer;
 use crate::input::{Id, Params};
 use crate::limits::CHART_POINTS;

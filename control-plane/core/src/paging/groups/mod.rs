@@ -36,7 +36,7 @@ impl<'a> Planner<'a> {
 
     pub(super) fn run(mut self) -> Plan {
         self.hurry_collected();
-        let (mut loud, mut quiet, mut ends) = (Vec::new(), Vec::new(), Vec::new());
+        let (mut outages, mut quiet, mut ends) = (Vec::new(), Vec::new(), Vec::new());
         for (position, candidate) in self.input.candidates.iter().enumerate() {
             match self.stages[position].clone() {
                 Stage::Rests | Stage::OpensSoon | Stage::WarnsSoon => {}
@@ -50,12 +50,12 @@ impl<'a> Planner<'a> {
                 Stage::Widens { event, quiet: true } => self.warns_again(candidate, event),
                 Stage::Ends { event, quiet } => ends.push((candidate, event, quiet)),
                 Stage::Opens { quiet: true, .. } => quiet.push(position),
-                Stage::Opens { quiet: false, .. } => loud.push(position),
+                Stage::Opens { quiet: false, .. } => outages.push(position),
             }
         }
-        let (late, loud): (Vec<usize>, Vec<usize>) =
-            loud.into_iter().partition(|position| self.input.candidates[*position].found_late);
-        self.open_by_severity(loud, false);
+        let (late, outages): (Vec<usize>, Vec<usize>) =
+            outages.into_iter().partition(|position| self.input.candidates[*position].found_late);
+        self.open_by_severity(outages, false);
         self.open_late(late);
         let quiet = self.gather(quiet);
         self.open_by_severity(quiet, true);

@@ -1,7 +1,7 @@
 //! Why it was decided so, asked through the API about what was ingested.
 
 use crate::ingest::backtest::{story, tick};
-use crate::ingest::bursts;
+use crate::ingest::confirmations;
 use crate::ingest::fleet::{Fleet, row};
 use hyperverge_control_api::Timestamp;
 use hyperverge_control_core::explain::asked;
@@ -164,7 +164,7 @@ async fn what_is_rebuilt_is_what_was_decided() {
 #[tokio::test]
 async fn confirmation_is_explained_for_an_incident_and_for_any_time() {
     on_both(async |store| {
-        let mut fleet = bursts::fleet(store, 3).await;
+        let mut fleet = confirmations::fleet(store, 3).await;
         let monitor = fleet.monitor("shop").await;
         all_see(&mut fleet, monitor, 2, Outcome::Ok).await;
         let slot = fleet.slot;

@@ -3,7 +3,7 @@
 
 mod backtest;
 mod behind;
-mod bursts;
+mod confirmations;
 mod correlation;
 mod explain;
 mod failure_rate;

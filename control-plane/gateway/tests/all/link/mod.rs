@@ -6,7 +6,7 @@
 
 mod abuse;
 mod ahead;
-mod bursts;
+mod confirmations;
 mod enrolment;
 mod fake_agent;
 mod locks;

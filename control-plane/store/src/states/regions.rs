@@ -5,7 +5,9 @@ use super::rows;
 use crate::params;
 use crate::{StoreError, Tx, assignments, comparisons, heartbeats, votes};
 use hyperverge_control_core::assignment::seat_names;
-use hyperverge_control_core::correlation::{Ability, Seat, SeatAssignment, StateRow, without_vote};
+use hyperverge_control_core::correlation::{
+    Ability, MonitorRegion, RegionAssignment, StateRow, without_vote,
+};
 use hyperverge_control_core::evaluation::WatchedMonitor;
 use hyperverge_control_core::heartbeat::{Reported, seat, standing};
 use hyperverge_logging::error;
@@ -62,7 +64,7 @@ pub async fn watched(
             .map(|name| {
                 let region = regions.iter().find(|region| region.name == name);
                 let place = region.map(|region| (monitor_id, region.id));
-                Seat {
+                MonitorRegion {
                     region_id: region.map(|region| region.id),
                     // Ignore an assignment of an older revision. The planner has yet to assign the
                     // new one.
@@ -110,7 +112,7 @@ async fn decide_votes(
     let ids = in_doubt.iter().map(|monitor| monitor.monitor_id).collect();
     let abilities = votes::abilities(tx, organisation_id, ids).await?;
     for monitor in in_doubt {
-        let ability = |seat: &Seat| {
+        let ability = |seat: &MonitorRegion| {
             let known = seat.region_id.and_then(|id| abilities.get(&(monitor.monitor_id, id)));
             let is_revoked = seat.region_id.is_some_and(|id| revoked.contains(&id));
             Ability { is_revoked, ..known.copied().unwrap_or_default() }
@@ -126,7 +128,7 @@ async fn seats_of_jobs(
     tx: &mut Tx,
     organisation_id: Uuid,
     jobs: Vec<&(Uuid, i64, MonitorSpec)>,
-) -> Result<BTreeMap<Uuid, Seat>, StoreError> {
+) -> Result<BTreeMap<Uuid, MonitorRegion>, StoreError> {
     if jobs.is_empty() {
         return Ok(BTreeMap::new());
     }
@@ -178,7 +180,7 @@ async fn holders(
     tx: &mut Tx,
     organisation_id: Uuid,
     monitor_ids: &[Uuid],
-) -> Result<(BTreeMap<Place, SeatAssignment>, BTreeSet<Place>), StoreError> {
+) -> Result<(BTreeMap<Place, RegionAssignment>, BTreeSet<Place>), StoreError> {
     let sql = crate::among!(tx, "SELECT a.monitor_id, a.region_id, a.revision, a.first_slot,
             a.anchor_ms, a.interval_ms, a.predecessor_through, g.complete_through,
             g.discredited_at, a.first_due_ms, a.able_at
@@ -190,7 +192,7 @@ async fn holders(
     for row in &rows {
         let place = (row.get("monitor_id")?, row.get("region_id")?);
         proven.extend(row.get::<Option<i64>>("able_at")?.map(|_| place));
-        let assignment = crate::from_row!(row => SeatAssignment {
+        let assignment = crate::from_row!(row => RegionAssignment {
             get: revision, first_slot, predecessor_through, complete_through;
             .. slots: assignments::slots(row)?,
             distrusted: row.get::<Option<i64>>("discredited_at")?.is_some(),

@@ -9,7 +9,7 @@ const DIGITS: usize = 12;
 
 /// What a check saw of one aspect.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Sight {
+pub struct Reading {
     /// When the check started, ms.
     pub at: i64,
     /// The values to compare, one for each answer.
@@ -21,10 +21,10 @@ pub struct Sight {
 }
 
 /// What a check that started at `at` saw of `aspect`, if anything.
-pub fn sight(aspect: Aspect, at: i64, details: &Details) -> Option<Sight> {
+pub fn reading(aspect: Aspect, at: i64, details: &Details) -> Option<Reading> {
     let of = |value: &str, shown: String| {
         let values = vec![value.to_owned()];
-        (!value.is_empty()).then_some(Sight { at, values, shown, cached_ms: 0 })
+        (!value.is_empty()).then_some(Reading { at, values, shown, cached_ms: 0 })
     };
     match aspect {
         Aspect::Answers => {
@@ -35,7 +35,7 @@ pub fn sight(aspect: Aspect, at: i64, details: &Details) -> Option<Sight> {
             };
             let ttl_s = dns.ttl_s.filter(|_| !dns.authoritative).unwrap_or(0);
             let shown = format!("answers {}", values.join(", "));
-            Some(Sight { at, values, shown, cached_ms: i64::from(ttl_s) * 1_000 })
+            Some(Reading { at, values, shown, cached_ms: i64::from(ttl_s) * 1_000 })
         }
         Aspect::Certificate => {
             let tls = details.tls.as_ref()?;

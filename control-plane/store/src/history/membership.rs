@@ -34,12 +34,12 @@ pub struct Joined {
 /// The evidence of an incident that joined a group.
 #[derive(Deserialize)]
 struct Evidence {
-    group: Company,
+    group: Group,
     plan: Plan,
 }
 
 #[derive(Deserialize)]
-struct Company {
+struct Group {
     id: Uuid,
     lead: Uuid,
 }

@@ -22,7 +22,7 @@ words!(
 );
 
 /// How people were notified of it. `lead`: the name of the subject that leads the group.
-pub fn in_company(role: Role, lead: &str, paged: bool) -> String {
+pub fn membership_clause(role: Role, lead: &str, paged: bool) -> String {
     match (role, paged) {
         (Role::Lead, true) => "its notifications include the whole group".to_owned(),
         (Role::Member, true) => {
