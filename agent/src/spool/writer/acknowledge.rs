@@ -1,0 +1,48 @@
+//! Releases a batch that the control plane has stored.
+
+use super::Writer;
+use crate::spool::Acknowledged;
+use crate::spool::recover::{self};
+use bytes::Bytes;
+use tracing::debug;
+use uuid::Uuid;
+
+impl Writer {
+    pub(super) fn acknowledged(&mut self, ack: Acknowledged) {
+        let debugging = tracing::enabled!(tracing::Level::DEBUG);
+        let envelope = if debugging { self.read(ack.lane, ack.number) } else { None };
+        if let Some(bytes) = self.cache.remove(&(ack.lane, ack.number)) {
+            self.cache_bytes -= bytes.len();
+        }
+        let Some(sealed) = self.spool.handle_acknowledged(ack.lane, ack.number) else { return };
+        self.metrics.spool.batches_acknowledged_total.with_label_values(&[ack.lane.as_str()]).inc();
+        self.metrics.spool.results_refused_total.inc_by(u64::from(ack.refused));
+        if debugging {
+            let slots = slots_of(envelope.as_ref());
+            debug!(
+                lane = ack.lane.as_str(),
+                number = ack.number,
+                rows = sealed.rows,
+                stored = ack.stored,
+                duplicates = ack.duplicates,
+                refused = ack.refused,
+                slots,
+                "batch acknowledged"
+            );
+        }
+        self.delete_acknowledged();
+        self.publish();
+    }
+}
+
+/// The slots of a batch as JSON: `[[monitor, revision, slot], …]`. Confirmation checks have none.
+fn slots_of(envelope: Option<&Bytes>) -> String {
+    let batch = envelope.and_then(recover::batch_of).unwrap_or_default();
+    let slots: Vec<_> = batch
+        .rows
+        .iter()
+        .filter(|row| row.burst_id.is_empty())
+        .map(|row| (Uuid::from_slice(&row.monitor_id).unwrap_or_default(), row.revision, row.slot))
+        .collect();
+    serde_json::to_string(&slots).unwrap_or_default()
+}

@@ -1,0 +1,159 @@
+//! The spool's thread. Only it writes segments and knows the index.
+
+mod acknowledge;
+mod reconcile;
+mod seal;
+mod segments;
+#[cfg(test)]
+mod tests;
+
+use super::meta::{LaneMeta, Meta};
+use super::recover::Recovered;
+use super::{Acknowledged, Numbers, Reconciliation, SealReport, SealRequest};
+use crate::key::AgentKey;
+use crate::limits;
+use crate::metrics::Metrics;
+use bytes::Bytes;
+use hyperverge_agent_core::Lane;
+use hyperverge_agent_core::spool::Spool;
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::io::{self};
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+use tokio::sync::{mpsc, oneshot, watch};
+use tracing::warn;
+
+/// Commands to the thread.
+#[derive(Debug)]
+pub(super) enum Command {
+    Seal(SealRequest, oneshot::Sender<SealReport>),
+    Acknowledged(Acknowledged),
+    Read(Lane, u64, oneshot::Sender<Option<Bytes>>),
+    Reconcile { live: Option<u64>, backlog: Option<u64>, reply: oneshot::Sender<Reconciliation> },
+    Shutdown(oneshot::Sender<()>),
+}
+
+struct Current {
+    id: u64,
+    file: File,
+    bytes: u64,
+}
+
+pub(super) struct Writer {
+    dir: PathBuf,
+    key: AgentKey,
+    boot_id: [u8; 16],
+    spool: Spool,
+    current: Option<Current>,
+    last_segment: u64,
+    numbers_known: bool,
+    poisoned: bool,
+    cache: BTreeMap<(Lane, u64), Bytes>,
+    cache_bytes: usize,
+    meta_saved_ms: i64,
+    session: Arc<AtomicBool>,
+    numbers: watch::Sender<Numbers>,
+    metrics: Arc<Metrics>,
+}
+
+/// What a writer needs besides the recovered data.
+pub(super) struct Surroundings {
+    pub(super) dir: PathBuf,
+    pub(super) key: AgentKey,
+    pub(super) boot_id: [u8; 16],
+    pub(super) session: Arc<AtomicBool>,
+    pub(super) numbers: watch::Sender<Numbers>,
+    pub(super) metrics: Arc<Metrics>,
+}
+
+impl Writer {
+    pub(super) fn new(recovered: Recovered, around: Surroundings) -> Self {
+        let writer = Self {
+            dir: around.dir,
+            key: around.key,
+            boot_id: around.boot_id,
+            spool: recovered.spool,
+            current: None,
+            last_segment: recovered.last_segment,
+            numbers_known: recovered.numbers_known,
+            poisoned: false,
+            cache: BTreeMap::new(),
+            cache_bytes: 0,
+            meta_saved_ms: crate::clock::boot_ms(),
+            session: around.session,
+            numbers: around.numbers,
+            metrics: around.metrics,
+        };
+        writer.publish();
+        writer
+    }
+
+    /// Works until it is stopped.
+    pub(super) fn run(mut self, mut commands: mpsc::Receiver<Command>) {
+        while let Some(command) = commands.blocking_recv() {
+            match command {
+                Command::Seal(request, reply) => {
+                    let report = self.seal(request);
+                    // The receiver is gone only when the agent stops.
+                    let _gone = reply.send(report);
+                }
+                Command::Acknowledged(acknowledged) => self.acknowledged(acknowledged),
+                Command::Read(lane, number, reply) => {
+                    let _gone = reply.send(self.read(lane, number));
+                }
+                Command::Reconcile { live, backlog, reply } => {
+                    let _gone = reply.send(self.reconcile(live, backlog));
+                }
+                Command::Shutdown(reply) => {
+                    self.save_meta();
+                    let _gone = reply.send(());
+                    return;
+                }
+            }
+            if crate::clock::boot_ms() - self.meta_saved_ms >= limits::SPOOL_META_EVERY_MS {
+                self.save_meta();
+            }
+        }
+    }
+
+    fn publish(&self) {
+        let next = |lane| self.spool.next_number(lane);
+        let (live, backlog) = (next(Lane::Live), next(Lane::Backlog));
+        self.numbers.send_if_modified(|numbers| {
+            let changed = *numbers != Numbers { live, backlog };
+            *numbers = Numbers { live, backlog };
+            changed
+        });
+        self.metrics.spool.bytes.set(i64::try_from(self.spool.bytes()).unwrap_or(i64::MAX));
+        for lane in Lane::ALL {
+            let waiting = self.spool.waiting_count(lane) as i64;
+            self.metrics.spool.batches.with_label_values(&[lane.as_str()]).set(waiting);
+        }
+    }
+
+    fn save_meta(&mut self) {
+        if let Err(error) = self.try_save_meta() {
+            warn!(%error, "the spool's meta file cannot be written");
+        }
+    }
+
+    fn try_save_meta(&mut self) -> io::Result<()> {
+        self.meta_saved_ms = crate::clock::boot_ms();
+        if !self.numbers_known {
+            return Ok(()); // unknown numbers must not be stored
+        }
+        let lane = |lane| LaneMeta {
+            next: self.spool.next_number(lane),
+            acknowledged_below: self.spool.acknowledged_below(lane),
+        };
+        let meta = Meta {
+            live: lane(Lane::Live),
+            backlog: lane(Lane::Backlog),
+            complete_through_ms: self.spool.complete_through_ms(),
+            last_segment: self.last_segment,
+        };
+        meta.save(&self.dir)
+    }
+}

@@ -1,0 +1,131 @@
+//! Writes, reads and deletes the segment files.
+
+use super::{Current, Writer};
+use crate::spool::record::{self, Record};
+use crate::spool::recover::segment_path;
+use bytes::Bytes;
+use hyperverge_agent_core::Lane;
+use hyperverge_agent_core::batch::Draft;
+use hyperverge_agent_core::limits::SEGMENT_BYTES;
+use hyperverge_agent_core::spool::Sealed;
+use std::fs::{File, OpenOptions};
+use std::io::{self, Write};
+use std::os::unix::fs::{FileExt, OpenOptionsExt};
+use tracing::{error, warn};
+
+impl Writer {
+    pub(super) fn write(&mut self, bytes: &[u8]) -> io::Result<(u64, u64)> {
+        let full = self
+            .current
+            .as_ref()
+            .is_none_or(|current| current.bytes + bytes.len() as u64 > SEGMENT_BYTES);
+        if full {
+            self.next_segment()?;
+        }
+        let current = self.current.as_mut().ok_or(io::ErrorKind::NotFound)?;
+        let offset = current.bytes;
+        if let Err(error) = current.file.write_all(bytes) {
+            let back = Some((current.id, offset));
+            self.cut_back(back);
+            return Err(error);
+        }
+        current.bytes += bytes.len() as u64;
+        Ok((current.id, offset))
+    }
+
+    /// Closes the current segment and begins the next. The meta file names the new one first, so
+    /// that its loss would be noticed.
+    fn next_segment(&mut self) -> io::Result<()> {
+        if let Some(current) = &self.current {
+            current.file.sync_data()?;
+        }
+        let id = self.last_segment + 1;
+        self.last_segment = id;
+        self.try_save_meta()?;
+        let path = segment_path(&self.dir, id);
+        let mut file =
+            OpenOptions::new().create_new(true).append(true).read(true).mode(0o600).open(&path)?;
+        file.write_all(record::FILE_HEAD)?;
+        file.sync_all()?;
+        crate::durable::sync_parent(&path)?;
+        let bytes = record::FILE_HEAD.len() as u64;
+        self.spool.handle_segment(id, bytes);
+        self.current = Some(Current { id, file, bytes });
+        self.delete_acknowledged();
+        Ok(())
+    }
+
+    pub(super) fn sync(&mut self) -> io::Result<()> {
+        match &self.current {
+            Some(current) => current.file.sync_data(),
+            None => Ok(()),
+        }
+    }
+
+    /// Removes the batches that a failed sync leaves in doubt, and returns their drafts. Those of
+    /// earlier segments stay in `sealed`, because a segment is synced before the next one begins.
+    pub(super) fn take_back(
+        &mut self,
+        before: Option<(u64, u64)>,
+        sealed: &mut Vec<(Sealed, Bytes, Draft)>,
+    ) -> Vec<Draft> {
+        self.cut_back(before);
+        let current = self.current.as_ref().map(|current| current.id);
+        let synced = sealed.partition_point(|(place, ..)| Some(place.segment) != current);
+        let unwritten = sealed.drain(synced..).rev().map(|(place, _, draft)| {
+            self.spool.handle_unwritten(&place);
+            draft
+        });
+        unwritten.collect()
+    }
+
+    /// Removes from the current segment what was appended since `before`. If that fails, the spool
+    /// stops sealing.
+    fn cut_back(&mut self, before: Option<(u64, u64)>) {
+        let Some(current) = self.current.as_mut() else { return };
+        let keep = match before {
+            Some((id, bytes)) if id == current.id => bytes,
+            _ => record::FILE_HEAD.len() as u64,
+        };
+        let cut = current.file.set_len(keep).and_then(|()| current.file.sync_data());
+        match cut {
+            Ok(()) => current.bytes = keep,
+            Err(error) => {
+                error!(%error, "the spool cannot be repaired; nothing is sealed until a restart");
+                self.poisoned = true;
+            }
+        }
+    }
+
+    pub(super) fn delete_acknowledged(&mut self) {
+        let mut saved = false;
+        while let Some(id) = self.spool.poll_deletable() {
+            // The meta file must have the numbers before their segment is deleted.
+            if !std::mem::replace(&mut saved, true) {
+                self.save_meta();
+            }
+            if let Err(error) = std::fs::remove_file(segment_path(&self.dir, id)) {
+                warn!(%error, segment = id, "an acknowledged segment cannot be deleted");
+            }
+        }
+    }
+
+    /// Returns the envelope of a batch. If it cannot be read, the batch is dropped, and its number
+    /// is filled when the control plane asks for it.
+    pub(super) fn read(&mut self, lane: Lane, number: u64) -> Option<Bytes> {
+        if let Some(envelope) = self.cache.get(&(lane, number)) {
+            return Some(envelope.clone());
+        }
+        let sealed = self.spool.get(lane, number)?;
+        let mut bytes = vec![0; usize::try_from(sealed.bytes).ok()?];
+        let read = File::open(segment_path(&self.dir, sealed.segment))
+            .and_then(|file| file.read_exact_at(&mut bytes, sealed.offset));
+        let record = Record::decode_one(&bytes.into());
+        if read.is_err() || record.is_none() {
+            error!(lane = lane.as_str(), number, "a sealed batch cannot be read back and is lost");
+            self.metrics.spool.corrupt_records_total.inc();
+            self.spool.handle_acknowledged(lane, number);
+        }
+        record.map(|record| record.envelope)
+    }
+}
