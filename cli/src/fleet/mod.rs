@@ -6,13 +6,12 @@
 mod agent;
 mod binaries;
 mod control_plane;
-mod ports;
 mod process;
 
 pub use agent::Agent;
 pub use binaries::Binaries;
 pub use control_plane::ControlPlane;
-pub use ports::ReservedPort;
+pub use hyperverge_ports::ReservedPort;
 pub use process::Process;
 
 use std::path::PathBuf;

@@ -4,8 +4,8 @@
 
 use bytes::Bytes;
 use ed25519_dalek::{Signature, Signer, SigningKey, VerifyingKey};
-use hyperverge_peers::quic::{peer_key, server_config};
 use hyperverge_protocol::wire::*;
+use hyperverge_test_link::{peer_key, server_config};
 use prost::Message;
 use quinn::{Connection, Endpoint, RecvStream};
 use sha2::{Digest, Sha256};

@@ -1,6 +1,6 @@
 //! A server process: started, waited for, and ended with the test.
 
-use hyperverge_cli::fleet::ReservedPort;
+use hyperverge_ports::ReservedPort;
 use std::fs::File;
 use std::net::{SocketAddr, TcpStream};
 use std::path::Path;
