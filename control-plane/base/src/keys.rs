@@ -18,7 +18,7 @@
 //! | `keys/files.rs` | reads key files, and creates them at the first start |
 //! | `keys/signing.rs`, `keys/seal.rs` | choose the key for a signature or a secret |
 //! | `keys/next.rs` | replaces the wrapping key of a stopped installation |
-//! | `startup/known_keys.rs`, `tasks/keys.rs` | follow the database, at the start and later |
+//! | `startup/known_keys.rs`, `scheduler/src/keys.rs` | follow the database, at the start and later |
 //! | `rotation/` | has the commands `keys …` |
 
 mod files;

@@ -1,6 +1,6 @@
 //! Finds the unused bytes of a SQLite file (<https://sqlite.org/fileformat2.html>).
 //!
-//! SQLite leaves deleted text in such bytes. `control-plane/src/store/sqlite/unused/` overwrites them with
+//! SQLite leaves deleted text in such bytes. `control-plane/store/src/sqlite/unused/` overwrites them with
 //! zeros. A page that breaks a rule of the format gives `None` and must stay as it is.
 
 mod bytes;

@@ -18,7 +18,7 @@ use hyperverge_control_store::retention;
 /// The possible numbers of an enum on the wire.
 const WIRE_NUMBERS: std::ops::RangeInclusive<i32> = 1..=255;
 
-/// The statuses in `docs/openapi.json` and `api/problem.rs`.
+/// The statuses in `docs/openapi.json` and `api/src/problem.rs`.
 const HTTP_STATUSES: [&str; 21] = [
     "200", "201", "202", "204", "303", "304", "400", "401", "403", "404", "405", "408", "409",
     "410", "412", "413", "415", "422", "429", "500", "503",

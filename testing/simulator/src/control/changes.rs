@@ -1,4 +1,4 @@
-//! Monitors that somebody edits, pauses or deletes, as `control-plane/src/api/v1/monitors/` does it.
+//! Monitors that somebody edits, pauses or deletes, as `control-plane/api/src/v1/monitors/` does it.
 
 use super::confirmations;
 use super::database::Database;
@@ -43,7 +43,7 @@ pub(super) fn change(
     }
 }
 
-/// Ends its votes and its incident, as `control-plane/src/evaluation/end.rs`.
+/// Ends its votes and its incident, as `control-plane/services/src/evaluation/end.rs`.
 fn end(
     db: &mut Database,
     cast: &Cast,

@@ -1,5 +1,5 @@
 //! Confirmations: who is asked, what is sent, what came back; as
-//! `control-plane/src/store/confirmations/` keeps them.
+//! `control-plane/store/src/confirmations/` keeps them.
 
 use super::database::{ConfirmationRow, Database, OrderRow};
 use super::incidents::{id_of, number_of};
@@ -17,7 +17,7 @@ use hyperverge_protocol::wire::ResultBatch;
 use std::collections::BTreeMap;
 use uuid::Uuid;
 
-/// Asks all regions of the monitors that began to fail, as `control-plane/src/evaluation/confirm.rs`.
+/// Asks all regions of the monitors that began to fail, as `control-plane/services/src/evaluation/confirm.rs`.
 pub(super) fn confirm(
     db: &mut Database,
     cast: &Cast,

@@ -1,5 +1,5 @@
 //! Everything that waits is judged together, and what follows is written in one transaction, as
-//! in `control-plane/src/tasks/correlator`.
+//! in `control-plane/scheduler/src/correlator`.
 
 use super::database::Database;
 use super::incidents::id_of;

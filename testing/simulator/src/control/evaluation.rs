@@ -1,5 +1,5 @@
 //! Loads a monitor, lets the product decide, and writes the changes, as
-//! `control-plane/src/evaluation/` does.
+//! `control-plane/services/src/evaluation/` does.
 
 use super::database::{Database, IncidentId};
 use super::incidents::{open_of, record_with_recovery};

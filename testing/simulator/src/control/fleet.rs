@@ -1,5 +1,5 @@
 //! Who is lost, who is silent, who gets which monitor, and whose vote grew old: the
-//! reconcilers of `control-plane/src/tasks/liveness/` and `…/planner/`.
+//! reconcilers of `control-plane/scheduler/src/liveness/` and `…/planner/`.
 
 use super::database::{AssignmentRow, Database};
 use super::evaluation;

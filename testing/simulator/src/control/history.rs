@@ -1,5 +1,5 @@
 //! Lets the product compute a monitor's history from what is stored, as
-//! `control-plane/src/tasks/record/` does, but for the whole run at once.
+//! `control-plane/scheduler/src/record/` does, but for the whole run at once.
 
 use super::EPOCH_MS;
 use super::database::Database;

@@ -1,5 +1,5 @@
 //! Batches become rows, once, and what follows from them in the same transaction,
-//! as `control-plane/src/ingest/` does it.
+//! as `control-plane/gateway/src/ingest/` does it.
 
 use super::confirmations;
 use super::database::{BatchRow, Database};
@@ -172,7 +172,7 @@ impl BatchRow {
     }
 }
 
-/// Stores the first check that gives a region its vote, as `control-plane/src/ingest/abilities.rs`.
+/// Stores the first check that gives a region its vote, as `control-plane/gateway/src/ingest/abilities.rs`.
 fn note_ability(
     db: &mut Database,
     place: (MonitorIndex, RegionIndex),

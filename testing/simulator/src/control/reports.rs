@@ -1,5 +1,5 @@
 //! What a group of batches reports, for the monitors that it may change, as
-//! `control-plane/src/ingest/reports.rs`.
+//! `control-plane/gateway/src/ingest/reports.rs`.
 
 use super::database::Database;
 use super::note::Note;

@@ -1,7 +1,8 @@
-//! The top modules of the control plane and of its core import only from lower layers.
+//! Within a crate of the control plane, top modules import only from lower layers.
 //!
-//! So they form no circle, and a module can be read without those above it. A new top module needs
-//! a place in the lists below. If a module needs something from above, move that thing down.
+//! Cargo keeps the order between the crates. So the modules form no circle, and each can be read
+//! without those above it. A new top module needs a place in the lists below. If a module needs
+//! something from above, move that thing down.
 
 use super::root_paths::root_paths;
 use super::{Finding, Tree};
@@ -10,18 +11,21 @@ use std::collections::BTreeMap;
 /// The lowest layer comes first. Modules of one layer do not import each other.
 type Layers = &'static [&'static [&'static str]];
 
-const CONTROL_PLANE: Layers = &[
-    &["clock", "feasible", "limits", "roles"],
-    &["settings"],
-    &["keys", "telemetry"],
-    &["store"],
+const SERVICES: Layers = &[
+    &["limits"],
     &["backtest", "metrics", "objectives", "spans", "status"],
     &["evaluation", "reports", "shared"],
-    &["ingest", "notify", "server"],
+    &["notify"],
     &["secrets"],
-    &["auth", "link", "startup"],
-    &["api", "recovery", "reload", "tasks", "tenants"],
-    &["backup", "console", "generation", "pages"],
+    &["auth"],
+];
+
+const PROGRAM: Layers = &[
+    &["limits"],
+    &["server"],
+    &["startup"],
+    &["recovery", "reload", "tenants"],
+    &["backup", "generation"],
     &["app", "rotation"],
 ];
 
@@ -42,11 +46,15 @@ const CORE: Layers = &[
 ];
 
 pub(super) fn check(tree: &Tree) -> Vec<Finding> {
-    [("control-plane/src", CONTROL_PLANE), ("control-plane/core/src", CORE)]
-        .into_iter()
-        .filter(|(folder, _)| tree.exists(folder))
-        .flat_map(|(folder, layers)| check_crate(tree, folder, layers))
-        .collect()
+    [
+        ("control-plane/src", PROGRAM),
+        ("control-plane/services/src", SERVICES),
+        ("control-plane/core/src", CORE),
+    ]
+    .into_iter()
+    .filter(|(folder, _)| tree.exists(folder))
+    .flat_map(|(folder, layers)| check_crate(tree, folder, layers))
+    .collect()
 }
 
 /// A file of a library.

@@ -1,7 +1,7 @@
 //! `POST /tests`: checks many monitors now, as the gate of a deployment. Stores nothing.
 //!
 //! Each monitor is a trial. An agent takes only a few of those at once, so they wait for their turn
-//! (`store/trials/orders.rs`).
+//! (`store/src/trials/orders.rs`).
 
 mod progress;
 mod selection;
