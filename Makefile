@@ -2,7 +2,6 @@
 
 SHELL := bash
 .DEFAULT_GOAL := help
-TARGET_DIR := $(abspath $(or $(CARGO_TARGET_DIR),target))
 
 .PHONY: help
 help: ## this list
@@ -10,10 +9,7 @@ help: ## this list
 
 .PHONY: run
 run: ## the product on this machine: control plane, three agents, a target to break (ARGS=… go to `hyperverge demo`)
-	scripts/set-up rust
-	scripts/console
-	cargo build --locked --workspace --bin hyperverge --bin hyperverge-agent --bin hyperverge-control-plane
-	$(TARGET_DIR)/debug/hyperverge demo $(ARGS)
+	@scripts/run $(ARGS)
 
 .PHONY: test
 test: ## everything that must pass before a change lands; does its own set-up, says what it runs

@@ -16,6 +16,10 @@ concurrency:
 
 jobs:
   test:
+    strategy:
+      fail-fast: false
+      matrix:
+        job: [--lints, --part 1/3, --part 2/3, --part 3/3]
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     # Root on Debian 12, so that the set-up installs the servers and no test is left out.
@@ -23,13 +27,20 @@ jobs:
       image: rust:1.95-bookworm
       # Tests make network namespaces, and count on somebody to reap ended processes.
       options: --privileged --init --shm-size 1g
-    env:
-      # A runner has little disk.
-      CARGO_INCREMENTAL: "0"
-      CARGO_PROFILE_DEV_DEBUG: "false"
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
       - run: scripts/set-up container
-      - run: make test
+      # Only the dependencies are reused, because a checkout gives our own files a new time.
+      - uses: actions/cache@cdf6c1fa76f9f475f3d7449005a359c84ca0f306 # v5.0.3
+        with:
+          key: ${{ matrix.job == '--lints' && 'lints' || 'tests' }}-${{ hashFiles('Cargo.lock', 'Cargo.toml', 'scripts/set-up') }}
+          path: |
+            /usr/local/cargo/registry
+            .test/tools
+            target/debug/.fingerprint
+            target/debug/build
+            target/debug/deps/lib*
+            target/debug/deps/*.d
+      - run: scripts/test ${{ matrix.job }}

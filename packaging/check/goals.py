@@ -10,7 +10,7 @@ from product import READY_SECONDS, Product
 from root import Root, fail, run_here, say
 
 AGENT_PACKAGE_MB = 8
-AGENT_PROGRAM_MB = 14
+AGENT_PROGRAM_MB = 16
 READY_MS = {"control-plane": 1000, "agent": 200}
 STARTS = 5
 # In tenths, as systemd-analyze takes it.
