@@ -16,8 +16,6 @@ from harness.timeline.target import target
 
 # The monitors lose their data one after the other.
 INTERVALS = ("1s", "2s", "5s", "9s")
-# Three of the longest intervals. By default, each monitor would keep its last state for 90 s.
-POLICY = {"stale_after": "27s"}
 IS_BROKEN = threading.Event()
 
 
@@ -42,7 +40,7 @@ def play(installation: Installation) -> None:
     for interval in INTERVALS:
         url = f"http://{installation.servers.listen(next(installation.target_hosts), target(MonitorLog()))}/"
         shared = {"http": {"auth": {"oauth2": client}}, "notify": ["hook", *channels_of("red")]}
-        api.create("monitors", {"name": f"api-{interval}", "target": url, "interval": interval, "policy": POLICY, **shared})
+        api.create("monitors", {"name": f"api-{interval}", "target": url, "interval": interval, **shared})
 
     def all_are(verdict: str) -> bool:
         return all(one["state"]["verdict"] == verdict for one in api.items("monitors"))
