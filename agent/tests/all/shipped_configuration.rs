@@ -5,9 +5,12 @@ use hyperverge_protocol::settings::layered;
 use serde_json::Value;
 
 const SHIPPED: &str = include_str!("../../../packaging/config/agent.toml");
-/// The file of the released version. Installations have it, with changes of their own.
-const RELEASED: &str = include_str!("../../../testing/scenarios/released/agent.toml");
-const FORMAT_2: &str = include_str!("../../../testing/scenarios/released/format-2/agent.toml");
+/// The files of formats 1, 2 and 3. Installations have them, with changes of their own.
+const RELEASED: [&str; 3] = [
+    include_str!("../../../testing/scenarios/released/agent.toml"),
+    include_str!("../../../testing/scenarios/released/format-2/agent.toml"),
+    include_str!("../../../testing/scenarios/released/format-3/agent.toml"),
+];
 
 /// The file with each `#key = value` set; prose has a blank after its `#`.
 fn with_every_key_set(file: &str) -> String {
@@ -30,8 +33,9 @@ fn each_commented_key_is_known_and_shows_its_default() {
 
 #[test]
 fn each_released_key_is_known_and_has_the_same_default() {
-    assert_eq!(layered::<Config>(Some(&with_every_key_set(FORMAT_2)), &[]), Ok(Config::default()));
-    assert_eq!(layered::<Config>(Some(&with_every_key_set(RELEASED)), &[]), Ok(Config::default()));
+    for file in RELEASED {
+        assert_eq!(layered::<Config>(Some(&with_every_key_set(file)), &[]), Ok(Config::default()));
+    }
 }
 
 #[test]

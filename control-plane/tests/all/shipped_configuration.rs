@@ -5,10 +5,12 @@ use hyperverge_protocol::settings::layered;
 use serde_json::Value;
 
 const SHIPPED: &str = include_str!("../../../packaging/config/control-plane.toml");
-/// The file of the released version. Installations have it, with changes of their own.
-const RELEASED: &str = include_str!("../../../testing/scenarios/released/control-plane.toml");
-const FORMAT_2: &str =
-    include_str!("../../../testing/scenarios/released/format-2/control-plane.toml");
+/// The files of formats 1, 2 and 3. Installations have them, with changes of their own.
+const RELEASED: [&str; 3] = [
+    include_str!("../../../testing/scenarios/released/control-plane.toml"),
+    include_str!("../../../testing/scenarios/released/format-2/control-plane.toml"),
+    include_str!("../../../testing/scenarios/released/format-3/control-plane.toml"),
+];
 
 /// The file with each `#key = value` set; prose has a blank after its `#`.
 fn with_every_key_set(file: &str) -> String {
@@ -34,15 +36,14 @@ fn each_commented_key_is_known_and_shows_its_default() {
 
 #[test]
 fn each_released_key_is_known_and_has_the_same_default() {
-    assert_eq!(
-        layered::<Settings>(Some(&with_every_key_set(FORMAT_2)), &[]),
-        Ok(Settings::default())
-    );
-    let mut released = layered::<Settings>(Some(&with_every_key_set(RELEASED)), &[]).unwrap();
-    // Results take a sixtieth of the space, so more of them are kept.
-    assert_eq!(released.retention.results_days, 30);
-    released.retention = Settings::default().retention;
-    assert_eq!(released, Settings::default());
+    let mut released =
+        RELEASED.map(|file| layered::<Settings>(Some(&with_every_key_set(file)), &[]).unwrap());
+    // Results take a sixtieth of the space of format 1, so more of them are kept.
+    assert_eq!(released[0].retention.results_days, 30);
+    released[0].retention = Settings::default().retention;
+    for settings in released {
+        assert_eq!(settings, Settings::default());
+    }
 }
 
 #[test]

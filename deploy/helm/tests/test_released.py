@@ -1,4 +1,4 @@
-"""Values of the released chart still work, and Kubernetes can upgrade its workloads."""
+"""Values of the released charts still work, and Kubernetes can upgrade their workloads."""
 
 import shutil
 import subprocess
@@ -8,8 +8,9 @@ from pathlib import Path
 
 from chart import CHART, ROOT, containers, env, pod, render
 
-# Version 0.2.0, the first with a chart.
-RELEASE = "d621ca6"
+RELEASES = (ROOT / "testing/scenarios/released/releases.txt").read_text().splitlines()
+# Format 1 has no chart.
+COMMITS = [line.split()[1] for line in RELEASES if line.split()[0] not in ("#", "1")]
 AGENT = "agents: { eu: { tokenSecret: eu, allow: [10.0.0.0/8], nodeSelector: { zone: a } } }"
 VALUES = (
     "",
@@ -46,23 +47,28 @@ def kept(item):
 
 
 class Released(unittest.TestCase):
-    def setUp(self):
-        self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
-        archive = subprocess.check_output(["git", "archive", RELEASE, "deploy/helm"], cwd=ROOT)
-        subprocess.run(["tar", "--extract", "--directory", self.folder], input=archive, check=True)
-        self.released = self.folder / "deploy/helm/hyperverge"
+    def released_charts(self):
+        for commit in COMMITS:
+            folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+            archive = subprocess.check_output(["git", "archive", commit, "deploy/helm"], cwd=ROOT)
+            subprocess.run(["tar", "--extract", "--directory", folder], input=archive, check=True)
+            yield commit, folder / "deploy/helm/hyperverge"
 
-    def assert_upgrades(self, values, chart):
-        old, new = render(values, self.released), render(values, chart)
+    def assert_upgrades(self, values, released, chart):
+        old, new = render(values, released), render(values, chart)
         self.assertLessEqual(new.keys() - old.keys(), {"Service/hv-nowhere"})
         for name, item in old.items():
             self.assertEqual(kept(item), kept(new[name]), f"{name} with {values}")
 
     def test_released_values_render_the_same_workloads(self):
-        for values in VALUES:
-            self.assert_upgrades(values, CHART)
+        for commit, released in self.released_charts():
+            with self.subTest(commit):
+                for values in VALUES:
+                    self.assert_upgrades(values, released, CHART)
 
     def test_reuse_values_works_without_the_new_defaults(self):
-        chart = shutil.copytree(CHART, self.folder / "reused")
-        shutil.copy(self.released / "values.yaml", chart)
-        self.assert_upgrades(AGENT, chart)
+        for commit, released in self.released_charts():
+            with self.subTest(commit):
+                chart = shutil.copytree(CHART, released.parent / "reused")
+                shutil.copy(released / "values.yaml", chart)
+                self.assert_upgrades(AGENT, released, chart)

@@ -14,7 +14,8 @@ const AGEING: [&str; 4] = ["message", "reason", "since", "state"];
 const COMPOSED: [&str; 6] = ["arithmetic", "rebuilt_from", "summary", "unknown", "why", "with"];
 
 /// Answers about the moment of the request, which no recording can hold.
-const PRESENT: [&str; 4] = ["board", "capacity", "me/sessions", "metrics/probes"];
+const PRESENT: [&str; 5] =
+    ["board", "capacity", "me/sessions", "metrics/probes", "region-differences"];
 
 /// Where a browser is sent to sign in, and comes back from it.
 const BROWSERS: &str = "auth/oidc/";
@@ -44,16 +45,22 @@ pub async fn record(client: &Client, at: &str) -> Result<Map<String, Value>> {
             continue;
         }
         let Some((list, rest)) = path.split_once("{id}") else {
-            // Each sign-in adds to the audit log.
-            let query =
-                if path.starts_with("audit-log") { format!("?to={at}") } else { String::new() };
+            let query = match path {
+                // Each sign-in adds to the audit log.
+                "audit-log" | "audit-log/export" => format!("?to={at}"),
+                "region-comparison" => format!("?{}", hour_before(at)?),
+                "reports" => format!("?{}", hour_before(&settled(at)?)?),
+                _ => String::new(),
+            };
             let path = format!("{path}{query}");
             answers.insert(path.clone(), ask(client, &path).await?);
             continue;
         };
         let query = match path {
             "monitors/{id}/explain" => format!("?at={at}"),
-            "monitors/{id}/series" => format!("?{}", hour_before(at)?),
+            "monitors/{id}/measurements" | "monitors/{id}/series" => {
+                format!("?{}", hour_before(at)?)
+            }
             _ => String::new(),
         };
         let items = ask(client, list.trim_end_matches('/')).await?;
@@ -72,6 +79,11 @@ pub async fn record(client: &Client, at: &str) -> Result<Map<String, Value>> {
 fn hour_before(at: &str) -> Result<String> {
     let from = at.parse::<jiff::Timestamp>()? - jiff::SignedDuration::from_hours(1);
     Ok(format!("from={from:.3}&to={at}"))
+}
+
+/// A time shortly before `at`. The time after the last check becomes unknown when no further check follows.
+fn settled(at: &str) -> Result<String> {
+    Ok(format!("{:.3}", at.parse::<jiff::Timestamp>()? - jiff::SignedDuration::from_secs(10)))
 }
 
 /// Asks again for every path in `recorded` and lists what is missing or different.
@@ -97,14 +109,19 @@ async fn ask(client: &Client, path: &str) -> Result<Value> {
 fn varying(path: &str) -> &'static [&'static str] {
     let path = path.split('?').next().unwrap_or_default();
     match path.rsplit('/').next() {
-        Some("overview" | "regions") => &AGEING,
+        Some("overview" | "region-comparison" | "regions") => &AGEING,
         Some("explain") => &COMPOSED,
         // A report may have come while no control plane was running, so the next one is awaited.
         Some("heartbeat") => &["due_at"],
         Some("people") => &["seen_at"],
+        Some("access") => &["sessions"],
+        // These compare the agents with the control plane that answers.
+        Some("versions") => &["control_plane", "lacks"],
         // These reach up to the present.
         Some("history") => &["days", "uptime"],
         Some("lanes") => &["spans", "to"],
+        _ if path.starts_with("objectives") => &["state"],
+        _ if path.starts_with("report-schedules") => &["next_at"],
         _ => &[],
     }
 }

@@ -17,7 +17,12 @@ struct Arguments {
 #[derive(Debug, Subcommand)]
 enum Command {
     /// Upgrade an installation of the programs in RELEASED to those of HYPERVERGE_TEST_BIN_DIR.
-    Upgrade { released: PathBuf },
+    Upgrade {
+        released: PathBuf,
+        /// The format that these programs store.
+        #[arg(long, default_value_t = 1)]
+        format: u8,
+    },
     /// Make an installation with the programs in RELEASED and write it into FOLDER.
     Record {
         released: PathBuf,
@@ -37,7 +42,7 @@ enum Command {
 #[expect(clippy::print_stdout, reason = "a command line speaks to its terminal")]
 async fn main() -> Result<()> {
     match Arguments::parse().command {
-        Command::Upgrade { released } => upgrade::upgrade(&released).await,
+        Command::Upgrade { released, format } => upgrade::upgrade(&released, format).await,
         Command::Record { released, folder, postgres, format } => {
             record(&released, &folder, postgres, format).await
         }
@@ -65,6 +70,9 @@ async fn record(released: &Path, folder: &Path, postgres: bool, format: u8) -> R
         1 => None,
         _ => Some(installation::furnish_format_2(&bed).await?),
     };
+    if format >= 3 {
+        installation::furnish_format_3(&bed).await?;
+    }
     installation::pack(&mut bed, credentials, folder).await?;
     bed.finish().await
 }

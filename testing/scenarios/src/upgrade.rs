@@ -1,18 +1,17 @@
 //! Upgrades a running installation: first its control plane, later its agents.
 
 use crate::database::Database;
-use crate::installation::{self, API_ONLY, LASTING, OUTAGE, REGIONS, SETTINGS, TARGETS};
+use crate::installation::{self, API_ONLY, OUTAGE, REGIONS, SETTINGS, TARGETS};
 use crate::{Bed, Setup, account, answers, clock, environment, say};
 use anyhow::{Result, ensure};
 use hyperverge_cli::client::Incident;
 use hyperverge_cli::demo::target::Switch;
 use hyperverge_cli::fleet::Binaries;
-use std::collections::BTreeSet;
+use serde_json::Value;
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-/// Monitors that `installation::furnish` makes.
-const MONITORS: usize = 6;
 const WITHIN: Duration = Duration::from_secs(60);
 /// How long agents must go on reporting after each step.
 const GO_ON: Duration = Duration::from_secs(20);
@@ -20,9 +19,12 @@ const GO_ON_WITHIN: Duration = Duration::from_secs(90);
 /// How long agents have no control plane, at least.
 const AWAY: Duration = Duration::from_secs(15);
 
-/// Makes an installation with the programs in `released` and replaces them by the programs under test. Fails when
-/// anything is lost or different, or when the upgrade itself causes an incident.
-pub async fn upgrade(released: &Path) -> Result<()> {
+/// The subject and the state of each incident, by its id.
+type States = BTreeMap<String, String>;
+
+/// Makes an installation with the programs in `released`, which store `format`, and replaces them by the programs
+/// under test. Fails when anything is lost or different, or when the upgrade itself causes an incident.
+pub async fn upgrade(released: &Path, format: u8) -> Result<()> {
     let setup = Setup {
         regions: REGIONS.to_vec(),
         control_plane_env: SETTINGS.to_vec(),
@@ -33,9 +35,13 @@ pub async fn upgrade(released: &Path) -> Result<()> {
     let mut bed = Bed::raise(setup).await?;
     say("the released programs run; making an installation");
     installation::furnish(&bed).await?;
+    if format >= 3 {
+        installation::furnish_format_3(&bed).await?;
+    }
 
     let today = environment::binaries()?;
     let incidents = replace_control_plane(&mut bed, today.control_plane).await?;
+    let upgraded_at = clock::wall();
     let database = Database::open(&bed.control_plane.database()).await?;
     check_results(&bed, &database, "released agents on today's control plane").await?;
     let missed = database.missed().await?;
@@ -43,7 +49,7 @@ pub async fn upgrade(released: &Path) -> Result<()> {
     ensure_same_incidents(&bed, &incidents).await?;
     live_through_an_outage(&bed).await?;
 
-    let incidents = ids(&bed).await?;
+    let incidents = states(&bed).await?;
     for region in REGIONS {
         let agent = bed.agent(region)?;
         ensure!(agent.terminate().await?, "the agent in {region} had to be killed");
@@ -53,18 +59,24 @@ pub async fn upgrade(released: &Path) -> Result<()> {
     check_results(&bed, &database, "today's agents").await?;
     ensure_same_incidents(&bed, &incidents).await?;
     drop(database);
+    if format >= 3 {
+        installation::check_format_3(&bed, upgraded_at).await?;
+        say(
+            "secrets, objectives, reports, the group, the acknowledgement and the escalation go on",
+        );
+    }
     bed.finish().await
 }
 
-/// Answers the ids of all incidents there were before.
-async fn replace_control_plane(bed: &mut Bed, program: PathBuf) -> Result<BTreeSet<String>> {
+/// Returns the incidents as they were before.
+async fn replace_control_plane(bed: &mut Bed, program: PathBuf) -> Result<States> {
     bed.control_plane.terminate().await?;
     let (away, away_since) = (clock::monotonic(), clock::timestamp());
     // Without agents and periodic tasks, both versions must answer the same.
     bed.control_plane.set_roles(Some(API_ONLY));
     bed.control_plane.start().await?;
     let recorded = answers::record(&bed.client, &away_since).await?;
-    let incidents = ids(bed).await?;
+    let incidents = states(bed).await?;
     bed.control_plane.terminate().await?;
     bed.control_plane.replace_program(program);
     bed.control_plane.start().await?;
@@ -84,7 +96,9 @@ async fn replace_control_plane(bed: &mut Bed, program: PathBuf) -> Result<BTreeS
 async fn check_results(bed: &Bed, database: &Database, who: &str) -> Result<()> {
     let monitor = bed.id_of("monitors", OUTAGE).await?;
     bed.until_reported_for(&monitor, &REGIONS, GO_ON, GO_ON_WITHIN).await?;
-    account::until_no_gaps(database, MONITORS * REGIONS.len(), WITHIN).await?;
+    let monitors: Value = bed.client.get("monitors").await?;
+    let monitors = monitors["items"].as_array().map_or(0, Vec::len);
+    account::until_no_gaps(database, monitors * REGIONS.len(), WITHIN).await?;
     let results = account::every_acknowledged_result_is_stored_once(bed, database.slots()).await?;
     account::counters_agree_with_batches(database).await?;
     say(&format!("{who}: {results} results acknowledged so far, each stored once"));
@@ -100,22 +114,20 @@ async fn live_through_an_outage(bed: &Bed) -> Result<()> {
     bed.target.set(Switch::Good);
     let resolved = |incident: &Incident| incident.state == "resolved";
     bed.until_incident(&monitor, "it is resolved", WITHIN, resolved).await?;
-    bed.until_told(&incident.id.to_string(), &["opened", "resolved"], WITHIN).await?;
+    // This can be the sixth mail within five minutes, which waits a minute for a summary.
+    bed.until_told(&incident.id.to_string(), &["opened", "resolved"], 2 * WITHIN).await?;
     say("an outage after the upgrade: one incident, notified by webhook and by mail");
     Ok(())
 }
 
-async fn ids(bed: &Bed) -> Result<BTreeSet<String>> {
-    Ok(bed.client.incidents().await?.into_iter().map(|incident| incident.id.to_string()).collect())
+async fn states(bed: &Bed) -> Result<States> {
+    let state = |one: Incident| (one.id.to_string(), format!("{} {}", one.subject.name, one.state));
+    Ok(bed.client.incidents().await?.into_iter().map(state).collect())
 }
 
-/// The incident of [`LASTING`] stays open, and no other one opens.
-async fn ensure_same_incidents(bed: &Bed, before: &BTreeSet<String>) -> Result<()> {
-    let incidents = bed.client.incidents().await?;
-    let new: Vec<_> =
-        incidents.iter().filter(|one| !before.contains(&one.id.to_string())).collect();
-    ensure!(new.is_empty(), "the upgrade caused incidents: {new:?}");
-    let open: Vec<_> = incidents.iter().filter(|one| one.state != "resolved").collect();
-    ensure!(open.len() == 1 && open[0].subject.name == LASTING, "open incidents: {open:?}");
+/// No incident opens, ends or loses its acknowledgement.
+async fn ensure_same_incidents(bed: &Bed, before: &States) -> Result<()> {
+    let after = states(bed).await?;
+    ensure!(after == *before, "the upgrade changed the incidents from {before:#?} to {after:#?}");
     Ok(())
 }

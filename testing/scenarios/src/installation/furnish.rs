@@ -12,7 +12,7 @@ use std::time::Duration;
 /// The monitor whose incident is resolved.
 pub const OUTAGE: &str = "checkout";
 /// The monitor whose incident is still open.
-pub const LASTING: &str = "ledger";
+const LASTING: &str = "ledger";
 /// Its receiver is gone, so its notifications are dead letters.
 const RETIRED_CHANNEL: &str = "retired";
 /// Nobody listens there. In a network of its own, so that it shares no cause with the other targets.

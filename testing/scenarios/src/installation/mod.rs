@@ -4,14 +4,18 @@
 //! with the answers of its API. [`open()`] starts from such a folder with other programs.
 
 mod format_2;
+mod format_3;
 mod furnish;
 mod open;
 mod pack;
+mod releases;
 
 pub use format_2::{ADMIN, Credentials, furnish_format_2, post_form};
-pub use furnish::{LASTING, OUTAGE, furnish};
+pub use format_3::{check_format_3, furnish_format_3};
+pub use furnish::{OUTAGE, furnish};
 pub use open::{open, read_record};
 pub use pack::pack;
+pub use releases::Release;
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};

@@ -14,6 +14,8 @@ use std::process::Command;
 
 /// Today's agents may reach the targets of the test, which are on 127.0.0.1, and no recorded target.
 const AGENT_ALLOWS: (&str, &str) = ("HYPERVERGE_EGRESS__ALLOW", "127.0.0.1/32");
+/// Corrections must outlast the default of 400 days. [`SETTINGS`] cannot say so, because format 1 lacks this key.
+const KEEP_UPTIME: (&str, &str) = ("HYPERVERGE_RETENTION__UPTIME_DAYS", "3650");
 const ENROLLMENT_FILE: &str = "state/enrollment.json";
 
 /// Unpacks `archive` and prepares its control plane and its agents with the programs under test. Nothing of it
@@ -24,7 +26,8 @@ pub async fn open(archive: &Path) -> Result<(Bed, Recorded)> {
     unpack(archive, folder.path())?;
     let recorded = read(folder.path())?;
 
-    let setup = Setup { control_plane_env: SETTINGS.to_vec(), ..Setup::default() };
+    let control_plane_env = SETTINGS.into_iter().chain([KEEP_UPTIME]).collect();
+    let setup = Setup { control_plane_env, ..Setup::default() };
     let mut place = bed::place(&setup, folder.path())?;
     place.agent_env.push((AGENT_ALLOWS.0.to_owned(), AGENT_ALLOWS.1.to_owned()));
     let dump = folder.path().join(DUMP_FILE);

@@ -5,45 +5,58 @@ use hyperverge_cli::client::Client;
 use hyperverge_cli::fleet::ControlPlane;
 use hyperverge_cli::wait::{Seen, until};
 use hyperverge_e2e::database::Database;
-use hyperverge_e2e::installation::{self, ADMIN, API_ONLY, Credentials, OUTAGE, REGIONS, Recorded};
+use hyperverge_e2e::installation::{
+    self, ADMIN, API_ONLY, Credentials, OUTAGE, REGIONS, Recorded, Release,
+};
 use hyperverge_e2e::search::files_with;
 use hyperverge_e2e::{Bed, WEBHOOK_CHANNEL, answers};
 use serde_json::{Value, json};
 use std::path::Path;
 use std::time::Duration;
 
-const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/released");
-/// The recorded monitor's secret. The released version stored it readable.
+/// The recorded monitor's secret. Version 0.1.0 stored it readable.
 const TOKEN: &str = "a-token";
 /// The exact answers that differ because charts show the sum of the phases (docs/upgrades.md).
 const CORRECTED: &str = include_str!("../../released/format-2/corrected.txt");
 const WITHIN: Duration = Duration::from_secs(60);
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_installation_on_sqlite_opens_whole() -> Result<()> {
-    open("sqlite.tar.gz").await
+async fn format_1_on_sqlite_opens_whole() -> Result<()> {
+    open(1, "sqlite.tar.gz").await
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_installation_on_postgresql_opens_whole() -> Result<()> {
-    open("postgres.tar.gz").await
+async fn format_1_on_postgresql_opens_whole() -> Result<()> {
+    open(1, "postgres.tar.gz").await
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn format_2_on_sqlite_opens_whole() -> Result<()> {
-    open("format-2/sqlite.tar.gz").await
+    open(2, "sqlite.tar.gz").await
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn format_2_on_postgresql_opens_whole() -> Result<()> {
-    open("format-2/postgres.tar.gz").await
+    open(2, "postgres.tar.gz").await
 }
 
-async fn open(archive: &str) -> Result<()> {
-    let (mut bed, recorded) = installation::open(&Path::new(FOLDER).join(archive)).await?;
+#[tokio::test(flavor = "multi_thread")]
+async fn format_3_on_sqlite_opens_whole() -> Result<()> {
+    open(3, "sqlite.tar.gz").await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn format_3_on_postgresql_opens_whole() -> Result<()> {
+    open(3, "postgres.tar.gz").await
+}
+
+async fn open(format: u8, archive: &str) -> Result<()> {
+    let archive = Release::of_format(format)?.folder.join(archive);
+    let (mut bed, recorded) = installation::open(&archive).await?;
     bed.control_plane.set_roles(Some(API_ONLY));
     let database = bed.control_plane.database();
-    if database.exists() {
+    // An upgrade from format 3 encrypts nothing, so it waits for no older control plane.
+    if database.exists() && format < 3 {
         start_beside_an_older_one(&mut bed.control_plane, &database).await?;
     } else {
         bed.control_plane.start().await?;
@@ -70,6 +83,9 @@ async fn open(archive: &str) -> Result<()> {
         agent.start()?;
     }
     bed.until_up(&monitor, REGIONS.len(), WITHIN).await?;
+    if format >= 3 {
+        installation::check_format_3(&bed, recorded.away_until.parse()?).await?;
+    }
     until_nothing_is_readable(&database).await?;
     for region in REGIONS {
         until_spool_is_delivered(&bed, &monitor, region, &recorded).await?;

@@ -2,20 +2,19 @@
 //! programs compare configuration files.
 
 use anyhow::{Context, Result, ensure};
-use hyperverge_e2e::{answers, contract, installation, variable};
+use hyperverge_e2e::installation::{self, Release};
+use hyperverge_e2e::{answers, contract, variable};
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::Command;
 
-const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/released");
-const FORMAT_2: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/released/format-2");
 const DOCUMENT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/openapi.json");
 
 #[test]
 fn a_client_of_the_released_api_finds_everything() -> Result<()> {
     let today = serde_json::from_slice(&std::fs::read(DOCUMENT)?)?;
-    for folder in [FOLDER, FORMAT_2] {
-        let recorded = installation::read_record(&Path::new(folder).join("sqlite.tar.gz"))?;
+    for release in Release::all()? {
+        let recorded = installation::read_record(&release.folder.join("sqlite.tar.gz"))?;
         let removals = contract::removals(&recorded.answers[answers::DOCUMENT], &today);
         ensure!(removals.is_empty(), "clients rely on this:\n{}", removals.join("\n"));
     }
@@ -24,7 +23,7 @@ fn a_client_of_the_released_api_finds_everything() -> Result<()> {
 
 #[test]
 fn the_released_command_lines_still_work() -> Result<()> {
-    let recorded = read_of_both("command-line.txt")?;
+    let recorded = read_of_all("command-line.txt")?;
     let today = contract::command_lines(Path::new(&variable("HYPERVERGE_TEST_BIN_DIR")?))?;
     let gone: Vec<_> = recorded.lines().filter(|line| !today.contains(*line)).collect();
     ensure!(gone.is_empty(), "scripts rely on this:\n{}", gone.join("\n"));
@@ -33,7 +32,7 @@ fn the_released_command_lines_still_work() -> Result<()> {
 
 #[test]
 fn released_metrics_keep_their_names_kinds_and_labels() -> Result<()> {
-    let recorded = read_of_both("control-plane-metrics.md")?;
+    let recorded = read_of_all("control-plane-metrics.md")?;
     let program = Path::new(&variable("HYPERVERGE_TEST_BIN_DIR")?).join("hyperverge-control-plane");
     let printed = Command::new(program).arg("metrics").output().context("the table of metrics")?;
     let printed = String::from_utf8(printed.stdout)?;
@@ -44,11 +43,10 @@ fn released_metrics_keep_their_names_kinds_and_labels() -> Result<()> {
     Ok(())
 }
 
-/// The lines of a file of both versions.
-fn read_of_both(name: &str) -> Result<String> {
-    let [first, second] =
-        [FOLDER, FORMAT_2].map(|folder| std::fs::read_to_string(Path::new(folder).join(name)));
-    Ok(first? + &second?)
+/// The lines of a file of every release.
+fn read_of_all(name: &str) -> Result<String> {
+    let read = |release: Release| Ok(std::fs::read_to_string(release.folder.join(name))?);
+    Release::all()?.into_iter().map(read).collect()
 }
 
 /// A row is `| name | kind | labels | description |`.

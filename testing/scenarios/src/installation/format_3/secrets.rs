@@ -1,0 +1,76 @@
+//! Two named secrets: a monitor sends one, and a channel sends the other.
+
+use super::{WITHIN, items};
+use crate::installation::{REGIONS, TARGETS};
+use crate::{Bed, clock, targets};
+use anyhow::{Result, ensure};
+use hyperverge_cli::wait::{Seen, until};
+use serde_json::{Value, json};
+use std::net::{IpAddr, Ipv4Addr};
+
+/// Where the target listens after the upgrade.
+const NEW_TARGETS: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
+const MONITOR: &str = "orders";
+const CHANNEL: &str = "tickets";
+/// Both values contain the token that the test searches for in the control plane's files.
+const MONITOR_TOKEN: &str = "a-token-of-the-orders";
+const CHANNEL_TOKEN: &str = "a-token-of-the-tickets";
+
+pub(super) async fn make(bed: &Bed) -> Result<()> {
+    for (name, value) in [("ORDERS_TOKEN", MONITOR_TOKEN), ("TICKETS_TOKEN", CHANNEL_TOKEN)] {
+        let secret = json!({ "name": name, "value": value, "hosts": [TARGETS, NEW_TARGETS] });
+        bed.client.post::<Value>("secrets", &secret).await?;
+    }
+    let url = start_target(TARGETS)?;
+    let config = json!({
+        "url": format!("{url}/{CHANNEL}"), "headers": { "X-Api-Key": "{{secret.TICKETS_TOKEN}}" },
+        "body": { "title": "{{headline}}" },
+    });
+    let channel = json!({ "name": CHANNEL, "kind": "custom", "config": config, "default": false });
+    bed.client.create_channel(&channel).await?;
+    let spec = json!({
+        "target": format!("{url}/{MONITOR}"), "regions": REGIONS,
+        "http": { "auth": { "bearer": "{{secret.ORDERS_TOKEN}}" } },
+    });
+    let monitor = bed.make_monitor(MONITOR, "2s", spec).await?;
+    bed.until_up(&monitor, REGIONS.len(), WITHIN).await
+}
+
+/// Both values reach a new target, although nobody enters them again.
+pub(super) async fn check(bed: &Bed) -> Result<()> {
+    let url = start_target(NEW_TARGETS)?;
+    let channel = format!("channels/{}", bed.id_of("channels", CHANNEL).await?);
+    let mut stored: Value = bed.client.get(&channel).await?;
+    stored["config"]["url"] = json!(format!("{url}/{CHANNEL}"));
+    bed.client.patch::<Value>(&channel, &json!({ "config": stored["config"] })).await?;
+    let tested: Value = bed.client.post(&format!("{channel}/test"), &json!({})).await?;
+    ensure!(tested["accepted"] == true, "the channel's secret is lost: {tested}");
+
+    let monitor = bed.id_of("monitors", MONITOR).await?;
+    let change = json!({ "target": format!("{url}/{MONITOR}") });
+    bed.client.patch::<Value>(&format!("monitors/{monitor}"), &change).await?;
+    let since = clock::timestamp();
+    for region in REGIONS {
+        let path = format!("monitors/{monitor}/results?region={region}&from={since}");
+        until(&format!("{region} sends the monitor's secret"), WITHIN, async || {
+            let results = items(bed, &path).await?;
+            let is_ok = results.iter().any(|result| result["outcome"] == "ok");
+            Ok(if is_ok { Seen::Yes(()) } else { Seen::NotYet(json!(results).to_string()) })
+        })
+        .await?;
+    }
+    Ok(())
+}
+
+/// Starts a target that accepts each token at its own path only. Returns its URL.
+fn start_target(ip: IpAddr) -> Result<String> {
+    let address = targets::replying(ip, |request| {
+        let has = |name: &str, token: &str| {
+            request.contains(&format!(" /{name} ")) && request.contains(&format!(" {token}\r\n"))
+        };
+        let is_known = has(MONITOR, MONITOR_TOKEN) || has(CHANNEL, CHANNEL_TOKEN);
+        let status = if is_known { "200 OK" } else { "401 Unauthorized" };
+        format!("HTTP/1.1 {status}\r\nConnection: close\r\nContent-Length: 0\r\n\r\n")
+    })?;
+    Ok(format!("http://{address}"))
+}
