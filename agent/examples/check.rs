@@ -1,4 +1,4 @@
-//! Checks monitors without a control plane, for `testing/servers/`.
+//! Checks monitors without a control plane, for `testing/harness/servers/`.
 //!
 //! Each line of standard input is a monitor in JSON. Each line of standard output has the outcome,
 //! the reason and the message of one check. The argument is the only private network to reach.

@@ -1,4 +1,4 @@
-//! Prints when a line of a crontab is due, in Unix seconds, for `testing/servers/test_cron.py`.
+//! Prints when a line of a crontab is due, in Unix seconds, for `testing/harness/servers/test_cron.py`.
 //!
 //! The arguments are the line, its time zone, and the first and the last second.
 

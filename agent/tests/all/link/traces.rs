@@ -1,4 +1,4 @@
-//! Orders for route traces. `testing/fleet/test_paths.py` has the traces through real routers.
+//! Orders for route traces. `testing/harness/fleet/test_paths.py` has the traces through real routers.
 
 use crate::link::agent::Host;
 use crate::link::plane::{Plane, now_ms, trace};
