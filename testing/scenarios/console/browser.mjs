@@ -2,6 +2,7 @@
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
+import { launch } from "./launch.mjs";
 
 const { EMAIL, PASSWORD, MODULES, SHOTS } = process.env;
 const require = createRequire(join(MODULES, "x.js"));
@@ -17,7 +18,7 @@ const problems = [];
 
 export const { BASE } = process.env;
 export const WITHIN = { timeout: 30_000 };
-export const browser = await require("playwright-core").chromium.launch({ executablePath: "/usr/bin/chromium", args: ["--no-sandbox"] });
+export const browser = await launch(require("playwright-core").chromium);
 
 export async function newPage(options) {
   const page = await (await browser.newContext({ viewport: WIDE, ...options })).newPage();

@@ -3,6 +3,7 @@
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
+import { launch } from "./launch.mjs";
 
 const { BASE, ISSUER, MODULES, EMAIL, PASSWORD } = process.env;
 const require = createRequire(join(MODULES, "x.js"));
@@ -24,7 +25,7 @@ const provider = new Provider(ISSUER, {
   pkce: { required: () => true },
 });
 const server = provider.listen(Number(new URL(ISSUER).port), "127.0.0.1");
-const browser = await chromium.launch({ executablePath: "/usr/bin/chromium", args: ["--no-sandbox"] });
+const browser = await launch(chromium);
 
 async function signInAtProvider(page, name) {
   await page.locator("input[name=login]").fill(name, WITHIN);
