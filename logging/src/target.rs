@@ -1,11 +1,15 @@
 //! The target of a log line.
 //!
 //! Operators filter by target, as in `hyperverge_control_plane::api=debug`. So a target stays the
-//! same when its code moves to another crate. The macros here replace those of `tracing`, and look
+//! same when its code moves to another crate or file. The macros here replace those of `tracing`, and look
 //! up the target at compile time.
 
 /// The start of a module's path, and the start of its target. The first match counts.
-const TARGETS: [(&str, &str); 9] = [
+const TARGETS: [(&str, &str); 14] = [
+    ("hyperverge_agent::spool::writer::acknowledge", "hyperverge_agent::spool::writer"),
+    ("hyperverge_agent::spool::writer::reconcile", "hyperverge_agent::spool::writer"),
+    ("hyperverge_agent::spool::writer::seal", "hyperverge_agent::spool::writer"),
+    ("hyperverge_agent::spool::writer::segments", "hyperverge_agent::spool::writer"),
     ("hyperverge_control_api::pages", "hyperverge_control_plane::pages"),
     ("hyperverge_control_api", "hyperverge_control_plane::api"),
     ("hyperverge_control_base", "hyperverge_control_plane"),
@@ -14,6 +18,7 @@ const TARGETS: [(&str, &str); 9] = [
     ("hyperverge_control_scheduler::runner", "hyperverge_control_plane::tasks"),
     ("hyperverge_control_scheduler", "hyperverge_control_plane::tasks"),
     ("hyperverge_control_services", "hyperverge_control_plane"),
+    ("hyperverge_control_store::states::regions", "hyperverge_control_plane::store::states::seats"),
     ("hyperverge_control_store", "hyperverge_control_plane::store"),
 ];
 
@@ -129,8 +134,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn libraries_of_the_control_plane_log_under_its_name() {
+    fn moved_modules_keep_their_targets() {
         for (module, target) in [
+            ("hyperverge_agent::spool::writer::seal", "hyperverge_agent::spool::writer"),
             ("hyperverge_control_api::page", "hyperverge_control_plane::api::page"),
             ("hyperverge_control_api::pages::action", "hyperverge_control_plane::pages::action"),
             ("hyperverge_control_base::keys", "hyperverge_control_plane::keys"),

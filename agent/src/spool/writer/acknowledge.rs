@@ -4,12 +4,13 @@ use super::Writer;
 use crate::spool::Acknowledged;
 use crate::spool::recover::{self};
 use bytes::Bytes;
-use tracing::debug;
+use hyperverge_logging::debug;
 use uuid::Uuid;
 
 impl Writer {
     pub(super) fn acknowledged(&mut self, ack: Acknowledged) {
-        let debugging = tracing::enabled!(tracing::Level::DEBUG);
+        let debugging =
+            tracing::enabled!(target: hyperverge_logging::target!(), tracing::Level::DEBUG);
         let envelope = if debugging { self.read(ack.lane, ack.number) } else { None };
         if let Some(bytes) = self.cache.remove(&(ack.lane, ack.number)) {
             self.cache_bytes -= bytes.len();

@@ -16,6 +16,7 @@ use crate::metrics::Metrics;
 use bytes::Bytes;
 use hyperverge_agent_core::Lane;
 use hyperverge_agent_core::spool::Spool;
+use hyperverge_logging::warn;
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{self};
@@ -23,7 +24,6 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use tokio::sync::{mpsc, oneshot, watch};
-use tracing::warn;
 
 /// Commands to the thread.
 #[derive(Debug)]

@@ -5,7 +5,7 @@ use crate::spool::Reconciliation;
 use hyperverge_agent_core::Lane;
 use hyperverge_agent_core::batch::Draft;
 use hyperverge_agent_core::spool::Reconciled;
-use tracing::{error, info, warn};
+use hyperverge_logging::{error, info, warn};
 
 impl Writer {
     pub(super) fn reconcile(&mut self, live: Option<u64>, backlog: Option<u64>) -> Reconciliation {
