@@ -44,7 +44,7 @@ macro_rules! of_old_incident {
     };
 }
 
-/// All such tables. `tests/all/store/growth.rs` says why each other one needs no rule.
+/// All such tables. `tests/all/growth.rs` says why each other one needs no rule.
 pub const TABLES: &[&RetentionRule] = &[
     &RetentionRule {
         name: "manual_corrections",
