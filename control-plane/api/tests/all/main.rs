@@ -1,6 +1,6 @@
 //! The API as a client sees it: the real router over a real store.
 //!
-//! Each test has a database of its own ([`app::App`]); requests go through every
+//! Each test has a database of its own (`App`); requests go through every
 //! layer. To add a story: a module here. A new route also wants its row in
 //! `tenancy.rs`.
 

@@ -56,7 +56,7 @@ impl Rule {
     }
 }
 
-/// Marks the turns from `since` on as no outage, because nobody was notified of them.
+/// Clears `is_outage` in the turns from `since` on, because nobody was notified of them.
 pub fn unheard(turns: &[Turn], since: i64) -> Vec<Turn> {
     let heard = |turn: &Turn| Turn { is_outage: turn.is_outage && turn.at < since, ..*turn };
     turns.iter().map(heard).collect()

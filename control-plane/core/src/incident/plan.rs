@@ -78,7 +78,7 @@ fn turns(input: &Input, change: &Change, now: i64) -> Vec<flap::Turn> {
         }
         (Some(open), EventKind::Resolved) if open.is_notified_as_outage() => turned(true),
         (Some(open), EventKind::Resolved) if !open.is_outage() => turned(false),
-        // Nobody was notified of this outage, so its turns do not count as those of an outage.
+        // Nobody was notified of this outage, so its turns get no `is_outage`.
         (Some(open), EventKind::Resolved) => flap::turned(
             &flap::unheard(&input.turns, open.opened_at),
             flap::Turn { at: now, is_outage: false },

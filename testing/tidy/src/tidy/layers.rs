@@ -1,7 +1,7 @@
 //! Within a crate of the control plane, top modules import only from lower layers.
 //!
-//! Cargo keeps the order between the crates. So the modules form no circle, and each can be read
-//! without those above it. A new top module needs a place in the lists below. If a module needs
+//! So they form no circle, and each can be read without those above it. Cargo keeps the order
+//! between the crates. A new top module needs a place in the lists below. If a module needs
 //! something from above, move that thing down.
 
 use super::root_paths::root_paths;

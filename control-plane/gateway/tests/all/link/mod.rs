@@ -2,7 +2,7 @@
 //! and an agent of the test's own ([`fake_agent`]) that can also misbehave.
 //!
 //! To add a story: a module here that starts a [`site::Site`]. What must hold on
-//! both back ends runs in [`back_ends::on_both`].
+//! both back ends runs in `back_ends::on_both`.
 
 mod abuse;
 mod ahead;
