@@ -4,6 +4,7 @@ use crate::{RegionPath, Timestamp, Word};
 use hyperverge_control_core::correlation::{Scope, Verdict};
 use hyperverge_control_core::incident::IncidentState;
 use hyperverge_control_core::paging::GroupState;
+use hyperverge_control_core::recovery::{EndFacts, EndKind, Ending};
 use hyperverge_control_core::severity::Severity;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -39,6 +40,9 @@ pub struct Incident {
     /// the incident is open.
     #[serde(default)]
     pub recovered_at: Option<Timestamp>,
+    /// How it ended. Null while the incident is open.
+    #[serde(default)]
+    pub end: Option<IncidentEnd>,
     pub acknowledged_at: Option<Timestamp>,
     pub acknowledged_by: Option<Person>,
     /// The reason that most regions give, as a code.
@@ -53,6 +57,23 @@ pub struct Incident {
     /// The routes from the regions, if connecting failed. Only `GET /incidents/{id}` has them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub paths: Vec<RegionPath>,
+}
+
+/// How an incident ended.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct IncidentEnd {
+    #[cfg_attr(feature = "openapi", schema(value_type = EndKind))]
+    pub kind: Word<EndKind>,
+    /// Why, unless it recovered.
+    #[cfg_attr(feature = "openapi", schema(value_type = Option<Ending>))]
+    pub reason: Option<Word<Ending>>,
+}
+
+impl From<EndFacts> for IncidentEnd {
+    fn from(end: EndFacts) -> Self {
+        Self { kind: end.kind.into(), reason: end.reason.map(Into::into) }
+    }
 }
 
 /// What an incident is about.
@@ -121,6 +142,9 @@ pub struct GroupMember {
     /// the incident is open.
     #[serde(default)]
     pub recovered_at: Option<Timestamp>,
+    /// How it ended. Null while the incident is open.
+    #[serde(default)]
+    pub end: Option<IncidentEnd>,
 }
 
 /// A person of the organisation.

@@ -290,7 +290,7 @@ async fn enrol(
     agents::enroll(tx, &new, 1).await.unwrap();
     Agent {
         key,
-        source: Source { organisation_id, agent_id, region_id, public_key },
+        source: Source { organisation_id, agent_id, region_id, public_key, boot: None },
         next_number: 1,
     }
 }

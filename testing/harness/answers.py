@@ -73,6 +73,8 @@ class Notification:
     opening_included: bool
     group: str | None
     summary: str
+    # It says that the failure is over. Older programs say that only in the summary.
+    is_all_clear: bool
 
     @staticmethod
     def parse(body: Any, arrived_at: float) -> "Notification":
@@ -87,6 +89,7 @@ class Notification:
             opening_included=bool(data.get("opening_included")),
             group=(data.get("group") or {}).get("id"),
             summary=data["summary"],
+            is_all_clear=data["end"]["kind"] == "recovered" if data.get("end") else " is up again" in data["summary"],
         )
 
     def text(self, origin: float) -> str:
@@ -160,3 +163,7 @@ class Answers:
     # Only while the round's monitors run.
     page: PageView | None
     report: ReportedMonitor | None
+    # The present status of its objective.
+    objective: str | None
+    # Its row in the mailed report. `None` until that has arrived.
+    mailed: History | None

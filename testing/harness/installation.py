@@ -22,6 +22,7 @@ from .clock import duration, wait_for
 from .database import scratch_database
 from .http_servers import Handler, Servers, receiver
 from .limits import GROUP_WAIT, LIVENESS_GRACE, START_DEADLINE
+from .mailbox import Mailbox
 from .programs import Agent, Config, ControlPlane
 
 # Shorter than the defaults, so that a notification comes within seconds.
@@ -48,10 +49,11 @@ class Installation:
         self.agent_numbers = count()
         # The timeline holds it during an edit and during an absence, so that no edit has an uncertain result.
         self.present = threading.Lock()
+        self.mailbox = Mailbox(self.servers, self.host)
         self.settings: Config = {
             "database.url": f"sqlite://{folder}/control-plane.db",
             "keys.dir": f"{folder}/keys",
-            "mail.smtp_url": f"smtp://{self.webhook}",
+            "mail.smtp_url": self.mailbox.url,
             "egress.allow": ["127.0.0.0/8"],
             **settings,
         }

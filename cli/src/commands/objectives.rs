@@ -127,7 +127,9 @@ impl Resource for Objective {
             .achieved
             .is_some_and(|share| (share * 1e6).round() < (self.target * 1e4).round());
         let status = match budget.status.is(ObjectiveStatus::Met) {
-            true if state.monitors_without_data == state.monitors => "no data now".to_owned(),
+            false if budget.status.is(ObjectiveStatus::Unknown) && budget.achieved.is_some() => {
+                "no data now".to_owned()
+            }
             true if is_behind => "below target so far".to_owned(),
             _ => budget.status.to_string(),
         };

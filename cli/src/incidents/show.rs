@@ -4,7 +4,7 @@ use super::One;
 use crate::print::{self, optional};
 use crate::session::{client, in_path};
 use anyhow::Result;
-use hyperverge_api_types::{Incident, IncidentRegion};
+use hyperverge_api_types::{Incident, IncidentEnd, IncidentRegion};
 
 pub(super) async fn run(one: One) -> Result<()> {
     let path = format!("incidents/{}", in_path(&one.id)?);
@@ -23,6 +23,7 @@ pub(super) fn show(incident: &Incident) {
         ("began", incident.started_at.to_string()),
         ("opened", incident.opened_at.to_string()),
         ("ended", optional(&incident.recovered_at)),
+        ("end", optional(&incident.end.as_ref().map(end))),
         ("resolved", optional(&incident.resolved_at)),
         ("acknowledged", optional(&incident.acknowledged_at)),
         ("group", optional(&incident.group.as_ref().map(|group| &group.summary))),
@@ -35,4 +36,10 @@ pub(super) fn show(incident: &Incident) {
         print::line(&format!("  {region:<13}{state} {}", optional(reason)));
     }
     incident.paths.iter().for_each(crate::paths::show);
+}
+
+/// `no longer watched (disabled)`.
+fn end(IncidentEnd { kind, reason }: &IncidentEnd) -> String {
+    let reason = reason.as_ref().map(|reason| format!(" ({reason})")).unwrap_or_default();
+    format!("{kind}{reason}").replace('_', " ")
 }

@@ -9,9 +9,8 @@ use axum::routing::get;
 use http_body_util::BodyExt;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::heartbeat::{Report, redact_log};
-use hyperverge_control_services::evaluation::evaluate_jobs;
+use hyperverge_control_services::evaluation::{LockedJob, evaluate_jobs, lock_job};
 use hyperverge_control_store::heartbeats::{self, JobReport};
-use hyperverge_control_store::states;
 
 /// The rule for the end of the path.
 const ENDINGS: &str = "must be start, fail, log or an exit code";
@@ -54,20 +53,17 @@ async fn take(
     let log = end_of(body).await;
     // An unknown key must not make other writers wait.
     let found = heartbeats::by_key(&mut api.shared.store.read().await?, key).await?;
-    let job @ (organisation, monitor) = found.ok_or_else(|| Problem::not_found("job"))?;
+    let job @ (organisation, _) = found.ok_or_else(|| Problem::not_found("job"))?;
     let log = redact_log(&log, key);
     let mut tx = api.shared.store.begin().await?;
-    let locked = states::lock(&mut tx, organisation, vec![monitor]).await?;
-    let mut known = heartbeats::reported(&mut tx, organisation, vec![monitor]).await?;
-    let mut known = known.remove(&monitor).ok_or_else(|| Problem::not_found("job"))?;
-    let spec = states::specs(&mut tx, organisation, &[monitor]).await?.pop();
-    let (.., spec) = spec.ok_or_else(|| Problem::not_found("job"))?;
-    let now = tx.now().await?;
-    known.take(&spec, kind, exit_code, now);
-    let report = JobReport { id: clock::new_id(), at: now, kind, exit_code, log };
-    heartbeats::add(&mut tx, job, &report, &known).await?;
     let wait = api.shared.settings().correlator.group_wait_ms();
-    let turned = evaluate_jobs(&mut tx, organisation, locked, wait, now).await?;
+    let LockedJob { locked, spec, mut reported, summary: mut turned } =
+        lock_job(&mut tx, job, wait).await?.ok_or_else(|| Problem::not_found("job"))?;
+    let now = tx.now().await?;
+    reported.take(&spec, kind, exit_code, now);
+    let report = JobReport { id: clock::new_id(), at: now, kind, exit_code, log };
+    heartbeats::add(&mut tx, job, &report, &reported).await?;
+    turned.add(evaluate_jobs(&mut tx, organisation, locked, wait, now).await?);
     tx.commit().await?;
     turned.count(&api.shared.metrics);
     if turned.intents > 0 {

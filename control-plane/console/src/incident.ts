@@ -7,9 +7,11 @@ const NAMED = 2;
 
 const SUBJECT: Record<string, string> = { secret: "Not refreshed", latency: "Slower than usual", objective: "Burning fast" };
 
-/** Below the quorum the verdict is up, but an open incident is never green. */
-export function incidentState({ resolved_at, verdict }: Pick<Incident, "resolved_at" | "verdict">): State {
-  if (resolved_at) return "up";
+const END: Record<string, string> = { no_longer_watched: "No longer watched", superseded: "Superseded" };
+
+/** Only a recovery is green. Below the quorum the verdict is up, but the incident is open. */
+export function incidentState({ resolved_at, verdict, end }: Pick<Incident, "resolved_at" | "verdict" | "end">): State {
+  if (resolved_at) return end?.reason ? "unknown" : "up";
   return verdict === "up" ? "degraded" : verdict;
 }
 
@@ -23,7 +25,7 @@ export function worstRegions(regions: { region: string; state: string }[]): stri
 }
 
 export function incidentBadge(incident: Incident): string {
-  if (incident.resolved_at) return "Resolved";
+  if (incident.resolved_at) return END[incident.end?.kind ?? ""] ?? "Resolved";
   if (incident.cause === "certificate_days" && incident.verdict !== "down") return "Certificate expires soon";
   return SUBJECT[incident.subject.kind] ?? worstRegions(incident.regions) ?? STATE[incidentState(incident)];
 }

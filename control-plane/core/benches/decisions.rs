@@ -98,6 +98,8 @@ fn decide(name: &str, evaluation: Evaluation) -> Option<incident::Change> {
         recheck_ms: None,
         notify_after_ms: None,
         is_rate_off: false,
+        rule: None,
+        revoked: Default::default(),
     };
     incident::plan(&input, NOW).change
 }

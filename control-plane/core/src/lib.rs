@@ -8,7 +8,7 @@
 //! | 2 assignment | [`assignment`], [`liveness`] |
 //! | 4 result | [`results`] |
 //! | 5 correlation | [`correlation`], [`failure_rate`], [`vantage`], [`agreement`], [`heartbeat`] |
-//! | 6 incident | [`incident`], [`subject`], [`severity`]; [`evaluation`] takes a monitor through steps 5 and 6 |
+//! | 6 incident | [`incident`], [`recovery`], [`subject`], [`severity`]; [`evaluation`] takes a monitor through steps 5 and 6 |
 //! | 7 notification | [`paging`], [`notification`] |
 //!
 //! | other modules | have |
@@ -60,6 +60,7 @@ pub mod post_mortem;
 pub mod probe_metrics;
 pub mod rate_limit;
 pub mod record;
+pub mod recovery;
 pub mod report;
 pub mod results;
 pub mod secrets;

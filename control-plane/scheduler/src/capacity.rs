@@ -1,8 +1,8 @@
 //! Notifies people days before the disk of the database is full.
 
 use crate::table::CAPACITY;
-use hyperverge_control_core::capacity::{Measured, NOTIFIED_DAYS};
-use hyperverge_control_core::incident::{fills_up, has_room};
+use hyperverge_control_core::capacity::Measured;
+use hyperverge_control_core::incident::disk;
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::incidents::{self, Subject};
@@ -40,23 +40,15 @@ async fn notify(
     let Some(organisation) = organisations::first(&mut tx).await? else { return Ok(()) };
     let (kind, now) = (SubjectKind::Database, tx.now().await?);
     let subject = Subject { kind, id: NAME.to_owned(), name: NAME.to_owned() };
-    let open = incidents::open_of(&mut tx, organisation, kind, NAME).await?;
-    let (known, change) = match (open, days) {
-        (None, Some(days)) if days <= NOTIFIED_DAYS => {
-            (None, fills_up(days, measured.free_bytes.unwrap_or(0), now))
-        }
-        // A week of margin, so that the incident does not open and resolve in turns.
-        (Some((incident, open)), days) if days.is_none_or(|days| days > NOTIFIED_DAYS + 7) => {
-            (Some(incident), has_room(&open, now))
-        }
-        _ => return tx.commit().await,
-    };
+    let condition = |open: Option<&_>| disk::condition(open, days, measured.free_bytes, now);
     let evidence =
         json!({ "bytes_a_day": measured.bytes_a_day(), "free_bytes": measured.free_bytes });
-    incidents::record(&mut tx, organisation, &subject, known.as_ref(), &change, &evidence, now)
-        .await?;
+    let (change, _) =
+        incidents::follow(&mut tx, organisation, &subject, condition, evidence, now).await?;
     tx.commit().await?;
-    warn!(summary = change.summary, "the database's disk");
-    shared.wake.correlator.notify_one();
+    if let Some(change) = change {
+        warn!(summary = change.summary, "the database's disk");
+        shared.wake.correlator.notify_one();
+    }
     Ok(())
 }

@@ -94,6 +94,8 @@ async fn decide(
     let verdicts = states::verdicts(tx, organisation_id, ids.clone()).await?;
     let mut seen = certificates::seen(tx, organisation_id, ids.clone()).await?;
     let specs = states::specs(tx, organisation_id, &ids).await?;
+    let warning = open.values().filter_map(|(incident, _)| incident.monitor_id());
+    let watched = states::watched(tx, organisation_id, &Vec::from_iter(warning)).await?;
     let mut changed = Vec::new();
     for (monitor_id, warned) in certificates::warned(tx, organisation_id, ids).await? {
         let Some((_, _, spec)) = specs.iter().find(|(id, ..)| *id == monitor_id) else {
@@ -101,7 +103,10 @@ async fn decide(
             continue;
         };
         let (incident, open) = open.remove(&monitor_id.to_string()).unzip();
+        let seats =
+            watched.iter().filter(|it| it.monitor_id == monitor_id).flat_map(|it| &it.seats);
         let input = Input {
+            voters: seats.filter(|it| it.no_vote.is_none()).map(|it| it.region.clone()).collect(),
             spec,
             is_on,
             seen: seen.remove(&monitor_id).unwrap_or_default(),

@@ -4,13 +4,13 @@
 use crate::table::OBJECTIVES;
 use hyperverge_api_types::{ErrorBudget, ObjectiveState, Timestamp};
 use hyperverge_control_base::clock;
-use hyperverge_control_core::incident::{Change, EventKind, Track};
+use hyperverge_control_core::incident::{Condition, Open};
 use hyperverge_control_core::objective::burn::{self, LOOK_BACK_MS, RULES};
 use hyperverge_control_core::objective::{Budget, ObjectivePast, ObjectiveSpec, incident};
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time_text::elapsed;
 use hyperverge_control_services::shared::Shared;
-use hyperverge_control_store::incidents::{self, Incident, NewChange, Subject};
+use hyperverge_control_store::incidents::{self, Subject};
 use hyperverge_control_store::objectives::{self, StoredObjective};
 use hyperverge_control_store::{StoreError, Tx, definitions, pasts};
 use std::time::Duration;
@@ -42,8 +42,9 @@ async fn update(shared: &Shared, organisation: Uuid) -> Result<(), StoreError> {
             continue;
         };
         if all.iter().all(|it| it.id != id) {
-            let plan = |open: Option<&Incident>| open.map(|it| incident::deleted(it, now));
-            change_incident(&mut tx, organisation, (id, &open.subject_name), None, plan).await?;
+            let name = &open.subject_name;
+            follow(&mut tx, organisation, (id, name), None, |it| incident::deleted(name, it))
+                .await?;
         }
     }
     tx.commit().await?;
@@ -73,12 +74,11 @@ async fn update(shared: &Shared, organisation: Uuid) -> Result<(), StoreError> {
         for (objective, past) in some.iter().zip(&found) {
             let StoredObjective { id, spec, .. } = objective;
             let budget = Budget::of(&past.corrected, spec.target, &spec.range(now), now);
-            let plan =
-                |open: Option<&Incident>| incident::plan((spec, &budget), &past.recent, open, now);
+            let condition =
+                |open: Option<&Open>| incident::condition((spec, &budget), past, open, now);
             let mut state = state(spec, past, &budget, now);
             state.incident =
-                change_incident(&mut tx, organisation, (*id, &spec.name), Some(&state), plan)
-                    .await?;
+                follow(&mut tx, organisation, (*id, &spec.name), Some(&state), condition).await?;
             objectives::save_state(&mut tx, organisation, objective, &state).await?;
         }
         tx.commit().await?;
@@ -100,7 +100,10 @@ fn state(spec: &ObjectiveSpec, past: &ObjectivePast, budget: &Budget, now: i64) 
         at: Timestamp(now),
         from: Timestamp(window.start),
         to: Timestamp(window.end),
-        budget: ErrorBudget::new(budget, past.measured.spent(window.start..now).uptime()),
+        budget: ErrorBudget {
+            status: budget.present_status(past.corrected.at(now - 1)).into(),
+            ..ErrorBudget::new(budget, past.measured.spent(window.start..now).uptime())
+        },
         curve: budget.curve(&past.corrected, &(window.start..now)),
         burn_rates: RULES.map(|rule| rate(rule.window_ms)).into(),
         monitors: past.monitors,
@@ -109,29 +112,15 @@ fn state(spec: &ObjectiveSpec, past: &ObjectivePast, budget: &Budget, now: i64) 
     }
 }
 
-/// Applies the change that `plan` returns. Returns the incident that is open afterwards.
-async fn change_incident(
+/// Returns the incident that is open afterwards.
+async fn follow(
     tx: &mut Tx,
     organisation: Uuid,
     (id, name): (Uuid, &str),
     state: Option<&ObjectiveState>,
-    plan: impl FnOnce(Option<&Incident>) -> Option<Change>,
+    condition: impl FnOnce(Option<&Open>) -> Condition,
 ) -> Result<Option<Uuid>, StoreError> {
     let subject = Subject { kind: KIND, id: id.to_string(), name: name.to_owned() };
-    let (incident, _) = incidents::open_of(tx, organisation, KIND, &subject.id).await?.unzip();
-    let Some(change) = plan(incident.as_ref()) else { return Ok(incident.map(|it| it.id)) };
-    let (is_open, evidence, now) = (
-        change.kind != EventKind::Resolved,
-        serde_json::json!({ "recorded": state }),
-        tx.now().await?,
-    );
-    let change = NewChange {
-        subject,
-        track: Track::Verdict,
-        incident,
-        change,
-        evidence,
-        recovered_at: None,
-    };
-    Ok(is_open.then_some(incidents::record_one(tx, organisation, &change, now).await?))
+    let (evidence, now) = (serde_json::json!({ "recorded": state }), tx.now().await?);
+    Ok(incidents::follow(tx, organisation, &subject, condition, evidence, now).await?.1)
 }

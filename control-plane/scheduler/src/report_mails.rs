@@ -6,12 +6,16 @@ use hyperverge_control_core::report::{ScheduleSpec, retry_at};
 use hyperverge_control_services::notify::ReportLetter;
 use hyperverge_control_services::reports::{self, ReportRequest};
 use hyperverge_control_services::shared::Shared;
-use hyperverge_control_store::StoreError;
 use hyperverge_control_store::definitions::Spec;
 use hyperverge_control_store::report_mails::{self, QueuedMail};
+use hyperverge_control_store::{StoreError, record};
 use hyperverge_logging::warn;
 use std::ops::Range;
 use uuid::Uuid;
+
+/// How long a mail waits at most for the results of its period, and how often it looks for them, ms.
+const RECORD_WAIT_MS: i64 = 3_600_000;
+const RECORD_LOOK_MS: i64 = 10_000;
 
 /// The last report with its schedule, revision and period. The next recipient gets the same one.
 type LastLetter = Option<((Uuid, i64, Range<i64>), ReportLetter)>;
@@ -27,8 +31,15 @@ pub async fn round(shared: &Shared) -> Result<(), StoreError> {
         report_mails::queue_due(&mut tx, began).await?;
         let until = tx.now().await? + 2 * REPORT_MAIL.as_millis() as i64;
         let mail = report_mails::claim(&mut tx, began, until).await?;
+        let Some(mail) = mail else { return tx.commit().await };
+        let may_wait = began - mail.queued_at() < RECORD_WAIT_MS;
+        if may_wait && record::is_incomplete(&mut tx, mail.organisation_id, mail.period.end).await?
+        {
+            report_mails::postpone(&mut tx, &mail, began + RECORD_LOOK_MS).await?;
+            tx.commit().await?;
+            continue;
+        }
         tx.commit().await?;
-        let Some(mail) = mail else { return Ok(()) };
         let result = tokio::time::timeout(REPORT_MAIL, attempt(shared, &mail, &mut last)).await;
         let mut tx = shared.store.begin().await?;
         let now = tx.now().await?;

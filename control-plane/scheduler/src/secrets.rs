@@ -3,7 +3,7 @@
 use crate::table;
 use crate::task::{Backlog, Outcome, Process, Worker};
 use async_trait::async_trait;
-use hyperverge_control_core::incident::secret::{StaleSecret, plan};
+use hyperverge_control_core::incident::secret::{StaleSecret, condition};
 use hyperverge_control_core::secrets::source::{Manager, SecretSource};
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_services::secrets::{Managers, RenewError, renew_owners};
@@ -121,6 +121,7 @@ async fn warn(shared: &Shared, organisation: Uuid) -> Result<(), StoreError> {
     let (secrets, now) = (named_secrets::managed(&mut tx, organisation).await?, tx.now().await?);
     for &manager in Manager::VARIANTS {
         let own = secrets.iter().filter(|it| source(it).is_some_and(|it| it.manager == manager));
+        let refreshed_at = own.clone().filter_map(|it| it.refreshed_at).max();
         let stale = |it: &StoredSecret| {
             Some(StaleSecret {
                 name: it.name.clone(),
@@ -130,22 +131,10 @@ async fn warn(shared: &Shared, organisation: Uuid) -> Result<(), StoreError> {
         };
         let stale: Vec<_> = own.filter_map(stale).collect();
         let (kind, id) = (SubjectKind::Secret, <&str>::from(manager).to_owned());
-        let (incident, open) = incidents::open_of(&mut tx, organisation, kind, &id).await?.unzip();
-        let times = (shared.settings().secrets.refresh_ms(), now);
-        let open = open.as_ref().zip(incident.as_ref().map(|it| it.summary.as_str()));
-        if let Some(change) = plan(manager, &stale, open, times) {
-            let subject = Subject { kind, name: id.clone(), id };
-            incidents::record(
-                &mut tx,
-                organisation,
-                &subject,
-                incident.as_ref(),
-                &change,
-                &json!({}),
-                now,
-            )
-            .await?;
-        }
+        let (subject, times) =
+            (Subject { kind, name: id.clone(), id }, (shared.settings().secrets.refresh_ms(), now));
+        let condition = |open: Option<&_>| condition((manager, refreshed_at), &stale, open, times);
+        incidents::follow(&mut tx, organisation, &subject, condition, json!({}), now).await?;
     }
     tx.commit().await?;
     shared.wake.correlator.notify_one();

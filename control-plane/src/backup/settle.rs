@@ -14,8 +14,8 @@
 //! Running it twice does no harm.
 
 use crate::limits::UNSENT_PRINTED;
-use hyperverge_control_core::incident::is_absence;
-use hyperverge_control_core::incident::{Change, Ending, EventKind};
+use hyperverge_control_core::incident::fleet::is_absence;
+use hyperverge_control_core::incident::{Closing, Ending};
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_services::evaluation;
 use hyperverge_control_store::incidents::{self, Subject};
@@ -78,20 +78,9 @@ async fn end(tx: &mut Tx, unnotified: &UnnotifiedIncident, now: i64) -> Result<(
         id: unnotified.subject_id.clone(),
         name: name.clone(),
     };
-    let change = Change {
-        kind: EventKind::Resolved,
-        verdict: incident.verdict,
-        scope: incident.scope,
-        severity: incident.severity,
-        cause: incident.cause.clone(),
-        summary: format!("{name} was restored from a backup while its incident was open"),
-        started_at: incident.started_at,
-        regions: Vec::new(),
-        intent: None,
-        reasons: vec!["a backup was restored".to_owned()],
-    };
+    let summary = format!("{name} was restored from a backup while its incident was open");
+    let restored =
+        |_: Option<&_>| Closing::new(summary, "a backup was restored").because(Ending::Restored);
     let evidence = serde_json::json!({ "ending": Ending::Restored });
-    incidents::record(tx, organisation_id, &subject, Some(&incident), &change, &evidence, now)
-        .await?;
-    Ok(())
+    incidents::follow(tx, organisation_id, &subject, restored, evidence, now).await.map(drop)
 }

@@ -4,7 +4,7 @@
 use super::subject::{Subject, interval_ms};
 use anyhow::{Context, Result};
 use hyperverge_control_core::correlation::Verdict;
-use hyperverge_control_core::incident::{Change, FoundOutage, Track, found_late};
+use hyperverge_control_core::incident::{FoundOutage, Track, found_late};
 use hyperverge_control_core::record::{Outage, Record, Window, record};
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_store::incidents::{self, NewChange};
@@ -62,28 +62,29 @@ async fn add_incident(
     outage: &Outage,
 ) -> Result<()> {
     let organisation_id = subject.organisation_id;
-    let ended_at = outage.ended_at.context("its outage is too long")?;
+    let (ended_at, end) = outage.ended_at.zip(outage.end).context("its outage is too long")?;
     // The live verdict changes with the last check of a streak, and the record with the first.
     let streak_ms = |checks: u32| interval_ms(spec) * (i64::from(checks) - 1) + DELIVERY_MS;
     let all_down_at = outage.worst.regions.iter().filter_map(|region| region.since).max();
     let opened_at = all_down_at.unwrap_or(outage.started_at) + streak_ms(spec.policy.fail_after);
     let resolved_at = outage.all_up_at.unwrap_or(ended_at) + streak_ms(spec.policy.recover_after);
     let span = outage.started_at..ended_at;
-    let found = FoundOutage { spec, span, worst: &outage.worst, delay: None, ending: None };
+    let found = FoundOutage { spec, span, worst: &outage.worst, delay: None, end };
     let (input, mut opened, resolved) =
         found_late(&found, 0, opened_at).context("its outage opens no incident")?;
     opened.reasons = vec![outage.worst.arithmetic()];
     let mut incident = None;
-    for (change, evidence, at, recovered_at) in [
+    for (mut change, evidence, at, recovered_at) in [
         (opened, json!(input), opened_at, None),
         (resolved, json!({ "recorded": true }), resolved_at, Some(ended_at)),
     ] {
         let (kind, id) = (SubjectKind::Monitor, subject.monitor_id.to_string());
+        change.summary += NOTE;
         let new = NewChange {
             subject: incidents::Subject { kind, id, name: spec.name.clone() },
             track: Track::Verdict,
             incident,
-            change: Change { summary: format!("{}{NOTE}", change.summary), ..change },
+            change,
             evidence,
             recovered_at,
         };

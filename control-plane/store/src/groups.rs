@@ -7,7 +7,7 @@
 use super::{Row, StoreError, Tx, listed_id, rows_text};
 use crate::limits::NOTES_AT_ONCE;
 use crate::{from_row, params};
-use hyperverge_control_core::incident::says_stopped;
+use hyperverge_control_core::incident::old_rows;
 use hyperverge_control_core::notification::seen_by;
 use hyperverge_control_core::paging::{Cause, GroupMember, GroupMembers, TimelineNote};
 use serde_json::json;
@@ -168,17 +168,20 @@ pub async fn members(
 ) -> Result<GroupMembers, StoreError> {
     let sql = crate::among!(tx, "SELECT group_id, id, subject_name, started_at,
             COALESCE(recovered_at, resolved_at) AS resolved_at, paged, told_quietly, cause, regions,
-            verdict, summary
+            verdict, summary, details
         FROM incidents WHERE organisation_id = $1 AND group_id ", uuids "$2", "");
     let mut members = GroupMembers::default();
     for row in &tx.fetch_all(sql, params![organisation_id, ids]).await? {
+        let (resolved_at, summary) =
+            (row.get::<Option<i64>>("resolved_at")?, row.get::<String>("summary")?);
+        let end = crate::incidents::details(row)?.end;
         let member = GroupMember {
             name: row.get("subject_name")?,
             started_at: row.get("started_at")?,
-            resolved_at: row.get("resolved_at")?,
+            resolved_at,
             notified: row.get("paged")? || row.get("told_quietly")?,
             is_degraded: row.get::<String>("verdict")? == "degraded",
-            is_stopped: says_stopped(&row.get::<String>("summary")?),
+            end: end.or_else(|| resolved_at.map(|_| old_rows::end(&summary))),
             seen: seen_by(
                 row.get::<Option<String>>("cause")?.as_deref(),
                 &row.json::<Vec<_>>("regions")?,

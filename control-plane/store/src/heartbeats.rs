@@ -1,7 +1,7 @@
 //! Jobs that report by themselves. Before you change what is stored about one, lock its verdict
 //! ([`super::states::lock`]).
 
-use super::{Row, StoreError, Tx, presence};
+use super::{Row, StoreError, Tx, json_text, presence};
 use crate::limits::JOB_REPORTS;
 use crate::{from_row, params};
 use hyperverge_control_base::keys::Keys;
@@ -22,26 +22,19 @@ pub struct JobReport {
 }
 
 /// Expects reports of the monitor's job. The address contains `key`, unless the job already has
-/// one. If `is_resumed`, earlier reports do not count.
+/// one.
 pub async fn expect(
     tx: &mut Tx,
     keys: &Keys,
     job @ (organisation_id, monitor_id): (Uuid, Uuid),
     key: &str,
-    is_resumed: bool,
     now: i64,
 ) -> Result<(), StoreError> {
-    const FORGET: &str = "UPDATE heartbeats SET watched_since = $3, started_at = NULL,
-            ended_at = NULL, failure = NULL, settles_at = NULL
-        WHERE organisation_id = $1 AND monitor_id = $2";
     const EXPECT: &str =
         "INSERT INTO heartbeats (organisation_id, monitor_id, key_hash, sealed_key,
             watched_since, look_at)
         VALUES ($1, $2, $3, $4, $5, 0)
         ON CONFLICT (organisation_id, monitor_id) DO UPDATE SET look_at = 0";
-    if is_resumed {
-        tx.execute(FORGET, params![organisation_id, monitor_id, now]).await?;
-    }
     let values = params![organisation_id, monitor_id, hash(key), seal(keys, job, key), now];
     tx.execute(EXPECT, values).await.map(drop)
 }
@@ -109,9 +102,11 @@ pub async fn reported(
             get: refilled_at, settles_at;
             .. fault: row.json("last_fault")?,
         });
+        let carryover: Option<String> = row.get("carryover")?;
+        let carryover = carryover.and_then(|text| serde_json::from_str(&text).ok());
         let known = from_row!(row => Reported {
             get: watched_since, started_at, ended_at, failure;
-            .. recoveries: recoveries, absences: Vec::new(),
+            .. recoveries: recoveries, carryover: carryover, absences: Vec::new(),
         });
         Ok((row.get("monitor_id")?, known))
     };
@@ -152,16 +147,37 @@ pub async fn look_at(
     tx.execute(SQL, params![organisation_id, monitor_id, at]).await.map(drop)
 }
 
+/// Stores what is known about a job.
+pub async fn put(
+    tx: &mut Tx,
+    (organisation_id, monitor_id): (Uuid, Uuid),
+    known: &Reported,
+) -> Result<(), StoreError> {
+    const SQL: &str = "UPDATE heartbeats SET started_at = $3, ended_at = $4, failure = $5,
+            refilled_at = $6, settles_at = $7, last_fault = $8, carryover = $9, watched_since = $10
+        WHERE organisation_id = $1 AND monitor_id = $2";
+    let Reported { watched_since, started_at, ended_at, failure, recoveries, carryover, .. } =
+        known;
+    let mut values = params![organisation_id, monitor_id, *started_at, *ended_at, failure.clone()];
+    let fault = json_text("last_fault", &recoveries.fault)?;
+    let carryover = carryover.as_ref().map(|it| json_text("carryover", it)).transpose()?;
+    values.extend(params![
+        recoveries.refilled_at,
+        recoveries.settles_at,
+        fault,
+        carryover,
+        *watched_since
+    ]);
+    tx.execute(SQL, values).await.map(drop)
+}
+
 /// Stores a report, and what is `known` after it.
 pub async fn add(
     tx: &mut Tx,
-    (organisation_id, monitor_id): (Uuid, Uuid),
+    job @ (organisation_id, monitor_id): (Uuid, Uuid),
     report: &JobReport,
     known: &Reported,
 ) -> Result<(), StoreError> {
-    const KNOWN: &str = "UPDATE heartbeats SET started_at = $3, ended_at = $4, failure = $5,
-            refilled_at = $6, settles_at = $7, last_fault = $8
-        WHERE organisation_id = $1 AND monitor_id = $2";
     const ADD: &str = "INSERT INTO heartbeat_reports (organisation_id, monitor_id, id, at, kind,
             exit_code, log)
         VALUES ($1, $2, $3, $4, $5, $6, $7)";
@@ -169,11 +185,7 @@ pub async fn add(
         WHERE organisation_id = $1 AND monitor_id = $2 AND id NOT IN (
             SELECT id FROM heartbeat_reports WHERE organisation_id = $1 AND monitor_id = $2
             ORDER BY id DESC LIMIT $3)";
-    let Reported { started_at, ended_at, failure, recoveries, .. } = known;
-    let mut values = params![organisation_id, monitor_id, *started_at, *ended_at, failure.clone()];
-    let fault = super::json_text("last_fault", &recoveries.fault)?;
-    values.extend(params![recoveries.refilled_at, recoveries.settles_at, fault]);
-    tx.execute(KNOWN, values).await?;
+    put(tx, job, known).await?;
     let JobReport { id, at, kind, exit_code, log } = report;
     let kind = kind.as_str();
     let values = params![organisation_id, monitor_id, *id, *at, kind, *exit_code, log.clone()];

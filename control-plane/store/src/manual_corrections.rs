@@ -66,20 +66,21 @@ pub async fn delete(tx: &mut Tx, organisation: Uuid, id: Uuid) -> Result<(), Sto
     Ok(())
 }
 
-/// The corrections that touch `range`, in order, once for each of these monitors that has them.
+/// The corrections that touch `range`, in order, once for each of these monitors that has them, with
+/// the labels that they select.
 pub(super) async fn of_monitors(
     tx: &mut Tx,
     organisation: Uuid,
     monitors: Vec<Uuid>,
     range: &Range<i64>,
-) -> Result<Vec<(Uuid, ManualCorrection)>, StoreError> {
-    let sql = crate::among!(tx, "SELECT m.monitor_id, c.id, c.kind, c.starts_at, c.ends_at, c.reason
+) -> Result<Vec<(Uuid, ManualCorrection, Labels)>, StoreError> {
+    let sql = crate::among!(tx, "SELECT m.monitor_id, c.id, c.kind, c.starts_at, c.ends_at, c.reason, c.labels
         FROM corrected_monitors m CROSS JOIN manual_corrections c
         WHERE m.organisation_id = $1 AND c.organisation_id = $1 AND c.id = m.correction_id
             AND c.ends_at > $2 AND c.starts_at < $3 AND m.monitor_id ", uuids "$4",
         " ORDER BY c.starts_at, c.id");
     let rows = tx.fetch_all(sql, params![organisation, range.start, range.end, monitors]).await?;
-    rows.iter().map(|row| Ok((row.get("monitor_id")?, read(row)?))).collect()
+    rows.iter().map(|row| Ok((row.get("monitor_id")?, read(row)?, row.json("labels")?))).collect()
 }
 
 fn read(row: &Row) -> Result<ManualCorrection, StoreError> {

@@ -68,15 +68,13 @@ pub async fn of_incidents(
     rows.iter().map(|row| definitions::read(row).map(|it| (it.id.to_string(), it.spec))).collect()
 }
 
-/// Gives the objective's present name to its open incident.
+/// Gives the objective's present name to its open incident. The next round renews the summary.
 pub async fn rename_incident(
     tx: &mut Tx,
     organisation: Uuid,
     objective: &StoredObjective,
 ) -> Result<(), StoreError> {
-    const SQL: &str = "UPDATE incidents SET subject_name = $3,
-            summary = CASE WHEN summary LIKE subject_name || ' was %'
-                THEN $3 || SUBSTR(summary, LENGTH(subject_name) + 1) ELSE summary END
+    const SQL: &str = "UPDATE incidents SET subject_name = $3
         WHERE organisation_id = $1 AND subject_kind = 'objective' AND subject_id = $2 AND resolved_at IS NULL";
     let values = params![organisation, objective.id.to_string(), &objective.spec.name];
     tx.execute(SQL, values).await.map(drop)

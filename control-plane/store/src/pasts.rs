@@ -1,16 +1,19 @@
 //! Reads the past of monitors for history, status pages, objectives and reports.
 
-use super::{StoreError, Tx, manual_corrections, monitor_names, specs, suppressions, uptime};
+use super::{
+    StoreError, Tx, manual_corrections, monitor_names, record, specs, suppressions, uptime,
+};
 use crate::limits::IDENTITIES_READ;
 use crate::{from_row, params};
 use hyperverge_control_core::selection::KnownMonitor;
-use hyperverge_control_core::uptime::{MonitorPast, OutageIncident, Timeline};
+use hyperverge_control_core::uptime::{MonitorPast, OutageIncident};
 use hyperverge_protocol::monitor::MonitorSpec;
 use std::collections::BTreeMap;
 use std::ops::Range;
 use uuid::Uuid;
 
-/// The past of these monitors within `range`. One that has none may be missing.
+/// The past of these monitors within `range`, as far as results show it. One that has none may be
+/// missing.
 pub async fn read(
     tx: &mut Tx,
     organisation: Uuid,
@@ -18,15 +21,33 @@ pub async fn read(
     range: &Range<i64>,
 ) -> Result<BTreeMap<Uuid, MonitorPast>, StoreError> {
     let mut pasts: BTreeMap<Uuid, MonitorPast> = BTreeMap::new();
+    let mut marks = record::completeness(tx, organisation, ids).await?;
     for (id, changes) in uptime::changes(tx, organisation, ids.to_vec(), range).await? {
-        pasts.entry(id).or_default().record = Timeline::of(&changes);
+        pasts.entry(id).or_default().record =
+            marks.remove(&id).unwrap_or_default().timeline(&changes);
     }
     for (id, times) in suppressions::maintenance(tx, organisation, ids.to_vec(), range).await? {
         pasts.entry(id).or_default().maintenance = times;
     }
-    for (id, one) in manual_corrections::of_monitors(tx, organisation, ids.to_vec(), range).await? {
-        pasts.entry(id).or_default().corrections.push(one);
+    let corrections =
+        manual_corrections::of_monitors(tx, organisation, ids.to_vec(), range).await?;
+    let labelled = corrections.iter().filter(|(.., labels)| !labels.is_empty());
+    let since = labelled.clone().map(|(_, it, _)| it.time.start).min();
+    let identities = match since {
+        Some(since) => {
+            let ids = labelled.map(|(id, ..)| *id).collect();
+            monitor_names::identities(tx, organisation, ids, &(since..i64::MAX)).await?
+        }
+        None => BTreeMap::new(),
+    };
+    for (id, correction, labels) in corrections {
+        let own = &mut pasts.entry(id).or_default().corrections;
+        match identities.get(&id).filter(|_| !labels.is_empty()) {
+            Some(identities) => own.extend(correction.while_labelled(&labels, identities)),
+            None => own.push(correction),
+        }
     }
+    pasts.values_mut().for_each(|past| past.corrections.sort_by_key(|it| it.time.start));
     Ok(pasts)
 }
 

@@ -95,9 +95,8 @@ pub async fn rename_open_incidents(
     (from, to): (&str, &str),
 ) -> Result<(), StoreError> {
     // A summary begins with the name.
-    const INCIDENTS: &str = "UPDATE incidents SET subject_name = $4,
-            summary = CASE WHEN summary LIKE $3 || ' %'
-                THEN $4 || SUBSTR(summary, LENGTH($3) + 1) ELSE summary END
+    const INCIDENTS: &str = "UPDATE incidents SET subject_name = $3,
+            summary = $3 || SUBSTR(summary, LENGTH(subject_name) + 1)
         WHERE organisation_id = $1 AND subject_kind = 'monitor' AND subject_id = $2
             AND resolved_at IS NULL";
     const GROUPS: &str = "UPDATE incident_groups SET cause_value = $3,
@@ -105,7 +104,7 @@ pub async fn rename_open_incidents(
                 THEN $3 || SUBSTR(summary, LENGTH($2) + 1)
                 ELSE REPLACE(summary, ' depend on ' || $2, ' depend on ' || $3) END
         WHERE organisation_id = $1 AND state = 'open' AND cause_kind = 'parent' AND cause_value = $2";
-    tx.execute(INCIDENTS, params![organisation, monitor.to_string(), from, to]).await?;
+    tx.execute(INCIDENTS, params![organisation, monitor.to_string(), to]).await?;
     tx.execute(GROUPS, params![organisation, from, to]).await.map(drop)
 }
 

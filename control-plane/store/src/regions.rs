@@ -147,7 +147,8 @@ pub async fn rename(
     const SUBJECT: &str = "UPDATE incidents SET subject_name = $3 WHERE organisation_id = $1
         AND subject_kind IN ('region', 'latency') AND subject_id LIKE $2 || '%'
         AND resolved_at IS NULL";
-    const INCIDENTS: &str = "UPDATE incidents SET regions = REPLACE(regions, $2, $3)
+    const INCIDENTS: &str = "UPDATE incidents
+        SET regions = REPLACE(regions, $2, $3), details = REPLACE(details, $2, $3)
         WHERE organisation_id = $1 AND resolved_at IS NULL AND regions LIKE '%' || $2 || '%'";
     tx.execute(REGION, params![organisation, region.id, to]).await?;
     tx.execute(FORMER, params![organisation, region.id, &region.name, now]).await?;

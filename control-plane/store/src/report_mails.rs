@@ -23,6 +23,14 @@ pub struct QueuedMail {
     pub attempts: i64,
 }
 
+impl QueuedMail {
+    /// When it was queued, ms.
+    pub fn queued_at(&self) -> i64 {
+        // An id begins with its time.
+        (self.id.as_u64_pair().0 >> 16).cast_signed()
+    }
+}
+
 /// Whether a schedule or a mail is due.
 pub async fn any_due(tx: &mut Tx, now: i64) -> Result<bool, StoreError> {
     const SQL: &str = "SELECT id FROM report_schedules WHERE due_at <= $1
@@ -91,6 +99,13 @@ pub async fn claim(tx: &mut Tx, now: i64, until: i64) -> Result<Option<QueuedMai
         get: organisation_id, schedule_id, id, recipient, attempts;
         .. period: row.get("from_at")?..row.get("until_at")?
     })))
+}
+
+/// Lets a claimed mail wait until `at`. That is no attempt.
+pub async fn postpone(tx: &mut Tx, mail: &QueuedMail, at: i64) -> Result<(), StoreError> {
+    const SQL: &str = "UPDATE report_mails SET next_at = $4, attempts = attempts - 1
+        WHERE organisation_id = $1 AND schedule_id = $2 AND id = $3";
+    tx.execute(SQL, params![mail.organisation_id, mail.schedule_id, mail.id, at]).await.map(drop)
 }
 
 /// Stores when a mail was sent, or why it was not and when it is tried again.

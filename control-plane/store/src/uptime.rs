@@ -14,6 +14,7 @@ use uuid::Uuid;
 const UNWATCHED: &str = "unwatched";
 
 /// The changes of these monitors that matter within `range`, in order. Deleted ones keep theirs.
+/// If the range begins without data, the verdict before that matters too.
 pub async fn changes(
     tx: &mut Tx,
     organisation_id: Uuid,
@@ -34,7 +35,8 @@ pub async fn changes(
                         WHERE v.organisation_id = $1 AND v.monitor_id = m.monitor_id
                             AND v.since < $3 AND v.since >= COALESCE((SELECT MAX(b.since) FROM verdicts b
                                 WHERE b.organisation_id = $1
-                                    AND b.monitor_id = m.monitor_id AND b.since <= $2), 0)
+                                    AND b.monitor_id = m.monitor_id AND b.since <= $2
+                                    AND b.verdict <> 'unknown'), 0)
                     ORDER BY v.monitor_id, v.since) v"
                 )
             )

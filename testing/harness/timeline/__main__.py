@@ -44,7 +44,7 @@ def parse_options() -> Options:
     add = parser.add_argument
     add("programs", type=Path, help="the folder with the control plane and the agent")
     add("--seed", type=int, default=1)
-    add("--outages", type=int, default=40, help="how many to draw; each round has four jobs besides")
+    add("--outages", type=int, default=40, help="how many to draw; each round has four to six jobs besides")
     add("--per-monitor", type=int, default=2, help="outages of a monitor; more need longer rounds, but fewer checks")
     add("--postgres", metavar="URL", help="a server on which to create scratch databases; the default is SQLite")
     add("--installations", type=int, default=3, help="how many share the rounds, and run at the same time")

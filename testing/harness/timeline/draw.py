@@ -9,7 +9,8 @@ from typing import Literal
 from harness.limits import REGIONS
 from harness.spans import Span
 
-from .limits import JOB_INTERVAL, LOCAL_OUTAGES_PER_REGION, OUTAGES_PER_ROUND
+from .installation_events import ABSENCES
+from .limits import JOB_GRACE, JOB_INTERVAL, LOCAL_OUTAGES_PER_REGION, LONG_JOB_INTERVAL, OUTAGES_PER_ROUND
 from .log import Fault, Settings
 from .monitor_events import EVENTS
 
@@ -94,7 +95,7 @@ def draw(
             name, faults = f"r{number}-m{len(monitors) + 1}", min(per_monitor, share - first)
             events = random.sample(monitor_events, min(faults, len(monitor_events)))
             monitors.append(draw_monitor(random, name, faults, events, local))
-        monitors += draw_jobs(random, f"r{number}")
+        monitors += draw_jobs(random, f"r{number}", has_edits=event not in ABSENCES)
         # Early enough that a long event is over about when the last fault is.
         event_at = FIRST_INSTALLATION_EVENT + random.uniform(0, BETWEEN_FAULTS[1] * (per_monitor - 1))
         rounds.append(RoundPlan(seed, number, event, event_at, monitors))
@@ -139,14 +140,22 @@ def draw_moment(random: Random, outage: Span) -> float:
     return random.choice([before, during, during, after])
 
 
-def draw_jobs(random: Random, prefix: str) -> list[MonitorPlan]:
-    def job(name: str) -> Settings:
-        return Settings(f"{prefix}-job-{name}", interval=JOB_INTERVAL, is_job=True)
+def draw_jobs(random: Random, prefix: str, has_edits: bool) -> list[MonitorPlan]:
+    def job(name: str, interval: float = JOB_INTERVAL) -> Settings:
+        return Settings(f"{prefix}-job-{name}", interval=interval, is_job=True)
 
     stop = random.uniform(*JOB_STOP)
+    gap = Span(stop, stop + JOB_STOP_SECONDS)
+    # By then, a job that has stopped is past its deadline.
+    edit_at = stop + JOB_INTERVAL + JOB_GRACE + 1
+    edited = [
+        MonitorPlan(job(name, interval), [Fault("job-stops", gap, "down")], [Cue(f"{name}-job-interval", edit_at, gap)])
+        for name, interval in (("longer", JOB_INTERVAL), ("shorter", LONG_JOB_INTERVAL))
+    ]
     return [
+        *(edited if has_edits else []),
         MonitorPlan(job("punctual"), []),
         MonitorPlan(job("punctual-too"), [], first_wait=JOB_INTERVAL / 2),
-        MonitorPlan(job("stops"), [Fault("job-stops", Span(stop, stop + JOB_STOP_SECONDS), "down")]),
+        MonitorPlan(job("stops"), [Fault("job-stops", gap, "down")]),
         MonitorPlan(job("never-reports"), [Fault("job-never-reports", Span(-inf, inf), "down")]),
     ]

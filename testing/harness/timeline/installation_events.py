@@ -78,3 +78,5 @@ EVENTS: Mapping[str, Event] = {
     "control-plane-killed": partial(control_plane_away, seconds=LONG, kill=True),
     "everything-stopped": everything_stopped,
 }
+# In these events the control plane is away. The truth does not know what an edit of a job means beside a lost report.
+ABSENCES = {name for name in EVENTS if name.startswith(("control-plane", "everything"))}

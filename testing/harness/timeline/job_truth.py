@@ -15,7 +15,7 @@ RETURN_DOUBT = 2.0
 def verdicts(log: MonitorLog, installation: InstallationLog, reading: Reading, now: float) -> Track:
     created = reading.moment(log.revisions[0].call)
     starts = [created, *(reading.moment(call) for call in list(log.reports))]
-    deadlines = [at + JOB_INTERVAL + JOB_GRACE for at in starts]
+    deadlines = [deadline(log, at, reading) for at in starts]
     excuses = [excuse(absence, starts, reading) for absence in installation.absences]
 
     def verdict_at(at: float) -> State:
@@ -35,6 +35,16 @@ def verdicts(log: MonitorLog, installation: InstallationLog, reading: Reading, n
     edits = [reading.moment(one.call) for one in log.revisions]
     edges = [at for span in excuses for at in (span.start, span.end)]
     return Track.sampled((at for at in [*starts, *deadlines, *edits, *edges] if at <= now), verdict_at)
+
+
+def deadline(log: MonitorLog, reported_at: float, reading: Reading) -> float:
+    """An edit moves a deadline that has not passed yet, but gives the job a whole interval unless it had less."""
+    due = reported_at + log.settings_at(reported_at, reading).interval
+    for revision in log.revisions[1:]:
+        at, interval = reading.moment(revision.call), revision.settings.interval
+        if reported_at < at < due + JOB_GRACE:
+            due = max(reported_at + interval, min(due, at + interval))
+    return due + JOB_GRACE
 
 
 def excuse(absence: Span, reports: list[float], reading: Reading) -> Span:

@@ -2,6 +2,7 @@
 
 STALE_AFTER = 10.0
 JOB_INTERVAL = 12.0
+LONG_JOB_INTERVAL = 3600.0
 JOB_GRACE = 4.0
 # A monitor with a slow outage warns at the first value, and its slow target takes the second.
 WARN_LATENCY = 0.7

@@ -95,6 +95,11 @@ class MonitorLog:
         earlier = [one for one in self.revisions if reading.moment(one.call) <= at]
         return (earlier or self.revisions[:1])[-1].settings
 
+    def was_good(self, span: Span) -> bool:
+        """Whether a check or a run of the job succeeded."""
+        checks = (one.at for one in self.requests if one.answer != "down")
+        return any(map(span.contains, checks)) or any(span.overlap(call) for call in self.reports)
+
 
 @dataclass
 class InstallationLog:

@@ -13,7 +13,7 @@ from harness.limits import REGIONS
 from harness.spans import Span
 
 from .check_truth import is_assigned
-from .limits import JOB_GRACE, STALE_AFTER, WARN_LATENCY
+from .limits import JOB_GRACE, JOB_INTERVAL, STALE_AFTER, WARN_LATENCY
 from .log import MonitorLog, Note, Revision, Settings, Suppression
 from .target import target
 
@@ -36,6 +36,7 @@ class Monitor:
         else:
             body["target"] = f"http://{installation.servers.listen(next(installation.target_hosts), target(self.log))}/"
         start = time.time()
+        self.target = str(body["target"])
         self.id = self.api.create("monitors", body)
         self.log.revisions.append(Revision(self.note(start, f"created: {body}"), settings))
 
@@ -82,7 +83,7 @@ class Monitor:
         self.log.notes.append(Note(span, f"{suppression.kind} for {matchers}"))
 
     def start_job(self, first_wait: float) -> None:
-        """Reports at each interval, except during a fault. Like a line in a crontab, it does not try again."""
+        """Reports at each `JOB_INTERVAL`, except during a fault. Like a line in a crontab, it does not try again."""
         path = urlsplit(self.api.call("GET", f"monitors/{self.id}/heartbeat")["url"]).path
 
         def report() -> None:
@@ -92,7 +93,7 @@ class Monitor:
                 if not any(fault.span.contains(start) for fault in self.log.faults) and self.api.accepts(path):
                     self.log.reports.append(Span(start, time.time()))
                 self.retired.wait(due - time.time())
-                due += self.settings.interval
+                due += JOB_INTERVAL
 
         threading.Thread(target=report, daemon=True).start()
 

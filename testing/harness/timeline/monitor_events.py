@@ -13,6 +13,7 @@ from harness.clock import sleep
 from harness.limits import REGIONS
 from harness.spans import Span
 
+from .limits import JOB_INTERVAL, LONG_JOB_INTERVAL
 from .log import Settings, Suppression
 from .monitor import Monitor
 
@@ -129,3 +130,10 @@ EVENTS: Mapping[str, Event] = {
     "silence": Event(prepare=silence),
     "silence-rename": Event(rename, silence),
 }
+
+# The draw gives each of these a job of its own.
+JOB_EVENTS: Mapping[str, Event] = {
+    "longer-job-interval": Event(lambda scene: scene.edit(lambda old: replace(old, interval=LONG_JOB_INTERVAL))),
+    "shorter-job-interval": Event(lambda scene: scene.edit(lambda old: replace(old, interval=JOB_INTERVAL))),
+}
+ALL_EVENTS = {**EVENTS, **JOB_EVENTS}

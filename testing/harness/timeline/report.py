@@ -37,6 +37,8 @@ def failure(played: Round, finding: Finding) -> Iterator[str]:
     yield from (f"  history {section.text(origin)}" for section in answers.history)
     if answers.report:
         yield f"  report {answers.report.text(origin)}"
+    if answers.mailed:
+        yield f"  mailed report {answers.mailed.text(origin)}"
     for incident in answers.incidents:
         yield f"  incident {incident.text(origin)}"
         yield from (f"    {event}" for event in answers.timelines.get(incident.id, ()))

@@ -14,7 +14,7 @@ from harness.installation import Installation
 from harness.limits import START_DEADLINE
 from harness.spans import Span
 
-from . import checks, installation_events, monitor_events, partial
+from . import checks, installation_events, mailed_report, monitor_events, partial
 from .checks import alerts
 from .draw import MonitorPlan, RoundPlan
 from .limits import QUIET_END, SETTLE_POLL
@@ -41,7 +41,7 @@ class Round:
     def __init__(self, installation: Installation, alerting: Alerting, plan: RoundPlan) -> None:
         self.installation, self.api, self.plan = installation, installation.api, plan
         self.alerting, self.stage = alerting, Stage(installation)
-        self.log = self.stage.log
+        self.log, self.prefix = self.stage.log, f"r{plan.number}"
         self.monitors: dict[Monitor, MonitorPlan] = {}
         self.page_names: dict[Monitor, str] = {}
         self.page_ids: list[str] = []
@@ -53,7 +53,7 @@ class Round:
 
     def play(self) -> None:
         self.create([one for one in self.plan.monitors if not one.settings.is_job])
-        partly_failing = partial.create(self.installation, f"r{self.plan.number}-partial")
+        partly_failing = partial.create(self.installation, f"{self.prefix}-partial")
         wait_for("the first checks", lambda: all(one.is_warm() for one in self.monitors), START_DEADLINE)
         # Jobs come last, so that the round covers the time before their first deadline.
         self.create([one for one in self.plan.monitors if one.settings.is_job])
@@ -69,6 +69,7 @@ class Round:
         window_ends = [one.span.end for log in logs for one in log.suppressions]
         self.span = Span(start, max([time.time() + QUIET_END / 2, *fault_ends, *window_ends]))
         sleep_until(self.span.end)
+        mailed_report.request(self.installation, self.prefix, self.span)
 
     def create(self, plans: Sequence[MonitorPlan]) -> None:
         created = {Monitor(self.installation, plan.settings): plan for plan in plans}
@@ -81,7 +82,7 @@ class Round:
         """Monitors that will be deleted change the headline, so they share a second page with one healthy job."""
         healthy = next(monitor for monitor, plan in self.monitors.items() if not plan.faults)
         for monitor, plan in self.monitors.items():
-            is_apart = monitor is healthy or any(monitor_events.EVENTS[cue.event].ends_monitor for cue in plan.cues)
+            is_apart = monitor is healthy or any(monitor_events.ALL_EVENTS[cue.event].ends_monitor for cue in plan.cues)
             self.page_names[monitor] = f"round-{self.plan.number}{'-deleted' if is_apart else ''}"
         for name in sorted(set(self.page_names.values())):
             members = [monitor.first_name for monitor, page in self.page_names.items() if page == name]
@@ -99,7 +100,8 @@ class Round:
                 monitor.start_job(plan.first_wait)
         for monitor, plan in self.monitors.items():
             for cue in plan.cues:
-                event, random = monitor_events.EVENTS[cue.event], self.plan.random(f"{monitor.first_name} {cue.event}")
+                event = monitor_events.ALL_EVENTS[cue.event]
+                random = self.plan.random(f"{monitor.first_name} {cue.event}")
                 scene = monitor_events.Scene(monitor, cue.outage.shifted(start), random)
                 event.prepare(scene)
                 actions.append((start + cue.at, functools.partial(event.play, scene)))
@@ -138,16 +140,24 @@ class Round:
             incidents = self.api.incidents(self.span)
             pages = {name: self.api.page(name) for name in set(self.page_names.values())}
             report = self.api.report([monitor.settings.name for monitor in monitors], self.span)
+            states = {one["title"]: one["state"] for one in self.api.items("objectives") if one["state"]}
+            mailed = mailed_report.received(self.installation, self.prefix, self.span) or {}
             for monitor in monitors:
                 page = pages.get(self.page_names.get(monitor, ""))
-                self.findings[monitor] = self.compare(monitor, incidents, page, report.get(monitor.id))
+                objective = states[monitor.id]["budget"]["status"] if monitor.id in states else None
+                reported = (report.get(monitor.id), objective, mailed.get(monitor.target))
+                self.findings[monitor] = self.compare(monitor, incidents, page, reported)
             monitors = [monitor for monitor in monitors if self.findings[monitor].problems]
             if not monitors or time.monotonic() > deadline:
                 return
             sleep(SETTLE_POLL)
 
     def compare(
-        self, monitor: Monitor, all_incidents: Sequence[Incident], page: Page | None, report: ReportedMonitor | None
+        self,
+        monitor: Monitor,
+        all_incidents: Sequence[Incident],
+        page: Page | None,
+        reported: tuple[ReportedMonitor | None, str | None, History | None],
     ) -> Finding:
         truth = Truth(monitor.log, self.log, self.span, self.installation.servers.stalls, time.time())
         exists = not monitor.log.deleted
@@ -167,7 +177,7 @@ class Round:
             view = PageView(
                 page, page.parts[monitor.first_name], self.api.history(monitor.id, lifetime) if exists else None
             )
-        answers = Answers(history, incidents, notifications, open_groups, timelines, view, report)
+        answers = Answers(history, incidents, notifications, open_groups, timelines, view, *reported)
         of_team = [one for one in list(self.alerting.alerts) if one.team == monitor.team]
         problems = [("alert", problem) for problem in alerts.problems(truth, answers, of_team)]
         return Finding(self.monitors[monitor], truth, answers, checks.problems(truth, answers) + problems)

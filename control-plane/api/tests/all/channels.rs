@@ -33,6 +33,7 @@ pub(crate) async fn dead_letter(app: &App, organisation_id: Uuid, channel: &str)
         opened_at_ms: 2,
         resolved_at_ms: None,
         recovered_at_ms: None,
+        end: None,
         title: None,
         runbook: None,
         labels: [].into(),

@@ -3,7 +3,7 @@
 use http::Method;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::correlation::{RegionState, RegionView, Scope, Verdict};
-use hyperverge_control_core::incident::{Change, EventKind};
+use hyperverge_control_core::incident::{Failure, Notify};
 use hyperverge_control_core::people::Role;
 use hyperverge_control_core::severity::Severity;
 use hyperverge_control_core::subject::SubjectKind;
@@ -49,25 +49,19 @@ pub(crate) async fn opened(app: &App, organisation: Uuid, name: &str) -> (String
         reason: Some("connect_refused".into()),
         message: Some("connection refused".into()),
     };
-    let change = Change {
-        kind: EventKind::Opened,
+    let summary = format!("{name} is down everywhere: connection refused");
+    let failure = Failure {
         verdict,
-        scope,
         severity: Severity::Critical,
-        cause: Some("connect_refused".into()),
-        summary: format!("{name} is down everywhere: connection refused"),
-        started_at: STARTED,
         regions: vec![region],
-        intent: None,
-        reasons: vec!["1 of 1 regions".into()],
+        notify: Notify::With(None),
+        ..Failure::warning("connect_refused", summary, STARTED, "1 of 1 regions")
     };
     let kind = SubjectKind::Monitor;
     let subject = Subject { kind, id: monitor_id.to_string(), name: name.into() };
-    let evidence = json!({});
-    let incident =
-        incidents::record(&mut tx, organisation, &subject, None, &change, &evidence, now)
-            .await
-            .unwrap();
+    let followed =
+        incidents::follow(&mut tx, organisation, &subject, |_| failure.into(), json!({}), now);
+    let incident = followed.await.unwrap().1.unwrap();
     tx.commit().await.unwrap();
     (incident.to_string(), monitor_id.to_string())
 }

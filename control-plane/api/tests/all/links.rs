@@ -29,6 +29,7 @@ fn links(app: &App, organisation: Uuid, channel: Uuid, incident: &str, now: i64)
         opened_at_ms: 2,
         resolved_at_ms: None,
         recovered_at_ms: None,
+        end: None,
         title: None,
         runbook: None,
         labels: [].into(),

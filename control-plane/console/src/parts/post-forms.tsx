@@ -34,7 +34,7 @@ export function NewPost({ pages, incident, done }: { pages: StatusPage[]; incide
     const parts = affected(page, incident);
     const start = startOf("incident");
     if (incident) start.from = wallTime(incident.started_at);
-    if (incident?.resolved_at) start.state = "over";
+    if (incident?.end?.kind === "recovered") start.state = "over";
     return { ...start, page: page?.name ?? "", parts, title: parts.length > 0 ? `Disruption of ${parts.join(", ")}` : "", text: "" };
   });
   const { page, kind, title, parts, state, text } = draft;

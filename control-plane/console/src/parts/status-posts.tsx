@@ -46,7 +46,7 @@ function Post({ post, page, incident, reload }: { post: StatusPost; page?: Statu
         <b>{post.title}</b> <span class={post.kind === "incident" && state !== "over" ? "badge down" : "badge"}>{STATE_NAMES[state]}</span>
         <p class="hint">{page?.title ?? post.page}, {full(post.starts_at)}{post.incident_id && !incident && <>, <a href={href(`/incidents/${post.incident_id}`)}>from an incident</a></>}</p>
         <p class="post-text">{post.updates.at(-1)?.text}</p>
-        {incident?.resolved_at && state !== "over" && <span class="rule">The incident is resolved, but customers still see a disruption.</span>}
+        {incident?.end?.kind === "recovered" && state !== "over" && <span class="rule">The incident is resolved, but customers still see a disruption.</span>}
       </div>
       {may("editor") && !form && (
         <span class="inline">

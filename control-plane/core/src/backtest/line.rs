@@ -2,7 +2,7 @@
 
 use super::{Outage, Page};
 use crate::correlation::{Evaluation, RegionState, RegionView, Verdict};
-use crate::incident::{Change, Ending, EventKind, Input, Open, Plan, end, flap, plan, recheck_ms};
+use crate::incident::{Change, Ending, EventKind, Input, Open, Plan, end, flap, plan};
 use crate::notification::NoticeKind;
 use crate::paging::{self, Candidate, Send, SuppressionReason, Traits, Waiting};
 use crate::subject::SubjectKind;
@@ -73,26 +73,17 @@ impl Line {
         let first_failing = evaluation.first_failing();
         self.verdict = evaluation.verdict;
         self.notify_after_ms = spec.policy.notify_after_ms();
+        // A backtest compares policies, so it ignores incidents about missing data.
         let input = Input {
-            name: self.name.clone(),
             open: self.running().map(|incident| incident.open.clone()),
-            evaluation,
-            group_wait_ms: self.group_wait_ms,
-            labels: self.labels.clone(),
-            flap: flap::Rule::of(&spec.policy.flap),
             turns: self.turns.clone(),
             settle_until: self.settle_until,
-            // A backtest compares policies, so it ignores incidents about missing data.
-            unknown_since: None,
-            recovered_at: None,
-            recheck_ms: Some(recheck_ms(spec)),
-            notify_after_ms: Some(self.notify_after_ms).filter(|ms| *ms > 0),
-            is_rate_off: spec.policy.failure_rate.0.is_none(),
+            ..Input::new(spec, evaluation, self.group_wait_ms)
         };
         let Plan { change, settle_until, turns } = plan(&input, now);
         (self.settle_until, self.turns) = (settle_until, turns);
         let Some(change) = change else { return };
-        let is_over = change.kind == EventKind::Resolved;
+        let is_over = change.kind() == EventKind::Resolved;
         self.apply(change, first_failing, now);
         if is_over && input.open.is_some_and(|open| open.is_outage()) {
             self.decide(spec, input.evaluation, now);
@@ -102,7 +93,7 @@ impl Line {
     /// Ends the open incidents of a monitor that is not checked any more.
     pub(super) fn end(&mut self, ending: Ending, now: i64) {
         while let Some(open) = self.running().map(|incident| incident.open.clone()) {
-            let change = end(&self.name, &self.labels, &open, ending, now);
+            let Some(change) = end(&self.name, &self.labels, &open, ending, now) else { return };
             self.settle_until = None;
             self.apply(change, None, now);
         }
@@ -183,7 +174,7 @@ impl Line {
     }
 
     fn apply(&mut self, change: Change, first_failing: Option<i64>, now: i64) {
-        if change.kind == EventKind::Opened {
+        if change.kind() == EventKind::Opened {
             self.incidents.push(Incident::opened(&change, now));
         }
         if let Some(incident) =
@@ -197,25 +188,7 @@ impl Line {
 impl Incident {
     fn opened(change: &Change, now: i64) -> Self {
         Self {
-            open: Open {
-                verdict: change.verdict,
-                scope: change.scope,
-                cause: None,
-                regions: Vec::new(),
-                started_at: change.started_at,
-                opened_at: now,
-                changed_at: now,
-                paged: false,
-                opening_waits: false,
-                opening_suppressed: false,
-                widening_waits: false,
-                notified: None,
-                flaps: false,
-                notified_quietly: false,
-                widest_down: None,
-                is_noticed: false,
-                is_above_warning: false,
-            },
+            open: Open::new(change.verdict, change.scope, change.started_at, now),
             event: 0,
             waiting: Vec::new(),
             outage: Outage {
@@ -236,15 +209,16 @@ impl Incident {
     /// Applies a change as the database does.
     fn change(&mut self, change: Change, first_failing: Option<i64>, now: i64) {
         self.open.flaps = change.flaps(self.open.flaps);
+        self.open.details = change.details().clone();
         let outage = &mut self.outage;
         outage.first_failed_at = first_failing.unwrap_or(i64::MAX).min(outage.first_failed_at);
-        if change.kind == EventKind::Resolved {
+        if change.kind() == EventKind::Resolved {
             outage.resolved_at = Some(now);
         }
         if (badness(change.verdict), change.scope) >= (badness(outage.verdict), outage.scope) {
             (outage.verdict, outage.scope) = (change.verdict, change.scope);
         }
-        if change.kind != EventKind::Resolved {
+        if change.kind() != EventKind::Resolved {
             let failing: BTreeSet<String> =
                 outage.regions.drain(..).chain(failing_regions(&change.regions)).collect();
             outage.regions = failing.into_iter().collect();

@@ -43,6 +43,9 @@ pub struct Evaluation {
     /// Failures are scattered, so a recovery may be chance.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_in_doubt: bool,
+    /// The share of failed checks, if regions have a failure rate.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub percent: Option<u32>,
 }
 
 impl Evaluation {
@@ -153,6 +156,7 @@ pub fn evaluate(regions: Vec<RegionView>, quorum: Quorum) -> Evaluation {
         failed_at: None,
         slow_at: None,
         is_in_doubt: false,
+        percent: None,
     }
 }
 

@@ -44,7 +44,11 @@ pub enum RegionRate {
         state: RegionState,
         since: i64,
         message: String,
+        #[serde(default)]
+        percent: u32,
     },
+    /// Other regions have a rate, and this new one has too few checks to count as up.
+    Undecided,
     Ended {
         at: i64,
     },
@@ -79,6 +83,18 @@ pub struct RegionView {
     pub message: Option<String>,
 }
 
+impl RegionView {
+    /// The state of a region with [`RegionRate::Undecided`].
+    pub(crate) fn undecided(self) -> Self {
+        match self.state {
+            RegionState::Up => {
+                Self { state: RegionState::Unknown, reason: Some("pending".to_owned()), ..self }
+            }
+            _ => self,
+        }
+    }
+}
+
 /// The state of `seat` at `now`.
 pub fn view(seat: &MonitorRegion, stale_after_ms: i64, now: i64) -> RegionView {
     let view = with_rate(alone(seat, stale_after_ms, now), seat);
@@ -99,7 +115,8 @@ fn with_rate(view: RegionView, seat: &MonitorRegion) -> RegionView {
         (Some(RegionRate::Ended { at }), RegionState::Up) => {
             RegionView { since: view.since.max(Some(*at)), ..view }
         }
-        (Some(RegionRate::Failing { state, since, message }), own)
+        (Some(RegionRate::Undecided), _) => view.undecided(),
+        (Some(RegionRate::Failing { state, since, message, .. }), own)
             if own != RegionState::Unknown =>
         {
             let (reason, message) = (Some(FAILURE_RATE.to_owned()), Some(message.clone()));

@@ -6,11 +6,14 @@
 use super::finding::{Finding, slowdowns};
 use super::{ComparedMonitor, ComparedRegion, group};
 use crate::correlation::{Scope, Verdict};
-use crate::incident::{Change, EventKind, Incident, Intent, LatencySubject};
+use crate::incident::{
+    Change, Closing, Condition, Details, EventKind, Failure, Incident, LatencySubject, Notify,
+    Open, follow,
+};
 use crate::latency::Ending;
 use crate::notification::suppression::Suppression;
-use crate::notification::{Labels, NoticeKind, has_labels};
-use crate::severity::Severity;
+use crate::notification::{Labels, has_labels};
+use crate::recovery::{self, Proof};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The cause of such an incident.
@@ -19,6 +22,7 @@ pub const CAUSE: &str = "unusual_latency";
 const GATHER_MS: i64 = 120_000;
 /// How many monitors a summary names.
 const NAMED: usize = 5;
+const REASON: &str = "a route names the subject `latency`";
 
 /// What the planner needs of an organisation.
 #[derive(Debug)]
@@ -49,23 +53,26 @@ pub fn plan<'a>(input: &Input<'a>, now: i64) -> Vec<SubjectChange<'a>> {
     let mut changes = Vec::new();
     for (incident, end) in input.open {
         let id = incident.subject_id.clone();
-        let change = match reported.remove(&id) {
-            Some(findings) => update(incident, &findings),
-            None if lasting.contains(&id) => None,
-            None => Some(resolve(incident, end.map(|(_, ending)| ending), input.selectors, now)),
+        let condition = match reported.remove(&id) {
+            Some(findings) => failure(&findings).into(),
+            None if lasting.contains(&id) => Condition::Unseen,
+            None => over(incident, *end, input.selectors, now),
         };
-        let name = &incident.subject_name;
-        let is_over = change.as_ref().is_some_and(|it| it.kind == EventKind::Resolved);
-        let recovered_at = end.filter(|_| is_over).map(|(at, _)| at.max(incident.started_at));
+        let Incident { verdict, scope, started_at, opened_at, .. } = *incident;
+        let (cause, details) = (incident.cause.clone(), incident.details.clone());
+        let open = Open { cause, details, ..Open::new(verdict, scope, started_at, opened_at) };
+        let (name, change) = (&incident.subject_name, follow(Some(&open), condition, now));
+        let is_over = change.as_ref().is_some_and(|it| it.kind() == EventKind::Resolved);
+        let recovered_at = end.filter(|_| is_over).map(|(at, _)| at.max(started_at));
         changes.extend(change.map(|change| SubjectChange { id, name, change, recovered_at }));
     }
     for (id, findings) in reported.into_iter().filter(|(_, all)| all.iter().any(is_slow_now)) {
         let name = findings[0].region.map_or("all regions", |region| &region.name);
         let interval_ms = findings.iter().map(|it| it.monitor.interval_ms).max().unwrap_or(0);
-        let due_at = now + input.group_wait_ms.max(interval_ms.min(GATHER_MS) + 5_000);
-        let intent = Some(Intent { kind: NoticeKind::Opened, due_at, quiet: true });
-        let change = Change { intent, ..describe(EventKind::Opened, &findings) };
-        changes.push(SubjectChange { id, name, change, recovered_at: None });
+        let wait_ms = input.group_wait_ms.max(interval_ms.min(GATHER_MS) + 5_000);
+        let failure = Failure { notify: Notify::IfWorse { wait_ms }, ..failure(&findings) };
+        let change = follow(None, failure.into(), now);
+        changes.extend(change.map(|change| SubjectChange { id, name, change, recovered_at: None }));
     }
     changes
 }
@@ -105,15 +112,6 @@ fn is_slow_now(finding: &Finding<'_>) -> bool {
     finding.region.map_or_else(|| slow_regions.count() > 1, is_slow)
 }
 
-/// Durations change with every check, so only another place, other monitors or other regions are news.
-fn update(incident: &Incident, findings: &[Finding<'_>]) -> Option<Change> {
-    let change = describe(EventKind::Changed, findings);
-    let [known, present] = [&incident.summary, &change.summary]
-        .map(|summary| (summary.split(':').next(), summary.rsplit(", for ").next()));
-    let is_news = known != present;
-    is_news.then_some(Change { started_at: incident.started_at, ..change })
-}
-
 fn names(findings: &[Finding<'_>]) -> String {
     let names: BTreeSet<&str> = findings.iter().map(|it| &*it.monitor.name).collect();
     let named = names.iter().copied().take(NAMED).collect::<Vec<_>>().join(", ");
@@ -123,43 +121,45 @@ fn names(findings: &[Finding<'_>]) -> String {
     }
 }
 
-fn describe(kind: EventKind, findings: &[Finding<'_>]) -> Change {
+fn failure(findings: &[Finding<'_>]) -> Failure {
     let largest = group(findings.iter().cloned()).remove(0);
-    let scope = if largest.typical.region.is_some() { Scope::Local } else { Scope::Global };
-    change(kind, scope, format!("{} {}", largest.summary(), names(findings)), largest.typical.since)
+    let (typical, names) = (&largest.typical, names(findings));
+    let summary = format!("{} {names}", largest.summary());
+    // Durations change with every check, so only another place, other monitors or other regions are news.
+    let place = typical.region.map_or("", |region| &region.name);
+    let members = [format!("in {place}"), format!("elsewhere {}", typical.elsewhere as u8), names];
+    Failure {
+        verdict: Verdict::Degraded,
+        scope: if typical.region.is_some() { Scope::Local } else { Scope::Global },
+        details: Details { members: members.into(), ..Details::default() },
+        ..Failure::warning(CAUSE, summary, typical.since, REASON)
+    }
 }
 
-fn resolve(
+/// `end`: when and how the newest slowdown of its region ended.
+fn over(
     incident: &Incident,
-    ending: Option<Ending>,
+    end: Option<(i64, Ending)>,
     asked: &BTreeSet<Labels>,
     now: i64,
-) -> Change {
-    let news = match ending {
-        _ if !asked.contains(&incident.facts(None).labels) => {
-            "is not reported any more, because no route asks"
-        }
-        Some(Ending::Recovered) => "is over",
-        Some(Ending::Adopted) => "has lasted so long that it counts as usual",
-        _ => "cannot be followed any more: the monitors fail, were changed, or have no data",
+) -> Condition {
+    let closing = |news: &str| {
+        let summary = format!("the unusual latency in {} {news}", incident.subject_name);
+        Closing { is_always_sent: true, ..Closing::new(summary, REASON) }
     };
-    let summary = format!("the unusual latency in {} {news}", incident.subject_name);
-    let intent = Intent { kind: NoticeKind::Resolved, due_at: now, quiet: true };
-    let resolved = change(EventKind::Resolved, incident.scope, summary, incident.started_at);
-    Change { intent: Some(intent), ..resolved }
-}
-
-fn change(kind: EventKind, scope: Scope, summary: String, started_at: i64) -> Change {
-    Change {
-        kind,
-        verdict: Verdict::Degraded,
-        scope,
-        severity: Severity::Warning,
-        cause: Some(CAUSE.to_owned()),
-        summary,
-        started_at,
-        regions: Vec::new(),
-        intent: None,
-        reasons: vec!["a route names the subject `latency`".to_owned()],
+    let recovered_at = end.filter(|(_, ending)| *ending == Ending::Recovered).map(|(at, _)| at);
+    match (Proof::after(recovered_at, incident.started_at, now), end) {
+        _ if !asked.contains(&incident.facts(None).labels) => {
+            closing("is not reported any more, because no route asks")
+                .because(recovery::Ending::RuleOff)
+        }
+        (proof @ Some(_), _) => closing("is over").if_proven(proof),
+        (_, Some((_, Ending::Adopted))) => {
+            closing("has lasted so long that it counts as usual").because(recovery::Ending::Usual)
+        }
+        _ => {
+            closing("cannot be followed any more: the monitors fail, were changed, or have no data")
+                .because(recovery::Ending::Unobserved)
+        }
     }
 }

@@ -6,9 +6,11 @@ use super::{
     FailureStreak, MonitorChanges, MonitorSnapshot, Outdated, RegionReports, WatchedMonitor,
     count_for_rate, count_reports,
 };
-use crate::correlation::{Evaluation, RegionState, Scope, Thresholds, Verdict, is_inconclusive};
+use crate::correlation::{
+    Evaluation, NoVote, RegionState, Scope, Thresholds, Verdict, is_inconclusive,
+};
 use crate::failure_rate::RecentChecks;
-use crate::incident::{EventKind, Input, Open, Plan, flap, plan, recheck_ms, recovered_at};
+use crate::incident::{EventKind, Input, Open, Plan, plan, recovered_at};
 
 /// How much of a resolved incident is compared with the record again, ms.
 const RECHECKED_MS: i64 = 3_600_000;
@@ -37,20 +39,15 @@ pub fn evaluate(
     // Only if the verdict was unknown before: the start of a new verdict may lie in the past.
     let is_unknown = (evaluation.verdict, state.verdict) == (Verdict::Unknown, Verdict::Unknown);
     let missing_since = delayed_until.map_or(next.since, |until| until.max(next.since));
+    let revoked = monitor.seats.iter().filter(|seat| seat.no_vote == Some(NoVote::Revoked));
     let input = Input {
         unknown_since: is_unknown.then(|| monitor.missing_since(missing_since)),
-        name: monitor.spec.name.clone(),
         open: incident.clone(),
-        evaluation,
-        group_wait_ms,
-        labels: monitor.spec.labels.clone(),
-        flap: flap::Rule::of(&monitor.spec.policy.flap),
         turns: next.turns,
         settle_until: next.settle_until,
         recovered_at: next.recovered_at,
-        recheck_ms: Some(recheck_ms(&monitor.spec)),
-        notify_after_ms: Some(monitor.spec.policy.notify_after_ms()).filter(|ms| *ms > 0),
-        is_rate_off: monitor.spec.policy.failure_rate.0.is_none(),
+        revoked: revoked.map(|seat| seat.region.clone()).collect(),
+        ..Input::new(&monitor.spec, evaluation, group_wait_ms)
     };
     let Plan { change, settle_until, turns } =
         match keeps_incident(snapshot, &input.evaluation, now)
@@ -63,13 +60,19 @@ pub fn evaluate(
             false => plan(&input, now),
         };
     (next.settle_until, next.turns) = (settle_until, turns);
-    if change.as_ref().is_some_and(|change| change.kind == EventKind::Resolved) {
+    let is_unproven = |open: &Open| change.is_none() && open.proof(&input.evaluation).is_none();
+    if next.verdict == Verdict::Up && incident.as_ref().is_some_and(is_unproven) {
+        // With a scope, it is evaluated until the regions that failed return or are removed.
+        next.scope.get_or_insert(Scope::Local);
+    }
+    if change.as_ref().is_some_and(|change| change.kind() == EventKind::Resolved) {
         changes.recovered_at = Some(recovered_at(&input, now));
-        let has_no_time = changes.recovered_at == Some(now)
-            && !reports.is_empty()
-            && input.evaluation.silent == 0
-            && incident.as_ref().is_some_and(|open| open.widest_down.is_some());
-        changes.is_recovery_uncertain = has_no_time || was_edited(monitor, now);
+        let outage = incident.as_ref().filter(|open| open.widest_down.is_some());
+        let is_seen = input.evaluation.silent == 0;
+        let has_no_time = changes.recovered_at == Some(now) && !reports.is_empty() && is_seen;
+        // A region without data may have seen the recovery first, and deliver that later.
+        let is_open = |open: &Open| has_no_time || !open.unseen(&input.evaluation).is_empty();
+        changes.is_recovery_uncertain = outage.is_some_and(is_open) || was_edited(monitor, now);
         changes.has_warning_left = incident.as_ref().is_some_and(|open| {
             open.is_above_warning || (open.is_outage() && input.evaluation.scope.is_some())
         });

@@ -47,7 +47,17 @@ pub fn vote(seats: &[MonitorRegion], spec: &MonitorSpec, before: Verdict, now: i
     let failures = rows.filter(|row| row.failures > 0).filter_map(|row| row.observed_at);
     let failed_at = (evaluation.verdict != Verdict::Down).then(|| failures.max()).flatten();
     let is_in_doubt = seats.iter().any(|seat| seat.rate == Some(RegionRate::InDoubt));
-    Evaluation { failed_at, slow_at: slow_at(seats, spec, &evaluation), is_in_doubt, ..evaluation }
+    let percent = seats.iter().find_map(|seat| match seat.rate {
+        Some(RegionRate::Failing { percent, .. }) => Some(percent),
+        _ => None,
+    });
+    Evaluation {
+        percent,
+        failed_at,
+        slow_at: slow_at(seats, spec, &evaluation),
+        is_in_doubt,
+        ..evaluation
+    }
 }
 
 fn slow_at(seats: &[MonitorRegion], spec: &MonitorSpec, evaluation: &Evaluation) -> Option<i64> {

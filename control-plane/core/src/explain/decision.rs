@@ -99,7 +99,7 @@ fn compare(stored: &Stored<'_>, change: &Change) -> Decided {
         reasons.and_then(|reasons| serde_json::from_value(reasons).ok());
     let now_reasons = then_reasons.as_ref().map(|_| change.reasons.join("; "));
     let decided = [
-        ("kind", Some(stored.kind.to_owned()), Some(change.kind.to_string())),
+        ("kind", Some(stored.kind.to_owned()), Some(change.kind().to_string())),
         ("verdict", Some(stored.verdict.to_string()), Some(change.verdict.to_string())),
         ("scope", Some(stored.scope.to_string()), Some(change.scope.to_string())),
     ];

@@ -5,10 +5,10 @@
 //! decides now.
 
 use super::Stored;
-use crate::incident::{Change, Ending, Input, Open, end, fall_silent, hear_again, plan};
+use crate::incident::{Change, Ending, Input, Open, end, fleet, follow, plan};
 use crate::liveness::{self, SilentRegion};
 use crate::subject::SubjectKind;
-use crate::vantage::{self, Fault, leave_distrusted, lose_trust, regain_trust};
+use crate::vantage::{self, Fault, distrusted, trusted};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -66,7 +66,7 @@ pub(super) fn change(input: &Value, stored: &Stored<'_>) -> Answer {
     }
     if let Some(Ended { name, labels, open, ending }) = read(input) {
         let name = name.as_deref().unwrap_or(subject);
-        return changes(end(name, &labels, &open, ending, at));
+        return given(end(name, &labels, &open, ending, at), 0);
     }
     if let Some(compared) = read::<Compared>(input) {
         return compared.again(stored);
@@ -112,19 +112,17 @@ impl Compared {
         let change = match then {
             Trust::Lost(then) => {
                 let is_it = |now: &&Fault| (now.subject, &now.id) == (then.subject, &then.id);
-                now.open.iter().find(is_it).map(|now| {
+                now.open.iter().find(is_it).and_then(|now| {
                     // The stored counts include what the evidence leaves out.
                     let fault = if left_out > 0 { &then } else { now };
-                    lose_trust(stored.subject, fault, 0, stored.at)
+                    follow(None, distrusted(stored.subject, fault, 0, stored.at), stored.at)
                 })
             }
             Trust::Regained { subject, id } => {
                 let (name, began) = (stored.subject, stored.started_at);
-                let over = match vantage.takes_part(subject, &id) {
-                    true => regain_trust(name, began, false, stored.at),
-                    false => leave_distrusted(name, began, false, stored.at),
-                };
-                now.close.contains(&(subject, id)).then_some(over)
+                let over = trusted(&vantage, (subject, &id), (name, began), stored.at);
+                let over = follow(Some(&incident_of(stored)), over, stored.at);
+                over.filter(|_| now.close.contains(&(subject, id)))
             }
         };
         given(change, left_out)
@@ -155,19 +153,28 @@ impl Heard {
         let change = match then {
             Silence::Silent(then) => {
                 let silent = now.silent.iter().find(|region| region.region_id == then.region_id);
-                silent.map(|now| {
+                silent.and_then(|now| {
                     let region = if left_out > 0 { &then } else { now };
-                    fall_silent(stored.subject, region, 0, stored.at)
+                    follow(
+                        None,
+                        fleet::region_offline(stored.subject, region, 0, stored.at),
+                        stored.at,
+                    )
                 })
             }
-            Silence::Heard(id) => now
-                .heard
-                .contains(&id)
-                .then(|| liveness.counts_on(id))
-                .map(|any| hear_again(stored.subject, any, stored.started_at, false, stored.at)),
+            Silence::Heard(id) => {
+                let open = incident_of(stored);
+                let over = fleet::region_back(&liveness, (id, stored.subject), &open, stored.at);
+                follow(Some(&open), over, stored.at).filter(|_| now.heard.contains(&id))
+            }
         };
         given(change, left_out)
     }
+}
+
+/// The incident that an event ends, as far as the event shows it.
+fn incident_of(stored: &Stored<'_>) -> Open {
+    Open::new(stored.verdict, stored.scope, stored.started_at, stored.started_at)
 }
 
 fn given(change: Option<Change>, left_out: usize) -> Answer {

@@ -57,6 +57,7 @@ impl RecentChecks {
     pub fn expire(&mut self, rule: Option<&RateRule>, now: i64) {
         let Some(rule) = rule else { return *self = Self::default() };
         self.regions.retain(|region_id, _| rule.voters.contains(region_id));
+        self.follow_voters(rule);
         for window in self.regions.values_mut() {
             window.checked_at = window.checked_at.min(now + AHEAD_MS);
         }
@@ -152,7 +153,7 @@ impl RecentChecks {
 
     fn add_run(&mut self, region_id: Uuid, (began_at, failures): (i64, u32), rule: &RateRule) {
         self.regions.entry(region_id).or_default().add_failures(failures);
-        self.good_in_a_row = 0;
+        (self.good_in_a_row, self.needed) = (0, rule.needed);
         // An agent's checks are not exactly one interval apart.
         let apart = rule.episode_ms() - 500;
         if self.episodes.last().is_none_or(|last| began_at - last.began_at >= apart) {

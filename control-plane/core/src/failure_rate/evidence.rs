@@ -13,12 +13,9 @@
 
 use super::window::{CHECKS, Window};
 use super::{Episode, Rate, RateRule, RecentChecks};
-use std::collections::BTreeSet;
 use uuid::Uuid;
 
 const EPISODES: usize = 6;
-/// A region that began this many of the remembered episodes fails.
-const EPISODES_IN_TURN: u32 = 2;
 /// A failure outweighs this many successes, times the policy's share in percent. It is the ratio
 /// of their log-likelihoods.
 const FAILURE_WEIGHT: i64 = 150;
@@ -38,7 +35,7 @@ impl RecentChecks {
         if self.episodes.len() < EPISODES || repeating.count() < rule.needed {
             return None;
         }
-        let (regions, typical) = self.failing_regions(rule);
+        let (regions, typical) = self.failing_regions(rule.needed);
         let count = i64::try_from(typical.len()).unwrap_or(i64::MAX);
         let failures =
             |checks| i64::from(typical.iter().map(|it| it.failures_in(checks)).sum::<u32>());
@@ -59,20 +56,32 @@ impl RecentChecks {
         let since = episodes.first()?.began_at;
         self.regions.values_mut().for_each(|window| window.of_rate = checks);
         let is_down = percent >= down_from(rule, checks * u32::try_from(count).ok()?);
-        Some(Rate { since, percent, regions, is_down, state_since: since })
+        let (needed, decided) = (Some(rule.needed), rule.voters.iter().copied().collect());
+        let undecided = Default::default();
+        Some(Rate {
+            since,
+            percent,
+            regions,
+            is_down,
+            state_since: since,
+            needed,
+            decided,
+            undecided,
+        })
     }
 
     /// Measures the rate again, or ends it.
     pub(super) fn follow_rate(&mut self, at: i64, rule: &RateRule) {
         let Some(before) = self.rate.take() else { return };
-        let (regions, typical) = self.failing_regions(rule);
+        let needed = before.needed.unwrap_or(rule.needed).min(rule.needed);
+        let (regions, typical) = self.failing_regions(needed);
         let failures: u32 = typical.iter().map(|it| it.failures_in(it.of_rate)).sum();
         let checks = typical.iter().map(|window| window.of_rate).sum::<u32>().max(1);
         let percent = (100 * failures + checks / 2) / checks;
         let enough = (1_000 / percent.max(1)).clamp(ENDS_AFTER.0, ENDS_AFTER.1);
         let is_healthy = |window: &Window| window.good_in_a_row() >= ENDS_IN_REGION;
         let is_over = self.has_been_good_for(enough) && typical.iter().all(is_healthy);
-        if is_over || regions.len() < rule.needed || 200 * failures < checks * rule.degraded {
+        if is_over || regions.len() < needed || 200 * failures < checks * rule.degraded {
             let ended_at = self.cause.ended_at.max(before.since);
             self.forget();
             self.ended_at = Some(ended_at);
@@ -82,26 +91,9 @@ impl RecentChecks {
         let limit = if before.is_down { rule.down * 7 / 10 } else { down_from(rule, checks) };
         let is_down = percent >= limit || (before.is_down && self.good_in_a_row >= ENDS_IN_REGION);
         let state_since = if is_down == before.is_down { before.state_since } else { at };
-        self.rate = Some(Rate { percent, regions, is_down, state_since, ..before });
-    }
-
-    fn episodes_of(&self, region_id: Uuid) -> u32 {
-        self.episodes.iter().map(|episode| u32::from(episode.region_id == region_id)).sum()
-    }
-
-    /// The regions that fail at least about as often as the quorum does, and the checks of those
-    /// among them that do not fail far more often.
-    fn failing_regions(&self, rule: &RateRule) -> (BTreeSet<Uuid>, Vec<Window>) {
-        let mut counts: Vec<u32> = self.regions.values().map(|it| it.failures()).collect();
-        counts.sort_unstable_by(|a, b| b.cmp(a));
-        let usual = counts.get(rule.needed.saturating_sub(1)).copied().unwrap_or(0);
-        // Long failures that move from region to region leave some windows empty for a while.
-        let fails = |(id, it): &(&Uuid, &Window)| {
-            4 * it.failures() >= usual.max(1) || self.episodes_of(**id) >= EPISODES_IN_TURN
-        };
-        let failing = || self.regions.iter().filter(fails);
-        let typical = failing().map(|(_, it)| *it).filter(|it| it.failures() <= 2 * usual + 2);
-        (failing().map(|(region_id, _)| *region_id).collect(), typical.collect())
+        let needed = Some(regions.len().min(rule.needed));
+        self.rate = Some(Rate { percent, regions, is_down, state_since, needed, ..before });
+        self.follow_voters(rule);
     }
 }
 

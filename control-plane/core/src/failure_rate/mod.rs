@@ -15,6 +15,7 @@
 mod cause;
 mod count;
 mod evidence;
+mod regions;
 mod rule;
 mod window;
 
@@ -49,6 +50,8 @@ pub struct RecentChecks {
     rate: Option<Rate>,
     /// When the last rate ended, until another check fails.
     ended_at: Option<i64>,
+    /// The quorum at the newest failure that counts.
+    needed: usize,
 }
 
 /// The failures that began within one round of checks, by the first of them.
@@ -68,6 +71,15 @@ struct Rate {
     is_down: bool,
     /// When `is_down` last changed.
     state_since: i64,
+    /// It lasts while so many regions fail. A new or a removed region is no reason to end it.
+    #[serde(default)]
+    needed: Option<usize>,
+    /// The regions with a vote whose checks have shown whether they fail too.
+    #[serde(default)]
+    decided: BTreeSet<Uuid>,
+    /// The other regions with a vote.
+    #[serde(default)]
+    undecided: BTreeSet<Uuid>,
 }
 
 impl RecentChecks {
@@ -77,11 +89,14 @@ impl RecentChecks {
     }
 
     /// Whether failures are scattered, and too few checks have succeeded since to rule out a rate.
+    /// One region with a bad network is no sign of one.
     pub fn is_in_doubt(&self) -> bool {
+        let fails = |it: &&Window| it.with_run().good_in_a_row() < DOUBT_CHECKS;
         self.rate.is_none()
             && self.is_watched()
             && self.good_in_a_row < DOUBT_CHECKS
             && self.regions.values().any(|window| window.runs() >= 2)
+            && self.regions.values().filter(fails).count() >= self.needed.min(2)
     }
 
     /// Whether a few more checks would decide sooner that a rate begins or ends.
@@ -140,6 +155,11 @@ impl RecentChecks {
         Some((&rate.regions, state, rate.state_since))
     }
 
+    /// The regions that got their vote during the present rate, and have too few checks to tell.
+    pub fn undecided(&self) -> BTreeSet<Uuid> {
+        self.rate.as_ref().map(|rate| rate.undecided.clone()).unwrap_or_default()
+    }
+
     /// `31 % of checks fail since 2026-03-12 11:37:02 UTC (answers 502)`.
     pub fn message(&self) -> Option<String> {
         let Rate { percent, since, .. } = self.rate.as_ref()?;
@@ -158,8 +178,12 @@ impl RecentChecks {
             let ended = self.ended_at.map(|at| RegionRate::Ended { at });
             return ended.or(self.is_in_doubt().then_some(RegionRate::InDoubt));
         };
+        let rate = self.rate.as_ref()?;
+        if rate.undecided.contains(&region_id) {
+            return Some(RegionRate::Undecided);
+        }
         let applies = regions.contains(&region_id) && self.outage_since(region_id).is_none();
         let message = self.message().filter(|_| applies)?;
-        Some(RegionRate::Failing { state, since, message })
+        Some(RegionRate::Failing { state, since, message, percent: rate.percent })
     }
 }

@@ -52,6 +52,19 @@ impl Window {
         self.failed |= newest(checks);
     }
 
+    /// The same with the failures that go on, so that it is as new as the windows of other regions.
+    pub(super) fn with_run(mut self) -> Self {
+        if let Some(run) = self.run.filter(|run| !run.is_shared) {
+            self.add_failures(run.failures);
+        }
+        self
+    }
+
+    /// Whether the check failed that has `age` newer ones.
+    pub(super) fn has_failed(self, age: u32) -> bool {
+        self.failed >> age & 1 == 1
+    }
+
     pub(super) fn failures(self) -> u32 {
         self.failed.count_ones()
     }

@@ -49,10 +49,8 @@ impl Recoveries {
             *self = Self { refilled_at, settles_at: None, fault: None };
             return;
         }
-        let Fault { since, reason, message, .. } = settling
-            .filter(|fault| gravity(Some(fault)) > gravity(Some(&before)))
-            .unwrap_or(before);
-        self.fault = Some(LastFault { since, reason: reason.word.to_owned(), message });
+        let worse = settling.filter(|fault| gravity(Some(fault)) > gravity(Some(&before)));
+        self.fault = Some(worse.unwrap_or(before).into());
         self.settles_at = Some(now + SETTLE_MS);
     }
 
@@ -69,15 +67,27 @@ impl Recoveries {
     /// The fault that still counts at `now`, and until when.
     fn settling(&self, now: i64) -> Option<(Fault, i64)> {
         let until = self.settles_at.filter(|until| (1..=SETTLE_MS).contains(&(until - now)))?;
-        let LastFault { since, reason, message } = self.fault.clone()?;
-        let reason = [&FAILED, &LATE, &LONG, &MISSED].into_iter().find(|it| it.word == reason)?;
-        let state =
-            if reason.word == LATE.word { RegionState::Degraded } else { RegionState::Down };
-        Some((Fault { state, since, reason, message }, until))
+        Some((self.fault.clone()?.fault()?, until))
     }
 }
 
-fn gravity(fault: Option<&Fault>) -> u8 {
+impl From<Fault> for LastFault {
+    fn from(Fault { since, reason, message, .. }: Fault) -> Self {
+        Self { since, reason: reason.word.to_owned(), message }
+    }
+}
+
+impl LastFault {
+    pub(super) fn fault(self) -> Option<Fault> {
+        let Self { since, reason, message } = self;
+        let reason = [&FAILED, &LATE, &LONG, &MISSED].into_iter().find(|it| it.word == reason)?;
+        let state =
+            if reason.word == LATE.word { RegionState::Degraded } else { RegionState::Down };
+        Some(Fault { state, since, reason, message })
+    }
+}
+
+pub(super) fn gravity(fault: Option<&Fault>) -> u8 {
     fault.map_or(0, |fault| if fault.state == RegionState::Down { 2 } else { 1 })
 }
 

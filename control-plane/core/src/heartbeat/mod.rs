@@ -4,6 +4,7 @@
 //! as for other monitors.
 
 mod absence;
+mod carryover;
 mod crontab;
 mod flood;
 mod schedule;
@@ -21,6 +22,7 @@ use schedule::millis;
 use std::ops::Range;
 
 pub use absence::REPORT_LOST;
+pub use carryover::Carryover;
 pub use crontab::Crontab;
 pub use flood::{LastFault, Recoveries};
 pub use schedule::problems;
@@ -83,6 +85,7 @@ pub struct Reported {
     /// How the last run failed, if it did.
     pub failure: Option<String>,
     pub recoveries: Recoveries,
+    pub carryover: Option<Carryover>,
     /// The times since its last report in which nobody received reports, in order.
     pub absences: Vec<Range<i64>>,
 }
@@ -92,7 +95,7 @@ pub struct Reported {
 pub struct Standing {
     /// When the next report is due.
     pub due_at: i64,
-    /// When its state changes without a further report. Never, if something is wrong already.
+    /// When its state changes without a further report. Never, if it is down already.
     pub look_at: i64,
     /// What is wrong.
     pub fault: Option<Fault>,
@@ -121,9 +124,12 @@ pub struct Fault {
 impl Reported {
     /// Adds a report. Programs end with exit code 0 when they succeed.
     pub fn take(&mut self, spec: &MonitorSpec, report: Report, exit_code: Option<i64>, now: i64) {
-        let before = by_reports(spec, self, now).fault;
+        let before = undelayed(spec, self, now).fault;
+        if let Some(fault) = before.clone().filter(|_| report == Report::Start) {
+            self.carry(fault, now);
+        }
         self.record(report, exit_code, now);
-        let after = by_reports(spec, self, now).fault;
+        let after = undelayed(spec, self, now).fault;
         self.recoveries.note(before, after.as_ref(), now);
     }
 
@@ -142,13 +148,19 @@ impl Reported {
             (Report::Failure, None) => Some("reported a failure, expected success".to_owned()),
         };
         // An earlier start belongs to an earlier run.
-        self.started_at = self.running();
+        (self.started_at, self.carryover) = (self.running(), None);
         (self.ended_at, self.failure) = (Some(now).max(self.started_at), failure);
     }
 
     /// When it last reported, or else since when it is expected to.
     pub fn last_at(&self) -> i64 {
         self.started_at.max(self.ended_at).unwrap_or(self.watched_since)
+    }
+
+    /// How the last run failed, if it did.
+    fn failed(&self) -> Option<Fault> {
+        let (message, since) = self.failure.clone().zip(self.ended_at)?;
+        Some(Fault { state: RegionState::Down, since, reason: &FAILED, message })
     }
 
     /// When the present run began. `None`: nothing is running.
@@ -159,6 +171,11 @@ impl Reported {
 
 /// The state of the job at `now`.
 pub fn standing(spec: &MonitorSpec, reported: &Reported, now: i64) -> Standing {
+    reported.recoveries.delay(undelayed(spec, reported, now), now)
+}
+
+/// The state if every recovery counted at once.
+fn undelayed(spec: &MonitorSpec, reported: &Reported, now: i64) -> Standing {
     let mut standing = by_reports(spec, reported, now);
     if let Some((presumed, no_data)) = absence::presumed(spec, reported) {
         let later = by_reports(spec, &presumed, now);
@@ -168,12 +185,11 @@ pub fn standing(spec: &MonitorSpec, reported: &Reported, now: i64) -> Standing {
             standing = Standing { no_data: fault.is_none().then_some(no_data), fault, ..later };
         }
     }
-    let has_reported = reported.started_at.or(reported.ended_at).is_some();
-    if !has_reported && standing.fault.is_none() {
+    if reported.ended_at.is_none() && standing.fault.is_none() {
         let (since, missing_since) = (reported.watched_since, standing.look_at);
         standing.no_data = Some(NoData { since, missing_since, reason: "pending" });
     }
-    reported.recoveries.delay(standing, now)
+    reported.carryover().into_iter().fold(standing, |standing, it| it.apply(standing))
 }
 
 fn overdue(reported: &Reported, due_at: i64) -> String {
@@ -182,7 +198,7 @@ fn overdue(reported: &Reported, due_at: i64) -> String {
     format!("{last}, expected by {}", utc(due_at))
 }
 
-/// The state if every recovery counted at once.
+/// The state by the last reports alone.
 fn by_reports(spec: &MonitorSpec, reported: &Reported, now: i64) -> Standing {
     let options = &spec.heartbeat;
     let due_at = schedule::due(spec, reported);
@@ -199,8 +215,8 @@ fn by_reports(spec: &MonitorSpec, reported: &Reported, now: i64) -> Standing {
         let message = format!("running since {began}, expected to end within {most}");
         return faulty(RegionState::Down, long_at, &LONG, message);
     }
-    if let (Some(failure), Some(ended)) = (&reported.failure, reported.ended_at) {
-        return faulty(RegionState::Down, ended, &FAILED, failure.clone());
+    if let Some(Fault { state, since, reason, message }) = reported.failed() {
+        return faulty(state, since, reason, message);
     }
     // A run that began in time is not missing, however long it takes.
     if let Some(long_at) = long_at.filter(|_| running.is_some_and(|began| began < missed_at)) {
@@ -209,7 +225,9 @@ fn by_reports(spec: &MonitorSpec, reported: &Reported, now: i64) -> Standing {
     let message = || overdue(reported, due_at);
     match late_at {
         _ if missed_at <= now => faulty(RegionState::Down, missed_at, &MISSED, message()),
-        Some(at) if at <= now => faulty(RegionState::Degraded, at, &LATE, message()),
+        Some(at) if at <= now => {
+            Standing { look_at: missed_at, ..faulty(RegionState::Degraded, at, &LATE, message()) }
+        }
         _ => Standing { due_at, look_at: late_at.unwrap_or(missed_at), fault: None, no_data: None },
     }
 }

@@ -21,11 +21,12 @@ pub fn problems(spec: &MonitorSpec) -> Vec<FieldProblem> {
 pub(super) fn due(spec: &MonitorSpec, reported: &Reported) -> i64 {
     let last = reported.ended_at.unwrap_or(reported.watched_since);
     let began = reported.started_at.filter(|began| Some(*began) <= reported.ended_at);
-    match crontab(&spec.heartbeat) {
+    let due_at = match crontab(&spec.heartbeat) {
         Ok(Some(cron)) => next_run(&cron, began.unwrap_or(last), last).unwrap_or(i64::MAX),
         // A crontab that cannot be read is refused when the monitor is saved.
         Ok(None) | Err(_) => began.unwrap_or(last).saturating_add(millis(spec.interval)).max(last),
-    }
+    };
+    reported.carryover().and_then(|it| it.due_at).map_or(due_at, |earliest| earliest.max(due_at))
 }
 
 /// The run after one that `began` and `ended`. A run that began just before its time is that run.

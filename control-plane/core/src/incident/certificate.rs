@@ -3,14 +3,13 @@
 //! The first notification comes at 14 days or a tenth of the certificate's life, whichever is less.
 //! The second comes at a quarter of that. Another certificate resolves the incident.
 
-use super::plan::resolved;
-use super::{Change, EventKind, Intent, Open, severity};
+use super::{Change, Closing, Condition, Details, Failure, Notify, Open, follow, severity};
 use crate::correlation::{RegionState, RegionView, Scope, Verdict};
-use crate::notification::NoticeKind;
+use crate::recovery::{Ending, FailedRegion, Proof};
 use crate::time_text::{elapsed, utc};
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::Reason;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 const DAY_MS: i64 = 86_400_000;
 const FIRST_WARNING_MS: i64 = 14 * DAY_MS;
@@ -43,6 +42,8 @@ pub struct Input<'a> {
     /// Of each region's newest checks, the certificate that expires first. `None`: they succeeded
     /// without one. Regions whose checks say nothing are left out.
     pub seen: BTreeMap<String, Option<Certificate>>,
+    /// The regions with a vote. Only read if an incident is open.
+    pub voters: BTreeSet<String>,
     pub warned: Warned,
     pub open: Option<&'a Open>,
     /// Whether the monitor is down. A new warning then waits.
@@ -75,77 +76,96 @@ pub fn applies(spec: &MonitorSpec) -> bool {
 
 /// Plans at `now`.
 pub fn plan(input: &Input<'_>, now: i64) -> Plan {
+    let (condition, warned) = condition(input, now);
+    // The count of warnings is stored with the monitor.
+    let stage = Details { stage: input.warned.count, ..Details::default() };
+    let open = input.open.map(|open| Open { details: stage, ..open.clone() });
+    Plan { change: follow(open.as_ref(), condition, now), warned }
+}
+
+fn condition(input: &Input<'_>, now: i64) -> (Condition, Option<Warned>) {
     let Input { spec, warned, open, .. } = *input;
-    let end = |what: String, warned| {
-        let summary = format!("{}: {what}", spec.name);
-        Plan { change: open.map(|open| resolved(open, &spec.labels, summary, what, now)), warned }
+    let closing = |what: &str| Closing {
+        severity: severity(Verdict::Degraded, Scope::Global, &spec.labels),
+        ..Closing::new(format!("{}: {what}", spec.name), what)
     };
-    let unchanged = Plan { change: None, warned: Some(warned) };
+    let unchanged = (Condition::Unseen, Some(warned));
     if !input.is_on || !applies(spec) {
-        let what = "the automatic warning of its certificate is switched off";
-        return end(what.to_owned(), Some(Warned::default()).filter(|_| spec.enabled));
+        let closing = closing("the automatic warning of its certificate is switched off");
+        return (closing.because(Ending::RuleOff), spec.enabled.then(Warned::default));
     }
     if input.seen.is_empty() {
         return unchanged;
     }
     let Some(&first) = input.seen.values().flatten().min() else {
-        return end("its checks no longer use a certificate".to_owned(), None);
+        return (closing("its checks no longer use a certificate").because(Ending::Changed), None);
     };
     let due = Warned { expires_at: first.expires_at, count: first.warnings(now) };
-    if due.count == 0 || (open.is_some() && due.expires_at > warned.expires_at) {
-        let what =
-            format!("its certificate was renewed, and is valid until {}", utc(due.expires_at));
-        return end(what, (due.expires_at - now <= WATCHED_MS).then(Warned::default));
+    if due.count > 0 && (open.is_none() || due.expires_at <= warned.expires_at) {
+        let is_news = open.map_or(!input.is_down, |_| due.count > warned.count);
+        return if is_news { (warning(input, first, now).into(), Some(due)) } else { unchanged };
     }
-    let (kind, notice) = match open {
-        None if input.is_down => return unchanged,
-        None => (EventKind::Opened, NoticeKind::Opened),
-        Some(_) if due.count > warned.count => (EventKind::Widened, NoticeKind::Widened),
-        Some(_) => return unchanged,
-    };
-    let intent = Intent { kind: notice, due_at: now + input.group_wait_ms, quiet: true };
-    Plan { change: Some(warning(input, first, (kind, intent), now)), warned: Some(due) }
+    let next = (due.expires_at - now <= WATCHED_MS).then(Warned::default);
+    let Some(open) = open else { return (Condition::Unseen, next) };
+    // Every region that has a result sees a later certificate.
+    let renewed = views(input, |_| false, "", now);
+    let failed = FailedRegion::among(&open.regions, &[RegionState::Degraded]);
+    match Proof::of_regions(&failed, &renewed) {
+        None if failed.iter().any(|it| input.voters.contains(&it.region)) => unchanged,
+        None => {
+            let what = "the regions that saw its certificate expire no longer check it";
+            (closing(what).because(Ending::Rescoped), next)
+        }
+        proof => {
+            let until = utc(due.expires_at);
+            let what = format!("its certificate was renewed, and is valid until {until}");
+            (closing(&what).if_proven(proof), next)
+        }
+    }
 }
 
-fn warning(
-    input: &Input<'_>,
-    certificate: Certificate,
-    (kind, intent): (EventKind, Intent),
-    now: i64,
-) -> Change {
-    let (cause, left) = (Reason::CertificateDays.as_str(), certificate.expires_at - now);
+fn warning(input: &Input<'_>, certificate: Certificate, now: i64) -> Failure {
+    let left = certificate.expires_at - now;
     let when = match left > 0 {
         true => format!("certificate expires in {}", elapsed(left)),
         false => "certificate has expired".to_owned(),
     };
-    let started_at = input.open.map_or(now, |open| open.started_at);
+    let regions = views(input, |it| it.warnings(now) > 0, &when, now);
+    let is_everywhere = regions.iter().all(|region| region.state == RegionState::Degraded);
+    // A second warning is worse than the first, also if fewer regions see it.
+    let scope = if is_everywhere { Scope::Global } else { Scope::Regional };
+    let scope = input.open.map_or(scope, |open| open.scope.max(scope));
+    let summary = format!("{}: its {when} ({})", input.spec.name, utc(certificate.expires_at));
+    let reason = "a certificate warns at 14 days or a tenth of its life, and at a quarter of that";
+    Failure {
+        verdict: Verdict::Degraded,
+        scope,
+        severity: severity(Verdict::Degraded, scope, &input.spec.labels),
+        regions,
+        details: Details { stage: certificate.warnings(now), ..Details::default() },
+        notify: Notify::IfWorse { wait_ms: input.group_wait_ms },
+        ..Failure::warning(&Reason::CertificateDays.as_str(), summary, now, reason)
+    }
+}
+
+/// A region is degraded if its certificate `expires`.
+fn views(
+    input: &Input<'_>,
+    expires: impl Fn(Certificate) -> bool,
+    when: &str,
+    now: i64,
+) -> Vec<RegionView> {
+    let since = input.open.map_or(now, |open| open.started_at);
     let view = |(region, seen): (&String, &Option<Certificate>)| {
-        let expires = seen.is_some_and(|it| it.warnings(now) > 0);
+        let expires = seen.is_some_and(&expires);
         RegionView {
             region: region.clone(),
             region_id: None,
             state: if expires { RegionState::Degraded } else { RegionState::Up },
-            since: expires.then_some(started_at),
-            reason: expires.then(|| cause.to_owned()),
+            since: expires.then_some(since),
+            reason: expires.then(|| Reason::CertificateDays.as_str()),
             message: expires.then(|| format!("{when}, expected a renewal")),
         }
     };
-    let regions: Vec<RegionView> = input.seen.iter().map(view).collect();
-    let is_everywhere = regions.iter().all(|region| region.state == RegionState::Degraded);
-    let scope = if is_everywhere { Scope::Global } else { Scope::Regional };
-    Change {
-        kind,
-        verdict: Verdict::Degraded,
-        scope,
-        severity: severity(Verdict::Degraded, scope, &input.spec.labels),
-        cause: Some(cause.to_owned()),
-        summary: format!("{}: its {when} ({})", input.spec.name, utc(certificate.expires_at)),
-        started_at,
-        regions,
-        intent: Some(intent),
-        reasons: vec![
-            "a certificate warns at 14 days or a tenth of its life, and at a quarter of that"
-                .to_owned(),
-        ],
-    }
+    input.seen.iter().map(view).collect()
 }

@@ -1,10 +1,7 @@
 //! Gives an incident the span that the record shows.
 
 use super::late::from_to;
-use super::sentence::{UNSEEN, UP_AGAIN};
-use super::{Delay, Incident};
-use crate::notification::FOUND_LATE;
-use crate::time_text::elapsed;
+use super::{Delay, Details, Incident, sentence};
 
 /// A span that moves by less than this gets no event in the timeline, ms.
 const NOTABLE_MS: i64 = 1_000;
@@ -15,6 +12,7 @@ pub struct CorrectedSpan {
     pub started_at: i64,
     pub recovered_at: Option<i64>,
     pub summary: String,
+    pub details: Details,
     /// The sentence for the timeline, if the span moved noticeably.
     pub event: Option<String>,
 }
@@ -29,17 +27,18 @@ pub fn corrected(
 ) -> Option<CorrectedSpan> {
     let started_at = started_at.unwrap_or(incident.started_at);
     let recovered_at = incident.resolved_at.and(recovered_at).or(incident.recovered_at);
-    let mut summary = incident.summary.clone();
-    let split = |ended| Some((ended, incident.summary.split_once(ended)?));
-    let parts = split(UP_AGAIN).or_else(|| split(UNSEEN));
-    if let Some((end, (ended, (name, rest)))) = recovered_at.zip(parts) {
-        // The regions without data stand after a colon.
-        let (ended, marks) = if is_all_up { (UP_AGAIN, ";.") } else { (ended, ";.:") };
-        let rest = &rest[rest.find(|mark| marks.contains(mark)).unwrap_or(rest.len())..];
-        summary = format!("{name}{ended}{}{rest}", elapsed(end - started_at));
-        let is_news = !incident.paged && end < incident.opened_at && !rest.contains(FOUND_LATE);
-        if let Some(delay) = delay.filter(|_| is_news) {
-            summary = format!("{summary}. {}", delay.sentence());
+    let (mut summary, mut details) = (incident.summary.clone(), incident.details.clone());
+    if let Some((end, words)) = recovered_at.zip(details.recovery.as_mut()) {
+        words.unseen.take_if(|_| is_all_up);
+        let is_news = !incident.paged && end < incident.opened_at;
+        details.delay = details.delay.or(delay.filter(|_| is_news));
+        let lasted = end - started_at;
+        let has_moved = incident.ended_at().map(|at| at - incident.started_at) != Some(lasted);
+        if has_moved
+            || (Some(&*words), details.delay)
+                != (incident.details.recovery.as_ref(), incident.details.delay)
+        {
+            summary = sentence::recovered(&incident.subject_name, lasted, words, details.delay);
         }
     }
     let end_moved = recovered_at.zip(incident.ended_at()).map_or(0, |(new, old)| (new - old).abs());
@@ -49,5 +48,5 @@ pub fn corrected(
         });
     let before = (incident.started_at, incident.recovered_at, &incident.summary);
     let changes = (started_at, recovered_at, &summary) != before;
-    changes.then_some(CorrectedSpan { started_at, recovered_at, summary, event })
+    changes.then_some(CorrectedSpan { started_at, recovered_at, summary, details, event })
 }

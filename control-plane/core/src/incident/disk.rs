@@ -1,46 +1,39 @@
-//! An incident about the database: its disk will be full soon.
+//! The condition of the database's disk.
 
-use super::{Change, EventKind, Intent, Open};
-use crate::correlation::{Scope, Verdict};
-use crate::notification::NoticeKind;
-use crate::severity::Severity;
+use super::{Closing, Condition, Failure, Open};
+use crate::capacity::NOTIFIED_DAYS;
+use crate::recovery::{Ending, Proof};
 
 /// The cause of such an incident.
-pub const DISK: &str = "disk_full_soon";
+pub const CAUSE: &str = "disk_full_soon";
+/// With this margin, the incident does not open and resolve in turns.
+const MARGIN_DAYS: i64 = 7;
 
-/// Opens the incident of a disk that will be full in `days`.
-pub fn fills_up(days: i64, free_bytes: i64, now: i64) -> Change {
-    let free = free_bytes / 1_000_000;
-    let when = match days {
-        0 => "today".to_owned(),
-        1 => "in 1 day".to_owned(),
-        days => format!("in {days} days"),
+/// `days`: until it is full, if it ever is. `free_bytes`: what was measured at `now`.
+pub fn condition(
+    open: Option<&Open>,
+    days: Option<i64>,
+    free_bytes: Option<i64>,
+    now: i64,
+) -> Condition {
+    let Some(free) = free_bytes.map(|bytes| bytes / 1_000_000) else {
+        let summary = "the disk of the database cannot be measured any more".to_owned();
+        return Closing::new(summary, "watch it on its own host").because(Ending::Unobserved);
     };
-    Change {
-        kind: EventKind::Opened,
-        verdict: Verdict::Unknown,
-        scope: Scope::Global,
-        severity: Severity::Warning,
-        cause: Some(DISK.to_owned()),
-        summary: format!(
-            "the disk of the database is full {when}: {free} MB are free. Make room, or keep \
-             results for fewer days"
-        ),
-        started_at: now,
-        regions: Vec::new(),
-        intent: Some(Intent { kind: NoticeKind::Opened, due_at: now, quiet: true }),
-        reasons: vec!["results of the last days would fill it by then".to_owned()],
-    }
-}
-
-/// Resolves the incident of a disk.
-pub fn has_room(open: &Open, now: i64) -> Change {
-    let notified = open.notified_quietly;
-    Change {
-        kind: EventKind::Resolved,
-        summary: "the disk of the database has room again".to_owned(),
-        intent: notified.then_some(Intent { kind: NoticeKind::Resolved, due_at: now, quiet: true }),
-        reasons: vec!["it will not be full within weeks".to_owned()],
-        ..fills_up(0, 0, open.started_at)
-    }
+    let when = match days {
+        Some(0) => "today".to_owned(),
+        Some(1) => "in 1 day".to_owned(),
+        Some(days) if days <= NOTIFIED_DAYS => format!("in {days} days"),
+        Some(days) if days <= NOTIFIED_DAYS + MARGIN_DAYS => return Condition::Unseen,
+        _ => {
+            let summary = "the disk of the database has room again".to_owned();
+            let proof = open.and_then(|open| Proof::after(Some(now), open.started_at, now));
+            return Closing::new(summary, "it will not be full within weeks").if_proven(proof);
+        }
+    };
+    let summary = format!(
+        "the disk of the database is full {when}: {free} MB are free. Make room, or keep results \
+         for fewer days"
+    );
+    Failure::warning(CAUSE, summary, now, "results of the last days would fill it by then").into()
 }

@@ -1,6 +1,9 @@
 //! What a monitor's incident is about, and when missing data is worth one.
 
-use crate::correlation::{Evaluation, RegionState, Scope, TOKEN_SERVER, TOO_FEW_REGIONS, Verdict};
+use crate::correlation::{
+    Evaluation, RegionState, RegionView, Scope, TOKEN_SERVER, TOO_FEW_REGIONS, Verdict,
+};
+use crate::recovery::FailedRegion;
 use std::collections::BTreeMap;
 
 /// How long regions without data may keep a failing monitor from its quorum before people are
@@ -62,6 +65,20 @@ impl Finding {
     /// Whether people are woken for it. Everything else is a warning.
     pub fn is_outage(self) -> bool {
         self >= Self::Unconfirmed
+    }
+
+    /// The regions whose next good checks can show that it is over.
+    pub(super) fn failed_regions(self, regions: &[RegionView]) -> Vec<FailedRegion> {
+        FailedRegion::among(regions, self.failed_states())
+    }
+
+    pub(super) fn failed_states(self) -> &'static [RegionState] {
+        use RegionState::{Degraded, Down, Unknown};
+        match self {
+            Self::Down => &[Down],
+            Self::Unconfirmed => &[Down, Unknown],
+            Self::Local | Self::NoData | Self::Degraded => &[Down, Degraded],
+        }
     }
 
     /// The scope to store with it.

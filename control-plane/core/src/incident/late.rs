@@ -1,16 +1,18 @@
 //! Opens and resolves incidents for what only the record shows.
 
-use super::plan::{plan, resolved};
-use super::sentence::{self, UP_AGAIN};
-use super::{Change, Ending, EventKind, Input, Intent, Open, flap};
+use super::ending::resolve;
+use super::sentence::{self, FOUND_LATE};
+use super::{Change, Details, Input, Open, flap, plan};
 use crate::correlation::Evaluation;
-use crate::notification::{FOUND_LATE, NoticeKind, seen_by};
+use crate::recovery::{End, Ending};
 use crate::time_text::{elapsed, utc};
 use hyperverge_protocol::monitor::MonitorSpec;
+use serde::{Deserialize, Serialize};
 use std::ops::Range;
 
 /// Why an outage was found late.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
 pub enum Delay {
     /// No control plane was running, or it had no database.
     Absence,
@@ -21,7 +23,9 @@ pub enum Delay {
 }
 
 impl Delay {
-    pub(super) fn sentence(self) -> String {
+    pub(super) const ALL: [Self; 3] = [Self::Absence, Self::Connection, Self::Overtaken];
+
+    pub fn sentence(self) -> String {
         let why = match self {
             Self::Absence => "HyperVerge was not running when the outage happened",
             Self::Connection => "the agents could not deliver their results earlier",
@@ -39,8 +43,7 @@ pub struct FoundOutage<'a> {
     pub worst: &'a Evaluation,
     /// `None`: its results were in time, and it was too short for the live verdict.
     pub delay: Option<Delay>,
-    /// `None`: the target recovered.
-    pub ending: Option<Ending>,
+    pub end: End,
 }
 
 /// Opens the incident of an outage of the record. Also returns the input that leads to it.
@@ -51,32 +54,24 @@ pub fn opened_late(
     group_wait_ms: i64,
     now: i64,
 ) -> Option<(Input, Change)> {
-    let input = Input {
-        name: spec.name.clone(),
-        open: None,
-        evaluation: worst.clone(),
-        group_wait_ms,
-        labels: spec.labels.clone(),
-        flap: flap::Rule::default(),
-        turns: Vec::new(),
-        settle_until: None,
-        unknown_since: None,
-        recovered_at: None,
-        recheck_ms: None,
-        notify_after_ms: None,
-        is_rate_off: false,
-    };
-    let opened = Change { started_at, ..plan(&input, now).change? };
+    let input =
+        Input { flap: flap::Rule::default(), ..Input::new(spec, worst.clone(), group_wait_ms) };
+    let mut opened = plan(&input, now).change?;
+    opened.started_at = started_at;
     Some((input, opened))
 }
 
-/// Resolves an open incident because the record shows that the monitor was up during `up`.
-pub fn ended_late(spec: &MonitorSpec, open: &Open, up: &Range<i64>, now: i64) -> Change {
-    let recovered = sentence::recovered(&spec.name, open, up.start);
-    let summary =
-        format!("{recovered}. It failed again at {}, which is a new incident", utc(up.end));
+/// Resolves an open incident because the record shows that the monitor was not down during `up`.
+pub fn ended_late(
+    spec: &MonitorSpec,
+    open: &Open,
+    (up, end): (&Range<i64>, End),
+    now: i64,
+) -> Option<Change> {
+    let again = format!(". It failed again at {}, which is a new incident", utc(up.end));
+    let (summary, details) = words(spec, open, (up.start, end), (&again, None));
     let why = format!("the checks show a recovery {}", from_to(up.start, Some(up.end)));
-    resolved(open, &spec.labels, summary, why, now)
+    resolve(open, &spec.labels, (end, Some(details)), (summary, &why), now)
 }
 
 /// The opening and the end of an outage's incident. People get one notification for both.
@@ -85,34 +80,45 @@ pub fn found_late(
     group_wait_ms: i64,
     now: i64,
 ) -> Option<(Input, Change, Change)> {
-    let FoundOutage { spec, span, worst, delay, ending } = outage;
+    let &FoundOutage { spec, ref span, worst, delay, end } = outage;
     let (input, mut opened) = opened_late(spec, worst, span.start, group_wait_ms, now)?;
     if delay.is_none() {
         let why = "it was over before its results arrived".to_owned();
         (opened.intent, opened.reasons) = (None, vec![worst.arithmetic(), why]);
     }
-    let regions: Vec<_> = worst.regions.iter().map(Into::into).collect();
-    let seen = seen_by(opened.cause.as_deref(), &regions).map(|it| format!("; it was: {it}"));
-    let (name, lasted) = (&spec.name, elapsed(span.end - span.start));
-    let late = delay.map(|delay| format!(". {}", delay.sentence()));
-    let (seen, late) = (seen.unwrap_or_default(), late.unwrap_or_default());
-    let ended = match ending {
-        None => UP_AGAIN,
-        Some(Ending::Deleted) => " was deleted while it was down, after ",
-        Some(_) => " was disabled while it was down, after ",
+    let open = Open {
+        cause: opened.cause.clone(),
+        regions: opened.regions.clone(),
+        details: opened.details().clone(),
+        opening_waits: opened.intent.is_some(),
+        ..Open::new(opened.verdict, opened.scope, span.start, now)
     };
-    let end = Change {
-        kind: EventKind::Resolved,
-        summary: format!("{name}{ended}{lasted}{seen}{late}"),
-        intent: opened.intent.map(|_| Intent {
-            kind: NoticeKind::Resolved,
-            due_at: now,
-            quiet: false,
-        }),
-        reasons: vec![format!("the checks show an outage {}", from_to(span.start, Some(span.end)))],
-        ..opened.clone()
+    let (summary, details) = words(spec, &open, (span.end, end), ("", delay));
+    let why = format!("the checks show an outage {}", from_to(span.start, Some(span.end)));
+    let resolved = resolve(&open, &spec.labels, (end, Some(details)), (summary, &why), now)?;
+    Some((input, opened, resolved))
+}
+
+/// The summary and the details of an outage's end. `more` follows what was seen.
+fn words(
+    spec: &MonitorSpec,
+    open: &Open,
+    (ended_at, end): (i64, End),
+    (more, delay): (&str, Option<Delay>),
+) -> (String, Details) {
+    let (name, lasted) = (&spec.name, ended_at - open.started_at);
+    let mut details = Details { delay, ..open.details.clone() };
+    let what = match end {
+        End::Recovered(_) => {
+            let words = details.recovery.insert(sentence::recovery_words(open, &[], more));
+            return (sentence::recovered(name, lasted, words, delay), details);
+        }
+        End::Unrecovered(Ending::Deleted) => "was deleted",
+        End::Unrecovered(Ending::Disabled) => "was disabled",
+        End::Unrecovered(_) => "got other regions or another quorum",
     };
-    Some((input, opened, end))
+    let (after, was, late) = (elapsed(lasted), sentence::was(open), sentence::late(delay));
+    (format!("{name} {what} while it was down, after {after}{was}{more}{late}"), details)
 }
 
 pub(super) fn from_to(start: i64, end: Option<i64>) -> String {

@@ -1,10 +1,11 @@
 //! The sentences about incidents that people read.
 
-use super::{Finding, Open};
+use super::{Delay, Finding, Open, RecoveryWords};
 use crate::correlation::TOKEN_SERVER;
 use crate::correlation::{DISTRUSTED, Evaluation, FAILURE_RATE, RegionState, RegionView, Verdict};
 use crate::heartbeat::JOB;
 use crate::notification::{in_words, seen};
+use crate::recovery::Ending;
 use crate::time_text::elapsed;
 
 /// What follows the name in the sentence about a recovery, before the duration.
@@ -12,11 +13,8 @@ pub(super) const UP_AGAIN: &str = " is up again after ";
 /// The same if a region that saw the failure has no data.
 pub(super) const UNSEEN: &str = " is no longer seen failing after ";
 
-/// Whether the summary says that the incident ended because its monitor was deleted or disabled.
-pub fn says_stopped(summary: &str) -> bool {
-    let after_name = summary.split_once(' ').map_or("", |(_, rest)| rest);
-    ["was deleted while ", "was disabled while "].iter().any(|words| after_name.starts_with(words))
-}
+/// How the sentence about an outage that was found late begins.
+pub(super) const FOUND_LATE: &str = "This comes late";
 
 /// `checkout-api is down in 3 of 3 regions: connection refused`.
 pub(super) fn failure(name: &str, finding: Finding, evaluation: &Evaluation) -> String {
@@ -111,51 +109,93 @@ fn without_data(evaluation: &Evaluation) -> String {
 }
 
 /// What a region with this cause saw. A failed check counts before a slow one with the same reason.
-fn because(cause: &str, regions: &[RegionView]) -> String {
+pub(super) fn because(cause: &str, regions: &[RegionView]) -> String {
     let with_cause = regions.iter().filter(|region| region.reason.as_deref() == Some(cause));
     let region = with_cause.min_by_key(|region| region.state != RegionState::Down);
     seen(cause, region.and_then(|region| region.message.as_deref()))
 }
 
-/// `checkout-api is up again after 3m 20s; it was: connection refused`. `recovered_at`: when the
-/// target was up again, which may be some time ago.
-pub(super) fn recovered(name: &str, open: &Open, recovered_at: i64) -> String {
-    let after = elapsed(recovered_at - open.started_at);
-    if Finding::stored(open.verdict, open.scope) == Finding::NoData && open.widest_down.is_none() {
-        return format!("{name} is checked again after {after}, and is up");
-    }
-    match &open.cause {
-        Some(cause) => {
-            let what = because(cause, &open.regions);
-            format!("{name}{UP_AGAIN}{after}; it was: {what}")
-        }
-        None => format!("{name}{UP_AGAIN}{after}"),
+/// `checkout-api is up again after 3m 20s; it was: connection refused`.
+pub(super) fn recovered(
+    name: &str,
+    lasted_ms: i64,
+    RecoveryWords { unseen, rest }: &RecoveryWords,
+    delay: Option<Delay>,
+) -> String {
+    let (after, late) = (elapsed(lasted_ms), late(delay));
+    match unseen {
+        None => format!("{name}{UP_AGAIN}{after}{rest}{late}"),
+        Some(regions) => format!("{name}{UNSEEN}{after}: {regions}{rest}{late}"),
     }
 }
 
-/// Nobody knows whether the failures go on.
-pub(super) fn rate_turned_off(name: &str, open: &Open) -> String {
-    let was = because(FAILURE_RATE, &open.regions);
-    format!("{name}: its rule for the failure rate was turned off; it was: {was}")
+pub(super) fn late(delay: Option<Delay>) -> String {
+    delay.map(|delay| format!(". {}", delay.sentence())).unwrap_or_default()
 }
 
-/// `checkout-api is no longer seen failing after 5m: eu-west has no data (no agent online); it was:
-/// connection refused`. `regions`: those that saw it fail and have no data now.
-pub(super) fn unseen(name: &str, open: &Open, regions: &[&RegionView], ended_at: i64) -> String {
-    let after = elapsed(ended_at - open.started_at);
-    let why = |region: &RegionView| region.reason.as_deref().and_then(no_data);
-    let all: Vec<String> = regions
-        .iter()
-        .map(|region| match why(region) {
-            Some(why) => format!("{} has no data ({why})", region.region),
-            None => format!("{} has no data", region.region),
-        })
-        .collect();
-    let what = format!("{name}{UNSEEN}{after}: {}", all.join(", "));
-    match &open.cause {
-        Some(cause) => format!("{what}; it was: {}", because(cause, &open.regions)),
-        None => what,
+/// `unseen`: the regions that saw it fail and have no data now. `more` follows what was seen.
+pub(super) fn recovery_words(open: &Open, unseen: &[&RegionView], more: &str) -> RecoveryWords {
+    let lacks_data = |region: &&RegionView| match region.reason.as_deref().and_then(no_data) {
+        Some(why) => format!("{} has no data ({why})", region.region),
+        None => format!("{} has no data", region.region),
+    };
+    let regions: Vec<String> = unseen.iter().map(lacks_data).collect();
+    let unseen = (!regions.is_empty()).then(|| regions.join(", "));
+    RecoveryWords { unseen, rest: was(open) + more }
+}
+
+/// `; it was: connection refused`.
+pub(super) fn was(open: &Open) -> String {
+    let at_quorum = open.details.quorum.as_ref().and_then(|quorum| quorum.seen.clone());
+    let seen = at_quorum.or_else(|| Some(because(open.cause.as_deref()?, &open.regions)));
+    seen.map(|seen| format!("; it was: {seen}")).unwrap_or_default()
+}
+
+pub(super) fn checked_again(name: &str, lasted_ms: i64) -> String {
+    format!("{name} is checked again after {}, and is up", elapsed(lasted_ms))
+}
+
+/// The summary and the reason of an end that an evaluation finds. The failure may go on.
+pub(super) fn unrecovered(
+    name: &str,
+    open: &Open,
+    ending: Ending,
+    evaluation: &Evaluation,
+) -> (String, &'static str) {
+    let (was, remains) = (was(open), remains(evaluation).unwrap_or_default());
+    match ending {
+        Ending::Distrusted => (
+            format!("{name} failed only for distrusted agents"),
+            "the results of distrusted agents do not count",
+        ),
+        Ending::Quorum => (
+            format!(
+                "{name} has not recovered, but its quorum was raised above the failing regions{was}{remains}"
+            ),
+            "the policy needs more failing regions",
+        ),
+        Ending::RuleOff => (
+            format!(
+                "{name}: its rule for the failure rate was turned off, or raised above the share{was}"
+            ),
+            "the policy allows this share of failed checks",
+        ),
+        _ => (
+            format!("{name} is no longer checked from the regions that saw it fail{was}"),
+            "these regions were removed, or their agents were revoked",
+        ),
     }
+}
+
+/// The same for a monitor that is deleted, disabled or restored.
+pub(super) fn stopped(name: &str, ending: Ending) -> (String, &'static str) {
+    let (what, why) = match ending {
+        Ending::Deleted => ("was deleted", "the monitor was deleted"),
+        Ending::Disabled => ("was disabled", "the monitor was disabled"),
+        Ending::Restored => ("was restored from a backup", "a backup was restored"),
+        _ => ("now names other regions", "the monitor names other regions"),
+    };
+    (format!("{name} {what} while its incident was open"), why)
 }
 
 /// `. It still fails in eu-west: answers 500`, if a warning remains after an outage.

@@ -1,11 +1,13 @@
 //! An incident as it is stored.
 
-use super::{Finding, IncidentState, LatencySubject, Track};
-use crate::correlation::{Scope, Verdict};
+use super::{Details, Finding, IncidentState, LatencySubject, Track};
+use crate::correlation::{Evaluation, FAILURE_RATE, RegionState, Scope, Verdict};
 use crate::notification::route::Facts;
 use crate::notification::{NoticeRegion, seen_by};
+use crate::recovery::{FailedRegion, Proof};
 use crate::severity::Severity;
 use crate::subject::SubjectKind;
+use hyperverge_protocol::outcome::Reason;
 use std::collections::BTreeMap;
 use uuid::Uuid;
 
@@ -46,6 +48,7 @@ pub struct Incident {
     pub notified_quietly: bool,
     /// Whether its resolution was delayed once, because it flaps.
     pub flaps: bool,
+    pub details: Details,
 }
 
 impl Incident {
@@ -63,6 +66,25 @@ impl Incident {
     /// The end of its span. `None` while it is open.
     pub fn ended_at(&self) -> Option<i64> {
         self.recovered_at.or(self.resolved_at)
+    }
+
+    /// Whether visitors of a status page notice it: it is or was an outage, or a partial one.
+    pub fn is_visible(&self) -> bool {
+        let is_partial = [FAILURE_RATE, &Reason::SomeAddresses.as_str()]
+            .contains(&self.cause.as_deref().unwrap_or_default());
+        let failed = self.failed_regions();
+        !failed.is_empty()
+            && (is_partial || failed.iter().all(|it| it.state != RegionState::Degraded))
+    }
+
+    /// Shows that a region which saw the failure has recovered.
+    pub fn proof(&self, evaluation: &Evaluation) -> Option<Proof> {
+        Proof::of_regions(&self.failed_regions(), &evaluation.regions)
+    }
+
+    /// The regions that failed when it last had its quorum.
+    fn failed_regions(&self) -> Vec<FailedRegion> {
+        self.details.quorum.as_ref().map(|quorum| quorum.regions.clone()).unwrap_or_default()
     }
 
     /// What was seen, in a few words: `answers 500`.

@@ -28,7 +28,10 @@ pub(super) fn headline(notice: &Notice, opening: Option<&Notice>) -> String {
 
 fn tag(notice: &Notice) -> String {
     match (notice.kind, notice.subject.kind.as_str(), notice.verdict.as_str()) {
-        (NoticeKind::Resolved, ..) => "RESOLVED".to_owned(),
+        (NoticeKind::Resolved, ..) => match notice.ending().filter(|end| !end.is_recovery()) {
+            Some(end) => clean(&end.words()).to_uppercase(),
+            None => "RESOLVED".to_owned(),
+        },
         (_, "monitor", "unknown") => "NO DATA".to_owned(),
         (_, "monitor", verdict) => clean(verdict).to_uppercase(),
         (_, "objective", _) => "ERROR BUDGET".to_owned(),

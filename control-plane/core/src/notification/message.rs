@@ -8,8 +8,8 @@ use super::headline::{extent, headline, lasted, subject, why};
 use super::limits::{LATE_AFTER_MS, MESSAGE_TEXT_CHARS};
 use super::reasons::remedy;
 use super::{
-    Notice, NoticeCollected, NoticeFollowUp, NoticeGroup, NoticeKind, NoticeMember, NoticeRegion,
-    in_words,
+    Notice, NoticeCollected, NoticeEnd, NoticeFollowUp, NoticeGroup, NoticeKind, NoticeMember,
+    NoticeRegion, in_words,
 };
 use crate::correlation::TOO_FEW_REGIONS;
 use crate::heartbeat::JOB;
@@ -39,9 +39,6 @@ impl Message {
         lines.join("\n")
     }
 }
-
-/// How the sentence about an outage that was found late begins.
-pub const FOUND_LATE: &str = "This comes late";
 
 /// If an incident ends this much later than its target is up again, the message says so, ms.
 const SETTLED_MS: i64 = 60_000;
@@ -171,10 +168,15 @@ fn lead(notice: &Notice) -> String {
     match (&notice.group, notice.kind, lasted(notice)) {
         (None, ..) => clean(&notice.summary),
         (Some(group), NoticeKind::Resolved, Some(lasted)) => {
-            let late = notice.summary.find(FOUND_LATE).map(|at| clean(&notice.summary[at..]));
+            let late = notice.end.as_ref().and_then(|end| end.late.as_deref()).map(clean);
             let late = late.map(|late| format!(". {late}")).unwrap_or_default();
             let title = clean(&group.title);
             let stopped = match group.stopped_count {
+                0 if group.unrecovered.is_some() => {
+                    return format!(
+                        "{title}: not all have recovered, so the failure may go on{late}"
+                    );
+                }
                 0 => return format!("{title}: all of it is over after {lasted}{late}"),
                 1 => "1 monitor was".to_owned(),
                 count => format!("{count} monitors were"),
@@ -228,7 +230,11 @@ fn member_line(member: &NoticeMember) -> String {
     match (&member.seen, member.resolved_at_ms) {
         (_, Some(at)) => {
             let after = elapsed(at.saturating_sub(member.started_at_ms));
-            let end = if member.is_stopped { "deleted or disabled" } else { "recovered" };
+            let end = match &member.end {
+                _ if member.is_stopped => "deleted or disabled".to_owned(),
+                Some(end) => clean(&end.words()),
+                None => "recovered".to_owned(),
+            };
             format!("{name}: {end} at {} after {after}", utc(at))
         }
         (Some(seen), None) => format!("{name}: {}, since {since}", clean(seen)),
@@ -281,7 +287,8 @@ fn facts(notice: &Notice, opening: Option<&Notice>) -> Vec<Fact> {
 fn settled(notice: &Notice, until: Option<i64>) -> Option<String> {
     let (resolved, until) = (notice.resolved_at_ms?, until?);
     let stayed = resolved.saturating_sub(until);
-    (notice.group.is_none() && stayed >= SETTLED_MS && notice.opened_at_ms <= until)
+    let is_recovery = notice.end.as_ref().is_none_or(NoticeEnd::is_recovery);
+    (is_recovery && notice.group.is_none() && stayed >= SETTLED_MS && notice.opened_at_ms <= until)
         .then(|| format!("{}, after it had stayed up for {}", utc(resolved), elapsed(stayed)))
 }
 

@@ -40,10 +40,10 @@ pub use labels::{ANY, LabelMismatch, Labels, check as check_labels, has_labels};
 pub use lane::{DeliveryState, LanePlan, LaneRow, UnknownDeliveryState, plan_lane};
 pub use local_time::{check_time_zone, in_time_zone};
 pub(crate) use message::clean;
-pub use message::{Circumstances, FOUND_LATE, Fact, Link, Message, Standing, compose};
+pub use message::{Circumstances, Fact, Link, Message, Standing, compose};
 pub use notice::{
-    Notice, NoticeAffected, NoticeCollected, NoticeFollowUp, NoticeGroup, NoticeKind, NoticeMember,
-    NoticeRegion, NoticeSubject, UnknownNoticeKind,
+    Notice, NoticeAffected, NoticeCollected, NoticeEnd, NoticeFollowUp, NoticeGroup, NoticeKind,
+    NoticeMember, NoticeRegion, NoticeSubject, UnknownNoticeKind,
 };
 pub use outgoing::{Content, HttpAnswer, HttpRequest, Outgoing, Payload, Subscription};
 pub use reasons::{in_words, phrase, seen, seen_by};

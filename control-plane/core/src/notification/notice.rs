@@ -5,6 +5,7 @@
 //! can read them. Times are ms of the database's clock.
 
 use crate::correlation::RegionView;
+use crate::recovery::{EndFacts, EndKind};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use uuid::Uuid;
@@ -29,6 +30,12 @@ pub enum NoticeKind {
 pub struct UnknownNoticeKind(pub String);
 
 impl Notice {
+    /// How it ended, if it reports an end. A group has recovered only if all its members have.
+    pub fn ending(&self) -> Option<&NoticeEnd> {
+        let of_member = self.group.as_ref().and_then(|group| group.unrecovered.as_ref());
+        of_member.or(self.end.as_ref()).filter(|_| self.kind == NoticeKind::Resolved)
+    }
+
     /// The same notification of a group, with the name, labels and runbook of another member.
     #[must_use]
     pub fn about(&self, member: &Self) -> Self {
@@ -148,6 +155,9 @@ pub struct Notice {
     /// When the target was up again, if the incident ended later. Older versions did not store it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub recovered_at_ms: Option<i64>,
+    /// How the incident ended. Older versions did not store it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub end: Option<NoticeEnd>,
     /// What the monitor's owner wrote for such a case.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub runbook: Option<String>,
@@ -174,6 +184,36 @@ pub struct Notice {
     /// It ends only those members of a group that notify this channel.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_partial: bool,
+}
+
+/// How an incident ended.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NoticeEnd {
+    /// `recovered`, `no_longer_watched` or `superseded`.
+    pub kind: String,
+    /// Why, unless it recovered.
+    pub reason: Option<String>,
+    /// Says why people hear of it late.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub late: Option<String>,
+}
+
+impl NoticeEnd {
+    pub fn is_recovery(&self) -> bool {
+        self.kind == EndKind::Recovered.as_str()
+    }
+
+    /// `no longer watched`.
+    pub(super) fn words(&self) -> String {
+        self.kind.replace('_', " ")
+    }
+}
+
+impl From<EndFacts> for NoticeEnd {
+    fn from(end: EndFacts) -> Self {
+        let reason = end.reason.map(|reason| reason.to_string());
+        Self { kind: end.kind.to_string(), reason, late: None }
+    }
 }
 
 /// A reminder, or a step of an escalation.
@@ -236,6 +276,9 @@ pub struct NoticeGroup {
     /// How many members were deleted or disabled while they failed.
     #[serde(default, skip_serializing_if = "is_default")]
     pub stopped_count: usize,
+    /// The end of the first member that ended without a recovery.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unrecovered: Option<NoticeEnd>,
     /// When the first member began to fail. Older versions did not store it.
     #[serde(default)]
     pub started_at_ms: Option<i64>,
@@ -255,6 +298,8 @@ pub struct NoticeMember {
     /// It was deleted or disabled while it failed.
     #[serde(default, skip_serializing_if = "is_default")]
     pub is_stopped: bool,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub end: Option<NoticeEnd>,
 }
 
 fn is_default<T: Default + PartialEq>(value: &T) -> bool {

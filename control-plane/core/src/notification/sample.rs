@@ -4,6 +4,7 @@ use super::{
     ChannelConfig, Circumstances, Content, Link, Notice, NoticeKind, NoticeRegion, NoticeSubject,
     Outgoing, Payload, Templates, compose,
 };
+use crate::recovery::{EndFacts, EndKind};
 use serde_json::Value;
 use uuid::Uuid;
 
@@ -97,6 +98,7 @@ pub(super) fn notice(kind: NoticeKind, now: i64) -> Notice {
         started_at_ms: now.saturating_sub(90_000),
         opened_at_ms: now.saturating_sub(85_000),
         resolved_at_ms: is_over.then_some(now),
+        end: is_over.then(|| EndFacts { kind: EndKind::Recovered, reason: None }.into()),
         recovered_at_ms: None,
         title: None,
         runbook: Some("https://wiki.example.com/checkout".to_owned()),

@@ -1,7 +1,7 @@
 //! The error budget: how much bad time an objective allows.
 
 use super::Target;
-use crate::uptime::{TimeSpent, Timeline};
+use crate::uptime::{State, TimeSpent, Timeline};
 use crate::words::words;
 use std::ops::Range;
 
@@ -16,7 +16,7 @@ pub enum ObjectiveStatus {
     Unknown,
 }
 words!(
-    /// `met` while the bad time is within the budget. `unknown` if no time has counted.
+    /// `met` while the bad time is within the budget. `unknown` if no time has counted, and instead of `met` while there is no data now.
     ObjectiveStatus,
     "status",
     Met = "met",
@@ -44,6 +44,16 @@ impl Budget {
             _ if self.time.known() == 0 => ObjectiveStatus::Unknown,
             true => ObjectiveStatus::Met,
             false => ObjectiveStatus::Missed,
+        }
+    }
+
+    /// The status of a window that goes on. `met` needs data at this moment.
+    pub fn present_status(&self, present: State) -> ObjectiveStatus {
+        match (self.status(), present) {
+            (ObjectiveStatus::Met, State::Unchecked | State::Unknown | State::Unresolved) => {
+                ObjectiveStatus::Unknown
+            }
+            (status, _) => status,
         }
     }
 

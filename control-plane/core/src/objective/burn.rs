@@ -6,11 +6,13 @@
 use super::Target;
 use crate::severity::Severity;
 use crate::time_text::elapsed;
-use crate::uptime::Timeline;
+use crate::uptime::{State, Timeline};
 
 const HOUR_MS: i64 = 3_600_000;
 /// How far back the rules look, ms.
 pub const LOOK_BACK_MS: i64 = 72 * HOUR_MS;
+/// Fewer scattered slow checks in a rule's window are chance, and wake nobody.
+const SCATTERED_CHECKS: usize = 10;
 
 /// A burn rate that is too high for this long.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -48,17 +50,14 @@ pub fn rate(timeline: &Timeline, target: Target, window_ms: i64, now: i64) -> Op
     (time.known() > 0).then(|| time.down as f64 / target.allowed(window_ms))
 }
 
-/// The recent past of an objective's monitors.
+/// The recent past of an objective's monitors. `Degraded` is the time of scattered slow checks.
 #[derive(Debug, Clone, Default)]
 pub struct RecentPast {
-    /// Without the times that were silenced, in maintenance, or corrected.
     pub all: Timeline,
     /// The same without the outages that people were notified of.
     pub unnotified: Timeline,
     /// Those outages, as `Down`.
     pub notified: Timeline,
-    /// A monitor is down, or the notification of an outage is still to come.
-    pub has_open_outage: bool,
 }
 
 /// A rule that is broken.
@@ -72,6 +71,20 @@ pub struct Burn {
 }
 
 impl RecentPast {
+    pub(super) fn worst<'a>(parts: &(impl Iterator<Item = &'a Self> + Clone)) -> Self {
+        let worst = |of: fn(&Self) -> &Timeline| Timeline::worst(parts.clone().map(of));
+        Self {
+            all: worst(|it| &it.all),
+            unnotified: worst(|it| &it.unnotified),
+            notified: worst(|it| &it.notified),
+        }
+    }
+
+    pub(super) fn has_bad_time(&self, now: i64) -> bool {
+        let time = self.unnotified.spent(now - LOOK_BACK_MS..now);
+        time.down + time.degraded > 0
+    }
+
     /// The most urgent rule that is broken.
     pub fn burn(&self, target: Target, now: i64) -> Option<Burn> {
         RULES.into_iter().find_map(|rule| {
@@ -80,6 +93,11 @@ impl RecentPast {
             let repeats = self.notified.outages(window.clone()).nth(1).is_some();
             let counts_all = repeats && rule.severity == Severity::Warning;
             let timeline = if counts_all { &self.all } else { &self.unnotified };
+            let mut scattered = timeline.spans(window.clone()).filter(|it| it.1 == State::Degraded);
+            let timeline = &match scattered.nth(SCATTERED_CHECKS - 1) {
+                Some(_) => timeline.replaced(State::Degraded, State::Down),
+                None => timeline.clone(),
+            };
             let too_high = |ms| rate(timeline, target, ms, now).filter(|it| *it > rule.rate);
             let rate = too_high(rule.short_window_ms()).and(too_high(rule.window_ms))?;
             let since = timeline.outages(window.clone()).next()?.start;

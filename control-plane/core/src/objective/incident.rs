@@ -1,63 +1,70 @@
-//! The incident of an objective whose budget is used too fast.
+//! The condition of an objective: whether its budget is used too fast.
 
-use super::burn::{Burn, RecentPast};
-use super::{Budget, ObjectiveSpec};
-use crate::correlation::{Scope, Verdict};
-use crate::incident::{Change, EventKind, Incident, Intent};
-use crate::notification::NoticeKind;
+use super::burn::Burn;
+use super::{Budget, ObjectivePast, ObjectiveSpec};
+use crate::correlation::Verdict;
+use crate::incident::{Closing, Condition, Details, Failure, Open};
+use crate::recovery::{Ending, Proof};
 use crate::severity::Severity;
 use crate::time_text::elapsed;
-use crate::uptime::Condition;
+use crate::uptime::State;
 
 /// The cause of such an incident.
 pub const CAUSE: &str = "budget_burn";
+const REASON: &str = "burn rates count the time that was bad by the quorum";
 
-/// Opens, changes or resolves the incident.
-pub fn plan(
+/// The condition of an objective.
+pub fn condition(
     (spec, budget): (&ObjectiveSpec, &Budget),
-    recent: &RecentPast,
-    open: Option<&Incident>,
+    past: &ObjectivePast,
+    open: Option<&Open>,
     now: i64,
-) -> Option<Change> {
+) -> Condition {
+    let closing = |news: &str| closing(&spec.name, open, news);
     if !spec.alerts {
-        return Some(resolve(open?, "has its alerts turned off", now));
+        return closing("has its alerts turned off").because(Ending::RuleOff);
     }
-    if recent.has_open_outage {
-        return None;
+    if past.has_open_outage {
+        return Condition::Unseen;
     }
-    let present = recent.all.at(now - 1);
-    if present == Condition::Unchecked {
-        return Some(resolve(open?, "has no monitor that is checked", now));
+    if past.recent.all.at(now - 1) == State::Unchecked {
+        return closing("has no monitor that is checked").because(Ending::Unobserved);
     }
-    let Some(burn) = recent.burn(spec.target, now) else {
-        // Missing data and silences are no recovery.
-        let open = open.filter(|_| matches!(present, Condition::Up | Condition::Degraded))?;
-        let news = format!("has stopped using its error budget too fast. {}", rest(budget));
-        return Some(resolve(open, &news, now));
+    if let Some(burn) = past.recent.burn(spec.target, now) {
+        return failure(spec, budget, &burn).into();
+    }
+    let Some(open) = open.filter(|_| past.unsuppressed.burn(spec.target, now).is_none()) else {
+        return Condition::Unseen;
     };
-    let severity = burn.rule.severity;
-    let (kind, notice) = match open {
-        None => (EventKind::Opened, NoticeKind::Opened),
-        Some(open) if open.severity == severity => return None,
-        Some(_) if severity == Severity::Critical => (EventKind::Widened, NoticeKind::Widened),
-        Some(open) => {
-            let summary = summary(spec, budget, &burn);
-            return Some(change(EventKind::Changed, severity, summary, open.started_at));
-        }
-    };
-    let started_at = open.map_or(burn.since, |open| open.started_at);
-    let intent = Some(Intent { kind: notice, due_at: now, quiet: true });
-    let reasons = vec![burn.rule.reason()];
-    Some(Change {
-        intent,
-        reasons,
-        ..change(kind, severity, summary(spec, budget, &burn), started_at)
-    })
+    if open.details.definition.as_ref().is_some_and(|then| *then != definition(spec)) {
+        let news = "was changed, and its new definition causes no alert";
+        return closing(news).because(Ending::Changed);
+    }
+    let good_at = (past.unsuppressed.all.at(now - 1) == State::Up).then_some(now - 1);
+    closing(&format!("has stopped using its error budget too fast. {}", rest(budget)))
+        .if_proven(Proof::after(good_at, open.started_at, now))
 }
 
-/// Resolves the incident of an objective that does not exist any more.
-pub fn deleted(open: &Incident, now: i64) -> Change {
-    resolve(open, "was deleted", now)
+/// The condition of an objective that does not exist any more.
+pub fn deleted(name: &str, open: Option<&Open>) -> Condition {
+    closing(name, open, "was deleted").because(Ending::Deleted)
+}
+
+fn failure(spec: &ObjectiveSpec, budget: &Budget, burn: &Burn) -> Failure {
+    let severity = burn.rule.severity;
+    let details = Details {
+        stage: severity as i64,
+        members: [spec.title.as_ref().unwrap_or(&spec.name).clone()].into(),
+        definition: Some(definition(spec)),
+        ..Details::default()
+    };
+    let failure =
+        Failure::warning(CAUSE, summary(spec, budget, burn), burn.since, &burn.rule.reason());
+    Failure { verdict: Verdict::Degraded, severity, details, ..failure }
+}
+
+fn definition(spec: &ObjectiveSpec) -> String {
+    serde_json::json!([spec.target, spec.latency, spec.monitors, spec.labels]).to_string()
 }
 
 fn summary(spec: &ObjectiveSpec, budget: &Budget, burn: &Burn) -> String {
@@ -83,23 +90,11 @@ fn rest(budget: &Budget) -> String {
     }
 }
 
-fn resolve(open: &Incident, news: &str, now: i64) -> Change {
-    let summary = format!("the objective {} {news}", open.subject_name);
-    let intent = Some(Intent { kind: NoticeKind::Resolved, due_at: now, quiet: true });
-    Change { intent, ..change(EventKind::Resolved, open.severity, summary, open.started_at) }
-}
-
-fn change(kind: EventKind, severity: Severity, summary: String, started_at: i64) -> Change {
-    Change {
-        kind,
-        severity,
-        summary,
-        started_at,
-        verdict: Verdict::Degraded,
-        scope: Scope::Global,
-        cause: Some(CAUSE.to_owned()),
-        regions: Vec::new(),
-        intent: None,
-        reasons: vec!["burn rates count the time that was bad by the quorum".to_owned()],
+fn closing(name: &str, open: Option<&Open>, news: &str) -> Closing {
+    let is_critical = open.is_some_and(|open| open.details.stage == Severity::Critical as i64);
+    Closing {
+        severity: if is_critical { Severity::Critical } else { Severity::Warning },
+        is_always_sent: true,
+        ..Closing::new(format!("the objective {name} {news}"), REASON)
     }
 }

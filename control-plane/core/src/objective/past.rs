@@ -2,13 +2,15 @@
 
 use super::ObjectiveSpec;
 use super::burn::RecentPast;
-use crate::uptime::{Condition, MonitorPast, OutageIncident, Timeline};
+use crate::uptime::{MonitorPast, OutageIncident, State, Timeline};
 use std::ops::Range;
 
 /// The past of one monitor of an objective.
 #[derive(Debug, Clone, Default)]
 pub struct MemberPast {
     pub past: MonitorPast,
+    /// Its slow times, if the objective is about latency (`slow.rs`).
+    pub slow: Option<Timeline>,
     /// When the objective selected it.
     pub selected: Vec<Range<i64>>,
     /// Its recent silences and maintenance windows.
@@ -22,7 +24,12 @@ pub struct MemberPast {
 pub struct ObjectivePast {
     pub corrected: Timeline,
     pub measured: Timeline,
+    /// What can cause an alert: no time in a silence or a maintenance window.
     pub recent: RecentPast,
+    /// What can end an alert: a silence or a maintenance window hides no failure that goes on.
+    pub unsuppressed: RecentPast,
+    /// A monitor is down, or the notification of an outage is still to come.
+    pub has_open_outage: bool,
     /// The monitors that it selects at the end, and those of them without data.
     pub monitors: usize,
     pub monitors_without_data: usize,
@@ -31,52 +38,65 @@ pub struct ObjectivePast {
 impl ObjectivePast {
     /// The past that one monitor gives, up to `end`.
     pub fn of(spec: &ObjectiveSpec, member: MemberPast, end: i64) -> Self {
-        let MemberPast { mut past, selected, mut suppressed, incidents } = member;
+        let MemberPast { mut past, slow, selected, suppressed, incidents } = member;
         if spec.count_maintenance {
             past.maintenance.clear();
         }
-        // Corrected time needs no alert. `Unknown` lets the other monitors decide.
-        suppressed.extend(past.corrections.iter().map(|it| it.time.clone()));
-        let all = past.record.covered(&suppressed, Condition::Unknown).within(&selected);
+        past.record = judged(&past.record, slow.as_ref());
         let notified = incidents.iter().filter(|it| it.is_notified).map(|it| it.time.clone());
         let notified = Vec::from_iter(notified);
-        let is_selected = selected.iter().any(|time| time.contains(&(end - 1)));
-        let is_suppressed = suppressed.iter().any(|time| time.contains(&(end - 1)));
-        // The good time of other monitors must count during its maintenance, as their bad time does.
+        // Corrected time needs no alert. `Unknown` lets the other monitors decide.
+        let corrections = Vec::from_iter(past.corrections.iter().map(|it| it.time.clone()));
+        let record = past.record.covered(&corrections, State::Unknown).within(&selected);
+        let without = |hidden: &[Range<i64>]| {
+            let all = record.covered(hidden, State::Unknown);
+            RecentPast {
+                unnotified: all.covered(&notified, State::Unknown),
+                notified: Timeline::during(&notified, State::Down).within(&selected),
+                all,
+            }
+        };
+        let recent = without(&suppressed);
+        let is_now = |times: &[Range<i64>]| times.iter().any(|time| time.contains(&(end - 1)));
+        let is_selected = is_now(&selected);
+        let has_data = matches!(past.record.at(end - 1), State::Up | State::Degraded | State::Down);
         let [corrected, measured] = [past.corrected(), past.measured()]
-            .map(|it| it.replaced(Condition::Maintenance, Condition::Excluded).within(&selected));
+            .map(|it| it.replaced(State::Degraded, State::Down).within(&selected));
         Self {
             corrected,
             measured,
+            unsuppressed: without(if recent.has_bad_time(end) { &[] } else { &past.maintenance }),
+            recent,
+            has_open_outage: is_selected
+                && !is_now(&suppressed)
+                && incidents.iter().any(|it| it.is_open),
             monitors: usize::from(is_selected),
-            monitors_without_data: usize::from(
-                is_selected && past.record.at(end - 1) <= Condition::Unknown,
-            ),
-            recent: RecentPast {
-                unnotified: all.covered(&notified, Condition::Unknown),
-                notified: Timeline::during(&notified, Condition::Down).within(&selected),
-                has_open_outage: is_selected
-                    && !is_suppressed
-                    && incidents.iter().any(|it| it.is_open),
-                all,
-            },
+            monitors_without_data: usize::from(is_selected && !has_data),
         }
     }
 
     /// The past that several give together.
     pub fn worst(parts: &[Self]) -> Self {
-        let worst = |of: fn(&Self) -> &Timeline| Timeline::worst(parts.iter().map(of));
         Self {
-            corrected: worst(|it| &it.corrected),
-            measured: worst(|it| &it.measured),
+            corrected: Timeline::worst(parts.iter().map(|it| &it.corrected)),
+            measured: Timeline::worst(parts.iter().map(|it| &it.measured)),
+            recent: RecentPast::worst(&parts.iter().map(|it| &it.recent)),
+            unsuppressed: RecentPast::worst(&parts.iter().map(|it| &it.unsuppressed)),
+            has_open_outage: parts.iter().any(|it| it.has_open_outage),
             monitors: parts.iter().map(|it| it.monitors).sum(),
             monitors_without_data: parts.iter().map(|it| it.monitors_without_data).sum(),
-            recent: RecentPast {
-                all: worst(|it| &it.recent.all),
-                unnotified: worst(|it| &it.recent.unnotified),
-                notified: worst(|it| &it.recent.notified),
-                has_open_outage: parts.iter().any(|it| it.recent.has_open_outage),
-            },
         }
     }
+}
+
+/// The record as an objective sees it. `Degraded` is the time of scattered slow checks, and time
+/// without durations is unknown.
+fn judged(record: &Timeline, slow: Option<&Timeline>) -> Timeline {
+    let record = record.replaced(State::Degraded, State::Up);
+    let Some(slow) = slow else { return record };
+    let judged = record.zip(slow, |recorded, speed| match recorded {
+        State::Up => speed.max(State::Unknown),
+        _ => recorded,
+    });
+    judged.with_unresolved()
 }

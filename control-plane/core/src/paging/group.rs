@@ -3,9 +3,10 @@
 use super::cause::shared_verdict;
 use super::{Cause, CauseKind, Group};
 use crate::correlation::Verdict;
-use crate::incident::{Incident, says_stopped};
+use crate::incident::Incident;
 use crate::notification::limits::NOTICE_MEMBERS;
 use crate::notification::{NoticeGroup, NoticeMember};
+use crate::recovery::EndFacts;
 use crate::words::words;
 use std::collections::BTreeMap;
 use uuid::Uuid;
@@ -79,8 +80,7 @@ pub struct GroupMember {
     /// Somebody was notified of it. The others are only listed.
     pub notified: bool,
     pub is_degraded: bool,
-    /// Its monitor was deleted or disabled, so nobody saw a recovery.
-    pub is_stopped: bool,
+    pub end: Option<EndFacts>,
     /// What was seen, in a few words.
     pub seen: Option<String>,
 }
@@ -93,20 +93,25 @@ impl From<&Incident> for GroupMember {
             resolved_at: incident.ended_at(),
             notified: incident.is_notified(),
             is_degraded: incident.verdict == Verdict::Degraded,
-            is_stopped: says_stopped(&incident.summary),
+            end: incident.details.end,
             seen: incident.seen(),
         }
     }
 }
 
 impl GroupMember {
+    fn is_stopped(&self) -> bool {
+        self.end.is_some_and(EndFacts::is_stopped)
+    }
+
     fn detail(&self) -> NoticeMember {
         NoticeMember {
             name: self.name.clone(),
             seen: self.seen.clone(),
             started_at_ms: self.started_at,
             resolved_at_ms: self.resolved_at,
-            is_stopped: self.is_stopped,
+            is_stopped: self.is_stopped(),
+            end: self.end.map(Into::into),
         }
     }
 }
@@ -177,7 +182,11 @@ impl GroupMembers {
             details: order.iter().take(NOTICE_MEMBERS).map(|(_, _, it)| it.detail()).collect(),
             news: Vec::new(),
             news_count: 0,
-            stopped_count: members.values().filter(|member| member.is_stopped).count(),
+            stopped_count: members.values().filter(|member| member.is_stopped()).count(),
+            unrecovered: notified
+                .iter()
+                .find_map(|it| it.end.filter(|end| end.reason.is_some()))
+                .map(Into::into),
             started_at_ms: all.values().filter(|it| it.notified).map(|it| it.started_at).min(),
             resolved_at_ms: notified.iter().filter_map(|it| it.resolved_at).max().filter(|_| over),
         })

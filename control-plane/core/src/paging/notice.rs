@@ -1,8 +1,8 @@
 //! Turns an incident into the content of a notification.
 
 use super::PagingSnapshot;
-use crate::incident::Incident;
-use crate::notification::{Notice, NoticeAffected, NoticeKind, NoticeSubject};
+use crate::incident::{Delay, Incident};
+use crate::notification::{Notice, NoticeAffected, NoticeEnd, NoticeKind, NoticeSubject};
 
 impl PagingSnapshot {
     /// The notification about the present state of `incident`.
@@ -36,6 +36,10 @@ impl PagingSnapshot {
             opened_at_ms: incident.opened_at,
             resolved_at_ms: incident.resolved_at,
             recovered_at_ms: incident.recovered_at.filter(|at| Some(*at) < incident.resolved_at),
+            end: incident.details.end.map(|end| NoticeEnd {
+                late: incident.details.delay.map(Delay::sentence),
+                ..end.into()
+            }),
             title: monitor
                 .and_then(|monitor| monitor.spec.title.clone())
                 .or_else(|| self.objectives.get(&incident.subject_id)?.title.clone()),

@@ -228,6 +228,7 @@ mod tests {
             paged: false,
             notified_quietly: false,
             flaps: false,
+            details: Default::default(),
             recovered_at: None,
         };
         let incidents = BTreeMap::from([(id, incident)]);

@@ -28,6 +28,7 @@ mod window;
 
 use crate::correlation::{Evaluation, Verdict};
 use crate::history::{History, RegionAbility};
+use crate::recovery::End;
 use crate::uptime::VerdictChange;
 use std::ops::Range;
 
@@ -60,8 +61,8 @@ pub struct Outage {
     pub follows_recovery: bool,
     /// It was shorter than an interval. Regions that fail one after the other overlap like this.
     pub is_brief: bool,
-    /// It ended because the monitor was paused or deleted.
-    pub is_paused: bool,
+    /// How it ended. A deleted monitor counts as disabled.
+    pub end: Option<End>,
 }
 
 /// Scattered failures overlap for less than this, ms.

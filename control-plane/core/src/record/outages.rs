@@ -4,6 +4,7 @@ use super::Outage;
 use super::region::{States, past};
 use super::window::interval_ms;
 use crate::correlation::{Evaluation, RegionState, RegionView, Thresholds, Verdict};
+use crate::recovery::{End, Ending, FailedRegion, Proof};
 use hyperverge_protocol::monitor::MonitorSpec;
 
 /// Follows the evaluations of a monitor in the order of their time.
@@ -16,6 +17,8 @@ pub(super) struct OutageFinder<'a> {
     has_recovered: bool,
     /// When the verdict of the open outage was last `down`, if it is not any more.
     down_until: Option<i64>,
+    /// The regions that were down then.
+    failed: Vec<FailedRegion>,
 }
 
 impl<'a> OutageFinder<'a> {
@@ -26,6 +29,7 @@ impl<'a> OutageFinder<'a> {
             resolves_at: None,
             has_recovered: false,
             down_until: None,
+            failed: Vec::new(),
         }
     }
 
@@ -42,6 +46,9 @@ impl<'a> OutageFinder<'a> {
         }
         let is_down = seen.as_ref().is_some_and(|(_, it)| it.verdict == Verdict::Down);
         self.down_until = (!is_down).then(|| self.down_until.unwrap_or(at));
+        if let Some((_, seen)) = seen.as_ref().filter(|_| is_down) {
+            self.failed = FailedRegion::among(&seen.regions, &[RegionState::Down]);
+        }
         let open = self.outages.last_mut().filter(|outage| outage.ended_at.is_none());
         match (open, seen) {
             (None, Some((_, worst))) if worst.verdict == Verdict::Down => {
@@ -52,7 +59,7 @@ impl<'a> OutageFinder<'a> {
                     worst,
                     follows_recovery: std::mem::take(&mut self.has_recovered),
                     is_brief: false,
-                    is_paused: false,
+                    end: None,
                 });
             }
             (Some(outage), Some((_, seen))) if seen.verdict == Verdict::Down => {
@@ -64,8 +71,13 @@ impl<'a> OutageFinder<'a> {
                 let end = self.down_until.filter(|until| at - until <= interval).unwrap_or(at);
                 outage.is_brief = end - outage.started_at < interval;
                 outage.ended_at = Some(end);
+                let proof = Proof::of_regions(&self.failed, &seen.regions);
+                outage.end = Some(proof.map_or(End::Unrecovered(Ending::Quorum), End::Recovered));
             }
-            (Some(outage), None) => (outage.ended_at, outage.is_paused) = (Some(at), true),
+            (Some(outage), None) => {
+                (outage.ended_at, outage.end) =
+                    (Some(at), Some(End::Unrecovered(Ending::Disabled)));
+            }
             _ => {}
         }
     }

@@ -26,6 +26,7 @@ pub(super) struct Rates {
 #[derive(Debug, Clone)]
 struct Rate {
     regions: BTreeSet<Uuid>,
+    undecided: BTreeSet<Uuid>,
     state: RegionState,
     since: i64,
     message: Option<String>,
@@ -63,7 +64,8 @@ impl Rates {
     fn follow(&mut self, recent: &RecentChecks, at: i64) {
         let known = self.changes.last().and_then(|(_, rate)| rate.as_ref());
         let present = recent.present();
-        if present == known.map(|rate| (&rate.regions, rate.state, rate.since)) {
+        let is_same = present == known.map(|rate| (&rate.regions, rate.state, rate.since));
+        if is_same && known.is_none_or(|rate| rate.undecided == recent.undecided()) {
             return;
         }
         let from = match present {
@@ -74,6 +76,7 @@ impl Rates {
         while self.changes.pop_if(|(then, _)| *then >= from).is_some() {}
         let rate = |(regions, state, since): (&BTreeSet<Uuid>, _, _)| Rate {
             regions: regions.clone(),
+            undecided: recent.undecided(),
             state,
             since,
             message: recent.message(),
@@ -102,6 +105,9 @@ impl Rates {
         let Some((region_id, (_, Some(rate)))) = view.region_id.zip(past.last()) else {
             return view;
         };
+        if rate.undecided.contains(&region_id) {
+            return view.undecided();
+        }
         let mut outages = self.outages.get(&region_id).into_iter().flatten();
         let is_outage = view.state == RegionState::Down && outages.any(|it| it.contains(&at));
         if is_outage || view.state == RegionState::Unknown || !rate.regions.contains(&region_id) {

@@ -1,6 +1,7 @@
 //! Makes incidents follow the record: each outage has one, with the outage's span.
 
 use super::{Cause, Outage, Window};
+use crate::recovery::End;
 use uuid::Uuid;
 
 /// An incident of the monitor.
@@ -27,7 +28,7 @@ pub enum Repair<'a> {
     /// The span of an incident, as far as the record shows it.
     Span { incident_id: Uuid, started_at: Option<i64>, recovered_at: Option<i64> },
     /// The live verdict has missed a recovery. The open incident ends, and `next` gets its own.
-    Split { recovered_at: i64, next: &'a Outage },
+    Split { recovered_at: i64, end: End, next: &'a Outage },
 }
 
 /// Compares the outages of a window with the incidents that touch it.
@@ -51,7 +52,7 @@ pub fn repairs<'a>(
     }
     let is_missing = |(outage, owner): &(&Outage, &Option<Uuid>)| {
         // The incident below the quorum already reports a brief overlap of its regions.
-        let was_seen = (!is_late && outage.is_brief) || outage.worst.is_rate();
+        let was_seen = (!is_late && !outage.is_news()) || outage.worst.is_rate();
         // The live verdict may have taken it for a part of the rate.
         let reports = |incident: &KnownIncident| was_seen || (incident.is_rate && !is_late);
         let is_known = incidents.iter().any(|it| reports(it) && overlap(it, outage));
@@ -112,8 +113,10 @@ fn of_incident<'a>(
     let recovered_at = own[second - 1].ended_at;
     let newest = (1..own.len()).rfind(recovers_before).filter(|_| is_open);
     let over = &own[second..newest.unwrap_or(own.len())];
-    let mut repairs = match newest.zip(recovered_at) {
-        Some((place, at)) => vec![span(None), Repair::Split { recovered_at: at, next: own[place] }],
+    let mut repairs = match newest.zip(recovered_at).zip(own[second - 1].end) {
+        Some(((place, at), end)) => {
+            vec![span(None), Repair::Split { recovered_at: at, end, next: own[place] }]
+        }
         None => vec![span(recovered_at)],
     };
     // An outage that lasts beyond the window gets its incident from the next one.

@@ -1,6 +1,6 @@
 //! Lists the outages of a monitor, with their incidents.
 
-use crate::uptime::{Condition, CorrectionKind, MonitorPast, OutageIncident, Timeline, overlap};
+use crate::uptime::{CorrectionKind, MonitorPast, OutageIncident, State, Timeline, overlap};
 use std::ops::Range;
 
 /// An outage that touches the time of a report.
@@ -24,7 +24,7 @@ pub fn outages<'a>(
     incidents: &'a [OutageIncident],
     times: &[Range<i64>],
 ) -> Vec<ReportedOutage<'a>> {
-    let added = Timeline::during(&past.times(CorrectionKind::Outage), Condition::Down);
+    let added = Timeline::during(&past.times(CorrectionKind::Outage), State::Down);
     let (all, counted) = (past.record.zip(&added, Ord::max), past.corrected().within(times));
     let mut found: Vec<ReportedOutage<'_>> = Vec::new();
     for mut time in all.outages(i64::MIN..i64::MAX) {
@@ -39,8 +39,8 @@ pub fn outages<'a>(
         // A flapping monitor has several outages in one incident, and one acknowledgement.
         let first = incident.filter(|_| !found.last().is_some_and(has_same_incident));
         let acknowledged_at = first.and_then(|it| it.acknowledged_at);
-        let has_recovered = matches!(all.at(time.end), Condition::Up | Condition::Degraded)
-            || added.at(time.end - 1) == Condition::Down;
+        let has_recovered = matches!(all.at(time.end), State::Up | State::Degraded)
+            || added.at(time.end - 1) == State::Down;
         found.push(ReportedOutage {
             counted_ms: counted.spent(time.clone()).down,
             is_added: past.record.outages(time.clone()).next().is_none(),

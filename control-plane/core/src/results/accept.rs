@@ -71,6 +71,14 @@ impl RowValidator {
         Ok(AcceptedRow { row: stored, outcome, report })
     }
 
+    /// The slot of the row's monitor that was under way at `at`, and when it was due.
+    pub(super) fn slot_at(&self, row: &ResultRow, at: i64) -> Option<(i64, i64)> {
+        let (_, assigned) = self.assigned(monitor_id(&row.monitor_id).ok()?, row.revision).ok()?;
+        let slots = assigned.iter().map(|one| (one, one.slots.first_after(at) - 1));
+        let begun = slots.filter(|(one, slot)| *slot >= one.first_slot);
+        begun.max_by_key(|(one, _)| one.first_slot).map(|(one, slot)| (slot, one.slots.due(slot)))
+    }
+
     /// Checks a range of missed slots.
     pub fn missed(&self, missed: &MissedSlots) -> Result<AcceptedRange, RejectedRow> {
         let monitor_id = monitor_id(&missed.monitor_id)?;

@@ -5,6 +5,7 @@
 //! and the others are stored.
 
 mod accept;
+mod boot;
 mod columns;
 
 use crate::assignment::Slots;
@@ -14,6 +15,7 @@ use hyperverge_protocol::wire::MissedReason;
 use uuid::Uuid;
 
 pub use accept::RowValidator;
+pub use boot::Boot;
 pub use columns::seen;
 
 /// How far the clock of an agent may be off, ms.

@@ -5,7 +5,7 @@
 //! not change with incidents.
 //!
 //! `page.rs` and `post.rs` have what people write, `standing.rs` what the page shows at one moment,
-//! `combined.rs` the past of a part, `subscriber.rs` what subscribers get, and `places.rs` whose
+//! `present.rs` the state of a part, `subscriber.rs` what subscribers get, and `places.rs` whose
 //! turn it is. The control plane's `pages/status` shows the page in each format.
 
 mod appearance;
@@ -15,6 +15,7 @@ pub mod markdown;
 mod page;
 mod places;
 mod post;
+mod present;
 mod renames;
 mod standing;
 mod subscriber;
@@ -26,8 +27,9 @@ pub use page::{
 };
 pub use places::{PageKey, Places};
 pub use post::{Post, PostKind, PostState, UPDATE_CHARS, UPDATES, Update};
+pub use present::MonitorFacts;
 pub use renames::renamed_parts;
-pub use standing::{DAYS, Day, MonitorFacts, PartStanding, PartState, Standing, standing};
+pub use standing::{DAYS, Day, PartStanding, PartState, Standing, standing};
 pub use subscriber::{SubscriberKind, letter, reported_update};
 
 use crate::notification::suppression::line_problem;

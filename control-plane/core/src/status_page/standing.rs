@@ -1,7 +1,7 @@
 //! Decides what a page shows at one moment.
 
-use super::{PartWord, Post, PostKind, StatusPage};
-use crate::correlation::Verdict;
+use super::present::part_state;
+use super::{MonitorFacts, PartWord, Post, PostKind, StatusPage};
 use crate::uptime::{ManualCorrection, MonitorPast, TimeSpent, Timeline};
 use crate::words::words;
 use std::collections::BTreeMap;
@@ -10,22 +10,6 @@ use std::ops::Range;
 /// Days that a page shows, today included.
 pub const DAYS: i64 = 90;
 const DAY_MS: i64 = 86_400_000;
-/// How long a monitor must be down to disrupt its part, ms.
-const DISRUPTED_MS: i64 = 120_000;
-
-/// A monitor, with what the page needs of it.
-#[derive(Debug, Clone)]
-pub struct MonitorFacts {
-    pub verdict: Verdict,
-    /// Since when, ms.
-    pub since: i64,
-    pub is_paused: bool,
-    /// Only its past counts.
-    pub is_deleted: bool,
-    /// A share of its checks fails, or some of its addresses. Other warnings are not for visitors.
-    pub fails_in_part: bool,
-    pub past: MonitorPast,
-}
 
 /// The state of a part.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -144,7 +128,7 @@ pub fn standing(
             PartWord::Disrupted => PartState::Disrupted,
             PartWord::Automatic if is_in(PostKind::Incident) => PartState::Disrupted,
             PartWord::Automatic if is_in(PostKind::Maintenance) => PartState::Maintenance,
-            PartWord::Automatic => seen_state(&seen, has_lost, now),
+            PartWord::Automatic => part_state(&seen, has_lost, now),
         };
         let [corrected, measured] =
             [MonitorPast::corrected, MonitorPast::measured].map(|timeline| {
@@ -184,29 +168,6 @@ fn corrections(monitors: &[&MonitorFacts], since: i64) -> Vec<ManualCorrection> 
     let all = monitors.iter().flat_map(|it| &it.past.corrections).filter(|it| it.time.end > since);
     let sorted: BTreeMap<_, _> = all.map(|it| ((it.time.start, it.id), it)).collect();
     sorted.into_values().cloned().collect()
-}
-
-/// `has_lost`: the part names a monitor that does not exist.
-fn seen_state(seen: &[&MonitorFacts], has_lost: bool, now: i64) -> PartState {
-    let checked = || seen.iter().copied().filter(|one| !one.is_paused);
-    let is_down =
-        |one: &MonitorFacts| one.verdict == Verdict::Down && now - one.since >= DISRUPTED_MS;
-    let is_planned =
-        |one: &MonitorFacts| one.past.maintenance.iter().any(|window| window.contains(&now));
-    if checked().any(|one| is_down(one) && !is_planned(one)) {
-        PartState::Disrupted
-    } else if checked().any(|one| one.fails_in_part && !is_planned(one)) {
-        PartState::Degraded
-    } else if checked().any(is_planned) {
-        PartState::Maintenance
-    } else if has_lost {
-        PartState::Unknown
-    } else if seen.is_empty() || checked().any(|one| one.verdict != Verdict::Unknown) {
-        // A part without monitors is up until somebody says otherwise.
-        PartState::Up
-    } else {
-        PartState::Unknown
-    }
 }
 
 fn day(begins_at: i64, time: TimeSpent) -> Day {
@@ -260,6 +221,8 @@ fn without_trouble(parts: &[&PartStanding]) -> (PartState, String) {
 mod tests {
     use super::super::{Group, Part, PostState, Update};
     use super::*;
+    use crate::correlation::{FAILURE_RATE, RegionState, RegionView, Verdict, evaluate};
+    use hyperverge_protocol::monitor::Quorum;
     use uuid::Uuid;
 
     const NOW: i64 = 1_800_000_000_000;
@@ -271,7 +234,8 @@ mod tests {
             since,
             is_paused: false,
             is_deleted: false,
-            fails_in_part: false,
+            evaluation: None,
+            incidents: Vec::new(),
             past: MonitorPast { record: Timeline::of(&changes), ..MonitorPast::default() },
         }
     }
@@ -298,8 +262,13 @@ mod tests {
     #[test]
     fn only_a_partial_outage_degrades_a_part() {
         let slow = facts(Verdict::Degraded, NOW);
-        let partial = MonitorFacts { fails_in_part: true, ..slow.clone() };
-        let states = [&slow, &partial].map(|one| seen_state(&[one], false, NOW));
+        let (region, state) = ("eu".to_owned(), RegionState::Degraded);
+        let reason = Some(FAILURE_RATE.to_owned());
+        let view =
+            RegionView { region, region_id: None, state, since: None, reason, message: None };
+        let evaluation = Some(evaluate(vec![view], Quorum::Majority));
+        let partial = MonitorFacts { evaluation, ..slow.clone() };
+        let states = [&slow, &partial].map(|one| part_state(&[one], false, NOW));
         assert_eq!(states, [PartState::Up, PartState::Degraded]);
     }
 

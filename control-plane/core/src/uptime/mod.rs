@@ -3,11 +3,13 @@
 //! Each change of its verdict is stored with its time. Time in a maintenance window counts as
 //! maintenance, whatever the verdict was. Time in which the monitor was not checked does not count.
 
+mod mark;
 mod past;
 mod timeline;
 
+pub use mark::RecordMark;
 pub use past::{CorrectionKind, ManualCorrection, MonitorPast, OutageIncident};
-pub use timeline::{Condition, ConditionCounts, Timeline};
+pub use timeline::{State, StateCounts, Timeline};
 
 use crate::correlation::Verdict;
 use std::ops::{AddAssign, Range};

@@ -1,6 +1,8 @@
 //! The past of a monitor: what was measured, and what people corrected.
 
-use super::{Condition, Timeline};
+use super::{State, Timeline, joined, overlap};
+use crate::notification::coverage::{Identity, periods};
+use crate::notification::{Labels, has_labels};
 use crate::words::words;
 use std::ops::Range;
 use uuid::Uuid;
@@ -26,6 +28,15 @@ pub struct ManualCorrection {
     pub kind: CorrectionKind,
     pub time: Range<i64>,
     pub reason: String,
+}
+
+impl ManualCorrection {
+    /// The parts of it in which a monitor with these `identities` had these `labels`.
+    pub fn while_labelled(&self, labels: &Labels, identities: &[Identity]) -> Vec<Self> {
+        let labelled = periods(identities).filter(|(_, it)| has_labels(&it.labels, labels));
+        let times = joined(labelled.map(|(period, _)| overlap(&period, &self.time)).collect());
+        times.into_iter().map(|time| Self { time, ..self.clone() }).collect()
+    }
 }
 
 /// An incident in which a monitor was down by its quorum.
@@ -54,14 +65,14 @@ pub struct MonitorPast {
 impl MonitorPast {
     /// The record with its maintenance.
     pub fn measured(&self) -> Timeline {
-        self.record.covered(&self.maintenance, Condition::Maintenance)
+        self.record.covered(&self.maintenance, State::Maintenance)
     }
 
     /// The same with its corrections. An added outage wins over everything else.
     pub fn corrected(&self) -> Timeline {
-        let added = Timeline::during(&self.times(CorrectionKind::Outage), Condition::Down);
+        let added = Timeline::during(&self.times(CorrectionKind::Outage), State::Down);
         let excluded = self.times(CorrectionKind::Exclude);
-        self.measured().covered(&excluded, Condition::Excluded).zip(&added, Ord::max)
+        self.measured().covered(&excluded, State::Excluded).zip(&added, Ord::max)
     }
 
     /// The times of the corrections of one kind.

@@ -1,4 +1,4 @@
-//! The condition of a monitor, or of several together, over time.
+//! The state of a monitor, or of several together, over time.
 
 use super::{TimeSpent, VerdictChange, joined};
 use crate::correlation::Verdict;
@@ -6,43 +6,46 @@ use serde::{Deserialize, Serialize};
 use std::ops::Range;
 use strum::VariantArray;
 
-/// How a moment counts. Of several monitors, the one with the last condition of this list decides.
+/// How a moment counts. Of several monitors, the one with the last state of this list decides. That
+/// is the rule for parts of status pages and for objectives.
 #[derive(
     Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, VariantArray, Serialize, Deserialize,
 )]
 #[serde(rename_all = "snake_case")]
-pub enum Condition {
+pub enum State {
     Unchecked,
     Unknown,
     Excluded,
-    Up,
     Maintenance,
+    Up,
     Degraded,
+    /// It was down when its data ended. So the good time of other monitors is no evidence.
+    Unresolved,
     Down,
 }
 
-/// How many timelines have each condition at one moment.
+/// How many timelines have each state at one moment.
 #[derive(Debug, Default)]
-pub struct ConditionCounts([u32; Condition::VARIANTS.len()]);
+pub struct StateCounts([u32; State::VARIANTS.len()]);
 
-impl ConditionCounts {
-    pub fn of(&self, condition: Condition) -> u32 {
-        self.0[condition as usize]
+impl StateCounts {
+    pub fn of(&self, state: State) -> u32 {
+        self.0[state as usize]
     }
 }
 
-/// Each condition with its start, ms. Before the first one, nothing is checked.
+/// Each state with its start, ms. Before the first one, nothing is checked.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Timeline(Vec<(i64, Condition)>);
+pub struct Timeline(Vec<(i64, State)>);
 
 /// The changes must be in order. Of several at the same time, the last one counts.
-impl FromIterator<(i64, Condition)> for Timeline {
-    fn from_iter<I: IntoIterator<Item = (i64, Condition)>>(all: I) -> Self {
-        let mut changes: Vec<(i64, Condition)> = Vec::new();
-        for (at, condition) in all {
+impl FromIterator<(i64, State)> for Timeline {
+    fn from_iter<I: IntoIterator<Item = (i64, State)>>(all: I) -> Self {
+        let mut changes: Vec<(i64, State)> = Vec::new();
+        for (at, state) in all {
             changes.pop_if(|last| last.0 == at);
-            if changes.last().map_or(Condition::Unchecked, |last| last.1) != condition {
-                changes.push((at, condition));
+            if changes.last().map_or(State::Unchecked, |last| last.1) != state {
+                changes.push((at, state));
             }
         }
         Self(changes)
@@ -52,33 +55,43 @@ impl FromIterator<(i64, Condition)> for Timeline {
 impl Timeline {
     /// The timeline of a monitor's record.
     pub fn of(changes: &[VerdictChange]) -> Self {
-        let condition = |verdict| match verdict {
-            None => Condition::Unchecked,
-            Some(Verdict::Unknown) => Condition::Unknown,
-            Some(Verdict::Up) => Condition::Up,
-            Some(Verdict::Degraded) => Condition::Degraded,
-            Some(Verdict::Down) => Condition::Down,
+        let state = |verdict| match verdict {
+            None => State::Unchecked,
+            Some(Verdict::Unknown) => State::Unknown,
+            Some(Verdict::Up) => State::Up,
+            Some(Verdict::Degraded) => State::Degraded,
+            Some(Verdict::Down) => State::Down,
         };
-        changes.iter().map(|(at, verdict)| (*at, condition(*verdict))).collect()
+        changes.iter().map(|(at, verdict)| (*at, state(*verdict))).collect()
     }
 
-    /// The worst condition at each moment.
+    /// Marks the times without data that follow an outage.
+    pub fn with_unresolved(&self) -> Self {
+        let changes = self.0.iter().scan(State::Unchecked, |before, &(at, own)| {
+            let is_unresolved = own == State::Unknown && *before >= State::Unresolved;
+            *before = if is_unresolved { State::Unresolved } else { own };
+            Some((at, *before))
+        });
+        changes.collect()
+    }
+
+    /// The worst state at each moment.
     pub fn worst<'a>(all: impl IntoIterator<Item = &'a Self>) -> Self {
         Self::merge(all, |_, counts| {
-            let worst = Condition::VARIANTS.iter().rfind(|it| counts.of(**it) > 0);
-            worst.copied().unwrap_or(Condition::Unchecked)
+            let worst = State::VARIANTS.iter().rfind(|it| counts.of(**it) > 0);
+            worst.copied().unwrap_or(State::Unchecked)
         })
     }
 
     /// What `decide` returns whenever one of the timelines changes.
     pub fn merge<'a>(
         all: impl IntoIterator<Item = &'a Self>,
-        decide: impl Fn(i64, &ConditionCounts) -> Condition,
+        decide: impl Fn(i64, &StateCounts) -> State,
     ) -> Self {
-        let (mut changes, mut counts) = (Vec::new(), ConditionCounts::default());
+        let (mut changes, mut counts) = (Vec::new(), StateCounts::default());
         for timeline in all {
-            counts.0[Condition::Unchecked as usize] += 1;
-            let before = [Condition::Unchecked].into_iter().chain(timeline.0.iter().map(|it| it.1));
+            counts.0[State::Unchecked as usize] += 1;
+            let before = [State::Unchecked].into_iter().chain(timeline.0.iter().map(|it| it.1));
             changes.extend(timeline.0.iter().copied().zip(before));
         }
         changes.sort_unstable();
@@ -90,44 +103,44 @@ impl Timeline {
         decided.collect()
     }
 
-    /// What `decide` returns for the conditions of both at each moment.
-    pub fn zip(&self, other: &Self, decide: impl Fn(Condition, Condition) -> Condition) -> Self {
+    /// What `decide` returns for the states of both at each moment.
+    pub fn zip(&self, other: &Self, decide: impl Fn(State, State) -> State) -> Self {
         let mut moments: Vec<i64> = self.0.iter().chain(&other.0).map(|it| it.0).collect();
         moments.sort_unstable();
         moments.into_iter().map(|at| (at, decide(self.at(at), other.at(at)))).collect()
     }
 
-    /// `condition` within these times, which may overlap.
-    pub fn during(times: &[Range<i64>], condition: Condition) -> Self {
-        let edges = |time: Range<i64>| [(time.start, condition), (time.end, Condition::Unchecked)];
+    /// `state` within these times, which may overlap.
+    pub fn during(times: &[Range<i64>], state: State) -> Self {
+        let edges = |time: Range<i64>| [(time.start, state), (time.end, State::Unchecked)];
         joined(times.to_vec()).into_iter().flat_map(edges).collect()
     }
 
-    /// Gives `condition` to the checked moments of these times.
-    pub fn covered(&self, times: &[Range<i64>], condition: Condition) -> Self {
-        self.zip(&Self::during(times, condition), |own, cover| match (own, cover) {
-            (Condition::Unchecked, _) | (_, Condition::Unchecked) => own,
+    /// Gives `state` to the checked moments of these times.
+    pub fn covered(&self, times: &[Range<i64>], state: State) -> Self {
+        self.zip(&Self::during(times, state), |own, cover| match (own, cover) {
+            (State::Unchecked, _) | (_, State::Unchecked) => own,
             _ => cover,
         })
     }
 
-    /// Replaces one condition by another.
-    pub fn replaced(&self, from: Condition, to: Condition) -> Self {
+    /// Replaces one state by another.
+    pub fn replaced(&self, from: State, to: State) -> Self {
         self.0.iter().map(|&(at, own)| (at, if own == from { to } else { own })).collect()
     }
 
     /// Keeps only these times.
     pub fn within(&self, times: &[Range<i64>]) -> Self {
-        self.zip(&Self::during(times, Condition::Down), Ord::min)
+        self.zip(&Self::during(times, State::Down), Ord::min)
     }
 
-    pub fn at(&self, moment: i64) -> Condition {
+    pub fn at(&self, moment: i64) -> State {
         let begun = self.0.partition_point(|(since, _)| *since <= moment);
-        self.0[..begun].last().map_or(Condition::Unchecked, |last| last.1)
+        self.0[..begun].last().map_or(State::Unchecked, |last| last.1)
     }
 
     /// The spans that touch `range`, in their whole length. The last one ends at `i64::MAX`.
-    pub fn spans(&self, range: Range<i64>) -> impl Iterator<Item = (Range<i64>, Condition)> {
+    pub fn spans(&self, range: Range<i64>) -> impl Iterator<Item = (Range<i64>, State)> {
         let first = self.0.partition_point(|(since, _)| *since <= range.start).saturating_sub(1);
         let changes = &self.0[first..];
         let ends = changes.iter().skip(1).map(|next| next.0).chain([i64::MAX]);
@@ -137,21 +150,21 @@ impl Timeline {
 
     /// The times of being down that touch `range`, in their whole length.
     pub fn outages(&self, range: Range<i64>) -> impl Iterator<Item = Range<i64>> {
-        self.spans(range).filter(|(_, it)| *it == Condition::Down).map(|(span, _)| span)
+        self.spans(range).filter(|(_, it)| *it == State::Down).map(|(span, _)| span)
     }
 
-    /// The time within `range` by condition.
+    /// The time within `range` by state.
     pub fn spent(&self, range: Range<i64>) -> TimeSpent {
         let mut spent = TimeSpent::default();
-        for (span, condition) in self.spans(range.clone()) {
-            let time = match condition {
-                Condition::Unchecked => continue,
-                Condition::Unknown => &mut spent.unknown,
-                Condition::Up => &mut spent.up,
-                Condition::Excluded => &mut spent.excluded,
-                Condition::Maintenance => &mut spent.maintenance,
-                Condition::Degraded => &mut spent.degraded,
-                Condition::Down => &mut spent.down,
+        for (span, state) in self.spans(range.clone()) {
+            let time = match state {
+                State::Unchecked => continue,
+                State::Unknown | State::Unresolved => &mut spent.unknown,
+                State::Up => &mut spent.up,
+                State::Excluded => &mut spent.excluded,
+                State::Maintenance => &mut spent.maintenance,
+                State::Degraded => &mut spent.degraded,
+                State::Down => &mut spent.down,
             };
             *time += span.end.min(range.end) - span.start.max(range.start);
         }

@@ -1,14 +1,14 @@
 //! Decides which agents of an organisation are trusted, and which incidents about agents and
 //! regions follow.
 
-use super::incidents::{leave_distrusted, lose_trust, regain_trust};
+use super::incidents::{distrusted, trusted};
 use super::{Agent, Fault, Input, Look, Plan, Watch, plan, settles_ms};
 use crate::assignment::seat_names;
 use crate::correlation::{
     DISTRUSTED, LastObservation, MonitorRegion, RegionAssignment, RegionState, StateRow,
     Thresholds, last_observation,
 };
-use crate::incident::{Change, Open};
+use crate::incident::{Condition, Open};
 use crate::subject::SubjectKind;
 use hyperverge_protocol::monitor::MonitorSpec;
 use std::collections::{BTreeMap, BTreeSet};
@@ -234,22 +234,19 @@ impl TrustChanges {
         resets.then(|| row.clone().without_votes())
     }
 
-    /// Opens the incident about a distrusted agent or region.
-    pub fn open(&self, fault: &Fault, group_wait_ms: i64, now: i64) -> Change {
-        lose_trust(&self.name(&fault.id), fault, group_wait_ms, now)
+    /// The condition of an agent or region that becomes distrusted.
+    pub fn open(&self, fault: &Fault, group_wait_ms: i64, now: i64) -> Condition {
+        distrusted(&self.name(&fault.id), fault, group_wait_ms, now)
     }
 
-    /// Resolves such an incident. `name` is the subject's name from when it was opened.
+    /// The same when that ends. `name` is the subject's name from when its incident opened.
     pub fn close(
         &self,
-        (kind, id): (SubjectKind, &str),
+        subject: (SubjectKind, &str),
         name: &str,
         open: &Open,
         now: i64,
-    ) -> Change {
-        match self.input.takes_part(kind, id) {
-            true => regain_trust(name, open.started_at, open.notified_quietly, now),
-            false => leave_distrusted(name, open.started_at, open.notified_quietly, now),
-        }
+    ) -> Condition {
+        trusted(&self.input, subject, (name, open.started_at), now)
     }
 }

@@ -45,7 +45,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
 pub use decide::{AgentRegion, AgentTrust, FleetMonitor, FleetSnapshot, TrustChanges, decide};
-pub use incidents::{leave_distrusted, lose_trust, regain_trust};
+pub use incidents::{distrusted, trusted};
 
 /// Observations up to this age are the newest, ms.
 pub const SUDDEN_MS: i64 = 15_000;

@@ -45,17 +45,19 @@ fn any_history() -> impl Strategy<Value = History> {
 }
 
 impl History {
-    /// A number for each second. Of several monitors the highest counts: 3 and 4 are good, 5 is bad.
+    /// A number for each second. Of several monitors the highest counts: 3 and 4 are good, 5 is an
+    /// outage without data, and 6 is bad.
     fn seconds(&self, counts_maintenance: bool) -> Vec<u8> {
         let mut seconds = Vec::new();
         let mut present = 0;
         for (at, verdict) in &self.verdicts {
             seconds.resize(*at, present);
             present = verdict.map_or(0, |it| match it {
+                Verdict::Unknown if present >= 5 => 5,
                 Verdict::Unknown => 1,
                 Verdict::Up => 3,
                 Verdict::Degraded => 4,
-                Verdict::Down => 5,
+                Verdict::Down => 6,
             });
         }
         seconds.resize(LENGTH, present);
@@ -63,7 +65,7 @@ impl History {
         for span in maintenance.iter().filter(|_| !counts_maintenance).chain(excluded) {
             seconds[span.clone()].iter_mut().filter(|it| **it > 0).for_each(|it| *it = 2);
         }
-        added.iter().for_each(|span| seconds[span.clone()].fill(5));
+        added.iter().for_each(|span| seconds[span.clone()].fill(6));
         seconds[..self.selected.start].fill(0);
         seconds[self.selected.end..].fill(0);
         seconds
@@ -84,7 +86,7 @@ impl History {
             })
         });
         let past = MonitorPast {
-            record: Timeline::of(&changes),
+            record: Timeline::of(&changes).with_unresolved(),
             maintenance: self.spans[0].iter().map(time).collect(),
             corrections: corrections.collect(),
         };
@@ -113,13 +115,13 @@ proptest! {
 
         let all = Vec::from_iter(histories.iter().map(|it| it.seconds(counts_maintenance)));
         let (first, future) = if is_rolling { (second - 7 * DAY, 0) } else { (DAY, before_end as i64) };
-        let mut counts = [0i64; 6];
+        let mut counts = [0i64; 7];
         for (one, other) in all[0][first..second].iter().zip(&all[all.len() - 1][first..]) {
             counts[usize::from(*one.max(other))] += 1;
         }
-        let (good, bad) = (counts[3] + counts[4], counts[5]);
+        let (good, bad) = (counts[3] + counts[4], counts[6]);
         let allowed_ms = (good + bad + future) * (100 - target) * 10;
-        prop_assert_eq!((budget.time.down, budget.time.unknown), (bad * 1_000, counts[1] * 1_000));
+        prop_assert_eq!((budget.time.down, budget.time.unknown), (bad * 1_000, (counts[1] + counts[5]) * 1_000));
         prop_assert_eq!(budget.time.uptime(), (good * 1_000_000).checked_div(good + bad).map(|it| it as f64 / 1e6));
         prop_assert_eq!(budget.allowed_ms, allowed_ms as f64);
         prop_assert_eq!(budget.status() == ObjectiveStatus::Met, good + bad > 0 && bad * 1_000 <= allowed_ms);

@@ -4,7 +4,7 @@ use hyperverge_control_core::latency::Timing;
 use hyperverge_control_core::objective::slow::{SlowPolicy, SlowRule};
 use hyperverge_control_core::objective::{MemberPast, ObjectivePast, ObjectiveSpec};
 use hyperverge_control_core::severity::Severity::{self, Critical, Warning};
-use hyperverge_control_core::uptime::{Condition, OutageIncident, Timeline};
+use hyperverge_control_core::uptime::{OutageIncident, State, Timeline};
 use serde_json::json;
 use std::ops::Range;
 
@@ -12,7 +12,8 @@ const MINUTE: i64 = 60_000;
 const NOW: i64 = 100_000 * MINUTE;
 
 /// Each region checks once a minute: `.` fast, `s` slow, `x` failed, and a space not at all.
-fn slow_minutes(regions: &[&str]) -> (i64, i64) {
+/// Returns the minutes of streaks, of scattered slow checks, and of fast ones.
+fn slow_minutes(regions: &[&str]) -> (i64, i64, i64) {
     let spec = json!({ "name": "m", "target": "https://example.com/", "interval": "1m" });
     let rule = SlowRule::new(
         300,
@@ -27,22 +28,46 @@ fn slow_minutes(regions: &[&str]) -> (i64, i64) {
         });
         rule.region(&Vec::from_iter(timings), NOW)
     };
-    let time = rule.monitor(regions.iter().map(region).collect()).spent(0..NOW);
-    (time.down / MINUTE, time.up / MINUTE)
+    let time = rule.monitor(regions.iter().map(region).collect(), &(0..NOW)).spent(0..NOW);
+    (time.down / MINUTE, time.degraded / MINUTE, time.up / MINUTE)
 }
 
 #[test]
-fn slow_time_needs_a_streak_and_a_quorum() {
-    for (regions, slow_and_fast) in [
-        (&["..s..s."][..], (0, 7)),
-        (&["..sss.."], (3, 4)),
-        (&[".xsxs.."], (3, 4)),
-        (&["ss          .."], (2, 2)),
-        (&["s          s"], (0, 2)),
-        (&["sssss", ".....", "....."], (0, 5)),
-        (&["ssss.", "..sss", "....."], (2, 3)),
+fn slow_time_needs_a_quorum_and_counts_scattered_checks() {
+    for (regions, minutes) in [
+        (&["..s..s."][..], (0, 2, 5)),
+        (&["..sss.."], (3, 0, 4)),
+        (&[".xsxs.."], (3, 0, 4)),
+        (&["ss          .."], (2, 0, 2)),
+        (&["s          s"], (0, 0, 2)),
+        (&["sssss", ".....", "....."], (0, 0, 5)),
+        (&[".s.s.", ".....", "....."], (0, 0, 5)),
+        (&["ssss.", "..sss", "....."], (2, 1, 2)),
+        (&[".s...s....", "..s...s...", "...s...s.."], (0, 2, 8)),
+        (&["ssssssss........", "........ssssssss", "................"], (0, 0, 16)),
     ] {
-        assert_eq!(slow_minutes(regions), slow_and_fast, "{regions:?}");
+        assert_eq!(slow_minutes(regions), minutes, "{regions:?}");
+    }
+}
+
+#[test]
+fn few_scattered_slow_checks_use_budget_and_wake_nobody() {
+    let spec = json!({ "name": "o", "target": 99.9, "latency": "1s" });
+    let spec: ObjectiveSpec = serde_json::from_value(spec).expect("an objective");
+    for (checks, alert) in [(1, None), (9, None), (10, Some(Critical))] {
+        let times = Vec::from_iter(
+            (1..=checks).map(|it| NOW - 2 * it * MINUTE..NOW - (2 * it - 1) * MINUTE),
+        );
+        let record = Timeline::from_iter([(0, State::Up)]);
+        let mut member = MemberPast {
+            slow: Some(record.covered(&times, State::Degraded)),
+            ..MemberPast::default()
+        };
+        member.selected.push(0..NOW);
+        member.past.record = record;
+        let past = ObjectivePast::of(&spec, member, NOW);
+        assert_eq!(past.corrected.spent(0..NOW).down, checks * MINUTE);
+        assert_eq!(past.recent.burn(spec.target, NOW).map(|burn| burn.rule.severity), alert);
     }
 }
 
@@ -64,7 +89,7 @@ fn alert(outages: &[(i64, i64)], is_notified: bool, is_silenced: bool) -> Option
     let mut member =
         MemberPast { incidents: times.iter().map(incident).collect(), ..MemberPast::default() };
     member.selected.push(0..NOW);
-    member.past.record = Timeline::from_iter([(0, Condition::Up)]).covered(&times, Condition::Down);
+    member.past.record = Timeline::from_iter([(0, State::Up)]).covered(&times, State::Down);
     member.suppressed.extend(times.into_iter().filter(|_| is_silenced));
     ObjectivePast::of(&spec, member, NOW)
         .recent

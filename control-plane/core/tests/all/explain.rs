@@ -10,7 +10,7 @@ use hyperverge_control_core::explain::{
     incident_headline, votes, why_at,
 };
 use hyperverge_control_core::incident::{
-    Change, Ending, Input, Open, end, fall_silent, flap, plan,
+    Change, Ending, Input, Open, end, flap, fleet::region_offline, follow, plan,
 };
 use hyperverge_control_core::liveness::{self, SilentRegion};
 use hyperverge_control_core::notification::DeliveryState;
@@ -58,13 +58,15 @@ fn input(states: &[RegionState], open: Option<Open>) -> Input {
         recheck_ms: None,
         notify_after_ms: None,
         is_rate_off: false,
+        rule: None,
+        revoked: Default::default(),
     }
 }
 
 /// A change with its evidence, as the store keeps them.
 fn stored<'a>(change: &'a Change, evidence: &'a Value) -> Stored<'a> {
     Stored {
-        kind: change.kind.as_str(),
+        kind: change.kind().as_str(),
         at: NOW,
         verdict: change.verdict,
         scope: change.scope,
@@ -99,6 +101,7 @@ fn open(verdict: Verdict, scope: Scope, paged: bool) -> Open {
         widest_down: paged.then_some(scope),
         is_above_warning: false,
         is_noticed: false,
+        details: Default::default(),
     }
 }
 
@@ -144,7 +147,7 @@ proptest! {
 fn endings_and_silences_are_decided_again_too() {
     let before = open(Verdict::Down, Scope::Global, true);
     let labels = BTreeMap::from([("severity".to_owned(), "info".to_owned())]);
-    let over = end("shop", &labels, &before, Ending::Disabled, NOW);
+    let over = end("shop", &labels, &before, Ending::Disabled, NOW).unwrap();
     let asked =
         json!({ "name": "shop", "labels": labels, "ending": Ending::Disabled, "open": before });
     let kept = evidence(asked, &over);
@@ -165,7 +168,7 @@ fn endings_and_silences_are_decided_again_too() {
     };
     let settings = liveness::Settings::default();
     let region = liveness::plan(&fleet, settings, NOW).silent.remove(0);
-    let change = fall_silent("shop", &region, 5_000, NOW);
+    let change = follow(None, region_offline("shop", &region, 5_000, NOW), NOW).unwrap();
     // Of a region with more agents than are stored, those heard last are enough.
     for limit in [1, 2] {
         let (part, left_out) = fleet.about(Uuid::nil(), limit);

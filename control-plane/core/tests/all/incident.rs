@@ -6,7 +6,7 @@ use hyperverge_control_core::correlation::{
 };
 use hyperverge_control_core::incident::flap::{Rule, Turn};
 use hyperverge_control_core::incident::{
-    Change, Ending, EventKind, Input, Intent, Open, end, plan,
+    Change, Ending, EventKind, FailureRule, Input, Intent, Open, end, plan,
 };
 use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_protocol::monitor::Quorum;
@@ -48,12 +48,14 @@ fn input(open: Option<Open>, evaluation: Evaluation) -> Input {
         recheck_ms: None,
         notify_after_ms: None,
         is_rate_off: false,
+        rule: None,
+        revoked: Default::default(),
     }
 }
 
 /// What the store makes of a change.
 fn apply(open: Option<&Open>, change: &Change, now: i64) -> Option<Open> {
-    if change.kind == EventKind::Resolved {
+    if change.kind() == EventKind::Resolved {
         return None;
     }
     let widest = open.and_then(|open| open.widest_down);
@@ -81,6 +83,7 @@ fn apply(open: Option<&Open>, change: &Change, now: i64) -> Option<Open> {
         widest_down: widest.max(down),
         is_above_warning: false,
         is_noticed: false,
+        details: change.details().clone(),
     })
 }
 
@@ -215,7 +218,7 @@ fn a_cause_stands_while_no_region_that_is_down_gives_one() {
 #[test]
 fn one_region_then_all_then_none() {
     let quiet = ask(None, &[D, O, O], 10_000).unwrap();
-    assert_eq!((quiet.kind, quiet.scope), (EventKind::Opened, Scope::Local));
+    assert_eq!((quiet.kind(), quiet.scope), (EventKind::Opened, Scope::Local));
     let notified = Intent { kind: NoticeKind::Opened, due_at: 15_000, quiet: true };
     assert_eq!(quiet.intent, Some(notified), "for routes that name local incidents");
     assert_eq!(quiet.summary, "shop fails in 1 of 3 regions (region-0): connection refused");
@@ -224,7 +227,7 @@ fn one_region_then_all_then_none() {
 
     let wide = ask(open.clone(), &[D, D, D], 20_000).unwrap();
     assert_eq!(
-        (wide.kind, wide.verdict, wide.scope),
+        (wide.kind(), wide.verdict, wide.scope),
         (EventKind::Widened, Verdict::Down, Scope::Global)
     );
     assert_eq!(wide.summary, "shop is down in 3 of 3 regions: connection refused");
@@ -237,7 +240,7 @@ fn one_region_then_all_then_none() {
     assert_eq!(ask(Some(open.clone()), &[U, U, D], 21_000), None, "unknown resolves nothing");
     let over = ask(Some(open), &[O, O, O], 61_001).unwrap();
     assert_eq!(
-        (over.kind, over.verdict, over.scope),
+        (over.kind(), over.verdict, over.scope),
         (EventKind::Resolved, Verdict::Down, Scope::Global)
     );
     assert_eq!(over.intent.unwrap().kind, NoticeKind::Resolved);
@@ -245,20 +248,40 @@ fn one_region_then_all_then_none() {
 }
 
 #[test]
-fn who_lost_sight_of_a_failure_does_not_say_that_it_is_over() {
-    let open = apply(None, &ask(None, &[D, O, O], 0).unwrap(), 0).unwrap();
+fn only_a_region_that_failed_can_end_its_incident() {
+    let local = apply(None, &ask(None, &[D, O, O], 0).unwrap(), 0).unwrap();
+    assert_eq!(ask(Some(local.clone()), &[U, O, O], 300_000), None);
+    // Of who did not see it fail nobody asks whether it is well.
+    let over = ask(Some(local), &[O, U, O], 300_000).unwrap();
+    assert!(over.summary.starts_with("shop is up again"), "{}", over.summary);
+
+    let outage = apply(None, &ask(None, &[D, D, O], 0).unwrap(), 0).unwrap();
     let mut lost = vote(&[U, O, O]);
     lost.regions[0].reason = Some("silent".into());
-    let over = plan(&input(Some(open.clone()), lost), 300_000).change.unwrap();
-    assert_eq!(over.kind, EventKind::Resolved);
-    let said = "shop is no longer seen failing after 4m 59s: region-0 has no data \
+    let over = plan(&input(Some(outage), lost), 300_000).change.unwrap();
+    let said = "shop is no longer seen failing after 4m 58s: region-0 has no data \
                 (no agent online); it was: connection refused";
-    assert_eq!(over.summary, said);
-    let why = "region-0 saw it fail and has no data now";
-    assert!(over.reasons.iter().any(|reason| reason == why), "{:?}", over.reasons);
-    // Of who did not see it fail nobody asks whether it is well.
-    let over = ask(Some(open), &[O, U, O], 300_000).unwrap();
-    assert!(over.summary.starts_with("shop is up again"), "{}", over.summary);
+    assert_eq!((over.kind(), &*over.summary), (EventKind::Resolved, said));
+}
+
+#[test]
+fn outage_ends_without_a_recovery_only_by_a_decision_of_people() {
+    let rule = |quorum| Some(FailureRule { quorum, rate_percent: None });
+    let opened = plan(&Input { rule: rule(Quorum::Majority), ..input(None, vote(&[D, D, O])) }, 0);
+    let mut open = apply(None, &opened.change.unwrap(), 0).unwrap();
+    notified(&mut open);
+    for (states, removed, quorum, reason) in [
+        (&[D, D, O, O, O][..], 0, Quorum::Majority, None),
+        (&[D, D, O], 1, Quorum::Majority, None),
+        (&[U, U, O, O, O], 0, Quorum::Majority, None),
+        (&[D, D, O], 2, Quorum::Majority, Some(Ending::Rescoped)),
+        (&[D, D, O], 0, Quorum::All, Some(Ending::Quorum)),
+    ] {
+        let evaluation = evaluate(vote(states).regions.split_off(removed), quorum);
+        let asked = Input { rule: rule(quorum), ..input(Some(open.clone()), evaluation) };
+        let end = plan(&asked, DAY).change.and_then(|change| change.details().end);
+        assert_eq!(end.map(|end| end.reason), reason.map(Some), "{states:?} without {removed}");
+    }
 }
 
 #[test]
@@ -273,10 +296,10 @@ fn a_paged_incident_that_becomes_global_says_so_once() {
     let mut open = apply(Some(&open), &wider, 1).unwrap();
     notified(&mut open);
     let narrower = ask(Some(open.clone()), &[D, D, O], 2).unwrap();
-    assert_eq!((narrower.kind, narrower.intent), (EventKind::Narrowed, None));
+    assert_eq!((narrower.kind(), narrower.intent), (EventKind::Narrowed, None));
     let open = apply(Some(&open), &narrower, 2).unwrap();
     let again = ask(Some(open), &[D, D, D], 3).unwrap();
-    assert_eq!((again.kind, again.intent), (EventKind::Widened, None));
+    assert_eq!((again.kind(), again.intent), (EventKind::Widened, None));
 }
 
 #[test]
@@ -291,10 +314,10 @@ fn unknown_opens_nothing_and_a_slow_region_alone_neither() {
 #[test]
 fn an_ended_monitor_tells_only_who_was_or_will_be_paged() {
     let local = apply(None, &ask(None, &[D, O, O], 0).unwrap(), 0).unwrap();
-    let ended = |open: &Open, ending| end("shop", &BTreeMap::new(), open, ending, 9);
+    let ended = |open: &Open, ending| end("shop", &BTreeMap::new(), open, ending, 9).unwrap();
     let unnotified = Open { notified_quietly: false, ..local.clone() };
     let quiet = ended(&unnotified, Ending::Disabled);
-    assert_eq!((quiet.kind, quiet.intent), (EventKind::Resolved, None));
+    assert_eq!((quiet.kind(), quiet.intent), (EventKind::Resolved, None));
     assert!(ended(&local, Ending::Disabled).intent.is_some_and(|intent| intent.quiet));
     let waiting = apply(None, &ask(None, &[D, D, O], 0).unwrap(), 0).unwrap();
     let notified = ended(&waiting, Ending::Deleted);
@@ -316,7 +339,7 @@ fn a_flapping_monitor_resolves_when_it_has_settled() {
         .iter()
         .zip(1..)
         .filter_map(|(states, minute)| life.see(states, minute * MINUTE))
-        .map(|change| change.kind)
+        .map(|change| change.kind())
         .collect();
     assert_eq!(
         kinds,
@@ -326,7 +349,7 @@ fn a_flapping_monitor_resolves_when_it_has_settled() {
     assert_eq!(life.settle_until, Some(16 * MINUTE), "from when it was well again");
     assert_eq!(life.see(&[O, O, O], 16 * MINUTE - 1), None);
     assert_eq!(life.settle_until, Some(16 * MINUTE));
-    assert_eq!(life.see(&[O, O, O], 16 * MINUTE).unwrap().kind, Resolved);
+    assert_eq!(life.see(&[O, O, O], 16 * MINUTE).unwrap().kind(), Resolved);
 }
 
 #[test]
@@ -343,7 +366,7 @@ fn day_of_flapping_notifies_a_few_times() {
     let well = DAY + MINUTE;
     life.see(&[O, O, O], well);
     life.see(&[U, U, D], well + MINUTE);
-    assert_eq!(life.see(&[O, O, O], well + 9 * MINUTE).unwrap().kind, EventKind::Delayed);
+    assert_eq!(life.see(&[O, O, O], well + 9 * MINUTE).unwrap().kind(), EventKind::Delayed);
     assert_eq!(life.see(&[O, O, O], well + 10 * MINUTE), None);
     let over = life.notified_of(&[O, O, O], well + 19 * MINUTE);
     assert_eq!(over, Some(NoticeKind::Resolved));
@@ -365,7 +388,7 @@ fn delayed_resolution_counts_turns_within_the_window() {
 fn what_a_silence_kept_from_people_makes_nothing_flap() {
     let mut life = Life { silenced: true, ..Life::default() };
     life.see(&[D, D, D], 0);
-    assert_eq!(life.see(&[O, O, O], MINUTE).unwrap().kind, EventKind::Resolved);
+    assert_eq!(life.see(&[O, O, O], MINUTE).unwrap().kind(), EventKind::Resolved);
     life.silenced = false;
     assert_eq!(life.notified_of(&[D, D, D], 2 * MINUTE), Some(NoticeKind::Opened));
     assert_eq!(life.notified_of(&[O, O, O], 3 * MINUTE), Some(NoticeKind::Resolved));
@@ -376,7 +399,7 @@ fn outage_that_falls_below_its_quorum_does_not_become_the_warning() {
     let opens = ask(None, &[D, D, O], 1_000).unwrap();
     let open = apply(None, &opens, 1_000).unwrap();
     let below = ask(Some(open.clone()), &[D, O, O], 2_000).unwrap();
-    assert_eq!((below.kind, below.intent), (EventKind::Narrowed, None));
+    assert_eq!((below.kind(), below.intent), (EventKind::Narrowed, None));
     let paged = Open { paged: true, opening_waits: false, ..open };
     assert_eq!(ask(Some(paged), &[D, O, O], 3_000).unwrap().intent, None);
 }
@@ -393,7 +416,7 @@ fn what_only_a_faulty_agent_saw_is_withdrawn_unless_people_were_paged() {
     let after = evaluate(any.regions, Quorum::Any);
     assert_eq!(after.verdict, Verdict::Unknown);
     let withdrawn = plan(&input(Some(open.clone()), after.clone()), 1_000).change.unwrap();
-    assert_eq!((withdrawn.kind, withdrawn.intent), (EventKind::Resolved, None));
+    assert_eq!((withdrawn.kind(), withdrawn.intent), (EventKind::Resolved, None));
     let paged = Open { paged: true, opening_waits: false, ..open };
     assert_eq!(plan(&input(Some(paged), after), 1_000).change, None);
 }
@@ -412,7 +435,7 @@ proptest! {
             now += 1_000;
             if let Some(change) = ask(open.clone(), &states, now) {
                 let evaluation = vote(&states);
-                prop_assert_eq!(change.kind == EventKind::Opened, open.is_none());
+                prop_assert_eq!(change.kind() == EventKind::Opened, open.is_none());
                 prop_assert!(evaluation.verdict != Verdict::Unknown);
                 let loud = change.intent.filter(|intent| !intent.quiet);
                 match loud.map(|intent| intent.kind) {
@@ -421,10 +444,10 @@ proptest! {
                         prop_assert!(!open.as_ref().is_some_and(|open| open.paged || open.opening_waits));
                     }
                     Some(NoticeKind::Widened) => prop_assert!(open.as_ref().is_some_and(|open| open.paged)),
-                    Some(NoticeKind::Resolved) => prop_assert_eq!(change.kind, EventKind::Resolved),
+                    Some(NoticeKind::Resolved) => prop_assert_eq!(change.kind(), EventKind::Resolved),
                     Some(NoticeKind::Reminder) | None => {}
                 }
-                if change.kind == EventKind::Resolved {
+                if change.kind() == EventKind::Resolved {
                     let notified = open.as_ref().is_some_and(|open| open.paged || open.opening_waits);
                     prop_assert_eq!(loud.is_some(), notified);
                     prop_assert!(change.intent.is_some(), "routes were told of it quietly at least");
@@ -433,7 +456,8 @@ proptest! {
                 open = apply(open.as_ref(), &change, now);
             } else if let Some(open) = &open {
                 let evaluation = vote(&states);
-                prop_assert!(evaluation.verdict == Verdict::Unknown || evaluation.scope.is_some());
+                let is_unproven = open.proof(&evaluation).is_none();
+                prop_assert!(evaluation.verdict == Verdict::Unknown || evaluation.scope.is_some() || is_unproven);
                 prop_assert!(open.verdict != Verdict::Unknown);
             }
             let down = vote(&states).verdict == Verdict::Down;

@@ -20,6 +20,7 @@ mod overlap;
 mod paging;
 mod placement;
 mod post_mortem;
+mod rate_regions;
 mod recipients;
 mod record;
 mod recorded;

@@ -236,7 +236,8 @@ fn open_incident_splits_at_a_recovery_that_the_live_verdict_missed() {
     };
     let span = Repair::Span { incident_id: id, started_at: Some(started_at), recovered_at: None };
     let outages = whole(history(&["..xxx....xxx....xxxx"], &[]), 20).outages;
-    let split = Repair::Split { recovered_at: 5 * SECOND, next: &outages[2] };
+    let split =
+        Repair::Split { recovered_at: 5 * SECOND, end: outages[0].end.unwrap(), next: &outages[2] };
     let repaired = repairs(&outages, std::slice::from_ref(&open), &window(20), Cause::Late);
     assert_eq!(repaired, [span.clone(), split, Repair::Missing(&outages[1])]);
 
@@ -291,7 +292,7 @@ fn outage_that_stayed_below_its_quorum_gets_an_incident_unless_it_is_brief() {
         flaps: false,
         is_rate: false,
     }];
-    let mut history = history(&["..xxxx....", "....xxxx..", ".........."], &[]);
+    let mut history = history(&["..xxxxx...", "....xxxx..", ".........."], &[]);
     let outages = whole(history.clone(), 10).outages;
     let repaired = repairs(&outages, &local, &window(10), Cause::Change);
     assert_eq!(repaired, [Repair::Missing(&outages[0])]);
@@ -304,7 +305,7 @@ fn outage_that_stayed_below_its_quorum_gets_an_incident_unless_it_is_brief() {
         check.started_at += 1_500;
     }
     let outages = whole(history, 10).outages;
-    assert_eq!((outages[0].started_at, outages[0].ended_at), (5_500, Some(6_000)));
+    assert_eq!((outages[0].started_at, outages[0].ended_at), (5_500, Some(7_000)));
     assert_eq!(repairs(&outages, &local, &window(10), Cause::Change), []);
 }
 

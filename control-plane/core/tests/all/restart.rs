@@ -82,9 +82,8 @@ fn incident_waits_for_the_first_result_after_an_edit() {
 }
 
 #[test]
-fn incident_waits_no_longer_than_stale_after() {
-    let summary = evaluate_at(EDITED_AT + 10_000, false).change.unwrap().summary;
-    assert!(summary.starts_with("shop is no longer seen failing after 20s: east has"), "{summary}");
+fn incident_stays_open_while_its_failing_region_has_no_data() {
+    assert_eq!(evaluate_at(EDITED_AT + 10_000, false).change, None);
 }
 
 #[test]

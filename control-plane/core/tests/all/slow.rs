@@ -86,9 +86,10 @@ fn store(snapshot: &mut MonitorSnapshot, change: &Change, now: i64) {
     let open = json!({ "verdict": change.verdict, "scope": change.scope, "cause": change.cause,
         "regions": change.regions, "started_at": change.started_at, "changed_at": now,
         "opened_at": before.map_or(now, |open| open.opened_at), "widest_down": widest_down,
-        "paged": widest_down.is_some(), "opening_waits": false, "told_quietly": true });
+        "paged": widest_down.is_some(), "opening_waits": false, "told_quietly": true,
+        "details": change.details() });
     let open = serde_json::from_value(open).unwrap();
-    snapshot.incident = (change.kind != EventKind::Resolved).then_some(open);
+    snapshot.incident = (change.kind() != EventKind::Resolved).then_some(open);
 }
 
 /// The changes after these rounds. The three regions check in turn, one letter each.
@@ -115,7 +116,7 @@ fn changes(recover_after: u32, rounds: &str) -> Vec<Change> {
 }
 
 fn of_kind(changes: &[Change], kind: EventKind) -> Vec<&Change> {
-    changes.iter().filter(|change| change.kind == kind).collect()
+    changes.iter().filter(|change| change.kind() == kind).collect()
 }
 
 #[test]
@@ -142,7 +143,7 @@ fn last_region_to_recover_from_slowness_gets_no_incident() {
         let changes = changes(recover_after, "sss sss sss ... ... ... ...");
         assert_eq!(of_kind(&changes, EventKind::Opened).len(), 1, "{changes:#?}");
         let last = changes.last().unwrap();
-        assert_eq!((last.kind, last.verdict), (EventKind::Resolved, Verdict::Degraded));
+        assert_eq!((last.kind(), last.verdict), (EventKind::Resolved, Verdict::Degraded));
         assert!(!last.summary.contains("still"), "{}", last.summary);
     }
 }
@@ -152,8 +153,8 @@ fn region_that_stays_slow_delays_no_all_clear() {
     for (failure, verdict) in [("sss", Verdict::Degraded), ("xxx", Verdict::Down)] {
         let changes = changes(2, &format!("{failure} {failure} s.. s.. s.. s.."));
         let [.., resolved, opened] = &changes[..] else { panic!("{changes:#?}") };
-        assert_eq!((resolved.kind, resolved.verdict), (EventKind::Resolved, verdict));
-        assert_eq!((opened.kind, opened.scope), (EventKind::Opened, Scope::Local));
+        assert_eq!((resolved.kind(), resolved.verdict), (EventKind::Resolved, verdict));
+        assert_eq!((opened.kind(), opened.scope), (EventKind::Opened, Scope::Local));
     }
 }
 

@@ -2,7 +2,7 @@
 
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::uptime::{
-    Condition, PastIncident, TimeSpent, Timeline, VerdictChange, rebuild,
+    PastIncident, State, TimeSpent, Timeline, VerdictChange, rebuild,
 };
 use proptest::prelude::*;
 use std::ops::Range;
@@ -45,7 +45,7 @@ proptest! {
         let windows: Vec<Range<i64>> =
             windows.into_iter().map(|(start, length)| start..start + length).collect();
         let range = from..from + length;
-        let found = Timeline::of(&changes).covered(&windows, Condition::Maintenance).spent(range.clone());
+        let found = Timeline::of(&changes).covered(&windows, State::Maintenance).spent(range.clone());
         prop_assert_eq!(found, by_brute_force(&changes, &windows, range));
     }
 }
@@ -83,22 +83,21 @@ fn the_past_is_made_of_incidents_while_somebody_watched() {
     assert_eq!(changes, wanted);
 }
 
-fn timeline(changes: &[(i64, Condition)], maintenance: Range<i64>) -> Timeline {
-    Timeline::from_iter(changes.iter().copied()).covered(&[maintenance], Condition::Maintenance)
+fn timeline(changes: &[(i64, State)], maintenance: Range<i64>) -> Timeline {
+    Timeline::from_iter(changes.iter().copied()).covered(&[maintenance], State::Maintenance)
 }
 
 #[test]
-fn maintenance_does_not_hide_the_outage_of_another_monitor() {
-    let (up, down) = (Condition::Up, Condition::Down);
+fn maintenance_hides_neither_good_nor_bad_time_of_another_monitor() {
+    let (up, down) = (State::Up, State::Down);
     let planned = timeline(&[(0, up), (20, down), (50, up)], 10..60);
     let failing = timeline(&[(0, up), (40, down), (70, up)], 0..0);
-    let time = TimeSpent { up: 40, down: 30, maintenance: 30, ..TimeSpent::default() };
+    let time = TimeSpent { up: 70, down: 30, ..TimeSpent::default() };
     assert_eq!(Timeline::worst([&planned, &failing]).spent(0..100), time);
 }
 
 #[test]
 fn maintenance_does_not_count_before_the_first_check() {
-    let both = [timeline(&[(50, Condition::Up)], 10..60), timeline(&[(0, Condition::Up)], 0..0)];
-    let time = TimeSpent { up: 90, maintenance: 10, ..TimeSpent::default() };
-    assert_eq!(Timeline::worst(&both).spent(0..100), time);
+    let time = TimeSpent { up: 40, maintenance: 10, ..TimeSpent::default() };
+    assert_eq!(timeline(&[(50, State::Up)], 10..60).spent(0..100), time);
 }

@@ -31,16 +31,19 @@ pub(super) async fn accept(
     let boot = Uuid::from_slice(&batch.boot_id).unwrap_or_default();
     let mut abilities = NewAbilities::of(&held);
     let assigned = held.into_iter().map(|one| one.assigned);
-    let validator = RowValidator::new(assigned, ordered, batch.undated.then_some(boot), now);
+    let validator =
+        RowValidator::new(assigned, ordered, sealed.stays_undated().then_some(boot), now);
+    let dating = sealed.dating_boot();
     let mut accepted = AcceptedRows { rows: Vec::new(), missed: Vec::new(), refused: 0 };
     let mut first = None;
     accepted.rows.reserve(batch.rows.len());
     for row in redacted(tx, sealed).await?.iter() {
-        match validator.row(row) {
+        let dated = dating.map(|boot| boot.date(row, &validator));
+        match validator.row(dated.as_ref().unwrap_or(row)) {
             Ok(fit) => {
                 if let Some(SlotReport::Check(check)) = &fit.report {
                     abilities.add((fit.row.monitor_id, fit.row.revision), check);
-                    if now - fit.row.ended_us / 1_000 > LATE_AFTER_MS {
+                    if dated.is_some() || now - fit.row.ended_us / 1_000 > LATE_AFTER_MS {
                         reports.add_late(source, fit.row.monitor_id, check.started_at);
                     }
                 }
@@ -54,7 +57,8 @@ pub(super) async fn accept(
             }
         }
     }
-    for range in &batch.missed {
+    // Undated ranges have no times. The record takes their slots as unknown anyway.
+    for range in batch.missed.iter().filter(|_| dating.is_none()) {
         match validator.missed(range) {
             Ok(fit) => {
                 if let Some(due_at) = fit.due_at.filter(|at| now - at > LATE_AFTER_MS) {

@@ -1,6 +1,7 @@
 //! Opens an envelope: checks who signed it, what it contains, and its size.
 
 use super::{IngestRefusal, Source};
+use hyperverge_control_core::results::Boot;
 use hyperverge_protocol::envelope::{self, Purpose};
 use hyperverge_protocol::limits::{BATCH_BYTES, BATCH_ROWS};
 use hyperverge_protocol::wire::{Envelope, Lane, RefusalCode, ResultBatch};
@@ -52,6 +53,18 @@ impl Sealed {
         }
         let payload_hash = Sha256::digest(payload).into();
         Ok(Self { source: source.clone(), lane, number, payload_hash, batch })
+    }
+
+    /// The boot by which its undated rows get their times. Those of an earlier boot get none.
+    pub(super) fn dating_boot(&self) -> Option<Boot> {
+        self.source
+            .boot
+            .filter(|boot| self.batch.undated && boot.id.as_bytes()[..] == self.batch.boot_id[..])
+    }
+
+    /// Whether the times of its rows say nothing about when.
+    pub(super) fn stays_undated(&self) -> bool {
+        self.batch.undated && self.dating_boot().is_none()
     }
 
     /// The number in the database's type.

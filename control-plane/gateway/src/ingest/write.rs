@@ -39,7 +39,7 @@ pub(super) async fn batches(
             organisation_id: source.organisation_id,
             region_id: source.region_id,
             agent_id: source.agent_id.clone(),
-            undated: sealed.batch.undated,
+            undated: sealed.stays_undated(),
             received_at: now,
             complete_through: through.map(|through| through.min(latest)),
         };

@@ -5,6 +5,7 @@ use crate::limits::TRANSACTION_ATTEMPTS;
 use ed25519_dalek::VerifyingKey;
 use hyperverge_control_base::clock;
 use hyperverge_control_base::keys::KeyKind;
+use hyperverge_control_core::results::Boot;
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::agents::{self, Agent, LaneMark};
 use hyperverge_control_store::{StoreError, assignments};
@@ -14,6 +15,7 @@ use uuid::Uuid;
 /// An agent whose session is stored.
 #[derive(Debug)]
 pub(super) struct Admitted {
+    pub(super) boot: Option<Boot>,
     pub(super) agent: Agent,
     pub(super) session_id: Uuid,
     /// The number of the next batch that each lane expects.
@@ -74,7 +76,7 @@ async fn try_admit(
     let marks = agents::lanes(&mut tx, agent.organisation_id, &id).await?;
     tx.commit().await?;
     ahead.log(&id);
-    Ok(Ok(Admitted { agent, session_id, lanes: lane_states(&marks) }))
+    Ok(Ok(Admitted { boot: None, agent, session_id, lanes: lane_states(&marks) }))
 }
 
 fn lane_states(marks: &[LaneMark]) -> Vec<LaneState> {

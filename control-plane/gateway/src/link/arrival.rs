@@ -14,6 +14,7 @@ use crate::limits::{FAREWELL, FIRST_FRAME, HEARTBEAT_INTERVAL};
 use ed25519_dalek::VerifyingKey;
 use hyperverge_control_base::clock;
 use hyperverge_control_base::keys::KeyKind;
+use hyperverge_control_core::results::Boot;
 use hyperverge_control_services::metrics::labels::Enrolment;
 use hyperverge_control_store::agents::Agent;
 use hyperverge_logging::{debug, info};
@@ -174,7 +175,10 @@ async fn admit(gateway: &Gateway, key: &VerifyingKey, hello: &Hello) -> Result<A
             wait,
         )));
     }
-    admission::admit(&gateway.shared, key, hello).await?.map_err(End::Refused)
+    // The clock is read first, because admission may wait for the database.
+    let boot = Boot::of(hello, gateway.clock.now_ms());
+    let admitted = admission::admit(&gateway.shared, key, hello).await?.map_err(End::Refused)?;
+    Ok(Admitted { boot, ..admitted })
 }
 
 async fn welcomed(

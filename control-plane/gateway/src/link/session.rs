@@ -211,6 +211,7 @@ impl<'g> Session<'g> {
             agent_id: agent.id.clone(),
             region_id: agent.region_id,
             public_key: self.key,
+            boot: self.admitted.boot,
         };
         let submit: &Submit = &self.gateway.submit;
         self.answers.push_back(submit(source, envelope));

@@ -3,7 +3,7 @@
 
 use super::fleet::LazyFleet;
 use hyperverge_control_core::correlation::{SILENT, Scope, Verdict};
-use hyperverge_control_core::incident::is_absence;
+use hyperverge_control_core::incident::fleet::is_absence;
 use hyperverge_control_core::incident::{Finding, Incident};
 use hyperverge_control_core::paging::AffectedMonitors;
 use hyperverge_control_core::subject::SubjectKind;

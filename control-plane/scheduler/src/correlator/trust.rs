@@ -3,7 +3,6 @@
 
 use super::fleet::{self, LazyFleet, SampledFleet};
 use crate::limits;
-use hyperverge_control_core::correlation::Scope;
 use hyperverge_control_core::paging::network_of;
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::vantage::{FleetSnapshot, Plan, TrustChanges, decide};
@@ -105,24 +104,23 @@ pub(super) async fn write_incidents(
     for fault in &changes.plan.open {
         let (kind, id) = (fault.subject, fault.id.clone());
         let subject = Subject { kind, name: changes.name(&id), id };
-        let change = changes.open(fault, group_wait_ms, now);
+        let distrusted = |_: Option<&_>| changes.open(fault, group_wait_ms, now);
         let evidence = evidence(changes, (kind, &fault.id), "lost", &json!(fault));
-        incidents::record(tx, organisation_id, &subject, None, &change, &evidence, now).await?;
-        summary.opened.push(Scope::Regional);
-        summary.intents += usize::from(change.intent.is_some());
+        let (change, _) =
+            incidents::follow(tx, organisation_id, &subject, distrusted, evidence, now).await?;
+        change.inspect(|change| summary.note(&subject.name, change));
     }
     for (kind, id) in &changes.plan.close {
         let found = incidents::open_of(tx, organisation_id, *kind, id).await?;
         let Some((incident, open)) = found else { continue };
         // Use the stored name, because the agent may be gone.
-        let name = incident.subject_name.clone();
-        let change = changes.close((*kind, id), &name, &open, now);
-        let subject = Subject { kind: *kind, id: id.clone(), name };
-        let regained = json!({ "subject": kind, "id": id });
-        let evidence = evidence(changes, (*kind, id), "regained", &regained);
-        let known = Some(&incident);
-        incidents::record(tx, organisation_id, &subject, known, &change, &evidence, now).await?;
-        summary.intents += usize::from(change.intent.is_some());
+        let subject = Subject { kind: *kind, id: id.clone(), name: incident.subject_name };
+        let trusted = |_: Option<&_>| changes.close((*kind, id), &subject.name, &open, now);
+        let evidence =
+            evidence(changes, (*kind, id), "regained", &json!({ "subject": kind, "id": id }));
+        let (change, _) =
+            incidents::follow(tx, organisation_id, &subject, trusted, evidence, now).await?;
+        change.inspect(|change| summary.note(&subject.name, change));
     }
     Ok(summary)
 }

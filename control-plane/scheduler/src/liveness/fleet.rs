@@ -3,9 +3,8 @@
 use super::guarded;
 use crate::limits::EVIDENCE_AGENTS;
 use hyperverge_control_core::correlation::Scope;
-use hyperverge_control_core::incident::{
-    back_online, fall_silent, hear_again, is_absence, quarantine, stay_offline, stay_silent,
-};
+use hyperverge_control_core::incident::fleet::{self, is_absence};
+use hyperverge_control_core::incident::{Condition, Open};
 use hyperverge_control_core::liveness::{Agent, Input, Plan, Settings, SilentRegion, plan};
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_services::evaluation::EvaluationSummary;
@@ -175,6 +174,21 @@ impl Decided {
         json!({ "liveness": input, "settings": settings, "left_out": left_out, word: then })
     }
 
+    /// Returns whether the subject's incident changed.
+    async fn follow(
+        &self,
+        tx: &mut Tx,
+        subject: &Subject,
+        condition: impl FnOnce(Option<&Open>) -> Option<Condition>,
+        evidence: Value,
+    ) -> Result<bool, StoreError> {
+        let condition = |open: Option<&Open>| condition(open).unwrap_or(Condition::Unseen);
+        let (change, _) =
+            incidents::follow(tx, self.organisation_id, subject, condition, evidence, self.now)
+                .await?;
+        Ok(change.is_some())
+    }
+
     /// Opens the region's incident. Returns false if one is already open.
     async fn open(
         &self,
@@ -183,26 +197,22 @@ impl Decided {
         group_wait_ms: i64,
     ) -> Result<bool, StoreError> {
         let subject = self.subject(region.region_id);
-        let (organisation_id, now) = (self.organisation_id, self.now);
-        if incidents::open_of(tx, organisation_id, subject.kind, &subject.id).await?.is_some() {
-            return Ok(false);
-        }
-        let change = fall_silent(&subject.name, region, group_wait_ms, now);
+        let offline = fleet::region_offline(&subject.name, region, group_wait_ms, self.now);
         let evidence = self.evidence(region.region_id, "silent", &json!(region));
-        incidents::record(tx, organisation_id, &subject, None, &change, &evidence, now).await?;
-        Ok(true)
+        self.follow(tx, &subject, |open| open.is_none().then_some(offline), evidence).await
     }
 
-    async fn stay_silent(&self, tx: &mut Tx, region_id: Uuid) -> Result<(), StoreError> {
+    async fn stay_silent(&self, tx: &mut Tx, region_id: Uuid) -> Result<bool, StoreError> {
         let subject = self.subject(region_id);
-        let (organisation_id, now) = (self.organisation_id, self.now);
-        let found = incidents::open_of(tx, organisation_id, subject.kind, &subject.id).await?;
-        let Some((incident, open)) = found else { return Ok(()) };
-        let change = stay_silent(&subject.name, &open, now);
-        let evidence = self.evidence(region_id, "long_silent", &json!(region_id));
-        let known = Some(&incident);
-        incidents::record(tx, organisation_id, &subject, known, &change, &evidence, now).await?;
-        Ok(())
+        let offline =
+            |open: Option<&Open>| Some(fleet::region_long_offline(&subject.name, open?, self.now));
+        self.follow(
+            tx,
+            &subject,
+            offline,
+            self.evidence(region_id, "long_silent", &json!(region_id)),
+        )
+        .await
     }
 
     /// Opens the incident of an agent that is quarantined, or offline since `last_heard_at`.
@@ -211,48 +221,33 @@ impl Decided {
         tx: &mut Tx,
         agent: &str,
         last_heard_at: Option<i64>,
-    ) -> Result<(), StoreError> {
-        let Some(known) = agents::find(tx, agent).await? else { return Ok(()) };
-        let (organisation_id, now) = (self.organisation_id, self.now);
-        let (kind, name) = (SubjectKind::Agent, known.host_name.clone());
-        if incidents::open_of(tx, organisation_id, kind, agent).await?.is_some() {
-            return Ok(());
-        }
-        let change = match last_heard_at {
-            Some(last_heard_at) => stay_offline(&name, &known.region, last_heard_at, now),
-            None => quarantine(&name, &known.region, now),
+    ) -> Result<bool, StoreError> {
+        let Some(known) = agents::find(tx, agent).await? else { return Ok(false) };
+        let (name, now) = (known.host_name, self.now);
+        let absent = match last_heard_at {
+            Some(last_heard_at) => fleet::agent_offline(&name, &known.region, last_heard_at, now),
+            None => fleet::agent_quarantined(&name, &known.region, now),
         };
-        let subject = Subject { kind, id: agent.to_owned(), name };
-        let evidence = self.evidence(known.region_id, "offline", &json!(agent));
-        incidents::record(tx, organisation_id, &subject, None, &change, &evidence, now).await?;
-        Ok(())
-    }
-
-    async fn back_online(&self, tx: &mut Tx, agent: &str) -> Result<(), StoreError> {
-        let (organisation_id, now) = (self.organisation_id, self.now);
-        let found = incidents::open_of(tx, organisation_id, SubjectKind::Agent, agent).await?;
-        let Some((incident, open)) = found else { return Ok(()) };
-        let name = incident.subject_name.clone();
-        let known =
-            agents::find(tx, agent).await?.is_some_and(|it| it.state == AgentState::Enrolled);
-        let change = back_online(&name, known, &open, now);
         let subject = Subject { kind: SubjectKind::Agent, id: agent.to_owned(), name };
-        let evidence = json!({ "online": agent });
-        let known = Some(&incident);
-        incidents::record(tx, organisation_id, &subject, known, &change, &evidence, now).await?;
-        Ok(())
+        let evidence = self.evidence(known.region_id, "offline", &json!(agent));
+        self.follow(tx, &subject, |open| open.is_none().then_some(absent), evidence).await
     }
 
-    async fn resolve(&self, tx: &mut Tx, region_id: Uuid) -> Result<(), StoreError> {
+    async fn back_online(&self, tx: &mut Tx, agent: &str) -> Result<bool, StoreError> {
+        let kind = SubjectKind::Agent;
+        // Use the stored name, because the agent may be gone.
+        let found = incidents::open_of(tx, self.organisation_id, kind, agent).await?;
+        let Some((incident, open)) = found else { return Ok(false) };
+        let subject = Subject { kind, id: agent.to_owned(), name: incident.subject_name };
+        let back = fleet::agent_back(&self.input, (agent, &subject.name), &open, self.now);
+        self.follow(tx, &subject, |_| Some(back), json!({ "online": agent })).await
+    }
+
+    async fn resolve(&self, tx: &mut Tx, region_id: Uuid) -> Result<bool, StoreError> {
         let subject = self.subject(region_id);
-        let (organisation_id, now) = (self.organisation_id, self.now);
-        let found = incidents::open_of(tx, organisation_id, subject.kind, &subject.id).await?;
-        let Some((incident, open)) = found else { return Ok(()) };
-        let (anybody, notified) = (self.input.counts_on(region_id), open.notified_quietly);
-        let change = hear_again(&subject.name, anybody, open.started_at, notified, now);
-        let evidence = self.evidence(region_id, "heard", &json!(region_id));
-        let known = Some(&incident);
-        incidents::record(tx, organisation_id, &subject, known, &change, &evidence, now).await?;
-        Ok(())
+        let region = (region_id, subject.name.as_str());
+        let back =
+            |open: Option<&Open>| Some(fleet::region_back(&self.input, region, open?, self.now));
+        self.follow(tx, &subject, back, self.evidence(region_id, "heard", &json!(region_id))).await
     }
 }

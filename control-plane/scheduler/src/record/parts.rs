@@ -4,13 +4,15 @@ use super::compute::Step;
 use hyperverge_control_core::history::History;
 use hyperverge_control_core::record::{Cause, Window};
 use hyperverge_control_core::uptime::VerdictChange;
-use hyperverge_control_store::record::{self, Claimed};
+use hyperverge_control_store::record::{self, Claimed, WaitingEnd};
 use hyperverge_control_store::{StoreError, Tx, history};
 use hyperverge_protocol::monitor::Kind;
 use uuid::Uuid;
 
 /// No further part is added to those that have about this many checks in a region.
 const CHECKS_AT_ONCE: u64 = 2_000;
+/// The end of an incident waits this long for an agent that was lost, ms. It may only be cut off.
+const RETURN_MS: i64 = 45_000;
 
 /// A part of a record, and what is read for it.
 pub(super) struct Part {
@@ -34,15 +36,25 @@ pub(super) async fn choose(
     now: i64,
 ) -> Result<(Vec<(Claimed, Step)>, Vec<Part>), StoreError> {
     let spans: Vec<_> = claimed.iter().map(|one| one.span(one.mark.from..now)).collect();
-    let reported = record::complete_through(tx, organisation_id, &spans).await?;
-    let urgent = record::with_urgent_ends(tx, organisation_id, claimed, now).await?;
+    let mut reported = record::complete_through(tx, organisation_id, &spans, i64::MAX).await?;
+    let ends = record::waiting_ends(tx, organisation_id, claimed, now).await?;
+    if !ends.is_empty() {
+        let patient =
+            record::complete_through(tx, organisation_id, &spans, now - RETURN_MS).await?;
+        let all = claimed.iter().zip(&mut reported).zip(patient);
+        all.filter(|((one, _), _)| ends.contains_key(&one.monitor_id))
+            .for_each(|((_, through), patient)| *through = patient);
+    }
     let ids = claimed.iter().map(|one| one.monitor_id).collect();
     let mut revisions = history::revisions_of(tx, organisation_id, ids, now).await?;
     let (mut steps, mut parts, mut checks) = (Vec::new(), Vec::new(), 0);
     for (&claimed, through) in claimed.iter().zip(reported) {
         let (Claimed { monitor_id, mut mark, .. }, mut kept_from) = (claimed, kept_from);
         let is_upgrade = mark.cause == Cause::Upgrade;
-        let is_preview = through < mark.until && !is_upgrade && urgent.contains(&monitor_id);
+        // Without late results, an end needs only the results up to its own time.
+        let is_known = |end: &WaitingEnd| mark.cause == Cause::Change && end.ended_at <= through;
+        let is_urgent = ends.get(&monitor_id).is_some_and(|end| end.is_due || is_known(end));
+        let is_preview = through < mark.until && !is_upgrade && is_urgent;
         if !is_preview && !mark.is_ready(through, now) {
             steps.push((claimed, Step::Waits));
             continue;

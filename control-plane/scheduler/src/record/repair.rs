@@ -7,6 +7,7 @@ use hyperverge_control_core::incident::{
     found_late, opened_late,
 };
 use hyperverge_control_core::record::{Cause, KnownIncident, Outage, Repair, repairs};
+use hyperverge_control_core::recovery::End;
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_services::evaluation::EvaluationSummary;
 use hyperverge_control_store::incidents::{self, NewChange, Subject};
@@ -37,7 +38,9 @@ impl Repairer<'_> {
         for repair in repairs(outages, known, window, self.claimed.mark.cause) {
             match repair {
                 Repair::Missing(outage) => self.add(tx, outage).await?,
-                Repair::Split { recovered_at, next } => self.split(tx, recovered_at, next).await?,
+                Repair::Split { recovered_at, end, next } => {
+                    self.split(tx, (recovered_at, end), next).await?
+                }
                 Repair::Span { incident_id, started_at, recovered_at } => {
                     self.correct(tx, incident_id, (started_at, recovered_at)).await?;
                 }
@@ -86,21 +89,22 @@ impl Repairer<'_> {
             // An older incident only gains its end.
             let (started_at, summary) = (incident.started_at, incident.summary.clone());
             let recovered_at = span.recovered_at.filter(|at| *at > started_at);
-            span = CorrectedSpan { started_at, recovered_at, summary, event: None };
+            span = CorrectedSpan { started_at, recovered_at, summary, event: None, ..span };
         }
         record::correct(tx, organisation_id, id, &span, self.now).await
     }
 
     /// Adds the resolved incident of an outage that the live verdict has missed.
     async fn add(&mut self, tx: &mut Tx, outage: &Outage) -> Result<(), StoreError> {
-        let Outage { started_at, ended_at, ref worst, is_paused, .. } = *outage;
+        let Outage { started_at, ended_at, ref worst, end: Some(end), .. } = *outage else {
+            return Ok(());
+        };
         let (spec, span) = (&self.computed.newest.spec, started_at..ended_at.unwrap_or(self.now));
         let delay = self.delay(tx, &span).await?.or(outage.is_news().then_some(Delay::Overtaken));
         let is_deleted =
             self.computed.newest.deleted && self.computed.newest.created_at == span.end;
-        let ending =
-            is_paused.then_some(if is_deleted { Ending::Deleted } else { Ending::Disabled });
-        let found = FoundOutage { spec, span, worst, delay, ending };
+        let end = if is_deleted { End::Unrecovered(Ending::Deleted) } else { end };
+        let found = FoundOutage { spec, span, worst, delay, end };
         let Some((input, opened, resolved)) = found_late(&found, self.group_wait_ms, self.now)
         else {
             return Ok(());
@@ -111,13 +115,20 @@ impl Repairer<'_> {
     }
 
     /// Resolves the open incident, and opens one for `next`. The live verdict goes on with that.
-    async fn split(&mut self, tx: &mut Tx, at: i64, next: &Outage) -> Result<(), StoreError> {
+    async fn split(
+        &mut self,
+        tx: &mut Tx,
+        (at, end): (i64, End),
+        next: &Outage,
+    ) -> Result<(), StoreError> {
         let Claimed { organisation_id, monitor_id, .. } = *self.claimed;
         let (spec, id) = (&self.computed.newest.spec, monitor_id.to_string());
         let open = incidents::open_of(tx, organisation_id, SubjectKind::Monitor, &id).await?;
         let opened = opened_late(spec, &next.worst, next.started_at, self.group_wait_ms, self.now);
         let Some(((incident, open), (input, opened))) = open.zip(opened) else { return Ok(()) };
-        let ended = ended_late(spec, &open, &(at..next.started_at), self.now);
+        let Some(ended) = ended_late(spec, &open, (&(at..next.started_at), end), self.now) else {
+            return Ok(());
+        };
         let track = incident.track;
         self.write(tx, (track, Some(incident)), (ended, recorded()), Some(at)).await?;
         self.write(tx, (track, None), (opened, json!(input)), None).await.map(drop)

@@ -200,7 +200,7 @@ async fn a_job_that_does_not_report_is_missed() {
         let mut tx = fixture.shared.store.begin().await.unwrap();
         let now = tx.now().await.unwrap();
         let job = (fixture.organisation, id);
-        heartbeats::expect(&mut tx, &fixture.shared.keys, job, "key", false, now).await.unwrap();
+        heartbeats::expect(&mut tx, &fixture.shared.keys, job, "key", now).await.unwrap();
         tx.commit().await.unwrap();
         fixture.listened(61_000, 0).await;
         planner::round(&fixture.shared, holder).await.unwrap();
@@ -233,7 +233,7 @@ async fn job_is_unknown_as_soon_as_an_absence_has_ended() {
         let mut tx = fixture.shared.store.begin().await.unwrap();
         let now = tx.now().await.unwrap();
         let job = (fixture.organisation, id);
-        heartbeats::expect(&mut tx, &fixture.shared.keys, job, "key", false, now).await.unwrap();
+        heartbeats::expect(&mut tx, &fixture.shared.keys, job, "key", now).await.unwrap();
         for at in [now - 30 * 60_000, now] {
             presence::hear(&mut tx, Role::Api, clock::new_id(), at).await.unwrap();
         }

@@ -10,6 +10,7 @@ mod channels;
 mod compaction;
 mod confirmations;
 mod correlator;
+mod evidence;
 mod follow_ups;
 mod large;
 mod latency;

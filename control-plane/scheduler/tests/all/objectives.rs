@@ -1,7 +1,8 @@
 //! The states of objectives, and their alerts.
 
+use hyperverge_control_store::params;
 use hyperverge_test_fixtures::checked::{Checked, STEP_MS};
-use hyperverge_test_fixtures::editor::HOUR_MS;
+use hyperverge_test_fixtures::editor::{HOUR_MS, time};
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::{Value, json};
 
@@ -53,7 +54,8 @@ async fn slow_quorum_notifies_own_channel_once() {
         checked.slow(60, &[0], &[0]).await;
         checked.slow(1, &[0], &[0, 1, 2]).await;
         checked.slow(9, &[], &[]).await;
-        assert_eq!(budget(&mut checked).await["bad_seconds"], 0.0);
+        assert_eq!(checked.judge().await, NOTHING, "one slow check wakes nobody");
+        assert_eq!(budget(&mut checked).await["bad_seconds"], 10.0);
         checked.slow(8, &[0], &[0, 1]).await;
         checked.slow(1, &[], &[]).await;
         assert_eq!(checked.judge().await, ["owners opened shop"]);
@@ -121,6 +123,54 @@ async fn outage_is_not_notified_again_as_a_burn() {
         assert_eq!(checked.judge().await, ["hook resolved cart"]);
         assert_eq!(budget(&mut checked).await["status"], "missed");
         assert_eq!(checked.scene.incidents().await.len(), 1);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn edit_of_an_objective_is_no_recovery() {
+    on_both(async |store| {
+        let mut checked = Checked::new(store).await;
+        checked.record(0, &[(checked.now().await - HOUR_MS, "up")]).await;
+        let objective =
+            json!({ "name": "shop", "monitors": ["cart"], "target": 99.9, "latency": "1s" });
+        checked.call("POST objectives", objective, 201).await;
+        checked.slow(80, &[0], &[0, 1, 2]).await;
+        assert_eq!(checked.judge().await, ["hook opened shop"]);
+        checked.call("PATCH objectives/shop", json!({ "latency": "5s" }), 200).await;
+        assert_eq!(checked.judge().await, ["hook resolved shop"]);
+        let end = checked.get("incidents").await["items"][0]["end"].take();
+        assert_eq!(end, json!({ "kind": "superseded", "reason": "changed" }));
+        assert_eq!(budget(&mut checked).await["status"], "met");
+        checked.call("DELETE monitors/cart", Value::Null, 204).await;
+        assert_eq!(budget(&mut checked).await["status"], "unknown");
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn correction_with_a_label_applies_only_while_the_monitor_had_it() {
+    on_both(async |store| {
+        let mut checked = Checked::new(store).await;
+        let now = checked.now().await;
+        let ago = |hours: i64| now - hours * HOUR_MS;
+        let outages =
+            [(ago(9), "up"), (ago(8), "down"), (ago(7), "up"), (ago(4), "down"), (ago(2), "up")];
+        checked.record(0, &outages).await;
+        checked.call("PATCH monitors/cart", json!({ "labels": { "rack": "b" } }), 200).await;
+        let moved = "UPDATE monitor_revisions SET created_at = $1 WHERE revision = 2";
+        checked.scene.fixture.run(moved, params![ago(5)]).await;
+        let correction = json!({ "kind": "exclude", "labels": { "rack": "b" }, "reason": "firewall",
+            "starts_at": time(ago(9)), "ends_at": time(ago(1)) });
+        checked.call("POST corrections", correction, 201).await;
+        checked
+            .call(
+                "POST objectives",
+                json!({ "name": "shop", "monitors": ["cart"], "target": 99 }),
+                201,
+            )
+            .await;
+        assert_eq!(budget(&mut checked).await["bad_seconds"], 3_600.0);
     })
     .await;
 }

@@ -2,7 +2,7 @@
 
 use hyperverge_control_base::settings::{Secret, Settings};
 use hyperverge_control_scheduler::report_mails;
-use hyperverge_control_store::params;
+use hyperverge_control_store::{params, record};
 use hyperverge_test_fixtures::editor::{Editor, HOUR_MS};
 use hyperverge_test_servers::back_ends::on_both;
 use hyperverge_test_servers::python::{SmtpServer, rest};
@@ -37,6 +37,45 @@ async fn missed_days_are_mailed_once_and_failures_are_shown() {
         assert!(mails[1]["sent_at"].is_string() && mails[1]["next_at"].is_null(), "{mails}");
         editor.apply(json!([{ "kind": "Objective", "name": "up", "labels": { "a": "b" }, "target": 99 }])).await;
 assert_eq!(editor.get("/api/v1/report-schedules").await["items"], json!([]));
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn mail_waits_until_the_record_of_its_period_is_complete() {
+    on_both(async |store| {
+        let (editor, mut server) = (Editor::new(store.clone()).await, SmtpServer::start().await);
+        let mut settings = Settings::clone(&editor.app.shared.settings());
+        settings.mail.smtp_url = Secret::new(format!("smtp://127.0.0.1:{}", server.port));
+        editor.app.shared.change_settings(settings);
+        editor.monitor("shop", json!({})).await;
+        editor
+            .create(
+                "report-schedules",
+                json!({ "name": "daily", "every": "day", "to": ["ann@example.com"] }),
+            )
+            .await;
+        let mut tx = store.begin().await.unwrap();
+        let now = tx.now().await.unwrap();
+        tx.execute("UPDATE report_schedules SET due_at = due_at - $1", params![24 * HOUR_MS])
+            .await
+            .unwrap();
+        record::mark_all(&mut tx, now - 72 * HOUR_MS, now).await.unwrap();
+        tx.commit().await.unwrap();
+        report_mails::round(&editor.app.shared).await.unwrap();
+        let mail = editor.get("/api/v1/report-schedules/daily").await["state"]["mails"][0].take();
+        assert!(
+            mail["next_at"].is_string() && mail["sent_at"].is_null() && mail["failure"].is_null(),
+            "{mail}"
+        );
+
+        let mut tx = store.begin().await.unwrap();
+        for sql in ["DELETE FROM outdated_records", "UPDATE report_mails SET next_at = 1"] {
+            tx.execute(sql, params![]).await.unwrap();
+        }
+        tx.commit().await.unwrap();
+        report_mails::round(&editor.app.shared).await.unwrap();
+        assert!(server.next().await.text.contains("Average uptime: no data"));
     })
     .await;
 }

@@ -112,7 +112,7 @@ fn incident_change(monitor: &mut LoadedMonitor) -> Result<Option<NewChange>, Sto
     let subject = Subject { kind: SubjectKind::Monitor, id, name };
     let recovered_at = monitor.changes.recovered_at;
     let (track, incident) = match monitor.incident.take() {
-        Some(_) if change.kind == EventKind::Opened => (Track::Outage, None),
+        Some(_) if change.kind() == EventKind::Opened => (Track::Outage, None),
         incident => (Track::Verdict, incident),
     };
     Ok(Some(NewChange { subject, track, incident, change, evidence, recovered_at }))

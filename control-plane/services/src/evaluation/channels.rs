@@ -1,6 +1,6 @@
 //! Opens and resolves the incident of a channel that keeps failing.
 
-use hyperverge_control_core::incident::{CHANNEL_FAILS_MS, channel_fails, channel_works};
+use hyperverge_control_core::incident::{Condition, Ending, channel as condition};
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_store::channels::Channel;
 use hyperverge_control_store::incidents::{self, Subject};
@@ -10,7 +10,7 @@ use serde_json::json;
 
 /// Resolves the incident of a channel that is being deleted.
 pub async fn report_no_more(tx: &mut Tx, channel: &Channel, now: i64) -> Result<(), StoreError> {
-    evaluate_channel(tx, &Channel { failing_since: None, ..channel.clone() }, now).await.map(drop)
+    follow(tx, channel, condition::unwatched(&channel.name, Ending::Deleted), now).await.map(drop)
 }
 
 /// Opens or resolves the incident of a channel. Returns whether it did.
@@ -19,21 +19,41 @@ pub async fn evaluate_channel(
     channel: &Channel,
     now: i64,
 ) -> Result<bool, StoreError> {
-    let (organisation, name) = (channel.organisation_id, &channel.name);
-    let (kind, id) = (SubjectKind::Channel, channel.id.to_string());
-    let failing = channel.failing_since.filter(|_| channel.is_wanted());
-    let open = incidents::open_of(tx, organisation, kind, &id).await?;
-    let (known, change) = match (open, failing) {
-        (None, Some(since)) if channel.disabled.is_some() || now - since >= CHANNEL_FAILS_MS => {
-            let last = deliveries::last_error(tx, organisation, channel.id).await?;
-            let why = channel.disabled.clone().or(last).unwrap_or_default();
-            (None, channel_fails(name, since, &why, now))
+    let (organisation, name, id) = (channel.organisation_id, &channel.name, channel.id.to_string());
+    let open = incidents::open_of(tx, organisation, SubjectKind::Channel, &id).await?;
+    let condition = match (open, channel.failing_since) {
+        (Some(_), _) if !channel.is_wanted() => condition::unwatched(name, Ending::Disabled),
+        (Some((_, open)), None) => {
+            let accepted_at = deliveries::last_accepted_at(tx, organisation, channel.id).await?;
+            condition::cleared(&open, name, accepted_at, now)
         }
-        (Some((incident, open)), None) => (Some(incident), channel_works(&open, name, now)),
+        (None, Some(since))
+            if channel.is_wanted()
+                && (channel.disabled.is_some() || now - since >= condition::FAILS_MS) =>
+        {
+            let last = deliveries::last_error(tx, organisation, channel.id).await?;
+            condition::failing(
+                name,
+                since,
+                &channel.disabled.clone().or(last).unwrap_or_default(),
+                now,
+            )
+        }
         _ => return Ok(false),
     };
-    let subject = Subject { kind, id, name: name.clone() };
-    warn!(summary = change.summary, "a channel");
-    incidents::record(tx, organisation, &subject, known.as_ref(), &change, &json!({}), now).await?;
-    Ok(true)
+    follow(tx, channel, condition, now).await
+}
+
+async fn follow(
+    tx: &mut Tx,
+    channel: &Channel,
+    condition: Condition,
+    now: i64,
+) -> Result<bool, StoreError> {
+    let (id, name) = (channel.id.to_string(), channel.name.clone());
+    let (subject, organisation) =
+        (Subject { kind: SubjectKind::Channel, id, name }, channel.organisation_id);
+    let (change, _) =
+        incidents::follow(tx, organisation, &subject, |_| condition, json!({}), now).await?;
+    Ok(change.inspect(|change| warn!(summary = change.summary, "a channel")).is_some())
 }

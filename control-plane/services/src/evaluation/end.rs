@@ -61,7 +61,7 @@ pub fn end_all<'a>(
                 else {
                     continue;
                 };
-                let change = end_incident(name, labels, &open, ending, now);
+                let Some(change) = end_incident(name, labels, &open, ending, now) else { continue };
                 let evidence = serde_json::json!({
                     "name": name, "labels": labels, "ending": ending, "open": open,
                 });

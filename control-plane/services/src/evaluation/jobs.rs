@@ -2,11 +2,12 @@
 
 use super::{EvaluationSummary, evaluate_locked};
 use futures_util::future::BoxFuture;
-use hyperverge_control_core::heartbeat::{Standing, standing};
+use hyperverge_control_core::correlation::Verdict;
+use hyperverge_control_core::heartbeat::{Reported, Standing, standing};
 use hyperverge_control_core::incident::NO_DATA_AFTER_MS;
 use hyperverge_control_store::states::{self, MonitorState};
 use hyperverge_control_store::{StoreError, Tx, heartbeats};
-use hyperverge_protocol::monitor::Kind;
+use hyperverge_protocol::monitor::{Kind, MonitorSpec};
 use uuid::Uuid;
 
 /// Evaluates these monitors, and stores when each may change next without a report.
@@ -29,6 +30,37 @@ pub fn evaluate_jobs(
         }
         Ok(summary)
     })
+}
+
+/// Locks a job and returns its reports, before a report or an edit changes them. If it is overdue
+/// and nobody has noticed yet, it is evaluated first, so that this time does not count as up.
+pub async fn lock_job(
+    tx: &mut Tx,
+    (organisation_id, monitor_id): (Uuid, Uuid),
+    group_wait_ms: i64,
+) -> Result<Option<LockedJob>, StoreError> {
+    let mut locked = states::lock(tx, organisation_id, vec![monitor_id]).await?;
+    let reported =
+        heartbeats::reported(tx, organisation_id, vec![monitor_id]).await?.remove(&monitor_id);
+    let spec = states::specs(tx, organisation_id, &[monitor_id]).await?.pop();
+    let Some((reported, (.., spec))) = reported.zip(spec) else { return Ok(None) };
+    let (now, mut summary) = (tx.now().await?, EvaluationSummary::default());
+    let Standing { fault, no_data, .. } = standing(&spec, &reported, now);
+    let is_up = locked.iter().any(|state| state.verdict == Verdict::Up);
+    if is_up && spec.kind == Kind::Heartbeat && (fault.is_some() || no_data.is_some()) {
+        summary = evaluate_jobs(tx, organisation_id, locked, group_wait_ms, now).await?;
+        locked = states::lock(tx, organisation_id, vec![monitor_id]).await?;
+    }
+    Ok(Some(LockedJob { locked, spec, reported, summary }))
+}
+
+/// What [`lock_job`] has read and changed.
+#[derive(Debug)]
+pub struct LockedJob {
+    pub locked: Vec<MonitorState>,
+    pub spec: MonitorSpec,
+    pub reported: Reported,
+    pub summary: EvaluationSummary,
 }
 
 /// When the job's state may change, or its lack of data is worth a notification.

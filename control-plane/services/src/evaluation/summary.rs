@@ -33,10 +33,10 @@ impl EvaluationSummary {
 
     /// Adds and logs one change of an incident.
     pub fn note(&mut self, subject: &str, change: &Change) {
-        self.opened.extend((change.kind == EventKind::Opened).then_some(change.scope));
+        self.opened.extend((change.kind() == EventKind::Opened).then_some(change.scope));
         self.intents += usize::from(change.intent.is_some());
         info!(
-            subject, kind = %change.kind, verdict = %change.verdict, scope = %change.scope,
+            subject, kind = %change.kind(), verdict = %change.verdict, scope = %change.scope,
             summary = change.summary, "incident changed"
         );
     }

@@ -4,7 +4,6 @@ mod slow;
 
 use crate::limits::PASTS_READ;
 use hyperverge_control_core::objective::burn::LOOK_BACK_MS;
-use hyperverge_control_core::objective::slow::with_slow_times;
 use hyperverge_control_core::objective::{MemberPast, ObjectivePast, ObjectiveSpec};
 use hyperverge_control_core::selection::Member;
 use hyperverge_control_store::slow_days::SlowKey;
@@ -30,14 +29,16 @@ pub async fn past(
         let mut parts = vec![whole];
         for member in some {
             let monitor = member.monitor.id;
-            let mut past = pasts.remove(&monitor).unwrap_or_default();
-            if let Some(limit) = spec.latency {
-                let key = SlowKey { organisation, monitor, limit_ms: limit.as_millis() as i64 };
-                past.record =
-                    with_slow_times(&past.record, &slow::timeline(store, key, range).await?);
-            }
+            let slow = match spec.latency {
+                Some(limit) => {
+                    let key = SlowKey { organisation, monitor, limit_ms: limit.as_millis() as i64 };
+                    Some(slow::timeline(store, key, range).await?)
+                }
+                None => None,
+            };
             let member = MemberPast {
-                past,
+                past: pasts.remove(&monitor).unwrap_or_default(),
+                slow,
                 selected: member.times(),
                 suppressed: suppressed.remove(&monitor).unwrap_or_default(),
                 incidents: incidents.remove(&monitor).unwrap_or_default(),

@@ -64,7 +64,7 @@ async fn calculate(
         regions
             .push(rule.region(&durations::timings(tx, series.id, &read).await?, now.min(read.end)));
     }
-    let whole = rule.monitor(regions);
+    let whole = rule.monitor(regions, &(first.start..last.end.min(now + 1)));
     let day = |&(day, checks)| SlowDay { day, checks, timeline: whole.within(&[time_of(day)]) };
     Ok(days.iter().map(day).collect())
 }

@@ -101,6 +101,19 @@ pub(super) struct ReportFigures {
     pub(super) mean_seconds_to_recover: Option<f64>,
 }
 
+impl ReportFigures {
+    /// The seconds of all its monitors together.
+    pub(super) fn seconds(&self) -> f64 {
+        let TimeByVerdict { up, degraded, down, unknown, maintenance, excluded, .. } = self.time;
+        up + degraded
+            + down
+            + unknown
+            + maintenance
+            + excluded.unwrap_or(0.0)
+            + self.unchecked_seconds
+    }
+}
+
 impl From<&Tally> for ReportFigures {
     fn from(tally: &Tally) -> Self {
         Self {

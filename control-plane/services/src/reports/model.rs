@@ -4,6 +4,7 @@ use super::figures::{ReportFigures, ReportRegion, TimeByVerdict, seconds};
 use hyperverge_api_types::{CorrectedSpan, ErrorBudget, Timestamp};
 use hyperverge_control_core::notification::in_words;
 use hyperverge_control_core::report::ReportedOutage;
+use hyperverge_control_core::uptime::TimeSpent;
 use serde::Serialize;
 use std::collections::BTreeMap;
 use utoipa::ToSchema;
@@ -81,6 +82,8 @@ pub(super) struct ReportMonitor {
     pub(super) regions: Vec<ReportRegion>,
     /// Its uptime on each of the report's `days`.
     pub(super) days: Vec<Option<f64>>,
+    #[serde(skip)]
+    pub(super) day_times: Vec<TimeSpent>,
 }
 
 /// The monitors that had a label, while they had it.

@@ -90,8 +90,9 @@ impl<'a> Sums<'a> {
         let days = self.days.iter_mut().map(|(day, sum)| {
             let time = timeline.spent(day.clone());
             *sum += time;
-            time.uptime()
+            time
         });
+        let day_times = Vec::from_iter(days);
         let row = ReportMonitor {
             id: Some(member.monitor.id),
             name: member.identity().name.clone(),
@@ -101,7 +102,8 @@ impl<'a> Sums<'a> {
             deleted_at: member.monitor.deleted_at.map(Timestamp),
             figures: (&own).into(),
             regions: regions.into_iter().map(ReportRegion::new).collect(),
-            days: days.collect(),
+            days: day_times.iter().map(TimeSpent::uptime).collect(),
+            day_times,
         };
         self.add_events(monitor, &times);
         self.monitors.push(row);

@@ -1,11 +1,13 @@
 //! Figures for people, and the text of a report's mail.
 
+use super::figures::ReportFigures;
 use super::model::{Report, ReportObjective};
 use hyperverge_control_core::time_text::{self, elapsed};
 
 /// Objectives that a mail names. Missed ones come first.
 const NAMED: usize = 20;
 const NEARLY_ALL: f64 = 0.99;
+const SMALLEST_SHARE: f64 = 0.000_01;
 /// Stands for a figure that does not exist.
 pub(super) const NONE: &str = "–";
 
@@ -20,8 +22,15 @@ pub fn text(report: &Report) -> String {
     if !report.corrections.is_empty() {
         lines.push(format!("Measured, before corrections: {}", percent(total.measured.uptime)));
     }
-    if total.time.unknown > 0.0 {
-        lines.push(format!("Without data: {}", duration(total.time.unknown)));
+    if total.checks.counts.failed > 0 {
+        lines.push(format!("Good checks: {}", percent(total.checks.counts.good_share)));
+    }
+    let of_time = if total.monitors > 1 { " of the time" } else { "" };
+    for (name, seconds) in [("Degraded", total.time.degraded), ("Without data", total.time.unknown)]
+    {
+        if seconds > 0.0 {
+            lines.push(format!("{name}: {}{of_time}", amount(total, seconds)));
+        }
     }
     lines.push(format!("Outages: {}\n", total.outages));
     let mut objectives = Vec::from_iter(&report.objectives);
@@ -59,6 +68,15 @@ pub(super) fn promise(objective: &ReportObjective) -> String {
 
 pub(super) fn percent(share: Option<f64>) -> String {
     share.map_or("no data".to_owned(), |share| time_text::percent(share, 3))
+}
+
+/// A part of a row's time. Added times of several services mean little, so they are a share.
+pub(super) fn amount(row: &ReportFigures, seconds: f64) -> String {
+    match seconds / row.seconds() {
+        _ if row.monitors <= 1 || seconds == 0.0 => duration(seconds),
+        ..SMALLEST_SHARE => format!("<{}", percent(Some(SMALLEST_SHARE))),
+        share => percent(Some(share)),
+    }
 }
 
 pub(super) fn duration(seconds: impl Into<Option<f64>>) -> String {

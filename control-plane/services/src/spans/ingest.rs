@@ -31,7 +31,7 @@ impl IncidentEvent {
         Some(Self {
             monitor_id,
             key,
-            kind: change.kind,
+            kind: change.kind(),
             verdict: change.verdict,
             scope: change.scope,
         })

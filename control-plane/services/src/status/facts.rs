@@ -2,7 +2,9 @@
 
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::status_page::{DAYS, MonitorFacts, Standing, StatusPage, standing};
+use hyperverge_control_store::incidents::{self, Incident};
 use hyperverge_control_store::{Store, StoreError, Tx, monitors, pasts, states, status_pages};
+use std::collections::BTreeSet;
 use uuid::Uuid;
 
 const DAY_MS: i64 = 86_400_000;
@@ -36,19 +38,26 @@ pub(super) async fn now(
     let all: Vec<Uuid> = ids.values().copied().collect();
     let verdicts = states::verdicts(tx, organisation, all.clone()).await?;
     let mut pasts = pasts::read(tx, organisation, &all, &(range.start..now + 1)).await?;
+    let open = incidents::open_of_monitors(tx, organisation, &all).await?;
     let failing = verdicts.values().filter(|state| state.verdict.gravity() > 0);
-    let failing: Vec<Uuid> = failing.map(|state| state.monitor_id).collect();
-    let mut in_part = states::watched(tx, organisation, &failing).await?;
-    in_part.retain(|monitor| monitor.vote(now, Verdict::Degraded).is_partial());
+    let failing =
+        failing.map(|state| state.monitor_id).chain(open.iter().filter_map(Incident::monitor_id));
+    let failing = Vec::from_iter(failing.collect::<BTreeSet<Uuid>>());
+    let watched = states::watched(tx, organisation, &failing).await?;
     let specs = monitors::newest_specs(tx, organisation, all).await?;
     let facts = ids.into_iter().map(|(name, id)| {
         let state = verdicts.get(&id);
+        let verdict = state.map_or(Verdict::Unknown, |state| state.verdict);
         let facts = MonitorFacts {
-            verdict: state.map_or(Verdict::Unknown, |state| state.verdict),
+            verdict,
             since: state.map_or(now, |state| state.since),
             is_deleted: names.contains(&name),
             is_paused: specs.get(&id).is_some_and(|spec| !spec.enabled),
-            fails_in_part: in_part.iter().any(|monitor| monitor.monitor_id == id),
+            evaluation: watched
+                .iter()
+                .find(|it| it.monitor_id == id)
+                .map(|it| it.vote(now, verdict)),
+            incidents: open.iter().filter(|it| it.monitor_id() == Some(id)).cloned().collect(),
             past: pasts.remove(&id).unwrap_or_default(),
         };
         (name, facts)

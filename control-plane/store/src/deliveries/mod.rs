@@ -277,6 +277,18 @@ pub async fn last_error(
     row.map(|row| row.get("last_error")).transpose()
 }
 
+/// When the channel's receiver last accepted a notification.
+pub async fn last_accepted_at(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    channel_id: Uuid,
+) -> Result<Option<i64>, StoreError> {
+    const SQL: &str = "SELECT MAX(settled_at) AS at FROM deliveries
+        WHERE organisation_id = $1 AND channel_id = $2 AND state = 'delivered'";
+    let row = tx.fetch_optional(SQL, params![organisation_id, channel_id]).await?;
+    row.map_or(Ok(None), |row| row.get("at"))
+}
+
 /// Reads a row of `deliveries`.
 fn read(row: &Row) -> Result<Delivery, StoreError> {
     Ok(from_row!(row => Delivery {

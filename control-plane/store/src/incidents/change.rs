@@ -3,13 +3,13 @@
 //! When something fails that thousands of monitors share, one transaction of ingest changes all of
 //! them. So a few statements write any number of incidents.
 
-use super::Incident;
+use super::{Incident, open_of};
 use crate::intents::{self, Intent};
 use crate::params;
 use crate::{StoreError, Tx, json_text, listed_id, rows_text};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::correlation::RegionView;
-use hyperverge_control_core::incident::{Change, EventKind, Track};
+use hyperverge_control_core::incident::{self, Change, Condition, EventKind, Open, Track};
 use hyperverge_control_core::notification::NoticeRegion;
 use hyperverge_control_core::subject::SubjectKind;
 use serde_json::{Value, json};
@@ -26,7 +26,7 @@ pub struct Subject {
     pub name: String,
 }
 
-/// A change to the incident of a subject. `incident` is the one that [`super::open_of`] locked.
+/// A change to the incident of a subject. `incident` is the one that [`open_of`] locked.
 #[derive(Debug)]
 pub struct NewChange {
     pub subject: Subject,
@@ -46,28 +46,28 @@ pub struct EventKey {
     pub number: i64,
 }
 
-/// Like [`record_all`], for one change. Returns the incident's id.
-pub async fn record(
+/// Compares the condition of a subject with its open incident, and writes the change, if there is
+/// one. Returns that, and the incident that is open afterwards.
+pub async fn follow(
     tx: &mut Tx,
     organisation_id: Uuid,
     subject: &Subject,
-    incident: Option<&Incident>,
-    change: &Change,
-    evidence: &Value,
+    condition: impl FnOnce(Option<&Open>) -> Condition,
+    evidence: Value,
     now: i64,
-) -> Result<Uuid, StoreError> {
-    let change = NewChange {
-        subject: subject.clone(),
-        track: Track::Verdict,
-        incident: incident.cloned(),
-        change: change.clone(),
-        evidence: evidence.clone(),
-        recovered_at: None,
+) -> Result<(Option<Change>, Option<Uuid>), StoreError> {
+    let (incident, open) = open_of(tx, organisation_id, subject.kind, &subject.id).await?.unzip();
+    let Some(change) = incident::follow(open.as_ref(), condition(open.as_ref()), now) else {
+        return Ok((None, incident.map(|it| it.id)));
     };
-    record_one(tx, organisation_id, &change, now).await
+    let (subject, track) = (subject.clone(), Track::Verdict);
+    let new = NewChange { subject, track, incident, change, evidence, recovered_at: None };
+    let id = record_one(tx, organisation_id, &new, now).await?;
+    let open = (new.change.kind() != EventKind::Resolved).then_some(id);
+    Ok((Some(new.change), open))
 }
 
-/// Like [`record`], for a change that is already put together.
+/// Like [`record_all`], for one change. Returns the incident's id.
 pub async fn record_one(
     tx: &mut Tx,
     organisation_id: Uuid,
@@ -147,6 +147,7 @@ impl<'a> Numbered<'a> {
             "cause": &change.cause,
             "summary": &change.summary,
             "regions": regions_text(&change.regions)?,
+            "details": json_text("details", change.details())?,
             "recovered_at": self.of.recovered_at,
         }))
     }
@@ -161,14 +162,14 @@ async fn insert(
     let sql = crate::listed!(tx, "$3",
         [id uuid, subject_kind text, subject_id text, subject_name text, verdict text, scope text,
          severity text, cause text, summary text, regions text, started_at bigint,
-            recovered_at bigint, track text],
+            recovered_at bigint, track text, details text],
         "INSERT INTO incidents (organisation_id, id, subject_kind, subject_id, subject_name, state,
             verdict, scope, severity, cause, summary, regions, started_at, opened_at, last_event,
-            paged, track, recovered_at, resolved_at)
+            paged, track, details, recovered_at, resolved_at)
         SELECT $1, l.id, l.subject_kind, l.subject_id, l.subject_name,
             CASE WHEN l.recovered_at IS NULL THEN 'open' ELSE 'resolved' END, l.verdict, l.scope,
             l.severity, l.cause, l.summary, l.regions, l.started_at, $2, 1, FALSE, l.track,
-            l.recovered_at, CASE WHEN l.recovered_at IS NOT NULL THEN $2 END
+            l.details, l.recovered_at, CASE WHEN l.recovered_at IS NOT NULL THEN $2 END
         FROM listed l");
     let mut rows = Vec::new();
     for one in changes.iter().filter(|one| one.of.incident.is_none()) {
@@ -196,9 +197,9 @@ async fn update(
 ) -> Result<(), StoreError> {
     let sql = crate::listed!(tx, "$2",
         [id uuid, verdict text, scope text, severity text, cause text, summary text, regions text,
-         resolved_at bigint, started_at bigint, flaps boolean, recovered_at bigint],
+         resolved_at bigint, started_at bigint, flaps boolean, recovered_at bigint, details text],
         "UPDATE incidents SET verdict = l.verdict, scope = l.scope, severity = l.severity,
-            cause = l.cause, summary = l.summary, regions = l.regions,
+            cause = l.cause, summary = l.summary, regions = l.regions, details = l.details,
             resolved_at = l.resolved_at, last_event = last_event + 1,
             state = CASE WHEN l.resolved_at IS NULL THEN state ELSE 'resolved' END,
             started_at = l.started_at, flaps = l.flaps, recovered_at = l.recovered_at
@@ -207,7 +208,7 @@ async fn update(
     let mut rows = Vec::new();
     for one in changes.iter().filter(|one| one.of.incident.is_some()) {
         let mut row = one.columns()?;
-        let over = one.of.change.kind == EventKind::Resolved;
+        let over = one.of.change.kind() == EventKind::Resolved;
         row["resolved_at"] = over.then_some(now).into();
         row["started_at"] = one.of.change.started_at.into();
         let flaps = one.of.incident.as_ref().is_some_and(|known| known.flaps);
@@ -239,7 +240,7 @@ async fn insert_events(
         json!({
             "incident_id": listed_id(one.id),
             "number": one.number,
-            "kind": change.kind.as_str(),
+            "kind": change.kind().as_str(),
             "verdict": change.verdict.as_str(),
             "scope": change.scope.as_str(),
             "summary": &change.summary,

@@ -55,3 +55,15 @@ pub async fn outages_of(
     let subjects: Vec<String> = monitor_ids.iter().map(Uuid::to_string).collect();
     tx.fetch_as(sql, params![organisation_id, subjects], read).await
 }
+
+/// The open incidents of these monitors.
+pub async fn open_of_monitors(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_ids: &[Uuid],
+) -> Result<Vec<Incident>, StoreError> {
+    let sql = crate::among!(tx, "SELECT * FROM incidents WHERE organisation_id = $1
+        AND subject_kind = 'monitor' AND resolved_at IS NULL AND subject_id ", texts "$2", "");
+    let subjects: Vec<String> = monitor_ids.iter().map(Uuid::to_string).collect();
+    tx.fetch_as(sql, params![organisation_id, subjects], read).await
+}

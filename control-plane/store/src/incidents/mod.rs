@@ -12,7 +12,7 @@ mod reach;
 use super::{Row, StoreError, Tx};
 use crate::{from_row, params};
 use hyperverge_control_core::correlation::{Scope, Verdict};
-use hyperverge_control_core::incident::IncidentState;
+use hyperverge_control_core::incident::{Details, IncidentState};
 use hyperverge_control_core::paging::LastDown;
 use hyperverge_control_core::severity::Severity;
 use hyperverge_control_core::subject::SubjectKind;
@@ -20,8 +20,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
 pub use acknowledge::{Acknowledger, acknowledge, acknowledge_as, open_member};
-pub use change::{EventKey, NewChange, Subject, record, record_all, record_one};
-pub use failing::{influential, open_and_failing, outages_of};
+pub use change::{EventKey, NewChange, Subject, follow, record_all, record_one};
+pub use failing::{influential, open_and_failing, open_of_monitors, outages_of};
 pub use hyperverge_control_core::incident::Incident;
 pub use open::{open_of, open_of_all, open_on};
 pub use reach::newly_reached;
@@ -272,11 +272,18 @@ pub async fn open_platform_incidents(
 }
 
 pub(super) fn read(row: &Row) -> Result<Incident, StoreError> {
-    Ok(from_row!(row => Incident {
+    let incident = from_row!(row => Incident {
         get: id, subject_id, subject_name, cause, summary, group_id, started_at, opened_at,
             resolved_at, recovered_at, acknowledged_at, acknowledged_by, acknowledged_as, last_event, paged, flaps;
         word: subject_kind, track, state, verdict, scope, severity;
         json: regions;
-        .. notified_quietly: row.get("told_quietly")?,
-    }))
+        .. notified_quietly: row.get("told_quietly")?, details: details(row)?,
+    });
+    Ok(incident.with_old_details())
+}
+
+/// Details that a later version wrote may have unknown words. They must not hide the incident.
+pub(crate) fn details(row: &Row) -> Result<Details, StoreError> {
+    let text: Option<String> = row.get("details")?;
+    Ok(text.and_then(|text| serde_json::from_str(&text).ok()).unwrap_or_default())
 }

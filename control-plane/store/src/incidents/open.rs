@@ -71,23 +71,15 @@ pub async fn open_on(
 /// What the row alone says.
 fn begun(incident: &Incident) -> Result<Open, StoreError> {
     Ok(Open {
-        verdict: incident.verdict,
-        scope: incident.scope,
         cause: incident.cause.clone(),
         regions: incident.regions.iter().map(to_view).collect::<Result<_, _>>()?,
-        started_at: incident.started_at,
-        opened_at: incident.opened_at,
-        changed_at: incident.opened_at,
         paged: incident.paged,
-        opening_waits: false,
-        opening_suppressed: false,
-        widening_waits: false,
-        notified: None,
         flaps: incident.flaps,
         notified_quietly: incident.notified_quietly,
-        widest_down: None,
+        details: incident.details.clone(),
         is_noticed: incident.notified_quietly || incident.acknowledged_at.is_some(),
         is_above_warning: incident.track == Track::Outage,
+        ..Open::new(incident.verdict, incident.scope, incident.started_at, incident.opened_at)
     })
 }
 

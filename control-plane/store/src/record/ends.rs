@@ -3,10 +3,10 @@
 use super::Claimed;
 use crate::history::listed_spans;
 use crate::params;
-use crate::{StoreError, Tx, rows_text};
-use hyperverge_control_core::record::{Cause, HOLD_MS};
+use crate::{Row, StoreError, Tx, rows_text};
+use hyperverge_control_core::record::HOLD_MS;
 use serde_json::json;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
 const HOLD_REASON: &str = "late results may change when it ended";
@@ -85,24 +85,38 @@ pub async fn hurry_ends(
     Ok(())
 }
 
-/// The monitors for whose record the end of an incident waits, and cannot wait for every agent.
-/// Without late results it need not: the regions that ended it have reported everything before.
-pub async fn with_urgent_ends(
+/// The notification of an end that waits for a monitor's record.
+#[derive(Debug, Clone, Copy)]
+pub struct WaitingEnd {
+    /// When the outage ended, as far as is known.
+    pub ended_at: i64,
+    /// It cannot wait for agents any longer.
+    pub is_due: bool,
+}
+
+/// The end that has waited longest for each of these records.
+pub async fn waiting_ends(
     tx: &mut Tx,
     organisation_id: Uuid,
     claimed: &[Claimed],
     now: i64,
-) -> Result<BTreeSet<Uuid>, StoreError> {
-    let sql = crate::listed!(tx, "$3", [monitor_id uuid, subject_id text, until_at bigint],
-        "SELECT l.monitor_id FROM listed l CROSS JOIN incidents i CROSS JOIN page_intents p
+) -> Result<BTreeMap<Uuid, WaitingEnd>, StoreError> {
+    let sql = crate::listed!(tx, "$3", [monitor_id uuid, subject_id text],
+        "SELECT l.monitor_id, MIN(+p.due_at) AS due_at,
+            MAX(COALESCE(i.recovered_at, i.resolved_at, 0)) AS ended_at
+        FROM listed l CROSS JOIN incidents i CROSS JOIN page_intents p
         WHERE i.organisation_id = $1 AND i.subject_kind = 'monitor' AND i.subject_id = l.subject_id
             AND p.organisation_id = $1 AND p.incident_id = i.id AND p.settled_at IS NULL
-            AND p.hold_reason = $2 AND +p.due_at <= l.until_at");
-    let due_by = |cause| if cause == Cause::Change { i64::MAX } else { now + HURRIED_MS };
-    let spans: Vec<_> = claimed.iter().map(|one| one.span(0..due_by(one.mark.cause))).collect();
+            AND p.hold_reason = $2
+        GROUP BY l.monitor_id");
+    let spans: Vec<_> = claimed.iter().map(|one| one.span(0..now)).collect();
     let rows =
         tx.fetch_all(sql, params![organisation_id, HOLD_REASON, listed_spans(&spans)]).await?;
-    rows.iter().map(|row| row.get("monitor_id")).collect()
+    let read = |row: &Row| {
+        let is_due = row.get::<i64>("due_at")? <= now + HURRIED_MS;
+        Ok((row.get("monitor_id")?, WaitingEnd { ended_at: row.get("ended_at")?, is_due }))
+    };
+    rows.iter().map(read).collect()
 }
 
 /// Ends the wait of [`hold_ends`] for incidents that ended within their monitor's record. `recorded`

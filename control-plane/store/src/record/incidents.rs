@@ -2,7 +2,7 @@
 
 use super::Claimed;
 use crate::history::{Span, by_monitor, listed_spans};
-use crate::{Row, StoreError, Tx};
+use crate::{Row, StoreError, Tx, json_text};
 use crate::{from_row, params};
 use hyperverge_control_core::correlation::FAILURE_RATE;
 use hyperverge_control_core::incident::CorrectedSpan;
@@ -54,16 +54,16 @@ pub async fn correct(
     now: i64,
 ) -> Result<(), StoreError> {
     const INCIDENT: &str = "UPDATE incidents SET started_at = $3, recovered_at = $4, summary = $5,
-            last_event = last_event + $6
+            last_event = last_event + $6, details = $7
         WHERE organisation_id = $1 AND id = $2";
     const EVENT: &str = "INSERT INTO incident_events (organisation_id, incident_id, number, at,
             kind, verdict, scope, summary, evidence)
         SELECT organisation_id, id, last_event, $3, 'corrected', verdict, scope, $4,
             '{\"input\":{\"recorded\":true}}'
         FROM incidents WHERE organisation_id = $1 AND id = $2";
-    let CorrectedSpan { started_at, recovered_at, summary, event } = span;
-    let events = i64::from(event.is_some());
-    let values = params![organisation_id, id, *started_at, *recovered_at, summary, events];
+    let CorrectedSpan { started_at, recovered_at, summary, details, event } = span;
+    let (events, details) = (i64::from(event.is_some()), json_text("details", details)?);
+    let values = params![organisation_id, id, *started_at, *recovered_at, summary, events, details];
     tx.execute(INCIDENT, values).await?;
     let Some(event) = event else { return Ok(()) };
     tx.execute(EVENT, params![organisation_id, id, now, event]).await.map(drop)

@@ -16,19 +16,20 @@ const CHECKS: usize = 50_000;
 const DAY_MS: i64 = 86_400_000;
 
 /// Up to what time the online agents of each monitor have reported everything since its span began.
-/// That is the end of the span at most.
+/// That is the end of the span at most. Agents that were lost after `lost_after` count as online.
 pub async fn complete_through(
     tx: &mut Tx,
     organisation_id: Uuid,
     spans: &[Span],
+    lost_after: i64,
 ) -> Result<Vec<i64>, StoreError> {
     let sql = crate::listed!(tx, "$2", [monitor_id uuid, from_at bigint],
         "SELECT a.monitor_id, COALESCE(g.complete_through, a.assigned_at) AS through
         FROM listed l CROSS JOIN assignments a CROSS JOIN agents g
         WHERE a.organisation_id = $1 AND a.monitor_id = l.monitor_id AND g.id = a.agent_id
-            AND g.state = 'enrolled' AND g.lost_at IS NULL
+            AND g.state = 'enrolled' AND (g.lost_at IS NULL OR g.lost_at > $3)
             AND (a.ended_at IS NULL OR (+a.ended_at >= l.from_at AND g.complete_through < +a.ended_at))");
-    let rows = tx.fetch_all(sql, params![organisation_id, listed_spans(spans)]).await?;
+    let rows = tx.fetch_all(sql, params![organisation_id, listed_spans(spans), lost_after]).await?;
     let mut found = by_monitor(&rows, |row| row.get("through"))?;
     let earliest =
         |it: &Span| found.remove(&it.monitor_id).into_iter().flatten().fold(it.until, i64::min);

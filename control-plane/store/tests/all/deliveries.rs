@@ -41,6 +41,7 @@ fn notice(incident: Uuid, event_number: i64, kind: NoticeKind) -> Notice {
         opened_at_ms: 2,
         resolved_at_ms: None,
         recovered_at_ms: None,
+        end: None,
         title: None,
         runbook: None,
         labels: [].into(),

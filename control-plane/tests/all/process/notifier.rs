@@ -33,6 +33,7 @@ fn notice(number: usize) -> Notice {
         opened_at_ms: 2,
         resolved_at_ms: None,
         recovered_at_ms: None,
+        end: None,
         title: None,
         runbook: None,
         labels: [].into(),

@@ -202,7 +202,7 @@ async fn new_wrapping_key_keeps_jobs_and_subscribers() {
     let store = Store::open(url).await.unwrap();
     let mut tx = store.begin().await.unwrap();
     monitors::insert(&mut tx, &keys, job.0, job.1, &spec, 1).await.unwrap();
-    heartbeats::expect(&mut tx, &keys, job, "the-key", false, 1).await.unwrap();
+    heartbeats::expect(&mut tx, &keys, job, "the-key", 1).await.unwrap();
     status_subscribers::add(&mut tx, &keys, &subscriber()).await.unwrap();
     tx.commit().await.unwrap();
     store.close().await;

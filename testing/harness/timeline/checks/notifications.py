@@ -78,3 +78,9 @@ def no_notification_is_invented(truth: Truth, answers: Answers) -> Iterator[str]
         within = Span(max(near.start, truth.span.start), min(near.end, notification.arrived_at))
         if not any(time_in(state, truth.verdicts, within).most > 0 for state in ("down", "degraded")):
             yield f"nothing was wrong for the notification {notification.text(truth.span.start)}"
+
+
+def all_clear_follows_a_good_check(truth: Truth, answers: Answers) -> Iterator[str]:
+    for one in answers.notifications:
+        if one.is_all_clear and not one.group and not truth.log.was_good(Span(one.span.start, one.arrived_at)):
+            yield f"no good check came before the all-clear {one.text(truth.span.start)}"

@@ -1,6 +1,7 @@
 """Checks `GET /reports`, which also has deleted monitors, and the bad time of objectives."""
 
 from collections.abc import Iterator
+from math import inf
 
 from harness.answers import Answers
 from harness.spans import Bounds, time_in
@@ -68,3 +69,22 @@ def bad_time_is_true(truth: Truth, answers: Answers) -> Iterator[str]:
         yield f"the objective has {said:.1f} s of bad time instead of {true}"
     if abs(said - (down := answers.report.time.seconds["down"])) > SAME_FIGURE:
         yield f"the objective has {said:.2f} s of bad time, and its monitor was down for {down:.2f} s"
+
+
+def objective_is_met_only_while_checked(truth: Truth, answers: Answers) -> Iterator[str]:
+    if answers.objective == "met" and not truth.log.revisions[-1].settings.enabled:
+        yield "the objective is met, although nobody checks its monitor"
+
+
+def mail_invents_nothing(truth: Truth, answers: Answers) -> Iterator[str]:
+    """A mail cannot be corrected. It may lack the results of an agent that was away, but must not guess them."""
+    if not answers.mailed:
+        yield "no mailed report has the monitor"
+        return
+    may_lack_results = truth.installation.absences or truth.installation.agent_stops
+    for state in COMPARED:
+        true, said = time_in(state, truth.history, truth.span), answers.mailed.seconds[state]
+        if may_lack_results:
+            true = Bounds(0, inf if state == "unknown" else true.most)
+        if is_wrong(truth, true, said):
+            yield f"the mailed report has {said:.1f} s {state} instead of {true}"

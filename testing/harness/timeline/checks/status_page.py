@@ -1,8 +1,10 @@
 """Checks the JSON of a status page, which has a part for each monitor."""
 
 from collections.abc import Iterator
+from math import inf
 
 from harness.answers import Answers
+from harness.spans import Span
 
 from ..limits import SAME_FIGURE
 from ..truth import Truth
@@ -45,3 +47,8 @@ def state_is_true(truth: Truth, answers: Answers) -> Iterator[str]:
             yield f"the part is {view.part.state}, although its monitor is up"
         if view.page.headline != ALL_UP and all(part.state == "up" for part in view.page.parts.values()):
             yield f"the page says {view.page.headline!r}, although all parts are up"
+
+
+def part_is_up_only_after_a_good_check(truth: Truth, answers: Answers) -> Iterator[str]:
+    if answers.page and answers.page.part.state == "up" and not truth.log.was_good(Span(-inf, answers.page.page.at)):
+        yield "the part is up, although its monitor never was"

@@ -2,7 +2,7 @@
 
 use super::confirmations;
 use super::database::Database;
-use super::incidents::{open_of, record_with_recovery};
+use super::incidents::{open_of, record};
 use super::note::{Changed, Note};
 use crate::world::cast::{Cast, MonitorIndex};
 use hyperverge_control_core::correlation::{Verdict, evaluate};
@@ -77,14 +77,9 @@ fn end(
     confirmations::end(db, monitor, now);
     let subject = (SubjectKind::Monitor, monitor);
     while let Some((incident, open)) = open_of(db, subject) {
-        let change = end_incident(&spec.name, &spec.labels, &open, ending, now);
-        record_with_recovery(
-            db,
-            subject,
-            Some(incident),
-            (change, recovered_at.take()),
-            notes,
-            now,
-        );
+        let Some(change) = end_incident(&spec.name, &spec.labels, &open, ending, now) else {
+            break;
+        };
+        record(db, subject, Some(incident), (change, recovered_at.take()), notes, now);
     }
 }

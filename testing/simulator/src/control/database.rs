@@ -12,6 +12,7 @@ use hyperverge_control_core::correlation::{
 use hyperverge_control_core::evaluation::MonitorState;
 use hyperverge_control_core::failure_rate::RecentChecks;
 use hyperverge_control_core::history::Revision;
+use hyperverge_control_core::incident::Details;
 use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::paging::StoredGroup;
 use hyperverge_control_core::severity::Severity;
@@ -62,6 +63,7 @@ pub type ResultKey = (MonitorIndex, RegionIndex, i64, i64, u128, u32);
 /// An incident.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct IncidentRow {
+    pub(crate) details: Details,
     pub subject: Subject,
     pub verdict: Verdict,
     pub scope: Scope,

@@ -2,7 +2,7 @@
 //! `control-plane/services/src/evaluation/` does.
 
 use super::database::{Database, IncidentId};
-use super::incidents::{open_of, record_with_recovery};
+use super::incidents::{open_of, record};
 use super::note::Note;
 use crate::world::cast::{Cast, MonitorIndex, RegionIndex};
 use hyperverge_control_core::correlation::{
@@ -157,6 +157,6 @@ fn apply(
     }
     if let Some(change) = changes.change.take() {
         let change = (change, changes.recovered_at);
-        record_with_recovery(db, (SubjectKind::Monitor, monitor), incident, change, notes, now);
+        record(db, (SubjectKind::Monitor, monitor), incident, change, notes, now);
     }
 }

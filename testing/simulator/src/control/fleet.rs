@@ -3,7 +3,7 @@
 
 use super::database::{AssignmentRow, Database};
 use super::evaluation;
-use super::incidents::{open_of, record};
+use super::incidents::follow;
 use super::note::Note;
 use crate::agent::{AgentSet, Place};
 use crate::world::cast::{AgentIndex, Cast, MonitorIndex};
@@ -11,9 +11,7 @@ use hyperverge_control_core::assignment::{
     self, Assign, Current, Ended, Health, Monitor, Plan, Region,
 };
 use hyperverge_control_core::correlation::{SILENT, Scope};
-use hyperverge_control_core::incident::{
-    back_online, fall_silent, hear_again, stay_offline, stay_silent,
-};
+use hyperverge_control_core::incident::{Open, fleet};
 use hyperverge_control_core::liveness::{self, Settings};
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_protocol::FIRST_CHECK_CAPABILITY;
@@ -74,48 +72,50 @@ pub(super) fn liveness(
     for region in &plan.silent {
         let Some(index) = cast.region_by_id.get(&region.region_id).copied() else { continue };
         let subject = (SubjectKind::Region, index);
+        let offline =
+            fleet::region_offline(&cast.regions[index].name, region, cast.group_wait, now);
         // A region whose agents are at fault is one incident already.
-        if open_of(db, subject).is_some() {
-            continue;
-        }
-        let change = fall_silent(&cast.regions[index].name, region, cast.group_wait, now);
-        record(db, subject, None, change, notes, now);
+        follow(db, subject, |open| open.is_none().then_some(offline), notes, now);
     }
     for region in &plan.heard {
         let Some(index) = cast.region_by_id.get(region).copied() else { continue };
-        let subject = (SubjectKind::Region, index);
-        let Some((id, open)) = open_of(db, subject) else { continue };
-        let (name, notified) = (&cast.regions[index].name, open.notified_quietly);
-        let change = hear_again(name, true, open.started_at, notified, now);
-        record(db, subject, Some(id), change, notes, now);
+        let named = (*region, cast.regions[index].name.as_str());
+        let back = |open: Option<&Open>| Some(fleet::region_back(&input, named, open?, now));
+        follow(db, (SubjectKind::Region, index), back, notes, now);
     }
-    offline(db, cast, &plan, notes, now);
+    offline(db, cast, (&input, &plan), notes, now);
 }
 
 /// What concerns everybody: regions and agents that have been offline for minutes.
-fn offline(db: &mut Database, cast: &Cast, plan: &liveness::Plan, notes: &mut Vec<Note>, now: i64) {
+fn offline(
+    db: &mut Database,
+    cast: &Cast,
+    (input, plan): (&liveness::Input, &liveness::Plan),
+    notes: &mut Vec<Note>,
+    now: i64,
+) {
     for region in plan.stay_silent.iter().filter_map(|id| cast.region_by_id.get(id).copied()) {
-        let subject = (SubjectKind::Region, region);
-        let Some((id, open)) = open_of(db, subject) else { continue };
-        let change = stay_silent(&cast.regions[region].name, &open, now);
-        record(db, subject, Some(id), change, notes, now);
+        let name = &cast.regions[region].name;
+        let offline = |open: Option<&Open>| Some(fleet::region_long_offline(name, open?, now));
+        follow(db, (SubjectKind::Region, region), offline, notes, now);
     }
     let index_of = |id: &String| cast.agents.iter().position(|agent| agent.name == *id);
-    for (agent, heard) in &plan.stay_offline {
-        let Some(agent) = index_of(agent) else { continue };
-        let subject = (SubjectKind::Agent, agent);
-        if open_of(db, subject).is_some() {
-            continue;
-        }
-        let region = &cast.regions[cast.agents[agent].region].name;
-        let change = stay_offline(&cast.agents[agent].name, region, *heard, now);
-        record(db, subject, None, change, notes, now);
+    for (name, heard) in &plan.stay_offline {
+        let Some(agent) = index_of(name) else { continue };
+        let offline =
+            fleet::agent_offline(name, &cast.regions[cast.agents[agent].region].name, *heard, now);
+        follow(
+            db,
+            (SubjectKind::Agent, agent),
+            |open| open.is_none().then_some(offline),
+            notes,
+            now,
+        );
     }
-    for agent in plan.back_online.iter().filter_map(index_of) {
-        let subject = (SubjectKind::Agent, agent);
-        let Some((id, open)) = open_of(db, subject) else { continue };
-        let change = back_online(&cast.agents[agent].name, true, &open, now);
-        record(db, subject, Some(id), change, notes, now);
+    for name in &plan.back_online {
+        let Some(agent) = index_of(name) else { continue };
+        let back = |open: Option<&Open>| Some(fleet::agent_back(input, (name, name), open?, now));
+        follow(db, (SubjectKind::Agent, agent), back, notes, now);
     }
 }
 

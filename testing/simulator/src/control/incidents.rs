@@ -4,7 +4,9 @@ use super::database::{Database, IncidentId, IncidentRow, IntentRow, Subject};
 use super::note::Note;
 use crate::world::cast::Cast;
 use hyperverge_control_core::correlation::Verdict;
-use hyperverge_control_core::incident::{Change, EventKind, Incident, IncidentState, Open, Track};
+use hyperverge_control_core::incident::{
+    self, Change, Condition, EventKind, Incident, IncidentState, Open, Track,
+};
 use hyperverge_control_core::notification::{NoticeKind, NoticeRegion};
 use hyperverge_control_core::subject::SubjectKind;
 use uuid::Uuid;
@@ -87,24 +89,28 @@ pub(super) fn open_of(db: &mut Database, subject: Subject) -> Option<(IncidentId
         widest_down: row.widest_down,
         is_noticed: row.notified_quietly,
         is_above_warning: db.resting.contains(&subject),
+        details: row.details,
     };
     Some((id, open))
 }
 
-/// Writes a change to the subject's incident.
-pub(super) fn record(
+/// Compares the condition of a subject with its open incident, and writes the change.
+pub(super) fn follow(
     db: &mut Database,
     subject: Subject,
-    incident: Option<IncidentId>,
-    change: Change,
+    condition: impl FnOnce(Option<&Open>) -> Option<Condition>,
     notes: &mut Vec<Note>,
     now: i64,
-) -> IncidentId {
-    record_with_recovery(db, subject, incident, (change, None), notes, now)
+) {
+    let (id, open) = open_of(db, subject).unzip();
+    let change = condition(open.as_ref()).and_then(|it| incident::follow(open.as_ref(), it, now));
+    if let Some(change) = change {
+        record(db, subject, id, (change, None), notes, now);
+    }
 }
 
-/// Like [`record`], with the time at which a monitor's checks saw the failure end.
-pub(super) fn record_with_recovery(
+/// Writes a change to the subject's incident, with the time at which checks saw the failure end.
+pub(super) fn record(
     db: &mut Database,
     subject: Subject,
     incident: Option<IncidentId>,
@@ -112,16 +118,18 @@ pub(super) fn record_with_recovery(
     notes: &mut Vec<Note>,
     now: i64,
 ) -> IncidentId {
-    if let Some(warning) = incident.filter(|_| change.kind == EventKind::Opened) {
+    if let Some(warning) = incident.filter(|_| change.kind() == EventKind::Opened) {
         db.resting.put(subject, warning);
     }
-    let incident = incident.filter(|_| change.kind != EventKind::Opened);
+    let incident = incident.filter(|_| change.kind() != EventKind::Opened);
     let before = incident.and_then(|id| db.incidents.get(&id).cloned().map(|row| (id, row)));
     let (id, mut row) = before.unwrap_or_else(|| {
         db.next_incident += 1;
         (db.next_incident, IncidentRow::new(subject, &change, now))
     });
     row.flaps = change.flaps(row.flaps);
+    row.details = change.details().clone();
+    let kind = change.kind();
     row.verdict = change.verdict;
     row.scope = change.scope;
     row.severity = change.severity;
@@ -138,7 +146,7 @@ pub(super) fn record_with_recovery(
     if change.verdict == Verdict::Down {
         row.widest_down = row.widest_down.max(Some(change.scope));
     }
-    match change.kind {
+    match kind {
         EventKind::Opened => db.open.put(subject, id),
         EventKind::Resolved => {
             row.resolved_at = Some(now);
@@ -165,7 +173,7 @@ pub(super) fn record_with_recovery(
         notes.push(Note::Intent { incident: id, event, kind: asked.kind, outcome: None });
     }
     db.incidents.put(id, row.clone());
-    let (kind, reasons) = (change.kind, change.reasons);
+    let reasons = change.reasons;
     notes.push(Note::Incident { id, subject, kind, row: Box::new(row), reasons });
     id
 }
@@ -193,6 +201,7 @@ impl IncidentRow {
             paged: false,
             notified_quietly: false,
             group: None,
+            details: change.details().clone(),
         }
     }
 
@@ -225,6 +234,7 @@ impl IncidentRow {
             paged: self.paged,
             notified_quietly: self.notified_quietly,
             flaps: self.flaps,
+            details: self.details.clone(),
             recovered_at: self.recovered_at,
         }
     }

@@ -1,7 +1,7 @@
 //! Agents that lose or regain their vote: loads the fleet, and writes what the product decides.
 
 use super::database::{Database, Subject};
-use super::incidents::{open_of, platform_incidents, record, subject_id, subject_of};
+use super::incidents::{follow, platform_incidents, subject_id, subject_of};
 use super::note::Note;
 use super::{confirmations, evaluation};
 use crate::world::cast::{AgentIndex, Cast, MonitorIndex};
@@ -56,16 +56,13 @@ pub(super) fn judge(db: &mut Database, cast: &Cast, notes: &mut Vec<Note>, now: 
     }
     for fault in &changes.plan.open {
         if let Some(subject) = subject_of(cast, fault.subject, &fault.id) {
-            let change = changes.open(fault, cast.group_wait, now);
-            record(db, subject, None, change, notes, now);
+            follow(db, subject, |_| Some(changes.open(fault, cast.group_wait, now)), notes, now);
         }
     }
     for (kind, id) in &changes.plan.close {
         let Some(subject) = subject_of(cast, *kind, id) else { continue };
-        let Some((incident, open)) = open_of(db, subject) else { continue };
         let name = crate::report::subject_name(cast, subject);
-        let change = changes.close((*kind, id), &name, &open, now);
-        record(db, subject, Some(incident), change, notes, now);
+        follow(db, subject, |open| Some(changes.close((*kind, id), &name, open?, now)), notes, now);
     }
     // A vote that counts differently may change verdicts.
     let affected: BTreeSet<MonitorIndex> = changes.affected.iter().filter_map(monitor_of).collect();

@@ -110,6 +110,7 @@ impl Case {
             notified_alone: None,
             notified_grouped: None,
             flaps: false,
+            details: Default::default(),
             paged: false,
             notified_quietly: false,
             group: None,

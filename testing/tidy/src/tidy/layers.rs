@@ -35,7 +35,7 @@ const CORE: Layers = &[
     &["liveness", "secrets", "severity", "subject", "watchdog"],
     &["agreement", "assignment"],
     &["correlation"],
-    &["heartbeat", "results", "trace", "trial", "uptime"],
+    &["heartbeat", "recovery", "results", "trace", "trial", "uptime"],
     &["latency", "notification"],
     &["calendar", "failure_rate", "incident", "people", "selection", "status_page"],
     &["objective"],

@@ -92,6 +92,7 @@ impl GroupView {
 pub(super) fn member(incident: Incident) -> types::GroupMember {
     types::GroupMember {
         id: incident.id,
+        end: incident.details.end.map(Into::into),
         state: incident.state.into(),
         verdict: incident.verdict.into(),
         scope: incident.scope.into(),

@@ -91,6 +91,7 @@ fn incident_view(
 ) -> types::Incident {
     types::Incident {
         recovered_at: incident.ended_at().map(Timestamp),
+        end: incident.details.end.map(Into::into),
         id: incident.id,
         state: incident.state.into(),
         verdict: incident.verdict.into(),

@@ -109,7 +109,7 @@ pub(super) async fn store(
     let now = tx.now().await?;
     monitors::insert_all(tx, &api.shared.keys, organisation, all, now).await.map_err(name_taken)?;
     for &(id, spec) in all {
-        heartbeat::expect(tx, api, (organisation, id), spec, false, now).await?;
+        heartbeat::expect(tx, api, (organisation, id), spec, now).await?;
         if !spec.agree.is_empty() {
             comparisons::expect(tx, (organisation, id), true).await?;
         }

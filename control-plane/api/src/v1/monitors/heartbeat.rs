@@ -9,6 +9,7 @@ use hyperverge_api_types as types;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::heartbeat::standing;
 use hyperverge_control_core::people::Role;
+use hyperverge_control_services::evaluation::{LockedJob, lock_job};
 use hyperverge_control_store::monitors::{self, Monitor};
 use hyperverge_control_store::{StoreError, Tx, audit, heartbeats};
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
@@ -89,11 +90,28 @@ pub(super) async fn expect(
     api: &Api,
     job: (Uuid, Uuid),
     spec: &MonitorSpec,
-    is_resumed: bool,
     now: i64,
 ) -> Result<(), StoreError> {
     if spec.kind != Kind::Heartbeat {
         return Ok(());
     }
-    heartbeats::expect(tx, &api.shared.keys, job, &new_key(), is_resumed, now).await
+    heartbeats::expect(tx, &api.shared.keys, job, &new_key(), now).await
+}
+
+/// Keeps what is known about a job through an edit. Call this before the monitor is replaced.
+pub(super) async fn edit(
+    tx: &mut Tx,
+    api: &Api,
+    job: (Uuid, Uuid),
+    after: &MonitorSpec,
+) -> Result<(), StoreError> {
+    if after.kind != Kind::Heartbeat {
+        return Ok(());
+    }
+    let wait = api.shared.settings().correlator.group_wait_ms();
+    let Some(LockedJob { spec, mut reported, .. }) = lock_job(tx, job, wait).await? else {
+        return Ok(());
+    };
+    reported.edit(&spec, after, tx.now().await?);
+    heartbeats::put(tx, job, &reported).await
 }

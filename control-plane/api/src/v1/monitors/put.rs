@@ -102,6 +102,7 @@ pub(super) async fn revise(
     let stored = present.as_ref().map(|present| (id, present));
     let filled = secrets::require(tx, api, caller, &spec, stored).await?;
     let rename = Rename::lock(tx, organisation, &monitor, &spec.name).await?;
+    heartbeat::edit(tx, api, (organisation, id), &spec).await?;
     let now = tx.now().await?;
     if let Some(ending) = Ending::of(&monitor.spec, &spec) {
         evaluation::end(tx, organisation, id, &monitor.spec, ending, now).await?;
@@ -115,8 +116,7 @@ pub(super) async fn revise(
     if let Some(rename) = rename {
         rename.follow(&mut Context { tx, caller, now }, keys).await?;
     }
-    let is_resumed = spec.enabled && !monitor.spec.enabled;
-    heartbeat::expect(tx, api, (organisation, id), &spec, is_resumed, now).await?;
+    heartbeat::expect(tx, api, (organisation, id), &spec, now).await?;
     comparisons::expect(tx, (organisation, id), !spec.agree.is_empty()).await?;
     let monitor =
         monitors::get(tx, organisation, id).await?.ok_or_else(|| Problem::not_found("monitor"))?;

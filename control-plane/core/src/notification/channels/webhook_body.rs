@@ -40,6 +40,7 @@ pub(super) struct Data<'a> {
     opened_at: String,
     resolved_at: Option<String>,
     recovered_at: Option<String>,
+    end: Option<End<'a>>,
     runbook: &'a Option<String>,
     output: &'a Option<String>,
     follow_up: &'a Option<NoticeFollowUp>,
@@ -54,6 +55,12 @@ pub(super) struct Data<'a> {
     truncated: bool,
     #[serde(flatten)]
     late: Option<Late>,
+}
+
+#[derive(Serialize)]
+struct End<'a> {
+    kind: &'a str,
+    reason: &'a Option<String>,
 }
 
 /// Only if the notification is late.
@@ -110,6 +117,7 @@ impl<'a> WebhookBody<'a> {
             opened_at: rfc3339(notice.opened_at_ms),
             resolved_at: notice.resolved_at_ms.map(rfc3339),
             recovered_at: notice.recovered_at_ms.or(notice.resolved_at_ms).map(rfc3339),
+            end: notice.ending().map(|end| End { kind: &end.kind, reason: &end.reason }),
             runbook: &notice.runbook,
             output: &notice.output,
             follow_up: &notice.follow_up,

@@ -31,6 +31,7 @@ pub(super) fn urgency(outgoing: &Outgoing) -> Urgency {
     let own = (notice.kind != NoticeKind::Resolved).then_some(&notice.severity);
     let collected = notice.collected.as_ref().and_then(|it| it.severity.as_ref());
     match collected.or(own).map(String::as_str) {
+        None if notice.ending().is_some_and(|end| !end.is_recovery()) => Urgency::Info,
         None => Urgency::Good,
         Some("critical") => Urgency::Critical,
         Some("warning") => Urgency::Warning,

@@ -40,6 +40,7 @@ fn notice(kind: NoticeKind) -> Notice {
         opened_at_ms: 1_767_323_050_000,
         resolved_at_ms: (kind == NoticeKind::Resolved).then_some(1_767_323_770_000),
         recovered_at_ms: None,
+        end: None,
         title: None,
         runbook: None,
         labels: [].into(),
@@ -84,6 +85,7 @@ fn group_makes_one_message() {
         news: Vec::new(),
         news_count: 0,
         stopped_count: 0,
+        unrecovered: None,
         details: Vec::new(),
         started_at_ms: None,
         resolved_at_ms: None,
@@ -116,6 +118,7 @@ fn a_group_lasts_from_its_first_member_to_its_last_and_names_who_is_new() {
         news: vec!["search".into()],
         news_count: 1,
         stopped_count: 0,
+        unrecovered: None,
         details: Vec::new(),
         started_at_ms: Some(began - 60_000),
         resolved_at_ms: Some(began + 900_000),
@@ -170,6 +173,7 @@ fn an_outage_lasts_until_the_target_was_up_again() {
     let began = notice(NoticeKind::Resolved).started_at_ms;
     let settled = Notice {
         recovered_at_ms: Some(began + 99_000),
+        end: None,
         resolved_at_ms: Some(began + 710_000),
         ..notice(NoticeKind::Resolved)
     };

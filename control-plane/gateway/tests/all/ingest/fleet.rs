@@ -93,8 +93,13 @@ impl Fleet {
         };
         agents::enroll(&mut tx, &new, 1).await.unwrap();
         tx.commit().await.unwrap();
-        let source =
-            Source { organisation_id: self.organisation, agent_id, region_id: region, public_key };
+        let source = Source {
+            organisation_id: self.organisation,
+            agent_id,
+            region_id: region,
+            public_key,
+            boot: None,
+        };
         self.probes.push(Probe { key, source, number: 0 });
     }
 

@@ -5,6 +5,7 @@ use hyperverge_control_base::clock;
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::incident::Ending;
 use hyperverge_control_core::notification::NoticeKind;
+use hyperverge_control_core::results::Boot;
 use hyperverge_control_core::uptime::{TimeSpent, Timeline};
 use hyperverge_control_scheduler as tasks;
 use hyperverge_control_services::evaluation;
@@ -349,6 +350,27 @@ async fn history_is_the_same_in_any_order_and_after_packing() {
             compute(&fleet).await;
             assert_eq!(spent(&fleet, monitor).await, before, "seed {seed}");
         }
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn outage_after_a_reboot_is_dated_by_the_next_session() {
+    on_both(async |store| {
+        let mut fleet = Fleet::new(store, 1).await;
+        let (monitor, outage) = (fleet.monitor("shop").await, 20..50);
+        all_report(&mut fleet, monitor, 0..10, &outage).await;
+        let boot = Boot { id: Uuid::from_bytes([1; 16]), at: fleet.slot * 1_000 + 300 };
+        fleet.probes[0].source.boot = Some(boot);
+        let outcome = |second| if outage.contains(&second) { Outcome::Fail } else { Outcome::Ok };
+        let mut batch = fleet.batch(0, (10..90).map(|it| row(monitor, it, outcome(it))).collect());
+        (batch.undated, batch.complete_through_ms) = (true, None);
+        assert_eq!(fleet.send(0, &fleet.seal(0, &batch)).await.unwrap().stored, 80);
+        all_report(&mut fleet, monitor, 90..99, &outage).await;
+        compute(&fleet).await;
+        assert_eq!(spent(&fleet, monitor).await.down, 30_000);
+        let [incident] = &fleet.incidents().await[..] else { panic!("one incident") };
+        assert_eq!(incident.started_at, boot.at + 20_001);
     })
     .await;
 }

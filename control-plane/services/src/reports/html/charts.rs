@@ -3,6 +3,7 @@
 use crate::reports::figures::ReportChecks;
 use crate::reports::model::ReportDay;
 use crate::reports::text::percent;
+use hyperverge_control_core::uptime::TimeSpent;
 use maud::{Markup, html};
 
 /// The plot of the days, and the room for its axes.
@@ -14,11 +15,12 @@ const LABELS: usize = 8;
 /// Where the axis of uptime can begin.
 const FLOORS: [f64; 6] = [0.999, 0.99, 0.95, 0.9, 0.5, 0.0];
 
-/// A column for each day. Its lower part is the uptime.
+/// A column for each day. The time that was not up hangs from its top.
 pub(super) fn days(days: &[ReportDay]) -> Markup {
     let lowest = days.iter().filter_map(|day| day.time.uptime).fold(1.0, f64::min);
     let floor = FLOORS.into_iter().find(|floor| *floor < lowest).unwrap_or(0.0);
     let step = WIDTH / days.len().max(7) as f64;
+    let height = |share: f64| (HEIGHT * share / (1.0 - floor)).clamp(1.5, HEIGHT);
     let column = |class: &str, place: usize, height: f64| {
         let (x, width) = (step * (place as f64 + 0.1), step * 0.8);
         html! { path class=(class) d=(format!("M{x:.1} 0h{width:.1}v{height:.1}H{x:.1}z")) {} }
@@ -32,8 +34,11 @@ pub(super) fn days(days: &[ReportDay]) -> Markup {
                 g {
                     title { (day.day) ": " (percent(day.time.uptime)) }
                     (column(if day.time.uptime.is_some() { "up" } else { "none" }, place, HEIGHT))
+                    @if day.time.degraded > 0.0 {
+                        (column("degraded", place, height(1.0 - day.time.up / (day.time.up + day.time.degraded + day.time.down))))
+                    }
                     @if let Some(uptime) = day.time.uptime.filter(|it| *it < 1.0) {
-                        (column("down", place, (HEIGHT * (1.0 - uptime) / (1.0 - floor)).max(1.5)))
+                        (column("down", place, height(1.0 - uptime)))
                     }
                 }
                 @if place % days.len().div_ceil(LABELS) == 0 {
@@ -41,14 +46,18 @@ pub(super) fn days(days: &[ReportDay]) -> Markup {
                 }
             }
         }
-        p class="legend" { i class="up" {} "up" i class="down" {} "down" i class="none" {} "no data" }
+        p class="legend" { i class="up" {} "up" i class="degraded" {} "degraded" i class="down" {} "down" i class="none" {} "no data" }
     }
 }
 
-/// The days of one monitor. Those with an outage stand out.
-pub(super) fn strip(days: &[Option<f64>]) -> Markup {
-    let class =
-        |day: &Option<f64>| day.map_or("none", |uptime| if uptime < 1.0 { "down" } else { "up" });
+/// The days of one monitor, each by its worst state.
+pub(super) fn strip(days: &[TimeSpent]) -> Markup {
+    let class = |day: &TimeSpent| match day {
+        TimeSpent { down: 1.., .. } => "down",
+        TimeSpent { degraded: 1.., .. } => "degraded",
+        TimeSpent { up: 1.., .. } => "up",
+        _ => "none",
+    };
     let runs = days.chunk_by(|one, next| class(one) == class(next)).scan(0, |end, run| {
         *end += run.len();
         Some((class(&run[0]), *end - run.len(), run.len()))

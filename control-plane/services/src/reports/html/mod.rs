@@ -5,7 +5,7 @@ mod events;
 mod tables;
 
 use super::model::Report;
-use super::text::{duration, latency, percent};
+use super::text::{amount, duration, latency, percent};
 use hyperverge_control_core::calendar::Calendar;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
@@ -48,9 +48,9 @@ pub fn html(report: &Report) -> String {
                 }
                 footer {
                     p {
-                        "Uptime is the share of time in which a service was not down. Maintenance, excluded time and "
-                        "time without data count neither as up nor as down. For several services, times are added, and "
-                        "uptime is their average. An objective fails whenever one of its services does. "
+                        "Uptime is the share of time in which a service was not down. A degraded service was slow, or failed "
+                        "a part of its checks. Maintenance, excluded time and time without data count neither as up nor as down. "
+                        "For several services, figures are shares of all their time. An objective fails whenever one of its services does. "
                         "Half of the successful checks were faster than p50, and 95% were faster than p95."
                     }
                     p { "Made by HyperVerge on " (calendar.local(report.created_at.0).strftime("%-d %B %Y")) "." }
@@ -72,9 +72,11 @@ fn summary(Report { total, .. }: &Report) -> Markup {
             div { dt { "Outages" } dd { (total.outages) } }
             div { dt { "Mean time to acknowledge" } dd { (duration(total.mean_seconds_to_acknowledge)) } }
             div { dt { "Mean time to recover" } dd { (duration(total.mean_seconds_to_recover)) } }
-            div { dt { "Down" } dd { (duration(total.time.down)) } }
-            div { dt { "Maintenance" } dd { (duration(total.time.maintenance)) } }
-            div { dt { "No data, or not checked" } dd { (duration(without_data)) } }
+            div { dt { "Good checks" } dd { (percent(total.checks.counts.good_share)) } }
+            div { dt { "Down" } dd { (amount(total, total.time.down)) } }
+            div { dt { "Degraded" } dd { (amount(total, total.time.degraded)) } }
+            div { dt { "Maintenance" } dd { (amount(total, total.time.maintenance)) } }
+            div { dt { "No data, or not checked" } dd { (amount(total, without_data)) } }
             div { dt { "Response time, p95" } dd { (latency(total.checks.p95_ms)) } }
         }
     }

@@ -3,11 +3,21 @@
 use super::{charts, corrected, table};
 use crate::reports::figures::{ReportChecks, ReportFigures};
 use crate::reports::model::Report;
-use crate::reports::text::{NONE, coverage, duration, latency, percent, promise};
+use crate::reports::text::{NONE, amount, coverage, duration, latency, percent, promise};
 use maud::{Markup, html};
 
-const FIGURES: [&str; 8] =
-    ["Uptime", "Down", "Maintenance", "No data", "Outages", "p50", "p95", "p99"];
+const FIGURES: [&str; 10] = [
+    "Uptime",
+    "Good checks",
+    "Down",
+    "Degraded",
+    "Maintenance",
+    "No data",
+    "Outages",
+    "p50",
+    "p95",
+    "p99",
+];
 
 pub(super) fn objectives(report: &Report) -> Markup {
     let head =
@@ -48,7 +58,7 @@ pub(super) fn monitors(report: &Report) -> Markup {
                     @if row.title.is_some() { (row.name) " " }
                     @if let Some(target) = &row.target { (target) }
                 }
-                (charts::strip(&row.days))
+                (charts::strip(&row.day_times))
             }
             (figures(&row.figures))
         }
@@ -84,14 +94,16 @@ pub(super) fn regions(report: &Report) -> Markup {
 fn figures(all: &ReportFigures) -> Markup {
     html! {
         td { (corrected(all.time.uptime, all.measured.uptime)) }
-        td { (duration(all.time.down)) }
+        td { (all.checks.counts.good_share.map_or(NONE.to_owned(), |share| percent(Some(share)))) }
+        td { (amount(all, all.time.down)) }
+        td { (amount(all, all.time.degraded)) }
         td {
-            (duration(all.time.maintenance))
-            @if all.time.excluded.is_some() { small { (duration(all.time.excluded)) " excluded" } }
+            (amount(all, all.time.maintenance))
+            @if let Some(excluded) = all.time.excluded { small { (amount(all, excluded)) " excluded" } }
         }
         td {
-            (duration(all.time.unknown))
-            @if all.unchecked_seconds >= 1.0 { small { (duration(all.unchecked_seconds)) " not checked" } }
+            (amount(all, all.time.unknown))
+            @if all.unchecked_seconds >= 1.0 { small { (amount(all, all.unchecked_seconds)) " not checked" } }
         }
         td { (all.outages) }
         (quantiles(&all.checks))

@@ -286,6 +286,7 @@ pub(crate) fn notice(incident: Uuid, event_number: i64, kind: NoticeKind) -> Not
         opened_at_ms: 1_767_323_050_000,
         resolved_at_ms: (kind == NoticeKind::Resolved).then_some(1_767_323_770_000),
         recovered_at_ms: None,
+        end: None,
         title: None,
         runbook: None,
         labels: [].into(),

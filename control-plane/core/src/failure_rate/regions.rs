@@ -1,0 +1,66 @@
+//! Decides which regions have a rate, and whose checks measure it.
+
+use super::window::{CHECKS, Window};
+use super::{RateRule, RecentChecks};
+use std::collections::BTreeSet;
+use uuid::Uuid;
+
+/// A region that began this many of the remembered episodes fails.
+const EPISODES_IN_TURN: u32 = 2;
+/// Regions that fail in turn have at least so many failures in a row, on average.
+const RUN_IN_TURN: u32 = 3;
+/// After so many checks, a new region that does not fail is up.
+const DECIDING_CHECKS: u32 = CHECKS / 2;
+
+impl RecentChecks {
+    /// Keeps the rate while regions get or lose their vote, unless none of its own is left.
+    pub(super) fn follow_voters(&mut self, rule: &RateRule) {
+        let Some(rate) = &mut self.rate else { return };
+        rate.regions.retain(|region_id| rule.voters.contains(region_id));
+        if rate.regions.is_empty() {
+            return self.forget();
+        }
+        let is_decided = |id: &Uuid| {
+            // An older version did not store them.
+            rate.decided.is_empty()
+                || rate.decided.contains(id)
+                || rate.regions.contains(id)
+                || self.regions.get(id).is_some_and(|window| window.of_rate >= DECIDING_CHECKS)
+        };
+        (rate.decided, rate.undecided) = rule.voters.iter().copied().partition(is_decided);
+        rate.needed = Some(rate.needed.unwrap_or(rule.needed).min(rate.regions.len()));
+    }
+
+    pub(super) fn episodes_of(&self, region_id: Uuid) -> u32 {
+        self.episodes.iter().map(|episode| u32::from(episode.region_id == region_id)).sum()
+    }
+
+    /// The regions that fail at least about as often as the quorum does, and the checks of those
+    /// among them that do not fail far more often.
+    pub(super) fn failing_regions(&self, needed: usize) -> (BTreeSet<Uuid>, Vec<Window>) {
+        let mut counts: Vec<u32> = self.regions.values().map(|it| it.failures()).collect();
+        counts.sort_unstable_by(|a, b| b.cmp(a));
+        let usual = counts.get(needed.saturating_sub(1)).copied().unwrap_or(0);
+        // Long failures that move from region to region leave some windows empty for a while.
+        let fails = |(id, it): &(&Uuid, &Window)| {
+            4 * it.failures() >= usual.max(1) || self.episodes_of(**id) >= EPISODES_IN_TURN
+        };
+        let failing = || self.regions.iter().filter(fails);
+        let typical = failing().map(|(_, it)| *it).filter(|it| it.failures() <= 2 * usual + 2);
+        let measured = self.in_turn(needed).unwrap_or_else(|| typical.collect());
+        (failing().map(|(region_id, _)| *region_id).collect(), measured)
+    }
+
+    /// The checks of all regions, if long failures move from region to region and seldom have a
+    /// quorum. Then only all regions together, at the same times, show the share.
+    fn in_turn(&self, needed: usize) -> Option<Vec<Window>> {
+        let windows = Vec::from_iter(self.regions.values().map(|window| window.with_run()));
+        let sum = |of: fn(Window) -> u32| windows.iter().copied().map(of).sum::<u32>();
+        if sum(Window::failures) < RUN_IN_TURN * sum(Window::runs) {
+            return None;
+        }
+        let failing = |age| windows.iter().filter(|window| window.has_failed(age)).count();
+        let rounds = |regions| (0..CHECKS).filter(|age| failing(*age) >= regions).count();
+        (4 * rounds(needed) < rounds(1)).then_some(windows)
+    }
+}

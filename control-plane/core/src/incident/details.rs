@@ -1,0 +1,73 @@
+//! The facts of an incident that have no column of their own. Sentences are made from them.
+
+use super::Delay;
+use crate::recovery::{EndFacts, FailedRegion};
+use hyperverge_protocol::monitor::Quorum;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
+
+/// Stored as JSON with the incident.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Details {
+    /// Of two failures with one verdict and scope, the higher stage is worse.
+    #[serde(skip_serializing_if = "is_default")]
+    pub stage: i64,
+    /// What the summary names. Another set is a change.
+    #[serde(skip_serializing_if = "is_default")]
+    pub members: BTreeSet<String>,
+    /// The settings of an objective that decide what is bad. An end after an edit is no recovery.
+    #[serde(skip_serializing_if = "is_default")]
+    pub definition: Option<String>,
+    /// The share of a failure rate.
+    #[serde(skip_serializing_if = "is_default")]
+    pub percent: Option<u32>,
+    /// The monitor's failure when it last had its quorum.
+    #[serde(skip_serializing_if = "is_default")]
+    pub quorum: Option<QuorumFailure>,
+    #[serde(skip_serializing_if = "is_default")]
+    pub end: Option<EndFacts>,
+    /// Set if the summary says how long the failure lasted.
+    #[serde(skip_serializing_if = "is_default")]
+    pub recovery: Option<RecoveryWords>,
+    /// Why people hear of it late.
+    #[serde(skip_serializing_if = "is_default")]
+    pub delay: Option<Delay>,
+}
+
+/// A failure that has reached its quorum, or lacks only regions without data for it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct QuorumFailure {
+    /// Only these regions can show its recovery.
+    pub regions: Vec<FailedRegion>,
+    /// What they saw, in a few words.
+    pub seen: Option<String>,
+    pub rule: Option<FailureRule>,
+}
+
+/// The part of a policy that a person can raise above a failure.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FailureRule {
+    pub quorum: Quorum,
+    /// The share of failed checks from which the monitor is degraded.
+    pub rate_percent: Option<u32>,
+}
+
+/// What the sentence about a recovery has after the duration.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RecoveryWords {
+    /// Names the regions that saw the failure and have no data.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub unseen: Option<String>,
+    pub rest: String,
+}
+
+impl Details {
+    pub(super) fn is_empty(&self) -> bool {
+        is_default(self)
+    }
+}
+
+fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
+}

@@ -1,0 +1,159 @@
+//! Decides how and when the incident of a monitor ends.
+
+use super::failure::paging;
+use super::life_cycle::{end_intent, failing_regions};
+use super::severity::with_cause;
+use super::{Change, Closing, Condition, Details, Finding, Input, Open, follow, sentence, slow};
+use crate::correlation::{DISTRUSTED, Evaluation, RegionState, RegionView, Verdict};
+use crate::recovery::{End, Ending, FailedRegion, Proof};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// A result that is older on arrival has waited on its agent, ms.
+const LATE_MS: i64 = 5_000;
+
+impl Open {
+    /// The regions that can show its recovery.
+    fn failed_regions(&self) -> Vec<FailedRegion> {
+        let present = || Finding::stored(self.verdict, self.scope).failed_regions(&self.regions);
+        self.details.quorum.as_ref().map_or_else(present, |quorum| quorum.regions.clone())
+    }
+
+    /// Shows that a region which saw the failure has recovered.
+    pub fn proof(&self, evaluation: &Evaluation) -> Option<Proof> {
+        Proof::of_regions(&self.failed_regions(), &evaluation.regions)
+    }
+
+    /// Regions that saw it fail and have no data now. Nobody knows whether it recovered there.
+    pub fn unseen<'a>(&self, evaluation: &'a Evaluation) -> Vec<&'a RegionView> {
+        let failing: BTreeSet<&str> = failing_regions(&self.regions).map(|it| it.0).collect();
+        evaluation.of(RegionState::Unknown).filter(|now| failing.contains(&*now.region)).collect()
+    }
+}
+
+/// The end of an incident that no good check has caused, if there is one.
+pub(super) fn without_recovery(input: &Input, open: &Open, now: i64) -> Option<Condition> {
+    let Input { name, labels, evaluation, .. } = input;
+    let ending = ending(input, open).filter(|_| evaluation.verdict != Verdict::Down)?;
+    let (summary, why) = sentence::unrecovered(name, open, ending, evaluation);
+    let end = End::Unrecovered(ending);
+    let mut closing = closing(open, labels, end, (summary, why), now);
+    closing.regions = Some(evaluation.regions.clone());
+    closing.reasons.push(evaluation.arithmetic());
+    Some(Condition::Over(end, closing))
+}
+
+fn ending(input: &Input, open: &Open) -> Option<Ending> {
+    let evaluation = &input.evaluation;
+    let is_known = evaluation.verdict != Verdict::Unknown;
+    let rules = open.details.quorum.as_ref().and_then(|it| it.rule).zip(input.rule);
+    let is_above_share = rules
+        .is_some_and(|(then, now)| now.rate_percent > then.rate_percent.max(open.details.percent));
+    if open.is_rate() && (input.is_rate_off || (is_above_share && !evaluation.is_rate())) {
+        return Some(Ending::RuleOff);
+    }
+    let mut failed = open.failed_regions();
+    if failed.is_empty() || open.proof(evaluation).is_some() {
+        return None;
+    }
+    failed.retain(|it| it.state != RegionState::Unknown);
+    let view = |it: &FailedRegion| evaluation.regions.iter().find(|now| now.region == it.region);
+    let is_removed = |it: &FailedRegion| view(it).is_none() || input.revoked.contains(&it.region);
+    let is_distrusted = |it| view(it).is_some_and(|now| now.reason.as_deref() == Some(DISTRUSTED));
+    let is_below = evaluation.verdict == Verdict::Up || (open.is_outage() && !evaluation.is_rate());
+    let is_raised =
+        rules.is_some_and(|(then, _)| then.quorum.votes(evaluation.seats) < evaluation.needed);
+    if failed.iter().all(is_removed) {
+        Some(Ending::Rescoped)
+    } else if !open.paged && evaluation.down == 0 && failed.iter().all(is_distrusted) {
+        Some(Ending::Distrusted)
+    } else {
+        (is_known && is_below && is_raised).then_some(Ending::Quorum)
+    }
+}
+
+/// The end of an incident whose monitor has recovered.
+pub(super) fn recovered(input: &Input, open: &Open, proof: Proof, now: i64) -> Condition {
+    let (evaluation, end) = (&input.evaluation, End::Recovered(proof));
+    let (remains, unseen) = (sentence::remains(evaluation), open.unseen(evaluation));
+    let why = match remains {
+        None => "the verdict is up and no region is down",
+        Some(_) => "the outage is over, and a warning remains",
+    };
+    let why = format!("{why}: {}", evaluation.arithmetic());
+    let (remains, lasted) =
+        (remains.unwrap_or_default(), recovered_at(input, now) - open.started_at);
+    let mut details = open.details.clone();
+    let lacked_data = Finding::stored(open.verdict, open.scope) == Finding::NoData;
+    let summary = if lacked_data && open.widest_down.is_none() {
+        sentence::checked_again(&input.name, lasted) + &remains
+    } else {
+        let words = details.recovery.insert(sentence::recovery_words(open, &unseen, &remains));
+        sentence::recovered(&input.name, lasted, words, None)
+    };
+    let mut closing = closing(open, &input.labels, end, (summary, &why), now);
+    (closing.regions, closing.details) = (Some(evaluation.regions.clone()), Some(details.into()));
+    let lost = unseen.iter().map(|it| format!("{} saw it fail and has no data now", it.region));
+    closing.reasons.extend(lost);
+    Condition::Over(end, closing)
+}
+
+/// When the failure of an incident that resolves at `now` ended.
+pub fn recovered_at(input: &Input, now: i64) -> i64 {
+    let Some(open) = &input.open else { return now };
+    // After flapping, the target is up since its resolution was first delayed.
+    let settled = input.settle_until.map(|until| until - input.flap.settle_ms);
+    let is_seen = open.unseen(&input.evaluation).is_empty();
+    let recovered = slow::ended_at(open, &input.evaluation).or(input.evaluation.since);
+    let seen = over_before(open, &input.evaluation).or(settled).or(recovered);
+    let since = input.recovered_at.or(seen.filter(|_| is_seen));
+    since.filter(|since| (open.started_at + 1..=now).contains(since)).unwrap_or(now)
+}
+
+/// When a failure below the quorum ended, if that was long before its incident opened. After an
+/// absence, each region delivers its old results in turn. That is no flapping.
+pub(super) fn over_before(open: &Open, evaluation: &Evaluation) -> Option<i64> {
+    let failing: BTreeSet<&str> = failing_regions(&open.regions).map(|(name, _)| name).collect();
+    let recovered = evaluation.of(RegionState::Up).filter(|now| failing.contains(&*now.region));
+    let is_quiet = !open.is_notified_as_outage() && !open.flaps && open.widest_down.is_none();
+    let ended_at = recovered.filter_map(|region| region.since).max();
+    ended_at.filter(|at| is_quiet && *at > open.started_at && open.opened_at - at > LATE_MS)
+}
+
+/// Resolves the incident of the monitor `name`, because it is deleted, disabled or restored.
+pub fn end(
+    name: &str,
+    labels: &BTreeMap<String, String>,
+    open: &Open,
+    ending: Ending,
+    now: i64,
+) -> Option<Change> {
+    let (end, words) = (End::Unrecovered(ending), sentence::stopped(name, ending));
+    resolve(open, labels, (end, None), words, now)
+}
+
+/// Ends an incident with a summary and its reason.
+pub(super) fn resolve(
+    open: &Open,
+    labels: &BTreeMap<String, String>,
+    (end, details): (End, Option<Details>),
+    words: (String, &str),
+    now: i64,
+) -> Option<Change> {
+    let closing =
+        Closing { details: details.map(Box::new), ..closing(open, labels, end, words, now) };
+    follow(Some(open), Condition::Over(end, closing), now)
+}
+
+fn closing(
+    open: &Open,
+    labels: &BTreeMap<String, String>,
+    end: End,
+    (summary, why): (String, &str),
+    now: i64,
+) -> Closing {
+    let severity = with_cause(open.worst(), open.cause.as_deref(), labels);
+    let mut closing = Closing { severity, ..Closing::new(summary, why) };
+    let intent = end_intent(open, end, false, now);
+    closing.reasons.push(paging(intent, Finding::Down, "nobody was notified of its beginning"));
+    closing
+}

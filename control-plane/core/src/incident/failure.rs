@@ -1,0 +1,144 @@
+//! Describes the failure of a monitor, and the notification that it asks for.
+
+use super::life_cycle::failing_regions;
+use super::severity::with_cause;
+use super::{
+    Details, Failure, Finding, Input, Intent, Notify, Open, QuorumFailure, flap, sentence, slow,
+};
+use crate::correlation::{Evaluation, RegionState, Scope, Verdict};
+use crate::notification::NoticeKind;
+use crate::time_text::elapsed;
+
+/// The failure of a monitor that gets a new incident.
+pub(super) fn opened(input: &Input, finding: Finding, now: i64) -> Failure {
+    let evaluation = &input.evaluation;
+    let quiet = finding != Finding::Down;
+    let due_at = now + input.group_wait_ms;
+    let intent = Some(Intent { kind: NoticeKind::Opened, due_at, quiet });
+    let began = match finding {
+        Finding::Down | Finding::Degraded => evaluation.since,
+        Finding::Local | Finding::Unconfirmed => {
+            evaluation.first_failing().or(slow::since(evaluation))
+        }
+        Finding::NoData => input.unknown_since,
+    };
+    failure((input, None), finding, began.unwrap_or(now), intent, "")
+}
+
+/// The failure of a monitor with an open incident.
+pub(super) fn altered(input: &Input, open: &Open, finding: Finding, now: i64) -> Failure {
+    let evaluation = &input.evaluation;
+    let returns = returns(open, evaluation);
+    // A region that only lost its data does not fail.
+    let grew =
+        failing_regions(&evaluation.regions).count() > failing_regions(&open.regions).count();
+    let everywhere = evaluation.scope == Some(Scope::Global) && grew;
+    let is_total = open.is_rate() && !evaluation.is_rate();
+    let is_scattered = evaluation.is_rate() || evaluation.is_in_doubt;
+    let is_wider = returns || (everywhere && open.notified != Some(Scope::Global));
+    let news = is_total || (is_wider && !is_scattered);
+    let flaps = || input.flap.flaps(&input.turns, flap::Turn { at: now, is_outage: true });
+    let later = now + input.group_wait_ms;
+    let is_worse = finding > Finding::stored(open.verdict, open.scope);
+    let (intent, why_silent) = if finding != Finding::Down {
+        // What remains of an outage gets its own incident.
+        let intent = Intent { kind: NoticeKind::Opened, due_at: later, quiet: true };
+        let is_new_rate = evaluation.is_rate() && !open.is_rate();
+        let is_new = is_new_rate || (is_worse && (finding.is_outage() || !open.is_outage()));
+        let is_news = !open.paged && is_new;
+        (is_news.then_some(intent), "it did not get worse")
+    } else if open.opening_waits {
+        (None, "the notification that waits will include it")
+    } else if !open.paged {
+        (Some(Intent { kind: NoticeKind::Opened, due_at: later, quiet: false }), "")
+    } else if open.widening_waits {
+        (None, "the notification that waits will include it")
+    } else if !news {
+        (None, "people were notified of this before")
+    } else if (returns || open.notified.is_none()) && flaps() {
+        (None, "it fails and recovers too often to notify people each time")
+    } else {
+        // Other regions follow within moments, and the same notification covers them.
+        let due_at = if returns { later } else { now };
+        (Some(Intent { kind: NoticeKind::Widened, due_at, quiet: false }), "")
+    };
+    // People are notified of an outage that began with the quorum, not with the first region.
+    let degrades = finding == Finding::Degraded && intent.is_some() && !open.is_noticed;
+    let begins = degrades || (returns && !open.paged && !open.opening_waits);
+    let began = evaluation.since.filter(|_| begins);
+    let since = began.unwrap_or(open.started_at);
+    let mut failure = failure((input, Some(open)), finding, since, intent, why_silent);
+    if let Some(before) = began.map(|began| began - open.started_at).filter(|before| *before > 0) {
+        let before = elapsed(before);
+        failure.reasons.push(format!("before that, it failed below its quorum for {before}"));
+    }
+    failure
+}
+
+/// Whether an incident below its quorum reaches it, for the first time or again.
+pub(super) fn returns(open: &Open, evaluation: &Evaluation) -> bool {
+    open.verdict != Verdict::Down && evaluation.verdict == Verdict::Down
+}
+
+fn failure(
+    (input, open): (&Input, Option<&Open>),
+    finding: Finding,
+    since: i64,
+    intent: Option<Intent>,
+    why_silent: &str,
+) -> Failure {
+    let evaluation = &input.evaluation;
+    let (verdict, scope) = (evaluation.verdict, finding.scope(evaluation));
+    let cause = match finding {
+        Finding::NoData => Finding::missing(evaluation),
+        _ => cause(open, evaluation),
+    };
+    let before = open.and_then(|open| open.details.quorum.as_ref());
+    let is_rest =
+        !finding.is_outage() && !evaluation.is_rate() && open.is_some_and(Open::is_outage);
+    let quorum = (finding >= Finding::Degraded && !is_rest).then(|| QuorumFailure {
+        regions: finding.failed_regions(&evaluation.regions),
+        seen: cause.as_deref().map(|cause| sentence::because(cause, &evaluation.regions)),
+        rule: input.rule,
+    });
+    let quorum = quorum.or_else(|| before.cloned());
+    Failure {
+        verdict,
+        scope,
+        severity: with_cause((verdict, scope), cause.as_deref(), &input.labels),
+        cause,
+        summary: sentence::failure(&input.name, finding, evaluation),
+        since,
+        moves_start: true,
+        regions: evaluation.regions.clone(),
+        details: Details { percent: evaluation.percent, quorum, ..Details::default() },
+        notify: Notify::With(intent),
+        reasons: vec![evaluation.arithmetic(), paging(intent, finding, why_silent)],
+    }
+}
+
+pub(super) fn paging(intent: Option<Intent>, finding: Finding, why_silent: &str) -> String {
+    match (intent, finding) {
+        (Some(_), Finding::Local) => {
+            "below the quorum, only routes with the scope `local` are notified".to_owned()
+        }
+        (Some(Intent { kind, .. }), _) => format!("a notification is planned ({kind})"),
+        (None, _) => why_silent.to_owned(),
+    }
+}
+
+/// The most frequent cause. It stays while no other is more frequent. An outage never takes the cause
+/// of what fails below the quorum.
+fn cause(open: Option<&Open>, evaluation: &Evaluation) -> Option<String> {
+    let before = open.and_then(|open| open.cause.clone());
+    let votes = |cause: &Option<String>| {
+        evaluation.of(RegionState::Down).filter(|it| cause.is_some() && it.reason == *cause).count()
+    };
+    let is_other = evaluation.verdict != Verdict::Degraded
+        && evaluation.verdict != Verdict::Up
+        && votes(&evaluation.cause) > votes(&before);
+    match !is_other && !evaluation.is_rate() && open.is_some_and(Open::is_outage) {
+        true => before,
+        false => evaluation.cause.clone().or(before.filter(|_| evaluation.down > 0)),
+    }
+}

@@ -1,0 +1,134 @@
+//! The condition of a region or an agent that is offline. It concerns the fleet, not a target.
+//!
+//! | offline | after one minute | after five minutes |
+//! |---|---|---|
+//! | every agent of a region | routes that name regions are notified | the scope becomes `global` |
+//! | one agent of several in a region | | an incident opens with the scope `global` |
+//!
+//! A quarantined agent has an incident with the scope `global` at once. With that scope, the
+//! default channels are notified too.
+
+use super::{Closing, Condition, Failure, Intent, Notify, Open};
+use crate::correlation::{RegionState, RegionView, SILENT, Scope};
+use crate::liveness::{Input, SilentRegion};
+use crate::notification::NoticeKind;
+use crate::recovery::{Ending, Proof};
+use crate::time_text::elapsed;
+use uuid::Uuid;
+
+/// The cause of the incident of a quarantined agent.
+const QUARANTINED: &str = "quarantined";
+
+/// Whether an incident with this cause is about an agent or a region that delivers no results.
+pub fn is_absence(cause: Option<&str>) -> bool {
+    matches!(cause, Some(SILENT | QUARANTINED))
+}
+
+/// A region whose agents are all offline.
+pub fn region_offline(
+    name: &str,
+    region: &SilentRegion,
+    group_wait_ms: i64,
+    now: i64,
+) -> Condition {
+    let (since, quiet_for) = (region.last_heard_at, elapsed(now - region.last_heard_at));
+    let agents = match region.agents {
+        1 => "its only agent".to_owned(),
+        count => format!("its {count} agents"),
+    };
+    let summary = format!("region {name} is offline: no heartbeat from {agents} for {quiet_for}");
+    let mut failure = Failure {
+        scope: Scope::Regional,
+        regions: vec![RegionView {
+            region_id: Some(region.region_id),
+            ..without_data(name, since)
+        }],
+        notify: Notify::IfWorse { wait_ms: group_wait_ms },
+        ..Failure::warning(SILENT, summary, since, "every agent of the region is offline")
+    };
+    failure.reasons.push("it has no data, and still counts for the quorum of its monitors".into());
+    failure.into()
+}
+
+/// A region that has been offline for minutes.
+pub fn region_long_offline(name: &str, open: &Open, now: i64) -> Condition {
+    let summary =
+        format!("region {name} has had no agent online for {}", elapsed(now - open.started_at));
+    // For the default channels, it begins now.
+    let notify = Notify::With(Some(Intent { kind: NoticeKind::Opened, due_at: now, quiet: true }));
+    Failure { notify, regions: open.regions.clone(), ..offline(summary, name, open.started_at) }
+        .into()
+}
+
+/// An agent that has been offline for minutes while others of its region are online.
+pub fn agent_offline(name: &str, region: &str, last_heard_at: i64, now: i64) -> Condition {
+    let quiet_for = elapsed(now - last_heard_at);
+    let summary = format!(
+        "agent {name} of region {region} has been offline for {quiet_for}; others of the region do \
+         its checks"
+    );
+    offline(summary, region, last_heard_at).into()
+}
+
+/// An agent that the control plane has quarantined.
+pub fn agent_quarantined(name: &str, region: &str, now: i64) -> Condition {
+    let summary = format!(
+        "agent {name} of region {region} is quarantined, and its results are refused. Usually two \
+         hosts have its key. Revoke it, and enrol each host with an empty data folder"
+    );
+    let reason = "it sent two different batches with the same number";
+    let regions = vec![without_data(region, now)];
+    Failure { regions, ..Failure::warning(QUARANTINED, summary, now, reason) }.into()
+}
+
+/// An agent that does not count as offline any more.
+pub fn agent_back(fleet: &Input, (id, name): (&str, &str), open: &Open, now: i64) -> Condition {
+    let after = elapsed(now - open.started_at);
+    let Some(agent) = fleet.agents.iter().find(|agent| agent.id == id) else {
+        let summary = format!("agent {name} was offline for {after}, and was then removed");
+        return Closing::new(summary, "it is not enrolled any more").because(Ending::Deleted);
+    };
+    let summary = format!("agent {name} is online again after {after}");
+    Closing::new(summary, "it sends heartbeats").if_proven(heard(
+        agent.last_heartbeat_at,
+        open,
+        now,
+    ))
+}
+
+/// A region that does not count as offline any more.
+pub fn region_back(fleet: &Input, (id, name): (Uuid, &str), open: &Open, now: i64) -> Condition {
+    let after = elapsed(now - open.started_at);
+    let closing =
+        |summary, why| Closing { regions: Some(Vec::new()), ..Closing::new(summary, why) };
+    if !fleet.counts_on(id) {
+        let summary = format!("region {name} was offline for {after}, and has no agent left");
+        return closing(summary, "the region has no agent left").because(Ending::Deleted);
+    }
+    let agents = fleet.agents.iter().filter(|agent| agent.region_id == id && !agent.barred);
+    let proof = agents.filter_map(|agent| heard(agent.last_heartbeat_at, open, now)).next();
+    let summary = format!("region {name} is online again after {after}");
+    closing(summary, "an agent of the region is online").if_proven(proof)
+}
+
+/// The incident began with the last heartbeat, so only a later one counts.
+fn heard(last_heartbeat_at: Option<i64>, open: &Open, now: i64) -> Option<Proof> {
+    Proof::after(last_heartbeat_at, open.started_at + 1, now)
+}
+
+fn offline(summary: String, region: &str, since: i64) -> Failure {
+    let reason = "it has been offline for five minutes";
+    let regions = vec![without_data(region, since)];
+    Failure { regions, ..Failure::warning(SILENT, summary, since, reason) }
+}
+
+fn without_data(region: &str, since: i64) -> RegionView {
+    RegionView {
+        region: region.to_owned(),
+        region_id: None,
+        state: RegionState::Unknown,
+        since: Some(since),
+        reason: Some(SILENT.to_owned()),
+        message: None,
+    }
+}

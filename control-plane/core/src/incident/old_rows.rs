@@ -1,0 +1,111 @@
+//! Reads facts from the sentences of incidents that version 0.3.0 or an older one wrote. No other
+//! code reads the summary of an incident.
+
+use super::sentence::{FOUND_LATE, UNSEEN, UP_AGAIN};
+use super::{Delay, Finding, Incident, QuorumFailure, RecoveryWords, Track};
+use crate::correlation::FAILURE_RATE;
+use crate::recovery::{EndFacts, EndKind, Ending, FailedRegion};
+use crate::subject::SubjectKind;
+
+/// What those versions wrote when an incident ended without a recovery.
+const ENDINGS: [(&str, Ending); 15] = [
+    (" was deleted", Ending::Deleted),
+    (" was disabled while ", Ending::Disabled),
+    (" now names other regions ", Ending::Rescoped),
+    (" was restored from a backup ", Ending::Restored),
+    (" failed only for distrusted agents", Ending::Distrusted),
+    (": its rule for the failure rate was turned off", Ending::RuleOff),
+    (" of its certificate is switched off", Ending::RuleOff),
+    (": its checks no longer use a certificate", Ending::Changed),
+    (", and was then removed", Ending::Deleted),
+    (", and has no agent left", Ending::Deleted),
+    (" has its alerts turned off", Ending::RuleOff),
+    (" has no monitor that is checked", Ending::Unobserved),
+    (" is not reported any more, ", Ending::RuleOff),
+    (" that it counts as usual", Ending::Usual),
+    (" cannot be followed any more", Ending::Unobserved),
+];
+
+impl Incident {
+    /// Adds the details that an older version did not store. During an upgrade, it can also end an
+    /// incident that has some.
+    #[must_use]
+    pub fn with_old_details(mut self) -> Self {
+        if self.details.is_empty() {
+            self.details.percent = percent(&self);
+            self.details.quorum = quorum(&self);
+            if self.subject_kind == SubjectKind::Objective {
+                self.details.stage = self.severity as i64;
+            }
+        }
+        if self.resolved_at.is_some() && self.details.end.is_none() {
+            self.details.end = Some(end(&self.summary));
+            let is_late = |delay: &Delay| self.summary.ends_with(&delay.sentence());
+            self.details.delay = Delay::ALL.into_iter().find(is_late);
+            self.details.recovery = recovery(&self.summary);
+        }
+        self
+    }
+}
+
+/// How the incident with this summary ended.
+pub fn end(summary: &str) -> EndFacts {
+    // What follows may quote a target.
+    let own = summary.split("; ").next().and_then(|it| it.split(". ").next()).unwrap_or(summary);
+    let reason = ENDINGS.into_iter().find(|(words, _)| own.contains(words)).map(|(_, it)| it);
+    EndFacts { kind: reason.map_or(EndKind::Recovered, Ending::kind), reason }
+}
+
+fn recovery(summary: &str) -> Option<RecoveryWords> {
+    let (_, rest) = summary.split_once(UP_AGAIN).or_else(|| summary.split_once(UNSEEN))?;
+    let rest = rest.split(&format!(". {FOUND_LATE}")).next().unwrap_or(rest);
+    let (duration, rest) = rest.split_at(rest.find([';', '.']).unwrap_or(rest.len()));
+    let unseen = duration.split_once(": ").map(|(_, regions)| regions.to_owned());
+    Some(RecoveryWords { unseen, rest: rest.to_owned() })
+}
+
+/// The failure of a monitor's open incident, if it has its quorum.
+fn quorum(incident: &Incident) -> Option<QuorumFailure> {
+    let finding = Finding::stored(incident.verdict, incident.scope);
+    let is_open = incident.resolved_at.is_none() && incident.monitor_id().is_some();
+    let failed = incident.regions.iter().filter_map(|it| {
+        let state =
+            it.state.parse().ok().filter(|state| finding.failed_states().contains(state))?;
+        Some(FailedRegion { region: it.region.clone(), state })
+    });
+    (is_open && incident.track != Track::Certificate && finding >= Finding::Degraded)
+        .then(|| QuorumFailure { regions: failed.collect(), seen: incident.seen(), rule: None })
+}
+
+/// The share with which the message of a failure rate begins.
+fn percent(incident: &Incident) -> Option<u32> {
+    let mut regions = incident.regions.iter();
+    let region = regions.find(|region| region.reason.as_deref() == Some(FAILURE_RATE))?;
+    region.message.as_deref()?.split(' ').next()?.parse().ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn end_is_read_from_our_words_and_not_from_those_of_a_target() {
+        for (summary, reason) in [
+            ("shop was deleted while its incident was open", Some(Ending::Deleted)),
+            ("the objective shop was deleted", Some(Ending::Deleted)),
+            ("shop was disabled while it was down, after 5s", Some(Ending::Disabled)),
+            ("shop is up again after 5s; it was: the row was deleted", None),
+            ("shop is up again after 5s. It still fails in eu: it was deleted", None),
+        ] {
+            assert_eq!(end(summary).reason, reason, "{summary}");
+        }
+    }
+
+    #[test]
+    fn recovery_keeps_what_follows_its_duration() {
+        let late = Delay::Absence.sentence();
+        let summary = format!("a{UNSEEN}1m 5s: eu has no data; it was: answers 500. {late}");
+        let RecoveryWords { unseen, rest } = recovery(&summary).unwrap();
+        assert_eq!((unseen.as_deref(), &*rest), (Some("eu has no data"), "; it was: answers 500"));
+    }
+}

@@ -1,0 +1,103 @@
+//! The ways of losing sight of a failure.
+
+use super::subjects::Subject;
+use hyperverge_control_base::clock;
+use hyperverge_control_scheduler::{certificates, latency};
+use hyperverge_control_services::evaluation;
+use hyperverge_control_store::{params, regions};
+use hyperverge_test_fixtures::checked::Checked;
+use hyperverge_test_fixtures::editor::{HOUR_MS, time};
+use serde_json::json;
+use uuid::Uuid;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Way {
+    Edit,
+    Pause,
+    PauseAndResume,
+    Silence,
+    Maintenance,
+    LostAgent,
+    RemovedRegions,
+    NewRegion,
+    OwnAbsence,
+}
+
+impl Way {
+    pub(super) const ALL: [Self; 9] = [
+        Self::Edit,
+        Self::Pause,
+        Self::PauseAndResume,
+        Self::Silence,
+        Self::Maintenance,
+        Self::LostAgent,
+        Self::RemovedRegions,
+        Self::NewRegion,
+        Self::OwnAbsence,
+    ];
+
+    /// Whether a person has decided that nobody looks at the failure any more.
+    pub(super) fn stops_watching(self) -> bool {
+        matches!(self, Self::Pause | Self::PauseAndResume | Self::RemovedRegions)
+    }
+
+    pub(super) async fn lose_sight(self, checked: &mut Checked, subject: Subject, monitor: Uuid) {
+        let (patch, now) = (format!("PATCH monitors/{monitor}"), checked.now().await);
+        let edit = async |change| drop(checked.call(&patch, change, 200).await);
+        let (fixture, scene) = (&checked.scene.fixture, &checked.scene);
+        let (matchers, ends_at) =
+            (json!({ "monitors": [subject.monitor()] }), time(now + 24 * HOUR_MS));
+        match self {
+            Self::Edit => edit(json!({ "interval": "1h" })).await,
+            Self::Pause => edit(json!({ "enabled": false })).await,
+            Self::PauseAndResume => {
+                edit(json!({ "enabled": false })).await;
+                edit(json!({ "enabled": true })).await;
+            }
+            Self::Silence | Self::Maintenance => {
+                let (request, field) = match self {
+                    Self::Silence => ("POST silences", "comment"),
+                    _ => ("POST maintenance-windows", "name"),
+                };
+                checked
+                    .call(
+                        request,
+                        json!({ field: "work", "matchers": matchers, "ends_at": ends_at }),
+                        201,
+                    )
+                    .await;
+                // Longer than the short window of every burn rate.
+                scene.time_passes(13 * HOUR_MS / 2).await;
+            }
+            Self::LostAgent => {
+                let sql = "UPDATE assignments SET ended_at = $2, last_slot = first_slot WHERE monitor_id = $1";
+                fixture.run(sql, params![monitor, now]).await;
+            }
+            Self::RemovedRegions | Self::NewRegion => {
+                let mut tx = scene.begin().await;
+                for name in ["far", "farther", "farthest"] {
+                    regions::insert(&mut tx, scene.organisation(), clock::new_id(), name, now)
+                        .await
+                        .unwrap();
+                }
+                tx.commit().await.unwrap();
+                if self == Self::RemovedRegions && subject != Subject::Job {
+                    edit(json!({ "regions": ["far"] })).await;
+                }
+            }
+            Self::OwnAbsence => {
+                fixture
+                    .run("UPDATE agents SET complete_through = $1", params![now - HOUR_MS])
+                    .await;
+                // Nothing has been evaluated since.
+                return fixture.run("UPDATE assignments SET assigned_at = 1", params![]).await;
+            }
+        }
+        let mut tx = scene.begin().await;
+        let now = tx.now().await.unwrap();
+        evaluation::evaluate(&mut tx, scene.organisation(), vec![monitor], 0, now).await.unwrap();
+        tx.commit().await.unwrap();
+        certificates::round(&fixture.shared, &mut Default::default()).await.unwrap();
+        latency::round(&fixture.shared).await.unwrap();
+    }
+}

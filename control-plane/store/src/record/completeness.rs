@@ -1,0 +1,78 @@
+//! Reads how far records are complete (`hyperverge_control_core::uptime::RecordMark`).
+
+use crate::{StoreError, Tx, params, presence, states};
+use hyperverge_control_base::roles::Role;
+use hyperverge_control_core::correlation::Thresholds;
+use hyperverge_control_core::uptime::RecordMark;
+use std::collections::BTreeMap;
+use uuid::Uuid;
+
+/// A record that is behind by less than this is complete, ms. Agents send a batch at least every
+/// ten seconds.
+const LAG_MS: i64 = 15_000;
+
+/// The marks of those of these monitors whose record is not complete.
+pub async fn completeness(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_ids: &[Uuid],
+) -> Result<BTreeMap<Uuid, RecordMark>, StoreError> {
+    let sql = crate::among!(tx, "SELECT * FROM (SELECT m.monitor_id,
+            (SELECT MAX(CASE WHEN g.complete_through > a.assigned_at
+                    THEN g.complete_through ELSE a.assigned_at END)
+                FROM assignments a CROSS JOIN agents g
+                WHERE a.organisation_id = $1 AND a.monitor_id = m.monitor_id
+                    AND a.ended_at IS NULL AND g.id = a.agent_id) AS reported_through,
+            (SELECT o.from_at FROM outdated_records o WHERE o.organisation_id = $1
+                AND o.monitor_id = m.monitor_id AND NOT o.is_upgrade AND o.cause = 'late') AS late_from,
+            (SELECT h.look_at FROM heartbeats h WHERE h.organisation_id = $1
+                AND h.monitor_id = m.monitor_id AND +h.look_at BETWEEN 1 AND $2) AS overdue_at
+        FROM monitor_states m WHERE m.organisation_id = $1 AND m.monitor_id ", uuids "$3", ") AS marks
+        WHERE reported_through < $2 OR late_from IS NOT NULL OR overdue_at IS NOT NULL");
+    let now = tx.now().await?;
+    let (mut marks, mut late) = (BTreeMap::new(), BTreeMap::new());
+    for row in
+        tx.fetch_all(sql, params![organisation_id, now - LAG_MS, monitor_ids.to_vec()]).await?
+    {
+        let (id, overdue_at): (Uuid, _) = (row.get("monitor_id")?, row.get("overdue_at")?);
+        let through: Option<i64> = row.get("reported_through")?;
+        let reported_through = through.filter(|at| *at < now - LAG_MS);
+        // The verdicts of a job are not computed again.
+        late.extend(through.and(row.get::<Option<i64>>("late_from")?).map(|from| (id, from)));
+        marks.insert(id, RecordMark { reported_through, overdue_at, ..RecordMark::default() });
+    }
+    if marks.is_empty() {
+        return Ok(marks);
+    }
+    let absences = match late.values().min() {
+        Some(since) => presence::absences(tx, Role::Gateway, *since, now).await?,
+        None => Vec::new(),
+    };
+    let ids = Vec::from_iter(marks.keys().copied());
+    for (id, _, spec) in states::specs(tx, organisation_id, &ids).await? {
+        let Some(mark) = marks.get_mut(&id) else { continue };
+        mark.stale_after_ms = Thresholds::of(&spec).stale_after_ms;
+        if let Some(from) = late.get(&id) {
+            // The record before `from` is computed. Its last result may be older, but is not known here.
+            mark.absences = absences.iter().map(|it| it.start.max(*from)..it.end).collect();
+        }
+    }
+    Ok(marks)
+}
+
+/// Whether results from before `until` are still to come, or not in the records yet.
+pub async fn is_incomplete(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    until: i64,
+) -> Result<bool, StoreError> {
+    const SQL: &str = "SELECT 1 AS found FROM outdated_records
+            WHERE organisation_id = $1 AND NOT is_upgrade AND from_at < $2
+        UNION ALL SELECT 1 FROM agents g
+            WHERE g.organisation_id = $1 AND g.state = 'enrolled' AND g.lost_at IS NULL
+                AND g.complete_through < $2 AND EXISTS (SELECT 1 FROM assignments a
+                    WHERE a.organisation_id = $1 AND a.agent_id = g.id AND a.ended_at IS NULL
+                        AND a.assigned_at < $2)
+        LIMIT 1";
+    Ok(tx.fetch_optional(SQL, params![organisation_id, until]).await?.is_some())
+}

@@ -1,0 +1,33 @@
+"""A mail server that keeps what it receives."""
+
+import asyncio
+from contextlib import suppress
+from email import message_from_bytes, policy
+from email.message import EmailMessage
+
+from .http_servers import Servers
+from .limits import REQUEST_DEADLINE
+
+END_OF_DATA = b"\r\n.\r\n"
+LARGEST_MAIL = 2**24
+
+
+class Mailbox:
+    def __init__(self, servers: Servers, host: str) -> None:
+        self.mails: list[EmailMessage] = []
+        starting = asyncio.start_server(self.serve, host, 0, limit=LARGEST_MAIL)
+        server = asyncio.run_coroutine_threadsafe(starting, servers.loop).result(REQUEST_DEADLINE)
+        self.url = f"smtp://{host}:{server.sockets[0].getsockname()[1]}"
+
+    async def serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        with suppress(OSError, asyncio.IncompleteReadError):
+            writer.write(b"220 mail.example.com\r\n")
+            while line := await reader.readline():
+                if line.upper().startswith(b"DATA"):
+                    writer.write(b"354 go on\r\n")
+                    data = (await reader.readuntil(END_OF_DATA)).replace(b"\r\n..", b"\r\n.")
+                    mail = message_from_bytes(data[:-3], policy=policy.default)
+                    assert isinstance(mail, EmailMessage)
+                    self.mails.append(mail)
+                writer.write(b"250 ok\r\n")
+        writer.close()
