@@ -127,6 +127,8 @@ impl Resource for Objective {
             .achieved
             .is_some_and(|share| (share * 1e6).round() < (self.target * 1e4).round());
         let status = match budget.status.is(ObjectiveStatus::Met) {
+            // Version 0.3.0 says `met` then.
+            true if state.monitors_without_data == state.monitors => "no data now".to_owned(),
             false if budget.status.is(ObjectiveStatus::Unknown) && budget.achieved.is_some() => {
                 "no data now".to_owned()
             }
@@ -144,9 +146,9 @@ mod tests {
 
     #[test]
     fn objective_without_data_is_not_listed_as_met() {
-        let status = |(monitors, without_data): (u32, u32)| {
+        let status = |(status, monitors, without_data): (&str, u32, u32)| {
             let at = "2026-01-01T00:00:00Z";
-            let budget = json!({ "status": "met", "achieved": 1, "allowed_seconds": 1,
+            let budget = json!({ "status": status, "achieved": 1, "allowed_seconds": 1,
                 "bad_seconds": 0, "good_seconds": 100, "unknown_seconds": 0 });
             let state = json!({ "at": at, "from": at, "to": at, "budget": budget, "curve": [],
                 "burn_rates": {}, "monitors": monitors, "monitors_without_data": without_data });
@@ -156,6 +158,10 @@ mod tests {
                 "created_at": at, "updated_at": at });
             serde_json::from_value::<Objective>(objective).unwrap().row().remove(3)
         };
-        assert_eq!([(2, 0), (2, 2), (0, 0)].map(status), ["met", "no data now", "no data now"]);
+        assert_eq!(status(("met", 2, 0)), "met");
+        assert_eq!(
+            [("met", 2, 2), ("met", 0, 0), ("unknown", 2, 1)].map(status),
+            ["no data now"; 3]
+        );
     }
 }

@@ -1,7 +1,8 @@
 //! Reads the past of monitors for history, status pages, objectives and reports.
 
 use super::{
-    StoreError, Tx, manual_corrections, monitor_names, record, specs, suppressions, uptime,
+    StoreError, Tx, incidents, manual_corrections, monitor_names, record, specs, suppressions,
+    uptime,
 };
 use crate::limits::IDENTITIES_READ;
 use crate::{from_row, params};
@@ -99,7 +100,7 @@ pub async fn outage_incidents(
     range: &Range<i64>,
 ) -> Result<BTreeMap<Uuid, Vec<OutageIncident>>, StoreError> {
     // `+ 0` keeps SQLite from reading all incidents of the organisation by their starts.
-    let sql = crate::among!(tx, "SELECT i.id, i.subject_id, i.started_at, i.acknowledged_at, i.cause,
+    let sql = crate::among!(tx, "SELECT i.id, i.subject_id, i.started_at, i.acknowledged_at, i.cause, i.details,
             COALESCE(i.recovered_at, i.resolved_at) AS ended_at,
             (i.paged OR i.group_id IS NOT NULL) AS is_notified,
             ((i.resolved_at IS NULL AND i.verdict = 'down') OR EXISTS (SELECT 1 FROM page_intents p
@@ -114,9 +115,10 @@ pub async fn outage_incidents(
     let mut found: BTreeMap<Uuid, Vec<OutageIncident>> = BTreeMap::new();
     for row in &tx.fetch_all(sql, params![organisation, range.start, range.end, subjects]).await? {
         let time = row.get("started_at")?..row.get::<Option<i64>>("ended_at")?.unwrap_or(i64::MAX);
+        let is_unrecovered = incidents::details(row)?.end.is_some_and(|end| end.reason.is_some());
         found.entry(row.word("subject_id")?).or_default().push(from_row!(row => OutageIncident {
             get: id, acknowledged_at, cause, is_notified, is_open;
-            .. time: time
+            .. time: time, is_unrecovered: is_unrecovered
         }));
     }
     Ok(found)

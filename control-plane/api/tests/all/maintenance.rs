@@ -74,8 +74,8 @@ async fn part_counts_the_outage_beside_maintenance() {
         move_into_an_outage(&editor).await;
         editor.create("status-pages", page(&["planned", "failing"])).await;
         let shown = editor.get("/status/store.json").await;
-        // One hour up, two and a half down, and then only maintenance.
-        assert_eq!(shown["groups"][0]["parts"][0]["uptime"], 0.285_714);
+        // One hour up, two and a half down, and half an hour up beside the maintenance.
+        assert_eq!(shown["groups"][0]["parts"][0]["uptime"], 0.375);
     })
     .await;
 }

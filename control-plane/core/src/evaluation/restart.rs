@@ -5,6 +5,7 @@ use super::{MonitorSnapshot, WatchedMonitor};
 use crate::correlation::{
     DISTRUSTED, Evaluation, RegionState, RegionView, SILENT, Thresholds, Verdict, is_inconclusive,
 };
+use hyperverge_protocol::monitor::Kind;
 
 /// How long after an edit the regions may need to start again, ms.
 const RESTART_MS: i64 = 90_000;
@@ -43,7 +44,8 @@ fn restarting<'a>(
     now: i64,
 ) -> impl Iterator<Item = &'a RegionView> {
     let within = RESTART_MS.min(Thresholds::of(&monitor.spec).stale_after_ms);
-    let is_edited = is_edited_within(monitor, within, now);
+    // A job has no checks that restart.
+    let is_edited = monitor.spec.kind != Kind::Heartbeat && is_edited_within(monitor, within, now);
     evaluation.of(RegionState::Unknown).filter(move |region| {
         let reason = region.reason.as_deref().unwrap_or_default();
         is_edited && ![SILENT, DISTRUSTED].contains(&reason) && !is_inconclusive(reason)

@@ -56,6 +56,10 @@ impl RecentChecks {
     /// it forgets everything.
     pub fn expire(&mut self, rule: Option<&RateRule>, now: i64) {
         let Some(rule) = rule else { return *self = Self::default() };
+        // After a change of the target, no region has a vote for a moment.
+        if rule.voters.is_empty() {
+            return;
+        }
         self.regions.retain(|region_id, _| rule.voters.contains(region_id));
         self.follow_voters(rule);
         for window in self.regions.values_mut() {

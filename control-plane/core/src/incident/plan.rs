@@ -40,11 +40,8 @@ pub fn plan(input: &Input, now: i64) -> Plan {
 fn is_echo(input: &Input, now: i64) -> bool {
     let ended_at =
         input.turns.last().map(|turn| turn.at).filter(|at| (1..ECHO_MS).contains(&(now - at)));
-    input
-        .evaluation
-        .failed_at
-        .zip(ended_at)
-        .is_some_and(|(failed_at, ended_at)| failed_at < ended_at)
+    let newest = input.evaluation.first_failing().max(input.evaluation.failed_at);
+    newest.zip(ended_at).is_some_and(|(failed_at, ended_at)| failed_at < ended_at)
 }
 
 /// The condition of a monitor with an open incident, and until when it settles.

@@ -177,6 +177,12 @@ fn lead(notice: &Notice) -> String {
                         "{title}: not all have recovered, so the failure may go on{late}"
                     );
                 }
+                // Members that nobody was notified of do not delay the end of their group.
+                0 if group.details.iter().any(|member| member.resolved_at_ms.is_none()) => {
+                    return format!(
+                        "{title}: the first failure is over after {lasted}, but not all have recovered yet{late}"
+                    );
+                }
                 0 => return format!("{title}: all of it is over after {lasted}{late}"),
                 1 => "1 monitor was".to_owned(),
                 count => format!("{count} monitors were"),

@@ -40,6 +40,10 @@ pub fn condition(
         let news = "was changed, and its new definition causes no alert";
         return closing(news).because(Ending::Changed);
     }
+    if past.lost_failure_at.is_some_and(|at| at > open.started_at) {
+        return closing("no longer checks a monitor that used its error budget")
+            .because(Ending::Unobserved);
+    }
     let good_at = (past.unsuppressed.all.at(now - 1) == State::Up).then_some(now - 1);
     closing(&format!("has stopped using its error budget too fast. {}", rest(budget)))
         .if_proven(Proof::after(good_at, open.started_at, now))

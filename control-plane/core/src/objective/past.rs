@@ -5,6 +5,9 @@ use super::burn::RecentPast;
 use crate::uptime::{MonitorPast, OutageIncident, State, Timeline};
 use std::ops::Range;
 
+/// A monitor has recovered when it has been good for the shortest window of a burn rate, ms.
+const RECOVERED_MS: i64 = 300_000;
+
 /// The past of one monitor of an objective.
 #[derive(Debug, Clone, Default)]
 pub struct MemberPast {
@@ -30,6 +33,8 @@ pub struct ObjectivePast {
     pub unsuppressed: RecentPast,
     /// A monitor is down, or the notification of an outage is still to come.
     pub has_open_outage: bool,
+    /// When it last lost a monitor that was bad: by a pause, a deletion or another label.
+    pub lost_failure_at: Option<i64>,
     /// The monitors that it selects at the end, and those of them without data.
     pub monitors: usize,
     pub monitors_without_data: usize,
@@ -65,6 +70,7 @@ impl ObjectivePast {
         Self {
             corrected,
             measured,
+            lost_failure_at: lost_failure_at(&record, end),
             unsuppressed: without(if recent.has_bad_time(end) { &[] } else { &past.maintenance }),
             recent,
             has_open_outage: is_selected
@@ -83,10 +89,19 @@ impl ObjectivePast {
             recent: RecentPast::worst(&parts.iter().map(|it| &it.recent)),
             unsuppressed: RecentPast::worst(&parts.iter().map(|it| &it.unsuppressed)),
             has_open_outage: parts.iter().any(|it| it.has_open_outage),
+            lost_failure_at: parts.iter().filter_map(|it| it.lost_failure_at).max(),
             monitors: parts.iter().map(|it| it.monitors).sum(),
             monitors_without_data: parts.iter().map(|it| it.monitors_without_data).sum(),
         }
     }
+}
+
+/// When the record ended, if it has not been good for long by then.
+fn lost_failure_at(record: &Timeline, end: i64) -> Option<i64> {
+    let (unchecked, _) =
+        record.spans(end - 1..end).find(|(_, state)| *state == State::Unchecked)?;
+    let mut last = record.spans(unchecked.start - RECOVERED_MS..unchecked.start);
+    last.any(|(_, state)| state > State::Up).then_some(unchecked.start)
 }
 
 /// The record as an objective sees it. `Degraded` is the time of scattered slow checks, and time

@@ -153,7 +153,10 @@ impl GroupMembers {
         let (title, summary) = match lead {
             Some(lead) => {
                 let others = members.len() - 1;
-                let title = format!("{lead} and {others} monitors that depend on it");
+                let title = match others {
+                    1 => format!("{lead} and 1 monitor that depends on it"),
+                    _ => format!("{lead} and {others} monitors that depend on it"),
+                };
                 (title, group.summary.clone())
             }
             None => {

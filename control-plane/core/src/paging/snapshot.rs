@@ -21,6 +21,9 @@ use std::sync::Arc;
 use std::time::Duration;
 use uuid::Uuid;
 
+/// How long a job waits at most for its next run after its parent has recovered, ms.
+const JOB_RECHECK_MS: i64 = 300_000;
+
 /// How long a warning that people know makes others with its cause wait, ms.
 pub const RECENT_WARNING_MS: i64 = 900_000;
 /// How long a child waits at most for the confirmation of its parent, ms.
@@ -256,7 +259,10 @@ impl PagingSnapshot {
                 .unwrap_or_default(),
             parents: parents.collect(),
             interval_ms: spec.map_or(0, |spec| ms(spec.interval.0)),
-            recheck_ms: spec.map_or(0, recheck_ms),
+            recheck_ms: spec.map_or(0, |spec| match spec.kind {
+                Kind::Heartbeat => recheck_ms(spec).min(JOB_RECHECK_MS),
+                _ => recheck_ms(spec),
+            }),
             suppression: matching_suppression(&self.suppressions, &facts, failed_at),
             others_healthy_at: self.others_healthy_at(incident),
             notified_by_region: self.is_notified_by_region(incident),

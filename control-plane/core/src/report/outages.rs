@@ -12,7 +12,7 @@ pub struct ReportedOutage<'a> {
     pub counted_ms: i64,
     /// No check saw it.
     pub is_added: bool,
-    /// Pausing, deleting and missing data are no recovery.
+    /// Pausing, deleting, another quorum and missing data are no recovery.
     pub recovered_after_ms: Option<i64>,
     pub incident: Option<&'a OutageIncident>,
     pub acknowledged_after_ms: Option<i64>,
@@ -39,7 +39,9 @@ pub fn outages<'a>(
         // A flapping monitor has several outages in one incident, and one acknowledgement.
         let first = incident.filter(|_| !found.last().is_some_and(has_same_incident));
         let acknowledged_at = first.and_then(|it| it.acknowledged_at);
-        let has_recovered = matches!(all.at(time.end), State::Up | State::Degraded)
+        let is_unrecovered = incident.is_some_and(|it| it.is_unrecovered);
+        let has_recovered = (matches!(all.at(time.end), State::Up | State::Degraded)
+            && !is_unrecovered)
             || added.at(time.end - 1) == State::Down;
         found.push(ReportedOutage {
             counted_ms: counted.spent(time.clone()).down,

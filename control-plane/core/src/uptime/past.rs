@@ -51,6 +51,8 @@ pub struct OutageIncident {
     pub is_notified: bool,
     /// It is down now, or its notification waits.
     pub is_open: bool,
+    /// It ended without a recovery.
+    pub is_unrecovered: bool,
 }
 
 /// Everything from which the uptime of a monitor is calculated.

@@ -85,6 +85,7 @@ fn alert(outages: &[(i64, i64)], is_notified: bool, is_silenced: bool) -> Option
         cause: None,
         is_notified,
         is_open: false,
+        is_unrecovered: false,
     };
     let mut member =
         MemberPast { incidents: times.iter().map(incident).collect(), ..MemberPast::default() };

@@ -9,6 +9,8 @@ use hyperverge_protocol::outcome::Outcome;
 use std::ops::Range;
 use uuid::Uuid;
 
+const SPEC: &[u8] = br#"{"name": "shop", "target": "https://example.com/", "interval": "30s"}"#;
+
 #[derive(Default)]
 struct Monitor {
     recent: RecentChecks,
@@ -18,10 +20,9 @@ struct Monitor {
 impl Monitor {
     /// Each of these regions makes a check. `fails` gets the region and the round.
     fn check(&mut self, regions: Range<i64>, fails: impl Fn(i64, i64) -> bool) {
-        let spec = br#"{"name": "shop", "target": "https://example.com/", "interval": "30s"}"#;
         let id = |region: i64| Uuid::from_u128(region.unsigned_abs().into());
         let voters = Vec::from_iter(regions.clone().map(|it| Some(id(it))));
-        let rule = RateRule::new(&MonitorSpec::from_json(spec).unwrap(), &voters).unwrap();
+        let rule = RateRule::new(&MonitorSpec::from_json(SPEC).unwrap(), &voters).unwrap();
         self.round += 1;
         for region in regions {
             let (slot, started_at) = (self.round, self.round * 30_000 + region * 5_000);
@@ -63,6 +64,15 @@ fn new_or_removed_region_does_not_end_a_rate() {
         }
         assert!(monitor.recent.undecided().is_empty());
     }
+}
+
+#[test]
+fn rate_outlasts_the_moment_without_votes_after_a_new_target() {
+    let mut monitor = Monitor::default();
+    (0..80).for_each(|_| monitor.check(0..2, |region, round| (region + round) % 3 == 0));
+    let rule = RateRule::new(&MonitorSpec::from_json(SPEC).unwrap(), &[]);
+    monitor.recent.expire(rule.as_ref(), 81 * 30_000);
+    assert!(monitor.percent().is_some());
 }
 
 #[test]

@@ -174,3 +174,24 @@ async fn correction_with_a_label_applies_only_while_the_monitor_had_it() {
     })
     .await;
 }
+
+#[tokio::test]
+async fn pause_of_the_slow_monitor_is_no_recovery() {
+    on_both(async |store| {
+        let mut checked = Checked::new(store).await;
+        let now = checked.now().await;
+        for monitor in 0..2 {
+            checked.record(monitor, &[(now - HOUR_MS, "up")]).await;
+        }
+        let objective = json!({ "name": "shop", "labels": { "team": "shop" }, "target": 99.9, "latency": "1s" });
+        checked.call("POST objectives", objective, 201).await;
+        checked.next_at = now - 50 * STEP_MS;
+        checked.slow(50, &[0], &[0, 1, 2]).await;
+        assert_eq!(checked.judge().await, ["hook opened shop"]);
+        checked.record(0, &[(now - HOUR_MS, "up"), (now - 43 * STEP_MS, "unwatched")]).await;
+        assert_eq!(checked.judge().await, ["hook resolved shop"]);
+        let end = checked.get("incidents").await["items"][0]["end"].take();
+        assert_eq!(end, json!({ "kind": "no_longer_watched", "reason": "unobserved" }));
+    })
+    .await;
+}

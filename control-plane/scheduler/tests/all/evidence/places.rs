@@ -27,21 +27,14 @@ pub(super) async fn green(
     let from = time(checked.now().await);
     checked.judge().await;
     let mut green = Vec::new();
-    // A paused monitor leaves its objective, and the healthy one decides.
-    if subject != Subject::Objective || way != Way::Pause {
-        let incidents = checked.get("incidents").await["items"].take();
-        let recovered =
-            incidents.as_array().unwrap().iter().filter(|it| it["end"]["kind"] == "recovered");
-        green.extend(recovered.map(|it| format!("incident: {}", it["summary"])));
-        let ends = checked
-            .scene
-            .outbox()
-            .await
-            .into_iter()
-            .filter(|(_, it)| it.kind == NoticeKind::Resolved);
-        let all_clears = ends.filter(|(_, it)| it.ending().is_none_or(|end| end.is_recovery()));
-        green.extend(all_clears.map(|(_, it)| format!("notification: {}", it.summary)));
-    }
+    let incidents = checked.get("incidents").await["items"].take();
+    let recovered =
+        incidents.as_array().unwrap().iter().filter(|it| it["end"]["kind"] == "recovered");
+    green.extend(recovered.map(|it| format!("incident: {}", it["summary"])));
+    let ends =
+        checked.scene.outbox().await.into_iter().filter(|(_, it)| it.kind == NoticeKind::Resolved);
+    let all_clears = ends.filter(|(_, it)| it.ending().is_none_or(|end| end.is_recovery()));
+    green.extend(all_clears.map(|(_, it)| format!("notification: {}", it.summary)));
     if matches!(subject, Subject::Outage | Subject::Rate | Subject::Job) {
         let places = uptime_places(checked, (subject, way), monitor, from.as_str().unwrap()).await;
         green.extend(
