@@ -10,7 +10,13 @@ from harness.limits import REGIONS
 from harness.spans import Span
 
 from .installation_events import ABSENCES
-from .limits import JOB_GRACE, JOB_INTERVAL, LOCAL_OUTAGES_PER_REGION, LONG_JOB_INTERVAL, OUTAGES_PER_ROUND
+from .limits import (
+    JOB_GRACE,
+    JOB_INTERVAL,
+    LOCAL_OUTAGES_PER_REGION,
+    LONG_JOB_INTERVAL,
+    OUTAGES_PER_ROUND,
+)
 from .log import Fault, Settings
 from .monitor_events import EVENTS
 

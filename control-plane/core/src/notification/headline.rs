@@ -23,15 +23,15 @@ pub(super) fn headline(notice: &Notice, opening: Option<&Notice>) -> String {
         _ => topic(opening.unwrap_or(notice)),
     };
     let still = if notice.kind == NoticeKind::Reminder { "STILL " } else { "" };
-    format!("[{still}{}] {topic}", tag(notice))
+    // Every end has the same tag, because receivers of mails close their alerts by it.
+    let end = notice.ending().filter(|end| !end.is_recovery());
+    let end = end.map(|end| format!("{}: ", clean(&end.words()))).unwrap_or_default();
+    format!("[{still}{}] {end}{topic}", tag(notice))
 }
 
 fn tag(notice: &Notice) -> String {
     match (notice.kind, notice.subject.kind.as_str(), notice.verdict.as_str()) {
-        (NoticeKind::Resolved, ..) => match notice.ending().filter(|end| !end.is_recovery()) {
-            Some(end) => clean(&end.words()).to_uppercase(),
-            None => "RESOLVED".to_owned(),
-        },
+        (NoticeKind::Resolved, ..) => "RESOLVED".to_owned(),
         (_, "monitor", "unknown") => "NO DATA".to_owned(),
         (_, "monitor", verdict) => clean(verdict).to_uppercase(),
         (_, "objective", _) => "ERROR BUDGET".to_owned(),

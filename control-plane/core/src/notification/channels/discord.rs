@@ -1,7 +1,7 @@
 //! `discord`: messages in one Discord channel, through a webhook.
 
 use super::webhook::check_url;
-use super::words::{escape_markdown, fitted, lists, page, sender, summary, urgency};
+use super::words::{escape_markdown, fitted, lists, look, page, sender, summary};
 use super::{Channel, FieldForm, KindInfo, SecretText};
 use crate::notification::limits::{
     DISCORD_FOOTER_CHARS, DISCORD_POST_CHARS, DISCORD_TEXT_CHARS, DISCORD_TITLE_CHARS,
@@ -133,7 +133,7 @@ fn message(outgoing: &Outgoing) -> Value {
         "title": fitted(&words.headline, DISCORD_TITLE_CHARS, escape_markdown),
         // The title links to the incident.
         "description": format!("{links}\n{text}").trim_start(),
-        "color": urgency(outgoing).colour(),
+        "color": look(outgoing).colour(),
         // Footers have no markup.
         "footer": { "text": fitted(&sender(outgoing), DISCORD_FOOTER_CHARS, |_| None) },
     });

@@ -1,7 +1,7 @@
 //! `mattermost`: messages in one Mattermost channel, through an incoming webhook.
 
 use super::webhook::check_url;
-use super::words::{escape_markdown, fitted, links, lists, sender, summary, urgency};
+use super::words::{escape_markdown, fitted, links, lists, look, sender, summary};
 use super::{Channel, FieldForm, KindInfo, SecretText};
 use crate::notification::limits::{CHAT_TEXT_CHARS, CHAT_TITLE_CHARS};
 use crate::notification::{AttemptResult, HttpAnswer, HttpRequest, Outgoing, Payload};
@@ -57,7 +57,7 @@ fn message(outgoing: &Outgoing) -> Value {
     let text = fitted(text.trim_end(), CHAT_TEXT_CHARS, escape);
     let attachment = json!({
         "fallback": fitted(&words.headline, CHAT_TITLE_CHARS, escape_mention),
-        "color": format!("#{:06x}", urgency(outgoing).colour()),
+        "color": format!("#{:06x}", look(outgoing).colour()),
         "text": format!("{}\n{text}", links.join(" · ")).trim_start(),
         "footer": fitted(&sender(outgoing), CHAT_TITLE_CHARS, escape_mention),
     });

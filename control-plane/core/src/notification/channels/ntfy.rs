@@ -1,7 +1,7 @@
 //! `ntfy`: push messages to phones, through ntfy.sh or your own server.
 
 use super::webhook::check_url;
-use super::words::{Urgency, fitted, lists, page, summary, urgency};
+use super::words::{Urgency, fitted, lists, look, page, summary};
 use super::{Channel, FieldForm, KindInfo, SecretText, check_key};
 use crate::notification::limits::{NTFY_TEXT_CHARS, NTFY_TITLE_CHARS};
 use crate::notification::{AttemptResult, HttpAnswer, HttpRequest, Outgoing, Payload};
@@ -80,7 +80,7 @@ impl Channel for NtfyConfig {
         let (server, topic) = parts(&self.url).unwrap_or_default();
         let words = &outgoing.message;
         let text = [summary(words), lists(words)].join("\n\n");
-        let (priority, tag) = match urgency(outgoing) {
+        let (priority, tag) = match look(outgoing) {
             Urgency::Critical => (5, "rotating_light"),
             Urgency::Warning => (4, "warning"),
             Urgency::Info => (3, "information_source"),

@@ -1,7 +1,7 @@
 //! `teams`: cards in a Microsoft Teams channel or chat, through a workflow with a webhook.
 
 use super::webhook::check_url;
-use super::words::{Urgency, links, lists, sender, summary, urgency};
+use super::words::{Urgency, links, lists, look, sender, summary};
 use super::{Channel, FieldForm, KindInfo, SecretText};
 use crate::notification::limits::TEAMS_CARD_BYTES;
 use crate::notification::{AttemptResult, HttpAnswer, HttpRequest, Outgoing, Payload};
@@ -60,7 +60,7 @@ impl Channel for TeamsConfig {
 
 fn message(outgoing: &Outgoing) -> Value {
     let words = &outgoing.message;
-    let colour = match urgency(outgoing) {
+    let colour = match look(outgoing) {
         Urgency::Critical => "attention",
         Urgency::Warning => "warning",
         Urgency::Info => "accent",

@@ -31,7 +31,6 @@ pub(super) fn urgency(outgoing: &Outgoing) -> Urgency {
     let own = (notice.kind != NoticeKind::Resolved).then_some(&notice.severity);
     let collected = notice.collected.as_ref().and_then(|it| it.severity.as_ref());
     match collected.or(own).map(String::as_str) {
-        None if notice.ending().is_some_and(|end| !end.is_recovery()) => Urgency::Info,
         None => Urgency::Good,
         Some("critical") => Urgency::Critical,
         Some("warning") => Urgency::Warning,
@@ -41,7 +40,17 @@ pub(super) fn urgency(outgoing: &Outgoing) -> Urgency {
 
 /// The colour of a message's urgency, as `0xRRGGBB`.
 pub fn colour(outgoing: &Outgoing) -> u32 {
-    urgency(outgoing).colour()
+    look(outgoing).colour()
+}
+
+/// The urgency that colours and signs show. An end without a recovery is not green.
+pub(super) fn look(outgoing: &Outgoing) -> Urgency {
+    let is_unrecovered = matches!(&outgoing.content,
+        Content::Notice(notice, _) if notice.ending().is_some_and(|end| !end.is_recovery()));
+    match urgency(outgoing) {
+        Urgency::Good if is_unrecovered => Urgency::Info,
+        urgency => urgency,
+    }
 }
 
 /// What happened, since when, where and why, a line each.

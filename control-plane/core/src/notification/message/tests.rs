@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::notification::NoticeSubject;
+use crate::recovery::{End, EndFacts, Ending};
 use proptest::prelude::*;
 use uuid::Uuid;
 
@@ -161,6 +162,9 @@ fn the_headline_says_what_and_where() {
     widened.regions[1].state = "down".into();
     assert_eq!(headline(&widened), format!("[DOWN] {topic}"), "it stays in the mail's thread");
     assert_eq!(headline(&notice(NoticeKind::Resolved)), format!("[RESOLVED] {topic}"));
+    let end = Some(EndFacts::from(End::Unrecovered(Ending::Disabled)).into());
+    let paused = Notice { end, ..notice(NoticeKind::Resolved) };
+    assert_eq!(headline(&paused), format!("[RESOLVED] no longer watched: {topic}"));
     let mut seen = notice(NoticeKind::Opened);
     seen.cause = Some("status".into());
     seen.regions[0].reason = Some("status".into());

@@ -5,6 +5,7 @@ use hyperverge_control_base::clock;
 use hyperverge_control_core::notification::{
     ChannelConfig, ChannelKind, DeliveryState, NoticeKind,
 };
+use hyperverge_control_core::recovery::{End, EndFacts, Ending};
 use hyperverge_control_services::notify::send_test;
 use hyperverge_test_servers::receiver::{Answer, Received, Receiver};
 use serde_json::{Value, json};
@@ -220,7 +221,12 @@ async fn each_provider_gets_an_incident_in_its_own_form() {
         for (number, kind) in (1..).zip(kinds) {
             // What is known of the first message outlives a restart.
             let running = stage.run(QUICK);
-            let id = stage.tell_one(channel, &notice(incident, number, kind)).await;
+            let mut notice = notice(incident, number, kind);
+            // An end without a recovery closes the alert too.
+            if kind == NoticeKind::Resolved && provider.kind == ChannelKind::Pagerduty {
+                notice.end = Some(EndFacts::from(End::Unrecovered(Ending::Deleted)).into());
+            }
+            let id = stage.tell_one(channel, &notice).await;
             stage.until(id, |d| d.state == DeliveryState::Delivered).await;
             running.stop().await;
         }
