@@ -46,6 +46,7 @@ class Round:
         self.page_names: dict[Monitor, str] = {}
         self.page_ids: list[str] = []
         self.span = Span(inf, inf)
+        self.is_mailed = False
         self.findings: dict[Monitor, Finding] = {}
         self.final_history: dict[Monitor, list[History]] = {}
         self.partial: partial.PartialOutage | None = None
@@ -70,6 +71,7 @@ class Round:
         self.span = Span(start, max([time.time() + QUIET_END / 2, *fault_ends, *window_ends]))
         sleep_until(self.span.end)
         mailed_report.request(self.installation, self.prefix, self.span)
+        self.is_mailed = True
 
     def create(self, plans: Sequence[MonitorPlan]) -> None:
         created = {Monitor(self.installation, plan.settings): plan for plan in plans}
@@ -180,6 +182,8 @@ class Round:
         answers = Answers(history, incidents, notifications, open_groups, timelines, view, *reported)
         of_team = [one for one in list(self.alerting.alerts) if one.team == monitor.team]
         problems = [("alert", problem) for problem in alerts.problems(truth, answers, of_team)]
+        if self.is_mailed and not answers.mailed:
+            problems.append(("mailed report", "no mailed report has the monitor"))
         return Finding(self.monitors[monitor], truth, answers, checks.problems(truth, answers) + problems)
 
 

@@ -11,6 +11,7 @@ from .truth import Truth
 
 ANSWERS: Mapping[str, State] = {".": "up", "s": "degraded", "x": "down"}
 SETTINGS = Settings("shop", {"rack": "a"}, interval=1)
+JOB = replace(SETTINGS, is_job=True, interval=12)
 
 
 def checked(settings: Settings = SETTINGS, **regions: str) -> MonitorLog:
@@ -67,11 +68,18 @@ class Checks(TestCase):
 
 class Jobs(TestCase):
     def test_job_without_reports_is_never_up(self) -> None:
-        log = checked(replace(SETTINGS, is_job=True))
+        log = checked(JOB)
         self.assertEqual((seconds("up", log, 20), seconds("down", log, 20)), (Bounds(0, 0), Bounds(4, 4)))
 
     def test_absence_excuses_missing_reports(self) -> None:
-        log = checked(replace(SETTINGS, is_job=True))
+        log = checked(JOB)
         log.reports += [Span(1, 1), Span(37, 37)]
         self.assertEqual(seconds("down", log, 40), Bounds(20, 20))
         self.assertEqual(seconds("down", log, 40, InstallationLog(absences=[Span(3, 30)])), Bounds(0, 0))
+
+    def test_edit_moves_only_a_deadline_that_has_not_passed(self) -> None:
+        for edited_at, down in ((10, 0), (20, 23)):
+            log = checked(JOB)
+            log.reports.append(Span(1, 1))
+            log.revisions.append(Revision(Span(edited_at, edited_at), replace(JOB, interval=3600)))
+            self.assertEqual(seconds("down", log, 40), Bounds(down, down))

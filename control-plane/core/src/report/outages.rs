@@ -36,6 +36,10 @@ pub fn outages<'a>(
             has_same_incident(last) && all.spent(last.time.end..time.start).known() == 0
         });
         time.start = earlier.map_or(time.start, |earlier| earlier.time.start);
+        let is_unresolved = all.spans(time.end..i64::MAX).all(|(_, it)| it == State::Unresolved);
+        if is_unresolved && incident.is_some_and(|it| it.time.end == i64::MAX) {
+            time.end = i64::MAX;
+        }
         // A flapping monitor has several outages in one incident, and one acknowledgement.
         let first = incident.filter(|_| !found.last().is_some_and(has_same_incident));
         let acknowledged_at = first.and_then(|it| it.acknowledged_at);

@@ -79,7 +79,6 @@ def objective_is_met_only_while_checked(truth: Truth, answers: Answers) -> Itera
 def mail_invents_nothing(truth: Truth, answers: Answers) -> Iterator[str]:
     """A mail cannot be corrected. It may lack the results of an agent that was away, but must not guess them."""
     if not answers.mailed:
-        yield "no mailed report has the monitor"
         return
     may_lack_results = truth.installation.absences or truth.installation.agent_stops
     for state in COMPARED:
