@@ -5,7 +5,7 @@
 
 use crate::notification::coverage::{Identity, periods};
 use crate::notification::{Labels, check_labels, has_labels};
-use crate::uptime::{joined, overlap};
+use crate::uptime::{ManualCorrection, joined, overlap};
 use hyperverge_protocol::names::{NAME_RULE, is_slug};
 use hyperverge_protocol::problem::FieldProblem;
 use std::collections::BTreeMap;
@@ -76,6 +76,15 @@ impl<'a> Member<'a> {
     /// The times in which it is selected.
     pub fn times(&self) -> Vec<Range<i64>> {
         joined(self.parts.iter().map(|(time, _)| time.clone()).collect())
+    }
+}
+
+impl ManualCorrection {
+    /// The parts of it in which a monitor with these `identities` had these `labels`.
+    pub fn while_labelled(&self, labels: &Labels, identities: &[Identity]) -> Vec<Self> {
+        let labelled = periods(identities).filter(|(_, it)| has_labels(&it.labels, labels));
+        let times = joined(labelled.map(|(period, _)| overlap(&period, &self.time)).collect());
+        times.into_iter().map(|time| Self { time, ..self.clone() }).collect()
     }
 }
 

@@ -13,6 +13,7 @@ export function budgetBadge({ state, target }: Objective): [State, string] {
   if (state.budget.status === "missed") return ["down", "Missed"];
   if (state.incident) return ["degraded", "Burning fast"];
   if (state.budget.status !== "met") return ["unknown", typeof state.budget.achieved === "number" ? "No data now" : "No data"];
+  if (state.monitors_without_data === state.monitors) return ["unknown", "No data now"];
   // The rest of a month can still make up for it.
   if (Math.round((state.budget.achieved ?? 0) * 1e6) < Math.round(target * 1e4)) return ["degraded", "Below target so far"];
   return state.monitors_without_data > 0 ? ["unknown", "Met, data missing"] : ["up", "Met"];

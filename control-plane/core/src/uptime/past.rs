@@ -1,8 +1,6 @@
 //! The past of a monitor: what was measured, and what people corrected.
 
-use super::{State, Timeline, joined, overlap};
-use crate::notification::coverage::{Identity, periods};
-use crate::notification::{Labels, has_labels};
+use super::{State, Timeline};
 use crate::words::words;
 use std::ops::Range;
 use uuid::Uuid;
@@ -28,15 +26,6 @@ pub struct ManualCorrection {
     pub kind: CorrectionKind,
     pub time: Range<i64>,
     pub reason: String,
-}
-
-impl ManualCorrection {
-    /// The parts of it in which a monitor with these `identities` had these `labels`.
-    pub fn while_labelled(&self, labels: &Labels, identities: &[Identity]) -> Vec<Self> {
-        let labelled = periods(identities).filter(|(_, it)| has_labels(&it.labels, labels));
-        let times = joined(labelled.map(|(period, _)| overlap(&period, &self.time)).collect());
-        times.into_iter().map(|time| Self { time, ..self.clone() }).collect()
-    }
 }
 
 /// An incident in which a monitor was down by its quorum.
