@@ -148,7 +148,7 @@ fn turns(input: &Input, change: &Change, now: i64) -> Vec<flap::Turn> {
         ),
         (Some(open), _) if open.paged && returns(open, &input.evaluation) => turned(true),
         // To reach the quorum is a turn, also for an open incident. A further low-priority
-        // notification of an open incident is none.
+        // notification of an open incident is no turn.
         (open, _) => match change.intent.filter(|intent| intent.kind == NoticeKind::Opened) {
             Some(opens) if !opens.quiet || open.is_none() => turned(!opens.quiet),
             _ => input.turns.clone(),
