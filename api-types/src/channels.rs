@@ -117,3 +117,15 @@ pub struct NewSecret {
     pub secret: String,
 }
 debug_without_fields!(NewSecret);
+
+/// The enabled monitors whose outage would reach nobody.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct ChannelCoverage {
+    /// How many monitors have no channel that works.
+    pub uncovered_count: usize,
+    /// The first 20 of them, by name.
+    pub uncovered: Vec<String>,
+    /// The same in a sentence, with the channels that do not work. Null if every monitor has one that works.
+    pub warning: Option<String>,
+}

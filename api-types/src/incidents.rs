@@ -49,9 +49,9 @@ pub struct Incident {
     pub cause: Option<String>,
     /// The group, if the incident shares a cause with others.
     pub group: Option<GroupReference>,
-    /// Whether people were notified that the quorum was reached.
+    /// Whether a receiver has accepted a notification that the quorum was reached.
     pub paged: bool,
-    /// Whether people were notified that the incident began, also as a warning.
+    /// Whether a receiver has accepted a notification of the incident, also as a warning.
     #[serde(default)]
     pub notified: bool,
     /// The routes from the regions, if connecting failed. Only `GET /incidents/{id}` has them.
@@ -167,7 +167,7 @@ pub struct IncidentEvent {
     pub number: i64,
     pub at: Timestamp,
     /// `opened`, `widened` (it got worse), `narrowed`, `changed`, `held` (a notification or the end
-    /// waits), `grouped`, `paged` (channels were notified), `acknowledged`, `comment`,
+    /// waits), `grouped`, `paged` (notifications were queued), `acknowledged`, `comment`,
     /// `resolved` or `corrected` (late results moved its start or its end).
     pub kind: String,
     #[cfg_attr(feature = "openapi", schema(value_type = Verdict))]

@@ -3,7 +3,7 @@
 use crate::print::{self, row};
 use crate::session::{Output, client, typed};
 use anyhow::Result;
-use hyperverge_api_types::{Board, BoardCounts, Incident, Page};
+use hyperverge_api_types::{Board, BoardCounts, ChannelCoverage, Incident, Page};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::{Value, json};
@@ -32,13 +32,20 @@ pub(crate) async fn run(options: Options) -> Result<()> {
     loop {
         let board: Value = client.get("board").await?;
         let incidents: Page<Value> = client.get("incidents?state=unresolved&limit=50").await?;
+        // An older control plane does not have this.
+        let coverage: Option<ChannelCoverage> = client.get("channels/coverage").await.ok();
         if options.watch {
             print::clear();
         }
         let RawCounts { counts } = typed(&board)?;
-        if !options.output.printed(&json!({ "counts": counts, "incidents": incidents.items })) {
+        if !options.output.printed(
+            &json!({ "counts": counts, "incidents": incidents.items, "coverage": coverage }),
+        ) {
             let incidents = incidents.items.iter().map(typed).collect::<Result<Vec<_>>>()?;
             show(&typed::<Board<IgnoredAny>>(&board)?.counts, &incidents);
+            if let Some(warning) = coverage.and_then(|coverage| coverage.warning) {
+                print::line(&format!("Warning: {warning}"));
+            }
         }
         if !options.watch || print::is_closed() {
             return Ok(());

@@ -40,6 +40,11 @@ def channels_of(team: str) -> list[str]:
     return [f"pagerduty-{team}", f"opsgenie-{team}", "alertmanager"]
 
 
+def incident_of(alias: str) -> str:
+    """An alias in Opsgenie is the id of the incident, and then that of the channel."""
+    return "-".join(alias.split("-")[:5])
+
+
 class Alerting:
     def __init__(self, installation: Installation) -> None:
         """Starts the receivers and creates their channels. Only monitors that name them use them."""
@@ -84,10 +89,10 @@ class Alerting:
             case ["v2", "enqueue"], "resolve":
                 self.resolve(("pagerduty", team, sent["dedup_key"]))
             case ["v2", "alerts"], None:
-                self.trigger(("opsgenie", team, sent["alias"]), sent["priority"] == "P1")
+                self.trigger(("opsgenie", team, incident_of(sent["alias"])), sent["priority"] == "P1")
             case ["v2", "alerts", alias, "close"], None:
-                self.resolve(("opsgenie", team, alias))
-            case ["v2", "alerts", _, "notes"], None:
+                self.resolve(("opsgenie", team, incident_of(alias)))
+            case ["v2", "alerts", _, "notes" | "priority"], None:
                 pass
             case _:
                 return 400

@@ -15,7 +15,7 @@ export const STATE: Record<State, string> = {
 export const ORDER: State[] = ["down", "degraded", "unknown", "up", "paused"];
 
 /** What became of an incident. */
-export const EVENT: Record<string, string> = { opened: "Opened", widened: "Widened", narrowed: "Narrowed", changed: "Changed", resolved: "Resolved", paged: "Notified", held: "Suppressed", grouped: "Grouped" };
+export const EVENT: Record<string, string> = { opened: "Opened", widened: "Widened", narrowed: "Narrowed", changed: "Changed", resolved: "Resolved", paged: "Queued", held: "Suppressed", grouped: "Grouped" };
 
 const MANAGER: Record<string, string> = { vault: "Vault", aws: "AWS Secrets Manager", file: "files" };
 

@@ -10,6 +10,8 @@ pub struct Pulse {
     pub is_scheduled: bool,
     /// Notifications that are late and still wait for a decision.
     pub overdue: i64,
+    /// A notification has been failing for too long, and no receiver has accepted any since it was made.
+    pub reaches_nobody: bool,
     /// The age of the newest result of any agent with monitors. `None`: no agent has monitors.
     pub results_age_ms: Option<i64>,
     /// How long ago the outbox was last checked.
@@ -28,6 +30,9 @@ pub fn obstacle(pulse: &Pulse) -> Option<&'static str> {
     if pulse.overdue > 0 {
         return Some("notifications wait and nobody decides on them");
     }
+    if pulse.reaches_nobody {
+        return Some("no receiver has accepted a notification for two minutes");
+    }
     late(pulse.outbox_age_ms).then_some("notifications are not being sent")
 }
 
@@ -42,6 +47,7 @@ mod tests {
         for broken in [
             Pulse { is_scheduled: false, ..well.clone() },
             Pulse { results_age_ms: Some(LATE_MS + 1), ..well.clone() },
+            Pulse { reaches_nobody: true, ..well.clone() },
             Pulse { overdue: 1, ..well.clone() },
             Pulse { outbox_age_ms: LATE_MS + 1, ..well.clone() },
         ] {

@@ -1,9 +1,9 @@
-//! Reports a channel that keeps failing through the other channels.
+//! Reports a channel that keeps failing through the other channels, and catches up when it works again.
 
 use crate::table::CHANNELS;
 use hyperverge_control_services::evaluation::evaluate_channel;
 use hyperverge_control_services::shared::Shared;
-use hyperverge_control_store::{StoreError, channels, organisations};
+use hyperverge_control_store::{StoreError, channels, deliveries, organisations};
 use uuid::Uuid;
 
 /// Checks every channel, if this process holds the lease.
@@ -19,7 +19,11 @@ pub async fn round(shared: &Shared, holder: Uuid) -> Result<(), StoreError> {
             has_changed |= evaluate_channel(&mut tx, &channel, now).await?;
         }
     }
+    let revived = deliveries::revive(&mut tx).await?;
     tx.commit().await?;
+    if revived > 0 {
+        shared.wake.delivery.notify_one();
+    }
     if has_changed {
         shared.wake.correlator.notify_one();
     }

@@ -68,10 +68,12 @@ pub const CORRELATOR_PAUSE: Duration = Duration::from_secs(2);
 pub const CORRELATOR_PAUSE_BEHIND: Duration = Duration::from_secs(8);
 /// Postponed notifications that one decision reads, and incidents that need none.
 pub const CORRELATED_BYSTANDERS: i64 = 250;
-/// Incidents that one decision about follow-ups reads, unless a single group has more.
-pub const FOLLOWED_INCIDENTS: i64 = 1_000;
-/// A round of follow-ups ends when it has found nothing due for this many incidents.
-pub const FOLLOWED_IN_VAIN: i64 = 5_000;
+/// A larger group is not compared in the transaction of the correlator.
+pub const COMPARED_MEMBERS: u32 = 250;
+/// Marked incidents that one transaction compares, each with its group.
+pub const MARKS_AT_ONCE: usize = 200;
+/// Marks that one round of follow-ups reads.
+pub const MARKS_IN_ROUND: i64 = 5_000;
 
 /// How often the scheduler looks for regions that cannot connect, and for orders to sign.
 pub const TRACE_POLL: Duration = Duration::from_millis(250);

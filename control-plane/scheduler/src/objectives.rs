@@ -7,12 +7,17 @@ use hyperverge_control_base::clock;
 use hyperverge_control_core::incident::{Condition, Open};
 use hyperverge_control_core::objective::burn::{self, LOOK_BACK_MS, RULES};
 use hyperverge_control_core::objective::{Budget, ObjectivePast, ObjectiveSpec, incident};
+use hyperverge_control_core::paging::RecipientResolver;
+use hyperverge_control_core::selection::KnownMonitor;
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::time_text::elapsed;
+use hyperverge_control_services::objectives::{Audience, past};
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::incidents::{self, Subject};
 use hyperverge_control_store::objectives::{self, StoredObjective};
-use hyperverge_control_store::{StoreError, Tx, definitions, pasts};
+use hyperverge_control_store::{StoreError, Tx, channels, definitions, pasts};
+use std::collections::BTreeSet;
+use std::ops::Range;
 use std::time::Duration;
 use uuid::Uuid;
 
@@ -51,6 +56,8 @@ async fn update(shared: &Shared, organisation: Uuid) -> Result<(), StoreError> {
     let start = |it: &StoredObjective| it.spec.range(now).start.min(now - LOOK_BACK_MS);
     let since = all.iter().map(start).min().unwrap_or(now);
     let known = pasts::known(&mut shared.store.read().await?, organisation, since).await?;
+    let recipients =
+        channels::recipients(&mut shared.store.read().await?, organisation, now).await?;
     for some in all.chunks(WRITTEN) {
         let (mut found, began) = (Vec::new(), clock::monotonic());
         for objective in some {
@@ -58,24 +65,18 @@ async fn update(shared: &Shared, organisation: Uuid) -> Result<(), StoreError> {
                 let Some(tx) = leased(shared, organisation).await? else { return Ok(()) };
                 tx.commit().await?;
             }
-            let (spec, range) = (&objective.spec, start(objective)..now);
-            let members = spec.selection().members(&known, &range);
+            let range = start(objective)..now;
             found.push(
-                hyperverge_control_services::objectives::past(
-                    &shared.store,
-                    organisation,
-                    (spec, &members),
-                    &range,
-                )
-                .await?,
+                read(shared, organisation, &objective.spec, (&known, &recipients), &range).await?,
             );
         }
         let Some(mut tx) = leased(shared, organisation).await? else { return Ok(()) };
-        for (objective, past) in some.iter().zip(&found) {
+        for (objective, (past, spared)) in some.iter().zip(&found) {
             let StoredObjective { id, spec, .. } = objective;
             let budget = Budget::of(&past.corrected, spec.target, &spec.range(now), now);
-            let condition =
-                |open: Option<&Open>| incident::condition((spec, &budget), past, open, now);
+            let condition = |open: Option<&Open>| {
+                incident::condition((spec, &budget), (past, spared), open, now)
+            };
             let mut state = state(spec, past, &budget, now);
             state.incident =
                 follow(&mut tx, organisation, (*id, &spec.name), Some(&state), condition).await?;
@@ -84,6 +85,28 @@ async fn update(shared: &Shared, organisation: Uuid) -> Result<(), StoreError> {
         tx.commit().await?;
     }
     Ok(())
+}
+
+/// The past of an objective, and the channels for which it is no news although it is for others.
+async fn read(
+    shared: &Shared,
+    organisation: Uuid,
+    spec: &ObjectiveSpec,
+    (known, recipients): (&[KnownMonitor], &RecipientResolver),
+    range: &Range<i64>,
+) -> Result<(ObjectivePast, BTreeSet<Uuid>), StoreError> {
+    let (members, mut audience) =
+        (spec.selection().members(known, range), Audience::of(spec, recipients));
+    let whole =
+        past(&shared.store, organisation, (spec, &members), range, Some(&mut audience)).await?;
+    let (mut spared, recent) = (BTreeSet::new(), range.end - LOOK_BACK_MS..range.end);
+    let informed = if whole.alerts(spec, range.end) { audience.informed() } else { Vec::new() };
+    for (channel, mut alone) in informed {
+        let own =
+            past(&shared.store, organisation, (spec, &members), &recent, Some(&mut alone)).await?;
+        spared.extend((!own.alerts(spec, range.end)).then_some(channel));
+    }
+    Ok((whole, spared))
 }
 
 /// A transaction that has taken or renewed the lease.

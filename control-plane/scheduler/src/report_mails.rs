@@ -8,7 +8,7 @@ use hyperverge_control_services::reports::{self, ReportRequest};
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::definitions::Spec;
 use hyperverge_control_store::report_mails::{self, QueuedMail};
-use hyperverge_control_store::{StoreError, record};
+use hyperverge_control_store::{StoreError, bulk_mails, record};
 use hyperverge_logging::warn;
 use std::ops::Range;
 use uuid::Uuid;
@@ -29,7 +29,11 @@ pub async fn round(shared: &Shared) -> Result<(), StoreError> {
     loop {
         let mut tx = shared.store.begin().await?;
         report_mails::queue_due(&mut tx, began).await?;
-        let until = tx.now().await? + 2 * REPORT_MAIL.as_millis() as i64;
+        let (budget, now) = (shared.settings().mail.bulk_budget(), tx.now().await?);
+        if bulk_mails::left(&mut tx, budget, now).await? == 0 {
+            return tx.commit().await;
+        }
+        let until = now + 2 * REPORT_MAIL.as_millis() as i64;
         let mail = report_mails::claim(&mut tx, began, until).await?;
         let Some(mail) = mail else { return tx.commit().await };
         let may_wait = began - mail.queued_at() < RECORD_WAIT_MS;
@@ -39,6 +43,7 @@ pub async fn round(shared: &Shared) -> Result<(), StoreError> {
             tx.commit().await?;
             continue;
         }
+        bulk_mails::spend(&mut tx, budget, 1, now).await?;
         tx.commit().await?;
         let result = tokio::time::timeout(REPORT_MAIL, attempt(shared, &mail, &mut last)).await;
         let mut tx = shared.store.begin().await?;
@@ -46,9 +51,11 @@ pub async fn round(shared: &Shared) -> Result<(), StoreError> {
         let retry = |why: String| Err((why, retry_at(mail.attempts, now)));
         let sent = match result {
             Ok(Ok(AttemptResult::Accepted)) => Ok(now),
-            Ok(Ok(AttemptResult::Rejected { why } | AttemptResult::Gone { why })) => {
-                Err((why, None))
-            }
+            Ok(Ok(
+                AttemptResult::Rejected { why }
+                | AttemptResult::Undeliverable { why }
+                | AttemptResult::Gone { why },
+            )) => Err((why, None)),
             Ok(Ok(AttemptResult::Failed { why, .. } | AttemptResult::Unknown { why })) => {
                 retry(why)
             }

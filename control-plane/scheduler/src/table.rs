@@ -67,8 +67,8 @@ tasks! {
     /// keeps it by its lock. [`correlator::pause`] has the pause, which extends the lease.
     CORRELATOR = "correlator" every Duration::from_millis(500), Work::Worker(correlator::worker),
         signal: Some(|wake| &wake.correlator), lease_ms: 3_000;
-    FOLLOW_UPS = "follow_ups" every seconds(1), worker!(correlator::follow_ups::Agendas),
-        pause: Pause::AfterRound(Rest { factor: 10, longest: seconds(15) });
+    FOLLOW_UPS = "follow_ups" every seconds(1), rounds!(|it| correlator::follow_ups::round(&it.shared)),
+        pause: Pause::AfterRound(Rest { factor: 4, longest: seconds(15) });
     CERTIFICATES = "certificates" every seconds(2), worker!(certificates::Cursor);
     LATENCY = "latency" every seconds(4), rounds!(|it| latency::round(&it.shared)),
         lease_ms: 30_000, pause: CATCHING_UP;

@@ -4,6 +4,7 @@ use super::{Row, StoreError, Tx, specs};
 use crate::{from_row, params};
 use hyperverge_control_core::notification::limits::ROUTE_CHANNELS;
 use hyperverge_control_core::notification::{ChannelConfig, ChannelKind, Templates};
+use hyperverge_control_core::paging::{ChannelTarget, RecipientResolver};
 use hyperverge_protocol::duration::Span;
 use std::time::Duration;
 use uuid::Uuid;
@@ -220,7 +221,7 @@ pub async fn insert(tx: &mut Tx, channel: &Channel) -> Result<(), StoreError> {
     values.extend(written(channel)?);
     values.extend(params![channel.failing_since, channel.revision, channel.created_at]);
     tx.execute(SQL, values).await?;
-    Ok(())
+    super::alerts::marks::all(tx, channel.organisation_id).await
 }
 
 /// Updates a channel if it still has the revision `was`. Returns whether it had. Returns
@@ -235,13 +236,37 @@ pub async fn update(tx: &mut Tx, channel: &Channel, was: i64) -> Result<bool, St
     let mut values = params![channel.organisation_id, channel.id];
     values.extend(written(channel)?);
     values.extend(params![channel.revision, channel.failing_since, was]);
+    super::alerts::marks::all(tx, channel.organisation_id).await?;
     Ok(tx.execute(SQL, values).await? == 1)
 }
 
 /// Deletes a channel. Returns whether it existed.
 pub async fn delete(tx: &mut Tx, organisation_id: Uuid, id: Uuid) -> Result<bool, StoreError> {
     const SQL: &str = "DELETE FROM channels WHERE organisation_id = $1 AND id = $2";
+    super::alerts::marks::all(tx, organisation_id).await?;
     Ok(tx.execute(SQL, params![organisation_id, id]).await? == 1)
+}
+
+/// The channels and routes, at `now`.
+pub async fn recipients(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    now: i64,
+) -> Result<RecipientResolver, StoreError> {
+    let channels = all(tx, organisation_id).await?.into_iter().map(|one| {
+        let info = one.kind().info();
+        let target = ChannelTarget {
+            remind_every_ms: one.remind_every_ms(),
+            is_disabled: one.disabled.is_some(),
+            name: one.name,
+            is_default: one.is_default,
+            is_read: info.is_read,
+            is_per_incident: info.forgets,
+        };
+        (one.id, target)
+    });
+    let (channels, routes) = (channels.collect(), super::routes::all(tx, organisation_id).await?);
+    Ok(RecipientResolver { channels, routes, at: now })
 }
 
 /// Disables a channel because its receiver is gone.

@@ -108,6 +108,8 @@ pub(super) fn read<S: Spec>(row: &Row) -> Result<Definition<S>, StoreError> {
 }
 
 impl<S: Spec> Record for Definition<S> {
+    const ROUTES_ALERTS: bool = true;
+
     fn values(&self) -> Result<Vec<Value>, StoreError> {
         let spec = json_text("spec", &self.spec)?;
         Ok(params![

@@ -7,9 +7,7 @@
 use super::{Row, StoreError, Tx, listed_id, rows_text};
 use crate::limits::NOTES_AT_ONCE;
 use crate::{from_row, params};
-use hyperverge_control_core::incident::old_rows;
-use hyperverge_control_core::notification::seen_by;
-use hyperverge_control_core::paging::{Cause, GroupMember, GroupMembers, TimelineNote};
+use hyperverge_control_core::paging::{Cause, TimelineNote};
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
@@ -28,8 +26,7 @@ pub async fn open(
     tx.fetch_all(SQL, params![organisation_id, limit]).await?.iter().map(read).collect()
 }
 
-/// The open groups whose members are all resolved. If people were notified of the group, only the
-/// members that they were notified of count.
+/// The open groups whose members are all resolved. Those that are only listed do not count.
 pub async fn over(
     tx: &mut Tx,
     organisation_id: Uuid,
@@ -38,14 +35,13 @@ pub async fn over(
     const SQL: &str = "SELECT * FROM incident_groups g
         WHERE g.organisation_id = $1 AND g.state = 'open' AND NOT EXISTS (SELECT 1 FROM incidents i
             WHERE i.organisation_id = g.organisation_id AND i.group_id = g.id
-                AND i.resolved_at IS NULL AND (i.paged OR i.told_quietly OR NOT g.paged))
+                AND i.resolved_at IS NULL AND (i.paged OR g.quiet))
         ORDER BY g.id LIMIT $2";
     tx.fetch_all(SQL, params![organisation_id, limit]).await?.iter().map(read).collect()
 }
 
-/// The monitors whose incidents lead the low-priority groups of these incidents. The end of a
-/// member depends on what its lead must still notify.
-pub async fn quiet_leads(
+/// The monitors whose incidents lead the groups of these incidents. Messages add events to the leads.
+pub async fn leads(
     tx: &mut Tx,
     organisation_id: Uuid,
     incidents: Vec<Uuid>,
@@ -53,7 +49,7 @@ pub async fn quiet_leads(
     let sql = crate::among!(tx, "SELECT DISTINCT l.subject_id FROM incidents i
         JOIN incident_groups g ON g.organisation_id = i.organisation_id AND g.id = i.group_id
         JOIN incidents l ON l.organisation_id = g.organisation_id AND l.id = g.lead_incident_id
-        WHERE i.organisation_id = $1 AND g.state = 'open' AND g.quiet
+        WHERE i.organisation_id = $1 AND g.state = 'open'
             AND l.subject_kind = 'monitor' AND i.id ", uuids "$2", "");
     let rows = tx.fetch_all(sql, params![organisation_id, incidents]).await?;
     let parse = |row: &Row| Ok(row.get::<String>("subject_id")?.parse().ok());
@@ -80,6 +76,17 @@ pub async fn led_by(
     const SQL: &str = "SELECT * FROM incident_groups
         WHERE organisation_id = $1 AND lead_incident_id = $2";
     tx.fetch_optional(SQL, params![organisation_id, lead]).await?.as_ref().map(read).transpose()
+}
+
+/// The groups that these incidents lead.
+pub async fn all_led_by(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    leads: Vec<Uuid>,
+) -> Result<Vec<StoredGroup>, StoreError> {
+    let sql = crate::among!(tx, "SELECT * FROM incident_groups
+        WHERE organisation_id = $1 AND lead_incident_id ", uuids "$2", "");
+    tx.fetch_as(sql, params![organisation_id, leads], read).await
 }
 
 /// The groups with these ids.
@@ -114,16 +121,10 @@ pub async fn page(
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Size {
     pub members: u32,
-    /// Members that its notification names. The others are only listed, and suppressed.
-    pub notified: u32,
-    /// Members of `notified` that are not resolved.
-    pub unresolved: u32,
-    /// All members that are not resolved.
+    /// The members that are not resolved.
     pub failing: u32,
-    /// When the first of `notified` began to fail, and when the last resolved one of them was
-    /// resolved.
-    pub started_at: Option<i64>,
-    pub resolved_at: Option<i64>,
+    /// Those of them that are announced outages.
+    pub outages: u32,
 }
 
 /// The sizes of these groups.
@@ -133,13 +134,8 @@ pub async fn sizes(
     ids: Vec<Uuid>,
 ) -> Result<BTreeMap<Uuid, Size>, StoreError> {
     let sql = crate::among!(tx, "SELECT group_id, COUNT(*) AS members,
-            COUNT(CASE WHEN paged OR told_quietly THEN 1 END) AS told,
-            COUNT(CASE WHEN resolved_at IS NULL AND (paged OR told_quietly) THEN 1 END)
-                AS unresolved,
-            COUNT(CASE WHEN resolved_at IS NULL THEN 1 END) AS hurting,
-            MIN(CASE WHEN paged OR told_quietly THEN started_at END) AS started_at,
-            MAX(CASE WHEN paged OR told_quietly THEN COALESCE(recovered_at, resolved_at) END)
-                AS resolved_at
+            COUNT(CASE WHEN resolved_at IS NULL THEN 1 END) AS failing,
+            COUNT(CASE WHEN resolved_at IS NULL AND paged THEN 1 END) AS outages
         FROM incidents WHERE organisation_id = $1 AND group_id ", uuids "$2", " GROUP BY group_id");
     let count = |row: &Row, column| -> Result<u32, StoreError> {
         Ok(u32::try_from(row.get::<i64>(column)?).unwrap_or(u32::MAX))
@@ -149,61 +145,12 @@ pub async fn sizes(
         .map(|row| {
             let size = Size {
                 members: count(row, "members")?,
-                notified: count(row, "told")?,
-                unresolved: count(row, "unresolved")?,
-                failing: count(row, "hurting")?,
-                started_at: row.get("started_at")?,
-                resolved_at: row.get("resolved_at")?,
+                failing: count(row, "failing")?,
+                outages: count(row, "outages")?,
             };
             Ok((row.get("group_id")?, size))
         })
         .collect()
-}
-
-/// The members of these groups.
-pub async fn members(
-    tx: &mut Tx,
-    organisation_id: Uuid,
-    ids: Vec<Uuid>,
-) -> Result<GroupMembers, StoreError> {
-    let sql = crate::among!(tx, "SELECT group_id, id, subject_name, started_at,
-            COALESCE(recovered_at, resolved_at) AS resolved_at, paged, told_quietly, cause, regions,
-            verdict, summary, details
-        FROM incidents WHERE organisation_id = $1 AND group_id ", uuids "$2", "");
-    let mut members = GroupMembers::default();
-    for row in &tx.fetch_all(sql, params![organisation_id, ids]).await? {
-        let (resolved_at, summary) =
-            (row.get::<Option<i64>>("resolved_at")?, row.get::<String>("summary")?);
-        let end = crate::incidents::details(row)?.end;
-        let member = GroupMember {
-            name: row.get("subject_name")?,
-            started_at: row.get("started_at")?,
-            resolved_at,
-            notified: row.get("paged")? || row.get("told_quietly")?,
-            is_degraded: row.get::<String>("verdict")? == "degraded",
-            end: end.or_else(|| resolved_at.map(|_| old_rows::end(&summary))),
-            seen: seen_by(
-                row.get::<Option<String>>("cause")?.as_deref(),
-                &row.json::<Vec<_>>("regions")?,
-            ),
-        };
-        members.add(row.get("group_id")?, row.get("id")?, member);
-    }
-    Ok(members)
-}
-
-/// The groups that these incidents led before, by the lead and whether the group is of low
-/// priority.
-pub async fn former(
-    tx: &mut Tx,
-    organisation_id: Uuid,
-    leads: Vec<Uuid>,
-) -> Result<BTreeMap<(Uuid, bool), Uuid>, StoreError> {
-    let sql = crate::among!(tx, "SELECT lead_incident_id, quiet, id FROM incident_groups
-        WHERE organisation_id = $1 AND lead_incident_id ", uuids "$2", "");
-    let rows = tx.fetch_all(sql, params![organisation_id, leads]).await?;
-    let read = |row: &Row| Ok(((row.get("lead_incident_id")?, row.get("quiet")?), row.get("id")?));
-    rows.iter().map(read).collect()
 }
 
 /// Opens a group and returns its id. If the lead had a group of this kind before, that one opens
@@ -216,11 +163,11 @@ pub async fn insert(
     const SQL: &str = "INSERT INTO incident_groups (organisation_id, id, cause_kind, cause_value,
             summary, lead_incident_id, state, opened_at, paged, quiet, told_global,
             newest_started_at, interval_ms)
-        VALUES ($1, $2, $3, $4, $5, $6, 'open', $7, $8, $9, $10, $11, $12)
+        VALUES ($1, $2, $3, $4, $5, $6, 'open', $7, $8, $9, FALSE, $10, $11)
         ON CONFLICT (organisation_id, lead_incident_id, quiet) DO UPDATE SET
             cause_kind = excluded.cause_kind, cause_value = excluded.cause_value,
             summary = excluded.summary, state = excluded.state, opened_at = excluded.opened_at,
-            resolved_at = NULL, paged = excluded.paged, told_global = excluded.told_global,
+            resolved_at = NULL, paged = excluded.paged,
             newest_started_at = excluded.newest_started_at, interval_ms = excluded.interval_ms
         RETURNING id";
     let values = params![
@@ -233,7 +180,6 @@ pub async fn insert(
         new.opened_at,
         new.paged,
         new.quiet,
-        new.notified_global,
         new.newest_started_at,
         new.interval_ms
     ];
@@ -241,21 +187,22 @@ pub async fn insert(
     row.map_or(Ok(new.id), |row| row.get("id"))
 }
 
-/// Writes what changes in an open group.
+/// Writes what changes in a group. Only its summary can go back to an earlier value.
 pub async fn update(
     tx: &mut Tx,
     organisation_id: Uuid,
     group: &StoredGroup,
 ) -> Result<(), StoreError> {
-    const SQL: &str = "UPDATE incident_groups SET summary = $3, paged = $4, told_global = $5,
-            newest_started_at = $6, interval_ms = $7
+    const SQL: &str =
+        "UPDATE incident_groups SET summary = $3, paged = incident_groups.paged OR $4,
+            newest_started_at = CASE WHEN newest_started_at > $5 THEN newest_started_at ELSE $5 END,
+            interval_ms = CASE WHEN interval_ms > $6 THEN interval_ms ELSE $6 END
         WHERE organisation_id = $1 AND id = $2";
     let values = params![
         organisation_id,
         group.id,
         &group.summary,
         group.paged,
-        group.notified_global,
         group.newest_started_at,
         group.interval_ms
     ];
@@ -288,10 +235,8 @@ pub async fn note(
     notes: &[TimelineNote],
     now: i64,
 ) -> Result<(), StoreError> {
-    let number = crate::listed!(tx, "$2",
-        [incident_id uuid, paged boolean, told_quietly boolean],
-        "UPDATE incidents SET last_event = incidents.last_event + 1, paged = incidents.paged OR l.paged,
-            told_quietly = incidents.told_quietly OR l.told_quietly
+    let number = crate::listed!(tx, "$2", [incident_id uuid],
+        "UPDATE incidents SET last_event = incidents.last_event + 1
         FROM listed l WHERE incidents.organisation_id = $1 AND incidents.id = l.incident_id",
         hint "incidents.id IN (SELECT incident_id FROM listed)");
     let event = crate::listed!(tx, "$2",
@@ -310,21 +255,7 @@ pub async fn note(
     Ok(())
 }
 
-/// Adds incidents to a group whose notification names them. `quiet`: the group is of low priority.
-pub async fn tell(
-    tx: &mut Tx,
-    organisation_id: Uuid,
-    group: Uuid,
-    quiet: bool,
-    incidents: Vec<Uuid>,
-) -> Result<(), StoreError> {
-    let sql = crate::among!(tx, "UPDATE incidents SET group_id = $2, paged = paged OR $3,
-            told_quietly = told_quietly OR $4
-        WHERE organisation_id = $1 AND id ", uuids "$5", "");
-    tx.execute(sql, params![organisation_id, group, !quiet, quiet, incidents]).await.map(drop)
-}
-
-/// Lists incidents in a group, or removes them from theirs.
+/// Puts incidents into a group, or removes them from theirs.
 pub async fn list(
     tx: &mut Tx,
     organisation_id: Uuid,
@@ -357,8 +288,6 @@ fn row(note: &TimelineNote) -> serde_json::Value {
         "kind": note.kind,
         "summary": note.summary,
         "evidence": note.evidence,
-        "paged": note.paged,
-        "told_quietly": note.notified_quietly,
     })
 }
 
@@ -367,6 +296,5 @@ fn read(row: &Row) -> Result<StoredGroup, StoreError> {
         get: id, summary, lead_incident_id, opened_at, resolved_at, paged, quiet, newest_started_at,
             interval_ms;
         .. cause: Cause { kind: row.word("cause_kind")?, value: row.get("cause_value")? },
-        notified_global: row.get("told_global")?,
     }))
 }

@@ -1,7 +1,7 @@
-//! Intents: pending notifications, before it is decided who gets them.
+//! Intents: changes of incidents that wait to be announced.
 //!
-//! The transaction that changes an incident stores them. When one is due, the correlator turns it
-//! into deliveries, settles it, or postpones it while it is suppressed.
+//! The transaction that changes an incident stores them. When one is due, the correlator settles
+//! it, or postpones it while it is suppressed.
 
 use super::{Row, StoreError, Tx, listed_id, rows_text};
 use crate::{from_row, params};
@@ -9,7 +9,7 @@ use hyperverge_control_core::correlation::DISTRUSTED;
 use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::paging::{INTENT_WAIT_MS, PostponedIntent, SettledIntent};
 use serde_json::json;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
 /// A stored intent.
@@ -87,7 +87,7 @@ pub async fn organisations_with_work(
             UNION SELECT g.organisation_id FROM incident_groups g
                 WHERE g.state = 'open' AND NOT EXISTS (SELECT 1 FROM incidents i
                     WHERE i.organisation_id = g.organisation_id AND i.group_id = g.id
-                        AND i.resolved_at IS NULL AND (i.paged OR i.told_quietly OR NOT g.paged))
+                        AND i.resolved_at IS NULL AND (i.paged OR g.quiet))
         ORDER BY organisation_id LIMIT $3";
     let longest = now.saturating_add(INTENT_WAIT_MS);
     let values = params![now, failing, limit, DISTRUSTED, longest];
@@ -108,20 +108,19 @@ pub async fn waiting(
 }
 
 /// All waiting intents of the incidents that a decision at `now` needs: one of them is due, or is an
-/// opening that may share a notification, or may end a group. `with_postponed` adds all openings.
+/// opening that may share a notification. `with_ends` adds all ends, which keep their groups open.
 pub async fn pressing(
     tx: &mut Tx,
     organisation_id: Uuid,
-    with_postponed: bool,
+    with_ends: bool,
     now: i64,
     limit: i64,
 ) -> Result<Vec<Waiting>, StoreError> {
-    const SQL: &str = "SELECT incident_id FROM (SELECT incident_id FROM page_intents
-                WHERE organisation_id = $1 AND settled_at IS NULL AND (due_at <= $2 OR due_at > $3
-                    OR (kind = 'opened' AND (hold_reason IS NULL OR $4)) OR (kind = 'resolved' AND quiet))
-                ORDER BY due_at LIMIT $5) AS pressing
-        UNION SELECT lead_incident_id FROM incident_groups WHERE organisation_id = $1 AND state = 'open'";
-    let values = params![organisation_id, now, now + INTENT_WAIT_MS, with_postponed, limit];
+    const SQL: &str = "SELECT incident_id FROM page_intents
+        WHERE organisation_id = $1 AND settled_at IS NULL AND (due_at <= $2 OR due_at > $3
+            OR (kind = 'opened' AND hold_reason IS NULL) OR (kind = 'resolved' AND $4))
+        ORDER BY due_at LIMIT $5";
+    let values = params![organisation_id, now, now + INTENT_WAIT_MS, with_ends, limit];
     let ids: Vec<Uuid> = tx.fetch_as(SQL, values, |row| row.get("incident_id")).await?;
     let sql = crate::among!(tx, "SELECT * FROM page_intents
         WHERE organisation_id = $1 AND +settled_at IS NULL AND incident_id ", uuids "$2", "");
@@ -137,20 +136,29 @@ pub async fn any_due(tx: &mut Tx, organisation_id: Uuid, now: i64) -> Result<boo
     Ok(tx.fetch_optional(SQL, params![organisation_id, now, longest]).await?.is_some())
 }
 
-/// The events that notify of the beginnings of these incidents, by incident and whether with low
-/// priority.
-pub async fn openings(
+/// Those of these incidents that have a waiting intent.
+pub async fn waiting_among(
     tx: &mut Tx,
     organisation_id: Uuid,
-    incidents: Vec<Uuid>,
-) -> Result<BTreeMap<(Uuid, bool), i64>, StoreError> {
-    let sql = crate::among!(tx, "SELECT incident_id, quiet, MAX(event_number) AS event_number
-        FROM page_intents WHERE organisation_id = $1 AND kind = 'opened' AND incident_id ",
-        uuids "$2", " GROUP BY incident_id, quiet");
-    let rows = tx.fetch_all(sql, params![organisation_id, incidents]).await?;
-    let read =
-        |row: &Row| Ok(((row.get("incident_id")?, row.get("quiet")?), row.get("event_number")?));
-    rows.iter().map(read).collect()
+    ids: Vec<Uuid>,
+) -> Result<BTreeSet<Uuid>, StoreError> {
+    let sql = crate::among!(tx, "SELECT incident_id FROM page_intents
+        WHERE organisation_id = $1 AND +settled_at IS NULL AND incident_id ", uuids "$2", "");
+    let rows = tx.fetch_all(sql, params![organisation_id, ids]).await?;
+    rows.iter().map(|row| row.get("incident_id")).collect()
+}
+
+/// When the beginning of each of these incidents was last decided.
+pub async fn decided_at(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    ids: Vec<Uuid>,
+) -> Result<BTreeMap<Uuid, i64>, StoreError> {
+    let sql = crate::among!(tx, "SELECT incident_id, MAX(settled_at) AS at FROM page_intents
+        WHERE organisation_id = $1 AND kind = 'opened' AND +settled_at IS NOT NULL AND incident_id ",
+        uuids "$2", " GROUP BY incident_id");
+    let rows = tx.fetch_all(sql, params![organisation_id, ids]).await?;
+    rows.iter().map(|row| Ok((row.get("incident_id")?, row.get("at")?))).collect()
 }
 
 /// Settles intents that still wait.

@@ -278,6 +278,7 @@ pub async fn replace(
     let values = params![organisation, id, name, revision, &open, sealed, enabled, now];
     tx.execute(SQL, values).await?;
     super::states::set_unchanged(tx, organisation, &[(id, 0)]).await?;
+    super::alerts::marks::monitor(tx, organisation, id).await?;
     let revisions = vec![Revision { monitor_id: id, number: revision, open, filled }];
     add_revisions(tx, organisation, revisions, false, now).await
 }

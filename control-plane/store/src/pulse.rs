@@ -25,5 +25,22 @@ pub async fn read(tx: &mut Tx, now: i64) -> Result<Pulse, StoreError> {
         overdue: row.get("overdue")?,
         results_age_ms: through.map(|through| now - through),
         outbox_age_ms: 0,
+        reaches_nobody: reaches_nobody(tx, now).await?,
     })
+}
+
+/// A dead letter counts while its channel still fails, or is disabled during its incident.
+async fn reaches_nobody(tx: &mut Tx, now: i64) -> Result<bool, StoreError> {
+    const ACCEPTED: &str = "SELECT settled_at FROM deliveries
+        WHERE settled_at IS NOT NULL AND state = 'delivered' ORDER BY settled_at DESC LIMIT 1";
+    const FAILING: &str = "SELECT 1 AS found FROM channels c CROSS JOIN deliveries d
+        WHERE (c.failing_since IS NOT NULL OR c.state <> 'active')
+            AND d.organisation_id = c.organisation_id AND d.channel_id = c.id
+            AND d.created_at > $1 AND d.created_at < $2 AND d.state IN ('pending', 'dead')
+            AND (c.state = 'active' OR EXISTS (SELECT 1 FROM incidents i
+                WHERE i.organisation_id = d.organisation_id AND i.id = d.incident_id AND i.resolved_at IS NULL))
+        LIMIT 1";
+    let accepted = tx.fetch_optional(ACCEPTED, params![]).await?;
+    let accepted_at: i64 = accepted.map_or(Ok(0), |row| row.get("settled_at"))?;
+    Ok(tx.fetch_optional(FAILING, params![accepted_at, now - LATE_MS]).await?.is_some())
 }

@@ -100,12 +100,16 @@ pub async fn unpage(
     unnotified: &UnnotifiedIncident,
     now: i64,
 ) -> Result<(), StoreError> {
-    const INCIDENT: &str = "UPDATE incidents SET paged = FALSE, told_quietly = FALSE
+    const INCIDENT: &str =
+        "UPDATE incidents SET paged = FALSE, told_quietly = FALSE, announced_at = NULL
         WHERE organisation_id = $1 AND id = $2";
     const GROUP: &str = "UPDATE incident_groups SET state = 'resolved', resolved_at = $3
         WHERE organisation_id = $1 AND lead_incident_id = $2 AND state = 'open'";
+    const ALERTS: &str =
+        "DELETE FROM alert_members WHERE organisation_id = $1 AND incident_id = $2";
     let (organisation_id, id) = (unnotified.organisation_id, unnotified.id);
     tx.execute(INCIDENT, params![organisation_id, id]).await?;
+    tx.execute(ALERTS, params![organisation_id, id]).await?;
     tx.execute(GROUP, params![organisation_id, id, now]).await.map(drop)
 }
 
@@ -114,9 +118,12 @@ pub async fn hold_back(tx: &mut Tx, why: &str, now: i64) -> Result<(), StoreErro
     const DELIVERIES: &str = "UPDATE deliveries SET state = 'dead', settled_at = $2,
             last_error = $1, lease_holder = NULL, lease_until = NULL
         WHERE state = 'pending'";
+    const FOR_GOOD: &str =
+        "UPDATE deliveries SET revivals = 0 WHERE state = 'dead' AND revivals > 0";
     const INTENTS: &str =
         "UPDATE page_intents SET settled_at = $2, outcome = $1 WHERE settled_at IS NULL";
     tx.execute(DELIVERIES, params![why, now]).await?;
+    tx.execute(FOR_GOOD, params![]).await?;
     tx.execute(INTENTS, params![why, now]).await.map(drop)
 }
 

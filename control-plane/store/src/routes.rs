@@ -56,6 +56,7 @@ pub async fn naming_channel(
 /// Deletes a route. Returns whether it existed.
 pub async fn delete(tx: &mut Tx, organisation_id: Uuid, id: Uuid) -> Result<bool, StoreError> {
     const SQL: &str = "DELETE FROM routes WHERE organisation_id = $1 AND id = $2";
+    super::alerts::marks::all(tx, organisation_id).await?;
     Ok(tx.execute(SQL, params![organisation_id, id]).await? == 1)
 }
 
@@ -76,6 +77,8 @@ fn read(row: &Row) -> Result<StoredRoute, StoreError> {
 }
 
 impl Record for StoredRoute {
+    const ROUTES_ALERTS: bool = true;
+
     fn id(&self) -> Uuid {
         self.id
     }

@@ -221,6 +221,8 @@ fn read(row: &Row) -> Result<StoredSuppression, StoreError> {
 }
 
 impl Record for StoredSuppression {
+    const ROUTES_ALERTS: bool = true;
+
     fn id(&self) -> Uuid {
         self.suppression.id
     }

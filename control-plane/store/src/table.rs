@@ -14,6 +14,8 @@ pub trait Record: Clone + PartialEq + Send + Sync + 'static {
     fn revision(&self) -> i64;
     /// Makes this the next revision.
     fn revise(&mut self, now: i64);
+    /// Whether such rows decide who is notified.
+    const ROUTES_ALERTS: bool = false;
     /// The columns in the order of [`Table::insert`], without the organisation.
     fn values(&self) -> Result<Vec<Value>, StoreError>;
 }
@@ -121,6 +123,10 @@ impl<R: Record> Table<R> {
     ) -> Result<(), StoreError> {
         let mut values = params![organisation];
         values.extend(row.values()?);
-        tx.execute(sql, values).await.map(drop)
+        tx.execute(sql, values).await?;
+        if R::ROUTES_ALERTS {
+            super::alerts::marks::all(tx, organisation).await?;
+        }
+        Ok(())
     }
 }

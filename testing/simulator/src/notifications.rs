@@ -46,6 +46,7 @@ fn outgoing(notice: &Notice, opening: Option<&Notice>, channels: &[&str], now: i
         recipient: String::new(),
         message: compose(notice, opening, &circumstances),
         content: Content::Notice(Box::new(notice.clone()), circumstances),
+        channel_id: None,
         opening_id: None,
         reference: None,
         subscription: None,

@@ -44,6 +44,8 @@ pub(crate) async fn dead_letter(app: &App, organisation_id: Uuid, channel: &str)
         incident_url: String::new(),
         follow_up: None,
         is_partial: false,
+        is_raised: false,
+        is_low_priority: false,
         output: None,
     };
     let mut tx = app.shared.store.begin().await.unwrap();

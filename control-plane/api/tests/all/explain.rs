@@ -86,11 +86,14 @@ async fn a_notification_that_was_dropped_does_not_hide_the_one_that_was_sent() {
         shop.scene.see(&[shop.monitor], &[0, 1]).await;
         shop.degrade().await;
         shop.notify().await;
+        let said = shop.explain_incident().await;
+        assert!(said.contains("hook is being notified"), "{said}");
+        let said = shop.explain_monitor().await;
+        assert!(said.ends_with("hook had not accepted it yet."), "{said}");
+        shop.scene.deliver().await;
         let said = shop.explain_monitor().await;
         assert!(said.starts_with("People had been notified at "), "{said}");
         assert!(said.contains("shop was degraded in 3 of 3 regions"), "{said}");
-        let said = shop.explain_incident().await;
-        assert!(said.contains("hook is being notified"), "{said}");
     })
     .await;
 }

@@ -3,6 +3,7 @@
 use crate::incidents::opened;
 use http::Method;
 use hyperverge_control_base::clock;
+use hyperverge_control_core::incident::{Announcement, Finding};
 use hyperverge_control_core::paging::{Cause, CauseKind};
 use hyperverge_control_store::groups::{self, StoredGroup};
 use hyperverge_test_fixtures::app::App;
@@ -23,12 +24,16 @@ pub(crate) async fn grouped(app: &App, organisation: Uuid, incidents: &[Uuid]) -
         resolved_at: None,
         paged: true,
         quiet: false,
-        notified_global: true,
         newest_started_at: now,
         interval_ms: 60_000,
     };
     groups::insert(&mut tx, organisation, &group).await.unwrap();
-    groups::tell(&mut tx, organisation, group.id, false, incidents.to_vec()).await.unwrap();
+    groups::list(&mut tx, organisation, Some(group.id), incidents.to_vec()).await.unwrap();
+    let announced =
+        incidents.iter().map(|id| (*id, Announcement { at: now, finding: Finding::Down }));
+    hyperverge_control_store::incidents::announce(&mut tx, organisation, &announced.collect())
+        .await
+        .unwrap();
     tx.commit().await.unwrap();
     group.id
 }

@@ -40,6 +40,8 @@ fn links(app: &App, organisation: Uuid, channel: Uuid, incident: &str, now: i64)
         incident_url: String::new(),
         follow_up: None,
         is_partial: false,
+        is_raised: false,
+        is_low_priority: false,
         output: None,
     };
     let place = (organisation, channel);

@@ -94,6 +94,33 @@ async fn hanging_subscribers_delay_no_other_page() {
 }
 
 #[tokio::test]
+async fn subscribers_wait_for_their_budget() {
+    on_both(async |store| {
+        let (app, mut server) = (App::over(store), SmtpServer::start().await);
+        let mut settings = Settings::clone(&app.shared.settings());
+        settings.mail.bulk_per_day = 2;
+        app.shared.change_settings(settings);
+        let (_notifier, (_, owner)) = (run_notifier(&app, Some(&server)), app.organisation().await);
+        let addresses: Vec<_> =
+            (0..3).map(|number| format!("reader-{number}@example.com")).collect();
+        make_page(&app, &owner, "a", &addresses).await;
+        post(&app, &owner, "a").await;
+        for _ in 0..2 {
+            tokio::time::timeout(SOON, server.next()).await.expect("a mail within the budget");
+        }
+        let mut tx = app.shared.store.begin().await.unwrap();
+        let waiting =
+            tx.fetch_all("SELECT * FROM status_letters WHERE attempts = 0", Vec::new()).await;
+        assert_eq!(waiting.unwrap().len(), 1);
+        tx.execute("UPDATE bulk_mails SET sent_at = sent_at - 86400000", Vec::new()).await.unwrap();
+        tx.commit().await.unwrap();
+        app.shared.wake.tell_subscribers();
+        tokio::time::timeout(SOON, server.next()).await.expect("the third mail on the next day");
+    })
+    .await;
+}
+
+#[tokio::test]
 async fn hanging_subscribers_leave_a_mail_connection_for_alerts() {
     let (app, server) = (App::new().await, SmtpServer::start().await);
     let _notifier = run_notifier(&app, Some(&server));

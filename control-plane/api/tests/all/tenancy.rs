@@ -164,6 +164,7 @@ fn about_set_up() -> Vec<Row> {
         row(Method::PATCH, "/api/v1/channels/{id}", Editor, || json!({ "default": false }), 200),
         row(Method::DELETE, "/api/v1/channels/{id}", Editor, nothing, 204),
         row(post.clone(), "/api/v1/channels/{id}/test", Editor, nothing, 200),
+        row(get.clone(), "/api/v1/channels/coverage", Viewer, nothing, 200),
         row(post.clone(), "/api/v1/channels/preview", Editor, preview, 200),
         row(post.clone(), "/api/v1/channels/{id}/rotate-secret", Editor, nothing, 200),
         row(get.clone(), "/api/v1/dead-letters", Viewer, nothing, 200),

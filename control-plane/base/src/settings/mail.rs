@@ -14,6 +14,27 @@ pub struct MailSettings {
     pub from: String,
     /// Connections of one process to the server at once. Microsoft 365 allows three.
     pub connections: u32,
+    /// Mails to subscribers and of reports. 0: what is safe with this server.
+    pub bulk_per_minute: u32,
+    pub bulk_per_day: u32,
+}
+
+impl MailSettings {
+    /// How many mails that are no alerts may be sent in a minute and in 24 hours. The rest of the mailbox's
+    /// limits is for alerts. `None`: the server has no limit that we know.
+    pub fn bulk_budget(&self) -> Option<(u32, u32)> {
+        let server = SmtpServer::parse(self.smtp_url.expose()).ok()?;
+        let safe = match server.host().to_lowercase().trim_end_matches('.') {
+            // A free account may send 500 a day.
+            "smtp.gmail.com" | "smtp.googlemail.com" => (u32::MAX, 400),
+            // A mailbox may send 30 a minute, and 10,000 a day.
+            "smtp.office365.com" => (20, 8_000),
+            _ => (u32::MAX, u32::MAX),
+        };
+        let or_safe = |set: u32, safe: u32| if set == 0 { safe } else { set };
+        let budget = (or_safe(self.bulk_per_minute, safe.0), or_safe(self.bulk_per_day, safe.1));
+        (budget != (u32::MAX, u32::MAX)).then_some(budget)
+    }
 }
 
 /// `[mail_oauth]`: signs in to the mail server with XOAUTH2, as the user in `mail.smtp_url`.
@@ -35,6 +56,8 @@ impl Default for MailSettings {
             smtp_url: Secret::new("smtp://127.0.0.1:25"),
             from: "HyperVerge <hyperverge@localhost>".into(),
             connections: 3,
+            bulk_per_minute: 0,
+            bulk_per_day: 0,
         }
     }
 }

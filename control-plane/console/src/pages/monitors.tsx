@@ -9,6 +9,7 @@ import type { Incident } from "../api/types";
 import { incidentState } from "../incident";
 import { grouped, matches, order, stateOf, useCalm } from "../parts/arrange";
 import { BulkBar, chosen } from "../parts/bulk";
+import { Coverage } from "../parts/coverage";
 import { Differences, useDifferences } from "../parts/differences";
 import { Tabs } from "../parts/form";
 import { Glyph, toState } from "../parts/glyph";
@@ -50,6 +51,7 @@ export function Monitors(): JSX.Element {
   ] as [State | "", JSX.Element][];
   return (
     <Page title="Monitors" actions={may("editor") && <><a class="button" href={href("/import")}>Import</a><a class="button main" href={href("/monitors/new")}>New monitor</a></>}>
+      <Coverage />
       <Differences loaded={differences} />
       <OpenIncidents />
       {chosen.value.size > 0 ? <BulkBar /> : <div class="filter">

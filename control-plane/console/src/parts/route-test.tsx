@@ -14,6 +14,7 @@ function Recipients({ tested: { told, channels, why, hold, routes } }: { tested:
   return (
     <div role="status">
       <p><b>{channels.length > 0 ? `Would notify ${channels.join(", ")}${told === "defaults" ? " (default)" : ""}.` : `Nobody would be notified${why ? `: ${why}` : "."}`}</b></p>
+      {channels.length > 0 && why && <p class="hint caution">But {why}.</p>}
       {hold && <p class="hint caution">The {hold.kind} "{hold.name}" suppresses this until {new Date(hold.until).toLocaleString()}.</p>}
       {routes.map((route) => (
         <p key={route.name}>

@@ -1,8 +1,8 @@
 //! The incidents of a backtest, kept as the database would keep them.
 
 use super::{Outage, Page};
-use crate::correlation::{Evaluation, RegionState, RegionView, Verdict};
-use crate::incident::{Change, Ending, EventKind, Input, Open, Plan, end, flap, plan};
+use crate::correlation::{Evaluation, RegionState, RegionView, Scope, Verdict};
+use crate::incident::{Change, Ending, EventKind, Input, Open, OutagePhase, Plan, end, flap, plan};
 use crate::notification::NoticeKind;
 use crate::paging::{self, Candidate, Send, SuppressionReason, Traits, Waiting};
 use crate::subject::SubjectKind;
@@ -34,6 +34,10 @@ struct Incident {
     /// Number of the newest event.
     event: i64,
     waiting: Vec<Waiting>,
+    /// Its announcement waits for `notify_after`.
+    is_suppressed: bool,
+    /// It fails everywhere, and a notification has said so.
+    is_known_global: bool,
     outage: Outage,
 }
 
@@ -123,7 +127,8 @@ impl Line {
             let notify_at = incident.open.started_at + self.notify_after_ms;
             if suppressed.reason == SuppressionReason::NotifyAfter {
                 incident.waiting.iter_mut().for_each(|intent| intent.due_at = notify_at);
-                incident.open.opening_suppressed = true;
+                incident.is_suppressed = true;
+                incident.refresh();
             }
         }
         for fold in &plan.folds {
@@ -143,10 +148,9 @@ impl Line {
             scope: incident.open.scope,
             started_at: incident.open.started_at,
             resolved,
-            paged: incident.open.paged,
-            notified_quietly: incident.open.notified_quietly,
-            notified_alone: incident.open.paged || incident.open.notified_quietly,
-            notified_at: None,
+            paged: incident.open.is_announced(),
+            is_unheard: false,
+            failed_at: None,
             group: None,
             waiting: incident.waiting.clone(),
             traits: Traits::default(),
@@ -160,7 +164,6 @@ impl Line {
             found_late: false,
             recovers: false,
             is_collected: false,
-            has_idle_channel: false,
             was_covered: false,
             severity: None,
             notify_at: (self.notify_after_ms > 0)
@@ -191,6 +194,8 @@ impl Incident {
             open: Open::new(change.verdict, change.scope, change.started_at, now),
             event: 0,
             waiting: Vec::new(),
+            is_suppressed: false,
+            is_known_global: false,
             outage: Outage {
                 opened_at: now,
                 resolved_at: None,
@@ -209,6 +214,7 @@ impl Incident {
     /// Applies a change as the database does.
     fn change(&mut self, change: Change, first_failing: Option<i64>, now: i64) {
         self.open.flaps = change.flaps(self.open.flaps);
+        let relapses = self.open.details.relapses;
         self.open.details = change.details().clone();
         let outage = &mut self.outage;
         outage.first_failed_at = first_failing.unwrap_or(i64::MAX).min(outage.first_failed_at);
@@ -227,7 +233,8 @@ impl Incident {
         outage.summary = change.summary;
         (self.open.verdict, self.open.scope) = (change.verdict, change.scope);
         self.open.started_at = change.started_at;
-        self.open.notified = self.open.notified.filter(|_| change.verdict == Verdict::Down);
+        self.is_known_global &=
+            change.verdict == Verdict::Down && self.open.details.relapses == relapses;
         self.open.cause = change.cause;
         self.open.regions = change.regions;
         self.note(now);
@@ -244,16 +251,20 @@ impl Incident {
 
     fn tell(&mut self, send: &Send, now: i64) {
         // A backtest compares only notifications of outages and of failure rates.
+        let is_news = match send.kind {
+            NoticeKind::Resolved => send.opening_included || !self.outage.pages.is_empty(),
+            _ if send.quiet => self.open.is_rate(),
+            _ => !self.is_known_global,
+        };
         if send.quiet {
             // Without routes, nobody hears of a failure below the quorum.
-            self.open.is_noticed |= self.open.verdict == Verdict::Degraded;
-            self.open.notified_quietly = true;
-            if !self.open.is_rate() {
-                return;
-            }
+            self.open.stays_warning |= self.open.verdict == Verdict::Degraded;
         } else {
-            self.open.paged |= send.kind == NoticeKind::Opened;
-            self.open.notified = self.open.notified.max(Some(self.open.scope));
+            self.open.phase = OutagePhase::Announced;
+            self.is_known_global |= self.open.scope == Scope::Global;
+        }
+        if !is_news {
+            return;
         }
         self.outage.pages.push(Page {
             at: now,
@@ -280,14 +291,10 @@ impl Incident {
     }
 
     fn refresh(&mut self) {
-        let opening = |quiet: bool| {
-            move |intent: &Waiting| intent.kind == NoticeKind::Opened && intent.quiet == quiet
-        };
-        self.open.opening_waits = self.waiting.iter().any(opening(false));
-        self.open.opening_suppressed &= self.open.opening_waits;
-        let widening = |intent: &Waiting| intent.kind == NoticeKind::Widened;
-        self.open.widening_waits = self.waiting.iter().any(widening);
-        self.open.notified_quietly |= self.waiting.iter().any(opening(true));
+        let waits = self.waiting.iter().any(|it| it.kind == NoticeKind::Opened && !it.quiet);
+        self.is_suppressed &= waits;
+        self.open.phase =
+            OutagePhase::new(self.open.is_announced(), waits.then_some(self.is_suppressed));
     }
 }
 

@@ -145,7 +145,7 @@ fn over(
 ) -> Condition {
     let closing = |news: &str| {
         let summary = format!("the unusual latency in {} {news}", incident.subject_name);
-        Closing { is_always_sent: true, ..Closing::new(summary, REASON) }
+        Closing::new(summary, REASON)
     };
     let recovered_at = end.filter(|(_, ending)| *ending == Ending::Recovered).map(|(at, _)| at);
     match (Proof::after(recovered_at, incident.started_at, now), end) {

@@ -107,7 +107,7 @@ fn is_spreading(snapshot: &MonitorSnapshot, evaluation: &Evaluation, now: i64) -
     let MonitorSnapshot { monitor, incident, state, .. } = snapshot;
     let is_young = |open: &Open| (0..SPREAD_MS).contains(&(now - open.opened_at));
     let is_unknown =
-        incident.as_ref().is_some_and(|it| !it.paged && !it.is_noticed && is_young(it));
+        incident.as_ref().is_some_and(|it| !it.is_announced() && !it.stays_warning && is_young(it));
     let mut rows = monitor.seats.iter().filter_map(|seat| seat.row.as_ref());
     is_unknown
         && state.settle_until.is_none()

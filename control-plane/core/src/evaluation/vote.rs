@@ -21,6 +21,18 @@ impl WatchedMonitor {
         if kept == self.vote(now, Verdict::Up).verdict { kept } else { Verdict::Unknown }
     }
 
+    /// A quorum of regions has failed a check that began at this time or later. `None` for a failure
+    /// rate, whose newest checks may be good.
+    pub fn failed_at(&self, now: i64) -> Option<i64> {
+        let evaluation = self.vote(now, Verdict::Down);
+        let rows = self.seats.iter().filter_map(|seat| seat.row.as_ref());
+        let mut times: Vec<i64> =
+            rows.filter(|row| row.failures > 0).filter_map(|row| row.observed_at).collect();
+        times.sort_unstable_by_key(|at| std::cmp::Reverse(*at));
+        let at = times.get(evaluation.needed.saturating_sub(1) as usize).copied();
+        (!evaluation.is_rate()).then(|| at.unwrap_or(0))
+    }
+
     /// When a region last saw the target healthy.
     pub fn seen_healthy_at(&self, now: i64) -> Option<i64> {
         let stale_after_ms = Thresholds::of(&self.spec).stale_after_ms;

@@ -65,6 +65,13 @@ pub fn decided_again(stored: &Stored<'_>) -> Decided {
             answer(stored, planners::paging(stored.evidence, stored.at))
         }
         Ok(EventKind::Paged | EventKind::Grouped) => nobody("it follows from another decision"),
+        Ok(_)
+            if ["channels", "acknowledgement"]
+                .iter()
+                .any(|it| stored.evidence.get(it).is_some()) =>
+        {
+            nobody("it follows from another decision")
+        }
         Ok(_) if stored.evidence.pointer("/input/recorded").is_some() => {
             nobody("it follows from the history of the checks")
         }

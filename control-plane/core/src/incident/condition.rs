@@ -52,8 +52,6 @@ pub struct Closing {
     pub regions: Option<Vec<RegionView>>,
     /// `None` keeps those of the incident.
     pub details: Option<Box<Details>>,
-    /// Channels may know the incident although it is not marked as notified.
-    pub is_always_sent: bool,
     pub reasons: Vec<String>,
 }
 
@@ -84,7 +82,6 @@ impl Closing {
             severity: Severity::Warning,
             regions: None,
             details: None,
-            is_always_sent: false,
             reasons: vec![reason.to_owned()],
         }
     }

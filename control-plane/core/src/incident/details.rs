@@ -5,6 +5,7 @@ use crate::recovery::{EndFacts, FailedRegion};
 use hyperverge_protocol::monitor::Quorum;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
+use uuid::Uuid;
 
 /// Stored as JSON with the incident.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -13,6 +14,12 @@ pub struct Details {
     /// Of two failures with one verdict and scope, the higher stage is worse.
     #[serde(skip_serializing_if = "is_default")]
     pub stage: i64,
+    /// How often it was bad news again: an outage returned to its quorum, or a failure rate began or became total.
+    #[serde(skip_serializing_if = "is_default")]
+    pub relapses: u32,
+    /// The channels for which an objective's bad time is no news, because they know its outages.
+    #[serde(skip_serializing_if = "is_default")]
+    pub spared: BTreeSet<Uuid>,
     /// What the summary names. Another set is a change.
     #[serde(skip_serializing_if = "is_default")]
     pub members: BTreeSet<String>,
@@ -60,6 +67,9 @@ pub struct RecoveryWords {
     #[serde(default, skip_serializing_if = "is_default")]
     pub unseen: Option<String>,
     pub rest: String,
+    /// The target answered although it should not.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub was_inverted: bool,
 }
 
 impl Details {

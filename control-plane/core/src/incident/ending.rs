@@ -1,7 +1,6 @@
 //! Decides how and when the incident of a monitor ends.
 
-use super::failure::paging;
-use super::life_cycle::{end_intent, failing_regions};
+use super::life_cycle::failing_regions;
 use super::severity::with_cause;
 use super::{Change, Closing, Condition, Details, Finding, Input, Open, follow, sentence, slow};
 use crate::correlation::{DISTRUSTED, Evaluation, RegionState, RegionView, Verdict};
@@ -31,12 +30,12 @@ impl Open {
 }
 
 /// The end of an incident that no good check has caused, if there is one.
-pub(super) fn without_recovery(input: &Input, open: &Open, now: i64) -> Option<Condition> {
+pub(super) fn without_recovery(input: &Input, open: &Open) -> Option<Condition> {
     let Input { name, labels, evaluation, .. } = input;
     let ending = ending(input, open).filter(|_| evaluation.verdict != Verdict::Down)?;
     let (summary, why) = sentence::unrecovered(name, open, ending, evaluation);
     let end = End::Unrecovered(ending);
-    let mut closing = closing(open, labels, end, (summary, why), now);
+    let mut closing = closing(open, labels, (summary, why));
     closing.regions = Some(evaluation.regions.clone());
     closing.reasons.push(evaluation.arithmetic());
     Some(Condition::Over(end, closing))
@@ -64,7 +63,7 @@ fn ending(input: &Input, open: &Open) -> Option<Ending> {
         rules.is_some_and(|(then, _)| then.quorum.votes(evaluation.seats) < evaluation.needed);
     if failed.iter().all(is_removed) {
         Some(Ending::Rescoped)
-    } else if !open.paged && evaluation.down == 0 && failed.iter().all(is_distrusted) {
+    } else if !open.is_announced() && evaluation.down == 0 && failed.iter().all(is_distrusted) {
         Some(Ending::Distrusted)
     } else {
         (is_known && is_below && is_raised).then_some(Ending::Quorum)
@@ -90,7 +89,7 @@ pub(super) fn recovered(input: &Input, open: &Open, proof: Proof, now: i64) -> C
         let words = details.recovery.insert(sentence::recovery_words(open, &unseen, &remains));
         sentence::recovered(&input.name, lasted, words, None)
     };
-    let mut closing = closing(open, &input.labels, end, (summary, &why), now);
+    let mut closing = closing(open, &input.labels, (summary, &why));
     (closing.regions, closing.details) = (Some(evaluation.regions.clone()), Some(details.into()));
     let lost = unseen.iter().map(|it| format!("{} saw it fail and has no data now", it.region));
     closing.reasons.extend(lost);
@@ -114,7 +113,7 @@ pub fn recovered_at(input: &Input, now: i64) -> i64 {
 pub(super) fn over_before(open: &Open, evaluation: &Evaluation) -> Option<i64> {
     let failing: BTreeSet<&str> = failing_regions(&open.regions).map(|(name, _)| name).collect();
     let recovered = evaluation.of(RegionState::Up).filter(|now| failing.contains(&*now.region));
-    let is_quiet = !open.is_notified_as_outage() && !open.flaps && open.widest_down.is_none();
+    let is_quiet = !open.is_alerting() && !open.flaps && open.widest_down.is_none();
     let ended_at = recovered.filter_map(|region| region.since).max();
     ended_at.filter(|at| is_quiet && *at > open.started_at && open.opened_at - at > LATE_MS)
 }
@@ -139,21 +138,15 @@ pub(super) fn resolve(
     words: (String, &str),
     now: i64,
 ) -> Option<Change> {
-    let closing =
-        Closing { details: details.map(Box::new), ..closing(open, labels, end, words, now) };
+    let closing = Closing { details: details.map(Box::new), ..closing(open, labels, words) };
     follow(Some(open), Condition::Over(end, closing), now)
 }
 
 fn closing(
     open: &Open,
     labels: &BTreeMap<String, String>,
-    end: End,
     (summary, why): (String, &str),
-    now: i64,
 ) -> Closing {
     let severity = with_cause(open.worst(), open.cause.as_deref(), labels);
-    let mut closing = Closing { severity, ..Closing::new(summary, why) };
-    let intent = end_intent(open, end, false, now);
-    closing.reasons.push(paging(intent, Finding::Down, "nobody was notified of its beginning"));
-    closing
+    Closing { severity, ..Closing::new(summary, why) }
 }

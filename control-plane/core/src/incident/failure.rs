@@ -3,7 +3,8 @@
 use super::life_cycle::failing_regions;
 use super::severity::with_cause;
 use super::{
-    Details, Failure, Finding, Input, Intent, Notify, Open, QuorumFailure, flap, sentence, slow,
+    Details, Failure, Finding, Input, Intent, Notify, Open, OutagePhase, QuorumFailure, flap,
+    sentence, slow,
 };
 use crate::correlation::{Evaluation, RegionState, Scope, Verdict};
 use crate::notification::NoticeKind;
@@ -33,41 +34,41 @@ pub(super) fn altered(input: &Input, open: &Open, finding: Finding, now: i64) ->
     let grew =
         failing_regions(&evaluation.regions).count() > failing_regions(&open.regions).count();
     let everywhere = evaluation.scope == Some(Scope::Global) && grew;
-    let is_total = open.is_rate() && !evaluation.is_rate();
+    let (is_new_rate, is_total) =
+        (!open.is_rate() && evaluation.is_rate(), open.is_rate() && !evaluation.is_rate());
     let is_scattered = evaluation.is_rate() || evaluation.is_in_doubt;
-    let is_wider = returns || (everywhere && open.notified != Some(Scope::Global));
-    let news = is_total || (is_wider && !is_scattered);
     let flaps = || input.flap.flaps(&input.turns, flap::Turn { at: now, is_outage: true });
     let later = now + input.group_wait_ms;
+    let ask = |kind, due_at| Some(Intent { kind, due_at, quiet: finding != Finding::Down });
     let is_worse = finding > Finding::stored(open.verdict, open.scope);
-    let (intent, why_silent) = if finding != Finding::Down {
-        // What remains of an outage gets its own incident.
-        let intent = Intent { kind: NoticeKind::Opened, due_at: later, quiet: true };
-        let is_new_rate = evaluation.is_rate() && !open.is_rate();
-        let is_new = is_new_rate || (is_worse && (finding.is_outage() || !open.is_outage()));
-        let is_news = !open.paged && is_new;
-        (is_news.then_some(intent), "it did not get worse")
-    } else if open.opening_waits {
-        (None, "the notification that waits will include it")
-    } else if !open.paged {
-        (Some(Intent { kind: NoticeKind::Opened, due_at: later, quiet: false }), "")
-    } else if open.widening_waits {
-        (None, "the notification that waits will include it")
-    } else if !news {
-        (None, "people were notified of this before")
-    } else if (returns || open.notified.is_none()) && flaps() {
-        (None, "it fails and recovers too often to notify people each time")
-    } else {
+    let (intent, why_silent) = match open.phase {
+        _ if finding != Finding::Down => {
+            // What remains of an outage gets its own incident.
+            let is_new = is_new_rate || (is_worse && (finding.is_outage() || !open.is_outage()));
+            let is_news = is_new && !open.is_announced();
+            (ask(NoticeKind::Opened, later).filter(|_| is_news), "it did not get worse")
+        }
+        OutagePhase::None => (ask(NoticeKind::Opened, later), ""),
+        OutagePhase::Suppressed | OutagePhase::Due => {
+            (None, "the notification that waits will include it")
+        }
+        _ if !is_total && (is_scattered || !(returns || everywhere)) => {
+            (None, "it did not get worse")
+        }
+        _ if returns && flaps() => {
+            (None, "it fails and recovers too often to notify people each time")
+        }
         // Other regions follow within moments, and the same notification covers them.
-        let due_at = if returns { later } else { now };
-        (Some(Intent { kind: NoticeKind::Widened, due_at, quiet: false }), "")
+        _ => (ask(NoticeKind::Widened, if returns { later } else { now }), ""),
     };
     // People are notified of an outage that began with the quorum, not with the first region.
-    let degrades = finding == Finding::Degraded && intent.is_some() && !open.is_noticed;
-    let begins = degrades || (returns && !open.paged && !open.opening_waits);
+    let degrades = finding == Finding::Degraded && intent.is_some() && !open.stays_warning;
+    let begins = degrades || (returns && open.phase == OutagePhase::None);
     let began = evaluation.since.filter(|_| begins);
     let since = began.unwrap_or(open.started_at);
     let mut failure = failure((input, Some(open)), finding, since, intent, why_silent);
+    let is_relapse = intent.is_some() && (returns || is_total || is_new_rate);
+    failure.details.relapses = open.details.relapses + u32::from(is_relapse);
     if let Some(before) = began.map(|began| began - open.started_at).filter(|before| *before > 0) {
         let before = elapsed(before);
         failure.reasons.push(format!("before that, it failed below its quorum for {before}"));
@@ -117,10 +118,13 @@ fn failure(
     }
 }
 
-pub(super) fn paging(intent: Option<Intent>, finding: Finding, why_silent: &str) -> String {
+fn paging(intent: Option<Intent>, finding: Finding, why_silent: &str) -> String {
     match (intent, finding) {
         (Some(_), Finding::Local) => {
             "below the quorum, only routes with the scope `local` are notified".to_owned()
+        }
+        (Some(Intent { kind: NoticeKind::Widened, .. }), _) => {
+            "channels that do not know this yet are notified".to_owned()
         }
         (Some(Intent { kind, .. }), _) => format!("a notification is planned ({kind})"),
         (None, _) => why_silent.to_owned(),

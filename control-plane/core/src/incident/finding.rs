@@ -4,6 +4,7 @@ use crate::correlation::{
     Evaluation, RegionState, RegionView, Scope, TOKEN_SERVER, TOO_FEW_REGIONS, Verdict,
 };
 use crate::recovery::FailedRegion;
+use crate::words::words;
 use std::collections::BTreeMap;
 
 /// How long regions without data may keep a failing monitor from its quorum before people are
@@ -28,6 +29,15 @@ pub enum Finding {
     /// Down by its quorum.
     Down,
 }
+words!(
+    Finding,
+    "finding",
+    Local = "local",
+    NoData = "no_data",
+    Degraded = "degraded",
+    Unconfirmed = "unconfirmed",
+    Down = "down"
+);
 
 impl Finding {
     /// What `evaluation` means at `now`. `unknown_since`: since when the verdict is unknown

@@ -2,7 +2,7 @@
 
 use super::ending::resolve;
 use super::sentence::{self, FOUND_LATE};
-use super::{Change, Details, Input, Open, flap, plan};
+use super::{Change, Details, Input, Open, OutagePhase, flap, plan};
 use crate::correlation::Evaluation;
 use crate::recovery::{End, Ending};
 use crate::time_text::{elapsed, utc};
@@ -90,7 +90,7 @@ pub fn found_late(
         cause: opened.cause.clone(),
         regions: opened.regions.clone(),
         details: opened.details().clone(),
-        opening_waits: opened.intent.is_some(),
+        phase: OutagePhase::new(false, opened.intent.map(|_| false)),
         ..Open::new(opened.verdict, opened.scope, span.start, now)
     };
     let (summary, details) = words(spec, &open, (span.end, end), ("", delay));

@@ -1,7 +1,7 @@
 //! Opens, changes and ends the incidents of all subjects. Nothing else can make a [`Change`].
 
 use super::condition::{Closing, Condition, Failure, Notify};
-use super::{Details, EventKind, Finding, Intent, Open};
+use super::{Details, EventKind, Finding, Intent, Open, OutagePhase};
 use crate::correlation::{FAILURE_RATE, RegionState, RegionView, Scope, Verdict};
 use crate::notification::NoticeKind;
 use crate::recovery::{End, Ending};
@@ -53,17 +53,23 @@ impl Change {
 /// Compares the condition of a subject with its open incident.
 pub fn follow(open: Option<&Open>, condition: Condition, now: i64) -> Option<Change> {
     match (open, condition) {
-        (None, Condition::Failing(failure)) => Some(failing(EventKind::Opened, *failure, now)),
+        (None, Condition::Failing(failure)) => {
+            Some(failing((EventKind::Opened, false), *failure, now))
+        }
         (Some(open), Condition::Failing(failure)) => {
             let since = if failure.moves_start { failure.since } else { open.started_at };
-            Some(failing(step(open, &failure, now)?, Failure { since, ..*failure }, now))
+            let step = (
+                step(open, &failure, now)?,
+                !open.details.spared.is_subset(&failure.details.spared),
+            );
+            Some(failing(step, Failure { since, ..*failure }, now))
         }
         (Some(open), Condition::Settling(_, closing)) => {
             Some(closed(EventKind::Delayed, open, closing))
         }
         (Some(open), Condition::Over(end, closing)) => {
             let (verdict, scope) = open.worst();
-            let intent = end_intent(open, end, closing.is_always_sent, now);
+            let intent = Some(end_intent(open, end, now));
             let mut change = closed(EventKind::Resolved, open, closing);
             change.details.end = Some(end.into());
             Some(Change { verdict, scope, intent, ..change })
@@ -90,19 +96,21 @@ fn differs(open: &Open, failure: &Failure, now: i64) -> bool {
     ((has_grown || open.cause != failure.cause) && now - open.changed_at >= REWORD_AFTER_MS)
         || open.is_rate() != (failure.cause.as_deref() == Some(FAILURE_RATE))
         || open.details.members != failure.details.members
+        || open.details.spared != failure.details.spared
         || open.details.definition != failure.details.definition
         || !failing_regions(&open.regions).eq(failing_regions(&failure.regions))
 }
 
-fn failing(kind: EventKind, failure: Failure, now: i64) -> Change {
+/// `spares_fewer`: it concerns a channel that it did not concern before.
+fn failing((kind, spares_fewer): (EventKind, bool), failure: Failure, now: i64) -> Change {
     let Failure { verdict, scope, severity, cause, summary, regions, details, reasons, .. } =
         failure;
     let after = |kind, ms| Some(Intent { kind, due_at: now.saturating_add(ms), quiet: true });
     let intent = match (failure.notify, kind) {
         (Notify::With(intent), _) => intent,
         (Notify::IfWorse { wait_ms }, EventKind::Opened) => after(NoticeKind::Opened, wait_ms),
-        (Notify::IfWorse { wait_ms }, EventKind::Widened) => after(NoticeKind::Widened, wait_ms),
-        (Notify::IfWorse { .. }, _) => None,
+        (Notify::IfWorse { wait_ms }, _) => after(NoticeKind::Widened, wait_ms)
+            .filter(|_| kind == EventKind::Widened || spares_fewer),
     };
     let started_at = failure.since;
     Change {
@@ -136,13 +144,12 @@ fn closed(kind: EventKind, open: &Open, closing: Closing) -> Change {
     }
 }
 
-/// People who were notified of the beginning, or will be, are notified of the end.
-pub(super) fn end_intent(open: &Open, end: End, is_always_sent: bool, now: i64) -> Option<Intent> {
-    // What only distrusted agents saw is withdrawn together with its waiting notification.
+/// Every end asks for a comparison, because a channel may hold an alert.
+fn end_intent(open: &Open, end: End, now: i64) -> Intent {
+    // What only distrusted agents saw is withdrawn together with its waiting announcement.
     let is_withdrawn = end == End::Unrecovered(Ending::Distrusted);
-    let is_outage = open.paged || (open.opening_waits && !is_withdrawn);
-    let intent = Intent { kind: NoticeKind::Resolved, due_at: now, quiet: !is_outage };
-    (is_outage || open.notified_quietly || is_always_sent).then_some(intent)
+    let is_outage = open.is_announced() || (open.phase != OutagePhase::None && !is_withdrawn);
+    Intent { kind: NoticeKind::Resolved, due_at: now, quiet: !is_outage }
 }
 
 pub(super) fn failing_regions(regions: &[RegionView]) -> impl Iterator<Item = (&str, RegionState)> {

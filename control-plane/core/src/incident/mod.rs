@@ -21,9 +21,10 @@
 //! - It resolves when a region that failed has recovered, the verdict is up and no region is down
 //!   (`ending.rs`). An outage also resolves if a warning remains. If it flaps, it must settle first.
 //!
-//! Every change has a sentence for people, its reasons, and the notification that it asks for
-//! ([`Intent`]). When that is due, [`crate::paging`] decides who is notified.
+//! Every change has a sentence for people and its reasons. One that may matter to a receiver leaves
+//! an [`Intent`]. When that is due, [`crate::paging`] decides who is notified.
 
+mod announcement;
 pub mod certificate;
 pub mod channel;
 mod condition;
@@ -56,6 +57,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
 pub use crate::recovery::Ending;
+pub use announcement::{Announcement, OutagePhase};
 pub use condition::{Closing, Condition, Failure, Notify};
 pub use correction::{CorrectedSpan, corrected};
 pub use details::{Details, FailureRule, QuorumFailure, RecoveryWords};
@@ -67,6 +69,7 @@ pub use life_cycle::{Change, follow};
 pub use open::Open;
 pub use outage::{Track, recheck_ms};
 pub use plan::plan;
+pub(crate) use severity::with_cause;
 pub use severity::{SEVERITY_LABEL, severity};
 pub use stored::Incident;
 
@@ -201,7 +204,7 @@ pub struct Plan {
     pub turns: Vec<flap::Turn>,
 }
 
-/// A notification that is sent when it is due.
+/// Asks for a decision about notifications when it is due.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Intent {
     pub kind: NoticeKind,

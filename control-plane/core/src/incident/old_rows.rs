@@ -61,7 +61,7 @@ fn recovery(summary: &str) -> Option<RecoveryWords> {
     let rest = rest.split(&format!(". {FOUND_LATE}")).next().unwrap_or(rest);
     let (duration, rest) = rest.split_at(rest.find([';', '.']).unwrap_or(rest.len()));
     let unseen = duration.split_once(": ").map(|(_, regions)| regions.to_owned());
-    Some(RecoveryWords { unseen, rest: rest.to_owned() })
+    Some(RecoveryWords { unseen, rest: rest.to_owned(), was_inverted: false })
 }
 
 /// The failure of a monitor's open incident, if it has its quorum.
@@ -105,7 +105,7 @@ mod tests {
     fn recovery_keeps_what_follows_its_duration() {
         let late = Delay::Absence.sentence();
         let summary = format!("a{UNSEEN}1m 5s: eu has no data; it was: answers 500. {late}");
-        let RecoveryWords { unseen, rest } = recovery(&summary).unwrap();
+        let RecoveryWords { unseen, rest, .. } = recovery(&summary).unwrap();
         assert_eq!((unseen.as_deref(), &*rest), (Some("eu has no data"), "; it was: answers 500"));
     }
 }

@@ -1,6 +1,6 @@
 //! An open incident, with what a change of it depends on.
 
-use super::Details;
+use super::{Details, OutagePhase};
 use crate::correlation::{RegionView, Scope, Verdict};
 use serde::{Deserialize, Serialize};
 
@@ -17,34 +17,16 @@ pub struct Open {
     pub opened_at: i64,
     /// The time of its newest event.
     pub changed_at: i64,
-    /// People were notified that its quorum was reached: the notification is in the outbox.
-    pub paged: bool,
-    /// Such a notification waits.
-    pub opening_waits: bool,
-    /// It was due, but was suppressed by a silence, a maintenance window, a parent or stale
-    /// results.
-    #[serde(default)]
-    #[serde(rename = "opening_held")]
-    pub opening_suppressed: bool,
-    /// The notification of a widening waits.
-    #[serde(default)]
-    pub widening_waits: bool,
-    /// The widest scope that people were notified of since the quorum was last reached.
-    #[serde(default)]
-    #[serde(rename = "told")]
-    pub notified: Option<Scope>,
+    #[serde(flatten)]
+    pub phase: OutagePhase,
     /// Its resolution was delayed before, because it flaps.
     #[serde(default)]
     pub flaps: bool,
-    /// A notification below the quorum was sent or waits.
-    #[serde(default)]
-    #[serde(rename = "told_quietly")]
-    pub notified_quietly: bool,
     /// The widest scope it ever had while down.
     pub widest_down: Option<Scope>,
-    /// People may know it as a warning, so it cannot become an outage.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub is_noticed: bool,
+    /// An outage gets an incident of its own beside it (`outage.rs`).
+    #[serde(default, rename = "is_noticed", skip_serializing_if = "std::ops::Not::not")]
+    pub stays_warning: bool,
     /// An earlier warning of the monitor is open too.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_above_warning: bool,
@@ -53,7 +35,7 @@ pub struct Open {
 }
 
 impl Open {
-    /// An incident that nobody was notified of.
+    /// An incident that has just opened.
     pub fn new(verdict: Verdict, scope: Scope, started_at: i64, opened_at: i64) -> Self {
         Self {
             verdict,
@@ -63,15 +45,10 @@ impl Open {
             started_at,
             opened_at,
             changed_at: opened_at,
-            paged: false,
-            opening_waits: false,
-            opening_suppressed: false,
-            widening_waits: false,
-            notified: None,
+            phase: OutagePhase::None,
             flaps: false,
-            notified_quietly: false,
             widest_down: None,
-            is_noticed: false,
+            stays_warning: false,
             is_above_warning: false,
             details: Details::default(),
         }
@@ -83,8 +60,13 @@ impl Open {
         widest_down.map_or((self.verdict, self.scope), |scope| (Verdict::Down, scope))
     }
 
-    /// Whether people were notified that its quorum was reached, or will be.
-    pub(super) fn is_notified_as_outage(&self) -> bool {
-        self.paged || (self.opening_waits && !self.opening_suppressed)
+    /// Whether it was announced as an outage.
+    pub fn is_announced(&self) -> bool {
+        self.phase == OutagePhase::Announced
+    }
+
+    /// Whether it was announced as an outage, or is about to be.
+    pub(super) fn is_alerting(&self) -> bool {
+        self.phase >= OutagePhase::Due
     }
 }

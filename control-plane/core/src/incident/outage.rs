@@ -36,7 +36,7 @@ impl Open {
     /// Whether the monitor was down, by its quorum or but for regions without data. An outage that
     /// a failure rate has explained counts only if people were notified of it.
     pub fn is_outage(&self) -> bool {
-        (self.widest_down.is_some() && (self.paged || !self.is_rate()))
+        (self.widest_down.is_some() && (self.is_announced() || !self.is_rate()))
             || Finding::stored(self.verdict, self.scope).is_outage()
     }
 
@@ -55,7 +55,7 @@ pub fn recheck_ms(spec: &MonitorSpec) -> i64 {
 
 /// Whether `finding` needs another incident than the warning that is open.
 pub(super) fn begins_beside(open: &Open, finding: Finding) -> bool {
-    finding.is_outage() && open.is_noticed && !open.is_outage()
+    finding.is_outage() && open.stays_warning && !open.is_outage()
 }
 
 /// Whether an outage is over although something still fails. Regions that may only be the last ones

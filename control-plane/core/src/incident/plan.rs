@@ -4,7 +4,8 @@ use super::ending::{self, over_before, recovered_at};
 use super::failure::{altered, opened, returns};
 use super::severity::with_cause;
 use super::{
-    Change, Closing, Condition, EventKind, Finding, Input, Open, Plan, flap, follow, outage, slow,
+    Change, Closing, Condition, EventKind, Finding, Input, Open, OutagePhase, Plan, flap, follow,
+    outage, slow,
 };
 use crate::correlation::Verdict;
 use crate::notification::NoticeKind;
@@ -52,7 +53,7 @@ fn condition(
     now: i64,
 ) -> (Condition, Option<i64>) {
     let evaluation = &input.evaluation;
-    if let Some(over) = ending::without_recovery(input, open, now) {
+    if let Some(over) = ending::without_recovery(input, open) {
         return (over, None);
     }
     let before = Finding::stored(open.verdict, open.scope);
@@ -62,7 +63,7 @@ fn condition(
     if evaluation.verdict == Verdict::Unknown {
         return finding.filter(|finding| *finding > before).map_or(unseen, failing);
     }
-    let is_in_doubt = evaluation.is_in_doubt && (open.paged || open.opening_waits);
+    let is_in_doubt = evaluation.is_in_doubt && open.phase != OutagePhase::None;
     let proof = open.proof(evaluation).filter(|_| !is_in_doubt);
     match (finding, proof) {
         (None, Some(proof)) => well(input, open, proof, now),
@@ -86,7 +87,7 @@ fn well(input: &Input, open: &Open, proof: Proof, now: i64) -> (Condition, Optio
         Some(until) => Some(until.min(latest)).filter(|until| now < *until),
         None if is_no_turn(input, open, now) => None,
         None => {
-            let next = flap::Turn { at: now, is_outage: open.is_notified_as_outage() };
+            let next = flap::Turn { at: now, is_outage: open.is_alerting() };
             let flaps = input.flap.flaps(&input.turns, next)
                 // An incident that flapped once must settle, however slowly it comes and goes.
                 || (open.flaps && input.flap.changes > 0);
@@ -122,7 +123,7 @@ fn settling(input: &Input, open: &Open, now: i64) -> Closing {
 /// Why it counts as flapping.
 fn too_many(input: &Input, open: &Open, now: i64) -> String {
     let within = elapsed(input.flap.within_ms);
-    let next = flap::Turn { at: now, is_outage: open.is_notified_as_outage() };
+    let next = flap::Turn { at: now, is_outage: open.is_alerting() };
     match (input.flap.counted(&input.turns, next), input.flap.changes) {
         (counted, changes) if counted + 1 >= changes as usize => format!(
             "it opened or resolved {counted} times within {within} already, \
@@ -139,14 +140,14 @@ fn turns(input: &Input, change: &Change, now: i64) -> Vec<flap::Turn> {
         (Some(open), EventKind::Resolved) if is_no_turn(input, open, now) => {
             input.turns.iter().copied().filter(|turn| turn.at < open.opened_at).collect()
         }
-        (Some(open), EventKind::Resolved) if open.is_notified_as_outage() => turned(true),
+        (Some(open), EventKind::Resolved) if open.is_alerting() => turned(true),
         (Some(open), EventKind::Resolved) if !open.is_outage() => turned(false),
         // Nobody was notified of this outage, so its turns get no `is_outage`.
         (Some(open), EventKind::Resolved) => flap::turned(
             &flap::unheard(&input.turns, open.opened_at),
             flap::Turn { at: now, is_outage: false },
         ),
-        (Some(open), _) if open.paged && returns(open, &input.evaluation) => turned(true),
+        (Some(open), _) if open.is_announced() && returns(open, &input.evaluation) => turned(true),
         // To reach the quorum is a turn, also for an open incident. A further low-priority
         // notification of an open incident is no turn.
         (open, _) => match change.intent.filter(|intent| intent.kind == NoticeKind::Opened) {
@@ -163,6 +164,6 @@ fn is_no_turn(input: &Input, open: &Open, now: i64) -> bool {
     let is_ignored = input.notify_after_ms.is_some_and(|least| length() < least);
     over_before(open, &input.evaluation).is_some()
         || (open.is_rate() && !open.is_above_warning)
-        || (open.is_above_warning && !open.is_notified_as_outage())
-        || (is_ignored && !open.paged && !open.is_noticed)
+        || (open.is_above_warning && !open.is_alerting())
+        || (is_ignored && !open.is_announced() && !open.stays_warning)
 }

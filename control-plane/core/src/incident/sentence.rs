@@ -7,6 +7,7 @@ use crate::heartbeat::JOB;
 use crate::notification::{in_words, seen};
 use crate::recovery::Ending;
 use crate::time_text::elapsed;
+use hyperverge_protocol::outcome::Reason;
 
 /// What follows the name in the sentence about a recovery, before the duration.
 pub(super) const UP_AGAIN: &str = " is up again after ";
@@ -119,11 +120,14 @@ pub(super) fn because(cause: &str, regions: &[RegionView]) -> String {
 pub(super) fn recovered(
     name: &str,
     lasted_ms: i64,
-    RecoveryWords { unseen, rest }: &RecoveryWords,
+    RecoveryWords { unseen, rest, was_inverted }: &RecoveryWords,
     delay: Option<Delay>,
 ) -> String {
     let (after, late) = (elapsed(lasted_ms), late(delay));
     match unseen {
+        None if *was_inverted => {
+            format!("{name} has stopped answering, as it should, after {after}{rest}{late}")
+        }
         None => format!("{name}{UP_AGAIN}{after}{rest}{late}"),
         Some(regions) => format!("{name}{UNSEEN}{after}: {regions}{rest}{late}"),
     }
@@ -141,7 +145,8 @@ pub(super) fn recovery_words(open: &Open, unseen: &[&RegionView], more: &str) ->
     };
     let regions: Vec<String> = unseen.iter().map(lacks_data).collect();
     let unseen = (!regions.is_empty()).then(|| regions.join(", "));
-    RecoveryWords { unseen, rest: was(open) + more }
+    let was_inverted = open.cause.as_deref().and_then(Reason::parse) == Some(Reason::Inverted);
+    RecoveryWords { unseen, rest: was(open) + more, was_inverted }
 }
 
 /// `; it was: connection refused`.

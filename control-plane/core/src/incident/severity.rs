@@ -22,7 +22,7 @@ pub fn severity(verdict: Verdict, scope: Scope, labels: &BTreeMap<String, String
 }
 
 /// Like [`severity`]. A monitor without data is critical if its token server is the `cause`.
-pub(super) fn with_cause(
+pub(crate) fn with_cause(
     (verdict, scope): (Verdict, Scope),
     cause: Option<&str>,
     labels: &BTreeMap<String, String>,

@@ -1,6 +1,6 @@
 //! An incident as it is stored.
 
-use super::{Details, Finding, IncidentState, LatencySubject, Track};
+use super::{Announcement, Details, Finding, IncidentState, LatencySubject, Track};
 use crate::correlation::{Evaluation, FAILURE_RATE, RegionState, Scope, Verdict};
 use crate::notification::route::Facts;
 use crate::notification::{NoticeRegion, seen_by};
@@ -42,10 +42,12 @@ pub struct Incident {
     pub acknowledged_as: Option<String>,
     /// The number of the newest event.
     pub last_event: i64,
-    /// People were notified that its quorum was reached.
+    /// `None` before that, and in rows that an older version announced.
+    pub announcement: Option<Announcement>,
+    /// It was announced as an outage.
     pub paged: bool,
-    /// Whether a notification below the quorum was sent.
-    pub notified_quietly: bool,
+    /// It has been an alert as a warning, so an outage gets an incident of its own.
+    pub stays_warning: bool,
     /// Whether its resolution was delayed once, because it flaps.
     pub flaps: bool,
     pub details: Details,
@@ -58,9 +60,18 @@ impl Incident {
         monitor.then(|| self.subject_id.parse().ok()).flatten()
     }
 
-    /// Whether people were notified that it began, alone or with its group.
-    pub fn is_notified(&self) -> bool {
-        self.paged || self.notified_quietly
+    /// Whether an older version announced it. Only its deliveries then show who holds it.
+    pub fn lacks_announcement(&self) -> bool {
+        self.announcement.is_none() && (self.paged || self.stays_warning)
+    }
+
+    /// Whether it was announced, as an outage or as a warning.
+    pub fn is_announced(&self) -> bool {
+        self.announcement.is_some() || self.lacks_announcement()
+    }
+
+    pub fn finding(&self) -> Finding {
+        Finding::stored(self.verdict, self.scope)
     }
 
     /// The end of its span. `None` while it is open.

@@ -19,10 +19,26 @@ pub enum AttemptResult {
     Failed { why: String, retry_after: Option<Duration> },
     /// The receiver refuses it permanently (SMTP 5xx).
     Rejected { why: String },
+    /// The provider asks not to send it again, or has found that it reaches nobody.
+    Undeliverable { why: String },
     /// The receiver does not exist any more (HTTP 410), so nothing else may be sent there.
     Gone { why: String },
     /// It was sent, but nobody confirmed that it arrived.
     Unknown { why: String },
+}
+
+impl AttemptResult {
+    /// Why it was not accepted.
+    pub fn error(&self) -> Option<&str> {
+        match self {
+            Self::Accepted => None,
+            Self::Failed { why, .. }
+            | Self::Rejected { why }
+            | Self::Undeliverable { why }
+            | Self::Gone { why }
+            | Self::Unknown { why } => Some(why),
+        }
+    }
 }
 
 /// What happens to the delivery next.
@@ -86,6 +102,7 @@ pub fn after_attempt(
             failed(Next::Dead, why)
         }
         AttemptResult::Rejected { why } => failed(retry(None), why),
+        AttemptResult::Undeliverable { why } => failed(Next::Dead, why),
         AttemptResult::Gone { why } => {
             AfterAttempt { disable_channel: true, ..failed(Next::Dead, why) }
         }

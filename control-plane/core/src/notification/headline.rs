@@ -1,32 +1,59 @@
 //! The subject of a message: `[DOWN] shop-api: answers 500, 2 of 2 regions`.
 //!
-//! It says enough to decide whether to get up. After the bracket, all messages of an incident have
-//! the same text, so that mail programs keep them together.
+//! It says enough to decide whether to get up, because an SMS has nothing else. Its counts and names
+//! are those of its own moment.
 
 use super::message::clean;
 use super::reasons::seen_by;
-use super::{Notice, NoticeKind};
+use super::{Notice, NoticeGroup, NoticeKind};
 use crate::correlation::SILENT;
 use crate::heartbeat::JOB;
 use crate::time_text::elapsed;
 
+/// How many members of a group a headline names.
+const NAMED: usize = 3;
+
 /// `opening`: the notification of the incident's beginning that the recipient got.
 pub(super) fn headline(notice: &Notice, opening: Option<&Notice>) -> String {
-    let topic = match notice.kind {
-        // An incident that got worse has a new topic.
-        NoticeKind::Opened => topic(notice),
-        _ if notice.is_partial => topic(notice),
-        // Less time is left than the opening said.
-        NoticeKind::Widened if notice.verdict == "degraded" && notice.group.is_none() => {
-            topic(notice)
-        }
-        _ => topic(opening.unwrap_or(notice)),
+    let topic = match &notice.group {
+        Some(group) => group_topic(group),
+        None => topic(described(notice, opening)),
     };
     let still = if notice.kind == NoticeKind::Reminder { "STILL " } else { "" };
     // Every end has the same tag, because receivers of mails close their alerts by it.
     let end = notice.ending().filter(|end| !end.is_recovery());
     let end = end.map(|end| format!("{}: ", clean(&end.words()))).unwrap_or_default();
     format!("[{still}{}] {end}{topic}", tag(notice))
+}
+
+/// The notification that says what failed. At the end, regions only say that they are healthy.
+pub(super) fn described<'a>(notice: &'a Notice, opening: Option<&'a Notice>) -> &'a Notice {
+    let is_same = |opening: &&Notice| opening.subject.id == notice.subject.id;
+    let is_single_end = notice.kind == NoticeKind::Resolved && notice.group.is_none();
+    opening.filter(is_same).filter(|_| is_single_end).unwrap_or(notice)
+}
+
+/// The title, and the first members that fail: `35 monitors on the host edge: cart, login, shop and 32 more`.
+fn group_topic(group: &NoticeGroup) -> String {
+    let failing = group.details.iter().filter(|member| member.resolved_at_ms.is_none());
+    let mut names: Vec<&String> = failing.map(|member| &member.name).collect();
+    let (title, count) = (clean(&group.title), group.failing_count.unwrap_or(0));
+    // The title of a parent's group has the name that matters.
+    if names.is_empty()
+        || count == 0
+        || group
+            .cause
+            .strip_prefix("parent ")
+            .is_some_and(|it| group.members.iter().any(|name| name == it))
+    {
+        return title;
+    }
+    names.sort_by_key(|name| !group.news.contains(name));
+    let names: Vec<String> = names.into_iter().take(NAMED).map(|name| clean(name)).collect();
+    match count.saturating_sub(names.len()) {
+        0 => format!("{title}: {}", names.join(", ")),
+        more => format!("{title}: {} and {more} more", names.join(", ")),
+    }
 }
 
 fn tag(notice: &Notice) -> String {
@@ -42,12 +69,12 @@ fn tag(notice: &Notice) -> String {
 }
 
 fn topic(notice: &Notice) -> String {
-    if let Some(group) = &notice.group {
-        return clean(&group.title);
-    }
     let name = clean(notice.title.as_ref().unwrap_or(&notice.subject.name));
     if notice.subject.kind != "monitor" {
-        return subject(notice);
+        // A tag such as OFFLINE says what is wrong. WARNING does not.
+        let is_vague = notice.kind != NoticeKind::Resolved && tag(notice) == "WARNING";
+        let why = why(notice).filter(|_| is_vague).map(|why| format!(": {why}"));
+        return subject(notice) + &why.unwrap_or_default();
     }
     let parts: Vec<String> = [why(notice), extent(notice)].into_iter().flatten().collect();
     match parts.is_empty() {

@@ -4,6 +4,7 @@ use super::limits::ROUTE_HOURS;
 use super::repeat::{Day, ZONE_RULE, zone};
 use hyperverge_protocol::problem::FieldProblem;
 use jiff::civil::Date;
+use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 
@@ -58,23 +59,37 @@ pub(super) fn since(all: &[Hours], now: i64) -> Option<i64> {
     std::iter::successors(start_of(now), |start| start_of(start - 1)).take(JOINED).last()
 }
 
+/// The next time after `now` at which the hours may begin or end.
+pub(super) fn next_change(all: &[Hours], now: i64) -> Option<i64> {
+    all.iter().filter_map(|hours| hours.next_bound(now)).min()
+}
+
 impl Hours {
+    fn next_bound(&self, at: i64) -> Option<i64> {
+        let zone = zone(&self.time_zone)?;
+        let today = zone.to_datetime(Timestamp::from_millisecond(at).ok()?).date();
+        let bounds = [minutes(&self.from)?, minutes(&self.until)?];
+        let bounds = bounds.into_iter().flat_map(|minutes| [minutes, minutes + DAY_MINUTES]);
+        bounds.filter_map(|minutes| time_of(&zone, today, minutes)).filter(|it| *it > at).min()
+    }
+
     /// When the span began that contains `at`.
     fn start_of(&self, at: i64) -> Option<i64> {
         let (zone, from, until) =
             (zone(&self.time_zone)?, minutes(&self.from)?, minutes(&self.until)?);
         let until = if until > from { until } else { until + DAY_MINUTES };
-        let time = |day: Date, minutes: i64| {
-            let local = day.at(0, 0, 0, 0).checked_add(SignedDuration::from_mins(minutes)).ok()?;
-            Some(zone.to_timestamp(local).ok()?.as_millisecond())
-        };
         let today = zone.to_datetime(Timestamp::from_millisecond(at).ok()?).date();
         [today.yesterday().ok()?, today].into_iter().find_map(|day| {
-            let span = time(day, from)?..time(day, until)?;
+            let span = time_of(&zone, day, from)?..time_of(&zone, day, until)?;
             let is_its_day = self.on.is_empty() || self.on.contains(&Day::of(day));
             (is_its_day && span.contains(&at)).then_some(span.start)
         })
     }
+}
+
+fn time_of(zone: &TimeZone, day: Date, minutes: i64) -> Option<i64> {
+    let local = day.at(0, 0, 0, 0).checked_add(SignedDuration::from_mins(minutes)).ok()?;
+    Some(zone.to_timestamp(local).ok()?.as_millisecond())
 }
 
 /// Reads `9:00`, `09:00` or `09:00:00` as minutes since midnight.

@@ -4,7 +4,7 @@
 //! Every channel uses these words. Texts from outside, such as a region's message that quotes a
 //! target's answer, are cleaned and shortened here for all channels.
 
-use super::headline::{extent, headline, lasted, subject, why};
+use super::headline::{described, extent, headline, lasted, subject, why};
 use super::limits::{LATE_AFTER_MS, MESSAGE_TEXT_CHARS};
 use super::reasons::remedy;
 use super::{
@@ -177,12 +177,6 @@ fn lead(notice: &Notice) -> String {
                         "{title}: not all have recovered, so the failure may go on{late}"
                     );
                 }
-                // Members that nobody was notified of do not delay the end of their group.
-                0 if group.details.iter().any(|member| member.resolved_at_ms.is_none()) => {
-                    return format!(
-                        "{title}: the first failure is over after {lasted}, but not all have recovered yet{late}"
-                    );
-                }
                 0 => return format!("{title}: all of it is over after {lasted}{late}"),
                 1 => "1 monitor was".to_owned(),
                 count => format!("{count} monitors were"),
@@ -199,11 +193,17 @@ fn lead(notice: &Notice) -> String {
 
 /// `checkout is down too`, if people were notified of the others before.
 fn newcomers(notice: &Notice, group: &NoticeGroup) -> Option<String> {
-    let verdict = clean(&notice.verdict);
     let first = clean(group.news.first()?);
-    Some(match group.news_count {
-        0 | 1 => format!("{first} is {verdict} too"),
-        more => format!("{first} and {} more are {verdict} too", more - 1),
+    let is_over = |it: &NoticeMember| it.resolved_at_ms.is_some() && group.news.contains(&it.name);
+    let state = match notice.verdict.as_str() {
+        "unknown" => "without data".to_owned(),
+        verdict => clean(verdict),
+    };
+    Some(match (group.news_count, group.details.iter().any(is_over)) {
+        (0 | 1, false) => format!("{first} is {state} too"),
+        (0 | 1, true) => format!("{first} was {state} too for a while"),
+        (more, false) => format!("{first} and {} more are {state} too", more - 1),
+        (more, true) => format!("{first} and {} more have failed too", more - 1),
     })
 }
 
@@ -266,9 +266,7 @@ fn facts(notice: &Notice, opening: Option<&Notice>) -> Vec<Fact> {
     let (since, until) = span(notice);
     let is_over = notice.kind == NoticeKind::Resolved;
     add("What", Some(what(notice)));
-    // At the end, regions only say that they are healthy.
-    let described = opening.filter(|_| is_over).unwrap_or(notice);
-    add("Why", why(described).filter(|_| notice.group.is_none()));
+    add("Why", why(described(notice, opening)).filter(|_| notice.group.is_none()));
     add("Output", notice.output.as_deref().map(clean).filter(|output| !output.is_empty()));
     add("Since", Some(utc(since)));
     add("Until", until.map(utc));
@@ -337,7 +335,7 @@ fn notes(notice: &Notice, circumstances: &Circumstances) -> Vec<String> {
         notice.follow_up.as_ref().filter(|_| notice.collected.is_none()).map(follow_up_line),
     );
     if notice.is_partial && notice.collected.is_none() {
-        notes.push("Monitors of other channels still fail for the same cause.".to_owned());
+        notes.push("Other monitors with the same cause have not recovered yet.".to_owned());
     }
     if let Some(late) = circumstances.late_by() {
         let replayed = if circumstances.replayed { " and was sent again by hand" } else { "" };

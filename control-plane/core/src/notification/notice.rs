@@ -35,19 +35,6 @@ impl Notice {
         let of_member = self.group.as_ref().and_then(|group| group.unrecovered.as_ref());
         of_member.or(self.end.as_ref()).filter(|_| self.kind == NoticeKind::Resolved)
     }
-
-    /// The same notification of a group, with the name, labels and runbook of another member.
-    #[must_use]
-    pub fn about(&self, member: &Self) -> Self {
-        Self {
-            subject: member.subject.clone(),
-            title: member.title.clone(),
-            labels: member.labels.clone(),
-            target: member.target.clone(),
-            runbook: member.runbook.clone(),
-            ..self.clone()
-        }
-    }
 }
 
 impl NoticeGroup {
@@ -181,9 +168,15 @@ pub struct Notice {
     /// Set if it is sent because nobody has acknowledged the incident.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub follow_up: Option<NoticeFollowUp>,
-    /// It ends only those members of a group that notify this channel.
+    /// It ends this channel's alert, while other monitors of the group still fail.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_partial: bool,
+    /// Its severity is above that of the earlier notifications.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_raised: bool,
+    /// It is about no outage. Older versions did not store it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_low_priority: bool,
 }
 
 /// How an incident ended.
@@ -273,6 +266,9 @@ pub struct NoticeGroup {
     /// How many new members there are.
     #[serde(default)]
     pub news_count: usize,
+    /// How many members fail now. Older versions did not store it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub failing_count: Option<usize>,
     /// How many members were deleted or disabled while they failed.
     #[serde(default, skip_serializing_if = "is_default")]
     pub stopped_count: usize,

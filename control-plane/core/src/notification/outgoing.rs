@@ -14,6 +14,8 @@ pub struct Outgoing {
     /// The id of the delivery, the same on every attempt. Sent as `webhook-id` or `Message-ID`.
     pub id: Uuid,
     pub channel_name: String,
+    /// `None` without a channel, and for an alert that an older version opened, whose key lacks it.
+    pub channel_id: Option<Uuid>,
     /// One of `Channel::recipients`.
     pub recipient: String,
     pub content: Content,

@@ -179,6 +179,10 @@ pub fn phrase(reason: &str) -> String {
         "pending" => Some("no result yet"),
         FAILURE_RATE => Some("checks fail now and then"),
         DISTRUSTED => Some("its agent fails what others see healthy"),
+        "quarantined" => Some("quarantined, its results are refused"),
+        "disk_full_soon" => Some("its disk will be full soon"),
+        "secrets_not_refreshed" => Some("secrets cannot be refreshed"),
+        "channel_fails" => Some("accepts no notifications"),
         _ => None,
     };
     if let Some(ours) = ours.or_else(|| agreement::meaning(reason)) {
@@ -206,6 +210,8 @@ pub fn phrase(reason: &str) -> String {
         Some(Reason::ResetProcessing) => "connection closed before the answer",
         Some(Reason::ResetTransfer) => "connection closed within the answer",
         Some(Reason::HttpMalformed) => "malformed answer",
+        Some(Reason::Inverted) => "answers although it should not",
+        Some(Reason::TokenServer) => "its token server gives no token",
         Some(Reason::Status) => "unexpected status",
         Some(Reason::Body) => "unexpected body",
         Some(Reason::Latency) => "too slow",

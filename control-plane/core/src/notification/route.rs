@@ -162,9 +162,9 @@ impl Route {
         if self.hours.is_empty() { Some(i64::MIN) } else { hours::since(&self.hours, now) }
     }
 
-    /// Whether it may notify later than the beginning of an incident.
-    pub fn follows_up(&self) -> bool {
-        !self.escalate.is_empty() || !self.hours.is_empty()
+    /// The next time after `now` at which its hours may begin or end.
+    pub fn next_change(&self, now: i64) -> Option<i64> {
+        hours::next_change(&self.hours, now)
     }
 
     /// Every list of channels that it has, with its field.

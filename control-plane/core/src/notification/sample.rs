@@ -55,6 +55,7 @@ pub(super) fn outgoing(kind: NoticeKind, now: i64) -> Outgoing {
         recipient: String::new(),
         message,
         content: Content::Notice(Box::new(notice), circumstances),
+        channel_id: None,
         opening_id: None,
         reference: None,
         subscription: None,
@@ -110,5 +111,7 @@ pub(super) fn notice(kind: NoticeKind, now: i64) -> Notice {
         output: None,
         follow_up: None,
         is_partial: false,
+        is_raised: false,
+        is_low_priority: false,
     }
 }

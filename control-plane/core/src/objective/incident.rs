@@ -8,15 +8,17 @@ use crate::recovery::{Ending, Proof};
 use crate::severity::Severity;
 use crate::time_text::elapsed;
 use crate::uptime::State;
+use std::collections::BTreeSet;
+use uuid::Uuid;
 
 /// The cause of such an incident.
 pub const CAUSE: &str = "budget_burn";
 const REASON: &str = "burn rates count the time that was bad by the quorum";
 
-/// The condition of an objective.
+/// The condition of an objective. `spared`: the channels that know all of its bad time as outages.
 pub fn condition(
     (spec, budget): (&ObjectiveSpec, &Budget),
-    past: &ObjectivePast,
+    (past, spared): (&ObjectivePast, &BTreeSet<Uuid>),
     open: Option<&Open>,
     now: i64,
 ) -> Condition {
@@ -31,7 +33,9 @@ pub fn condition(
         return closing("has no monitor that is checked").because(Ending::Unobserved);
     }
     if let Some(burn) = past.recent.burn(spec.target, now) {
-        return failure(spec, budget, &burn).into();
+        let mut failure = failure(spec, budget, &burn);
+        failure.details.spared.clone_from(spared);
+        return failure.into();
     }
     let Some(open) = open.filter(|_| past.unsuppressed.burn(spec.target, now).is_none()) else {
         return Condition::Unseen;
@@ -98,7 +102,6 @@ fn closing(name: &str, open: Option<&Open>, news: &str) -> Closing {
     let is_critical = open.is_some_and(|open| open.details.stage == Severity::Critical as i64);
     Closing {
         severity: if is_critical { Severity::Critical } else { Severity::Warning },
-        is_always_sent: true,
         ..Closing::new(format!("the objective {name} {news}"), REASON)
     }
 }

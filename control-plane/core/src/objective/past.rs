@@ -31,7 +31,7 @@ pub struct ObjectivePast {
     pub recent: RecentPast,
     /// What can end an alert: a silence or a maintenance window hides no failure that goes on.
     pub unsuppressed: RecentPast,
-    /// A monitor is down, or the notification of an outage is still to come.
+    /// A monitor is down, and the channels know that or are about to.
     pub has_open_outage: bool,
     /// When it last lost a monitor that was bad: by a pause, a deletion or another label.
     pub lost_failure_at: Option<i64>,
@@ -75,10 +75,15 @@ impl ObjectivePast {
             recent,
             has_open_outage: is_selected
                 && !is_now(&suppressed)
-                && incidents.iter().any(|it| it.is_open),
+                && incidents.iter().any(|it| it.is_open && it.is_notified),
             monitors: usize::from(is_selected),
             monitors_without_data: usize::from(is_selected && !has_data),
         }
+    }
+
+    /// Whether it is news for the channels in question.
+    pub fn alerts(&self, spec: &ObjectiveSpec, now: i64) -> bool {
+        !self.has_open_outage && self.recent.burn(spec.target, now).is_some()
     }
 
     /// The past that several give together.

@@ -83,6 +83,11 @@ impl Cause {
         format!("{members} monitor{} {shared}", if members == 1 { "" } else { "s" })
     }
 
+    /// `gateway is down, and with it 2 monitors that depend on it`.
+    pub(super) fn with_dependants(&self, count: usize) -> String {
+        format!("{} is down, and with it {}", self.value, dependants(count))
+    }
+
     /// The phrase as a sentence: `42 monitors on the host edge.example.com are down`. `verdict` is
     /// `up` for failures below the quorum.
     pub fn sentence(&self, members: usize, verdict: Verdict) -> String {
@@ -105,6 +110,25 @@ impl Cause {
             }
             _ => sentence,
         }
+    }
+
+    /// The same for members that are over.
+    pub(super) fn past_sentence(&self, members: usize, verdict: Verdict) -> String {
+        let state = match verdict {
+            _ if self.kind == CauseKind::TokenServer => "could not be checked",
+            Verdict::Down => "were down",
+            Verdict::Degraded => "were degraded",
+            Verdict::Up | Verdict::Unknown => "failed",
+        };
+        format!("{} {state}", self.phrase(members))
+    }
+}
+
+/// `2 monitors that depend on it`.
+pub(super) fn dependants(count: usize) -> String {
+    match count {
+        1 => "1 monitor that depends on it".to_owned(),
+        _ => format!("{count} monitors that depend on it"),
     }
 }
 
@@ -250,8 +274,8 @@ fn least(input: &Input, cause: &Cause, members: &[usize]) -> usize {
     }
 }
 
-/// Whether two incidents share only an address or a network, and people were notified of one of
-/// them alone. They probably have two causes, so each gets its own notification.
+/// Whether two incidents share only an address or a network, and one of them was announced
+/// alone. They probably have two causes, so each gets its own notification.
 fn are_neighbours(input: &Input, cause: &Cause, members: &[usize]) -> bool {
     let near = matches!(cause.kind, CauseKind::Address | CauseKind::Network);
     near && members.len() == 2 && members.iter().any(|one| input.candidates[*one].paged)

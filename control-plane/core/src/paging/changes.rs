@@ -1,7 +1,8 @@
 //! The changes that follow from a plan.
 
 use super::{Plan, StoredGroup, SuppressionReason};
-use crate::notification::{Notice, NoticeKind};
+use crate::incident::Announcement;
+use crate::notification::NoticeKind;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
@@ -13,8 +14,11 @@ pub struct PagingChanges {
     pub plan: Plan,
     /// New groups by their lead. If the lead had such a group before, that is opened again.
     pub formed: BTreeMap<Uuid, StoredGroup>,
+    /// Incidents that leave their group. They may enter another one.
+    pub leaves: Vec<Uuid>,
     pub memberships: Vec<Membership>,
-    pub notices: Vec<NewNotice>,
+    /// The incidents that are announced now.
+    pub announced: BTreeMap<Uuid, Announcement>,
     /// Open groups that changed.
     pub groups: BTreeMap<Uuid, StoredGroup>,
     pub notes: Vec<TimelineNote>,
@@ -22,6 +26,10 @@ pub struct PagingChanges {
     pub postponed: Vec<PostponedIntent>,
     /// Notifications that are suppressed for a new reason.
     pub suppressed: Vec<SuppressedNotice>,
+    /// The incidents whose alerts must be compared, by the group that they were in or join.
+    pub compared: BTreeMap<Option<Uuid>, BTreeSet<Uuid>>,
+    /// The evidence for the next message about each incident.
+    pub evidence: BTreeMap<Uuid, Value>,
 }
 
 /// Incidents that enter a group.
@@ -29,27 +37,9 @@ pub struct PagingChanges {
 pub struct Membership {
     pub group: Uuid,
     pub incidents: Vec<Uuid>,
-    /// Whether the notification of the group, which includes them, has low priority. `None`: they
-    /// are only listed.
-    pub notified: Option<bool>,
 }
 
-/// A notification for the outbox.
-#[derive(Debug, Clone, PartialEq)]
-pub struct NewNotice {
-    pub notice: Notice,
-    pub channels: BTreeSet<Uuid>,
-    pub quiet: bool,
-    /// Incidents whose beginning it reports.
-    pub begins: Vec<Uuid>,
-    /// The event that the notification reports. It is written first, because the notification needs
-    /// its number.
-    pub event: Option<TimelineNote>,
-    /// For each channel of a group that the lead does not notify, its own first member.
-    pub own_members: BTreeMap<Uuid, Notice>,
-}
-
-/// An event for an incident's timeline, and how it changes the incident.
+/// An event for an incident's timeline.
 #[derive(Debug, Clone, PartialEq)]
 pub struct TimelineNote {
     pub incident_id: Uuid,
@@ -58,22 +48,16 @@ pub struct TimelineNote {
     pub summary: String,
     /// JSON. As text it takes a tenth of the memory.
     pub evidence: String,
-    /// Channels are notified that its quorum was reached.
-    pub paged: bool,
-    /// Channels are notified of its beginning below the quorum.
-    pub notified_quietly: bool,
 }
 
 impl TimelineNote {
-    /// An event that does not change the incident.
     pub(super) fn new(
         incident_id: Uuid,
         kind: &'static str,
         summary: String,
         evidence: Value,
     ) -> Self {
-        let evidence = evidence.to_string();
-        Self { incident_id, kind, summary, evidence, paged: false, notified_quietly: false }
+        Self { incident_id, kind, summary, evidence: evidence.to_string() }
     }
 }
 

@@ -8,10 +8,7 @@
 //! make it a group are enough to show that it belongs there ([`EvidenceSelector::of_member`]).
 
 use super::cause::{self, together};
-use super::stage::{is_known_down, widening};
-use super::{Candidate, Cause, Fold, Form, GroupRef, Input, Join, Plan, SuppressedIntents};
-use crate::correlation::Scope;
-use crate::notification::NoticeKind;
+use super::{Candidate, Cause, Fold, Form, GroupRef, Input, Join, Plan, Send, SuppressedIntents};
 use crate::words::words;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use uuid::Uuid;
@@ -34,7 +31,7 @@ pub enum SuppressionReason {
     Parent,
     /// The results of its regions are too old.
     Votes,
-    /// Others of its group still fail, or people were notified of them a moment ago.
+    /// Others with its cause may follow.
     Group,
     /// It has not lasted for its monitor's `notify_after` yet.
     NotifyAfter,
@@ -55,12 +52,10 @@ words!(
 pub struct EvidenceSelector<'a> {
     input: &'a Input,
     by_incident: BTreeMap<Uuid, usize>,
-    by_name: BTreeMap<&'a str, usize>,
+    by_name: BTreeMap<&'a str, Vec<usize>>,
     by_cause: BTreeMap<Cause, Vec<usize>>,
     /// By the name of the monitor that they depend on.
     children: BTreeMap<&'a str, Vec<usize>>,
-    /// By group, the members that decide whether people are notified when a member widens.
-    speakers: BTreeMap<Uuid, BTreeSet<usize>>,
 }
 
 /// The incidents that failed together when a group was formed.
@@ -89,11 +84,12 @@ impl<'a> EvidenceSelector<'a> {
                 children.entry(&parent.name).or_default().push(position);
             }
         }
+        let mut by_name: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
+        all().for_each(|(position, one)| by_name.entry(&one.name).or_default().push(position));
         Self {
-            speakers: speakers(input),
             input,
             by_incident: all().map(|(position, one)| (one.incident_id, position)).collect(),
-            by_name: all().map(|(position, one)| (one.name.as_str(), position)).collect(),
+            by_name,
             by_cause,
             children,
         }
@@ -197,11 +193,7 @@ impl<'a> EvidenceSelector<'a> {
             let candidate = &self.input.candidates[position];
             let parents = candidate.parents.iter();
             let parents = parents.filter_map(|parent| self.by_name.get(parent.name.as_str()));
-            let mut near: Vec<usize> = parents.copied().collect();
-            if waits_to_widen(candidate) {
-                let speakers = candidate.group.and_then(|group| self.speakers.get(&group));
-                near.extend(speakers.into_iter().flatten());
-            }
+            let mut near: Vec<usize> = parents.flatten().copied().collect();
             if reach == Reach::Causes {
                 near.extend(self.children.get(candidate.name.as_str()).into_iter().flatten());
                 // Each cause is followed once. Otherwise a thousand incidents of one cause would
@@ -219,37 +211,6 @@ impl<'a> EvidenceSelector<'a> {
         }
         order
     }
-}
-
-fn waits_to_widen(candidate: &Candidate) -> bool {
-    candidate.waiting.iter().any(|waiting| waiting.kind == NoticeKind::Widened)
-}
-
-/// For each group: its lead, one other member that people know is down, the first member to widen
-/// that fails everywhere, and the first other member to widen.
-fn speakers(input: &Input) -> BTreeMap<Uuid, BTreeSet<usize>> {
-    let mut found: BTreeMap<Uuid, BTreeSet<usize>> = BTreeMap::new();
-    let leads: BTreeMap<Uuid, Uuid> = input.groups.iter().map(|it| (it.id, it.lead)).collect();
-    let mut first: BTreeMap<(Uuid, Option<bool>), usize> = BTreeMap::new();
-    for (position, one) in input.candidates.iter().enumerate() {
-        let Some((group, lead)) = one.group.and_then(|id| Some((id, *leads.get(&id)?))) else {
-            continue;
-        };
-        if one.incident_id == lead {
-            found.entry(group).or_default().insert(position);
-        } else if is_known_down(one) {
-            first.entry((group, None)).or_insert(position);
-        } else if let Some(due) = widening(one) {
-            let known = first.entry((group, Some(one.scope == Scope::Global))).or_insert(position);
-            if widening(&input.candidates[*known]).is_some_and(|known| due < known) {
-                *known = position;
-            }
-        }
-    }
-    for ((group, _), position) in first {
-        found.entry(group).or_default().insert(position);
-    }
-    found
 }
 
 impl Plan {
@@ -287,11 +248,19 @@ impl Plan {
         };
         part.forms.iter().all(formed)
             && all(&part.joins, &joins)
-            && all(&part.sends, &self.sends)
+            && part.sends.iter().all(|then| self.sends.iter().any(|now| now.is(then)))
             && part.folds.iter().all(|then| self.folds.iter().any(|now| now.is(then)))
             && part.suppressions.iter().all(|then| self.suppressions.iter().any(|now| now.is(then)))
             && all(&part.leaves, &self.leaves)
             && all(&part.closes, &self.closes)
+    }
+}
+
+impl Send {
+    /// Whether it announces the same. Older versions named a group in more cases.
+    fn is(&self, other: &Self) -> bool {
+        let key = |one: &Self| (one.incident_id, one.event_number, one.kind, one.opening_included);
+        key(self) == key(other) && self.quiet == other.quiet
     }
 }
 

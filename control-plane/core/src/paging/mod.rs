@@ -1,38 +1,33 @@
 //! Step 7: decides who is notified, for all incidents of an organisation together.
 //!
-//! A change of an incident leaves an intent ([`Waiting`]). When an intent is due, the caller does
-//! the following in one transaction:
+//! It has two parts, which run in one transaction:
 //!
-//! 1. It loads a [`PagingSnapshot`] and builds the [`Input`].
-//! 2. [`plan`] decides which incidents share a notification, which need none, and which wait.
-//! 3. If the plan is not empty, the caller loads the [`Surroundings`], and [`decide()`] returns the
-//!    changes to write: groups, members, settled intents and notifications.
+//! 1. **Announce.** A change of an incident leaves an intent ([`Waiting`]). When one is due, [`plan`]
+//!    decides from a [`PagingSnapshot`] which incidents are announced, which share a cause, and which
+//!    wait. [`decide()`] turns that into changes. This part sends nothing.
+//! 2. **Compare.** [`compare`] finds what each channel should hold of the announced incidents. A message
+//!    is the difference to what it holds.
 //!
 //! | file | decides |
 //! |---|---|
-//! | `stage.rs` | what one incident needs now, and what delays its notification |
+//! | `stage.rs` | what one incident needs now, and what delays its announcement |
 //! | `parents.rs` | how long a monitor waits for those in its `depends_on` |
-//! | `cause.rs`, `groups/` | which incidents have one cause, and so share a notification |
-//! | `decide.rs`, `group_members.rs` | what is written |
-//! | `recipients.rs` | which channels are notified |
-//! | `follow_up/` | what is sent later: escalation, reminders, and news for the channels of a group |
+//! | `cause.rs`, `groups/` | which incidents have one cause, and so share an alert |
+//! | `decide.rs`, `membership.rs` | what is written |
 //! | `concern.rs`, `evidence.rs` | what is stored as evidence |
-//!
-//! A notification reports the present state. So an opening includes later events. If an incident is
-//! over before its opening was sent, one notification reports both. Everybody who is notified of a
-//! beginning is notified of the end. A group ends with its last member, through the incident that
-//! reported its beginning.
+//! | `recipients.rs` | which channels are responsible for an incident |
+//! | `alerts/` | which messages they get |
 
 mod affected;
+mod alerts;
 mod cause;
 mod changes;
 mod concern;
 mod decide;
 mod evidence;
-mod follow_up;
 mod group;
-mod group_members;
 mod groups;
+mod membership;
 mod network;
 mod notice;
 mod parents;
@@ -51,23 +46,26 @@ use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
 pub use affected::AffectedMonitors;
+pub use alerts::{
+    AlertChanges, AlertKey, AlertMessage, AlertSnapshot, HeldMember, Level, Mark, Outbox, Regrade,
+    compare,
+};
 pub use cause::{Cause, CauseKind, shared};
 pub use changes::{
-    Membership, NewNotice, PagingChanges, PostponedIntent, SettledIntent, Settlement,
-    SuppressedNotice, TimelineNote,
+    Membership, PagingChanges, PostponedIntent, SettledIntent, Settlement, SuppressedNotice,
+    TimelineNote,
 };
 pub use concern::{EvidenceSelector, GroupEvidence, Reach, SuppressionReason};
 pub use decide::{Surroundings, decide};
 pub use evidence::EVIDENCE_CANDIDATES;
-pub use follow_up::{Agenda, FollowUpSnapshot, ThreadSummary, follow_up, idle_until};
-pub use group::{GroupMember, GroupMembers, GroupState, StoredGroup};
+pub use group::{GroupState, StoredGroup};
 pub use network::network_of;
 pub use parents::{Parent, ParentState};
-pub use recipients::{ChannelTarget, NotifiedChannels, RecipientResolver};
+pub use recipients::{ChannelTarget, RecipientResolver};
 pub use snapshot::{
     INTENT_WAIT_MS, LastDown, MonitorFacts, Neighbours, PagingSnapshot, ParentFacts,
-    RECENT_WARNING_MS, WaitingIntent, causes_to_count, is_about_certificate, is_recent_warning,
-    population,
+    RECENT_WARNING_MS, Reception, WaitingIntent, causes_to_count, is_about_certificate,
+    is_recent_warning, population,
 };
 pub use stage::QUORUM_ENDED;
 
@@ -103,19 +101,14 @@ pub struct Candidate {
     pub started_at: i64,
     /// It is over.
     pub resolved: bool,
-    /// People were notified that its quorum was reached, alone or with its group.
+    /// It was announced as an outage.
     pub paged: bool,
-    /// People were notified of it below the quorum.
-    #[serde(rename = "told_quietly")]
-    pub notified_quietly: bool,
-    /// People were notified of its beginning through its own event, with or without a quorum.
-    #[serde(default)]
-    #[serde(rename = "told_alone")]
-    pub notified_alone: bool,
-    /// When its newest notification was made.
+    /// It was announced, but no receiver has accepted its alert in time.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_unheard: bool,
+    /// A quorum of regions has failed a check that began at this time or later. `None`: it does not matter.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[serde(rename = "told_at")]
-    pub notified_at: Option<i64>,
+    pub failed_at: Option<i64>,
     /// Its group, while that is open.
     pub group: Option<Uuid>,
     /// In the order of events.
@@ -146,12 +139,9 @@ pub struct Candidate {
     /// Its outage was no blip and has just ended. The last regions may still recover.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub recovers: bool,
-    /// Its opening waits to be part of a later notification about its group.
+    /// It is a warning that has waited for others with its cause.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_collected: bool,
-    /// One of its channels has no open alert, so it does not wait for that notification.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub has_idle_channel: bool,
     /// It is over, and a silence or a maintenance window covered all of it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub was_covered: bool,
@@ -206,7 +196,7 @@ pub struct Traits {
 pub struct Group {
     pub id: Uuid,
     pub cause: Cause,
-    /// The incident that reports the group.
+    /// The incident whose id the alerts of the group have.
     pub lead: Uuid,
     /// When its newest member began to fail.
     pub newest_started_at: i64,
@@ -214,21 +204,11 @@ pub struct Group {
     pub interval_ms: i64,
     /// Low priority: its members are not down by their quorum.
     pub quiet: bool,
-    /// People were notified that it fails everywhere.
-    #[serde(rename = "told_global")]
-    pub notified_global: bool,
-    /// Open members that people were notified of, alone or with the group. Members that are only
-    /// listed, because they depend on others, do not count.
+    /// Its open members. Those that are only listed, because they depend on others, do not count.
     pub unresolved: u32,
-    /// When its newest notification was made.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[serde(rename = "told_at")]
-    pub notified_at: Option<i64>,
     /// The severity of its members.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub severity: Option<Severity>,
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub is_lead_open: bool,
 }
 
 /// The decisions, to apply in one transaction.
@@ -249,24 +229,12 @@ pub struct Plan {
 }
 
 impl Plan {
-    /// Whether people were notified of the lead of `form` alone before, and do not know the other
-    /// members.
-    pub fn widens(&self, form: &Form) -> bool {
-        !form.members.is_empty() && self.sends.iter().all(|send| send.incident_id != form.lead)
-    }
-
-    /// Whether an incident waits for the next notification of its group.
-    pub fn collects(&self) -> bool {
-        self.suppressions.iter().any(|waiting| waiting.why == stage::COLLECTED)
-    }
-
     pub fn is_empty(&self) -> bool {
         self == &Self::default()
     }
 }
 
-/// A new group. The notification of its lead in [`Plan::sends`] reports it. If people were notified
-/// of the lead alone before, another notification names the other members ([`Plan::widens`]).
+/// A new group. Its lead is in [`Plan::sends`], unless that was announced alone before.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Form {
     pub cause: Cause,
@@ -281,7 +249,7 @@ pub struct Form {
     pub summary: String,
 }
 
-/// An incident that joins a group. Its channels are notified through the group's lead.
+/// An incident that joins a group. That announces it, unless it is only listed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Join {
     pub incident_id: Uuid,
@@ -301,16 +269,16 @@ pub enum GroupRef {
     LedBy(Uuid),
 }
 
-/// A notification to send now.
+/// A change that is announced now: a beginning, a widening or an end.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Send {
     pub incident_id: Uuid,
     pub event_number: i64,
     pub kind: NoticeKind,
-    /// The opening was never sent, so this notification reports it too.
+    /// It is over, and its beginning is announced with its end.
     pub opening_included: bool,
     pub quiet: bool,
-    /// The group that it reports.
+    /// The new group that it leads.
     pub group: Option<GroupRef>,
     /// Other intents of the incident that it settles.
     pub folded: Vec<i64>,

@@ -6,19 +6,13 @@ use crate::notification::{Notice, NoticeAffected, NoticeEnd, NoticeKind, NoticeS
 
 impl PagingSnapshot {
     /// The notification about the present state of `incident`.
-    pub(super) fn notice(
-        &self,
-        incident: &Incident,
-        kind: NoticeKind,
-        event_number: i64,
-        public_url: &str,
-    ) -> Notice {
+    pub(super) fn notice(&self, incident: &Incident, kind: NoticeKind, public_url: &str) -> Notice {
         let monitor = self.monitor(incident);
         let url = public_url.trim_end_matches('/');
         Notice {
             kind,
             incident_id: incident.id,
-            event_number,
+            event_number: incident.last_event,
             subject: NoticeSubject {
                 kind: incident.subject_kind.as_str().to_owned(),
                 id: incident.subject_id.clone(),
@@ -56,6 +50,8 @@ impl PagingSnapshot {
                 .filter(|_| incident.resolved_at.is_none()),
             follow_up: None,
             is_partial: false,
+            is_low_priority: !incident.paged,
+            is_raised: false,
         }
     }
 }

@@ -2,15 +2,14 @@
 //!
 //! | parent | notification of the child |
 //! |---|---|
-//! | is down | waits, because the child fails for the same reason |
-//! | is up again | waits for the next checks of the child |
+//! | is down, and its alert is held, on its way or suppressed | waits, because the child fails for the same reason |
+//! | is down, and nobody hears of that | is sent |
+//! | is up again | waits for a failed check of the child that began after that |
 //! | is being confirmed | waits for the result, a minute at most |
 //! | was not checked since the child failed | waits for its next check, a minute at most |
 //! | was down when its data ended | waits for two more minutes |
 //! | has no data | is sent, because missing data explains nothing |
 //!
-//! - People are notified of a child that fails for long, even if its parent keeps failing and
-//!   recovering.
 //! - A child that began to fail after the parent's data ended does not wait.
 //! - If monitors depend on each other in a circle, only those that failed later wait.
 
@@ -26,16 +25,16 @@ pub struct Parent {
     pub state: ParentState,
 }
 
-/// A child that has failed for this many times [`Candidate::recheck_ms`] does not wait for a parent
-/// that is up again.
+/// A child that has failed for this many times [`Candidate::recheck_ms`] gets no more time to recover
+/// after its parent. Otherwise a parent that keeps failing and recovering would hide it.
 const PATIENCE: i64 = 3;
 
 /// How long a child waits for a parent that was down when its data ended, ms. By then, its agent
 /// has reconnected, or another agent has taken over and reported.
 const NO_DATA_MS: i64 = 120_000;
 
-/// How long a child waits for the next check of its parent, ms.
-const UNSEEN_MS: i64 = 60_000;
+/// How long a child waits for the next check of its parent, or for its alert, ms.
+pub(super) const UNSEEN_MS: i64 = 60_000;
 
 /// The state of a parent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -70,8 +69,22 @@ pub(super) struct Graph<'a>(BTreeMap<&'a str, &'a Candidate>);
 
 impl<'a> Graph<'a> {
     pub(super) fn new(candidates: &'a [Candidate]) -> Self {
-        let open = candidates.iter().filter(|candidate| !candidate.resolved);
-        Self(open.map(|candidate| (candidate.name.as_str(), candidate)).collect())
+        let mut open: Vec<_> = candidates.iter().filter(|candidate| !candidate.resolved).collect();
+        // An outage replaces the warnings of its monitor.
+        open.sort_by_key(|one| one.paged || one.waiting.iter().any(|waiting| !waiting.quiet));
+        Self(open.into_iter().map(|candidate| (candidate.name.as_str(), candidate)).collect())
+    }
+
+    pub(super) fn get(&self, name: &str) -> Option<&'a Candidate> {
+        self.0.get(name).copied()
+    }
+
+    /// Whether nobody hears of the outage of `parent`, although nobody has silenced it.
+    fn is_unheard(&self, parent: &str, now: i64) -> bool {
+        self.get(parent).is_some_and(|parent| {
+            let is_delayed = !parent.paged && parent.notify_at > Some(now + UNSEEN_MS);
+            parent.suppression.is_none() && (parent.is_unheard || is_delayed)
+        })
     }
 
     /// Whether `child` waits for a parent at `now`.
@@ -101,7 +114,11 @@ impl<'a> Graph<'a> {
         let until = now.saturating_add(RECHECK_MS);
         match parent.state {
             ParentState::Unknown => None,
-            ParentState::Down if self.comes_first(child, name) => None,
+            ParentState::Down | ParentState::Lost { .. }
+                if self.comes_first(child, name) || self.is_unheard(name, now) =>
+            {
+                None
+            }
             ParentState::Down => Some(ParentSuppression {
                 until,
                 why: format!("it depends on {name}, which is down"),
@@ -111,7 +128,6 @@ impl<'a> Graph<'a> {
             ParentState::Lost { since } if child.started_at >= since => None,
             // A time far in the future comes from before the clock was set back.
             ParentState::Lost { since } if (now - since).abs() >= NO_DATA_MS => None,
-            ParentState::Lost { .. } if self.comes_first(child, name) => None,
             ParentState::Lost { since } => Some(ParentSuppression {
                 until: since.saturating_add(NO_DATA_MS).min(until),
                 why: format!("it depends on {name}, which was down when it was last seen"),
@@ -129,9 +145,10 @@ impl<'a> Graph<'a> {
                 let fell_together = since > child.started_at;
                 let patience = child.recheck_ms.saturating_mul(PATIENCE);
                 let patient = now - child.started_at <= patience;
-                if fell_together && patient && now < known_at {
+                let is_early = patient && now < known_at;
+                if fell_together && (is_early || child.failed_at.is_some_and(|at| at <= since)) {
                     return Some(ParentSuppression {
-                        until: known_at.min(until),
+                        until: if is_early { known_at.min(until) } else { until },
                         why: format!("{name}, which it depends on, has just come back"),
                         down: None,
                     });

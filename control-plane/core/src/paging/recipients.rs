@@ -1,6 +1,6 @@
 //! Which channels are notified of an incident.
 
-use super::{AffectedMonitors, Input, PagingSnapshot};
+use super::{AffectedMonitors, PagingSnapshot};
 use crate::incident::Incident;
 use crate::notification::route::{Facts, NO_ROUTE, Recipients, Route, matching, recipients};
 use crate::subject::SubjectKind;
@@ -20,70 +20,22 @@ pub struct ChannelTarget {
     pub is_read: bool,
     /// Its receiver groups and routes alerts itself, so each incident is sent alone.
     pub is_per_incident: bool,
+    /// Its messages become dead letters.
+    pub is_disabled: bool,
     /// How often it is reminded of an outage that nobody acknowledges, ms.
     pub remind_every_ms: Option<i64>,
 }
 
-/// How long after a notification people are not notified that more regions fail, ms.
-const MORE_REGIONS_MS: i64 = 60_000;
-
-/// The channels that were notified of an incident.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct NotifiedChannels {
-    /// Those whose alert is open.
-    pub all: BTreeSet<Uuid>,
-    /// Those whose newest notification was the end.
-    pub ended: BTreeSet<Uuid>,
-    /// Those with a notification that is not delivered yet.
-    pub pending: BTreeSet<Uuid>,
-    /// Those of them that were notified of its beginning below the quorum.
-    pub quietly: BTreeSet<Uuid>,
-    /// When the newest notification of each was made.
-    pub at: BTreeMap<Uuid, i64>,
-}
-
-/// An organisation's channels and routes, and who was notified before.
+/// An organisation's channels and routes.
 #[derive(Debug, Clone, Default)]
 pub struct RecipientResolver {
     pub channels: BTreeMap<Uuid, ChannelTarget>,
     pub routes: Vec<Route>,
     /// The time for which the hours of routes are read.
     pub at: i64,
-    /// By incident. Each new notification updates it.
-    pub notified: BTreeMap<Uuid, NotifiedChannels>,
 }
 
 impl RecipientResolver {
-    /// Channels that were notified through the incident before, or only those notified of its
-    /// beginning below the quorum. A deleted channel is left out.
-    pub(super) fn notified_of(&self, incident_id: Uuid, quietly: bool) -> BTreeSet<Uuid> {
-        let notified = self.notified.get(&incident_id);
-        let found = notified.map(|known| if quietly { &known.quietly } else { &known.all });
-        let found = found.into_iter().flatten();
-        found.filter(|id| self.channels.contains_key(id)).copied().collect()
-    }
-
-    /// Channels that were notified of the incident before, directly or through the lead of its
-    /// low-priority group.
-    pub(super) fn heard(&self, snapshot: &PagingSnapshot, incident_id: Uuid) -> BTreeSet<Uuid> {
-        let mut found = self.notified_of(incident_id, false);
-        let group = snapshot.incidents.get(&incident_id).and_then(|one| one.group_id);
-        let group = group.and_then(|id| snapshot.groups.get(&id));
-        if let Some((group, _)) = group.filter(|(group, _)| group.quiet) {
-            found.extend(self.notified_of(group.lead_incident_id, true));
-        }
-        found
-    }
-
-    /// Channels to notify of the incident, with those that were notified before.
-    pub(super) fn concerned(&self, snapshot: &PagingSnapshot, incident_id: Uuid) -> BTreeSet<Uuid> {
-        let mut found = self.heard(snapshot, incident_id);
-        if let Some(incident) = snapshot.incidents.get(&incident_id) {
-            found.extend(self.now(snapshot, incident));
-        }
-        found
-    }
-
     /// Channels that a notification of the incident goes to now.
     pub(super) fn now(&self, snapshot: &PagingSnapshot, incident: &Incident) -> Vec<Uuid> {
         let facts = snapshot.facts(incident);
@@ -91,25 +43,16 @@ impl RecipientResolver {
         if let Some(affected) = snapshot.affected.get(&incident.id).filter(|_| !is_channel) {
             return self.of_platform(&facts, affected);
         }
-        let notify = snapshot.own_channels(incident);
-        let found = match recipients(notify, self.present_routes(), &facts) {
-            Recipients::Channels(names) => self.named(&names).collect(),
-            Recipients::Defaults => self.defaults().collect(),
-            Recipients::Nobody { .. } => Vec::new(),
-        };
+        let found = self.of(snapshot.own_channels(incident), &facts);
         if is_channel { self.in_place_of(&incident.subject_id, found) } else { found }
     }
 
-    /// Sets [`Candidate::has_idle_channel`](super::Candidate). It needs the channels of the
-    /// incidents that are [`PagingSnapshot::alerting`].
-    pub fn mark_idle_channels(&self, snapshot: &PagingSnapshot, input: &mut Input) {
-        let alerted = snapshot.alerting().flat_map(|id| self.notified_of(id, false));
-        let alerted: BTreeSet<Uuid> = alerted.collect();
-        for candidate in input.candidates.iter_mut().filter(|one| !one.waiting.is_empty()) {
-            let incident = snapshot.incidents.get(&candidate.incident_id);
-            let mut channels = incident.into_iter().flat_map(|it| self.now(snapshot, it));
-            candidate.has_idle_channel =
-                channels.any(|id| !alerted.contains(&id) && !self.is_per_incident(id));
+    /// The channels of a monitor or an objective that names the channels `notify`.
+    pub fn of(&self, notify: &[String], facts: &Facts) -> Vec<Uuid> {
+        match recipients(notify, self.present_routes(), facts) {
+            Recipients::Channels(names) => self.named(&names).collect(),
+            Recipients::Defaults => self.defaults().collect(),
+            Recipients::Nobody { .. } => Vec::new(),
         }
     }
 
@@ -151,13 +94,6 @@ impl RecipientResolver {
         self.channels.iter().filter(|(_, channel)| channel.is_default).map(|(id, _)| *id)
     }
 
-    /// Whether people read the channel and were notified of the incident recently.
-    pub(super) fn was_notified_lately(&self, channel: Uuid, incident_id: Uuid, now: i64) -> bool {
-        let at = self.notified.get(&incident_id).and_then(|known| known.at.get(&channel));
-        let lately = at.is_some_and(|at| (0..MORE_REGIONS_MS).contains(&(now - at)));
-        lately && self.channels.get(&channel).is_some_and(|channel| channel.is_read)
-    }
-
     pub(super) fn named<'a>(&'a self, names: &'a [String]) -> impl Iterator<Item = Uuid> + 'a {
         let known = self.channels.iter();
         known.filter(|(_, channel)| names.contains(&channel.name)).map(|(id, _)| *id)
@@ -168,30 +104,6 @@ impl RecipientResolver {
         let incident = snapshot.incidents.get(&incident_id);
         let only_routes = incident.is_some_and(|incident| incident.facts(None).quiet());
         if only_routes { NO_ROUTE } else { NO_CHANNEL }
-    }
-
-    /// The names of channels, sorted.
-    pub(super) fn names(&self, channels: &BTreeSet<Uuid>) -> Vec<&str> {
-        let known = channels.iter().filter_map(|id| self.channels.get(id));
-        let mut names: Vec<&str> = known.map(|channel| channel.name.as_str()).collect();
-        names.sort_unstable();
-        names
-    }
-
-    /// Remembers that `channels` are notified.
-    pub(super) fn note(
-        &mut self,
-        incident_id: Uuid,
-        channels: &BTreeSet<Uuid>,
-        quiet: bool,
-        now: i64,
-    ) {
-        let known = self.notified.entry(incident_id).or_default();
-        known.at.extend(channels.iter().map(|channel| (*channel, now)));
-        known.all.extend(channels);
-        if quiet {
-            known.quietly.extend(channels);
-        }
     }
 }
 
@@ -226,7 +138,8 @@ mod tests {
             acknowledged_as: None,
             last_event: 1,
             paged: false,
-            notified_quietly: false,
+            announcement: None,
+            stays_warning: false,
             flaps: false,
             details: Default::default(),
             recovered_at: None,

@@ -1,6 +1,6 @@
 //! Builds the input of [`super::plan`] from what is stored.
 
-use super::stage::COLLECTED;
+use super::parents::UNSEEN_MS;
 use super::warnings::GATHERS;
 use super::{
     AffectedMonitors, Candidate, Cause, CauseKind, Group, Input, Parent, ParentState, StoredGroup,
@@ -54,8 +54,8 @@ pub struct PagingSnapshot {
     pub parents: BTreeMap<String, ParentFacts>,
     /// Open groups, each with its [`Group::unresolved`].
     pub groups: BTreeMap<Uuid, (StoredGroup, u32)>,
-    /// Incidents with notifications of their own, and when the newest was made.
-    pub notified: BTreeMap<Uuid, i64>,
+    /// What became of the alerts of parents.
+    pub receptions: BTreeMap<Uuid, Reception>,
     pub suppressions: Vec<Suppression>,
     /// Incidents that are over, and that suppressions covered from start to end.
     pub covered: BTreeSet<Uuid>,
@@ -68,6 +68,16 @@ pub struct PagingSnapshot {
     pub affected: BTreeMap<Uuid, AffectedMonitors>,
     /// When an upgrade began to notify of monitors that are degraded or without data.
     pub upgraded_at: Option<i64>,
+}
+
+/// What became of an alert, the best last.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Reception {
+    /// Its messages are dead letters, or were discarded.
+    Failed,
+    Pending,
+    /// A receiver has accepted it. Only this counts as notified.
+    Accepted,
 }
 
 /// An intent that waits.
@@ -90,6 +100,8 @@ pub struct MonitorFacts {
     pub revised_at: Option<i64>,
     /// Its failures are scattered, so a recovery may be chance.
     pub is_in_doubt: bool,
+    /// See [`Candidate::failed_at`].
+    pub failed_at: Option<i64>,
     /// Addresses that it was last reached at.
     pub addresses: BTreeSet<String>,
     /// SHA-256 of its certificate, if the failure is about it.
@@ -155,8 +167,8 @@ impl PagingSnapshot {
             let of_incident = waiting.entry(intent.incident_id).or_default();
             of_incident.push(Waiting { due_at, ..intent.waiting });
         }
-        let collected = (self.intents.iter())
-            .filter(|it| matches!(it.suppression_reason.as_deref(), Some(COLLECTED | GATHERS)));
+        let collected =
+            (self.intents.iter()).filter(|it| it.suppression_reason.as_deref() == Some(GATHERS));
         let collected: BTreeSet<Uuid> = collected.map(|it| it.incident_id).collect();
         let has_waiting = waiting.keys().any(|id| self.incidents.contains_key(id));
         let mut candidates = Vec::new();
@@ -175,20 +187,11 @@ impl PagingSnapshot {
         let groups = self.groups.values().map(|(group, unresolved)| {
             let lead = self.incidents.get(&group.lead_incident_id);
             Group {
-                notified_at: self.notified.get(&group.lead_incident_id).copied(),
                 severity: lead.map(|lead| self.severity(lead, !group.quiet)),
-                is_lead_open: lead.is_some_and(|lead| lead.resolved_at.is_none()),
                 ..group.known(*unresolved)
             }
         });
         Input { candidates, groups: groups.collect(), ..Input::default() }
-    }
-
-    /// The incidents under whose keys alerts may be open.
-    pub fn alerting(&self) -> impl Iterator<Item = Uuid> + '_ {
-        let leads = self.groups.values().map(|(group, _)| group.lead_incident_id);
-        let open = self.incidents.values().filter(|it| it.paged && it.resolved_at.is_none());
-        leads.chain(open.map(|it| it.id).filter(|id| self.notified.contains_key(id)))
     }
 
     /// The monitor of an incident.
@@ -248,9 +251,8 @@ impl PagingSnapshot {
             started_at: incident.started_at,
             resolved: incident.resolved_at.is_some(),
             paged: incident.paged,
-            notified_quietly: incident.notified_quietly,
-            notified_alone: self.notified.contains_key(&incident.id),
-            notified_at: self.notified.get(&incident.id).copied(),
+            is_unheard: self.is_unheard(incident, now),
+            failed_at: monitor.and_then(|monitor| last_failed_at(monitor, incident)),
             group: incident.group_id.filter(|id| self.groups.contains_key(id)),
             waiting,
             traits: monitor
@@ -269,7 +271,6 @@ impl PagingSnapshot {
             found_late: incident.resolved_at == Some(incident.opened_at),
             recovers: monitor.is_some_and(|monitor| recovers(monitor, incident, now)),
             is_collected: false,
-            has_idle_channel: false,
             was_covered: self.covered.contains(&incident.id),
             before_upgrade: self.upgraded_at.is_some_and(|at| incident.started_at < at)
                 && incident.monitor_id().is_some()
@@ -277,6 +278,17 @@ impl PagingSnapshot {
                     Finding::stored(incident.verdict, incident.scope),
                     Finding::Degraded | Finding::NoData
                 ),
+        }
+    }
+
+    fn is_unheard(&self, incident: &Incident, now: i64) -> bool {
+        let Some(announcement) = incident.announcement.filter(|_| incident.paged) else {
+            return false;
+        };
+        match self.receptions.get(&incident.id) {
+            Some(Reception::Accepted) | None => false,
+            Some(Reception::Pending) => (now - announcement.at).abs() >= UNSEEN_MS,
+            Some(Reception::Failed) => true,
         }
     }
 
@@ -310,6 +322,15 @@ pub fn is_recent_warning(incident: &Incident, now: i64) -> bool {
 pub fn is_about_certificate(incident: &Incident) -> bool {
     let cause = incident.cause.as_deref().unwrap_or_default();
     cause.starts_with("tls_") || cause.starts_with("certificate")
+}
+
+/// An outage that is over had failed for certain until the checks began that ended it.
+fn last_failed_at(monitor: &MonitorFacts, incident: &Incident) -> Option<i64> {
+    match incident.ended_at() {
+        _ if incident.verdict != Verdict::Down || monitor.spec.kind == Kind::Heartbeat => None,
+        Some(ended_at) => Some(ended_at - recheck_ms(&monitor.spec)),
+        None => monitor.failed_at,
+    }
 }
 
 fn recovers(monitor: &MonitorFacts, incident: &Incident, now: i64) -> bool {

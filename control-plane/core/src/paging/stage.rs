@@ -7,16 +7,12 @@ use crate::correlation::Verdict;
 use crate::notification::NoticeKind;
 use crate::notification::suppression::SuppressionKind;
 use crate::subject::SubjectKind;
-use uuid::Uuid;
 
 /// How long a notification waits until the only region of a monitor has checked another target, ms.
 const REGION_UNSEEN_MS: i64 = 30_000;
 
 /// Why the notification of a quorum is not sent.
 pub const QUORUM_ENDED: &str = "it fell below its quorum before the notification was due";
-
-/// Why an opening waits for the next notification of its group.
-pub(super) const COLLECTED: &str = "people were notified of others with its cause a moment ago";
 
 const SUPPRESSED: &str = "it was over while the notification was suppressed";
 
@@ -30,7 +26,7 @@ pub(super) enum Stage<'a> {
     OpensSoon,
     /// The same for a warning, which another one may take into its group.
     WarnsSoon,
-    /// People are notified of its beginning, and also of its end if it is `over`.
+    /// Its beginning is announced, and also its end if it is `over`.
     Opens {
         event: i64,
         quiet: bool,
@@ -70,11 +66,9 @@ pub(super) fn stage<'a>(candidate: &'a Candidate, graph: &Graph<'a>, now: i64) -
         return opens(candidate, *opening, ended, graph, now);
     }
     if let Some(ended) = ended {
-        // People who were notified of the beginning are notified of the end.
-        let heard = candidate.notified_quietly || candidate.paged;
-        return match find(NoticeKind::Opened, true).filter(|_| !heard) {
+        return match find(NoticeKind::Opened, true) {
+            _ if ended.due_at > now => Stage::Rests,
             Some(_) => Stage::Done { why: "it was over before the notification was due" },
-            None if ended.due_at > now => Stage::Rests,
             None => Stage::Ends { event: ended.event_number, quiet: ended.quiet },
         };
     }
@@ -90,11 +84,15 @@ pub(super) fn stage<'a>(candidate: &'a Candidate, graph: &Graph<'a>, now: i64) -
     if let Some(opening) = find(NoticeKind::Opened, true) {
         return match quietly(candidate, *opening, graph, now) {
             stage if opening.due_at <= now => stage,
-            Stage::Opens { .. } if candidate.is_degraded() => Stage::WarnsSoon,
+            Stage::Opens { .. }
+                if candidate.is_degraded() || candidate.traits.token_server.is_some() =>
+            {
+                Stage::WarnsSoon
+            }
             _ => Stage::Rests,
         };
     }
-    // Only the warning of a certificate widens without a quorum.
+    // Certificates and other subjects than monitors widen without a quorum.
     match find(NoticeKind::Widened, true).filter(|widened| widened.due_at <= now) {
         Some(widened) => by_suppression(candidate, now)
             .unwrap_or(Stage::Widens { event: widened.event_number, quiet: true }),
@@ -115,37 +113,31 @@ fn opens<'a>(
         || by_parent(candidate, graph, now).or_else(|| by_suppression(candidate, now));
     if over {
         // Its end waits for the record, whose span decides what suppresses it.
-        if ended.is_some_and(|ended| ended.due_at > now) && !candidate.is_collected {
+        if ended.is_some_and(|ended| ended.due_at > now) {
             return Stage::Rests;
         }
         if candidate.was_covered {
-            return unnotified(candidate, ended, SUPPRESSED);
+            return Stage::Done { why: SUPPRESSED };
         }
         if candidate.notify_at.is_some_and(|at| candidate.ended_at.unwrap_or(now) < at) {
-            return unnotified(candidate, ended, "it was shorter than `notify_after`");
+            return Stage::Done { why: "it was shorter than `notify_after`" };
         }
         let outage = ended.filter(|ended| !ended.quiet);
         return match (suppressed_stage(), outage) {
-            // One that waits for its group's next notification must not miss the group's end.
-            (None, Some(_)) if !due && !candidate.is_collected => Stage::Rests,
+            (None, Some(_)) if !due => Stage::Rests,
             (None, Some(ended)) => {
                 Stage::Opens { event: ended.event_number, quiet: false, over: true }
             }
-            (Some(_), _) => unnotified(candidate, ended, SUPPRESSED),
-            (None, None) => {
-                unnotified(candidate, ended, "it ended before the notification was due")
-            }
+            (Some(_), _) => Stage::Done { why: SUPPRESSED },
+            (None, None) => Stage::Done { why: "it ended before the notification was due" },
         };
     }
     let stage = match candidate.verdict {
         Verdict::Down => (suppressed_stage().or_else(|| by_length(candidate, now)))
             .or_else(|| by_region(candidate, now)),
-        Verdict::Unknown if candidate.is_collected && candidate.subject == SubjectKind::Monitor => {
-            Some(waits_for_votes(COLLECTED, now))
-        }
         Verdict::Unknown if candidate.subject == SubjectKind::Monitor => Some(not_fresh(now)),
         // People know of the failure of its group or its parent, so its end is no news.
-        _ if candidate.recovers && !candidate.is_collected && !has_parent_as_cause(candidate) => {
+        _ if candidate.recovers && !has_parent_as_cause(candidate) => {
             Some(waits_for_votes("its regions are recovering", now))
         }
         _ => Some(Stage::Shrank),
@@ -155,15 +147,6 @@ fn opens<'a>(
         None | Some(Stage::OpensSoon) => Stage::OpensSoon,
         Some(_) if !due => Stage::Rests,
         Some(stage) => stage,
-    }
-}
-
-/// The incident ended before its opening was sent. Only people with a low-priority notification are
-/// notified of the end.
-fn unnotified(candidate: &Candidate, ended: Option<&Waiting>, why: &'static str) -> Stage<'static> {
-    match ended.filter(|_| candidate.notified_quietly) {
-        Some(ended) => Stage::Ends { event: ended.event_number, quiet: true },
-        None => Stage::Done { why },
     }
 }
 
@@ -177,7 +160,7 @@ fn quietly<'a>(
         return Stage::Done { why: "it was over before the notification was due" };
     }
     if candidate.paged {
-        return Stage::Done { why: "people were notified that it is down" };
+        return Stage::Done { why: "it was announced as an outage" };
     }
     if candidate.notified_by_region {
         return Stage::Done { why: "the notification about its region includes it" };
@@ -242,22 +225,4 @@ fn by_suppression(candidate: &Candidate, now: i64) -> Option<Stage<'static>> {
         why: format!("suppressed by the {what} {}", suppression.name),
         down: None,
     })
-}
-
-/// When the widening of a candidate is due, and its incident. `None` if anything else must be sent
-/// first or suppresses it. Of several members of a group, the first one reports it.
-pub(super) fn widening(candidate: &Candidate) -> Option<(i64, Uuid)> {
-    let waits = |kind| move |one: &&Waiting| one.kind == kind && !one.quiet;
-    let all = || candidate.waiting.iter();
-    let more = all().any(|one| one.kind == NoticeKind::Resolved)
-        || all().find(waits(NoticeKind::Opened)).is_some();
-    let free = candidate.verdict == Verdict::Down && candidate.suppression.is_none() && !more;
-    let widened = all().find(waits(NoticeKind::Widened)).filter(|_| free);
-    widened.map(|widened| (widened.due_at, candidate.incident_id))
-}
-
-/// Whether it is down and people were notified of that.
-pub(super) fn is_known_down(candidate: &Candidate) -> bool {
-    let waits = candidate.waiting.iter().any(|waiting| !waiting.quiet);
-    candidate.paged && !candidate.resolved && candidate.verdict == Verdict::Down && !waits
 }

@@ -36,7 +36,7 @@ pub struct OutageIncident {
     pub time: Range<i64>,
     pub acknowledged_at: Option<i64>,
     pub cause: Option<String>,
-    /// People were notified of it, alone or with its group.
+    /// The channels in question were notified of it, or are about to be.
     pub is_notified: bool,
     /// It is down now, or its notification waits.
     pub is_open: bool,

@@ -10,7 +10,7 @@ use hyperverge_control_core::explain::{
     incident_headline, votes, why_at,
 };
 use hyperverge_control_core::incident::{
-    Change, Ending, Input, Open, end, flap, fleet::region_offline, follow, plan,
+    Change, Ending, Input, Open, OutagePhase, end, flap, fleet::region_offline, follow, plan,
 };
 use hyperverge_control_core::liveness::{self, SilentRegion};
 use hyperverge_control_core::notification::DeliveryState;
@@ -91,16 +91,11 @@ fn open(verdict: Verdict, scope: Scope, paged: bool) -> Open {
         started_at: NOW - 90_000,
         opened_at: NOW - 60_000,
         changed_at: NOW - 60_000,
-        paged,
-        opening_waits: false,
-        opening_suppressed: false,
-        widening_waits: false,
-        notified: paged.then_some(scope),
+        phase: OutagePhase::new(paged, None),
         flaps: false,
-        notified_quietly: false,
         widest_down: paged.then_some(scope),
         is_above_warning: false,
-        is_noticed: false,
+        stays_warning: false,
         details: Default::default(),
     }
 }

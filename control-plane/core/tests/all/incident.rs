@@ -6,9 +6,11 @@ use hyperverge_control_core::correlation::{
 };
 use hyperverge_control_core::incident::flap::{Rule, Turn};
 use hyperverge_control_core::incident::{
-    Change, Ending, EventKind, FailureRule, Input, Intent, Open, end, plan,
+    Change, Ending, EventKind, FailureRule, Finding, Input, Intent, Open, OutagePhase, end, plan,
 };
 use hyperverge_control_core::notification::NoticeKind;
+use hyperverge_control_core::paging::Level;
+use hyperverge_control_core::severity::Severity;
 use hyperverge_protocol::monitor::Quorum;
 use proptest::prelude::*;
 use std::collections::BTreeMap;
@@ -60,10 +62,8 @@ fn apply(open: Option<&Open>, change: &Change, now: i64) -> Option<Open> {
     }
     let widest = open.and_then(|open| open.widest_down);
     let down = (change.verdict == Verdict::Down).then_some(change.scope);
-    let opening = |quiet| {
-        let asked = change.intent.filter(|intent| intent.kind == NoticeKind::Opened);
-        asked.is_some_and(|intent| intent.quiet == quiet)
-    };
+    let opens = change.intent.is_some_and(|it| it.kind == NoticeKind::Opened && !it.quiet);
+    let phase = if opens { OutagePhase::Due } else { open.map(|it| it.phase).unwrap_or_default() };
     Some(Open {
         verdict: change.verdict,
         scope: change.scope,
@@ -72,29 +72,19 @@ fn apply(open: Option<&Open>, change: &Change, now: i64) -> Option<Open> {
         started_at: change.started_at,
         opened_at: open.map_or(now, |open| open.opened_at),
         changed_at: now,
-        paged: open.is_some_and(|open| open.paged),
-        opening_waits: opening(false) || open.is_some_and(|open| open.opening_waits),
-        opening_suppressed: open.is_some_and(|open| open.opening_suppressed),
-        widening_waits: open.is_some_and(|open| open.widening_waits)
-            || change.intent.is_some_and(|intent| intent.kind == NoticeKind::Widened),
-        notified: open.and_then(|open| open.notified).filter(|_| change.verdict == Verdict::Down),
+        phase,
         flaps: change.flaps(open.is_some_and(|open| open.flaps)),
-        notified_quietly: opening(true) || open.is_some_and(|open| open.notified_quietly),
         widest_down: widest.max(down),
         is_above_warning: false,
-        is_noticed: false,
+        stays_warning: false,
         details: change.details().clone(),
     })
 }
 
 /// What the correlator makes of it: what is down is told as it stands.
 fn notified(open: &mut Open) {
-    let down = open.verdict == Verdict::Down;
-    if down && (open.opening_waits || open.widening_waits) {
-        open.notified = open.notified.max(Some(open.scope));
-        open.paged |= open.opening_waits;
-    }
-    (open.opening_waits, open.widening_waits) = (false, false);
+    let is_due = open.verdict == Verdict::Down && open.phase != OutagePhase::None;
+    open.phase = OutagePhase::new(open.is_announced() || is_due, None);
 }
 
 /// A monitor's incidents from one evaluation to the next, told at once.
@@ -105,6 +95,8 @@ struct Life {
     settle_until: Option<i64>,
     /// Nobody is told yet.
     silenced: bool,
+    /// What a channel holds.
+    known: Option<Level>,
 }
 
 impl Life {
@@ -122,7 +114,8 @@ impl Life {
         }
         if let Some(open) = &mut self.open {
             match self.silenced {
-                true => open.opening_suppressed = open.opening_waits,
+                true if open.phase == OutagePhase::Due => open.phase = OutagePhase::Suppressed,
+                true => {}
                 false => notified(open),
             }
         }
@@ -131,7 +124,24 @@ impl Life {
 
     fn notified_of(&mut self, states: &[RegionState], now: i64) -> Option<NoticeKind> {
         let intent = self.see(states, now)?.intent?;
-        (!intent.quiet).then_some(intent.kind)
+        let level = self.open.as_ref().map(level);
+        let is_known = level.zip(self.known).is_some_and(|(now, known)| !now.exceeds(known));
+        if intent.quiet || (intent.kind == NoticeKind::Widened && is_known) {
+            return None;
+        }
+        self.known = level;
+        Some(intent.kind)
+    }
+}
+
+fn level(open: &Open) -> Level {
+    Level {
+        finding: Finding::Down,
+        severity: Severity::Critical,
+        stage: open.details.stage,
+        relapses: open.details.relapses,
+        regions: open.regions.iter().filter(|region| region.state == D).count(),
+        is_global: open.scope == Scope::Global,
     }
 }
 
@@ -236,7 +246,7 @@ fn one_region_then_all_then_none() {
     assert_eq!(wide.started_at, 1_001, "when the quorum was reached");
 
     let mut open = apply(open.as_ref(), &wide, 20_000).unwrap();
-    (open.paged, open.opening_waits) = (true, false);
+    open.phase = OutagePhase::Announced;
     assert_eq!(ask(Some(open.clone()), &[U, U, D], 21_000), None, "unknown resolves nothing");
     let over = ask(Some(open), &[O, O, O], 61_001).unwrap();
     assert_eq!(
@@ -298,8 +308,10 @@ fn a_paged_incident_that_becomes_global_says_so_once() {
     let narrower = ask(Some(open.clone()), &[D, D, O], 2).unwrap();
     assert_eq!((narrower.kind(), narrower.intent), (EventKind::Narrowed, None));
     let open = apply(Some(&open), &narrower, 2).unwrap();
-    let again = ask(Some(open), &[D, D, D], 3).unwrap();
-    assert_eq!((again.kind(), again.intent), (EventKind::Widened, None));
+    let again = ask(Some(open.clone()), &[D, D, D], 3).unwrap();
+    assert_eq!(again.kind(), EventKind::Widened);
+    let known = level(&apply(Some(&open), &wider, 1).unwrap());
+    assert!(!level(&apply(Some(&open), &again, 3).unwrap()).exceeds(known));
 }
 
 #[test]
@@ -312,12 +324,9 @@ fn unknown_opens_nothing_and_a_slow_region_alone_neither() {
 }
 
 #[test]
-fn an_ended_monitor_tells_only_who_was_or_will_be_paged() {
+fn end_of_a_monitor_is_an_outage_only_after_its_quorum() {
     let local = apply(None, &ask(None, &[D, O, O], 0).unwrap(), 0).unwrap();
     let ended = |open: &Open, ending| end("shop", &BTreeMap::new(), open, ending, 9).unwrap();
-    let unnotified = Open { notified_quietly: false, ..local.clone() };
-    let quiet = ended(&unnotified, Ending::Disabled);
-    assert_eq!((quiet.kind(), quiet.intent), (EventKind::Resolved, None));
     assert!(ended(&local, Ending::Disabled).intent.is_some_and(|intent| intent.quiet));
     let waiting = apply(None, &ask(None, &[D, D, O], 0).unwrap(), 0).unwrap();
     let notified = ended(&waiting, Ending::Deleted);
@@ -400,7 +409,7 @@ fn outage_that_falls_below_its_quorum_does_not_become_the_warning() {
     let open = apply(None, &opens, 1_000).unwrap();
     let below = ask(Some(open.clone()), &[D, O, O], 2_000).unwrap();
     assert_eq!((below.kind(), below.intent), (EventKind::Narrowed, None));
-    let paged = Open { paged: true, opening_waits: false, ..open };
+    let paged = Open { phase: OutagePhase::Announced, ..open };
     assert_eq!(ask(Some(paged), &[D, O, O], 3_000).unwrap().intent, None);
 }
 
@@ -416,8 +425,8 @@ fn what_only_a_faulty_agent_saw_is_withdrawn_unless_people_were_paged() {
     let after = evaluate(any.regions, Quorum::Any);
     assert_eq!(after.verdict, Verdict::Unknown);
     let withdrawn = plan(&input(Some(open.clone()), after.clone()), 1_000).change.unwrap();
-    assert_eq!((withdrawn.kind(), withdrawn.intent), (EventKind::Resolved, None));
-    let paged = Open { paged: true, opening_waits: false, ..open };
+    assert_eq!((withdrawn.kind(), withdrawn.intent.unwrap().quiet), (EventKind::Resolved, true));
+    let paged = Open { phase: OutagePhase::Announced, ..open };
     assert_eq!(plan(&input(Some(paged), after), 1_000).change, None);
 }
 
@@ -441,14 +450,14 @@ proptest! {
                 match loud.map(|intent| intent.kind) {
                     Some(NoticeKind::Opened) => {
                         prop_assert_eq!(change.verdict, Verdict::Down);
-                        prop_assert!(!open.as_ref().is_some_and(|open| open.paged || open.opening_waits));
+                        prop_assert!(!open.as_ref().is_some_and(|open| open.phase != OutagePhase::None));
                     }
-                    Some(NoticeKind::Widened) => prop_assert!(open.as_ref().is_some_and(|open| open.paged)),
+                    Some(NoticeKind::Widened) => prop_assert!(open.as_ref().is_some_and(Open::is_announced)),
                     Some(NoticeKind::Resolved) => prop_assert_eq!(change.kind(), EventKind::Resolved),
                     Some(NoticeKind::Reminder) | None => {}
                 }
                 if change.kind() == EventKind::Resolved {
-                    let notified = open.as_ref().is_some_and(|open| open.paged || open.opening_waits);
+                    let notified = open.as_ref().is_some_and(|open| open.phase != OutagePhase::None);
                     prop_assert_eq!(loud.is_some(), notified);
                     prop_assert!(change.intent.is_some(), "routes were told of it quietly at least");
                     prop_assert!(states.iter().all(|state| *state != D));
@@ -461,18 +470,10 @@ proptest! {
                 prop_assert!(open.verdict != Verdict::Unknown);
             }
             let down = vote(&states).verdict == Verdict::Down;
-            let heard = |open: &Open| {
-                open.opening_waits || open.widening_waits || open.notified.is_some()
-            };
-            prop_assert!(!down || open.as_ref().is_some_and(heard), "nobody is told of an outage");
-            prop_assert!(!down || open.as_ref().is_some_and(|open| open.paged || open.opening_waits));
+            prop_assert!(!down || open.as_ref().is_some_and(|open| open.phase != OutagePhase::None));
             if let Some(open) = open.as_mut().filter(|_| correlator_runs) {
-                let waits = (open.opening_waits, down);
-                if waits == (true, false) {
-                    // Told when it ends, whatever it was when it was due.
-                    open.paged = true;
-                }
-                notified(open);
+                // It is announced with its end, whatever it was when it was due.
+                open.phase = OutagePhase::new(open.phase != OutagePhase::None, None);
             }
         }
     }

@@ -33,16 +33,14 @@ fn down(number: u128, host: &str) -> Candidate {
         started_at: NOW - 6_000,
         resolved: false,
         paged: false,
-        notified_quietly: false,
-        notified_alone: false,
-        notified_at: None,
+        is_unheard: false,
+        failed_at: None,
         others_healthy_at: None,
         notified_by_region: false,
         before_upgrade: false,
         found_late: false,
         recovers: false,
         is_collected: false,
-        has_idle_channel: false,
         was_covered: false,
         group: None,
         waiting: vec![waits(1, Opened, NOW)],
@@ -122,7 +120,6 @@ fn who_comes_late_joins_quietly() {
     let notified = Candidate { paged: true, waiting: Vec::new(), ..down(1, "edge.example") };
     let first = decide(vec![notified, down(2, "edge.example")]);
     assert!(first.sends.is_empty(), "the first was told already");
-    assert!(first.widens(&first.forms[0]), "of the second nobody knows");
     assert_eq!((first.forms[0].lead, first.joins[0].incident_id), (id(1), id(2)));
 
     let group = Group {
@@ -132,10 +129,7 @@ fn who_comes_late_joins_quietly() {
         newest_started_at: NOW - 60_000,
         interval_ms: 60_000,
         quiet: false,
-        notified_global: true,
         unresolved: 2,
-        notified_at: None,
-        is_lead_open: false,
         severity: None,
     };
     let input = Input {
@@ -147,7 +141,7 @@ fn who_comes_late_joins_quietly() {
     assert!(late.sends.is_empty());
     assert_eq!((late.joins[0].group, &late.joins[0].events), (GroupRef::Known(id(77)), &vec![1]));
 
-    // It ends with its last member, through its lead.
+    // It ends with its last member.
     let over = |number: u128| Candidate {
         resolved: true,
         paged: true,
@@ -161,34 +155,11 @@ fn who_comes_late_joins_quietly() {
         groups: vec![Group { unresolved: 1, ..group.clone() }],
         ..Input::default()
     };
-    let waiting = plan(&one_left, NOW);
-    assert!(waiting.sends.is_empty() && waiting.closes.is_empty());
-    assert_eq!((waiting.suppressions[0].incident_id, waiting.folds[0].incident_id), (id(1), id(2)));
-    let none_left = Input { groups: vec![Group { unresolved: 0, ..group }], ..one_left };
-    let ended = plan(&none_left, NOW);
-    assert_eq!((ended.sends.len(), ended.sends[0].kind), (1, Resolved));
-    assert_eq!(ended.closes, [id(77)]);
-}
-
-#[test]
-fn who_fails_within_a_minute_of_the_first_is_named_at_its_end() {
-    let notified_at = Some(NOW - 10_000);
-    let first =
-        Candidate { paged: true, notified_at, waiting: Vec::new(), ..down(1, "edge.example") };
-    let soon = decide(vec![first.clone(), down(2, "edge.example"), down(3, "other.example")]);
-    assert!(soon.forms.is_empty());
-    assert_eq!(soon.sends.len(), 1, "a stranger does not wait");
-    assert_eq!(
-        (soon.suppressions[0].incident_id, soon.suppressions[0].until),
-        (id(2), NOW + 50_000)
-    );
-    // People know that one fails, and not yet that it is down.
-    let quietly = Candidate { notified_quietly: true, notified_at, ..down(2, "edge.example") };
-    let worse = decide(vec![quietly, down(4, "edge.example")]);
-    assert!(worse.suppressions.is_empty() && worse.sends.len() == 1);
-    let first = Candidate { notified_at: Some(NOW - 60_000), ..first };
-    let later = decide(vec![first, down(2, "edge.example")]);
-    assert!(later.suppressions.is_empty() && later.widens(&later.forms[0]));
+    assert!(plan(&one_left, NOW).closes.is_empty());
+    let mut none_left = Input { groups: vec![Group { unresolved: 0, ..group }], ..one_left };
+    assert_eq!(plan(&none_left, NOW).closes, [id(77)]);
+    none_left.candidates[1].waiting[0].due_at = NOW + 1_000;
+    assert!(plan(&none_left, NOW).closes.is_empty(), "an end waits for its record");
 }
 
 #[test]
@@ -205,57 +176,6 @@ fn neighbour_in_a_network_notifies_alone() {
     assert_eq!((three.forms[0].members.len(), three.sends.len()), (2, 0));
     let together = decide(vec![seen(1, false), seen(2, false)]);
     assert_eq!((together.forms.len(), together.sends.len()), (1, 1), "of one moment");
-    assert!(!together.widens(&together.forms[0]));
-}
-
-#[test]
-fn incident_notified_alone_notifies_its_own_end() {
-    let over = |notified_alone| Candidate {
-        resolved: true,
-        paged: true,
-        notified_alone,
-        group: Some(id(77)),
-        verdict: Verdict::Up,
-        waiting: vec![waits(5, Resolved, NOW)],
-        ..down(2, "edge.example")
-    };
-    let group = Group {
-        id: id(77),
-        cause: Cause { kind: CauseKind::Host, value: "edge.example".to_owned() },
-        lead: id(1),
-        newest_started_at: NOW,
-        interval_ms: 60_000,
-        quiet: false,
-        notified_global: true,
-        unresolved: 1,
-        notified_at: None,
-        is_lead_open: false,
-        severity: None,
-    };
-    let ends = |notified_alone| {
-        let groups = vec![group.clone()];
-        plan(&Input { candidates: vec![over(notified_alone)], groups, ..Input::default() }, NOW)
-    };
-    assert_eq!((ends(true).sends[0].incident_id, ends(true).folds.len()), (id(2), 0));
-    assert_eq!((ends(false).sends.len(), ends(false).folds.len()), (0, 1));
-}
-
-#[test]
-fn low_priority_incident_resolves_alone_after_a_short_outage() {
-    let notified = Candidate { paged: true, waiting: Vec::new(), ..down(1, "edge.example") };
-    let over = Candidate {
-        resolved: true,
-        notified_quietly: true,
-        notified_alone: true,
-        verdict: Verdict::Up,
-        waiting: vec![waits(3, Opened, NOW), waits(5, Resolved, NOW)],
-        ..down(2, "edge.example")
-    };
-    let plan = decide(vec![notified, over]);
-    let sent: Vec<_> =
-        plan.sends.iter().map(|send| (send.incident_id, send.kind, send.group)).collect();
-    assert_eq!(sent, [(id(2), Resolved, None)]);
-    assert!(plan.joins.is_empty() && plan.sends[0].opening_included);
 }
 
 #[test]
@@ -302,6 +222,32 @@ fn children_wait_for_their_parent_and_are_listed_with_it() {
         1
     );
     assert_eq!(decide(vec![child(2, 1, ParentState::Unknown)]).sends.len(), 1);
+}
+
+#[test]
+fn parent_that_nobody_hears_of_suppresses_nothing() {
+    let child_is_sent = |parent: Candidate| {
+        let sends = decide(vec![parent, child(2, 1, ParentState::Down)]).sends;
+        sends.iter().any(|send| send.incident_id == id(2))
+    };
+    let held = Candidate { paged: true, waiting: Vec::new(), ..down(1, "db.example") };
+    assert!(!child_is_sent(held.clone()));
+    let unheard = Candidate { is_unheard: true, ..held };
+    assert!(child_is_sent(unheard.clone()));
+    let (kind, name) = (SuppressionKind::Silence, String::new());
+    let suppression = Some(ActiveSuppression { until: NOW + 1, kind, id: id(9), name });
+    assert!(!child_is_sent(Candidate { suppression, ..unheard }));
+    let after = |ms| Candidate { notify_at: Some(NOW + ms), ..down(1, "db.example") };
+    assert_eq!([30_000, 3_600_000].map(|ms| child_is_sent(after(ms))), [false, true]);
+}
+
+#[test]
+fn child_needs_a_failed_check_after_the_recovery_of_its_parent() {
+    let sent = |failed_at| {
+        let child = child(2, 1, ParentState::Well { since: NOW - 5_000, seen_at: None });
+        decide(vec![Candidate { started_at: NOW - 600_000, failed_at, ..child }]).sends.len()
+    };
+    assert_eq!([Some(NOW - 6_000), Some(NOW - 4_000)].map(sent), [0, 1]);
 }
 
 #[test]
@@ -404,58 +350,6 @@ fn unnotified_incident_below_quorum_notifies_low_priority_routes() {
 }
 
 #[test]
-fn lead_that_is_down_again_notifies_for_its_group() {
-    let widens = |number| Candidate {
-        paged: true,
-        group: Some(id(77)),
-        waiting: vec![waits(4, Widened, NOW)],
-        ..down(number, "edge.example")
-    };
-    let group = Group { quiet: false, notified_global: true, ..quiet_group(2) };
-    let plan = beside(vec![widens(1), widens(2)], group);
-    assert_eq!((plan.sends.len(), plan.sends[0].incident_id), (1, id(1)));
-    assert_eq!(plan.folds[0].incident_id, id(2));
-}
-
-#[test]
-fn first_member_to_fail_globally_notifies_if_its_lead_does_not() {
-    let widens = |number, scope| Candidate {
-        paged: true,
-        group: Some(id(77)),
-        waiting: vec![waits(4, Widened, NOW)],
-        scope,
-        ..down(number, "edge.example")
-    };
-    let of = |all: Vec<Candidate>, notified_global| {
-        let groups = vec![Group { quiet: false, notified_global, ..quiet_group(3) }];
-        let input = Input { candidates: all, groups, ..Input::default() };
-        let plan = plan(&input, NOW);
-        for one in &input.candidates {
-            let (part, _) = EvidenceSelector::new(&input).of(one.incident_id, Reach::Parents, 100);
-            let about = plan.about(one.incident_id);
-            assert!(self::plan(&part, NOW).has(&about, false), "{about:?}");
-        }
-        let notified = plan.sends.iter().map(|send| send.incident_id).collect::<Vec<_>>();
-        (notified, plan.folds.len())
-    };
-    let regional = Candidate { waiting: Vec::new(), ..widens(1, Scope::Regional) };
-    let others = || vec![regional.clone(), widens(2, Scope::Global), widens(3, Scope::Global)];
-    assert_eq!(of(others(), false), (vec![id(2)], 1));
-    assert_eq!(of(others(), true), (vec![], 2), "people know");
-    let all = vec![widens(1, Scope::Global), widens(2, Scope::Global)];
-    assert_eq!(of(all, false), (vec![id(1)], 1), "the lead says it");
-    let back = |beside: Candidate| of(vec![beside, widens(2, Scope::Regional)], false);
-    assert_eq!(back(regional.clone()), (vec![], 1), "its lead is down, and told");
-    let well = Candidate { verdict: Verdict::Up, ..regional.clone() };
-    assert_eq!(back(well.clone()), (vec![id(2)], 0), "it is the only one that is down");
-    let both = vec![well, widens(3, Scope::Regional), widens(2, Scope::Regional)];
-    assert_eq!(of(both, true), (vec![id(2)], 1), "one speaks");
-    let beside = Candidate { incident_id: id(5), ..regional };
-    let known = vec![beside, widens(2, Scope::Regional)];
-    assert_eq!(of(known, true), (vec![], 1), "another member is down");
-}
-
-#[test]
 fn a_parent_that_was_well_all_along_is_no_cause() {
     let of = |state| decide(vec![child(2, 1, state), child(3, 1, state)]);
     let well = of(ParentState::Well { since: NOW - 90_000, seen_at: None });
@@ -512,9 +406,7 @@ fn suppressed_incident_notifies_afterwards_unless_resolved() {
     };
     let plan = decide(vec![over.clone()]);
     assert_eq!((plan.sends.len(), plan.folds[0].events.len()), (0, 2));
-    // Who was told quietly before hears the end; a hold that is about to end changes nothing.
-    let quietly = decide(vec![Candidate { notified_quietly: true, ..over.clone() }]);
-    assert!(quietly.sends[0].quiet && quietly.sends[0].kind == Resolved);
+    // A suppression that is about to end changes nothing.
     let almost = Candidate {
         waiting: vec![waits(1, Opened, NOW + 2_000), waits(2, Resolved, NOW)],
         ..over.clone()
@@ -525,24 +417,6 @@ fn suppressed_incident_notifies_afterwards_unless_resolved() {
     // Whoever was told of the beginning hears the end, silence or not.
     let paged = Candidate { paged: true, waiting: vec![waits(2, Resolved, NOW)], ..over };
     assert_eq!(decide(vec![paged]).sends.len(), 1);
-}
-
-/// It got worse just before it was over: that is not told any more, but its end is.
-#[test]
-fn notified_failure_notifies_its_end_though_a_worse_one_waited() {
-    let over = Candidate {
-        resolved: true,
-        verdict: Verdict::Up,
-        waiting: vec![
-            Waiting { quiet: true, ..waits(2, Opened, NOW + 2_000) },
-            Waiting { quiet: true, ..waits(3, Resolved, NOW) },
-        ],
-        ..down(1, "a.example")
-    };
-    assert_eq!(decide(vec![over.clone()]).sends.len(), 0, "nobody heard of it");
-    let heard = decide(vec![Candidate { notified_quietly: true, notified_alone: true, ..over }]);
-    let sent = &heard.sends[0];
-    assert_eq!((sent.kind, sent.quiet, &*sent.folded), (Resolved, true, &[2][..]));
 }
 
 #[test]
@@ -561,7 +435,7 @@ fn quiet_incidents_never_lead_loud_ones() {
 
 /// Down on a quiet group's host, told of it with the others of the group.
 fn notified_quietly(number: u128) -> Candidate {
-    Candidate { notified_quietly: true, group: Some(id(77)), ..down(number, "edge.example") }
+    Candidate { group: Some(id(77)), ..down(number, "edge.example") }
 }
 
 /// The group of those, led by the first, with this many that are not over.
@@ -573,10 +447,7 @@ fn quiet_group(unresolved: u32) -> Group {
         newest_started_at: NOW - 6_000,
         interval_ms: 60_000,
         quiet: true,
-        notified_global: false,
         unresolved,
-        notified_at: None,
-        is_lead_open: false,
         severity: None,
     }
 }
@@ -612,40 +483,9 @@ fn what_is_quiet_comes_into_no_group_that_people_are_paged_for() {
     let plan = beside(vec![quiet], paged.clone());
     assert!(plan.joins.is_empty() && plan.sends[0].quiet, "{plan:?}");
     // It is down later: it comes in like any other that is late.
-    let notified =
-        Candidate { notified_quietly: true, notified_alone: true, ..down(3, "edge.example") };
+    let notified = down(3, "edge.example");
     let plan = beside(vec![notified], paged);
     assert_eq!((plan.joins[0].group, plan.sends.len()), (GroupRef::Known(id(77)), 0));
-}
-
-#[test]
-fn low_priority_group_notifies_its_end_without_its_lead() {
-    let over = |number| Candidate {
-        resolved: true,
-        verdict: Verdict::Up,
-        waiting: vec![Waiting { quiet: true, ..waits(5, Resolved, NOW) }],
-        ..notified_quietly(number)
-    };
-    // The first of those that are over waits beside the lead, the others need not.
-    let waiting = beside(vec![over(2), over(3)], quiet_group(1));
-    assert_eq!((waiting.suppressions[0].incident_id, waiting.folds[0].incident_id), (id(2), id(3)));
-    assert!(waiting.sends.is_empty() && waiting.closes.is_empty());
-    let tells = |plan: &Plan| plan.sends.iter().map(|send| send.incident_id).collect::<Vec<_>>();
-    let all = beside(vec![over(1), over(2)], quiet_group(0));
-    assert_eq!((tells(&all), &all.closes), (vec![id(1)], &vec![id(77)]));
-    let without = beside(vec![over(2), over(3)], quiet_group(0));
-    assert_eq!((tells(&without), &without.closes), (vec![id(2)], &vec![id(77)]));
-    assert!(without.sends[0].quiet);
-    // Until it is due the group stays.
-    let mut later = over(2);
-    later.waiting[0].due_at = NOW + 1_000;
-    assert!(beside(vec![later], quiet_group(0)).is_empty());
-    // A lead that is told of both at once by itself does not speak for the others.
-    let mut lead = over(1);
-    lead.waiting = vec![waits(3, Opened, NOW), waits(5, Resolved, NOW)];
-    lead.notified_alone = true;
-    let both = beside(vec![lead, over(2)], quiet_group(0));
-    assert_eq!(tells(&both).len(), 2, "{both:?}");
 }
 
 #[test]
@@ -764,9 +604,9 @@ proptest! {
             newest_started_at: NOW - 50_000,
             interval_ms: 60_000,
             quiet,
-            notified_global: false,
             unresolved,
-            notified_at: None, is_lead_open: false, severity: None, };
+            severity: None,
+        };
         let input = Input { candidates, groups: vec![group], ..Input::default() };
         let plan = plan(&input, NOW);
         let mut settled = BTreeSet::new();

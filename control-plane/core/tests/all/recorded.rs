@@ -18,6 +18,7 @@ struct Decision {
 
 #[test]
 fn recorded_inputs_lead_to_the_recorded_plans() {
+    let mut different = Vec::new();
     for (seed, lines) in [
         (1019, include_str!("recorded/parent-1019.jsonl")),
         (1033, include_str!("recorded/parent-1033.jsonl")),
@@ -30,8 +31,12 @@ fn recorded_inputs_lead_to_the_recorded_plans() {
             let made = plan(&recorded.input, recorded.now);
             let opens = |send: &&Send| !send.quiet && send.kind == NoticeKind::Opened;
             notifications += made.sends.iter().filter(opens).count();
-            assert_eq!(made, recorded.plan, "seed {seed}, decision {index}");
+            if made != recorded.plan {
+                let made = serde_json::to_string(&made).unwrap();
+                different.push(format!("seed {seed}, decision {index}: {made}"));
+            }
         }
         assert_eq!(notifications, 1, "seed {seed}: the gateway");
     }
+    assert!(different.is_empty(), "other plans:\n{}", different.join("\n"));
 }

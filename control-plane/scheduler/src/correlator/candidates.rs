@@ -1,6 +1,6 @@
 //! Chooses the incidents that a round reads.
 //!
-//! In a large outage, most incidents are in a group or wait for its next notification. They change
+//! In a large outage, most incidents are in a group or wait for a parent. They change
 //! no decision about the others, so a round reads only some of them.
 
 use crate::limits::{CORRELATED_BYSTANDERS, CORRELATED_INCIDENTS, CORRELATED_INTENTS};
@@ -21,7 +21,7 @@ pub(super) async fn intents(
     if (next.len() as i64) < CORRELATED_BYSTANDERS {
         return Ok(next);
     }
-    // A group must not end while an incident waits to join it.
+    // A group must not end while the end of a member waits.
     let may_end = !groups::over(tx, organisation_id, 1).await?.is_empty();
     intents::pressing(tx, organisation_id, may_end, now, CORRELATED_INTENTS).await
 }

@@ -1,97 +1,77 @@
-//! Sends what is due while incidents go on (`hyperverge_control_core::paging::follow_up`).
+//! Compares the alerts that are marked: after an edit, or because a reminder or a step is due.
 //!
-//! It takes no lease, so a step of an escalation does not wait for that of a killed process. A round
-//! decides without a lock. If something is due, it locks those incidents and decides again.
+//! It takes no lease, so a step of an escalation does not wait for that of a killed process. It decides
+//! without a lock, and then writes only if the incidents have no newer event.
 
-use super::apply;
-use super::threads::{ENDED_MS, snapshot};
-use crate::limits::{CORRELATED_ORGANISATIONS, FOLLOWED_IN_VAIN, FOLLOWED_INCIDENTS};
-use crate::task::{Outcome, Process, Worker};
-use async_trait::async_trait;
-use hyperverge_control_core::paging::{Agenda, ThreadSummary, follow_up, idle_until};
+use super::alerts::{self, Request};
+use crate::limits::{MARKS_AT_ONCE, MARKS_IN_ROUND};
 use hyperverge_control_services::shared::Shared;
-use hyperverge_control_store::{StoreError, follow_ups, incidents, states};
+use hyperverge_control_store::StoreError;
+use hyperverge_control_store::alerts::marks;
 use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
-/// The agenda of each organisation.
-#[derive(Debug, Default)]
-pub(crate) struct Agendas(BTreeMap<Uuid, Agenda>);
-
-#[async_trait]
-impl Worker for Agendas {
-    async fn round(&mut self, process: &Process) -> Outcome {
-        Ok(round(&process.shared, &mut self.0).await?.into())
-    }
-}
-
 /// Handles every organisation. A failure in one does not stop the others.
-pub async fn round(
-    shared: &Shared,
-    agendas: &mut BTreeMap<Uuid, Agenda>,
-) -> Result<(), StoreError> {
-    let mut tx = shared.store.read().await?;
-    let since = tx.now().await? - ENDED_MS;
-    let organisations = follow_ups::organisations(&mut tx, since, CORRELATED_ORGANISATIONS).await?;
-    drop(tx);
-    agendas.retain(|id, _| organisations.contains(id));
+pub async fn round(shared: &Shared) -> Result<(), StoreError> {
+    let mut due = marked(shared).await?;
+    let all = due.iter().filter(|(_, incidents)| incidents.contains(&Uuid::nil()));
+    let all: Vec<Uuid> = all.map(|(organisation_id, _)| *organisation_id).collect();
+    for organisation_id in &all {
+        let mut tx = shared.store.begin().await?;
+        marks::spread(&mut tx, *organisation_id).await?;
+        tx.commit().await?;
+    }
+    if !all.is_empty() {
+        due = marked(shared).await?;
+    }
     let mut failed = Ok(());
-    for organisation_id in organisations {
-        let agenda = agendas.entry(organisation_id).or_default();
-        failed = failed.and(organisation(shared, organisation_id, agenda).await);
+    for (organisation_id, mut incidents) in due {
+        incidents.remove(&Uuid::nil());
+        while !incidents.is_empty() {
+            let some = std::iter::from_fn(|| incidents.pop_first()).take(MARKS_AT_ONCE).collect();
+            match settle(shared, organisation_id, some).await {
+                Ok(read) => incidents.retain(|id| !read.contains(id)),
+                Err(error) => failed = Err(error),
+            }
+        }
     }
     failed
 }
 
-async fn organisation(
-    shared: &Shared,
-    organisation_id: Uuid,
-    agenda: &mut Agenda,
-) -> Result<(), StoreError> {
+async fn marked(shared: &Shared) -> Result<BTreeMap<Uuid, BTreeSet<Uuid>>, StoreError> {
     let mut tx = shared.store.read().await?;
-    let now = tx.now().await?;
-    let threads = follow_ups::threads(&mut tx, organisation_id, now - ENDED_MS).await?;
-    drop(tx);
-    let is_large = threads.iter().map(|thread| thread.incidents).sum::<i64>() > FOLLOWED_INCIDENTS;
-    let mut in_vain = 0;
-    for page in agenda.pages(threads, FOLLOWED_INCIDENTS, now) {
-        let mut tx = shared.store.read().await?;
-        let now = tx.now().await?;
-        let snapshot = snapshot(&mut tx, organisation_id, &page, now).await?;
-        drop(tx);
-        let notices = follow_up(&snapshot, "", now).notices;
-        let due: BTreeSet<Uuid> = notices.iter().map(|new| new.notice.incident_id).collect();
-        if !due.is_empty() {
-            drop((snapshot, notices));
-            send(shared, organisation_id, &page, &due).await?;
-        } else if is_large {
-            agenda.postpone(&page, idle_until(snapshot, now));
-            in_vain += page.iter().map(|thread| thread.incidents).sum::<i64>();
-            if in_vain >= FOLLOWED_IN_VAIN {
-                break;
-            }
-        }
+    let (now, mut due) = (tx.now().await?, BTreeMap::<_, BTreeSet<_>>::new());
+    for (organisation_id, incident_id) in marks::due(&mut tx, now, MARKS_IN_ROUND).await? {
+        due.entry(organisation_id).or_default().insert(incident_id);
     }
-    Ok(())
+    Ok(due)
 }
 
-/// Locks the incidents that are `due`, decides again, and stores their notifications.
-async fn send(
+/// Returns the incidents whose marks it has answered.
+async fn settle(
     shared: &Shared,
     organisation_id: Uuid,
-    threads: &[ThreadSummary],
-    due: &BTreeSet<Uuid>,
-) -> Result<(), StoreError> {
-    let (mut tx, ids) = (shared.store.begin().await?, Vec::from_iter(due.iter().copied()));
-    let monitors = incidents::monitors_of(&mut tx, organisation_id, ids.clone()).await?;
-    states::lock(&mut tx, organisation_id, monitors.into_iter().collect()).await?;
-    follow_ups::lock(&mut tx, organisation_id, ids).await?;
+    incidents: Vec<Uuid>,
+) -> Result<BTreeSet<Uuid>, StoreError> {
+    let settings = shared.settings();
+    let request =
+        Request { incidents, public_url: &settings.server.public_url, ..Request::default() };
+    let mut tx = shared.store.read().await?;
     let now = tx.now().await?;
-    let snapshot = snapshot(&mut tx, organisation_id, threads, now).await?;
-    let mut changes = follow_up(&snapshot, &shared.settings().server.public_url, now);
-    changes.notices.retain(|new| due.contains(&new.notice.incident_id));
-    apply::apply(&mut tx, organisation_id, &changes, now).await?;
+    let compared = alerts::read(&mut tx, organisation_id, request.clone(), now).await?;
+    drop(tx);
+    let (answered, mut tx) = (compared.answered(), shared.store.begin().await?);
+    compared.lock_monitors(&mut tx, organisation_id).await?;
+    let delivered = match compared.write(&mut tx, organisation_id, now).await? {
+        Some(delivered) => delivered,
+        None => {
+            let now = tx.now().await?;
+            alerts::settle(&mut tx, organisation_id, request, now).await?
+        }
+    };
     tx.commit().await?;
-    shared.wake.delivery.notify_one();
-    Ok(())
+    if delivered > 0 {
+        shared.wake.delivery.notify_one();
+    }
+    Ok(answered)
 }

@@ -7,12 +7,13 @@ use crate::limits;
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::incident::Incident;
 use hyperverge_control_core::paging::{
-    MonitorFacts, PagingSnapshot, ParentFacts, Waiting, WaitingIntent, is_about_certificate,
+    MonitorFacts, PagingSnapshot, ParentFacts, Reception, Waiting, WaitingIntent,
+    is_about_certificate,
 };
 use hyperverge_control_store::groups::{self, StoredGroup};
 use hyperverge_control_store::intents::Waiting as StoredIntent;
 use hyperverge_control_store::{
-    StoreError, Tx, confirmations, heartbeats, incidents, monitors, notices, objectives, sightings,
+    StoreError, Tx, alerts, confirmations, heartbeats, incidents, monitors, objectives, sightings,
     states, suppressions, upgrades,
 };
 use hyperverge_protocol::monitor::Kind;
@@ -62,9 +63,9 @@ pub(super) async fn load(
         monitors.extend(self::monitors(tx, organisation_id, &parents, (&[], false), now).await?);
         incidents.extend(parents);
     }
-    let notified = incidents.values().filter(|one| one.is_notified()).map(|one| one.id).collect();
     let named = monitors.values().flat_map(|monitor| monitor.spec.depends_on.iter().cloned());
     let named = named.collect();
+    let receptions = receptions(tx, organisation_id, &incidents, &named).await?;
     let waiting_now: Vec<&Incident> =
         incidents.values().filter(|one| waits.contains(&one.id)).collect();
     Ok(PagingSnapshot {
@@ -75,7 +76,7 @@ pub(super) async fn load(
         covered: covered(tx, organisation_id, &waiting_now).await?,
         upgraded_at: upgrades::made_at(tx, upgrades::DEGRADED_AND_UNKNOWN).await?,
         parents: parents(tx, organisation_id, named, now).await?,
-        notified: notices::last_notified(tx, organisation_id, notified).await?,
+        receptions,
         objectives: objectives::of_incidents(tx, organisation_id, &incidents).await?,
         suppressions: suppressions::active(tx, organisation_id, now).await?,
         intents: waiting.into_iter().map(waiting_intent).collect(),
@@ -83,6 +84,26 @@ pub(super) async fn load(
         monitors,
         groups,
     })
+}
+
+/// What became of the alerts of the outages of these monitors.
+async fn receptions(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    incidents: &BTreeMap<Uuid, Incident>,
+    names: &BTreeSet<String>,
+) -> Result<BTreeMap<Uuid, Reception>, StoreError> {
+    let outages = incidents.values().filter(|it| it.paged && names.contains(&it.subject_name));
+    let outages: Vec<&Incident> = outages.collect();
+    let found =
+        alerts::receptions(tx, organisation_id, outages.iter().map(|it| it.id).collect()).await?;
+    let best = |incident: &&Incident| {
+        let best = found.get(&incident.id).and_then(|channels| channels.values().max());
+        // The comparison of a large group may still be to come.
+        let none = if incident.group_id.is_some() { Reception::Pending } else { Reception::Failed };
+        (incident.id, best.copied().unwrap_or(none))
+    };
+    Ok(outages.iter().map(best).collect())
 }
 
 fn waiting_intent(StoredIntent { intent, suppression_reason }: StoredIntent) -> WaitingIntent {
@@ -96,8 +117,7 @@ fn waiting_intent(StoredIntent { intent, suppression_reason }: StoredIntent) -> 
 }
 
 /// The open groups that matter: those of `incidents`, the newest ones, which others may join, and
-/// those whose incidents are all resolved. A group that nobody was notified of is left out until it
-/// is over, so its members count as single incidents.
+/// those whose incidents are all resolved.
 async fn open_groups(
     tx: &mut Tx,
     organisation_id: Uuid,
@@ -117,9 +137,10 @@ async fn open_groups(
         return Ok(BTreeMap::new());
     }
     let sizes = groups::sizes(tx, organisation_id, groups.keys().copied().collect()).await?;
-    let known = groups.into_iter().filter_map(|(id, group)| {
+    let known = groups.into_iter().map(|(id, group)| {
         let size = sizes.get(&id).copied().unwrap_or_default();
-        (group.paged || size.failing == 0).then_some((id, (group, size.unresolved)))
+        let unresolved = if group.quiet { size.failing } else { size.outages };
+        (id, (group, unresolved))
     });
     Ok(known.collect())
 }
@@ -139,10 +160,12 @@ pub(super) async fn monitors(
     let states = states::verdicts(tx, organisation_id, ids.clone()).await?;
     let mut verdicts: BTreeMap<Uuid, Verdict> =
         states.iter().map(|(id, state)| (*id, state.verdict)).collect();
-    let (mut in_doubt, mut revised) = (BTreeSet::new(), BTreeMap::new());
+    let (mut in_doubt, mut revised, mut failed) =
+        (BTreeSet::new(), BTreeMap::new(), BTreeMap::new());
     for monitor in states::watched(tx, organisation_id, speaking).await? {
         in_doubt.extend(monitor.recent.is_in_doubt().then_some(monitor.monitor_id));
         revised.extend(monitor.revised_at.map(|at| (monitor.monitor_id, at)));
+        failed.extend(monitor.failed_at(now).map(|at| (monitor.monitor_id, at)));
         verdicts.insert(monitor.monitor_id, monitor.present_verdict(now));
     }
     let (mut addresses, mut certificates) = (BTreeMap::new(), BTreeMap::new());
@@ -160,6 +183,7 @@ pub(super) async fn monitors(
             verdict: verdicts.get(&id).copied().unwrap_or(Verdict::Unknown),
             recovered_at: states.get(&id).and_then(|state| state.recovered_at),
             revised_at: revised.remove(&id),
+            failed_at: failed.remove(&id),
             is_in_doubt: in_doubt.contains(&id),
             addresses: addresses.remove(&id).unwrap_or_default(),
             certificate: certificates.remove(&id),

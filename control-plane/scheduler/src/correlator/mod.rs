@@ -4,24 +4,24 @@
 //!
 //! 1. `trust.rs` finds agents that fail what others see healthy. Their monitors are evaluated again
 //!    before anybody is notified.
-//! 2. `load.rs` reads pending notifications and failing monitors, the input of `paging::plan`.
-//! 3. `surroundings.rs` reads what `paging::decide` also needs, if there is something to send.
-//! 4. `apply.rs` writes groups, members, timeline, intents and deliveries.
+//! 2. `announce.rs` decides about the intents that are due, from what `load.rs` reads.
+//! 3. `alerts.rs` compares the alerts of these incidents, and stores the deliveries.
 //!
 //! Locks are taken in the same order as everywhere: the lease, agents, monitors by id. After that,
 //! nobody else can change the incidents of these monitors.
 
+mod alerts;
+mod announce;
 mod apply;
 mod candidates;
 mod covered;
 mod fleet;
 pub mod follow_ups;
 mod load;
+mod neighbours;
 mod offline;
 pub mod pause;
 mod routers;
-mod surroundings;
-mod threads;
 mod trust;
 
 use crate::limits;
@@ -31,7 +31,7 @@ use async_trait::async_trait;
 use fleet::LazyFleet;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::correlation::DISTRUSTED;
-use hyperverge_control_core::paging::{self, PagingChanges, decide};
+use hyperverge_control_core::paging::PagingChanges;
 use hyperverge_control_core::vantage::{TrustChanges, UNRELATED};
 use hyperverge_control_services::evaluation::{self, EvaluationSummary};
 use hyperverge_control_services::metrics::labels::Retrying;
@@ -198,7 +198,7 @@ pub async fn settle(
     turned.add(evaluation::evaluate_locked(&mut tx, organisation_id, locked, wait, now).await?);
     let url = &shared.settings().server.public_url;
     let (changes, delivered) =
-        notify(&mut tx, organisation_id, &monitors, &mut seen, url, now).await?;
+        announce::round(&mut tx, organisation_id, &monitors, &mut seen, url, now).await?;
     let pause = pause::reserve(&mut tx, lease, began.elapsed()).await?;
     tx.commit().await?;
     tell(shared, &compared, &turned, &changes);
@@ -206,36 +206,6 @@ pub async fn settle(
         shared.wake.delivery.notify_one();
     }
     Ok(pause)
-}
-
-/// Decides about all pending notifications and writes the result. Returns how many deliveries it
-/// stored.
-async fn notify(
-    tx: &mut Tx,
-    organisation_id: Uuid,
-    locked: &BTreeSet<Uuid>,
-    seen: &mut LazyFleet,
-    public_url: &str,
-    now: i64,
-) -> Result<(PagingChanges, u64), StoreError> {
-    let snapshot = load::load(tx, organisation_id, locked, seen, now).await?;
-    let mut input = snapshot.input(now);
-    input.population =
-        surroundings::count_neighbours(tx, organisation_id, &snapshot, &input, seen, now).await?;
-    let mut plan = paging::plan(&input, now);
-    if plan.collects() {
-        let alerting = snapshot.alerting().collect();
-        let recipients = surroundings::recipients(tx, organisation_id, alerting, now).await?;
-        recipients.mark_idle_channels(&snapshot, &mut input);
-        plan = paging::plan(&input, now);
-    }
-    if plan.is_empty() {
-        return Ok((PagingChanges::default(), 0));
-    }
-    let around = surroundings::load(tx, organisation_id, &snapshot, &plan, public_url, now).await?;
-    let changes = decide(&snapshot, &input, plan, around, &mut clock::new_id, now);
-    let delivered = apply::apply(tx, organisation_id, &changes, now).await?;
-    Ok((changes, delivered))
 }
 
 /// The monitors whose incidents have a pending notification, and those that lead the group of such
@@ -248,7 +218,7 @@ async fn subjects(
     let ids: BTreeSet<Uuid> = waiting.iter().map(|one| one.intent.incident_id).collect();
     let ids: Vec<Uuid> = ids.into_iter().collect();
     let mut monitors = incidents::monitors_of(tx, organisation_id, ids.clone()).await?;
-    monitors.extend(groups::quiet_leads(tx, organisation_id, ids).await?);
+    monitors.extend(groups::leads(tx, organisation_id, ids).await?);
     Ok(monitors)
 }
 

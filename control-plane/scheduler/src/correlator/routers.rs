@@ -1,7 +1,7 @@
 //! Adds the last router that answered to what a notification says about a region.
 
 use hyperverge_control_core::notification::Notice;
-use hyperverge_control_core::paging::NewNotice;
+use hyperverge_control_core::paging::AlertMessage;
 use hyperverge_control_core::trace::is_connect_failure;
 use hyperverge_control_store::traces::{self, Trace};
 use hyperverge_control_store::{StoreError, Tx};
@@ -16,10 +16,10 @@ impl Routers {
     pub(super) async fn load(
         tx: &mut Tx,
         organisation_id: Uuid,
-        notices: &[NewNotice],
+        notices: &[AlertMessage],
         now: i64,
     ) -> Result<Self, StoreError> {
-        let cannot_connect = |new: &&NewNotice| {
+        let cannot_connect = |new: &&AlertMessage| {
             new.notice.regions.iter().any(|region| is_connect_failure(region.reason.as_deref()))
         };
         let ids: Vec<Uuid> =

@@ -129,14 +129,18 @@ async fn one_cause_is_one_notice_to_everybody_concerned_and_one_end() {
         assert_eq!((lead.group_id, member.group_id), (Some(group.id), Some(group.id)));
         assert!(lead.paged && member.paged);
 
-        // A late member with a new channel does not wait. Earlier channels get an update.
+        // A late member with a new channel does not wait. Earlier channels get an update after a minute.
         scene.channel("late", false).await;
         let late = json!({ "notify": ["late", "hook"] });
         let three = scene.monitor("three", "edge.example", late).await;
         scene.see(&[three], &[0]).await;
         scene.round().await;
         let notified = scene.outbox().await;
-        assert_eq!(kinds(&notified[2..]), [("late", Opened), ("hook", Widened)]);
+        assert_eq!(kinds(&notified[2..]), [("late", Opened)]);
+        scene.a_minute_passes().await;
+        scene.round().await;
+        let notified = scene.outbox().await;
+        assert_eq!(kinds(&notified[3..]), [("hook", Widened)]);
         assert_eq!(notified[3].1.group.as_ref().unwrap().news, ["three"]);
         let grown = notified[2].1.group.clone().unwrap();
         assert_eq!((notified[2].1.incident_id, grown.count), (lead.id, 3));
@@ -225,7 +229,7 @@ async fn child_is_suppressed_by_parent_and_notifies_if_still_failing() {
     .await;
 }
 
-async fn silence(scene: &Scene, monitor: &str) -> StoredSuppression {
+pub(crate) async fn silence(scene: &Scene, monitor: &str) -> StoredSuppression {
     let mut tx = scene.begin().await;
     let now = tx.now().await.unwrap();
     let monitors = vec![monitor.to_owned()];

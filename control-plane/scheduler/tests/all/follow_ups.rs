@@ -3,7 +3,6 @@
 use crate::replay::{ApiScene, at};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::notification::NoticeKind;
-use hyperverge_control_scheduler::correlator::follow_ups;
 use hyperverge_control_store::{Store, incidents};
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::{Value, json};
@@ -19,12 +18,11 @@ impl ApiScene {
         self.scene.time_passes(ms).await;
         for _ in 0..2 {
             self.scene.round().await;
-            follow_ups::round(&self.scene.fixture.shared, &mut Default::default()).await.unwrap();
         }
         self.scene.sent(before).await
     }
 
-    async fn acknowledge(&self, incident: Uuid) {
+    pub(super) async fn acknowledge(&self, incident: Uuid) {
         let mut tx = self.scene.begin().await;
         let (organisation, now) = (self.scene.organisation(), tx.now().await.unwrap());
         assert!(

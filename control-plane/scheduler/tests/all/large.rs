@@ -3,13 +3,12 @@
 use crate::replay::{ApiScene, at};
 use hyperverge_control_api::limits::BOARD_MONITORS;
 use hyperverge_control_scheduler::correlator::follow_ups;
-use hyperverge_control_scheduler::limits::{CORRELATED_BYSTANDERS, FOLLOWED_INCIDENTS};
+use hyperverge_control_scheduler::limits::{COMPARED_MEMBERS, CORRELATED_BYSTANDERS};
 use hyperverge_control_store::limits::UNSAMPLED_MONITORS;
 use hyperverge_control_store::{agents, samples};
 use hyperverge_test_fixtures::scene::Scene;
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::json;
-use std::collections::BTreeMap;
 use uuid::Uuid;
 
 const EVERYWHERE: &[usize] = &[0, 1, 2];
@@ -96,17 +95,18 @@ async fn large_outage_escalates_on_time() {
             .post("routes", json!({ "name": "all", "channels": ["hook"], "escalate": steps }))
             .await;
         let scene = &mut asked.scene;
-        let all =
-            [many(scene, "edge", FOLLOWED_INCIDENTS).await, many(scene, "shop", 1).await].concat();
+        let all = [
+            many(scene, "edge", 4 * i64::from(COMPARED_MEMBERS)).await,
+            many(scene, "shop", 1).await,
+        ]
+        .concat();
         let mut tx = scene.begin().await;
         scene.saw_fail(&mut tx, &all, &[0], "status").await;
         tx.commit().await.unwrap();
         scene.round().await;
-        // The first round must see that the step is near, and leave nothing out of the second.
-        let mut agendas = BTreeMap::new();
         for ms in [586_000, 14_000] {
             scene.time_passes(ms).await;
-            follow_ups::round(&scene.fixture.shared, &mut agendas).await.unwrap();
+            follow_ups::round(&scene.fixture.shared).await.unwrap();
         }
         let mut sent = scene.sent(2).await;
         sent.sort();

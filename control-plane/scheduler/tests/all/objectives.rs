@@ -128,6 +128,26 @@ async fn outage_is_not_notified_again_as_a_burn() {
 }
 
 #[tokio::test]
+async fn burn_alerts_only_the_channels_that_do_not_know_its_outage() {
+    on_both(async |store| {
+        let mut checked = Checked::new(store).await;
+        for name in ["owners", "boss"] {
+            checked.scene.channel(name, false).await;
+        }
+        let objective = json!({ "name": "shop", "monitors": ["cart"], "target": 99.9, "notify": ["hook", "owners"] });
+        checked.call("POST objectives", objective, 201).await;
+        checked.scene.see(&checked.monitors[..1], &[0, 1, 2]).await;
+        checked.scene.time_passes(HOUR_MS).await;
+        let began = checked.scene.incident("cart").await.started_at;
+        checked.record(0, &[(began - HOUR_MS, "up"), (began, "down")]).await;
+        assert_eq!(checked.judge().await, ["hook opened cart", "owners opened shop"]);
+        checked.call("PATCH objectives/shop", json!({ "notify": ["hook", "boss"] }), 200).await;
+        assert_eq!(checked.judge().await, ["boss opened shop"]);
+    })
+    .await;
+}
+
+#[tokio::test]
 async fn edit_of_an_objective_is_no_recovery() {
     on_both(async |store| {
         let mut checked = Checked::new(store).await;

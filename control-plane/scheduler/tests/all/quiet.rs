@@ -71,7 +71,7 @@ async fn an_outage_that_one_region_sees_first_is_one_page_and_one_end() {
         let groups = all_groups(&scene).await;
         assert_eq!((groups.len(), groups[0].quiet, groups[0].paged), (1, false, true));
         for incident in scene.incidents().await {
-            assert!(incident.paged && !incident.notified_quietly);
+            assert!(incident.paged && !incident.stays_warning);
             assert_eq!(incident.group_id, Some(groups[0].id));
         }
         scene.see(&[one, two], &[]).await;
@@ -171,7 +171,7 @@ async fn low_priority_incident_beside_an_alert_notifies_own_channels_when_down()
         scene.see(&[three], &[2]).await;
         settle(&mut scene).await;
         let quiet = scene.incident("three").await;
-        assert!(quiet.notified_quietly && !quiet.paged && quiet.group_id.is_none());
+        assert!(quiet.stays_warning && !quiet.paged && quiet.group_id.is_none());
         let first = [("hook", Opened, "one+two"), ("near", Opened, "three")];
         assert_eq!(notified(&scene, 0).await, said(&first));
         scene.see(&[three], &[1, 2]).await;
@@ -239,9 +239,9 @@ async fn unnotified_group_notifies_once_it_has_a_recipient() {
         scene.see(&[one, two], &[0, 1]).await;
         settle(&mut scene).await;
         let group = &all_groups(&scene).await[0];
-        assert!(!group.paged && group.resolved_at.is_none());
+        assert_eq!((group.resolved_at, notified(&scene, 0).await), (None, vec![]));
         for incident in scene.incidents().await {
-            assert!(!incident.paged && incident.group_id == Some(group.id));
+            assert_eq!(incident.group_id, Some(group.id));
             let timeline = scene.timeline(incident.id).await;
             assert!(timeline.last().unwrap().1.starts_with("Nobody was notified"), "{timeline:?}");
         }

@@ -73,6 +73,7 @@ async fn low_priority_notification_is_no_alert() {
         let shop = asked.scene.monitor("shop", "shop.example", json!({})).await;
         asked.scene.see(&[shop], &[0]).await;
         asked.settle().await;
+        asked.scene.deliver().await;
         let (reported, said) = asked.now(shop).await;
         assert!(said.starts_with("Only a low-priority notification had been sent, at"), "{said}");
         assert!(said.contains("shop was down in 1 of 3 regions, and its quorum is 2"), "{said}");

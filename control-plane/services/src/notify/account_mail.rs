@@ -69,6 +69,7 @@ pub async fn send_account_mail(
             link: format!("{}{}", settings.server.public_url.trim_end_matches('/'), mail.path),
             actions: Vec::new(),
         },
+        channel_id: None,
         opening_id: None,
         reference: None,
         subscription: None,
@@ -77,12 +78,7 @@ pub async fn send_account_mail(
     let sending = senders.mail(&outgoing, &progress);
     let why = match tokio::time::timeout(CHANNEL_TEST, sending).await {
         Ok(AttemptResult::Accepted) => return Ok(()),
-        Ok(
-            AttemptResult::Failed { why, .. }
-            | AttemptResult::Rejected { why }
-            | AttemptResult::Gone { why }
-            | AttemptResult::Unknown { why },
-        ) => why,
+        Ok(result) => result.error().unwrap_or_default().to_owned(),
         Err(_) => "the mail server did not answer in time".to_owned(),
     };
     Err(one_line(&why, DELIVERY_ERROR_CHARS))

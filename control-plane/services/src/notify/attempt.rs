@@ -12,11 +12,11 @@ use crate::spans::{DeliveryTrace, Exporter};
 use futures_util::FutureExt;
 use hyperverge_control_base::clock;
 use hyperverge_control_core::notification::{
-    AfterAttempt, AttemptResult, ChannelKind, Circumstances, Content, Next, Notice, Outgoing,
-    compose, in_time_zone,
+    AfterAttempt, AttemptResult, ChannelKind, Circumstances, Content, Next, Outgoing, compose,
+    in_time_zone,
 };
 use hyperverge_control_store::channels::Channel;
-use hyperverge_control_store::deliveries::{self, Claimed};
+use hyperverge_control_store::deliveries::{self, Claimed, Opening};
 use hyperverge_control_store::{StoreError, Tx};
 use hyperverge_logging::{error, info, warn};
 use serde_json::Value;
@@ -56,7 +56,7 @@ enum Run {
 pub(super) struct Known {
     claimed: Claimed,
     circumstances: Circumstances,
-    opening: Option<(Uuid, Notice)>,
+    opening: Option<Opening>,
     reference: Option<Value>,
     trace: Option<DeliveryTrace>,
 }
@@ -102,13 +102,16 @@ impl Attempt {
         let Known { claimed, circumstances, opening, reference, trace } = known;
         let delivery = &claimed.delivery;
         // A summary belongs to no single incident.
-        let (opening_id, opening) = opening.filter(|_| delivery.notice.collected.is_none()).unzip();
+        let opening = opening.filter(|_| delivery.notice.collected.is_none());
+        let is_old = opening.as_ref().map_or(delivery.is_old, |opening| opening.is_old);
+        let (opening_id, opening) = opening.map(|opening| (opening.id, opening.notice)).unzip();
         let mut outgoing = Outgoing {
             id: delivery.id,
             channel_name: channel.name.clone(),
             recipient: delivery.recipient.clone(),
             message: compose(&delivery.notice, opening.as_ref(), &circumstances),
             content: Content::Notice(Box::new(delivery.notice.clone()), circumstances),
+            channel_id: (!is_old).then_some(channel.id),
             opening_id,
             reference,
             subscription: None,
@@ -301,7 +304,9 @@ fn label(result: &AttemptResult) -> labels::Delivery {
     match result {
         AttemptResult::Accepted => labels::Delivery::Accepted,
         AttemptResult::Failed { .. } => labels::Delivery::Failed,
-        AttemptResult::Rejected { .. } => labels::Delivery::Rejected,
+        AttemptResult::Rejected { .. } | AttemptResult::Undeliverable { .. } => {
+            labels::Delivery::Rejected
+        }
         AttemptResult::Gone { .. } => labels::Delivery::Gone,
         AttemptResult::Unknown { .. } => labels::Delivery::Unknown,
     }

@@ -213,6 +213,7 @@ impl Notifier {
             return tx.commit().await;
         };
         let places = if channel.failing_since.is_some() { 1 } else { limits::CHANNEL_DELIVERIES };
+        let places = places.min(channel.kind().info().connections);
         let free = places.min(limits::DELIVERIES - self.running.len() + busy).saturating_sub(busy);
         if free == 0 {
             return Ok(());

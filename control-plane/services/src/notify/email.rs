@@ -16,7 +16,6 @@ use hyperverge_control_base::settings::smtp_url::SmtpServer;
 use hyperverge_control_core::notification::{AttemptResult, Outgoing};
 use letter::LetterError;
 use lettre::message::{Mailbox, Message, MultiPart};
-use lettre::transport::smtp::authentication::{Credentials, DEFAULT_MECHANISMS, Mechanism};
 use oauth::AccessTokens;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -113,9 +112,9 @@ impl EmailSender {
 
     async fn login(&self) -> Result<Option<session::Login>, String> {
         let Some((tokens, user)) = self.tokens.as_ref().zip(self.server.user.clone()) else {
-            return Ok(self.server.credentials.clone().map(|it| (DEFAULT_MECHANISMS, it)));
+            return Ok(self.server.credentials.clone().map(session::Login::Password));
         };
         let token = tokens.present(&self.connector).await?;
-        Ok(Some((&[Mechanism::Xoauth2], Credentials::new(user, token))))
+        Ok(Some(session::Login::Token { user, token }))
     }
 }

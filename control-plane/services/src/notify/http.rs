@@ -31,6 +31,10 @@ use uuid::Uuid;
 
 /// How long to wait for the text of an error.
 const ANSWER_WAIT: Duration = Duration::from_secs(2);
+/// How long to wait for the receipt of a message that a provider has queued, and how often to ask. Without
+/// one, the message counts as accepted.
+const RECEIPT: Duration = Duration::from_secs(10);
+const RECEIPT_POLL: Duration = Duration::from_secs(1);
 const AGENT: &str = concat!("hyperverge/", env!("CARGO_PKG_VERSION"));
 
 /// Sends the request of the delivery `id`. Stores in `progress` what later requests to the provider
@@ -48,10 +52,29 @@ pub(super) async fn post(
     };
     let said = answer.body.clone();
     let result = channel.config.judge(answer);
-    if result == AttemptResult::Accepted {
-        progress.keep(channel.config.reference(outgoing, &said));
+    if result != AttemptResult::Accepted {
+        return result;
     }
-    result
+    progress.keep(channel.config.reference(outgoing, &said));
+    let Some(request) = channel.config.receipt(&said) else { return result };
+    let receipt = Box::pin(receipt(connector, channel, outgoing.id, request));
+    tokio::time::timeout(RECEIPT, receipt).await.unwrap_or(result)
+}
+
+/// Asks the provider until it knows what became of a message.
+async fn receipt(
+    connector: &Connector,
+    channel: &OpenChannel,
+    id: Uuid,
+    request: HttpRequest,
+) -> AttemptResult {
+    loop {
+        let answer = exchange(connector, channel, id, request.clone(), &Progress::default()).await;
+        if let Some(result) = answer.ok().and_then(|answer| channel.config.judge_receipt(&answer)) {
+            return result;
+        }
+        tokio::time::sleep(RECEIPT_POLL).await;
+    }
 }
 
 /// Sends a request that is not a delivery.

@@ -40,13 +40,7 @@ pub async fn send_test(shared: &Shared, channel: &Channel) -> Result<Vec<Tested>
         let senders = &senders;
         async move {
             let result = send_one(shared, senders, channel, &recipient).await;
-            let error = match result {
-                AttemptResult::Accepted => None,
-                AttemptResult::Failed { why, .. }
-                | AttemptResult::Rejected { why }
-                | AttemptResult::Gone { why }
-                | AttemptResult::Unknown { why } => Some(one_line(&why, DELIVERY_ERROR_CHARS)),
-            };
+            let error = result.error().map(|why| one_line(why, DELIVERY_ERROR_CHARS));
             Tested { recipient, accepted: error.is_none(), error }
         }
     });
@@ -69,6 +63,7 @@ async fn send_one(
         recipient: recipient.to_owned(),
         content: Content::Test { at: clock::wall_ms() },
         message: words(channel, shared),
+        channel_id: None,
         opening_id: None,
         reference: None,
         subscription: None,

@@ -1,6 +1,9 @@
 //! Reads the past of an objective's monitors, for its state and for reports.
 
+mod audience;
 mod slow;
+
+pub use audience::Audience;
 
 use crate::limits::PASTS_READ;
 use hyperverge_control_core::objective::burn::LOOK_BACK_MS;
@@ -11,12 +14,13 @@ use hyperverge_control_store::{Store, StoreError, pasts, suppressions};
 use std::ops::Range;
 use uuid::Uuid;
 
-/// The past of an objective's `members` within `range`.
+/// The past of an objective's `members` within `range`. Without an `audience`, it causes no alert.
 pub async fn past(
     store: &Store,
     organisation: Uuid,
     (spec, members): (&ObjectiveSpec, &[Member<'_>]),
     range: &Range<i64>,
+    mut audience: Option<&mut Audience<'_>>,
 ) -> Result<ObjectivePast, StoreError> {
     let (mut whole, recent) = (ObjectivePast::default(), range.end - LOOK_BACK_MS..range.end);
     for some in members.chunks(PASTS_READ) {
@@ -24,6 +28,9 @@ pub async fn past(
         let mut tx = store.read().await?;
         let mut pasts = pasts::read(&mut tx, organisation, &ids, range).await?;
         let mut incidents = pasts::outage_incidents(&mut tx, organisation, &ids, &recent).await?;
+        if let Some(audience) = &mut audience {
+            audience.judge(&mut tx, organisation, &mut incidents).await?;
+        }
         let mut suppressed = suppressions::covering(&mut tx, organisation, ids, &recent).await?;
         drop(tx);
         let mut parts = vec![whole];

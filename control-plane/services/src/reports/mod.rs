@@ -154,7 +154,7 @@ async fn judge(
         if members.is_empty() || !members.iter().all(is_reported) {
             continue;
         }
-        let past = objectives::past(store, organisation, (&spec, &members), period).await?;
+        let past = objectives::past(store, organisation, (&spec, &members), period, None).await?;
         let budget = Budget::of(&past.corrected, spec.target, period, period.end);
         if budget.time.known() == 0
             && !members.iter().any(|it| it.monitor.existed_before(period.end))

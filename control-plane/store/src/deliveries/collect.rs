@@ -75,7 +75,7 @@ pub(super) async fn summaries(tx: &mut Tx, claim: &Claim) -> Result<Vec<Delivery
         let Some(mut carrier) = deliveries.pop() else { continue };
         carrier.notice = pace::collected(&notices).unwrap_or(carrier.notice);
         for other in &deliveries {
-            settle(tx, claim, other).await?;
+            settle(tx, claim, other, &carrier).await?;
         }
         summaries.push(carrier);
     }
@@ -83,9 +83,16 @@ pub(super) async fn summaries(tx: &mut Tx, claim: &Claim) -> Result<Vec<Delivery
 }
 
 /// Settles a delivery whose notice is in a summary. Whether the summary arrives is known later.
-async fn settle(tx: &mut Tx, claim: &Claim, delivery: &Delivery) -> Result<(), StoreError> {
+async fn settle(
+    tx: &mut Tx,
+    claim: &Claim,
+    delivery: &Delivery,
+    summary: &Delivery,
+) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE deliveries SET state = 'superseded', settled_at = $3,
-            outcome_unknown = TRUE
+            outcome_unknown = TRUE, summary_id = $4
         WHERE organisation_id = $1 AND id = $2 AND state = 'pending'";
-    tx.execute(SQL, params![claim.organisation_id, delivery.id, claim.now]).await.map(drop)
+    tx.execute(SQL, params![claim.organisation_id, delivery.id, claim.now, summary.id])
+        .await
+        .map(drop)
 }

@@ -64,6 +64,26 @@ pub async fn replay_all(
     tx.execute(SQL, values).await
 }
 
+/// Sends again the dead letters without which the receiver of a working channel holds the wrong thing:
+/// those of an alert that is still open, and the end of one that it has. Returns how many.
+pub async fn revive(tx: &mut Tx) -> Result<u64, StoreError> {
+    const SQL: &str = "UPDATE deliveries SET state = 'pending', attempts = 0, next_at = created_at,
+            settled_at = NULL, replayed_at = NULL, revivals = revivals - 1
+        WHERE state = 'dead' AND revivals > 0 AND kind <> 'reminder'
+            AND EXISTS (SELECT 1 FROM channels c WHERE c.organisation_id = deliveries.organisation_id
+                AND c.id = deliveries.channel_id AND c.state = 'active' AND c.failing_since IS NULL)
+            AND (SELECT COUNT(CASE WHEN o.event_number > deliveries.event_number
+                        AND o.state IN ('pending', 'delivered') THEN 1 END) = 0
+                    AND (COUNT(CASE WHEN o.event_number >= deliveries.event_number
+                            AND o.kind = 'resolved' THEN 1 END) = 0
+                        OR (deliveries.kind = 'resolved' AND COUNT(CASE WHEN o.kind <> 'resolved'
+                            AND (o.state = 'delivered' OR o.outcome_unknown) THEN 1 END) > 0))
+                FROM deliveries o WHERE o.organisation_id = deliveries.organisation_id
+                    AND o.incident_id = deliveries.incident_id AND o.channel_id = deliveries.channel_id
+                    AND o.recipient = deliveries.recipient)";
+    tx.execute(SQL, params![]).await
+}
+
 /// Discards a dead letter. Returns whether it was one.
 pub async fn discard(
     tx: &mut Tx,

@@ -11,7 +11,7 @@ mod finish;
 pub use claim::{Claim, Claimed, claim, deleted_channels, due_channels};
 pub use collect::pace;
 pub use dead::{
-    bury_channel, dead_letter, dead_letters, discard, discard_channel, replay, replay_all,
+    bury_channel, dead_letter, dead_letters, discard, discard_channel, replay, replay_all, revive,
 };
 pub use finish::{finish, finish_delivered, release, renew};
 
@@ -23,6 +23,9 @@ use uuid::Uuid;
 
 /// How many deliveries one statement adds. PostgreSQL accepts 256 MB of JSON.
 const TOGETHER: usize = 500;
+
+/// How often a dead letter is sent again without a person. A receiver may refuse only this one.
+const REVIVALS: i64 = 3;
 
 /// A delivery to add.
 #[derive(Debug, Clone)]
@@ -56,6 +59,17 @@ pub struct Delivery {
     pub created_at: i64,
     pub settled_at: Option<i64>,
     pub replayed_at: Option<i64>,
+    /// Version 0.3.0 or an older one made it.
+    pub is_old: bool,
+}
+
+impl Delivery {
+    /// Whether its receiver had accepted it by `at`, alone or in a summary.
+    pub fn was_accepted_by(&self, at: i64) -> bool {
+        let is_in_summary = self.state == DeliveryState::Superseded && self.outcome_unknown;
+        (self.state == DeliveryState::Delivered || is_in_summary)
+            && self.settled_at.is_none_or(|when| when <= at)
+    }
 }
 
 /// Adds a delivery to the outbox, due at once. Returns false and changes nothing if the event
@@ -69,9 +83,9 @@ pub async fn insert_all(tx: &mut Tx, new: &[NewDelivery<'_>]) -> Result<u64, Sto
     let sql = crate::listed!(tx, "$1", [place uuid, delivery uuid, incident uuid, event bigint,
             channel uuid, who text, what text, told text, made bigint],
         "INSERT INTO deliveries (organisation_id, id, incident_id, event_number, channel_id,
-            recipient, kind, notice, state, attempts, next_at, fence, outcome_unknown, created_at)
+            recipient, kind, notice, state, attempts, next_at, fence, outcome_unknown, created_at, revivals)
         SELECT place, delivery, incident, event, channel, who, what, told, 'pending', 0, made, 0,
-            FALSE, made FROM listed WHERE TRUE
+            FALSE, made, $2 FROM listed WHERE TRUE
         ON CONFLICT DO NOTHING");
     let row = |new: &NewDelivery<'_>| {
         Ok(json!({
@@ -90,7 +104,7 @@ pub async fn insert_all(tx: &mut Tx, new: &[NewDelivery<'_>]) -> Result<u64, Sto
     for some in new.chunks(TOGETHER) {
         let rows: Vec<serde_json::Value> =
             some.iter().map(row).collect::<Result<_, StoreError>>()?;
-        added += tx.execute(sql, params![rows_text(rows.into_iter())]).await?;
+        added += tx.execute(sql, params![rows_text(rows.into_iter()), REVIVALS]).await?;
     }
     Ok(added)
 }
@@ -185,13 +199,20 @@ pub async fn standing(
     row.as_ref().map(read).transpose()
 }
 
-/// What notified this recipient of the incident's beginning: the id of the first delivery, which
-/// later mails answer, and the newest notice.
-pub async fn opening_of(
-    tx: &mut Tx,
-    delivery: &Delivery,
-) -> Result<Option<(Uuid, Notice)>, StoreError> {
-    const SQL: &str = "SELECT id, notice FROM deliveries
+/// What notified a recipient of an incident's beginning.
+#[derive(Debug, Clone)]
+pub struct Opening {
+    /// Of the first delivery, which later mails answer.
+    pub id: Uuid,
+    /// See [`Delivery::is_old`].
+    pub is_old: bool,
+    /// The newest.
+    pub notice: Notice,
+}
+
+/// The opening of this delivery's alert.
+pub async fn opening_of(tx: &mut Tx, delivery: &Delivery) -> Result<Option<Opening>, StoreError> {
+    const SQL: &str = "SELECT id, notice, revivals FROM deliveries
         WHERE organisation_id = $1 AND incident_id = $2 AND channel_id = $3 AND recipient = $4
             AND (kind = 'opened' OR (kind = 'widened' AND NOT EXISTS (SELECT 1 FROM deliveries o
                 WHERE o.organisation_id = $1 AND o.incident_id = $2 AND o.channel_id = $3
@@ -208,7 +229,8 @@ pub async fn opening_of(
     ];
     let rows = tx.fetch_all(SQL, values).await?;
     let (Some(first), Some(newest)) = (rows.first(), rows.last()) else { return Ok(None) };
-    Ok(Some((first.get("id")?, newest.json("notice")?)))
+    let is_old = first.get::<Option<i64>>("revivals")?.is_none();
+    Ok(Some(Opening { id: first.get("id")?, is_old, notice: newest.json("notice")? }))
 }
 
 /// What the request to the provider must refer to, from an earlier delivery about the incident to
@@ -297,6 +319,7 @@ fn read(row: &Row) -> Result<Delivery, StoreError> {
         json: notice;
         word: state;
         .. attempts: attempts(row)?,
+        is_old: row.get::<Option<i64>>("revivals")?.is_none(),
     }))
 }
 

@@ -132,7 +132,7 @@ pub async fn incident_deliveries(
     let own = deliveries::of_incident(tx, organisation_id, incident_id).await?;
     let own = own.into_iter().map(|delivery| IncidentDelivery {
         at: delivery.created_at,
-        quiet: quiet.contains(&delivery.notice.event_number),
+        quiet: is_quiet(&delivery, &quiet),
         delivery,
         through: None,
     });
@@ -142,12 +142,17 @@ pub async fn incident_deliveries(
     let quiet = quiet_events(tx, organisation_id, joined.lead).await?;
     for delivery in deliveries::of_incident(tx, organisation_id, joined.lead).await? {
         if let Some(at) = joined.heard(&delivery, resolved_at) {
-            let quiet = quiet.contains(&delivery.notice.event_number);
+            let quiet = is_quiet(&delivery, &quiet);
             found.push(IncidentDelivery { delivery, at, through: Some(joined.lead), quiet });
         }
     }
     found.sort_by_key(|sent| (sent.at, sent.delivery.id));
     Ok(found)
+}
+
+/// Older versions stored the priority only with the intent.
+fn is_quiet(delivery: &Delivery, quiet_events: &BTreeSet<i64>) -> bool {
+    delivery.notice.is_low_priority || quiet_events.contains(&delivery.notice.event_number)
 }
 
 /// The events of an incident that are notified with low priority.

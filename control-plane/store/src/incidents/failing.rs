@@ -19,28 +19,20 @@ pub async fn open_and_failing(
     tx.fetch_as(SQL, params![organisation_id, limit, recent], read).await
 }
 
-/// Those of [`open_and_failing`] that others may form a group with, and of each notified group a
-/// member that people know to be down.
+/// Those of [`open_and_failing`] that others may form a group with.
 pub async fn influential(
     tx: &mut Tx,
     organisation_id: Uuid,
     recent: i64,
     limit: i64,
 ) -> Result<Vec<Uuid>, StoreError> {
-    const SQL: &str = "SELECT id FROM (SELECT id FROM incidents WHERE organisation_id = $1
-                AND subject_kind || '' = 'monitor' AND resolved_at IS NULL
-                AND ((verdict = 'degraded' AND track = 'verdict' AND started_at > $3)
-                    OR (verdict = 'down' AND paged AND (group_id IS NULL OR group_id NOT IN (
-                        SELECT id FROM incident_groups
-                        WHERE organisation_id = $1 AND state = 'open' AND paged AND NOT quiet))))
-                ORDER BY id DESC LIMIT $2) AS ungrouped
-        UNION SELECT COALESCE((SELECT i.id FROM incidents i
-                WHERE i.organisation_id = $1 AND i.group_id = g.id
-                    AND +i.resolved_at IS NULL AND i.verdict = 'down' AND i.paged
-                    AND 0 = (SELECT COUNT(*) - COUNT(p.settled_at) FROM page_intents p
-                        WHERE p.organisation_id = $1 AND p.incident_id = i.id)
-                LIMIT 1), g.lead_incident_id)
-            FROM incident_groups g WHERE g.organisation_id = $1 AND g.state = 'open' AND g.paged";
+    const SQL: &str = "SELECT id FROM incidents WHERE organisation_id = $1
+            AND subject_kind || '' = 'monitor' AND resolved_at IS NULL
+            AND ((verdict = 'degraded' AND track = 'verdict' AND started_at > $3)
+                OR (verdict = 'down' AND paged AND (group_id IS NULL OR group_id NOT IN (
+                    SELECT id FROM incident_groups
+                    WHERE organisation_id = $1 AND state = 'open' AND NOT quiet))))
+        ORDER BY id DESC LIMIT $2";
     tx.fetch_as(SQL, params![organisation_id, limit, recent], |row| row.get("id")).await
 }
 

@@ -4,6 +4,7 @@
 //! incident's row first and takes the next event number from it, so a timeline has no gaps.
 
 mod acknowledge;
+mod announce;
 mod change;
 mod failing;
 mod open;
@@ -12,7 +13,7 @@ mod reach;
 use super::{Row, StoreError, Tx};
 use crate::{from_row, params};
 use hyperverge_control_core::correlation::{Scope, Verdict};
-use hyperverge_control_core::incident::{Details, IncidentState};
+use hyperverge_control_core::incident::{Announcement, Details, IncidentState};
 use hyperverge_control_core::paging::LastDown;
 use hyperverge_control_core::severity::Severity;
 use hyperverge_control_core::subject::SubjectKind;
@@ -20,6 +21,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
 pub use acknowledge::{Acknowledger, acknowledge, acknowledge_as, open_member};
+pub use announce::{announce, keep_warnings, lock, regrade};
 pub use change::{EventKey, NewChange, Subject, follow, record_all, record_one};
 pub use failing::{influential, open_and_failing, open_of_monitors, outages_of};
 pub use hyperverge_control_core::incident::Incident;
@@ -131,6 +133,16 @@ pub async fn of_groups(
             FROM incidents WHERE organisation_id = $1 AND group_id ", uuids "$2", ") AS members
         WHERE place <= $3 ORDER BY group_id, place");
     tx.fetch_as(sql, params![organisation_id, groups, most], read).await
+}
+
+/// All members of these groups, also the listed ones.
+pub async fn in_groups(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    groups: Vec<Uuid>,
+) -> Result<Vec<Incident>, StoreError> {
+    let sql = crate::among!(tx, "SELECT * FROM incidents WHERE organisation_id = $1 AND group_id ", uuids "$2", "");
+    tx.fetch_as(sql, params![organisation_id, groups], read).await
 }
 
 /// One incident.
@@ -272,12 +284,14 @@ pub async fn open_platform_incidents(
 }
 
 pub(super) fn read(row: &Row) -> Result<Incident, StoreError> {
+    let announced = row.get::<Option<i64>>("announced_at")?.zip(row.optional_word("announced_as")?);
     let incident = from_row!(row => Incident {
         get: id, subject_id, subject_name, cause, summary, group_id, started_at, opened_at,
             resolved_at, recovered_at, acknowledged_at, acknowledged_by, acknowledged_as, last_event, paged, flaps;
         word: subject_kind, track, state, verdict, scope, severity;
         json: regions;
-        .. notified_quietly: row.get("told_quietly")?, details: details(row)?,
+        .. stays_warning: row.get("told_quietly")?, details: details(row)?,
+        announcement: announced.map(|(at, finding)| Announcement { at, finding }),
     });
     Ok(incident.with_old_details())
 }

@@ -3,9 +3,9 @@
 use super::{Incident, read};
 use crate::params;
 use crate::{StoreError, Tx};
-use hyperverge_control_core::correlation::{RegionView, Scope, Verdict};
-use hyperverge_control_core::incident::{Open, Track};
-use hyperverge_control_core::notification::{NoticeKind, NoticeRegion};
+use hyperverge_control_core::correlation::{RegionView, Scope};
+use hyperverge_control_core::incident::{Open, OutagePhase, Track};
+use hyperverge_control_core::notification::NoticeRegion;
 use hyperverge_control_core::subject::SubjectKind;
 use std::collections::BTreeMap;
 use uuid::Uuid;
@@ -57,13 +57,12 @@ pub async fn open_on(
         let Some(incident) = asked.max_by_key(|one| one.track) else { continue };
         let mut open = begun(incident)?;
         // An outage must be the newest incident of its monitor, so that it comes first in lists.
-        open.is_noticed |= of_subject.iter().any(|other| other.id > incident.id);
+        open.stays_warning |= of_subject.iter().any(|other| other.id > incident.id);
         found.insert(incident.id, (incident.clone(), open));
     }
     if !found.is_empty() {
         past(tx, organisation_id, &mut found).await?;
         waiting(tx, organisation_id, &mut found).await?;
-        add_notified_scopes(tx, organisation_id, &mut found).await?;
     }
     Ok(found.into_values().map(|(one, open)| (one.subject_id.clone(), (one, open))).collect())
 }
@@ -73,11 +72,10 @@ fn begun(incident: &Incident) -> Result<Open, StoreError> {
     Ok(Open {
         cause: incident.cause.clone(),
         regions: incident.regions.iter().map(to_view).collect::<Result<_, _>>()?,
-        paged: incident.paged,
+        phase: OutagePhase::new(incident.paged, None),
         flaps: incident.flaps,
-        notified_quietly: incident.notified_quietly,
         details: incident.details.clone(),
-        is_noticed: incident.notified_quietly || incident.acknowledged_at.is_some(),
+        stays_warning: incident.stays_warning || incident.acknowledged_at.is_some(),
         is_above_warning: incident.track == Track::Outage,
         ..Open::new(incident.verdict, incident.scope, incident.started_at, incident.opened_at)
     })
@@ -104,62 +102,24 @@ async fn past(
     Ok(())
 }
 
-/// Adds their pending notifications.
+/// Adds the outages whose announcement waits.
 async fn waiting(
     tx: &mut Tx,
     organisation_id: Uuid,
     found: &mut BTreeMap<Uuid, (Incident, Open)>,
 ) -> Result<(), StoreError> {
-    let sql = crate::among!(tx, "SELECT incident_id, kind, quiet, hold_reason FROM page_intents
-        WHERE organisation_id = $1 AND settled_at IS NULL AND kind IN ('opened', 'widened')
+    let sql = crate::among!(tx, "SELECT incident_id, hold_reason FROM page_intents
+        WHERE organisation_id = $1 AND settled_at IS NULL AND kind = 'opened' AND NOT quiet
             AND incident_id ", uuids "$2", "");
-    let ids: Vec<Uuid> = found.keys().copied().collect();
-    for row in &tx.fetch_all(sql, params![organisation_id, ids]).await? {
-        let id: Uuid = row.get("incident_id")?;
-        let Some((_, open)) = found.get_mut(&id) else { continue };
-        match (row.word("kind")?, row.get("quiet")?) {
-            (NoticeKind::Opened, true) => open.notified_quietly = true,
-            (NoticeKind::Opened, false) => {
-                open.opening_waits = true;
-                open.opening_suppressed |= row.get::<Option<String>>("hold_reason")?.is_some();
-            }
-            (NoticeKind::Widened, false) => open.widening_waits = true,
-            _ => {}
-        }
-    }
-    Ok(())
-}
-
-/// Adds the widest scope that people were notified of since the incident was last below the quorum.
-/// If it had no notification of its own, that is the scope with which it joined a group.
-async fn add_notified_scopes(
-    tx: &mut Tx,
-    organisation_id: Uuid,
-    found: &mut BTreeMap<Uuid, (Incident, Open)>,
-) -> Result<(), StoreError> {
-    let sql = crate::among!(tx, "SELECT DISTINCT e.incident_id, e.kind, e.scope
-        FROM incident_events e
-        WHERE e.organisation_id = $1 AND e.kind IN ('paged', 'grouped')
-            AND e.number > (SELECT COALESCE(MAX(b.number), 0) FROM incident_events b
-                WHERE b.organisation_id = $1 AND b.incident_id = e.incident_id
-                    AND b.verdict <> 'down')
-            AND e.incident_id ", uuids "$2", "");
-    let asked = found.values().filter(|(one, _)| one.paged && one.verdict == Verdict::Down);
-    let ids: Vec<Uuid> = asked.map(|(one, _)| one.id).collect();
+    let ids: Vec<Uuid> = found.values().filter(|(it, _)| !it.paged).map(|(it, _)| it.id).collect();
     if ids.is_empty() {
         return Ok(());
     }
-    let mut widest: BTreeMap<Uuid, (Option<Scope>, Option<Scope>)> = BTreeMap::new();
     for row in &tx.fetch_all(sql, params![organisation_id, ids]).await? {
-        let (paged, grouped) = widest.entry(row.get("incident_id")?).or_default();
-        let own = row.get::<String>("kind")? == "paged";
-        let widest = if own { paged } else { grouped };
-        *widest = (*widest).max(Some(row.word("scope")?));
-    }
-    for (id, (paged, grouped)) in widest {
-        if let Some((_, open)) = found.get_mut(&id) {
-            open.notified = paged.or(grouped);
-        }
+        let id: Uuid = row.get("incident_id")?;
+        let Some((_, open)) = found.get_mut(&id) else { continue };
+        let is_suppressed = row.get::<Option<String>>("hold_reason")?.is_some();
+        open.phase = OutagePhase::new(false, Some(is_suppressed));
     }
     Ok(())
 }

@@ -52,6 +52,8 @@ fn notice(incident: Uuid, event_number: i64, kind: NoticeKind) -> Notice {
         incident_url: "https://hv.example.com/".into(),
         follow_up: None,
         is_partial: false,
+        is_raised: false,
+        is_low_priority: false,
         output: None,
     }
 }
@@ -240,7 +242,7 @@ async fn an_opening_that_may_have_arrived_is_sent_again_before_the_end() {
         assert!(!end.delivery.notice.opening_included);
         let mut tx = outbox.store.read().await.unwrap();
         let opening = deliveries::opening_of(&mut tx, &end.delivery).await.unwrap();
-        assert_eq!(opening.map(|(id, _)| id), Some(opened));
+        assert_eq!(opening.map(|opening| opening.id), Some(opened));
     })
     .await;
 }

@@ -1,6 +1,7 @@
 //! Groups: a lead has one of each kind, the newest come first, and what was none goes.
 
 use hyperverge_control_base::clock;
+use hyperverge_control_core::incident::{Announcement, Finding};
 use hyperverge_control_core::paging::{Cause, CauseKind};
 use hyperverge_control_store::groups::{self, StoredGroup};
 use hyperverge_control_store::{Tx, incidents, params};
@@ -17,7 +18,6 @@ fn group(lead: Uuid, newest_started_at: i64) -> StoredGroup {
         resolved_at: None,
         paged: true,
         quiet: false,
-        notified_global: false,
         newest_started_at,
         interval_ms: 60_000,
     }
@@ -61,14 +61,16 @@ async fn the_newest_come_first_and_what_is_over_is_found() {
         let mut tx = store.begin().await.unwrap();
         let old = group(clock::new_id(), 10);
         let new = group(clock::new_id(), 20);
-        let unnotified = StoredGroup { paged: false, ..group(clock::new_id(), 5) };
+        let unnotified = StoredGroup { paged: false, quiet: true, ..group(clock::new_id(), 5) };
         for one in [&old, &new, &unnotified] {
             groups::insert(&mut tx, organisation, one).await.unwrap();
         }
         let first = groups::open(&mut tx, organisation, 1).await.unwrap();
         assert_eq!(first[0].id, new.id);
         let member = incident(&mut tx, organisation, None).await;
-        groups::tell(&mut tx, organisation, old.id, false, vec![member]).await.unwrap();
+        groups::list(&mut tx, organisation, Some(old.id), vec![member]).await.unwrap();
+        let announced = [(member, Announcement { at: 1, finding: Finding::Down })].into();
+        incidents::announce(&mut tx, organisation, &announced).await.unwrap();
         let listed = incident(&mut tx, organisation, Some(new.id)).await;
         let unnotified_one = incident(&mut tx, organisation, Some(unnotified.id)).await;
         let over = |found: Vec<StoredGroup>| found.iter().map(|one| one.id).collect::<Vec<_>>();

@@ -23,6 +23,8 @@ const WITHOUT_RULE: &[(&str, &str)] = &[
         "deleted with their monitor, channel or person",
         "comparisons heartbeats identities monitor_states recovery_codes region_states secret_uses",
     ),
+    ("deleted by the comparison that they ask for", "alert_marks"),
+    ("deleted by the next such mail", "bulk_mails"),
     ("deleted by the next prune", "sources"),
     (
         "people create them, and the past names them",
@@ -31,7 +33,7 @@ const WITHOUT_RULE: &[(&str, &str)] = &[
     ("a revoked key must stay refused", "agent_lanes agents"),
     (
         "the manual promises to keep them",
-        "incident_comments incident_events incident_groups incidents",
+        "alert_members incident_comments incident_events incident_groups incidents",
     ),
 ];
 

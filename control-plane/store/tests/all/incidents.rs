@@ -4,14 +4,15 @@ use crate::fleet::{SmallFleet, small_fleet};
 use crate::monitor::{assigned_monitor, reported};
 use hyperverge_control_base::clock::new_id;
 use hyperverge_control_core::correlation::{RegionState, Scope, StateRow, Verdict};
+use hyperverge_control_core::incident::{Announcement, Finding};
 use hyperverge_control_core::incident::{Ending, IncidentState};
 use hyperverge_control_core::notification::NoticeKind;
-use hyperverge_control_core::paging::{SettledIntent, Settlement, TimelineNote};
+use hyperverge_control_core::paging::{SettledIntent, Settlement};
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_services::evaluation::{self, EvaluationSummary};
 use hyperverge_control_store::incidents::{self, Filter, Incident};
 use hyperverge_control_store::intents::{self, Intent};
-use hyperverge_control_store::{Store, Tx, groups, monitors, params, states};
+use hyperverge_control_store::{Store, Tx, monitors, params, states};
 use hyperverge_test_servers::back_ends::on_both;
 use uuid::Uuid;
 
@@ -177,15 +178,8 @@ async fn second_outage_of_open_incident_notifies_again() {
         let settled =
             [SettledIntent { incident_id, event_number: 1, outcome, by: Settlement::Sent }];
         assert_eq!(intents::settle(&mut tx, organisation, &settled, 52_500).await.unwrap(), 1);
-        let recorded = TimelineNote {
-            incident_id,
-            kind: "paged",
-            summary: "Notified somebody (opened)".to_owned(),
-            evidence: "{}".to_owned(),
-            paged: true,
-            notified_quietly: false,
-        };
-        groups::note(&mut tx, organisation, &[recorded], 52_500).await.unwrap();
+        let announced = [(incident_id, Announcement { at: 52_500, finding: Finding::Down })].into();
+        incidents::announce(&mut tx, organisation, &announced).await.unwrap();
 
         let [_, second, third] = fleet.regions[..] else { panic!("three regions") };
         for region in [second, third] {
@@ -195,9 +189,13 @@ async fn second_outage_of_open_incident_notifies_again() {
         fail(&mut tx, &fleet, monitor, 1, 53_500).await;
         assert_eq!(evaluate(&mut tx, &fleet, monitor, 54_000).await.intents, 1);
         fail(&mut tx, &fleet, monitor, 2, 54_500).await;
-        assert_eq!(evaluate(&mut tx, &fleet, monitor, 55_000).await.intents, 0, "it waits");
+        assert_eq!(
+            evaluate(&mut tx, &fleet, monitor, 55_000).await.intents,
+            1,
+            "it fails everywhere"
+        );
         let waiting = waiting(&mut tx, &fleet).await;
-        assert_eq!(waiting.len(), 1);
+        assert_eq!(waiting.len(), 2);
         assert_eq!(waiting[0].kind, NoticeKind::Widened);
         assert_eq!(only(&mut tx, &fleet).await.started_at, 40_000, "people know it since then");
     })

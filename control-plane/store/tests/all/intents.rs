@@ -65,8 +65,8 @@ async fn an_intent_waits_until_due_and_is_settled_once() {
         assert_eq!(intents::settle(&mut tx, organisation_id, &both, 950).await.unwrap(), 1);
         assert!(busy(&mut tx, 10_000).await.is_empty());
         let incident = opened.incident_id;
-        let events = intents::openings(&mut tx, organisation_id, vec![incident]).await.unwrap();
-        assert_eq!(events, [((incident, false), 1)].into(), "also of one that is settled");
+        let decided = intents::decided_at(&mut tx, organisation_id, vec![incident]).await.unwrap();
+        assert_eq!(decided, [(incident, 900)].into());
     })
     .await;
 }

@@ -19,13 +19,19 @@ from aiosmtpd.smtp import SMTP, AuthResult
 class Handler:
     async def auth_XOAUTH2(self, server, arguments):
         right = f"user=ann@example.com\1auth=Bearer {os.environ.get('SMTP_PASSWORD')}\1\1"
-        return AuthResult(success=base64.b64decode(arguments[1]).decode() == right, handled=False)
+        if base64.b64decode(arguments[1]).decode() == right:
+            return AuthResult(success=True)
+        # Gmail gives its reason only after the answer to a challenge.
+        await server.challenge_auth('{"status":"400","schemes":"Bearer"}')
+        return AuthResult(success=False, handled=False, message="535 5.7.8 Username and Password not accepted")
 
     async def handle_RCPT(self, server, session, envelope, address, options):
         if address.startswith("nobody@"):
             return "550 no such user here"
         if address.startswith("later@"):
             return "451 try again later"
+        if address.startswith("quota@"):
+            return "550 5.4.5 Daily user sending limit exceeded"
         if address.startswith("hang-"):
             await asyncio.Event().wait()
         envelope.rcpt_tos.append(address)

@@ -44,6 +44,8 @@ fn notice(number: usize) -> Notice {
         incident_url: String::new(),
         follow_up: None,
         is_partial: false,
+        is_raised: false,
+        is_low_priority: false,
         output: None,
     }
 }

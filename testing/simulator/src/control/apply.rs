@@ -2,17 +2,23 @@
 
 use super::database::{Database, IncidentId, IntentRow};
 use super::incidents::number_of;
-use super::note::{Joined, Note, SentNotice};
-use hyperverge_control_core::notification::{Notice, NoticeKind};
-use hyperverge_control_core::paging::{
-    Membership, NewNotice, PagingChanges, Plan, StoredGroup, TimelineNote,
-};
+use super::note::{Joined, Note};
+use hyperverge_control_core::incident::Finding;
+use hyperverge_control_core::paging::{Membership, PagingChanges, Plan, StoredGroup, TimelineNote};
 use std::collections::BTreeMap;
 use uuid::Uuid;
 
-/// Writes everything.
-pub(super) fn apply(db: &mut Database, changes: PagingChanges, notes: &mut Vec<Note>, now: i64) {
-    for incident in &changes.plan.leaves {
+/// Writes everything. Returns how long each incident of [`Plan::sends`] was to wait, ms.
+pub(super) fn apply(
+    db: &mut Database,
+    changes: PagingChanges,
+    notes: &mut Vec<Note>,
+    now: i64,
+) -> BTreeMap<IncidentId, i64> {
+    let sends =
+        changes.plan.sends.iter().map(|send| (number_of(send.incident_id), send.event_number));
+    let waits = sends.filter_map(|key| Some((key.0, db.intents.get(&key)?.waits))).collect();
+    for incident in &changes.leaves {
         alter(db, number_of(*incident), |row| row.group = None);
     }
     for group in changes.formed.values() {
@@ -23,17 +29,16 @@ pub(super) fn apply(db: &mut Database, changes: PagingChanges, notes: &mut Vec<N
         notes.push(Note::GroupJoined { group: id, incident: lead, how: Joined::Leads });
     }
     joined(db, &changes.plan, &changes.formed, notes);
-    for Membership { group, incidents, notified } in &changes.memberships {
+    for Membership { group, incidents } in &changes.memberships {
         for incident in incidents {
-            alter(db, number_of(*incident), |row| {
-                row.group = Some(number_of(*group));
-                row.paged |= *notified == Some(false);
-                row.notified_quietly |= *notified == Some(true);
-            });
+            alter(db, number_of(*incident), |row| row.group = Some(number_of(*group)));
         }
     }
-    for notice in &changes.notices {
-        notify(db, notice, notes, now);
+    for (incident, announcement) in &changes.announced {
+        alter(db, number_of(*incident), |row| {
+            row.announcement = Some(*announcement);
+            row.paged |= announcement.finding == Finding::Down;
+        });
     }
     for (id, group) in changes.groups {
         db.groups.put(number_of(id), group);
@@ -67,9 +72,10 @@ pub(super) fn apply(db: &mut Database, changes: PagingChanges, notes: &mut Vec<N
         db.intents.put(key, IntentRow { outcome, ..intent });
         db.unsettled.remove(&key);
     }
+    waits
 }
 
-fn alter(
+pub(super) fn alter(
     db: &mut Database,
     incident: IncidentId,
     change: impl FnOnce(&mut super::database::IncidentRow),
@@ -100,58 +106,10 @@ fn joined(db: &Database, plan: &Plan, formed: &BTreeMap<Uuid, StoredGroup>, note
     }
 }
 
-fn notify(db: &mut Database, new: &NewNotice, notes: &mut Vec<Note>, now: i64) {
-    let notice = &new.notice;
-    let incident = number_of(notice.incident_id);
-    let mut event = notice.event_number;
-    if let Some(note) = &new.event {
-        write(db, note, now);
-        event = db.incidents.get(&incident).map_or(event, |row| row.last_event);
-    }
-    let channels: Vec<usize> =
-        new.channels.iter().filter_map(|id| usize::try_from(number_of(*id)).ok()).collect();
-    for channel in &channels {
-        db.deliveries.put((incident, event, *channel), now);
-    }
-    let group = notice.group.as_ref().map(|group| number_of(group.id));
-    let notified = |id: &u64| {
-        let rows = db.incidents.iter();
-        let notified =
-            rows.filter(|(_, row)| row.group == Some(*id) && (row.paged || row.notified_quietly));
-        notified.map(|(id, _)| *id).collect()
-    };
-    let summary = match (&notice.group, notice.kind) {
-        (Some(group), NoticeKind::Resolved) => format!("{}: all of it is over", group.title),
-        (Some(group), _) => group.summary.clone(),
-        (None, _) => notice.summary.clone(),
-    };
-    let intent = db.intents.get(&(incident, event)).filter(|intent| intent.outcome.is_none());
-    notes.push(Note::Notified(SentNotice {
-        kind: notice.kind,
-        incident,
-        members: group.as_ref().map_or_else(|| vec![incident], notified),
-        begins: new.begins.iter().map(|id| number_of(*id)).collect(),
-        group,
-        channels,
-        summary,
-        waited: intent.map_or(0, |intent| intent.waits),
-        opening_included: notice.opening_included,
-        quiet: new.quiet,
-        notice: Some(Box::new(Notice { event_number: event, ..notice.clone() })),
-    }));
-}
-
 /// Writes a line of an incident's timeline.
-fn write(db: &mut Database, note: &TimelineNote, now: i64) {
+pub(super) fn write(db: &mut Database, note: &TimelineNote, now: i64) {
     alter(db, number_of(note.incident_id), |row| {
         row.last_event += 1;
         row.changed_at = now;
-        row.paged |= note.paged;
-        row.notified_quietly |= note.notified_quietly;
-        match note.kind {
-            "paged" => row.notified_alone = row.notified_alone.max(Some(row.scope)),
-            "grouped" => row.notified_grouped = row.notified_grouped.max(Some(row.scope)),
-            _ => {}
-        }
     });
 }

@@ -2,16 +2,17 @@
 //! in `control-plane/scheduler/src/correlator`.
 
 use super::database::Database;
-use super::incidents::id_of;
+use super::incidents::{id_of, number_of};
 use super::note::Note;
-use super::{apply, paging, trust};
+use super::{alerts, apply, paging, trust};
 use crate::world::cast::Cast;
-use hyperverge_control_core::paging::{INTENT_WAIT_MS, decide, plan};
+use hyperverge_control_core::paging::{INTENT_WAIT_MS, Surroundings, decide, plan};
 
 /// Whether something has to be notified, or a group is over.
 pub(super) fn has_work(db: &Database, now: i64) -> bool {
     let due = |at: i64| at <= now || at > now + INTENT_WAIT_MS;
     db.unsettled.iter().any(|(key, ())| db.intents.get(key).is_some_and(|it| due(it.due_at)))
+        || db.marks.iter().any(|(_, at)| *at <= now)
         || paging::open_groups(db).any(|(id, group)| paging::is_over(db, id, group))
 }
 
@@ -27,10 +28,10 @@ pub(super) fn round(db: &mut Database, cast: &Cast, notes: &mut Vec<Note>, now: 
     let mut input = snapshot.input(now);
     input.population = paging::count_neighbours(db, cast, &snapshot, &input, now);
     let plan = plan(&input, now);
-    if plan.is_empty() {
-        return;
-    }
-    let surroundings = paging::surroundings(db, cast, &plan);
+    let recipients = &paging::recipients(cast);
+    let former = db.groups.iter().map(|(_, it)| ((it.lead_incident_id, it.quiet), it.id));
+    let former = former.filter(|_| !plan.forms.is_empty()).collect();
+    let surroundings = Surroundings { recipients, former, with_evidence: false };
     let mut next = db.next_group;
     let mut new_id = || {
         next += 1;
@@ -38,5 +39,9 @@ pub(super) fn round(db: &mut Database, cast: &Cast, notes: &mut Vec<Note>, now: 
     };
     let changes = decide(&snapshot, &input, plan, surroundings, &mut new_id, now);
     db.next_group = next;
-    apply::apply(db, changes, notes, now);
+    let marked = db.marks.iter().filter(|(_, at)| **at <= now).map(|(id, _)| *id);
+    let compared =
+        marked.chain(changes.compared.values().flatten().map(|id| number_of(*id))).collect();
+    let waits = apply::apply(db, changes, notes, now);
+    alerts::settle(db, (cast, recipients), (compared, &waits), notes, now);
 }

@@ -12,9 +12,10 @@ use hyperverge_control_core::correlation::{
 use hyperverge_control_core::evaluation::MonitorState;
 use hyperverge_control_core::failure_rate::RecentChecks;
 use hyperverge_control_core::history::Revision;
+use hyperverge_control_core::incident::Announcement;
 use hyperverge_control_core::incident::Details;
 use hyperverge_control_core::notification::NoticeKind;
-use hyperverge_control_core::paging::StoredGroup;
+use hyperverge_control_core::paging::{AlertKey, HeldMember, Outbox, StoredGroup};
 use hyperverge_control_core::severity::Severity;
 use hyperverge_control_core::subject::SubjectKind;
 use std::sync::Arc;
@@ -79,16 +80,13 @@ pub struct IncidentRow {
     pub last_event: i64,
     pub changed_at: i64,
     pub widest_down: Option<Scope>,
-    /// The widest scope that its own notices reported since the quorum was last reached, and that
-    /// with which it came into a group.
-    pub notified_alone: Option<Scope>,
-    pub notified_grouped: Option<Scope>,
     /// Its resolution was delayed once.
     pub flaps: bool,
-    /// An opening notice was put in the outbox, with a quorum.
+    pub announcement: Option<Announcement>,
+    /// It was announced as an outage.
     pub paged: bool,
-    /// One was put there below the quorum.
-    pub notified_quietly: bool,
+    /// It has been an alert as a warning.
+    pub stays_warning: bool,
     pub group: Option<u64>,
 }
 
@@ -223,8 +221,11 @@ tables! {
     /// Those that wait.
     unsettled: (IncidentId, i64) => (),
     groups: u64 => StoredGroup,
-    /// (incident, event, channel) that were put in the outbox.
-    deliveries: (IncidentId, i64, usize) => i64,
+    /// What each channel holds of an incident, and the messages of each alert.
+    held: (IncidentId, usize) => HeldMember,
+    outbox: AlertKey => Outbox,
+    /// When the alerts of an incident must be compared again.
+    marks: IncidentId => i64,
     leases: &'static str => LeaseRow,
     confirmations: u64 => ConfirmationRow,
     newest_confirmation: MonitorIndex => u64,

@@ -5,7 +5,7 @@ use super::note::Note;
 use crate::world::cast::Cast;
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_core::incident::{
-    self, Change, Condition, EventKind, Incident, IncidentState, Open, Track,
+    self, Change, Condition, EventKind, Incident, IncidentState, Open, OutagePhase, Track,
 };
 use hyperverge_control_core::notification::{NoticeKind, NoticeRegion};
 use hyperverge_control_core::subject::SubjectKind;
@@ -63,14 +63,9 @@ pub(super) fn platform_incidents(
 pub(super) fn open_of(db: &mut Database, subject: Subject) -> Option<(IncidentId, Open)> {
     let id = *db.open.lock(&subject)?;
     let row = db.incidents.lock(&id)?.clone();
-    let opening = |(_, intent): &(i64, &IntentRow)| intent.kind == NoticeKind::Opened;
-    let opening_waits = db.waiting(id).filter(opening).any(|(_, intent)| !intent.quiet);
-    let suppressed = |(_, intent): (i64, &IntentRow)| !intent.quiet && intent.suppressed.is_some();
-    let opening_suppressed = db.waiting(id).filter(opening).any(suppressed);
-    let quietly = db.waiting(id).filter(opening).any(|(_, intent)| intent.quiet);
-    let widening =
-        |(_, intent): (i64, &IntentRow)| intent.kind == NoticeKind::Widened && !intent.quiet;
-    let widening_waits = db.waiting(id).any(widening);
+    let mut waiting = db.waiting(id).map(|(_, intent)| intent);
+    let opening = waiting.find(|intent| intent.kind == NoticeKind::Opened && !intent.quiet);
+    let phase = OutagePhase::new(row.paged, opening.map(|intent| intent.suppressed.is_some()));
     let open = Open {
         verdict: row.verdict,
         scope: row.scope,
@@ -79,15 +74,10 @@ pub(super) fn open_of(db: &mut Database, subject: Subject) -> Option<(IncidentId
         started_at: row.started_at,
         opened_at: row.opened_at,
         changed_at: row.changed_at,
-        paged: row.paged,
-        opening_waits,
-        opening_suppressed,
-        widening_waits,
-        notified: row.notified_alone.or(row.notified_grouped).filter(|_| row.paged),
+        phase,
         flaps: row.flaps,
-        notified_quietly: row.notified_quietly || quietly,
         widest_down: row.widest_down,
-        is_noticed: row.notified_quietly,
+        stays_warning: row.stays_warning,
         is_above_warning: db.resting.contains(&subject),
         details: row.details,
     };
@@ -138,9 +128,6 @@ pub(super) fn record(
     row.regions = change.regions;
     row.started_at = change.started_at;
     row.recovered_at = recovered_at;
-    if change.verdict != Verdict::Down {
-        (row.notified_alone, row.notified_grouped) = (None, None);
-    }
     row.last_event += 1;
     row.changed_at = now;
     if change.verdict == Verdict::Down {
@@ -195,11 +182,10 @@ impl IncidentRow {
             last_event: 0,
             changed_at: now,
             widest_down: None,
-            notified_alone: None,
-            notified_grouped: None,
+            announcement: None,
             flaps: false,
             paged: false,
-            notified_quietly: false,
+            stays_warning: false,
             group: None,
             details: change.details().clone(),
         }
@@ -232,7 +218,8 @@ impl IncidentRow {
             acknowledged_as: None,
             last_event: self.last_event,
             paged: self.paged,
-            notified_quietly: self.notified_quietly,
+            stays_warning: self.stays_warning,
+            announcement: self.announcement,
             flaps: self.flaps,
             details: self.details.clone(),
             recovered_at: self.recovered_at,

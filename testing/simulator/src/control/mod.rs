@@ -12,6 +12,7 @@ pub mod ingest;
 pub mod note;
 pub mod table;
 
+mod alerts;
 mod apply;
 mod changes;
 mod confirmations;

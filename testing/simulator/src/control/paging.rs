@@ -6,12 +6,10 @@ use super::{confirmations, evaluation, trust};
 use crate::world::cast::{Cast, MonitorIndex};
 use hyperverge_control_core::correlation::{SILENT, Scope, Verdict};
 use hyperverge_control_core::incident::Incident;
-use hyperverge_control_core::notification::NoticeKind;
 use hyperverge_control_core::paging::{
-    AffectedMonitors, Cause, ChannelTarget, GroupMember, GroupMembers, GroupRef, Input, LastDown,
-    MonitorFacts, Neighbours, NotifiedChannels, PagingSnapshot, ParentFacts, Plan,
-    RECENT_WARNING_MS, RecipientResolver, StoredGroup, Surroundings, Waiting, WaitingIntent,
-    causes_to_count, is_about_certificate, population,
+    AffectedMonitors, Cause, ChannelTarget, Input, LastDown, MonitorFacts, Neighbours,
+    PagingSnapshot, ParentFacts, RECENT_WARNING_MS, Reception, RecipientResolver, StoredGroup,
+    Waiting, WaitingIntent, causes_to_count, is_about_certificate, population,
 };
 use hyperverge_control_core::subject::SubjectKind;
 use std::collections::{BTreeMap, BTreeSet};
@@ -26,19 +24,19 @@ pub(super) fn open_groups(db: &Database) -> impl Iterator<Item = (u64, &StoredGr
 
 /// Whether a group has no member whose end is waited for.
 pub(super) fn is_over(db: &Database, id: u64, group: &StoredGroup) -> bool {
-    !unresolved(db, id).any(|row| is_notified(row) || !group.paged)
+    unresolved(db, id, group).next().is_none()
 }
 
-fn unresolved(db: &Database, group: u64) -> impl Iterator<Item = &IncidentRow> {
+fn unresolved<'a>(
+    db: &'a Database,
+    id: u64,
+    group: &'a StoredGroup,
+) -> impl Iterator<Item = &'a IncidentRow> {
     let open = db.open.iter().chain(db.resting.iter()).filter_map(|(_, id)| db.incidents.get(id));
-    open.filter(move |row| row.group == Some(group))
+    open.filter(move |row| row.group == Some(id) && (row.paged || group.quiet))
 }
 
-fn is_notified(row: &IncidentRow) -> bool {
-    row.paged || row.notified_quietly
-}
-
-fn monitor_of(row: &IncidentRow) -> Option<MonitorIndex> {
+pub(super) fn monitor_of(row: &IncidentRow) -> Option<MonitorIndex> {
     (row.subject.0 == SubjectKind::Monitor).then_some(row.subject.1)
 }
 
@@ -55,10 +53,9 @@ pub(super) fn snapshot(db: &Database, cast: &Cast, now: i64) -> PagingSnapshot {
         row.is_some_and(|it| it.verdict == Verdict::Down || is_recent(it))
     });
     let groups: BTreeMap<Uuid, (StoredGroup, u32)> = open_groups(db)
-        .filter(|(id, group)| group.paged || unresolved(db, *id).next().is_none())
         .map(|(id, group)| {
-            let notified = unresolved(db, id).filter(|row| is_notified(row)).count();
-            (id_of(id), (group.clone(), u32::try_from(notified).unwrap_or(u32::MAX)))
+            let count = unresolved(db, id, group).count();
+            (id_of(id), (group.clone(), u32::try_from(count).unwrap_or(u32::MAX)))
         })
         .collect();
     let leads = groups.values().map(|(group, _)| number_of(group.lead_incident_id));
@@ -92,10 +89,7 @@ pub(super) fn snapshot(db: &Database, cast: &Cast, now: i64) -> PagingSnapshot {
     let waits_alone = waiting.iter().filter_map(|id| db.incidents.get(id)).any(alone);
     PagingSnapshot {
         parents: parents.collect(),
-        notified: rows()
-            .filter(|(_, row)| is_notified(row))
-            .filter_map(|(id, _)| Some((id_of(id), deliveries(db, id).max()?)))
-            .collect(),
+        receptions: rows().map(|(id, _)| (id_of(id), reception(db, id))).collect(),
         regions_healthy: match waits_alone {
             true => trust::fleet(db, cast).regions_healthy(now),
             false => BTreeMap::new(),
@@ -129,7 +123,13 @@ fn add_certificates(
     }
 }
 
-fn facts(db: &Database, cast: &Cast, monitor: MonitorIndex, waits: bool, now: i64) -> MonitorFacts {
+pub(super) fn facts(
+    db: &Database,
+    cast: &Cast,
+    monitor: MonitorIndex,
+    waits: bool,
+    now: i64,
+) -> MonitorFacts {
     let stored = || db.monitor_states.get(&monitor).map(|state| state.verdict);
     let revised = db.revisions.get(&(monitor, cast.monitors[monitor].revision));
     MonitorFacts {
@@ -142,6 +142,7 @@ fn facts(db: &Database, cast: &Cast, monitor: MonitorIndex, waits: bool, now: i6
         recovered_at: db.monitor_states.get(&monitor).and_then(|state| state.recovered_at),
         revised_at: revised.filter(|it| it.number > 1).map(|it| it.created_at),
         is_in_doubt: db.recent.get(&monitor).is_some_and(|recent| recent.is_in_doubt()),
+        failed_at: waits.then(|| evaluation::watched(db, cast, monitor).failed_at(now)).flatten(),
         addresses: [cast.monitors[monitor].monitor.address.clone()].into(),
         certificate: None,
         output: None,
@@ -202,28 +203,7 @@ pub(super) fn count_neighbours(
     population(&wanted, &neighbours, &failing)
 }
 
-/// What carrying out `plan` depends on.
-pub(super) fn surroundings(db: &Database, cast: &Cast, plan: &Plan) -> Surroundings<'static> {
-    let leads: BTreeSet<Uuid> = plan.forms.iter().map(|form| form.lead).collect();
-    let former = db.groups.iter().filter(|(_, group)| leads.contains(&group.lead_incident_id));
-    let former: BTreeMap<(Uuid, bool), Uuid> =
-        former.map(|(_, group)| ((group.lead_incident_id, group.quiet), group.id)).collect();
-    let groups = plan.sends.iter().filter_map(|send| send.group);
-    let groups = groups.chain(plan.joins.iter().map(|join| join.group));
-    let known = groups.filter_map(|group| match group {
-        GroupRef::Known(id) => Some(number_of(id)),
-        GroupRef::LedBy(_) => None,
-    });
-    let touched: BTreeSet<u64> = known.chain(former.values().map(|id| number_of(*id))).collect();
-    let mut members = GroupMembers::default();
-    for (id, row) in db.incidents.iter() {
-        if let Some(group) = row.group.filter(|group| touched.contains(group)) {
-            let member = GroupMember::from(&row.stored(cast, *id));
-            members.add(id_of(group), id_of(*id), member);
-        }
-    }
-    let openings = db.intents.iter().filter(|(_, it)| it.kind == NoticeKind::Opened);
-    let openings = openings.map(|((incident, event), it)| ((id_of(*incident), it.quiet), *event));
+pub(super) fn recipients(cast: &Cast) -> RecipientResolver {
     let channels = cast.channels.iter().enumerate().map(|(index, name)| {
         let (name, is_default) = (name.clone(), index == 0);
         (
@@ -231,25 +211,15 @@ pub(super) fn surroundings(db: &Database, cast: &Cast, plan: &Plan) -> Surroundi
             ChannelTarget { name, is_default, is_read: true, ..ChannelTarget::default() },
         )
     });
-    Surroundings {
-        recipients: RecipientResolver {
-            channels: channels.collect(),
-            routes: cast.routes.clone(),
-            at: 0,
-            notified: notified(db),
-        },
-        members,
-        former,
-        openings: openings.collect(),
-        with_evidence: false,
-        public_url: "https://hyperverge.example.com",
-    }
+    RecipientResolver { channels: channels.collect(), routes: cast.routes.clone(), at: 0 }
 }
 
-/// When the incident's deliveries were made.
-fn deliveries(db: &Database, incident: IncidentId) -> impl Iterator<Item = i64> {
-    let range = (incident, i64::MIN, 0)..=(incident, i64::MAX, usize::MAX);
-    db.deliveries.range(range).map(|(_, at)| *at)
+/// Every receiver accepts its messages at once.
+fn reception(db: &Database, incident: IncidentId) -> Reception {
+    match db.held.range((incident, 0)..=(incident, usize::MAX)).next() {
+        Some(_) => Reception::Accepted,
+        None => Reception::Failed,
+    }
 }
 
 fn silent_regions(db: &Database, cast: &Cast) -> BTreeSet<String> {
@@ -259,7 +229,7 @@ fn silent_regions(db: &Database, cast: &Cast) -> BTreeSet<String> {
 }
 
 /// What agents and regions were to check that have been offline for minutes.
-fn affected(
+pub(super) fn affected(
     db: &Database,
     cast: &Cast,
     waiting: &BTreeSet<IncidentId>,
@@ -279,20 +249,4 @@ fn affected(
         (id_of(id), AffectedMonitors::of(region.unwrap_or_default(), monitors))
     };
     offline.map(of).collect()
-}
-
-fn notified(db: &Database) -> BTreeMap<Uuid, NotifiedChannels> {
-    let mut notified: BTreeMap<Uuid, NotifiedChannels> = BTreeMap::new();
-    for ((incident, event, channel), at) in db.deliveries.iter() {
-        let known = notified.entry(id_of(*incident)).or_default();
-        let channel = id_of(*channel as u64);
-        known.all.insert(channel);
-        let newest = known.at.entry(channel).or_insert(*at);
-        *newest = (*newest).max(*at);
-        let intent = db.intents.get(&(*incident, *event));
-        if intent.is_some_and(|it| it.quiet && it.kind == NoticeKind::Opened) {
-            known.quietly.insert(channel);
-        }
-    }
-    notified
 }

@@ -283,6 +283,6 @@ impl Notices {
 /// Whether the incident `new` is an outage, and `old` a warning that people know.
 fn is_outage_in_warning(at: &At<'_>, old: IncidentId, new: IncidentId) -> bool {
     let row = |id| at.control.db.incidents.get(&id);
-    row(old).is_some_and(|old| old.notified_quietly && !old.paged)
+    row(old).is_some_and(|old| old.stays_warning && !old.paged)
         && row(new).is_some_and(|new| matches!(new.verdict, Verdict::Down | Verdict::Unknown))
 }

@@ -137,7 +137,5 @@ fn is_known(at: &At<'_>, monitor: MonitorIndex) -> bool {
     let row = incident.and_then(|id| db.incidents.get(id));
     let mut seats = at.cast.monitors[monitor].seats.iter();
     let region_is = seats.any(|region| db.open.contains(&(SubjectKind::Region, *region)));
-    row.is_some_and(|row| {
-        row.paged || row.notified_quietly || region_is || is_suppressed(at, monitor)
-    })
+    row.is_some_and(|row| row.paged || row.stays_warning || region_is || is_suppressed(at, monitor))
 }

@@ -107,12 +107,11 @@ impl Case {
             last_event: 1,
             changed_at: 0,
             widest_down: None,
-            notified_alone: None,
-            notified_grouped: None,
+            announcement: None,
             flaps: false,
             details: Default::default(),
             paged: false,
-            notified_quietly: false,
+            stays_warning: false,
             group: None,
         };
         if kind == EventKind::Opened {
@@ -343,7 +342,6 @@ fn who_joins_a_page_below_the_quorum() {
         interval_ms: 0,
         paged: true,
         quiet: false,
-        notified_global: false,
     };
     case.control.db.groups.put(1, group);
     case.note(&Note::GroupJoined { group: 1, incident: 1, how: Joined::Listed });

@@ -1,6 +1,7 @@
 //! Channels, which send notifications.
 
 mod applied;
+mod coverage;
 mod create;
 mod delete;
 mod get;
@@ -35,6 +36,7 @@ pub(super) fn router() -> OpenApiRouter<Api> {
         .routes(routes!(get::get, patch::patch, delete::delete))
         .routes(routes!(test::test))
         .routes(routes!(preview::preview))
+        .routes(routes!(coverage::coverage))
         .routes(routes!(rotate_secret::rotate_secret))
 }
 

@@ -9,7 +9,7 @@ use hyperverge_api_types as types;
 use hyperverge_control_core::explain::{Role, membership_clause};
 use hyperverge_control_store::history::{self, Joined};
 use hyperverge_control_store::incidents::{self, Incident};
-use hyperverge_control_store::{Tx, groups};
+use hyperverge_control_store::{Tx, alerts, groups};
 use uuid::Uuid;
 
 /// The group of the incident at the time `at`.
@@ -40,6 +40,7 @@ pub(super) async fn group(
     let size = groups::sizes(tx, organisation, vec![id]).await?.remove(&id).unwrap_or_default();
     let members = incidents::of_groups(tx, organisation, vec![id], GROUP_MEMBERS_IN_LIST).await?;
     let name = history::subject_name(tx, organisation, lead).await?.unwrap_or_default();
+    let paged = group.paged && alerts::unaccepted(tx, organisation, vec![lead]).await?.is_empty();
     Ok(Some(types::ExplainedGroup {
         id,
         summary: group.summary.clone(),
@@ -48,9 +49,9 @@ pub(super) async fn group(
         resolved_at: group.resolved_at.map(Timestamp),
         role: role.into(),
         joined_at: Timestamp(joined_at),
-        told: membership_clause(role, &name, group.paged),
+        told: membership_clause(role, &name, paged),
         lead: types::ExplainedLead { id: lead, name },
-        paged: group.paged,
+        paged,
         member_count: size.members,
         unresolved_count: size.failing,
         members: members.into_iter().map(member).collect(),

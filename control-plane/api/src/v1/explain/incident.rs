@@ -256,13 +256,14 @@ fn summary(
         })
         .collect();
     let worst = events.iter().filter_map(evaluation).max_by_key(|vote| (vote.down, vote.degraded));
-    let outages: Vec<&StoredIntent> = intents.iter().filter(|intent| !intent.quiet).collect();
+    let all: Vec<&StoredIntent> =
+        intents.iter().filter(|intent| intent.kind != "resolved").collect();
+    let outages: Vec<&StoredIntent> = all.iter().copied().filter(|intent| !intent.quiet).collect();
     // Once people were notified, only a notification that the monitor is down can be missing.
     let waits = waiting(intents, incident.verdict, i64::MAX)
         .filter(|intent| !intent.quiet || notices.is_empty());
     let settled =
         |intents: &[&StoredIntent]| intents.iter().rev().find_map(|intent| intent.outcome.clone());
-    let all: Vec<&StoredIntent> = intents.iter().collect();
     let nobody = match waits {
         Some(intent) => Some(
             intent
@@ -271,7 +272,7 @@ fn summary(
                 .unwrap_or_else(|| "its notification waits".to_owned()),
         ),
         None if outages.is_empty() && !notices.is_empty() => None,
-        None if intents.is_empty() => Some("it needed no notification".to_owned()),
+        None if all.is_empty() => Some("it needed no notification".to_owned()),
         None => settled(&outages).or_else(|| settled(&all)),
     };
     incident_headline(&HeadlineInput {

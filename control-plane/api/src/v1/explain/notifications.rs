@@ -10,6 +10,7 @@ use hyperverge_control_core::paging::Plan;
 use hyperverge_control_core::time_text::utc;
 use hyperverge_control_store::Tx;
 use hyperverge_control_store::channels::Channel;
+use hyperverge_control_store::deliveries::Delivery;
 use hyperverge_control_store::history::{
     self, IncidentDelivery, Span, StoredIntent, tells_the_beginning,
 };
@@ -71,7 +72,7 @@ pub(super) async fn then(tx: &mut Tx, span: Span) -> Result<Then, Problem> {
         Some(incident) => group(tx, organisation_id, incident, at).await?,
         None => None,
     };
-    let was = was_told(&events, &intents, (&told, group.as_ref()), at);
+    let was = was_told(&events, &intents, (&told, &known, group.as_ref()), at);
     let decided = events
         .iter()
         .rev()
@@ -82,10 +83,11 @@ pub(super) async fn then(tx: &mut Tx, span: Span) -> Result<Then, Problem> {
 fn was_told(
     events: &[Event],
     intents: &[StoredIntent],
-    (told, group): (&[IncidentDelivery], Option<&types::ExplainedGroup>),
+    (told, channels, group): (&[IncidentDelivery], &[Channel], Option<&types::ExplainedGroup>),
     at: i64,
 ) -> Was {
-    let began = || told.iter().filter(|one| tells_the_beginning(&one.delivery.notice));
+    let queued = || told.iter().filter(|one| tells_the_beginning(&one.delivery.notice));
+    let began = || queued().filter(|one| one.delivery.was_accepted_by(at));
     let when = |one: &IncidentDelivery| {
         let lead = one.through.and_then(|_| group.map(|group| group.lead.name.as_str()));
         let with = lead.map(|lead| format!(" with {lead}, which leads its group"));
@@ -99,10 +101,25 @@ fn was_told(
     if let Some(waits) = waiting(intents, verdict, at) {
         return Was::Waits(why_it_waits(waits, events, at));
     }
+    let unaccepted = queued().rfind(|one| !one.quiet || verdict != Verdict::Down);
+    if let Some(one) = unaccepted.filter(|one| !one.quiet || began().next().is_none()) {
+        return not_accepted(&one.delivery, channels, at);
+    }
     match began().next() {
         // A low-priority notification does not say that the monitor is down.
         Some(first) if verdict != Verdict::Down => Was::Quietly(when(first)),
         _ => Was::Nobody(why_nobody(events, intents, at)),
+    }
+}
+
+/// Why a delivery had not notified anybody by `at`.
+fn not_accepted(delivery: &Delivery, channels: &[Channel], at: i64) -> Was {
+    let channel = channels.iter().find(|channel| channel.id == delivery.channel_id);
+    let name = channel.map_or("a deleted channel", |channel| &channel.name);
+    let error = delivery.last_error.as_ref().map(|error| format!(" ({error})")).unwrap_or_default();
+    match delivery.settled_at.is_some_and(|when| when <= at) {
+        true => Was::Nobody(format!("{name} could not be reached{error}")),
+        false => Was::Waits(format!("{name} had not accepted it yet{error}")),
     }
 }
 
@@ -143,7 +160,7 @@ fn held_by(event: &Event, number: i64) -> Option<String> {
 
 fn why_nobody(events: &[Event], intents: &[StoredIntent], at: i64) -> String {
     let by_then = |intent: &&StoredIntent| intent.settled_at.is_some_and(|when| when <= at);
-    let newest = intents.iter().rev().find(by_then);
+    let newest = intents.iter().rev().filter(|intent| intent.kind != "resolved").find(by_then);
     let outcome = newest.and_then(|intent| intent.outcome.clone());
     let reasons = events.iter().rev().find_map(|event| {
         let reasons: Vec<String> =
@@ -160,7 +177,7 @@ pub(super) fn beyond_retention(api: &Api, at: i64, now: i64) -> Option<String> {
     (now - at > i64::from(days) * 86_400_000).then(|| {
         format!(
             "Notifications and former settings are deleted after {days} days. \
-            The timeline of an incident still says who was notified."
+            The timeline of an incident still names the channels."
         )
     })
 }

@@ -7,9 +7,9 @@ use super::incidents::{group_cause, subject};
 use crate::{Api, Problem, Timestamp};
 use hyperverge_api_types as types;
 use hyperverge_control_core::paging::GroupState;
-use hyperverge_control_store::Tx;
 use hyperverge_control_store::groups::{self, Size, StoredGroup};
 use hyperverge_control_store::incidents::{self, Incident};
+use hyperverge_control_store::{Tx, alerts};
 use serde::Serialize;
 use std::collections::BTreeMap;
 use utoipa_axum::router::OpenApiRouter;
@@ -34,7 +34,7 @@ struct GroupView {
     resolved_at: Option<Timestamp>,
     /// The id of the incident whose notifications cover the group.
     lead: Uuid,
-    /// Whether people were notified of the group.
+    /// Whether a receiver has accepted a notification of the group.
     paged: bool,
     /// The number of members.
     member_count: u32,
@@ -63,7 +63,10 @@ async fn views(
             members.entry(group).or_default().push(member(incident));
         }
     }
-    let shown = groups.into_iter().map(|group| {
+    let leads = groups.iter().map(|group| group.lead_incident_id).collect();
+    let unaccepted = alerts::unaccepted(tx, organisation, leads).await?;
+    let shown = groups.into_iter().map(|mut group| {
+        group.paged &= !unaccepted.contains(&group.lead_incident_id);
         let size = sizes.get(&group.id).copied().unwrap_or_default();
         let members = members.remove(&group.id).unwrap_or_default();
         GroupView::new(group, size, members)

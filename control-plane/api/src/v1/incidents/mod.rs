@@ -13,11 +13,11 @@ mod timeline;
 use crate::{Api, Problem, Timestamp};
 use hyperverge_api_types as types;
 use hyperverge_control_core::notification::NoticeRegion;
-use hyperverge_control_core::paging::Cause;
+use hyperverge_control_core::paging::{Cause, Reception};
 use hyperverge_control_core::subject::SubjectKind;
-use hyperverge_control_store::Tx;
 use hyperverge_control_store::groups::{self, StoredGroup};
 use hyperverge_control_store::incidents::Incident;
+use hyperverge_control_store::{Tx, alerts};
 use people::People;
 use std::collections::BTreeSet;
 use utoipa_axum::router::OpenApiRouter;
@@ -66,10 +66,15 @@ async fn views(
         true => Vec::new(),
         false => groups::some(tx, organisation, named.into_iter().collect()).await?,
     };
+    let receptions =
+        alerts::receptions(tx, organisation, incidents.iter().map(|it| it.id).collect()).await?;
     let view = |incident: Incident| {
+        let mut of_channels = receptions.get(&incident.id).into_iter().flat_map(|it| it.values());
+        let notified =
+            incident.lacks_announcement() || of_channels.any(|it| *it == Reception::Accepted);
         let of_it = |group: &&StoredGroup| Some(group.id) == incident.group_id;
         let group = groups.iter().find(of_it).cloned().map(group_reference);
-        incident_view(incident, &people, group)
+        incident_view(incident, &people, group, notified)
     };
     Ok(incidents.into_iter().map(view).collect())
 }
@@ -88,6 +93,7 @@ fn incident_view(
     incident: Incident,
     people: &People,
     group: Option<types::GroupReference>,
+    notified: bool,
 ) -> types::Incident {
     types::Incident {
         recovered_at: incident.ended_at().map(Timestamp),
@@ -109,8 +115,8 @@ fn incident_view(
             .map(|id| types::Person { name: incident.acknowledged_as, ..people.person(id) }),
         cause: incident.cause,
         group,
-        paged: incident.paged,
-        notified: incident.paged || incident.notified_quietly,
+        paged: incident.paged && notified,
+        notified,
         paths: Vec::new(),
     }
 }

@@ -41,7 +41,7 @@ pub(super) async fn test(
             route.matches.labels.clone_from(&facts.labels);
         }
     }
-    let (told, channels, why) = match recipients(
+    let (told, mut channels, mut why) = match recipients(
         &notify,
         routes.iter().filter(|route| route.applies_since(now).is_some()),
         &facts,
@@ -55,6 +55,20 @@ pub(super) async fn test(
             (RouteRecipients::Defaults, names, why)
         }
     };
+    let disabled =
+        channels::all(&mut tx, organisation).await?.into_iter().filter(|it| it.disabled.is_some());
+    let disabled: Vec<String> =
+        disabled.map(|it| it.name).filter(|name| channels.contains(name)).collect();
+    if !disabled.is_empty() {
+        channels.retain(|name| !disabled.contains(name));
+        why = Some(format!(
+            "{} {} disabled",
+            disabled.join(", "),
+            if disabled.len() == 1 { "is" } else { "are" }
+        ));
+    }
+    let told =
+        if channels.is_empty() && !disabled.is_empty() { RouteRecipients::Nobody } else { told };
     Ok(Json(types::RouteTestResult {
         quiet: facts.quiet(),
         severity: facts.severity.into(),

@@ -92,6 +92,16 @@ pub trait Channel: Send + Sync {
         answer.by_status()
     }
 
+    /// Asks a provider that only queues messages what became of this one. `answer` is its acceptance.
+    fn receipt(&self, _answer: &str) -> Option<HttpRequest> {
+        None
+    }
+
+    /// What the answer to that request means. `None`: the provider does not know yet.
+    fn judge_receipt(&self, _: &HttpAnswer) -> Option<AttemptResult> {
+        None
+    }
+
     /// What identifies the message at the provider, from its answer. Later messages about the
     /// incident get it as [`Outgoing::reference`].
     fn reference(&self, _: &Outgoing, _answer: &str) -> Option<Value> {
@@ -133,12 +143,20 @@ pub struct KindInfo {
     pub is_read: bool,
     /// Whether the receiver forgets alerts that are not repeated. It gets each incident alone.
     pub forgets: bool,
+    /// How many requests the provider allows at once.
+    pub connections: usize,
 }
 
 impl KindInfo {
     /// The values of most kinds.
-    const PLAIN: Self =
-        Self { example: "", fields: &[], is_signed: false, is_read: true, forgets: false };
+    const PLAIN: Self = Self {
+        example: "",
+        fields: &[],
+        is_signed: false,
+        is_read: true,
+        forgets: false,
+        connections: usize::MAX,
+    };
 }
 
 /// What a field of `config` holds.

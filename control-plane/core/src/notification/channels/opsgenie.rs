@@ -69,19 +69,16 @@ impl Channel for OpsgenieConfig {
     fn payload(&self, outgoing: &Outgoing) -> Payload {
         let words = &outgoing.message;
         let alerts = self.alerts();
-        let (alias, kind) = match &outgoing.content {
-            Content::Notice(notice, _) => (notice.incident_id, notice.kind),
-            Content::Test { .. } => (outgoing.id, NoticeKind::Opened),
+        let kind = match &outgoing.content {
+            Content::Notice(notice, _) => notice.kind,
+            Content::Test { .. } => NoticeKind::Opened,
         };
+        let alias = alias(outgoing);
         let text =
             [summary(words), lists(words), page(words).unwrap_or_default(), sender(outgoing)];
         let text: Vec<String> = text.into_iter().filter(|part| !part.is_empty()).collect();
         let text = fitted(&text.join("\n\n"), OPSGENIE_TEXT_CHARS, |_| None);
-        let priority = match urgency(outgoing) {
-            Urgency::Critical => "P1",
-            Urgency::Warning => "P3",
-            Urgency::Info | Urgency::Good => "P5",
-        };
+        let priority = priority(outgoing);
         // Without `identifierType`, a call is accepted but changes nothing.
         let (url, body) = match kind {
             // Jira cannot change an alert's text. A channel that joins late has no alert yet.
@@ -105,11 +102,17 @@ impl Channel for OpsgenieConfig {
         Payload::Http(self.request(url, &body))
     }
 
-    /// Closes the alert of a test.
+    /// Closes the alert of a test, and gives an alert its higher priority.
     fn follow_up(&self, outgoing: &Outgoing) -> Option<HttpRequest> {
-        let is_test = matches!(outgoing.content, Content::Test { .. });
-        let url = format!("{}/{}/close?identifierType=alias", self.alerts(), outgoing.id);
-        is_test.then(|| self.request(url, &json!({ "note": "A test", "source": "HyperVerge" })))
+        let url =
+            |action| format!("{}/{}/{action}?identifierType=alias", self.alerts(), alias(outgoing));
+        let Content::Notice(notice, _) = &outgoing.content else {
+            return Some(
+                self.request(url("close"), &json!({ "note": "A test", "source": "HyperVerge" })),
+            );
+        };
+        let request = self.request(url("priority"), &json!({ "priority": priority(outgoing) }));
+        notice.is_raised.then_some(HttpRequest { method: "PUT", ..request })
     }
 
     fn judge(&self, answer: HttpAnswer) -> AttemptResult {
@@ -119,5 +122,22 @@ impl Channel for OpsgenieConfig {
             },
             _ => answer.refused_by_status(),
         }
+    }
+}
+
+/// An account has one open alert for an alias, whichever team's key sent it. So each channel has its own.
+fn alias(outgoing: &Outgoing) -> String {
+    match (&outgoing.content, outgoing.channel_id) {
+        (Content::Notice(notice, _), Some(channel)) => format!("{}-{channel}", notice.incident_id),
+        (Content::Notice(notice, _), None) => notice.incident_id.to_string(),
+        (Content::Test { .. }, _) => outgoing.id.to_string(),
+    }
+}
+
+fn priority(outgoing: &Outgoing) -> &'static str {
+    match urgency(outgoing) {
+        Urgency::Critical => "P1",
+        Urgency::Warning => "P3",
+        Urgency::Info | Urgency::Good => "P5",
     }
 }

@@ -36,13 +36,15 @@ impl PushoverConfig {
             ("user", FieldForm::Key),
             ("url", FieldForm::Optional(&FieldForm::Url)),
         ],
+        connections: 2,
         ..KindInfo::PLAIN
     };
 }
 
-/// The fields of a refusal that name a wrong key.
+/// The fields of an answer that name a wrong key, or say why nobody gets the message.
 #[derive(Default, Deserialize)]
-struct Refusal {
+struct Answer {
+    info: Option<String>,
     token: Option<String>,
     user: Option<String>,
 }
@@ -96,13 +98,23 @@ impl Channel for PushoverConfig {
         Payload::Http(HttpRequest::new(url, &body))
     }
 
+    fn reads_answers(&self) -> bool {
+        true
+    }
+
     fn judge(&self, answer: HttpAnswer) -> AttemptResult {
-        let refusal: Refusal = serde_json::from_str(&answer.body).unwrap_or_default();
+        let said: Answer = serde_json::from_str(&answer.body).unwrap_or_default();
         let is_invalid = |field: Option<String>| field.as_deref() == Some("invalid");
         let why = match answer.status {
-            400..=403 if is_invalid(refusal.token) => "Pushover does not know this token",
-            400..=403 if is_invalid(refusal.user) => "Pushover does not know this user or group",
-            _ => return answer.refused_by_status(),
+            400..=403 if is_invalid(said.token) => "Pushover does not know this token",
+            400..=403 if is_invalid(said.user) => "Pushover does not know this user or group",
+            200..=299 if said.info.is_some_and(|info| info.contains("no active devices")) => {
+                let why = "Pushover has no active device of this user".to_owned();
+                return AttemptResult::Undeliverable { why };
+            }
+            // Pushover blocks addresses that repeat a refused request. 429 lasts until next month.
+            400..=499 => return AttemptResult::Undeliverable { why: answer.why },
+            _ => return answer.by_status(),
         };
         AttemptResult::Gone { why: format!("{why} ({})", answer.why) }
     }

@@ -161,6 +161,7 @@ mod tests {
             recipient: String::new(),
             content: Content::Test { at: 0 },
             message,
+            channel_id: None,
             opening_id: None,
             reference: None,
             subscription: None,

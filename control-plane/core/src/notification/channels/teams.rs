@@ -33,7 +33,8 @@ impl Channel for TeamsConfig {
         let problems = check_url(&self.url);
         let host = parse_url(&self.url).ok();
         let host = host.as_ref().and_then(|url| url.host_str()).unwrap_or_default();
-        if !problems.is_empty() || !host.ends_with("webhook.office.com") {
+        let connectors = ["webhook.office.com", "outlook.office.com", "outlook.office365.com"];
+        if !problems.is_empty() || !connectors.iter().any(|old| host.ends_with(old)) {
             return problems;
         }
         let rule =

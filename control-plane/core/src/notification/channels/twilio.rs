@@ -12,6 +12,8 @@ use serde::{Deserialize, Deserializer, Serialize};
 
 /// Twilio drops an SMS that it could not send within this time, s. Otherwise it may come hours late.
 const VALID_SECONDS: &str = "900";
+/// The error of every SMS within the US from a number without a registered campaign.
+const UNREGISTERED: u32 = 30_034;
 const NUMBER_RULE: &str = "must be a phone number with its country, such as +4915112345678";
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -34,6 +36,15 @@ pub struct TwilioConfig {
     pub call: bool,
     #[serde(default = "twilio", deserialize_with = "trimmed")]
     pub url: String,
+}
+
+/// What Twilio says about a message.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Receipt {
+    sid: String,
+    status: String,
+    error_code: Option<u32>,
 }
 
 fn twilio() -> String {
@@ -122,6 +133,43 @@ impl Channel for TwilioConfig {
     /// A refusal of one number does not disable the channel.
     fn judge(&self, answer: HttpAnswer) -> AttemptResult {
         answer.refused_by_status()
+    }
+
+    fn reads_answers(&self) -> bool {
+        true
+    }
+
+    /// Only for an SMS. A call rings for longer than an attempt can wait.
+    fn receipt(&self, answer: &str) -> Option<HttpRequest> {
+        let sid = serde_json::from_str::<Receipt>(answer).ok()?.sid;
+        let is_sms = sid.starts_with("SM") && sid.bytes().all(|b| b.is_ascii_alphanumeric());
+        let (base, account) = (self.url.trim_end_matches('/'), &self.account_sid);
+        let url = format!("{base}/2010-04-01/Accounts/{account}/Messages/{sid}.json");
+        let request = HttpRequest { method: "GET", ..HttpRequest::form(url, &[]) };
+        is_sms.then(|| request.with_password(self.api_key.as_ref().unwrap_or(account), &self.token))
+    }
+
+    fn judge_receipt(&self, answer: &HttpAnswer) -> Option<AttemptResult> {
+        let receipt =
+            serde_json::from_str::<Receipt>(&answer.body).ok().filter(|_| answer.status == 200);
+        // A key that may only send cannot read the state.
+        let Some(Receipt { status, error_code, .. }) = receipt else {
+            return Some(AttemptResult::Accepted);
+        };
+        let hint = match error_code {
+            Some(UNREGISTERED) => {
+                format!(" (error {UNREGISTERED}: register the number for A2P 10DLC)")
+            }
+            Some(code) => format!(" (error {code})"),
+            None => String::new(),
+        };
+        match status.as_str() {
+            "failed" | "undelivered" => Some(AttemptResult::Undeliverable {
+                why: format!("Twilio could not deliver the SMS{hint}"),
+            }),
+            "delivered" => Some(AttemptResult::Accepted),
+            _ => None,
+        }
     }
 }
 

@@ -50,6 +50,8 @@ fn notice(kind: NoticeKind) -> Notice {
         output: None,
         follow_up: None,
         is_partial: false,
+        is_raised: false,
+        is_low_priority: false,
         opening_included: false,
         incident_url: "https://hv.example.com/incidents/1".into(),
         group: None,
@@ -85,6 +87,7 @@ fn group_makes_one_message() {
         count: 42,
         news: Vec::new(),
         news_count: 0,
+        failing_count: None,
         stopped_count: 0,
         unrecovered: None,
         details: Vec::new(),
@@ -118,6 +121,7 @@ fn a_group_lasts_from_its_first_member_to_its_last_and_names_who_is_new() {
         count: 2,
         news: vec!["search".into()],
         news_count: 1,
+        failing_count: None,
         stopped_count: 0,
         unrecovered: None,
         details: Vec::new(),
@@ -160,7 +164,7 @@ fn the_headline_says_what_and_where() {
     assert_eq!(headline(&opening), format!("[DOWN] {topic}"));
     let mut widened = notice(NoticeKind::Widened);
     widened.regions[1].state = "down".into();
-    assert_eq!(headline(&widened), format!("[DOWN] {topic}"), "it stays in the mail's thread");
+    assert_eq!(headline(&widened), "[DOWN] checkout-api: connection refused, 3 of 3 regions");
     assert_eq!(headline(&notice(NoticeKind::Resolved)), format!("[RESOLVED] {topic}"));
     let end = Some(EndFacts::from(End::Unrecovered(Ending::Disabled)).into());
     let paused = Notice { end, ..notice(NoticeKind::Resolved) };

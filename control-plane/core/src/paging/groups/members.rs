@@ -1,6 +1,7 @@
-//! Plans new groups, their new members, and the notifications of incidents without a group.
+//! Plans new groups, their new members, and the announcements of incidents without a group.
 
-use super::{Planner, events, monitors};
+use super::{Planner, events};
+use crate::correlation::Verdict;
 use crate::notification::NoticeKind;
 use crate::paging::cause::{self, Cause, CauseKind};
 use crate::paging::stage::Stage;
@@ -11,8 +12,7 @@ use uuid::Uuid;
 impl Planner<'_> {
     pub(super) fn form(&mut self, cause: &Cause, members: &[usize], quiet: bool) {
         let all = || members.iter().map(|position| (*position, &self.input.candidates[*position]));
-        // A member that people were notified of leads. Otherwise the first member that still fails
-        // leads.
+        // A member that was announced leads. Otherwise the first member that still fails leads.
         let notified = all().find(|(_, one)| one.paged);
         let failing = all().find(|(position, _)| self.opens_unresolved(*position));
         let Some((lead_position, lead)) = notified.or(failing).or_else(|| all().next()) else {
@@ -26,9 +26,9 @@ impl Planner<'_> {
                 _ => lead.waiting.first().map_or(0, |waiting| waiting.event_number),
             };
             let kind = if over { NoticeKind::Resolved } else { NoticeKind::Opened };
-            self.send_as(lead, event, kind, (over, quiet), Some(group));
+            self.send(lead, event, kind, (over, quiet), Some(group));
         }
-        // People who were notified of a member alone are notified of its end alone.
+        // One that was announced alone keeps its own alerts.
         let others = all().filter(|(position, one)| *position != lead_position && !one.paged);
         let others: Vec<&Candidate> = others.map(|(_, one)| one).collect();
         let suppressed = self.suppressed_by(members);
@@ -65,8 +65,7 @@ impl Planner<'_> {
     /// Lists a candidate that waits because of `parent` in the parent's group. A low-priority group
     /// does not count, because the parent leaves it when it reaches its quorum.
     pub(super) fn list(&mut self, candidate: &Candidate, parent: Option<&str>) {
-        let mut all = self.input.candidates.iter();
-        let parent = parent.and_then(|name| all.find(|other| other.name == name));
+        let parent = parent.and_then(|name| self.graph.get(name));
         let group = parent.and_then(|parent| self.group_of(parent));
         if let Some(group) = group.filter(|group| !group.quiet && candidate.group.is_none()) {
             self.plan.joins.push(Join {
@@ -78,7 +77,7 @@ impl Planner<'_> {
         }
     }
 
-    /// Notifies people of a candidate without a common cause. What depends on it is listed with it.
+    /// Announces a candidate without a common cause. What depends on it is listed with it.
     pub(super) fn alone(&mut self, position: usize, quiet: bool) {
         let candidate = &self.input.candidates[position];
         let Stage::Opens { event, over, .. } = self.stages[position] else { return };
@@ -88,12 +87,7 @@ impl Planner<'_> {
         if !suppressed.is_empty() {
             let cause = Cause::new(CauseKind::Parent, &candidate.name);
             self.plan.forms.push(Form {
-                summary: format!(
-                    "{} is down, and with it {} that depend{} on it",
-                    candidate.name,
-                    monitors(suppressed.len()),
-                    if suppressed.len() == 1 { "s" } else { "" }
-                ),
+                summary: cause.with_dependants(suppressed.len()),
                 cause,
                 lead: candidate.incident_id,
                 members: Vec::new(),
@@ -101,7 +95,7 @@ impl Planner<'_> {
                 quiet,
             });
         }
-        self.send_as(candidate, event, kind, (over, quiet), group);
+        self.send(candidate, event, kind, (over, quiet), group);
     }
 
     /// Incidents without a group that wait because one of `members` is down.
@@ -111,10 +105,15 @@ impl Planner<'_> {
         let candidates = self.input.candidates.iter().zip(&self.stages);
         let suppressed = candidates.filter(|(candidate, stage)| {
             let by = match stage {
-                Stage::Suppressed { down: Some(parent), .. } => names.contains(parent),
-                _ => false,
+                Stage::Suppressed { down, .. } => *down,
+                // It has only just failed, so its own announcement is not due yet.
+                Stage::Rests if candidate.verdict == Verdict::Down && !candidate.paged => {
+                    let open = Some(candidate).filter(|it| !it.resolved);
+                    open.and_then(|it| self.graph.suppression_of(it, self.now)?.down)
+                }
+                _ => None,
             };
-            by && candidate.group.is_none()
+            by.is_some_and(|parent| names.contains(parent)) && candidate.group.is_none()
         });
         suppressed.map(|(candidate, _)| candidate.incident_id).collect()
     }

@@ -1,7 +1,6 @@
-//! Plans the groups and notifications of all incidents.
+//! Plans the groups and announcements of all incidents.
 
 mod members;
-mod news;
 mod opening;
 
 use super::parents::Graph;
@@ -13,12 +12,10 @@ use crate::notification::NoticeKind;
 use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
-/// How often the lead of a group checks whether the last member is over, ms.
-const GROUP_RECHECK_MS: i64 = 2_000;
-
 pub(super) struct Planner<'a> {
     input: &'a Input,
     now: i64,
+    graph: Graph<'a>,
     stages: Vec<Stage<'a>>,
     groups: BTreeMap<Uuid, &'a Group>,
     /// Groups that the plan gives a member that still fails.
@@ -31,12 +28,11 @@ impl<'a> Planner<'a> {
         let graph = Graph::new(&input.candidates);
         let stages = input.candidates.iter().map(|one| stage(one, &graph, now)).collect();
         let groups = input.groups.iter().map(|group| (group.id, group)).collect();
-        Self { input, now, stages, groups, grown: BTreeSet::new(), plan: Plan::default() }
+        Self { input, now, graph, stages, groups, grown: BTreeSet::new(), plan: Plan::default() }
     }
 
     pub(super) fn run(mut self) -> Plan {
-        self.hurry_collected();
-        let (mut outages, mut quiet, mut ends) = (Vec::new(), Vec::new(), Vec::new());
+        let (mut outages, mut quiet) = (Vec::new(), Vec::new());
         for (position, candidate) in self.input.candidates.iter().enumerate() {
             match self.stages[position].clone() {
                 Stage::Rests | Stage::OpensSoon | Stage::WarnsSoon => {}
@@ -46,9 +42,12 @@ impl<'a> Planner<'a> {
                     self.suppress(candidate, until, (reason, why));
                     self.list(candidate, down);
                 }
-                Stage::Widens { event, quiet: false } => self.widens(candidate, event),
-                Stage::Widens { event, quiet: true } => self.warns_again(candidate, event),
-                Stage::Ends { event, quiet } => ends.push((candidate, event, quiet)),
+                Stage::Widens { event, quiet } => {
+                    self.send(candidate, event, NoticeKind::Widened, (false, quiet), None);
+                }
+                Stage::Ends { event, quiet } => {
+                    self.send(candidate, event, NoticeKind::Resolved, (false, quiet), None);
+                }
                 Stage::Opens { quiet: true, .. } => quiet.push(position),
                 Stage::Opens { quiet: false, .. } => outages.push(position),
             }
@@ -59,25 +58,8 @@ impl<'a> Planner<'a> {
         self.open_late(late);
         let quiet = self.gather(quiet);
         self.open_by_severity(quiet, true);
-        // Incidents that are over are part of the notification of their group's end.
-        for (candidate, event, quiet) in ends {
-            self.ends(candidate, event, quiet);
-        }
         self.close();
         self.plan
-    }
-
-    /// A group must not end while a member waits for its next notification.
-    fn hurry_collected(&mut self) {
-        for (position, candidate) in self.input.candidates.iter().enumerate() {
-            let waits = candidate.is_collected && self.stages[position] == Stage::OpensSoon;
-            let group = waits.then(|| self.open_group_for(candidate, false)).flatten();
-            let opening = candidate.waiting.iter().find(|waiting| !waiting.quiet);
-            if let Some(opening) = opening.filter(|_| group.is_some_and(|it| it.unresolved == 0)) {
-                let event = opening.event_number;
-                self.stages[position] = Stage::Opens { event, quiet: false, over: false };
-            }
-        }
     }
 
     fn fold(&mut self, candidate: &Candidate, why: &str) {
@@ -123,17 +105,6 @@ impl<'a> Planner<'a> {
     fn send(
         &mut self,
         candidate: &Candidate,
-        event: i64,
-        kind: NoticeKind,
-        opening_included: bool,
-        group: Option<GroupRef>,
-    ) {
-        self.send_as(candidate, event, kind, (opening_included, false), group);
-    }
-
-    fn send_as(
-        &mut self,
-        candidate: &Candidate,
         event_number: i64,
         kind: NoticeKind,
         (opening_included, quiet): (bool, bool),
@@ -151,33 +122,16 @@ impl<'a> Planner<'a> {
         });
     }
 
-    /// Closes groups whose members are over, if no notification of the end waits.
+    /// Closes groups whose members are over, unless the end of one waits for its record.
     fn close(&mut self) {
-        let tells = |group: &Group| {
-            let mut members =
-                self.input.candidates.iter().filter(|one| one.group == Some(group.id));
-            members.any(|one| match one.incident_id == group.lead {
-                true => !one.waiting.is_empty(),
-                false => group.quiet && tells_end_quietly(one),
-            })
-        };
-        let over = self.input.groups.iter().filter(|group| !self.goes_on(group) && !tells(group));
-        let over: Vec<Uuid> = over.map(|group| group.id).collect();
-        self.plan.closes.extend(over);
+        let candidates = self.input.candidates.iter().zip(&self.stages);
+        let waiting = candidates.filter(|(one, stage)| one.resolved && **stage == Stage::Rests);
+        let mut lasting: BTreeSet<Uuid> = waiting.filter_map(|(one, _)| one.group).collect();
+        lasting.extend(&self.grown);
+        let groups = self.input.groups.iter();
+        let over = groups.filter(|group| group.unresolved == 0 && !lasting.contains(&group.id));
+        self.plan.closes.extend(over.map(|group| group.id));
     }
-}
-
-/// Whether the end of `candidate` waits, but no notification that its quorum was reached.
-fn tells_end_quietly(candidate: &Candidate) -> bool {
-    let waits = |kind, quiet: bool| {
-        let mut waiting = candidate.waiting.iter();
-        waiting.any(move |waiting| waiting.kind == kind && (quiet || !waiting.quiet))
-    };
-    candidate.resolved && waits(NoticeKind::Resolved, true) && !waits(NoticeKind::Opened, false)
-}
-
-fn monitors(count: usize) -> String {
-    if count == 1 { "1 monitor".to_owned() } else { format!("{count} monitors") }
 }
 
 fn events(candidate: &Candidate) -> Vec<i64> {

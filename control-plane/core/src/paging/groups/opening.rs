@@ -2,9 +2,9 @@
 
 use super::Planner;
 use crate::paging::cause::{self, CauseKind, clusters, together};
-use crate::paging::stage::{COLLECTED, Stage};
+use crate::paging::stage::Stage;
 use crate::paging::warnings::{GATHERS, Warnings};
-use crate::paging::{Candidate, GROUP_UPDATE_MS, Group, GroupRef, SuppressionReason};
+use crate::paging::{Candidate, Group, GroupRef, SuppressionReason};
 use crate::severity::Severity;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -39,29 +39,14 @@ impl<'a> Planner<'a> {
         }
     }
 
-    /// Notifies people of the beginning of the candidates at `ready`, in groups if they share a
-    /// cause.
+    /// Announces the candidates at `ready`, in groups if they share a cause.
     fn open(&mut self, ready: &[usize], severity: Option<Severity>, quiet: bool) {
         let mut pool = Vec::new();
         for position in ready {
             let candidate = &self.input.candidates[*position];
-            // People who were notified of it alone are notified of its end alone.
-            if candidate.notified_alone
-                && matches!(self.stages[*position], Stage::Opens { over: true, .. })
-            {
-                self.alone(*position, quiet);
-                continue;
-            }
             let group = self.open_group_for(candidate, quiet);
             let group = group.filter(|group| candidate.group != Some(group.id));
             let is_over = matches!(self.stages[*position], Stage::Opens { over: true, .. });
-            let can_wait =
-                |it: &&Group| !is_over && it.unresolved > 0 && !candidate.has_idle_channel;
-            let notified_at = group.filter(can_wait).and_then(|group| group.notified_at);
-            if let Some(until) = self.next_update(notified_at) {
-                self.suppress_until_update(candidate, until);
-                continue;
-            }
             // It was only listed in its group, or the group had low priority. It needs a
             // notification of its own, so it leaves that group.
             if self.group_of(candidate).is_some() {
@@ -82,25 +67,9 @@ impl<'a> Planner<'a> {
         );
         let mut grouped = BTreeSet::new();
         for cluster in clusters(self.input, &pool) {
-            let opening = cluster.members.iter().filter(|member| ready.contains(member));
-            let opening: Vec<usize> = opening.copied().collect();
-            if opening.is_empty() {
-                continue;
-            }
-            grouped.extend(cluster.members.iter().copied());
-            let members = cluster.members.iter().map(|position| &self.input.candidates[*position]);
-            // A low-priority notification does not say that they are down, so it does not count.
-            let notified_at =
-                members.filter(|one| one.paged).filter_map(|one| one.notified_at).max();
-            let can_wait = opening.iter().all(|position| {
-                self.opens_unresolved(*position)
-                    && !self.input.candidates[*position].has_idle_channel
-            });
-            match self.next_update(notified_at.filter(|_| can_wait)) {
-                Some(until) => opening
-                    .iter()
-                    .for_each(|it| self.suppress_until_update(&self.input.candidates[*it], until)),
-                None => self.form(&cluster.cause, &cluster.members, quiet),
+            if cluster.members.iter().any(|member| ready.contains(member)) {
+                grouped.extend(cluster.members.iter().copied());
+                self.form(&cluster.cause, &cluster.members, quiet);
             }
         }
         for position in ready.difference(&grouped) {
@@ -122,13 +91,6 @@ impl<'a> Planner<'a> {
     /// An open group with a cause of `candidate` that began at about the same time.
     pub(super) fn open_group_for(&self, candidate: &Candidate, quiet: bool) -> Option<&'a Group> {
         let causes = cause::causes(candidate);
-        let ends = |group: &Group| {
-            let mut lead = self.input.candidates.iter().zip(&self.stages);
-            (candidate.resolved || candidate.is_collected)
-                && lead.any(|(one, stage)| {
-                    one.incident_id == group.lead && matches!(stage, Stage::Ends { .. })
-                })
-        };
         let start = (candidate.started_at, candidate.interval_ms);
         let mut groups = self.input.groups.iter().filter(|group| {
             // A group has either low priority or not, because the two notify different people and
@@ -136,25 +98,12 @@ impl<'a> Planner<'a> {
             group.quiet == quiet
                 && group.severity.is_none_or(|severity| Some(severity) == candidate.severity)
                 && causes.contains(&group.cause)
-                && (group.unresolved > 0 || ends(group))
+                && (group.unresolved > 0 || candidate.resolved)
                 && !self.is_led_by_its_cause(group)
                 && (group.cause.kind == CauseKind::Upgrade
                     || together(start, (group.newest_started_at, group.interval_ms)))
         });
         groups.next()
-    }
-
-    /// Until when late members are collected for one notification. `told_at`: when the newest one
-    /// was made.
-    fn next_update(&self, notified_at: Option<i64>) -> Option<i64> {
-        // A time in the future comes from before the clock was set back.
-        let notified_at = notified_at.filter(|at| *at <= self.now)?;
-        Some(notified_at.saturating_add(GROUP_UPDATE_MS)).filter(|until| *until > self.now)
-    }
-
-    fn suppress_until_update(&mut self, candidate: &Candidate, until: i64) {
-        let why = COLLECTED.to_owned();
-        self.suppress(candidate, until, (SuppressionReason::Group, why));
     }
 
     /// Whether the group has a parent as its lead, and the monitors that wait because of it. If a
@@ -165,7 +114,7 @@ impl<'a> Planner<'a> {
             && lead.next().is_none_or(|lead| lead.name == group.cause.value)
     }
 
-    /// Other failing incidents that may share a cause: those that people were notified of alone,
+    /// Other failing incidents that may share a cause: those that were announced alone,
     /// and those that open soon.
     fn company(&self, quiet: bool) -> impl Iterator<Item = usize> + use<'_, 'a> {
         let candidates = self.input.candidates.iter().enumerate();

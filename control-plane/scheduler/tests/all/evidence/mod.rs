@@ -18,7 +18,7 @@ async fn never_turns_green(subject: Subject) {
             let mut checked = Checked::new(store).await;
             let monitor = subject.fail(&mut checked).await;
             let incident = checked.scene.incidents().await.pop().expect("an incident");
-            assert!(incident.is_notified(), "{subject:?}: {incident:?}");
+            assert!(incident.paged || incident.stays_warning, "{subject:?}: {incident:?}");
             places::publish(&checked, subject.monitor()).await;
             way.lose_sight(&mut checked, subject, monitor).await;
             let green = places::green(&mut checked, subject, way, monitor).await;

@@ -120,6 +120,7 @@ mod tests {
                 link: "https://hv.example.com/?a=1&b=2".into(),
                 actions: vec![],
             },
+            channel_id: None,
             opening_id: Some(Uuid::from_u128(3)),
             reference: None,
             subscription: None,

@@ -7,18 +7,21 @@ use crate::limits::{DELIVERY_ERROR_CHARS, RECEIVER_ANSWER_BYTES};
 use crate::notify::attempt::one_line;
 use crate::notify::connect::{ConnectError, Connector, Stream, is_untrusted};
 use crate::notify::sender::Progress;
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
 use hyperverge_control_base::settings::smtp_url::{SmtpServer, Tls};
 use hyperverge_control_core::notification::AttemptResult;
 use hyperverge_logging::debug;
 use hyperverge_trust::Roots;
 use lettre::Message;
-use lettre::transport::smtp::authentication::{Credentials, Mechanism};
+use lettre::transport::smtp::authentication::{Credentials, DEFAULT_MECHANISMS};
 use lettre::transport::smtp::client::{
     AsyncSmtpConnection, AsyncTokioStream, Certificate, CertificateStore, TlsParameters,
     TlsParametersBuilder,
 };
 use lettre::transport::smtp::commands::{Data, Mail, Quit, Rcpt};
 use lettre::transport::smtp::extension::ClientId;
+use lettre::transport::smtp::response::Response;
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::pin::Pin;
@@ -38,8 +41,13 @@ const DATA_WAIT: Duration = Duration::from_secs(120);
 /// look for spam).
 const MESSAGE_WAIT: Duration = Duration::from_secs(780);
 
-/// The ways to sign in, and the user with a password or a token.
-pub(super) type Login = (&'static [Mechanism], Credentials);
+const CHALLENGE: u16 = 334;
+
+/// How to sign in.
+pub(super) enum Login {
+    Password(Credentials),
+    Token { user: String, token: String },
+}
 
 /// Why a conversation ended before the message was accepted.
 #[derive(Debug, thiserror::Error)]
@@ -122,9 +130,8 @@ async fn hand_over(
             _ => error,
         })?;
     }
-    if let Some((mechanisms, credentials)) = login {
-        let login = connection.auth(mechanisms, &credentials);
-        within("login", COMMAND_WAIT, login).await?;
+    if let Some(login) = login {
+        within("login", COMMAND_WAIT, sign_in(&mut connection, login)).await?;
     }
     let envelope = message.envelope();
     let mail = Mail::new(envelope.from().cloned(), Vec::new());
@@ -135,6 +142,22 @@ async fn hand_over(
     }
     within("data", DATA_WAIT, connection.command(Data)).await?;
     Ok(connection)
+}
+
+async fn sign_in(
+    connection: &mut AsyncSmtpConnection,
+    login: Login,
+) -> Result<Response, lettre::transport::smtp::Error> {
+    let (user, token) = match login {
+        Login::Password(credentials) => {
+            return connection.auth(DEFAULT_MECHANISMS, &credentials).await;
+        }
+        Login::Token { user, token } => (user, token),
+    };
+    let proof = STANDARD.encode(format!("user={user}\x01auth=Bearer {token}\x01\x01"));
+    let answer = connection.command(format!("AUTH XOAUTH2 {proof}\r\n")).await?;
+    // Gmail refuses with a challenge, and gives its reason only after an empty line. lettre gives up before.
+    if answer.has_code(CHALLENGE) { connection.command("\r\n").await } else { Ok(answer) }
 }
 
 /// The name of this host for the server: its full name, or else its address.
@@ -164,12 +187,16 @@ fn tls_parameters(
     parameters.build()
 }
 
+/// Gmail and Microsoft 365 answer with 5xx when a mailbox has reached its daily limit. That ends by itself.
+fn is_final(error: &lettre::transport::smtp::Error) -> bool {
+    let text = error.to_string();
+    error.is_permanent() && !["5.4.5", "SubmissionQuotaExceeded"].iter().any(|it| text.contains(it))
+}
+
 fn before_the_dot(error: &SessionError) -> AttemptResult {
     let why = one_line(&error.to_string(), DELIVERY_ERROR_CHARS);
     match error {
-        SessionError::Smtp { source, .. } if source.is_permanent() => {
-            AttemptResult::Rejected { why }
-        }
+        SessionError::Smtp { source, .. } if is_final(source) => AttemptResult::Rejected { why },
         SessionError::Smtp { .. } | SessionError::Connect(_) | SessionError::Late { .. } => {
             AttemptResult::Failed { why, retry_after: None }
         }
@@ -178,9 +205,9 @@ fn before_the_dot(error: &SessionError) -> AttemptResult {
 
 fn after_the_dot(error: &lettre::transport::smtp::Error) -> AttemptResult {
     let why = one_line(&format!("message: {error}"), DELIVERY_ERROR_CHARS);
-    if error.is_permanent() {
+    if is_final(error) {
         AttemptResult::Rejected { why }
-    } else if error.is_transient() {
+    } else if error.is_transient() || error.is_permanent() {
         AttemptResult::Failed { why, retry_after: None }
     } else {
         AttemptResult::Unknown { why }

@@ -12,8 +12,8 @@ use crate::notify::sender::{NotifyError, Senders};
 use crate::shared::Shared;
 use hyperverge_control_base::settings::Settings;
 use hyperverge_control_core::status_page::{PageKey, Places, SubscriberKind};
-use hyperverge_control_store::StoreError;
 use hyperverge_control_store::status_subscribers::{self, Queue};
+use hyperverge_control_store::{StoreError, bulk_mails};
 use hyperverge_logging::warn;
 use std::sync::Arc;
 use tokio::sync::Notify;
@@ -86,6 +86,15 @@ impl Dispatcher<'_> {
         let now = tx.now().await?;
         let lease = (now, now + i64::try_from(STATUS_LETTER.as_millis() * 2).unwrap_or(i64::MAX));
         let (whose, limit) = ((self.queue, page), i64::try_from(free).unwrap_or(i64::MAX));
+        let budget = shared
+            .settings()
+            .mail
+            .bulk_budget()
+            .filter(|_| self.queue.kind == SubscriberKind::Email);
+        let limit = limit.min(bulk_mails::left(&mut tx, budget, now).await?);
+        if limit == 0 {
+            return Ok(());
+        }
         let mut messages = Vec::new();
         for letter in status_subscribers::claim(&mut tx, &shared.keys, whose, lease, limit).await? {
             match write(shared, &mut tx, &letter).await? {
@@ -97,6 +106,7 @@ impl Dispatcher<'_> {
                 }
             }
         }
+        bulk_mails::spend(&mut tx, budget, messages.len(), now).await?;
         tx.commit().await?;
         for (letter, message) in messages {
             let attempt = attempt(Arc::clone(shared), Arc::clone(&senders), letter, message);

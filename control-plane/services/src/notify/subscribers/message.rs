@@ -129,6 +129,7 @@ impl ToSubscriber {
             recipient: self.address,
             content: Content::Test { at: hyperverge_control_base::clock::wall_ms() },
             message: self.mail,
+            channel_id: None,
             opening_id: None,
             reference: None,
             subscription: Some(self.subscription),

@@ -22,7 +22,7 @@ use hyperverge_control_core::notification::{AttemptResult, Next, after_attempt};
 use hyperverge_control_core::status_page::{StatusPage, SubscriberKind};
 use hyperverge_control_store::status_pages::{STATUS_PAGES, STATUS_POSTS};
 use hyperverge_control_store::status_subscribers::{self, Letter};
-use hyperverge_control_store::{StoreError, Tx};
+use hyperverge_control_store::{StoreError, Tx, bulk_mails};
 use hyperverge_logging::warn;
 use message::ToSubscriber;
 use std::sync::Arc;
@@ -35,13 +35,27 @@ pub async fn ask(
     asked: &PendingSubscription,
 ) -> Result<(), String> {
     let senders = for_visitors(shared).map_err(|error| error.to_string())?;
+    if kind == SubscriberKind::Email
+        && !take_mail(shared).await.map_err(|error| error_chain(&error))?
+    {
+        return Err("too many mails were sent; try again later".to_owned());
+    }
     let sending = ToSubscriber::question(shared, page, kind, asked).send(&senders);
     let why = match tokio::time::timeout(CHANNEL_TEST, sending).await {
         Ok(AttemptResult::Accepted) => return Ok(()),
-        Ok(result) => why(&result),
+        Ok(result) => result.error().unwrap_or_default().to_owned(),
         Err(_) => "no answer in time".to_owned(),
     };
     Err(one_line(&why, DELIVERY_ERROR_CHARS))
+}
+
+/// Whether the budget has a mail left, which is then spent.
+async fn take_mail(shared: &Shared) -> Result<bool, StoreError> {
+    let (budget, mut tx) = (shared.settings().mail.bulk_budget(), shared.store.begin().await?);
+    let now = tx.now().await?;
+    let has_one = bulk_mails::left(&mut tx, budget, now).await? > 0;
+    bulk_mails::spend(&mut tx, budget, usize::from(has_one), now).await?;
+    tx.commit().await.map(|()| has_one)
 }
 
 /// Visitors choose these addresses, so `[egress] allow` does not count. Private networks must be
@@ -85,7 +99,7 @@ async fn record(shared: &Shared, letter: &Letter, result: AttemptResult) -> Resu
     let mut tx = shared.store.begin().await?;
     let now = tx.now().await?;
     let (subscriber, is_gone) = (&letter.subscriber, matches!(result, AttemptResult::Gone { .. }));
-    let reason = why(&result);
+    let reason = result.error().unwrap_or_default().to_owned();
     let is_failing = result != AttemptResult::Accepted;
     let is_moved = status_subscribers::set_failing(&mut tx, subscriber, is_failing).await?;
     match after_attempt(letter.attempts, false, result, now, &mut clock::rng()).next {
@@ -104,14 +118,4 @@ async fn record(shared: &Shared, letter: &Letter, result: AttemptResult) -> Resu
         shared.wake.tell_subscribers();
     }
     Ok(())
-}
-
-fn why(result: &AttemptResult) -> String {
-    match result {
-        AttemptResult::Accepted => String::new(),
-        AttemptResult::Failed { why, .. }
-        | AttemptResult::Rejected { why }
-        | AttemptResult::Gone { why }
-        | AttemptResult::Unknown { why } => why.clone(),
-    }
 }

@@ -3,6 +3,7 @@
 use crate::notify::stage::{QUICK, Stage, opened, resolved, wait_for};
 use hyperverge_control_base::clock;
 use hyperverge_control_base::settings::{Secret, Settings};
+use hyperverge_control_core::notification::limits::PERMANENT_ATTEMPTS;
 use hyperverge_control_core::notification::{ChannelConfig, DeliveryState, EmailConfig};
 use hyperverge_control_services::notify::{Pace, send_test};
 use hyperverge_control_store::channels;
@@ -126,6 +127,24 @@ async fn a_refused_recipient_does_not_cost_another_his_mail() {
         assert!(!failed.outcome_unknown, "it was never handed over");
         assert_eq!(failed.state, DeliveryState::Pending);
     }
+}
+
+#[tokio::test]
+async fn daily_limit_is_temporary() {
+    let server = SmtpServer::start().await;
+    let stage = stage(&server).await;
+    let channel = stage.email(&["quota@example.com"]).await;
+    let _running = stage.run(QUICK);
+    let id = stage.tell_one(channel, &opened(clock::new_id())).await;
+    let later = wait_for(async || {
+        stage.let_time_pass().await;
+        let delivery = stage.delivery(id).await;
+        let is_dead = delivery.state == DeliveryState::Dead;
+        (is_dead || delivery.attempts > PERMANENT_ATTEMPTS + 1).then_some(delivery)
+    });
+    let later = later.await;
+    assert_eq!(later.state, DeliveryState::Pending);
+    assert!(later.last_error.unwrap().contains("5.4.5"));
 }
 
 #[tokio::test]

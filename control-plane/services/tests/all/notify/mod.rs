@@ -10,6 +10,7 @@ mod dispatch;
 mod email;
 mod many;
 mod providers;
+mod receipts;
 mod slack_webhook;
 mod stage;
 mod ways_out;

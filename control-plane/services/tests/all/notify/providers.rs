@@ -251,9 +251,10 @@ async fn each_provider_gets_an_incident_in_its_own_form() {
                 assert_eq!(message["payload"]["severity"], "critical");
             }
             ChannelKind::Opsgenie => {
-                let path = format!("/v2/alerts/{incident}/close?identifierType=alias HTTP/1.1");
+                let path =
+                    format!("/v2/alerts/{incident}-{channel}/close?identifierType=alias HTTP/1.1");
                 assert!(received[2].line.ends_with(&path), "{}", received[2].line);
-                assert_eq!(message["alias"], incident.to_string());
+                assert_eq!(message["alias"], format!("{incident}-{channel}"));
             }
             _ => assert!(text(&last, provider.headline).contains("RESOLVED"), "{last}"),
         }
@@ -345,7 +346,6 @@ async fn refusals_are_explained_and_final_ones_disable_the_channel() {
             false,
         ),
         (ChannelKind::Pushover, 400, r#"{"user":"invalid","status":0}"#, "this user", true),
-        (ChannelKind::Pushover, 400, r#"{"message":"blank","status":0}"#, "answered 400", false),
         (ChannelKind::Ntfy, 403, "{\"code\":40301}", "answered 403", false),
         (ChannelKind::Pagerduty, 400, "{\"errors\":[]}", "answered 400", false),
         (ChannelKind::Teams, 410, "", "answered 410", true),

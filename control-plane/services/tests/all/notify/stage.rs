@@ -297,6 +297,8 @@ pub(crate) fn notice(incident: Uuid, event_number: i64, kind: NoticeKind) -> Not
         incident_url: "https://hv.example.com/incidents/7".into(),
         follow_up: None,
         is_partial: false,
+        is_raised: false,
+        is_low_priority: false,
         output: None,
     }
 }

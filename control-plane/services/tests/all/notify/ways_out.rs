@@ -91,6 +91,24 @@ async fn mail_signs_in_with_one_access_token() {
 }
 
 #[tokio::test]
+async fn refused_access_token_shows_the_reason_of_the_server() {
+    let server = SmtpServer::start_with(&[("SMTP_PASSWORD", "t0ken")]).await;
+    let tokens = Receiver::start([Answer::Text(200, r#"{"access_token":"other"}"#)]).await;
+    let stage =
+        Stage::with_mail(&format!("smtp://ann%40example.com@127.0.0.1:{}", server.port)).await;
+    stage.configure(|settings| {
+        let oauth = &mut settings.mail_oauth;
+        (oauth.token_url, oauth.client_id) = (tokens.url(), "app".into());
+        oauth.client_secret = Secret::new("secret");
+    });
+    let _running = stage.run(QUICK);
+    let mail = stage.email(&["ben@example.com"]).await;
+    let id = stage.tell_one(mail, &opened(clock::new_id())).await;
+    let why = stage.until(id, |it| it.last_error.is_some()).await.last_error.unwrap();
+    assert!(why.contains("Username and Password not accepted"), "{why}");
+}
+
+#[tokio::test]
 async fn mail_server_gets_three_connections_at_once() {
     let server = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let stage = Stage::with_mail(&format!("smtp://{}", server.local_addr().unwrap())).await;

@@ -1,0 +1,88 @@
+//! `GET /channels/coverage`.
+
+use crate::caller::Viewer;
+use crate::{Api, Problem};
+use axum::Json;
+use axum::extract::State;
+use hyperverge_api_types as types;
+use hyperverge_control_core::correlation::{Scope, Verdict};
+use hyperverge_control_core::incident::severity;
+use hyperverge_control_core::notification::route::Facts;
+use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_control_core::watchdog::LATE_MS;
+use hyperverge_control_store::channels::{self, Channel};
+use hyperverge_control_store::monitors;
+use hyperverge_protocol::monitor::MonitorSpec;
+use std::collections::{BTreeMap, BTreeSet};
+use uuid::Uuid;
+
+/// How many monitors the answer lists.
+const LISTED: usize = 20;
+/// How many monitors and channels its sentence names.
+const NAMED: usize = 3;
+
+/// Finds the monitors without a working channel. A channel does not work if it is disabled, or has accepted
+/// nothing for two minutes of attempts.
+#[utoipa::path(get, path = "/channels/coverage", tag = "notification", operation_id = "get_channel_coverage",
+    responses((status = 200, body = types::ChannelCoverage)))]
+pub(super) async fn coverage(
+    State(api): State<Api>,
+    Viewer(caller): Viewer,
+) -> Result<Json<types::ChannelCoverage>, Problem> {
+    let mut tx = api.shared.store.read().await?;
+    let now = tx.now().await?;
+    let all = channels::all(&mut tx, caller.organisation).await?;
+    let faults: BTreeMap<Uuid, String> =
+        all.iter().filter_map(|it| Some((it.id, fault(it, now)?))).collect();
+    // Every monitor has a channel then, so none needs to be read.
+    if faults.is_empty() && all.iter().any(|channel| channel.is_default) {
+        return Ok(Json(types::ChannelCoverage::default()));
+    }
+    let recipients = channels::recipients(&mut tx, caller.organisation, now).await?;
+    let (mut uncovered, mut causes) = (Vec::new(), BTreeSet::new());
+    for monitor in monitors::enabled(&mut tx, caller.organisation).await?.values() {
+        let own = recipients.of(&monitor.spec.notify, &outage(&monitor.spec));
+        if own.iter().all(|id| faults.contains_key(id)) {
+            uncovered.push(monitor.spec.name.clone());
+            causes.extend(own.iter().filter_map(|id| faults.get(id)).map(String::as_str));
+        }
+    }
+    uncovered.sort_unstable();
+    let (uncovered_count, warning) = (uncovered.len(), warning(&uncovered, &causes));
+    uncovered.truncate(LISTED);
+    Ok(Json(types::ChannelCoverage { uncovered_count, uncovered, warning }))
+}
+
+fn fault(channel: &Channel, now: i64) -> Option<String> {
+    let name = &channel.name;
+    match (&channel.disabled, channel.failing_since) {
+        (Some(_), _) => Some(format!(" The channel {name} is disabled.")),
+        (None, Some(since)) if now - since > LATE_MS => Some(format!(" The channel {name} fails.")),
+        _ => None,
+    }
+}
+
+fn outage(spec: &MonitorSpec) -> Facts {
+    let (verdict, scope) = (Verdict::Down, Scope::Global);
+    let (name, labels) = (spec.name.clone(), spec.labels.clone());
+    Facts {
+        subject: SubjectKind::Monitor,
+        name,
+        severity: severity(verdict, scope, &labels),
+        labels,
+        verdict,
+        scope,
+    }
+}
+
+fn warning(monitors: &[String], causes: &BTreeSet<&str>) -> Option<String> {
+    let names = monitors[..monitors.len().min(NAMED)].join(", ");
+    let subject = match monitors.len() {
+        0 => return None,
+        1 => format!("{names} has"),
+        2..=NAMED => format!("{names} have"),
+        count => format!("{names} and {} more monitors have", count - NAMED),
+    };
+    let causes: String = causes.iter().take(NAMED).copied().collect();
+    Some(format!("{subject} no working channel, so nobody would hear of an outage.{causes}"))
+}

@@ -1,0 +1,131 @@
+//! Escalates and repeats incidents that nobody acknowledges.
+//!
+//! A step is done when its channel has a message from the step's time or later. The clock of the
+//! steps stands still while a silence or a maintenance window covers the monitor.
+
+use super::held::Held;
+use super::wanted::{Audibility, UNSTEADY_MS};
+use super::{AlertKey, Comparison};
+use crate::incident::{Incident, IncidentState};
+use crate::notification::NoticeFollowUp;
+use crate::notification::route::{Route, matching};
+use std::collections::BTreeMap;
+use std::ops::Range;
+use uuid::Uuid;
+
+/// The step that each alert has reached and lacks a message for.
+type Steps = BTreeMap<AlertKey, NoticeFollowUp>;
+
+impl<'a> Comparison<'a> {
+    /// Adds the incidents to the alerts of the channels whose steps are due.
+    pub(super) fn add_escalated(&mut self, held: &mut Held) -> Steps {
+        let (snapshot, mut steps) = (self.snapshot, Steps::new());
+        for route in self.recipients.routes.iter().filter(|route| !route.escalate.is_empty()) {
+            let Some(since) = route.applies_since(self.now) else { continue };
+            let mut threads: BTreeMap<Uuid, Vec<&Incident>> = BTreeMap::new();
+            for incident in snapshot.paging.incidents.values().filter(|it| self.is_unattended(it)) {
+                if route.matches.mismatches(&snapshot.paging.facts(incident)).is_empty() {
+                    threads.entry(snapshot.lead_of(incident)).or_default().push(incident);
+                }
+            }
+            for matched in threads.values() {
+                self.take_steps(matched, (route, since), held, &mut steps);
+            }
+        }
+        steps
+    }
+
+    fn take_steps(
+        &mut self,
+        matched: &[&Incident],
+        (route, since): (&Route, i64),
+        held: &mut Held,
+        steps: &mut Steps,
+    ) {
+        let (snapshot, recipients) = (self.snapshot, self.recipients);
+        let Some(first) = matched.iter().min_by_key(|it| announced_at(it)) else { return };
+        let paused = first.monitor_id().and_then(|id| snapshot.paused.get(&id));
+        let (from, paused) =
+            (announced_at(first).max(since), paused.map_or(&[][..], Vec::as_slice));
+        // If several steps are due after an absence, a channel gets the last one.
+        for (index, step) in route.escalate.iter().enumerate() {
+            let due_at = after_pauses(from, step.after_ms(), paused);
+            if due_at > self.now {
+                self.compare_at(first, due_at);
+                continue;
+            }
+            let follow_up = NoticeFollowUp {
+                unacknowledged_ms: self.now - announced_at(first),
+                route: Some(route.name.clone()),
+                step: Some(index + 1),
+            };
+            for channel_id in recipients.named(&step.channels) {
+                for incident in matched {
+                    self.hold(held, incident, channel_id);
+                    let Some(key) = held.key(incident.id, channel_id) else { continue };
+                    let outbox = snapshot.outbox.get(&key);
+                    if outbox.is_none_or(|it| it.at < due_at || it.end_event.is_some()) {
+                        steps.insert(key, follow_up.clone());
+                    }
+                }
+            }
+        }
+    }
+
+    /// The reminder that an alert needs now. `last`: when its newest message was made, and whether
+    /// one is not delivered yet.
+    pub(super) fn reminder(
+        &mut self,
+        channel_id: Uuid,
+        members: &[&'a Incident],
+        (at, is_pending): (i64, bool),
+    ) -> Option<NoticeFollowUp> {
+        let channel = self.recipients.channels.get(&channel_id).filter(|it| !it.is_disabled)?;
+        let due_at = at + channel.remind_every_ms?;
+        let is_due = |it: &&&Incident| {
+            it.monitor_id().is_some()
+                && it.finding().is_outage()
+                && self.is_unattended(it)
+                && self.is_on_duty(it, channel_id)
+        };
+        let first = members.iter().filter(is_due).min_by_key(|it| announced_at(it))?;
+        if due_at > self.now || is_pending {
+            self.compare_at(first, if due_at > self.now { due_at } else { self.now + UNSTEADY_MS });
+            return None;
+        }
+        let unacknowledged_ms = self.now - announced_at(first);
+        Some(NoticeFollowUp { unacknowledged_ms, route: None, step: None })
+    }
+
+    fn is_unattended(&self, incident: &Incident) -> bool {
+        incident.state == IncidentState::Open
+            && self.snapshot.audibility(incident, self.now) == Audibility::Audible
+    }
+
+    /// Whether the channel is responsible for the incident now, or at a later step.
+    fn is_on_duty(&self, incident: &Incident, channel_id: Uuid) -> bool {
+        let (recipients, paging) = (self.recipients, &self.snapshot.paging);
+        let routes = matching(recipients.present_routes(), &paging.facts(incident));
+        let steps = routes.into_iter().flat_map(|route| &route.escalate);
+        recipients.now(paging, incident).contains(&channel_id)
+            || self.if_global(incident).contains(&channel_id)
+            || steps.flat_map(|step| recipients.named(&step.channels)).any(|id| id == channel_id)
+    }
+}
+
+fn announced_at(incident: &Incident) -> i64 {
+    incident.announcement.map_or(incident.opened_at, |announcement| announcement.at)
+}
+
+/// When `ms` have passed since `from`, without the time in `pauses`.
+fn after_pauses(from: i64, ms: i64, pauses: &[Range<i64>]) -> i64 {
+    let (mut at, mut left) = (from, ms);
+    for pause in pauses {
+        if pause.start >= at + left {
+            break;
+        }
+        left -= (pause.start - at).max(0);
+        at = at.max(pause.end);
+    }
+    at + left
+}

@@ -1,0 +1,157 @@
+//! Finds the channels that should hold an incident and do not hold it yet.
+
+use super::held::Held;
+use super::{AlertKey, AlertSnapshot, Comparison, HeldMember, Level, Regrade};
+use crate::correlation::{Scope, Verdict};
+use crate::incident::{Finding, Incident, IncidentState, Track, with_cause};
+use crate::notification::suppression::matching_suppression;
+use uuid::Uuid;
+
+/// How soon an incident is compared again that no intent will mark: it flaps or narrows, ms.
+pub(super) const UNSTEADY_MS: i64 = 15_000;
+
+/// Whether an incident can cause a message now.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Audibility {
+    Audible,
+    /// It stays quiet until this time, or until it is marked.
+    Quiet(Option<i64>),
+}
+
+impl AlertSnapshot {
+    /// Whether it was announced since the last comparison. It is wanted then, even if it is over.
+    fn is_new(&self, incident: &Incident) -> bool {
+        incident.announcement.zip(self.announced_since).is_some_and(|(it, since)| it.at >= since)
+            && !self.announced_before.contains_key(&incident.id)
+    }
+
+    pub(super) fn audibility(&self, incident: &Incident, now: i64) -> Audibility {
+        let is_settled = incident.resolved_at.is_none() && !self.waiting.contains(&incident.id);
+        let Some(announcement) = incident.announcement.filter(|_| is_settled) else {
+            return Audibility::Quiet(None);
+        };
+        let paging = &self.paging;
+        if let Some(found) =
+            matching_suppression(&paging.suppressions, &paging.facts(incident), now)
+        {
+            return Audibility::Quiet(Some(found.until));
+        }
+        let Some(monitor) = paging.monitor(incident) else { return Audibility::Audible };
+        if incident.finding() != announcement.finding {
+            return Audibility::Quiet(incident.paged.then_some(now + UNSTEADY_MS));
+        }
+        let goes_on = self.is_new(incident)
+            || incident.track == Track::Certificate
+            || monitor.verdict == incident.verdict
+            || (incident.verdict, monitor.verdict) == (Verdict::Down, Verdict::Unknown);
+        if goes_on { Audibility::Audible } else { Audibility::Quiet(Some(now + UNSTEADY_MS)) }
+    }
+}
+
+/// Gives open incidents the severity of their present labels. An acknowledgement holds only for the
+/// severity that people knew.
+pub(super) fn regrade(snapshot: &mut AlertSnapshot, held: &Held, now: i64) -> Vec<Regrade> {
+    let open = snapshot.paging.incidents.values().filter(|it| it.resolved_at.is_none());
+    let regrades = open.filter_map(|incident| {
+        let severity = snapshot.paging.monitor(incident).map_or(incident.severity, |monitor| {
+            let state = (incident.verdict, incident.scope);
+            with_cause(state, incident.cause.as_deref(), &monitor.spec.labels)
+        });
+        let known = held.of(incident.id).map(|row| row.level.severity).max();
+        let needs_acknowledgement = incident.state == IncidentState::Acknowledged
+            && severity > known.unwrap_or(incident.severity)
+            && snapshot.audibility(incident, now) == Audibility::Audible;
+        let regrade = Regrade { incident_id: incident.id, severity, needs_acknowledgement };
+        (severity != incident.severity || needs_acknowledgement).then_some(regrade)
+    });
+    let regrades: Vec<Regrade> = regrades.collect();
+    for regrade in &regrades {
+        let Some(incident) = snapshot.paging.incidents.get_mut(&regrade.incident_id) else {
+            continue;
+        };
+        incident.severity = regrade.severity;
+        if regrade.needs_acknowledgement {
+            incident.state = IncidentState::Open;
+            // The steps of an escalation begin again.
+            incident.announcement.iter_mut().for_each(|announcement| announcement.at = now);
+        }
+    }
+    regrades
+}
+
+impl Comparison<'_> {
+    pub(super) fn add_wanted(&mut self, held: &mut Held) {
+        let (snapshot, routes) = (self.snapshot, &self.recipients.routes);
+        let hours_change_at = routes.iter().filter_map(|route| route.next_change(self.now)).min();
+        for incident in snapshot.paging.incidents.values() {
+            let audibility = snapshot.audibility(incident, self.now);
+            let due_at = match audibility {
+                Audibility::Audible => hours_change_at,
+                Audibility::Quiet(until) => until,
+            };
+            due_at.into_iter().for_each(|at| self.compare_at(incident, at));
+            let is_taken =
+                incident.state != IncidentState::Open && held.of(incident.id).next().is_some();
+            let channels = if snapshot.is_new(incident) {
+                self.recipients.now(&snapshot.paging, &self.as_announced(incident))
+            } else if audibility == Audibility::Audible && !is_taken {
+                self.responsible(incident, held)
+            } else {
+                continue;
+            };
+            for channel_id in channels {
+                self.hold(held, incident, channel_id);
+            }
+        }
+    }
+
+    /// An outage may narrow between its announcement and the comparison of a large group.
+    fn as_announced(&self, incident: &Incident) -> Incident {
+        let mut announced = incident.clone();
+        if incident.paged && incident.finding() != Finding::Down {
+            (announced.verdict, announced.scope) = (Verdict::Down, Scope::Regional);
+            announced.severity = self.snapshot.paging.severity(incident, true);
+        }
+        announced
+    }
+
+    /// Fewer regions fail while an outage recovers. That is no reason to notify another route.
+    fn responsible(&self, incident: &Incident, held: &Held) -> Vec<Uuid> {
+        let mut found = self.recipients.now(&self.snapshot.paging, incident);
+        if incident.scope != Scope::Global && held.of(incident.id).any(|row| row.level.is_global) {
+            let everywhere = self.if_global(incident);
+            found.retain(|channel| everywhere.contains(channel));
+        }
+        found
+    }
+
+    /// The channels of the incident if it failed everywhere.
+    pub(super) fn if_global(&self, incident: &Incident) -> Vec<Uuid> {
+        let everywhere = Incident { scope: Scope::Global, ..incident.clone() };
+        self.recipients.now(&self.snapshot.paging, &everywhere)
+    }
+
+    /// Puts the incident into an alert of the channel, unless it is in one.
+    pub(super) fn hold(&mut self, held: &mut Held, incident: &Incident, channel_id: Uuid) {
+        if held.has(incident.id, channel_id)
+            || incident.details.spared.contains(&channel_id)
+            || (incident.resolved_at.is_some() && held.has_ended(incident.id, channel_id))
+        {
+            return;
+        }
+        let is_alone = self.recipients.is_per_incident(channel_id);
+        let lead = if is_alone { incident.id } else { self.snapshot.lead_of(incident) };
+        let row = HeldMember {
+            incident_id: incident.id,
+            key: AlertKey { lead, channel_id },
+            level: Level::of(incident),
+            event_number: None,
+            is_ended: false,
+        };
+        held.insert(row);
+        self.changes.held.push(row);
+        self.changes
+            .new_warnings
+            .extend((!incident.paged && !incident.stays_warning).then_some(incident.id));
+    }
+}

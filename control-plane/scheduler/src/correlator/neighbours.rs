@@ -1,0 +1,41 @@
+//! Counts the monitors that share a possible cause.
+
+use super::fleet::{LazyFleet, SampledFleet};
+use super::load::RESULTS_MS;
+use hyperverge_control_core::incident::Incident;
+use hyperverge_control_core::paging::{
+    Cause, CauseKind, Input, Neighbours, PagingSnapshot, causes_to_count, population,
+};
+use hyperverge_control_store::{StoreError, Tx, sightings};
+use std::collections::BTreeMap;
+use uuid::Uuid;
+
+/// Counts the monitors that share what the candidates have in common.
+pub(super) async fn count_neighbours(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    snapshot: &PagingSnapshot,
+    input: &Input,
+    seen: &mut LazyFleet,
+    now: i64,
+) -> Result<BTreeMap<Cause, u32>, StoreError> {
+    let wanted = causes_to_count(input);
+    if wanted.is_empty() {
+        return Ok(BTreeMap::new());
+    }
+    let SampledFleet { sample, fleet } = seen.get(tx, organisation_id, now).await?;
+    let all = fleet.seen_healthy(now);
+    let healthy = sample.ids.iter().filter_map(|id| Some((*id, *all.get(id)?))).collect();
+    let mut neighbours =
+        Neighbours { healthy, weight: Some(sample.weight), ..Neighbours::default() };
+    if wanted.keys().any(|cause| cause.kind != CauseKind::Region) {
+        let since_us = (now - RESULTS_MS).saturating_mul(1_000);
+        let ids = neighbours.healthy.keys().copied().collect();
+        neighbours.addresses = sightings::addresses(tx, organisation_id, ids, since_us).await?;
+    }
+    if wanted.keys().any(|cause| cause.kind == CauseKind::Region) {
+        neighbours.regions = fleet.regions_by_monitor();
+    }
+    let failing = snapshot.incidents.values().filter_map(Incident::monitor_id).collect();
+    Ok(population(&wanted, &neighbours, &failing))
+}

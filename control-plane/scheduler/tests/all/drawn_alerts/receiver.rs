@@ -1,0 +1,64 @@
+//! The alerts of all receivers, as their messages leave them.
+
+use hyperverge_control_core::notification::{Notice, NoticeKind};
+use std::collections::{BTreeMap, BTreeSet};
+use uuid::Uuid;
+
+#[derive(Debug, Default)]
+pub(super) struct Alert {
+    pub(super) names: BTreeSet<String>,
+    pub(super) is_critical: bool,
+}
+
+/// By channel and key.
+#[derive(Debug, Default)]
+pub(super) struct Alerts(pub(super) BTreeMap<(String, Uuid), Alert>);
+
+impl Alerts {
+    /// Returns whether the message says something that the receiver did not know.
+    pub(super) fn take(&mut self, channel: &str, notice: &Notice) -> bool {
+        let key = (channel.to_owned(), notice.incident_id);
+        let is_open = self.0.contains_key(&key);
+        if notice.kind == NoticeKind::Resolved {
+            return self.0.remove(&key).is_some() != notice.opening_included;
+        }
+        let (alert, is_critical) = (self.0.entry(key).or_default(), notice.severity == "critical");
+        let has_news = notice.group.as_ref().map_or(0, |group| group.news_count) > 0;
+        let is_raised = is_critical && !alert.is_critical;
+        alert.names.extend(
+            notice
+                .group
+                .iter()
+                .flat_map(|it| it.members.clone())
+                .chain([notice.subject.name.clone()]),
+        );
+        alert.is_critical |= is_critical;
+        match notice.kind {
+            NoticeKind::Opened => !is_open,
+            _ => is_open && (has_news || is_raised),
+        }
+    }
+}
+
+/// Whether its names and counts agree with the monitors that are `down`.
+pub(super) fn is_true(notice: &Notice, down: &BTreeSet<String>) -> bool {
+    let is_end = notice.kind == NoticeKind::Resolved;
+    let Some(group) = &notice.group else {
+        return if is_end {
+            notice.resolved_at_ms.is_some()
+        } else {
+            down.contains(&notice.subject.name)
+        };
+    };
+    let failing: Vec<_> = group.details.iter().filter(|it| it.resolved_at_ms.is_none()).collect();
+    let counted = match group.title.split(' ').next().and_then(|word| word.parse().ok()) {
+        // Monitors that a parent suppresses are listed, but not counted.
+        Some(count) if !is_end => (1..=failing.len()).contains(&count),
+        _ => true,
+    };
+    counted
+        && failing.iter().all(|it| down.contains(&it.name))
+        && (is_end || down.contains(&notice.subject.name))
+        && failing.is_empty() == is_end
+        && (group.count, group.failing_count) == (group.details.len(), Some(failing.len()))
+}

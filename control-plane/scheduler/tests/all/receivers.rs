@@ -1,0 +1,211 @@
+//! What each receiver holds after edits, partial recoveries and failed deliveries.
+
+use crate::replay::ApiScene;
+use hyperverge_control_core::incident::IncidentState;
+use hyperverge_control_core::notification::{Circumstances, Message, compose};
+use hyperverge_control_store::{monitors, params};
+use hyperverge_protocol::monitor::MonitorSpec;
+use hyperverge_test_servers::back_ends::on_both;
+use serde_json::json;
+use uuid::Uuid;
+
+const MINUTE: i64 = 60_000;
+const NOTHING: [&str; 0] = [];
+const EVERYWHERE: &[usize] = &[0, 1, 2];
+
+impl ApiScene {
+    /// Keeps the revision, which the scene's results have.
+    pub(crate) async fn edit(&self, id: Uuid, change: impl FnOnce(&mut MonitorSpec)) {
+        let (mut tx, organisation) = (self.scene.begin().await, self.scene.organisation());
+        let mut spec = monitors::get(&mut tx, organisation, id).await.unwrap().unwrap().spec;
+        change(&mut spec);
+        tx.execute("DELETE FROM monitor_revisions WHERE monitor_id = $1", params![id])
+            .await
+            .unwrap();
+        monitors::replace(&mut tx, &self.scene.fixture.shared.keys, organisation, id, 1, &spec, 0)
+            .await
+            .unwrap();
+        tx.commit().await.unwrap();
+    }
+
+    pub(crate) async fn execute(&self, sql: &'static str) {
+        let mut tx = self.scene.begin().await;
+        tx.execute(sql, params![]).await.unwrap();
+        tx.commit().await.unwrap();
+    }
+
+    async fn last_message(&self) -> Message {
+        let (_, notice) = self.scene.outbox().await.pop().unwrap();
+        compose(
+            &notice,
+            None,
+            &Circumstances { made_at: 0, now: 0, replayed: false, standing: None },
+        )
+    }
+}
+
+#[tokio::test]
+async fn headline_has_the_count_and_names_of_its_moment() {
+    on_both(async |store| {
+        let mut asked = ApiScene::new(store, 3).await;
+        asked.execute("UPDATE channels SET remind_every = 120000").await;
+        let cart = asked.failing("cart", json!({})).await;
+        assert_eq!(asked.after(0).await, ["hook opened cart"]);
+        let mut others = Vec::new();
+        for name in ["login", "shop", "blog", "docs"] {
+            others.push(asked.failing(name, json!({})).await);
+        }
+        assert_eq!(asked.after(0).await, NOTHING);
+        assert_eq!(asked.after(MINUTE).await, ["hook widened cart"]);
+        let expected = "[DOWN] 5 monitors on the host edge.example: login, shop, blog and 2 more";
+        assert_eq!(asked.last_message().await.headline, expected);
+
+        asked.scene.see(&[&[cart], &others[1..]].concat(), &[]).await;
+        assert_eq!(asked.after(0).await, NOTHING);
+        assert_eq!(asked.after(2 * MINUTE).await, ["hook reminder login"]);
+        let expected = "[STILL DOWN] 1 of 5 monitors on the host edge.example: login";
+        assert_eq!(asked.last_message().await.headline, expected);
+        let summary = &asked.get("groups").await["items"][0]["summary"];
+        assert_eq!(summary, "1 of 5 monitors on the host edge.example are down");
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn member_that_recovers_before_its_message_is_named() {
+    on_both(async |store| {
+        let mut asked = ApiScene::new(store, 3).await;
+        asked.failing("cart", json!({})).await;
+        asked.failing("shop", json!({})).await;
+        assert_eq!(asked.after(0).await, ["hook opened cart"]);
+        let login = asked.failing("login", json!({})).await;
+        assert_eq!(asked.after(0).await, NOTHING);
+        asked.scene.see(&[login], &[]).await;
+        assert_eq!(asked.after(20_000).await, NOTHING);
+        assert_eq!(asked.after(40_000).await, ["hook widened cart"]);
+        let lead = asked.last_message().await.lead;
+        assert!(lead.starts_with("login was down too for a while. 2 of 3 monitors"), "{lead}");
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn group_widens_once_for_all_its_members() {
+    on_both(async |store| {
+        let mut asked = ApiScene::new(store, 3).await;
+        let mut all = Vec::new();
+        for name in ["a", "b", "c"] {
+            all.push(asked.scene.monitor(name, "edge.example", json!({})).await);
+        }
+        for (monitors, regions, expected) in [
+            (&all[..], &[0, 1][..], &["hook opened a"][..]),
+            (&all[1..2], EVERYWHERE, &["hook widened a"]),
+            (&all[2..], EVERYWHERE, &[]),
+            (&all[2..], &[0], &[]),
+            // Others are known to be down, so its return is no news. That of the lead is.
+            (&all[2..], &[0, 1], &[]),
+            (&all[..1], &[0], &[]),
+            (&all[..1], &[0, 1], &["hook widened a"]),
+        ] {
+            asked.scene.see(monitors, regions).await;
+            assert_eq!(asked.after(0).await, expected, "{regions:?}");
+        }
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn raised_severity_notifies_its_route_and_needs_a_new_acknowledgement() {
+    on_both(async |store| {
+        let mut asked = ApiScene::new(store, 3).await;
+        asked.scene.channel("pager", false).await;
+        let route = json!({ "name": "critical", "match": { "severity": ["critical"] }, "channels": ["pager"] });
+        asked.post("routes", route).await;
+        let shop = asked.failing("shop", json!({ "notify": ["hook"], "labels": { "severity": "warning" } })).await;
+        assert_eq!(asked.after(0).await, ["hook opened shop"]);
+        asked.acknowledge(asked.scene.incident("shop").await.id).await;
+        asked.edit(shop, |spec| spec.labels.clear()).await;
+        assert_eq!(asked.after(0).await, ["hook widened shop", "pager opened shop"]);
+        let incident = asked.scene.incident("shop").await;
+        assert_eq!((incident.state, incident.severity.as_str()), (IncidentState::Open, "critical"));
+        asked.acknowledge(incident.id).await;
+        asked.edit(shop, |_| {}).await;
+        assert_eq!(asked.after(MINUTE).await, NOTHING);
+        assert_eq!(asked.scene.incident("shop").await.state, IncidentState::Acknowledged);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn end_of_a_parent_leaves_out_children_that_still_fail() {
+    on_both(async |store| {
+        let mut asked = ApiScene::new(store, 3).await;
+        let db = asked.scene.monitor("db", "db.example", json!({})).await;
+        let shop = asked.failing("shop", json!({ "depends_on": ["db"] })).await;
+        asked.scene.see(&[db], EVERYWHERE).await;
+        assert_eq!(asked.after(0).await, ["hook opened db"]);
+        assert_eq!(asked.after(10 * MINUTE).await, NOTHING);
+        asked.scene.see(&[db], &[]).await;
+        assert_eq!(asked.after(0).await, ["hook resolved db"]);
+        let end = asked.last_message().await;
+        assert!(end.members.is_empty() && end.lead.starts_with("db is up again"), "{end:?}");
+        asked.scene.move_back(10_000).await;
+        asked.scene.see(&[shop], EVERYWHERE).await;
+        assert_eq!(asked.after(0).await, ["hook opened shop"]);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn disabled_channel_is_not_notified_and_catches_up() {
+    on_both(async |store| {
+        let mut asked = ApiScene::new(store, 3).await;
+        asked.execute("UPDATE channels SET state = 'disabled', state_reason = 'by hand'").await;
+        let shop = asked.failing("shop", json!({})).await;
+        asked.scene.round().await;
+        asked.execute("UPDATE deliveries SET state = 'dead', settled_at = created_at").await;
+        let id = asked.scene.incident("shop").await.id;
+        assert_eq!(asked.get(&format!("incidents/{id}")).await["notified"], false);
+        assert_eq!(asked.scene.timeline(id).await.pop().unwrap().1, "Nobody was notified (opened): hook is disabled");
+        let explained = asked.get(&format!("monitors/{shop}/explain")).await["summary"].to_string();
+        assert!(explained.contains("Nobody was notified") && explained.contains("hook could not be reached"), "{explained}");
+        let warning = "shop has no working channel, so nobody would hear of an outage. The channel hook is disabled.";
+        assert_eq!(asked.get("channels/coverage").await["warning"], warning);
+
+        asked.execute("UPDATE channels SET state = 'active', state_reason = NULL").await;
+        hyperverge_control_scheduler::channels::round(&asked.scene.fixture.shared, id).await.unwrap();
+        assert_eq!(asked.get("deliveries").await["items"][0]["state"], "pending");
+        assert_eq!(asked.get("channels/coverage").await["uncovered_count"], 0);
+        asked.scene.deliver().await;
+        assert_eq!(asked.get(&format!("incidents/{id}")).await["notified"], true);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn alerts_of_an_older_version_are_not_sent_again_and_end_under_their_key() {
+    on_both(async |store| {
+        let mut asked = ApiScene::new(store, 3).await;
+        asked.scene.channel("boss", false).await;
+        let steps = json!([{ "after": "10m", "channels": ["boss"] }]);
+        asked
+            .post("routes", json!({ "name": "all", "channels": ["hook"], "escalate": steps }))
+            .await;
+        let all = [asked.failing("a", json!({})).await, asked.failing("b", json!({})).await];
+        assert_eq!(asked.after(0).await, ["hook opened a"]);
+        for sql in [
+            "DELETE FROM alert_members",
+            "DELETE FROM alert_marks",
+            "UPDATE incidents SET announced_at = NULL",
+        ] {
+            asked.execute(sql).await;
+        }
+        assert_eq!(asked.after(5 * MINUTE).await, NOTHING);
+        assert_eq!(asked.after(5 * MINUTE).await, ["boss opened a"]);
+        asked.scene.see(&all, &[]).await;
+        assert_eq!(asked.after(0).await, ["hook resolved a", "boss resolved a"]);
+        let outbox = asked.scene.outbox().await;
+        assert!(outbox.iter().all(|(_, it)| it.incident_id == outbox[0].1.incident_id));
+    })
+    .await;
+}

@@ -1,0 +1,99 @@
+//! Finds the outages that the channels of an objective know. Those cause no second alert.
+
+use hyperverge_control_core::correlation::{Scope, Verdict};
+use hyperverge_control_core::incident::Incident;
+use hyperverge_control_core::notification::route::Facts;
+use hyperverge_control_core::objective::ObjectiveSpec;
+use hyperverge_control_core::paging::{Reception, RecipientResolver};
+use hyperverge_control_core::severity::Severity;
+use hyperverge_control_core::subject::SubjectKind;
+use hyperverge_control_core::uptime::OutageIncident;
+use hyperverge_control_store::{StoreError, Tx, alerts, groups, incidents, monitors};
+use std::collections::{BTreeMap, BTreeSet};
+use uuid::Uuid;
+
+/// Some channels, and what they know.
+#[derive(Debug)]
+pub struct Audience<'a> {
+    recipients: &'a RecipientResolver,
+    channels: BTreeSet<Uuid>,
+    /// Those that know an outage which others do not know.
+    informed: BTreeSet<Uuid>,
+}
+
+impl<'a> Audience<'a> {
+    /// The channels of the objective at any severity.
+    pub fn of(spec: &ObjectiveSpec, recipients: &'a RecipientResolver) -> Self {
+        let facts = |severity| Facts {
+            subject: SubjectKind::Objective,
+            name: spec.name.clone(),
+            labels: spec.labels.clone(),
+            severity,
+            verdict: Verdict::Degraded,
+            scope: Scope::Global,
+        };
+        let channels = [Severity::Warning, Severity::Critical]
+            .map(|it| recipients.of(&spec.notify, &facts(it)));
+        Self {
+            recipients,
+            channels: channels.into_iter().flatten().collect(),
+            informed: BTreeSet::new(),
+        }
+    }
+
+    /// Each channel that knows more than the others, as an audience of its own.
+    pub fn informed(&self) -> Vec<(Uuid, Self)> {
+        let alone =
+            |id: &Uuid| (*id, Self { channels: [*id].into(), informed: BTreeSet::new(), ..*self });
+        self.informed.iter().map(alone).collect()
+    }
+
+    /// Sets [`OutageIncident::is_notified`] of these outages, by monitor.
+    pub(super) async fn judge(
+        &mut self,
+        tx: &mut Tx,
+        organisation: Uuid,
+        outages: &mut BTreeMap<Uuid, Vec<OutageIncident>>,
+    ) -> Result<(), StoreError> {
+        let ids: Vec<Uuid> = outages.values().flatten().map(|it| it.id).collect();
+        if ids.is_empty() {
+            return Ok(());
+        }
+        let stored = incidents::these(tx, organisation, ids.clone()).await?;
+        // The alert of a parent lists the outages that it suppresses.
+        let listed = stored.iter().filter(|it| !it.paged).filter_map(|it| it.group_id).collect();
+        let listing =
+            groups::some(tx, organisation, listed).await?.into_iter().filter(|it| !it.quiet);
+        let leads: BTreeMap<Uuid, Uuid> = listing.map(|it| (it.id, it.lead_incident_id)).collect();
+        let receptions = alerts::receptions(
+            tx,
+            organisation,
+            ids.into_iter().chain(leads.values().copied()).collect(),
+        )
+        .await?;
+        let specs =
+            monitors::newest_specs(tx, organisation, outages.keys().copied().collect()).await?;
+        let stored: BTreeMap<Uuid, Incident> = stored.into_iter().map(|it| (it.id, it)).collect();
+        for (monitor, outage) in
+            outages.iter_mut().flat_map(|(id, all)| all.iter_mut().map(move |it| (id, it)))
+        {
+            let Some(incident) = stored.get(&outage.id).filter(|it| !it.lacks_announcement())
+            else {
+                continue;
+            };
+            let lead = incident.group_id.and_then(|id| leads.get(&id)).unwrap_or(&incident.id);
+            let mut known = receptions.get(lead).cloned().unwrap_or_default();
+            if let Some(spec) = specs.get(monitor).filter(|_| outage.is_open) {
+                for channel in self.recipients.of(&spec.notify, &incident.facts(Some(&spec.labels)))
+                {
+                    known.entry(channel).or_insert(Reception::Pending);
+                }
+            }
+            let knows = |id: &&Uuid| known.get(id).is_some_and(|it| *it != Reception::Failed);
+            let knowing: Vec<Uuid> = self.channels.iter().filter(knows).copied().collect();
+            outage.is_notified = !knowing.is_empty() && knowing.len() == self.channels.len();
+            self.informed.extend(knowing.into_iter().filter(|_| !outage.is_notified));
+        }
+        Ok(())
+    }
+}

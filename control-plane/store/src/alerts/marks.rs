@@ -1,0 +1,115 @@
+//! Marks the incidents whose alerts must be compared, so that nothing polls all open incidents.
+//!
+//! A mark never changes. A comparison deletes only those that it read before the state, so none is lost.
+
+use crate::{Row, StoreError, Tx, listed_id, rows_text};
+use crate::{from_row, params};
+use hyperverge_control_base::clock;
+use hyperverge_control_core::paging::Mark;
+use serde_json::json;
+use uuid::Uuid;
+
+/// A mark with its id.
+pub type StoredMark = (Uuid, Mark);
+
+pub async fn insert(tx: &mut Tx, organisation_id: Uuid, marks: &[Mark]) -> Result<(), StoreError> {
+    if marks.is_empty() {
+        return Ok(());
+    }
+    let sql = crate::listed!(tx, "$3", [incident_id uuid, due_at bigint, announced_since bigint],
+        "INSERT INTO alert_marks (organisation_id, incident_id, id, due_at, announced_since)
+        SELECT $1, incident_id, $2, due_at, announced_since FROM listed");
+    let rows = marks.iter().map(|Mark { incident_id, due_at, announced_since }| {
+        json!({ "incident_id": listed_id(*incident_id), "due_at": due_at, "announced_since": announced_since })
+    });
+    tx.execute(sql, params![organisation_id, clock::new_id(), rows_text(rows)]).await.map(drop)
+}
+
+/// Marks all open incidents after a change of a channel, a route, a suppression or an objective.
+pub async fn all(tx: &mut Tx, organisation_id: Uuid) -> Result<(), StoreError> {
+    const SQL: &str = "INSERT INTO alert_marks (organisation_id, incident_id, id, due_at)
+        SELECT organisation_id, $2, $3, 0 FROM incidents
+        WHERE organisation_id = $1 AND resolved_at IS NULL LIMIT 1";
+    tx.execute(SQL, params![organisation_id, Uuid::nil(), clock::new_id()]).await.map(drop)
+}
+
+/// Marks the open incidents of a monitor that was edited.
+pub async fn monitor(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_id: Uuid,
+) -> Result<(), StoreError> {
+    const SQL: &str = "INSERT INTO alert_marks (organisation_id, incident_id, id, due_at)
+        SELECT organisation_id, id, $3, 0 FROM incidents
+        WHERE organisation_id = $1 AND subject_kind = 'monitor' AND subject_id = $2 AND resolved_at IS NULL";
+    tx.execute(SQL, params![organisation_id, monitor_id.to_string(), clock::new_id()])
+        .await
+        .map(drop)
+}
+
+/// Replaces the marks of [`all`] by one for each group and each other incident.
+pub async fn spread(tx: &mut Tx, organisation_id: Uuid) -> Result<(), StoreError> {
+    const ALL: &str = "DELETE FROM alert_marks WHERE organisation_id = $1 AND incident_id = $2";
+    const EACH: &str = "INSERT INTO alert_marks (organisation_id, incident_id, id, due_at)
+        SELECT $1, lead_id, $2, 0 FROM (SELECT DISTINCT COALESCE(g.lead_incident_id, i.id) AS lead_id
+            FROM incidents i
+            LEFT JOIN incident_groups g ON g.organisation_id = i.organisation_id AND g.id = i.group_id
+            WHERE i.organisation_id = $1 AND i.resolved_at IS NULL AND i.announced_at IS NOT NULL) AS leads";
+    tx.execute(ALL, params![organisation_id, Uuid::nil()]).await?;
+    tx.execute(EACH, params![organisation_id, clock::new_id()]).await.map(drop)
+}
+
+/// The incidents to compare at `now`, each with its organisation: those with a mark that is due, and those
+/// that an older version announced. Those with a time come first, such as a step of an escalation.
+pub async fn due(tx: &mut Tx, now: i64, limit: i64) -> Result<Vec<(Uuid, Uuid)>, StoreError> {
+    const MARKED: &str = "SELECT organisation_id, incident_id FROM alert_marks
+        WHERE due_at <= $1 ORDER BY due_at DESC LIMIT $2";
+    const OLDER: &str = "SELECT organisation_id, id AS incident_id FROM incidents
+        WHERE resolved_at IS NULL AND announced_at IS NULL AND (paged OR told_quietly) LIMIT $1";
+    let mut rows = tx.fetch_all(MARKED, params![now, limit]).await?;
+    rows.extend(tx.fetch_all(OLDER, params![limit]).await?);
+    rows.iter().map(|row| Ok((row.get("organisation_id")?, row.get("incident_id")?))).collect()
+}
+
+/// The marks of these incidents.
+pub async fn of(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    ids: &[Uuid],
+) -> Result<Vec<StoredMark>, StoreError> {
+    let sql = crate::among!(tx, "SELECT * FROM alert_marks WHERE organisation_id = $1 AND incident_id ", uuids "$2", "");
+    tx.fetch_as(sql, params![organisation_id, ids.to_vec()], read).await
+}
+
+/// The marks of changes of these groups' members.
+pub async fn of_groups(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    groups: Vec<Uuid>,
+) -> Result<Vec<StoredMark>, StoreError> {
+    let sql = crate::among!(tx, "SELECT m.* FROM alert_marks m CROSS JOIN incidents i
+        WHERE m.due_at = 0 AND m.organisation_id = $1 AND i.organisation_id = $1 AND i.id = m.incident_id
+            AND i.group_id ", uuids "$2", "");
+    tx.fetch_as(sql, params![organisation_id, groups], read).await
+}
+
+fn read(row: &Row) -> Result<StoredMark, StoreError> {
+    Ok((row.get("id")?, from_row!(row => Mark { get: incident_id, due_at, announced_since; })))
+}
+
+pub async fn delete(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    marks: &[StoredMark],
+) -> Result<(), StoreError> {
+    if marks.is_empty() {
+        return Ok(());
+    }
+    let sql = crate::listed!(tx, "$2", [incident uuid, mark uuid],
+        "DELETE FROM alert_marks WHERE organisation_id = $1 AND incident_id IN (SELECT incident FROM listed)
+            AND (incident_id, id) IN (SELECT incident, mark FROM listed)");
+    let rows = marks.iter().map(
+        |(id, mark)| json!({ "incident": listed_id(mark.incident_id), "mark": listed_id(*id) }),
+    );
+    tx.execute(sql, params![organisation_id, rows_text(rows)]).await.map(drop)
+}

@@ -1,0 +1,99 @@
+//! What the channels hold (`hyperverge_control_core::paging::compare`).
+//!
+//! `alert_members` says which incidents an alert has. Its deliveries say what became of it.
+
+pub mod marks;
+mod reception;
+
+pub use reception::{receptions, unaccepted};
+
+use super::{Row, StoreError, Tx, json_text, listed_id, rows_text};
+use crate::{from_row, params};
+use hyperverge_control_core::paging::{AlertKey, HeldMember, Outbox};
+use serde_json::json;
+use std::collections::BTreeMap;
+use uuid::Uuid;
+
+/// How many rows one statement writes.
+const TOGETHER: usize = 5_000;
+
+/// The rows of these incidents, and the other members of the open alerts that they lead.
+pub async fn members(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    ids: &[Uuid],
+) -> Result<Vec<HeldMember>, StoreError> {
+    let own = crate::among!(tx, "SELECT * FROM alert_members
+        WHERE organisation_id = $1 AND incident_id ", uuids "$2", "");
+    let led = crate::among!(tx, "SELECT * FROM alert_members
+        WHERE organisation_id = $1 AND NOT is_ended AND incident_id <> lead_id AND lead_id ", uuids "$2", "");
+    let mut found = tx.fetch_as(own, params![organisation_id, ids.to_vec()], read).await?;
+    found.extend(tx.fetch_as(led, params![organisation_id, ids.to_vec()], read).await?);
+    Ok(found)
+}
+
+/// Adds or replaces rows.
+pub async fn put(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    rows: &[HeldMember],
+) -> Result<(), StoreError> {
+    let sql = crate::listed!(tx, "$2",
+        [incident_id uuid, channel_id uuid, lead_id uuid, level text, event_number bigint, is_ended boolean],
+        "INSERT INTO alert_members (organisation_id, incident_id, channel_id, lead_id, level, event_number, is_ended)
+        SELECT $1, incident_id, channel_id, lead_id, level, event_number, is_ended FROM listed WHERE TRUE
+        ON CONFLICT (organisation_id, incident_id, channel_id) DO UPDATE SET lead_id = excluded.lead_id,
+            level = excluded.level, event_number = excluded.event_number, is_ended = excluded.is_ended");
+    let row = |member: &HeldMember| {
+        Ok(json!({
+            "incident_id": listed_id(member.incident_id),
+            "channel_id": listed_id(member.key.channel_id),
+            "lead_id": listed_id(member.key.lead),
+            "level": json_text("level", &member.level)?,
+            "event_number": member.event_number,
+            "is_ended": member.is_ended,
+        }))
+    };
+    for some in rows.chunks(TOGETHER) {
+        let some: Vec<_> = some.iter().map(row).collect::<Result<_, StoreError>>()?;
+        tx.execute(sql, params![organisation_id, rows_text(some.into_iter())]).await?;
+    }
+    Ok(())
+}
+
+/// The messages so far of the alerts that these incidents lead.
+pub async fn outbox(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    leads: Vec<Uuid>,
+) -> Result<BTreeMap<AlertKey, Outbox>, StoreError> {
+    let sql = crate::among!(tx, "SELECT incident_id, channel_id, MAX(created_at) AS at,
+            MIN(event_number) AS first_event,
+            MAX(CASE WHEN kind = 'resolved' THEN created_at END) AS ended_at,
+            MAX(CASE WHEN kind = 'resolved' THEN event_number END) AS end_event,
+            COUNT(CASE WHEN state = 'pending' THEN 1 END) AS pending
+        FROM deliveries WHERE organisation_id = $1 AND incident_id ", uuids "$2",
+        " GROUP BY incident_id, channel_id");
+    let mut found = BTreeMap::new();
+    for row in &tx.fetch_all(sql, params![organisation_id, leads]).await? {
+        let is_ended = row.get::<Option<i64>>("ended_at")? == Some(row.get("at")?);
+        let outbox = from_row!(row => Outbox {
+            get: at, first_event;
+            .. end_event: row.get::<Option<i64>>("end_event")?.filter(|_| is_ended),
+            is_pending: row.get::<i64>("pending")? > 0,
+        });
+        found.insert(
+            AlertKey { lead: row.get("incident_id")?, channel_id: row.get("channel_id")? },
+            outbox,
+        );
+    }
+    Ok(found)
+}
+
+fn read(row: &Row) -> Result<HeldMember, StoreError> {
+    Ok(from_row!(row => HeldMember {
+        get: incident_id, event_number, is_ended;
+        json: level;
+        .. key: AlertKey { lead: row.get("lead_id")?, channel_id: row.get("channel_id")? },
+    }))
+}

@@ -1,0 +1,54 @@
+//! Whether people were notified. Only a message that a receiver has accepted counts.
+
+use crate::params;
+use crate::{StoreError, Tx};
+use hyperverge_control_core::paging::Reception;
+use std::collections::{BTreeMap, BTreeSet};
+use uuid::Uuid;
+
+/// What became of these incidents in each channel, by incident and channel. A delivery in a summary
+/// shares its state. Retention deletes no delivery that waits or is dead, so a missing one was accepted.
+pub async fn receptions(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    ids: Vec<Uuid>,
+) -> Result<BTreeMap<Uuid, BTreeMap<Uuid, Reception>>, StoreError> {
+    let sql = crate::among!(tx, "SELECT m.incident_id, m.channel_id, MAX(CAST(CASE
+            WHEN m.event_number IS NULL OR COALESCE(s.state, d.state) = 'pending' THEN 1
+            WHEN d.state = 'superseded' AND NOT d.outcome_unknown THEN 0
+            WHEN COALESCE(s.state, d.state) IN ('dead', 'discarded') THEN 0
+            ELSE 2 END AS BIGINT)) AS reception
+        FROM alert_members m
+        LEFT JOIN deliveries d ON d.organisation_id = m.organisation_id AND d.incident_id = m.lead_id
+            AND d.event_number >= m.event_number AND d.channel_id = m.channel_id
+        LEFT JOIN deliveries s ON s.organisation_id = d.organisation_id AND s.id = d.summary_id
+        WHERE m.organisation_id = $1 AND m.incident_id ", uuids "$2", " GROUP BY m.incident_id, m.channel_id");
+    let mut found: BTreeMap<Uuid, BTreeMap<Uuid, Reception>> = BTreeMap::new();
+    if ids.is_empty() {
+        return Ok(found);
+    }
+    for row in &tx.fetch_all(sql, params![organisation_id, ids]).await? {
+        let reception = match row.get::<i64>("reception")? {
+            0 => Reception::Failed,
+            1 => Reception::Pending,
+            _ => Reception::Accepted,
+        };
+        found.entry(row.get("incident_id")?).or_default().insert(row.get("channel_id")?, reception);
+    }
+    Ok(found)
+}
+
+/// Those of these incidents that have deliveries, of which none was accepted.
+pub async fn unaccepted(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    leads: Vec<Uuid>,
+) -> Result<BTreeSet<Uuid>, StoreError> {
+    let sql = crate::among!(tx, "SELECT d.incident_id FROM deliveries d
+        LEFT JOIN deliveries s ON s.organisation_id = d.organisation_id AND s.id = d.summary_id
+        WHERE d.organisation_id = $1 AND d.incident_id ", uuids "$2", " GROUP BY d.incident_id
+        HAVING COUNT(CASE WHEN d.state = 'delivered' OR (d.state = 'superseded' AND d.outcome_unknown
+            AND COALESCE(s.state, 'delivered') = 'delivered') THEN 1 END) = 0");
+    let rows = tx.fetch_all(sql, params![organisation_id, leads]).await?;
+    rows.iter().map(|row| row.get("incident_id")).collect()
+}

@@ -1,0 +1,77 @@
+//! Writes what decisions about notifications change in incidents.
+
+use crate::params;
+use crate::{StoreError, Tx, listed_id, rows_text};
+use hyperverge_control_core::incident::{Announcement, Finding};
+use hyperverge_control_core::paging::Regrade;
+use serde_json::json;
+use std::collections::BTreeMap;
+use uuid::Uuid;
+
+pub async fn announce(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    announced: &BTreeMap<Uuid, Announcement>,
+) -> Result<(), StoreError> {
+    if announced.is_empty() {
+        return Ok(());
+    }
+    let sql = crate::listed!(tx, "$2", [id uuid, made_at bigint, finding text, is_outage boolean],
+        "UPDATE incidents SET announced_at = l.made_at, announced_as = l.finding,
+            paged = incidents.paged OR l.is_outage
+        FROM listed l WHERE incidents.organisation_id = $1 AND incidents.id = l.id",
+        hint "incidents.id IN (SELECT id FROM listed)");
+    let rows = announced.iter().map(|(id, Announcement { at, finding })| {
+        json!({ "id": listed_id(*id), "made_at": at, "finding": finding, "is_outage": *finding == Finding::Down })
+    });
+    tx.execute(sql, params![organisation_id, rows_text(rows)]).await.map(drop)
+}
+
+/// Sets [`Incident::stays_warning`](super::Incident).
+pub async fn keep_warnings(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    ids: Vec<Uuid>,
+) -> Result<(), StoreError> {
+    if ids.is_empty() {
+        return Ok(());
+    }
+    let sql = crate::among!(tx, "UPDATE incidents SET told_quietly = TRUE
+        WHERE organisation_id = $1 AND NOT paged AND id ", uuids "$2", "");
+    tx.execute(sql, params![organisation_id, ids]).await.map(drop)
+}
+
+pub async fn regrade(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    regrades: &[Regrade],
+    now: i64,
+) -> Result<(), StoreError> {
+    const SEVERITY: &str = "UPDATE incidents SET severity = $3
+        WHERE organisation_id = $1 AND id = $2 AND resolved_at IS NULL";
+    const REOPEN: &str =
+        "UPDATE incidents SET state = 'open', announced_at = $3, acknowledged_at = NULL,
+            acknowledged_by = NULL, acknowledged_as = NULL
+        WHERE organisation_id = $1 AND id = $2 AND state = 'acknowledged'";
+    for Regrade { incident_id, severity, needs_acknowledgement } in regrades {
+        tx.execute(SEVERITY, params![organisation_id, *incident_id, severity.as_str()]).await?;
+        if *needs_acknowledgement {
+            tx.execute(REOPEN, params![organisation_id, *incident_id, now]).await?;
+        }
+    }
+    Ok(())
+}
+
+/// Locks these incidents until the commit. Returns the number of each one's newest event.
+pub async fn lock(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    ids: Vec<Uuid>,
+) -> Result<BTreeMap<Uuid, i64>, StoreError> {
+    let plain = crate::among!(tx, "SELECT id, last_event FROM incidents WHERE organisation_id = $1 AND id ", uuids "$2", "");
+    let locking = crate::among!(tx, "SELECT id, last_event FROM incidents WHERE organisation_id = $1 AND id ",
+        uuids "$2", " ORDER BY id FOR UPDATE");
+    let sql = tx.for_update(plain, locking);
+    let rows = tx.fetch_all(sql, params![organisation_id, ids]).await?;
+    rows.iter().map(|row| Ok((row.get("id")?, row.get("last_event")?))).collect()
+}
