@@ -43,11 +43,11 @@ pub async fn settle(store: &Store) -> Result<Settled, StoreError> {
     let now = tx.now().await?;
     let (unsent, count) = restored::unsent(&mut tx, UNSENT_PRINTED).await?;
     let unnotified = restored::unnotified(&mut tx).await?;
-    restored::hold_back(&mut tx, WHY, now).await?;
     for one in &unnotified {
         restored::unpage(&mut tx, one, now).await?;
         end(&mut tx, one, now).await?;
     }
+    restored::hold_back(&mut tx, WHY, now).await?;
     restored::forget_the_past(&mut tx, now).await?;
     tx.commit().await?;
     Ok(Settled { unsent, count })

@@ -57,6 +57,16 @@ pub async fn absences(
     Ok(liveness::absences(&runs(tx, role, since).await?, now))
 }
 
+/// When gateways returned from an absence, if that was after `since`. While they are away, the
+/// control plane has only just started if the API has.
+pub async fn returned_at(tx: &mut Tx, since: i64, now: i64) -> Result<Option<i64>, StoreError> {
+    let mut last = absences(tx, Role::Gateway, since, now).await?.pop();
+    if last.as_ref().is_some_and(|absence| absence.end == now) {
+        last = absences(tx, Role::Api, since, now).await?.pop();
+    }
+    Ok(last.filter(|it| it.end > since && it.end - it.start > PAUSE_MS).map(|it| it.end))
+}
+
 /// The runs that ended after `since`, and the one before them.
 async fn runs(tx: &mut Tx, role: Role, since: i64) -> Result<Vec<Listener>, StoreError> {
     const SQL: &str = "SELECT since, heard_at FROM presence WHERE role = $1 AND heard_at >=

@@ -96,6 +96,13 @@ impl Closing {
     }
 }
 
+impl Condition {
+    /// The sentence about a failure.
+    pub fn summary(&self) -> Option<&str> {
+        if let Self::Failing(failure) = self { Some(&failure.summary) } else { None }
+    }
+}
+
 impl From<Failure> for Condition {
     fn from(failure: Failure) -> Self {
         Self::Failing(Box::new(failure))

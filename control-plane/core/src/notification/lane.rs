@@ -8,8 +8,8 @@
 //!   reports everything. The earlier ones are *superseded*, which counts as delivered.
 //! - A delivery that may have arrived is never superseded. The recipient may have it, and would
 //!   miss its end.
-//! - A dead letter does not delay later deliveries. If somebody resends it, it is sent outside this
-//!   order.
+//! - A dead letter does not delay later deliveries. Resent ones keep their order among themselves,
+//!   and open no alert that is over.
 
 use super::NoticeKind;
 use uuid::Uuid;

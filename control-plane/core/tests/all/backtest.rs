@@ -301,7 +301,11 @@ proptest! {
             prop_assert!(outage.resolved_at.is_none_or(|at| at >= outage.opened_at));
         }
         for pair in found.windows(2) {
-            prop_assert!(pair[0].resolved_at.is_some_and(|at| at <= pair[1].opened_at));
+            // Only an outage opens beside a warning that people know.
+            let is_warning = pair[0].verdict == Verdict::Degraded && pair[0].paged_at().is_some();
+            let is_beside = is_warning && pair[1].verdict == Verdict::Down;
+            let is_after = pair[0].resolved_at.is_some_and(|at| at <= pair[1].opened_at);
+            prop_assert!(is_after || is_beside, "{pair:?}");
         }
     }
 }

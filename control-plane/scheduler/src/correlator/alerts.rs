@@ -2,10 +2,11 @@
 
 use super::{apply, load, offline};
 use hyperverge_control_core::incident::Incident;
-use hyperverge_control_core::paging::{AlertChanges, AlertSnapshot, Mark, compare};
+use hyperverge_control_core::paging::{AlertChanges, AlertSnapshot, Mark, RETURN_MS, compare};
 use hyperverge_control_store::alerts::marks::{self, StoredMark};
 use hyperverge_control_store::{
-    StoreError, Tx, alerts, channels, groups, incidents, intents, objectives, states, suppressions,
+    StoreError, Tx, alerts, channels, groups, incidents, intents, objectives, presence, states,
+    suppressions,
 };
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
@@ -126,7 +127,10 @@ async fn add_facts(
     }
     let open: Vec<&Incident> = incidents.values().filter(|it| it.resolved_at.is_none()).collect();
     paging.affected = offline::affected(tx, organisation_id, &open).await?;
-    paging.monitors = load::monitors(tx, organisation_id, incidents, (&[], true), now).await?;
+    snapshot.returned_at = presence::returned_at(tx, now - RETURN_MS, now).await?;
+    let doubted = open.iter().filter_map(|it| snapshot.returned_at.and(it.monitor_id()));
+    let doubted: Vec<Uuid> = doubted.collect();
+    paging.monitors = load::monitors(tx, organisation_id, incidents, (&doubted, true), now).await?;
     paging.objectives = objectives::of_incidents(tx, organisation_id, incidents).await?;
     paging.suppressions = suppressions::active(tx, organisation_id, now).await?;
     Ok(())

@@ -62,7 +62,12 @@ async fn slow_quorum_notifies_own_channel_once() {
         let (_, notice) = checked.scene.outbox().await.pop().unwrap();
         assert_eq!((&*notice.severity, &*notice.labels["team"]), ("critical", "shop"));
         assert!(notice.summary.starts_with("shop was slower than 1s or down for 1m 20s of the last 1h"));
+        let mut tx = checked.scene.begin().await;
+        tx.execute("UPDATE incidents SET summary = 'older figures'", Vec::new()).await.unwrap();
+        tx.commit().await.unwrap();
         assert_eq!(checked.judge().await, NOTHING);
+        let summary = checked.scene.incident("shop").await.summary;
+        assert!(summary.contains("for 1m 20s of the last 1h"), "{summary}");
         for (team, sent) in [("docs", "owners resolved shop"), ("shop", "owners opened shop")] {
             for monitor in ["cart", "login"] {
                 checked.call(&format!("PATCH monitors/{monitor}"), json!({ "labels": { "team": team } }), 200).await;

@@ -1,9 +1,11 @@
 //! What each receiver holds after edits, partial recoveries and failed deliveries.
 
 use crate::replay::ApiScene;
+use hyperverge_control_base::clock;
+use hyperverge_control_base::roles::Role;
 use hyperverge_control_core::incident::IncidentState;
 use hyperverge_control_core::notification::{Circumstances, Message, compose};
-use hyperverge_control_store::{monitors, params};
+use hyperverge_control_store::{deliveries, monitors, params, presence};
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_test_servers::back_ends::on_both;
 use serde_json::json;
@@ -206,6 +208,72 @@ async fn alerts_of_an_older_version_are_not_sent_again_and_end_under_their_key()
         assert_eq!(asked.after(0).await, ["hook resolved a", "boss resolved a"]);
         let outbox = asked.scene.outbox().await;
         assert!(outbox.iter().all(|(_, it)| it.incident_id == outbox[0].1.incident_id));
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn parent_counts_monitors_that_depend_on_it_through_others() {
+    on_both(async |store| {
+        let mut asked = ApiScene::new(store, 3).await;
+        let net = asked.scene.monitor("net", "net.example", json!({})).await;
+        asked.failing("api", json!({ "depends_on": ["net"] })).await;
+        asked.failing("ui", json!({ "depends_on": ["api"] })).await;
+        asked.scene.see(&[net], EVERYWHERE).await;
+        assert_eq!(asked.after(0).await, ["hook opened net"]);
+        let expected = "[DOWN] net and 2 monitors that depend on it";
+        assert_eq!(asked.last_message().await.headline, expected);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn reminder_after_our_absence_waits_for_a_failed_check() {
+    on_both(async |store| {
+        let mut asked = ApiScene::new(store, 3).await;
+        asked.execute("UPDATE channels SET remind_every = 120000").await;
+        let shop = asked.failing("shop", json!({})).await;
+        assert_eq!(asked.after(0).await, ["hook opened shop"]);
+        asked.scene.time_passes(2 * MINUTE).await;
+        let mut tx = asked.scene.begin().await;
+        let now = tx.now().await.unwrap();
+        tx.execute("DELETE FROM presence", params![]).await.unwrap();
+        for at in [now - 2 * MINUTE, now - 1] {
+            presence::hear(&mut tx, Role::Gateway, clock::new_id(), at).await.unwrap();
+        }
+        // However long the test takes, the gateway runs.
+        let sql = "UPDATE presence SET heard_at = heard_at + 600000 WHERE since = $1";
+        tx.execute(sql, params![now - 1]).await.unwrap();
+        tx.commit().await.unwrap();
+        assert_eq!(asked.after(0).await, NOTHING);
+        asked.scene.see(&[shop], EVERYWHERE).await;
+        asked.execute("UPDATE alert_marks SET due_at = 1").await;
+        assert_eq!(asked.after(0).await, ["hook reminder shop"]);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn late_message_of_a_group_has_the_state_of_a_member_that_fails() {
+    on_both(async |store| {
+        let mut asked = ApiScene::new(store, 3).await;
+        let members =
+            [asked.failing("cart", json!({})).await, asked.failing("login", json!({})).await];
+        assert_eq!(asked.after(0).await, ["hook opened cart"]);
+        for (member, state) in members.into_iter().zip(["open", "resolved"]) {
+            asked.scene.see(&[member], &[]).await;
+            asked.after(0).await;
+            let mut tx = asked.scene.begin().await;
+            let first =
+                tx.fetch_optional("SELECT id FROM deliveries WHERE kind = 'opened'", params![]);
+            let id = first.await.unwrap().unwrap().get("id").unwrap();
+            let opening =
+                deliveries::get(&mut tx, asked.scene.organisation(), id).await.unwrap().unwrap();
+            assert_eq!(
+                deliveries::standing(&mut tx, &opening).await.unwrap().unwrap().state,
+                state
+            );
+        }
     })
     .await;
 }

@@ -27,9 +27,11 @@ pub async fn evaluate_channel(
             let accepted_at = deliveries::last_accepted_at(tx, organisation, channel.id).await?;
             condition::cleared(&open, name, accepted_at, now)
         }
-        (None, Some(since))
+        (open, Some(since))
             if channel.is_wanted()
-                && (channel.disabled.is_some() || now - since >= condition::FAILS_MS) =>
+                && (open.is_some()
+                    || channel.disabled.is_some()
+                    || now - since >= condition::FAILS_MS) =>
         {
             let last = deliveries::last_error(tx, organisation, channel.id).await?;
             condition::failing(

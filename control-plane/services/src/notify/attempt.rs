@@ -76,8 +76,7 @@ pub(super) async fn gather(
         standing: None,
     };
     if circumstances.late_by().is_some() {
-        circumstances.standing =
-            deliveries::standing(tx, delivery.organisation_id, delivery.notice.incident_id).await?;
+        circumstances.standing = deliveries::standing(tx, delivery).await?;
     }
     let opening = match claimed.is_only {
         true => None,

@@ -119,11 +119,11 @@ macro_rules! heads_sql {
             FROM deliveries d
             WHERE d.organisation_id = $1 AND d.channel_id = $2 AND d.state = 'pending'
                 AND (d.lease_until IS NULL OR d.lease_until <= $3)
-                AND (d.replayed_at IS NOT NULL OR NOT EXISTS (SELECT 1 FROM deliveries e
+                AND NOT EXISTS (SELECT 1 FROM deliveries e
                     WHERE e.organisation_id = d.organisation_id AND e.incident_id = d.incident_id
                         AND e.channel_id = d.channel_id AND e.recipient = d.recipient
                         AND e.event_number < d.event_number AND e.state = 'pending'
-                        AND e.replayed_at IS NULL))
+                        AND (e.replayed_at IS NULL) = (d.replayed_at IS NULL))
                 AND ",
             $due,
             " ORDER BY d.next_at, d.event_number, d.id LIMIT $4",

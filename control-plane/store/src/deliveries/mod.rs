@@ -180,15 +180,32 @@ pub async fn counts(tx: &mut Tx) -> Result<(i64, i64), StoreError> {
     }
 }
 
-/// The present state of the incident; `None` if it is no longer stored.
-pub async fn standing(
-    tx: &mut Tx,
-    organisation_id: Uuid,
-    incident_id: Uuid,
-) -> Result<Option<Standing>, StoreError> {
-    const SQL: &str = "SELECT state, verdict, resolved_at FROM incidents
+/// The present state of the delivery's alert: that of a member that still fails, or else of the last
+/// that ended. `None` if the incident is no longer stored.
+pub async fn standing(tx: &mut Tx, delivery: &Delivery) -> Result<Option<Standing>, StoreError> {
+    const MEMBER: &str = "SELECT i.state, i.verdict, i.resolved_at
+        FROM alert_members m CROSS JOIN incidents i
+        WHERE m.organisation_id = $1 AND m.lead_id = $2 AND NOT m.is_ended AND m.channel_id = $3
+            AND i.organisation_id = $1 AND i.id = m.incident_id
+        ORDER BY i.resolved_at DESC NULLS FIRST, i.id LIMIT 1";
+    // An alert that has ended has no members. Its lead may go on in the alerts of other channels.
+    const END: &str = "SELECT 'resolved' AS state, i.verdict,
+            CASE WHEN i.group_id IS NULL THEN COALESCE(i.resolved_at, d.created_at) ELSE d.created_at END AS resolved_at
+        FROM deliveries d CROSS JOIN incidents i
+        WHERE d.organisation_id = $1 AND d.incident_id = $2 AND d.event_number >= 0 AND d.channel_id = $3
+            AND d.kind = 'resolved' AND i.organisation_id = $1 AND i.id = $2
+        ORDER BY d.event_number DESC LIMIT 1";
+    const LEAD: &str = "SELECT state, verdict, resolved_at FROM incidents
         WHERE organisation_id = $1 AND id = $2";
-    let row = tx.fetch_optional(SQL, params![organisation_id, incident_id]).await?;
+    let (organisation_id, lead) = (delivery.organisation_id, delivery.notice.incident_id);
+    let alert = || params![organisation_id, lead, delivery.channel_id];
+    let mut row = None;
+    for (sql, values) in [(MEMBER, alert()), (END, alert()), (LEAD, params![organisation_id, lead])]
+    {
+        if row.is_none() {
+            row = tx.fetch_optional(sql, values).await?;
+        }
+    }
     let read = |row: &Row| -> Result<Standing, StoreError> {
         Ok(Standing {
             state: row.get("state")?,

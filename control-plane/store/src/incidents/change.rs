@@ -47,7 +47,8 @@ pub struct EventKey {
 }
 
 /// Compares the condition of a subject with its open incident, and writes the change, if there is
-/// one. Returns that, and the incident that is open afterwards.
+/// one. Returns that, and the incident that is open afterwards. New figures in the summary are no
+/// change, but the next message has them.
 pub async fn follow(
     tx: &mut Tx,
     organisation_id: Uuid,
@@ -57,7 +58,16 @@ pub async fn follow(
     now: i64,
 ) -> Result<(Option<Change>, Option<Uuid>), StoreError> {
     let (incident, open) = open_of(tx, organisation_id, subject.kind, &subject.id).await?.unzip();
-    let Some(change) = incident::follow(open.as_ref(), condition(open.as_ref()), now) else {
+    let condition = condition(open.as_ref());
+    let summary = condition.summary().map(str::to_owned);
+    let Some(change) = incident::follow(open.as_ref(), condition, now) else {
+        if let Some((it, summary)) =
+            incident.as_ref().zip(summary).filter(|(it, new)| it.summary != *new)
+        {
+            const SQL: &str =
+                "UPDATE incidents SET summary = $3 WHERE organisation_id = $1 AND id = $2";
+            tx.execute(SQL, params![organisation_id, it.id, summary]).await?;
+        }
         return Ok((None, incident.map(|it| it.id)));
     };
     let (subject, track) = (subject.clone(), Track::Verdict);

@@ -297,6 +297,28 @@ async fn a_dead_letter_is_replayed_from_the_start_or_discarded_and_neither_twice
 }
 
 #[tokio::test]
+async fn resent_letters_keep_their_order() {
+    on_both(async |store| {
+        let (outbox, incident) = (Outbox::new(store), clock::new_id());
+        let opening = outbox.put(incident, 1, NoticeKind::Opened, 100).await;
+        let end = outbox.put(incident, 2, NoticeKind::Resolved, 100).await;
+        let mut tx = outbox.store.begin().await.unwrap();
+        tx.execute("UPDATE deliveries SET state = 'dead'", params![]).await.unwrap();
+        for id in [end, opening] {
+            assert!(deliveries::replay(&mut tx, outbox.organisation, id, 200).await.unwrap());
+        }
+        tx.commit().await.unwrap();
+        for id in [opening, end] {
+            let claimed = outbox.one(200).await.unwrap();
+            assert_eq!(claimed.delivery.id, id);
+            assert!(outbox.one(200).await.is_none());
+            outbox.finish(&claimed, &failed(Next::Dead), 200).await;
+        }
+    })
+    .await;
+}
+
+#[tokio::test]
 async fn what_waits_for_a_dead_channel_is_buried_but_not_what_is_being_sent() {
     on_both(async |store| {
         let outbox = Outbox::new(store);

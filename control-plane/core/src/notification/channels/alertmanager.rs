@@ -5,11 +5,11 @@
 //! alerts. It routes by labels too, so the members of a group are sent alone.
 
 use super::webhook::check_url;
-use super::words::{lists, page, summary};
+use super::words::{ended_at, lists, page, summary};
 use super::{Channel, FieldForm, KindInfo, SecretText, check_key, check_line};
 use crate::notification::limits::ALERTMANAGER_TEXT_CHARS;
 use crate::notification::{
-    AttemptResult, Content, HttpAnswer, HttpRequest, Notice, NoticeKind, Outgoing, Payload,
+    AttemptResult, Content, HttpAnswer, HttpRequest, Notice, Outgoing, Payload,
 };
 use crate::secrets::Form;
 use hyperverge_protocol::json::trimmed;
@@ -134,18 +134,17 @@ fn alert(outgoing: &Outgoing) -> Value {
         alert["generatorURL"] = json!(page);
     }
     let Content::Notice(notice, _) = &outgoing.content else { return alert };
-    let old = outgoing.reference.as_ref();
+    let (old, ended_at) = (outgoing.reference.as_ref(), ended_at(outgoing));
     // The end of an incident ends the existing alert, whatever severity it reports.
-    let same = old.filter(|old| {
-        notice.kind == NoticeKind::Resolved || old["labels"]["severity"] == json!(notice.severity)
-    });
+    let same =
+        old.filter(|old| ended_at.is_some() || old["labels"]["severity"] == json!(notice.severity));
     alert["labels"] = same.map_or_else(|| labels(notice), |old| old["labels"].clone());
     alert["startsAt"] = json!(time(notice.started_at_ms));
     if let Some(runbook) = &notice.runbook {
         alert["annotations"]["runbook_url"] = json!(runbook);
     }
-    if notice.kind == NoticeKind::Resolved {
-        alert["endsAt"] = json!(notice.resolved_at_ms.map(time));
+    if let Some(at) = ended_at {
+        alert["endsAt"] = json!(time(at));
     }
     alert
 }

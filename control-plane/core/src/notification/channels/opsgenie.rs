@@ -2,7 +2,7 @@
 //! same API.
 
 use super::webhook::check_url;
-use super::words::{Urgency, fitted, lists, page, sender, summary, urgency};
+use super::words::{Urgency, ended_at, fitted, lists, page, sender, summary, urgency};
 use super::{Channel, FieldForm, KindInfo, SecretText, check_key};
 use crate::notification::limits::{OPSGENIE_MESSAGE_CHARS, OPSGENIE_TEXT_CHARS};
 use crate::notification::{
@@ -70,6 +70,7 @@ impl Channel for OpsgenieConfig {
         let words = &outgoing.message;
         let alerts = self.alerts();
         let kind = match &outgoing.content {
+            _ if ended_at(outgoing).is_some() => NoticeKind::Resolved,
             Content::Notice(notice, _) => notice.kind,
             Content::Test { .. } => NoticeKind::Opened,
         };

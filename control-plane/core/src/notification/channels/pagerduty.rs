@@ -1,7 +1,7 @@
 //! `pagerduty`: an alert for each incident, through the Events API v2. It ends with the incident.
 
 use super::webhook::check_url;
-use super::words::{Urgency, fitted, page, page_label, urgency};
+use super::words::{Urgency, ended_at, fitted, page, page_label, urgency};
 use super::{Channel, FieldForm, KindInfo, SecretText, check_key};
 use crate::notification::limits::PAGERDUTY_SUMMARY_CHARS;
 use crate::notification::{AttemptResult, Content, HttpAnswer, HttpRequest, Outgoing, Payload};
@@ -90,10 +90,10 @@ fn event(outgoing: &Outgoing) -> Value {
         Content::Test { .. } => (test_key(outgoing), &outgoing.channel_name),
     };
     let severity = match urgency(outgoing) {
-        Urgency::Good => return resolve(&key),
+        _ if ended_at(outgoing).is_some() => return resolve(&key),
         Urgency::Critical => "critical",
         Urgency::Warning => "warning",
-        Urgency::Info => "info",
+        Urgency::Info | Urgency::Good => "info",
     };
     let mut details: Map<String, Value> =
         words.facts.iter().map(|fact| (fact.label.to_owned(), json!(fact.text))).collect();

@@ -38,6 +38,15 @@ pub(super) fn urgency(outgoing: &Outgoing) -> Urgency {
     }
 }
 
+/// When the alert ended, for receivers that hold alerts. A late message must not open one that is over.
+pub(super) fn ended_at(outgoing: &Outgoing) -> Option<i64> {
+    let Content::Notice(notice, circumstances) = &outgoing.content else { return None };
+    match notice.kind {
+        NoticeKind::Resolved => notice.resolved_at_ms.or(Some(circumstances.made_at)),
+        _ => circumstances.standing.as_ref()?.resolved_at_ms,
+    }
+}
+
 /// The colour of a message's urgency, as `0xRRGGBB`.
 pub fn colour(outgoing: &Outgoing) -> u32 {
     look(outgoing).colour()

@@ -13,6 +13,10 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use uuid::Uuid;
 
+/// How long steps and reminders wait for a failed check after an absence of the control plane, ms.
+pub const RETURN_MS: i64 = 60_000;
+const RETURN_POLL_MS: i64 = 2_000;
+
 /// The step that each alert has reached and lacks a message for.
 type Steps = BTreeMap<AlertKey, NoticeFollowUp>;
 
@@ -54,6 +58,9 @@ impl<'a> Comparison<'a> {
                 self.compare_at(first, due_at);
                 continue;
             }
+            if self.awaits_results(matched) {
+                return self.compare_at(first, self.now + RETURN_POLL_MS);
+            }
             let follow_up = NoticeFollowUp {
                 unacknowledged_ms: self.now - announced_at(first),
                 route: Some(route.name.clone()),
@@ -93,8 +100,18 @@ impl<'a> Comparison<'a> {
             self.compare_at(first, if due_at > self.now { due_at } else { self.now + UNSTEADY_MS });
             return None;
         }
+        if self.awaits_results(members) {
+            self.compare_at(first, self.now + RETURN_POLL_MS);
+            return None;
+        }
         let unacknowledged_ms = self.now - announced_at(first);
         Some(NoticeFollowUp { unacknowledged_ms, route: None, step: None })
+    }
+
+    /// A failure may have ended while the control plane was away.
+    fn awaits_results(&self, incidents: &[&Incident]) -> bool {
+        let failed_at = |it: &&Incident| self.snapshot.paging.monitor(it)?.failed_at;
+        incidents.iter().filter_map(failed_at).max() < self.snapshot.returned_at
     }
 
     fn is_unattended(&self, incident: &Incident) -> bool {

@@ -30,6 +30,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use uuid::Uuid;
 
+pub use escalation::RETURN_MS;
 pub use held::{AlertKey, HeldMember, Level, Mark, Outbox};
 
 /// Some incidents, with all others that share a group or an alert with them.
@@ -49,6 +50,8 @@ pub struct AlertSnapshot {
     pub announced_before: BTreeMap<Uuid, i64>,
     /// When silences and maintenance windows covered each monitor, in order.
     pub paused: BTreeMap<Uuid, Vec<Range<i64>>>,
+    /// When the control plane returned from an absence, within the last [`RETURN_MS`].
+    pub returned_at: Option<i64>,
     /// See [`PagingChanges::evidence`](super::PagingChanges).
     pub evidence: BTreeMap<Uuid, Value>,
 }

@@ -6,7 +6,7 @@ use crate::notification::NoticeKind;
 use crate::paging::cause::{self, Cause, CauseKind};
 use crate::paging::stage::Stage;
 use crate::paging::{Candidate, Form, GroupRef, Join};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
 impl Planner<'_> {
@@ -98,13 +98,13 @@ impl Planner<'_> {
         self.send(candidate, event, kind, (over, quiet), group);
     }
 
-    /// Incidents without a group that wait because one of `members` is down.
+    /// Incidents without a group that wait because one of `members` is down, also through others.
     fn suppressed_by(&self, members: &[usize]) -> Vec<Uuid> {
-        let names: BTreeSet<&str> =
-            members.iter().map(|member| self.input.candidates[*member].name.as_str()).collect();
-        let candidates = self.input.candidates.iter().zip(&self.stages);
-        let suppressed = candidates.filter(|(candidate, stage)| {
-            let by = match stage {
+        let mut children: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
+        for (position, stage) in self.stages.iter().enumerate() {
+            let candidate = &self.input.candidates[position];
+            let parent = match stage {
+                _ if candidate.group.is_some() => None,
                 Stage::Suppressed { down, .. } => *down,
                 // It has only just failed, so its own announcement is not due yet.
                 Stage::Rests if candidate.verdict == Verdict::Down && !candidate.paged => {
@@ -113,8 +113,20 @@ impl Planner<'_> {
                 }
                 _ => None,
             };
-            by.is_some_and(|parent| names.contains(parent)) && candidate.group.is_none()
-        });
-        suppressed.map(|(candidate, _)| candidate.incident_id).collect()
+            if let Some(parent) = parent {
+                children.entry(parent).or_default().push(position);
+            }
+        }
+        let (mut next, mut found) = (members.to_vec(), BTreeSet::new());
+        while let Some(position) = next.pop() {
+            let name = self.input.candidates[position].name.as_str();
+            let own = children.remove(name).unwrap_or_default();
+            found.extend(&own);
+            next.extend(own);
+        }
+        found
+            .into_iter()
+            .map(|position: usize| self.input.candidates[position].incident_id)
+            .collect()
     }
 }

@@ -103,3 +103,33 @@ async fn nobody_is_reached_until_a_receiver_accepts_something() {
     stage.until(id, |it| it.state == DeliveryState::Delivered).await;
     assert!(!reaches_nobody(121_000).await);
 }
+
+#[tokio::test]
+async fn late_opening_opens_no_alert_that_is_over() {
+    let (stage, incident) = (Stage::new().await, clock::new_id());
+    const INCIDENT: &str = "INSERT INTO incidents (organisation_id, id, subject_kind, subject_id,
+            subject_name, state, verdict, scope, severity, summary, regions, started_at, opened_at,
+            resolved_at, last_event, paged)
+        VALUES ($1, $2, 'monitor', '1', 'shop', 'resolved', 'down', 'global', 'critical',
+            'x', '[]', 1, 2, 1767323770000, 2, TRUE)";
+    let mut sent = Vec::new();
+    for (kind, config, end) in [
+        (ChannelKind::Pagerduty, json!({ "routing_key": "k" }), r#""event_action":"resolve""#),
+        (ChannelKind::Opsgenie, json!({ "api_key": "k" }), "/close?"),
+        (ChannelKind::Alertmanager, json!({}), r#""endsAt":"2026-01-02T03:16:10"#),
+    ] {
+        let receiver = Receiver::start([]).await;
+        let channel = channel(&stage, kind, config, &receiver).await;
+        sent.push((stage.tell_one(channel, &opened(incident)).await, receiver, end));
+    }
+    let mut tx = stage.shared.store.begin().await.unwrap();
+    tx.execute(INCIDENT, params![stage.organisation, incident]).await.unwrap();
+    tx.execute("UPDATE deliveries SET created_at = created_at - 7200000", params![]).await.unwrap();
+    tx.commit().await.unwrap();
+    let _running = stage.run(QUICK);
+    for (id, receiver, end) in sent {
+        stage.until(id, |it| it.state == DeliveryState::Delivered).await;
+        let request = &receiver.received()[0];
+        assert!(request.line.contains(end) || request.body.contains(end), "{}", request.body);
+    }
+}
