@@ -450,7 +450,7 @@ proptest! {
                 match loud.map(|intent| intent.kind) {
                     Some(NoticeKind::Opened) => {
                         prop_assert_eq!(change.verdict, Verdict::Down);
-                        prop_assert!(!open.as_ref().is_some_and(|open| open.phase != OutagePhase::None));
+                        prop_assert!(open.as_ref().is_none_or(|open| open.phase == OutagePhase::None));
                     }
                     Some(NoticeKind::Widened) => prop_assert!(open.as_ref().is_some_and(Open::is_announced)),
                     Some(NoticeKind::Resolved) => prop_assert_eq!(change.kind(), EventKind::Resolved),
