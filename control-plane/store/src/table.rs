@@ -14,7 +14,7 @@ pub trait Record: Clone + PartialEq + Send + Sync + 'static {
     fn revision(&self) -> i64;
     /// Makes this the next revision.
     fn revise(&mut self, now: i64);
-    /// Whether such rows decide who is notified.
+    /// Whether a change of such a row can change the channels of an open incident.
     const ROUTES_ALERTS: bool = false;
     /// The columns in the order of [`Table::insert`], without the organisation.
     fn values(&self) -> Result<Vec<Value>, StoreError>;

@@ -22,7 +22,7 @@
 //!   (`ending.rs`). An outage also resolves if a warning remains. If it flaps, it must settle first.
 //!
 //! Every change has a sentence for people and its reasons. One that may matter to a receiver leaves
-//! an [`Intent`]. When that is due, [`crate::paging`] decides who is notified.
+//! an [`Intent`]. When that is due, [`crate::paging`] decides which channels get a message.
 
 mod announcement;
 pub mod certificate;

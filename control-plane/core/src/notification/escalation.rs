@@ -1,4 +1,4 @@
-//! The settings for incidents that nobody acknowledges. `paging/follow_up/` applies them.
+//! The settings for incidents that nobody acknowledges. `paging/alerts/` applies them.
 
 use super::limits::{ESCALATION_STEPS, FOLLOW_UP_LONGEST, REMINDER_SHORTEST};
 use super::route::check_channels;

@@ -181,7 +181,7 @@ pub async fn counts(tx: &mut Tx) -> Result<(i64, i64), StoreError> {
 }
 
 /// The present state of the delivery's alert: that of a member that still fails, or else of the last
-/// that ended. `None` if the incident is no longer stored.
+/// that ended. `None` if the incident was deleted.
 pub async fn standing(tx: &mut Tx, delivery: &Delivery) -> Result<Option<Standing>, StoreError> {
     const MEMBER: &str = "SELECT i.state, i.verdict, i.resolved_at
         FROM alert_members m CROSS JOIN incidents i
