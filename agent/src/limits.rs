@@ -52,8 +52,6 @@ pub const RECONNECT_FIRST: Duration = Duration::from_millis(200);
 pub const RECONNECT_CAP: Duration = Duration::from_secs(15);
 /// The wait after the control plane has refused this agent.
 pub const REJECTED_WAIT: Duration = Duration::from_secs(300);
-/// After a session of this length, the waits start again with the shortest.
-pub const SESSION_STABLE_MS: i64 = 30_000;
 
 /// QUIC: the interval for pings. Some routers forget UDP connections after 20 to 30 s.
 pub const KEEP_ALIVE: Duration = Duration::from_secs(15);

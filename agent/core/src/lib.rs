@@ -24,6 +24,7 @@ pub mod judge;
 pub mod limits;
 pub mod missed;
 pub mod rate;
+pub mod reconnects;
 pub mod routes;
 pub mod schedule;
 pub mod secrets;

@@ -105,6 +105,8 @@ pub const UNACKNOWLEDGED_MS: i64 = 15_000;
 pub const ATTEMPTS_APART_MS: i64 = 500;
 /// How long QUIC is tried alone. Then WebSocket is tried too.
 pub const FALL_BACK_AFTER_MS: i64 = 3_000;
+/// After a session of this length, the waits between connections start again with the shortest.
+pub const SESSION_STABLE_MS: i64 = 30_000;
 /// How often a stalled session looks for another route.
 pub const SEARCH_EVERY_MS: i64 = 5_000;
 /// How often a working session tries better routes.

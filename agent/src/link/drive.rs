@@ -192,7 +192,7 @@ impl LinkTask {
             }
             Effect::Established { region } => {
                 info!(region, "session established");
-                self.established_ms = Some(clock::boot_ms());
+                self.reconnects.handle_established(clock::boot_ms());
                 self.spool.set_session(true);
                 self.status.link().establish(wires.route.clone(), region, clock::boot_ms());
                 self.metrics.link_up.set(1);
@@ -202,6 +202,7 @@ impl LinkTask {
             Effect::Acknowledged { lane, number, stored, duplicates, refused } => {
                 let stored = Acknowledged { lane, number, stored, duplicates, refused };
                 wires.progress.handle_acknowledged(self.note_waiting() > 0, clock::boot_ms());
+                self.reconnects.handle_acknowledged();
                 self.status.link().acknowledged_ms = Some(clock::boot_ms());
                 self.spool.acknowledged(stored).await;
                 Ok(())

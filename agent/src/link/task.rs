@@ -11,6 +11,7 @@ use crate::metrics::Metrics;
 use crate::spool::{Found, Numbers, Spool};
 use crate::status::Status;
 use crate::{clock, limits};
+use hyperverge_agent_core::reconnects::Reconnects;
 use hyperverge_agent_core::routes::{Routes, Stall};
 use hyperverge_agent_core::session::{Disconnect, Session};
 use hyperverge_protocol::backoff::Backoff;
@@ -67,7 +68,7 @@ pub struct LinkTask {
     pub(super) status: Arc<Status>,
     /// When the current frame arrived, on the boot clock.
     pub(super) received_us: i64,
-    pub(super) established_ms: Option<i64>,
+    pub(super) reconnects: Reconnects,
     pub(super) leave_requests: mpsc::Receiver<oneshot::Sender<bool>>,
     /// Whether the control plane reads which of its keys the agent trusts.
     pub(super) may_report_keys: bool,
@@ -104,7 +105,7 @@ impl LinkTask {
             metrics: around.metrics,
             status: around.status,
             received_us: 0,
-            established_ms: None,
+            reconnects: Reconnects::default(),
             leave_requests: around.leave_requests,
             may_report_keys: false,
             may_leave: false,
@@ -127,7 +128,7 @@ impl LinkTask {
 
     /// Works until `stop`. Then sends what it can within a few seconds.
     async fn run(mut self, stop: CancellationToken) {
-        let (mut attempt, mut next) = (0, None);
+        let mut next = None;
         loop {
             self.note_sealed();
             self.note_waiting();
@@ -151,15 +152,10 @@ impl LinkTask {
                 },
                 Err(error) => self.report(&error),
             }
-            let lasted = self.established_ms.take().map(|since| clock::boot_ms() - since);
-            if lasted.is_some_and(|lasted| lasted >= limits::SESSION_STABLE_MS) {
-                attempt = 0;
-            }
             if self.reload_keys() {
                 continue;
             }
-            let wait = BACKOFF.delay(attempt, &mut clock::rng()).max(least);
-            attempt = attempt.saturating_add(1);
+            let wait = BACKOFF.delay(self.reconnects.next_wait(), &mut clock::rng()).max(least);
             tokio::select! {
                 () = tokio::time::sleep(wait) => {}
                 () = stop.cancelled() => return,
@@ -175,8 +171,8 @@ impl LinkTask {
         info!(peer, "connected");
         self.metrics.link_connects_total.inc();
         self.routes.handle_connected(clock::boot_ms());
-        self.established_ms = None;
         let ended = self.drive(link, stop).await;
+        self.reconnects.handle_disconnected(clock::boot_ms());
         let stall = match &ended {
             Ended::Moved(_, stall) => *stall,
             // A gateway that sends the agent away is avoided like one that does not answer.

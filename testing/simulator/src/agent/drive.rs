@@ -17,8 +17,6 @@ mod bytes_of;
 
 /// The clock's offset is written this often.
 const PERSIST_EVERY_MS: i64 = 30_000;
-/// A session that lived this long starts the backoff anew.
-const SESSION_STABLE_MS: i64 = 30_000;
 /// How long an agent may work from a set.
 const LIFETIME_MS: i64 = 24 * 3_600_000;
 
@@ -68,7 +66,6 @@ impl Agent {
     ) -> (Vec<Action>, Option<i64>) {
         self.with(cast, now, |process, place| {
             process.connection = Some(connection);
-            process.established_ms = None;
             process.session.handle_connected(place.boot.clock(place.now));
             process.look(place);
         })
@@ -224,8 +221,9 @@ impl Process {
                         self.session.handle_reconciled(boot_ms);
                     }
                 }
-                Asked::Established { .. } => self.established_ms = Some(boot_ms),
+                Asked::Established { .. } => self.reconnects.handle_established(boot_ms),
                 Asked::Acknowledged { lane, number, .. } => {
+                    self.reconnects.handle_acknowledged();
                     let batch = place.disk.acknowledged(lane, number);
                     place.actions.extend(batch.map(|batch| Action::Acknowledged { lane, batch }));
                 }
@@ -242,9 +240,7 @@ impl Process {
         let boot_ms = place.boot.clock(place.now);
         self.connection = None;
         self.session.handle_disconnected();
-        if self.established_ms.take().is_some_and(|since| boot_ms - since >= SESSION_STABLE_MS) {
-            self.attempt = 0;
-        }
+        self.reconnects.handle_disconnected(boot_ms);
         place.actions.push(Action::Connect { after: -1 });
     }
 

@@ -5,6 +5,7 @@ use crate::world::cast::MonitorIndex;
 use hyperverge_agent_core::Lane;
 use hyperverge_agent_core::batch::Batcher;
 use hyperverge_agent_core::clock::ControlClock;
+use hyperverge_agent_core::reconnects::Reconnects;
 use hyperverge_agent_core::schedule::{Caps, Now, Resume, Schedule};
 use hyperverge_agent_core::session::Session;
 
@@ -24,10 +25,7 @@ pub struct Process {
     pub(super) resume: Resume,
     /// Whether a set is in force.
     pub(super) started: bool,
-    /// Attempts to connect since the last session that lasted.
-    pub attempt: u32,
-    /// When it was established, boot clock.
-    pub(super) established_ms: Option<i64>,
+    pub reconnects: Reconnects,
     /// The connection it has, by number.
     pub connection: Option<u64>,
     /// When it wants to be woken; a wake for another time is void.
@@ -49,8 +47,7 @@ impl Process {
             persisted_ms: boot.clock(now),
             resume,
             started: false,
-            attempt: 0,
-            established_ms: None,
+            reconnects: Reconnects::default(),
             connection: None,
             wake_at: None,
         }

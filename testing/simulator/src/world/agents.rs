@@ -135,13 +135,13 @@ impl World {
     fn connect_after(&mut self, agent: AgentIndex, after: i64) {
         let epoch = self.agents[agent].epoch;
         let Some(process) = self.agents[agent].process.as_mut() else { return };
+        let number = process.reconnects.next_wait();
         let wait = if after >= 0 {
             after
         } else {
-            let wait = BACKOFF.delay(process.attempt, self.probes.generator());
+            let wait = BACKOFF.delay(number, self.probes.generator());
             i64::try_from(wait.as_millis()).unwrap_or(i64::MAX)
         };
-        process.attempt = process.attempt.saturating_add(1);
         self.queue.push(self.now + wait.max(1), Event::Connect { agent, epoch });
     }
 
