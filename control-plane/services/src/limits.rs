@@ -29,11 +29,13 @@ pub const KNOWN_ADDRESS_HASHES: usize = 2;
 pub const PASSWORD_HASH_WAIT: Duration = Duration::from_secs(5);
 /// Accounts, and networks, whose failed sign-ins are remembered.
 pub const THROTTLE_ENTRIES: usize = 10_000;
-/// How long a process owns a delivery that it claimed, from the start of the attempt.
-pub const DELIVERY_LEASE: Duration = Duration::from_secs(60);
-/// The timeout of one delivery attempt. It is well within the lease.
+/// How long a process owns a delivery without renewing its claim. After a crash, the message waits so long.
+pub const DELIVERY_LEASE: Duration = Duration::from_secs(5);
+/// The shortest time between two extensions of all leases, so that a slow database lets them end too.
+pub const LEASE_EXTENSIONS_APART_MS: i64 = 60_000;
+/// The timeout of one delivery attempt.
 pub const DELIVERY_ATTEMPT: Duration = Duration::from_secs(30);
-/// The timeout of an attempt by mail. Each step has its own timeout too, and the lease is renewed.
+/// The timeout of an attempt by mail. Each step has its own timeout too.
 pub const MAIL_ATTEMPT: Duration = Duration::from_secs(1_800);
 /// How often the notifier polls the outbox if nothing wakes it.
 pub const DELIVERY_POLL: Duration = Duration::from_secs(1);

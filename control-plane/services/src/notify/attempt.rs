@@ -3,6 +3,7 @@
 use super::actions::action_links;
 use super::config::OpenChannel;
 use super::dispatch::Pace;
+use super::lease;
 use super::outcomes::{Outcome, Outcomes};
 use super::sender::{Progress, Senders};
 use crate::limits::{ANSWERING_ATTEMPTS, DELIVERY_RECORD};
@@ -143,7 +144,7 @@ pub(super) async fn run(
     let run = match &*attempt.channel {
         Ok(channel) => tokio::select! {
             run = send(senders, channel, &attempt, deadline, &progress, cut_off) => run,
-            () = keep_lease(shared, &attempt.claimed, pace.lease) => {
+            () = lease::keep(shared, &attempt.claimed, pace.lease) => {
                 Run::Ended(AttemptResult::Unknown { why: "another process took it over".to_owned() })
             }
         },
@@ -167,39 +168,23 @@ pub(super) async fn run(
                 let error = (result != AttemptResult::Accepted).then(|| label(&result).into());
                 trace.end(exporter, delivery, attempt.kind, error, began.elapsed());
             }
-            if let (AttemptResult::Accepted, Ok(channel)) = (&result, &*attempt.channel) {
-                // The next message about the incident also changes the first one, so finish this
-                // before it can go out.
-                let following = senders.follow_up(channel, &attempt.outgoing);
-                cut_off.run_until_cancelled(following).await;
+            let finish = async {
+                if let (AttemptResult::Accepted, Ok(channel)) = (&result, &*attempt.channel) {
+                    // The next message about the incident also changes the first one, so finish
+                    // this before it can go out.
+                    let following = senders.follow_up(channel, &attempt.outgoing);
+                    cut_off.run_until_cancelled(following).await;
+                }
+                record(shared, outcomes, &attempt, result, progress.reference().cloned()).await
+            };
+            let renewals = lease::keep(shared, &attempt.claimed, pace.lease);
+            tokio::select! {
+                quiet = finish => quiet,
+                never = renewals.then(|()| std::future::pending()) => never,
             }
-            record(shared, outcomes, &attempt, result, progress.reference().cloned()).await
         }
     };
     Ended { channel, quiet }
-}
-
-/// Renews the lease of a delivery during the attempt. Returns when another process has taken it
-/// over.
-async fn keep_lease(shared: &Shared, claimed: &Claimed, lease: Duration) {
-    let lease_ms = i64::try_from(lease.as_millis()).unwrap_or(i64::MAX);
-    loop {
-        tokio::time::sleep(lease / 3).await;
-        let renew = async {
-            let mut tx = shared.store.begin().await?;
-            let until = tx.now().await?.saturating_add(lease_ms);
-            let is_held = deliveries::renew(&mut tx, claimed, until).await?;
-            tx.commit().await?;
-            Ok::<_, StoreError>(is_held)
-        };
-        match renew.await {
-            Ok(true) => {}
-            Ok(false) => return,
-            Err(error) => {
-                warn!(error = error_chain(&error), "cannot renew a delivery's lease");
-            }
-        }
-    }
 }
 
 /// Runs a sender until it ends, the deadline passes or the process stops. If the sender panics, the

@@ -6,6 +6,7 @@
 
 use super::attempt::{self, Attempt, Ended, error_chain};
 use super::config::OpenChannel;
+use super::lease::{self, DatabasePauses};
 use super::outcomes::Outcomes;
 use super::sender::Senders;
 use crate::limits;
@@ -66,6 +67,7 @@ pub struct Notifier {
     settings: Option<watch::Receiver<Arc<Settings>>>,
     pace: Pace,
     holder: Uuid,
+    pauses: DatabasePauses,
     running: JoinSet<Ended>,
     busy: BTreeMap<ChannelKey, usize>,
     /// Receivers that asked for a pause, and when it ends.
@@ -86,6 +88,7 @@ impl Notifier {
             settings: None,
             pace,
             holder: clock::new_id(),
+            pauses: DatabasePauses::default(),
             running: JoinSet::new(),
             busy: BTreeMap::new(),
             quiet: BTreeMap::new(),
@@ -164,6 +167,7 @@ impl Notifier {
         }
         let mut tx = self.shared.store.read().await?;
         let now = tx.now().await?;
+        self.pauses.handle_answer(now, self.pace.lease);
         let mut due = deliveries::due_channels(&mut tx, now, limits::DUE_CHANNELS).await?;
         let monotonic = clock::monotonic();
         if self.counted_at.is_none_or(|at| monotonic - at >= limits::OUTBOX_COUNT) {
@@ -209,6 +213,8 @@ impl Notifier {
         }
         let mut tx = self.shared.store.begin().await?;
         let now = tx.now().await?;
+        self.pauses.handle_answer(now, self.pace.lease);
+        self.pauses.extend_leases(&mut tx, now).await?;
         let Some(channel) = self.usable(&mut tx, key, now).await? else {
             return tx.commit().await;
         };
@@ -223,7 +229,7 @@ impl Notifier {
             channel_id: key.1,
             holder: self.holder,
             now,
-            lease_ms: i64::try_from(self.pace.lease.as_millis()).unwrap_or(i64::MAX),
+            lease_ms: lease::milliseconds(self.pace.lease),
             limit: i64::try_from(free).unwrap_or(1),
             is_read: channel.kind().info().is_read,
         };

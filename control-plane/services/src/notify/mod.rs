@@ -21,6 +21,7 @@ mod dispatch;
 mod email;
 mod http;
 mod idle;
+mod lease;
 mod outcomes;
 mod reminders;
 mod report_letter;

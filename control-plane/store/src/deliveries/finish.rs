@@ -73,6 +73,13 @@ pub async fn renew(tx: &mut Tx, claimed: &Claimed, until: i64) -> Result<bool, S
     Ok(tx.execute(SQL, values).await? == 1)
 }
 
+/// Lets all leases that end within `span` last until its end.
+pub async fn extend_leases(tx: &mut Tx, span: std::ops::Range<i64>) -> Result<(), StoreError> {
+    const SQL: &str = "UPDATE deliveries SET lease_until = $2
+        WHERE state = 'pending' AND lease_until > $1 AND lease_until < $2";
+    tx.execute(SQL, params![span.start, span.end]).await.map(drop)
+}
+
 /// Releases a delivery that was certainly not sent, as if it had not been claimed.
 pub async fn release(tx: &mut Tx, claimed: &Claimed) -> Result<bool, StoreError> {
     const SQL: &str = "UPDATE deliveries SET attempts = attempts - 1, outcome_unknown = $4,

@@ -13,7 +13,7 @@ pub use collect::pace;
 pub use dead::{
     bury_channel, dead_letter, dead_letters, discard, discard_channel, replay, replay_all, revive,
 };
-pub use finish::{finish, finish_delivered, release, renew};
+pub use finish::{extend_leases, finish, finish_delivered, release, renew};
 
 use super::{Row, StoreError, Tx, listed_id, rows_text};
 use crate::{from_row, params};

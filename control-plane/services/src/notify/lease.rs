@@ -1,0 +1,77 @@
+//! Keeps the leases of deliveries. They are short, so that another process soon sends what a crashed one had claimed.
+
+use super::attempt::error_chain;
+use crate::limits::LEASE_EXTENSIONS_APART_MS;
+use crate::shared::Shared;
+use hyperverge_control_store::deliveries::{self, Claimed};
+use hyperverge_control_store::{StoreError, Tx};
+use hyperverge_logging::warn;
+use std::ops::Range;
+use std::time::Duration;
+
+/// Renews the lease of a delivery. Returns when it is finished, or another process has taken it over.
+pub(super) async fn keep(shared: &Shared, claimed: &Claimed, lease: Duration) {
+    loop {
+        tokio::time::sleep(lease / 3).await;
+        let renew = async {
+            let mut tx = shared.store.begin().await?;
+            let until = tx.now().await?.saturating_add(milliseconds(lease));
+            let is_held = deliveries::renew(&mut tx, claimed, until).await?;
+            tx.commit().await?;
+            Ok::<_, StoreError>(is_held)
+        };
+        match renew.await {
+            Ok(true) => {}
+            Ok(false) => return,
+            Err(error) => warn!(error = error_chain(&error), "cannot renew a delivery's lease"),
+        }
+    }
+}
+
+pub(super) fn milliseconds(lease: Duration) -> i64 {
+    i64::try_from(lease.as_millis()).unwrap_or(i64::MAX)
+}
+
+/// Notices when the database did not answer. Nobody could renew a lease then, so its end proves no crash.
+#[derive(Debug, Default)]
+pub(super) struct DatabasePauses {
+    answered_at: Option<i64>,
+    resumed_at: Option<i64>,
+    /// Leases that end in this time have yet to be extended to its end.
+    to_extend: Option<Range<i64>>,
+}
+
+impl DatabasePauses {
+    /// The database has answered with its time.
+    pub(super) fn handle_answer(&mut self, now: i64, lease: Duration) {
+        let lease_ms = milliseconds(lease);
+        let paused_at = self.answered_at.replace(now).filter(|at| now - at > lease_ms / 2);
+        let is_allowed = self.resumed_at.is_none_or(|at| now - at >= LEASE_EXTENSIONS_APART_MS);
+        if let Some(paused_at) = paused_at.filter(|_| is_allowed) {
+            self.resumed_at = Some(now);
+            self.to_extend = Some(paused_at..now.saturating_add(lease_ms));
+        }
+    }
+
+    /// Call it in each transaction that claims.
+    pub(super) async fn extend_leases(&mut self, tx: &mut Tx, now: i64) -> Result<(), StoreError> {
+        self.to_extend.take_if(|span| span.end <= now);
+        let Some(span) = self.to_extend.clone() else { return Ok(()) };
+        deliveries::extend_leases(tx, span).await
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_pause_extends_leases_once_a_minute() {
+        let mut pauses = DatabasePauses::default();
+        let spans = [0, 1_000, 21_000, 30_000, 90_000].map(|now| {
+            pauses.handle_answer(now, Duration::from_secs(5));
+            pauses.to_extend.take()
+        });
+        assert_eq!(spans, [None, None, Some(1_000..26_000), None, Some(30_000..95_000)]);
+    }
+}
