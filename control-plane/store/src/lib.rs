@@ -105,6 +105,7 @@ mod held;
 mod migrator;
 mod older;
 mod postgres;
+mod profile;
 mod sqlite;
 mod table;
 mod tx;
@@ -278,22 +279,28 @@ impl Store {
     }
 
     /// Begins a transaction that writes. SQLite has one writer at a time.
+    #[track_caller]
     pub fn begin(&self) -> BoxFuture<'_, Result<Tx, StoreError>> {
+        let profile = profile::Profile::start(std::panic::Location::caller(), true);
         Box::pin(async move {
-            match &self.backend {
-                Backend::Sqlite(database) => database.begin().await,
-                Backend::Postgres(database) => database.begin().await,
-            }
+            let tx = match &self.backend {
+                Backend::Sqlite(database) => database.begin().await?,
+                Backend::Postgres(database) => database.begin().await?,
+            };
+            Ok(tx.with_profile(profile))
         })
     }
 
     /// Begins a transaction that only reads, from one snapshot.
+    #[track_caller]
     pub fn read(&self) -> BoxFuture<'_, Result<Tx, StoreError>> {
+        let profile = profile::Profile::start(std::panic::Location::caller(), false);
         Box::pin(async move {
-            match &self.backend {
-                Backend::Sqlite(database) => database.read().await,
-                Backend::Postgres(database) => database.read().await,
-            }
+            let tx = match &self.backend {
+                Backend::Sqlite(database) => database.read().await?,
+                Backend::Postgres(database) => database.read().await?,
+            };
+            Ok(tx.with_profile(profile))
         })
     }
 

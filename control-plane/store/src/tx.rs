@@ -1,11 +1,17 @@
 //! A transaction. If it is dropped without [`Tx::commit`], it is rolled back.
 
+use super::profile::Profile;
 use super::{Dialect, Row, StoreError, Value, postgres, sqlite};
 use futures_util::future::BoxFuture;
+use hyperverge_control_base::clock;
+use std::time::Instant;
 
 /// An open transaction on either database.
 #[derive(Debug)]
-pub struct Tx(pub(super) TxKind);
+pub struct Tx {
+    pub(super) kind: TxKind,
+    profile: Option<Box<Profile>>,
+}
 
 #[derive(Debug)]
 pub(super) enum TxKind {
@@ -14,9 +20,24 @@ pub(super) enum TxKind {
 }
 
 impl Tx {
+    pub(super) fn new(kind: TxKind) -> Self {
+        Self { kind, profile: None }
+    }
+
+    pub(super) fn with_profile(mut self, profile: Option<Box<Profile>>) -> Self {
+        self.profile = profile;
+        self.profile.iter_mut().for_each(|profile| profile.handle_begun());
+        self
+    }
+
+    /// Adds a statement that has ended to the profile.
+    pub(super) fn measured(&mut self, sql: &'static str, rows: u64, began: Instant) {
+        self.profile.iter_mut().for_each(|profile| profile.add(sql, rows, began));
+    }
+
     /// Which database this uses.
     pub fn dialect(&self) -> Dialect {
-        match self.0 {
+        match self.kind {
             TxKind::Sqlite(_) => Dialect::Sqlite,
             TxKind::Postgres(_) => Dialect::Postgres,
         }
@@ -29,10 +50,13 @@ impl Tx {
         params: Vec<Value>,
     ) -> BoxFuture<'_, Result<u64, StoreError>> {
         Box::pin(async move {
-            match &mut self.0 {
-                TxKind::Sqlite(tx) => tx.execute(sql, params).await,
-                TxKind::Postgres(tx) => tx.execute(sql, params).await,
-            }
+            let began = clock::monotonic();
+            let rows = match &mut self.kind {
+                TxKind::Sqlite(tx) => tx.execute(sql, params).await?,
+                TxKind::Postgres(tx) => tx.execute(sql, params).await?,
+            };
+            self.measured(sql, rows, began);
+            Ok(rows)
         })
     }
 
@@ -54,10 +78,17 @@ impl Tx {
         add: &'a mut (dyn FnMut(Row) + Send),
     ) -> BoxFuture<'a, Result<(), StoreError>> {
         Box::pin(async move {
-            match &mut self.0 {
-                TxKind::Sqlite(tx) => tx.fetch(sql, params, add).await,
-                TxKind::Postgres(tx) => tx.fetch(sql, params, add).await,
+            let (began, mut rows) = (clock::monotonic(), 0);
+            let mut add = |row: Row| {
+                rows += 1;
+                add(row);
+            };
+            match &mut self.kind {
+                TxKind::Sqlite(tx) => tx.fetch(sql, params, &mut add).await?,
+                TxKind::Postgres(tx) => tx.fetch(sql, params, &mut add).await?,
             }
+            self.measured(sql, rows, began);
+            Ok(())
         })
     }
 
@@ -86,7 +117,7 @@ impl Tx {
     pub async fn now(&mut self) -> Result<i64, StoreError> {
         if self.dialect() == Dialect::Sqlite {
             // SQLite runs in this process and uses the same clock.
-            return Ok(hyperverge_control_base::clock::wall_ms());
+            return Ok(clock::wall_ms());
         }
         let rows = self.fetch_all(postgres::NOW, Vec::new()).await?;
         rows.first().ok_or(StoreError::Database(sqlx::Error::RowNotFound))?.get("now")
@@ -105,10 +136,15 @@ impl Tx {
     /// during the commit. Then the caller must check.
     pub fn commit(self) -> BoxFuture<'static, Result<(), StoreError>> {
         Box::pin(async move {
-            match self.0 {
-                TxKind::Sqlite(tx) => tx.commit().await,
-                TxKind::Postgres(tx) => tx.commit().await,
+            let (Self { kind, profile }, began) = (self, clock::monotonic());
+            match kind {
+                TxKind::Sqlite(tx) => tx.commit().await?,
+                TxKind::Postgres(tx) => tx.commit().await?,
             }
+            if let Some(mut profile) = profile {
+                profile.add("COMMIT", 0, began);
+            }
+            Ok(())
         })
     }
 }

@@ -86,7 +86,7 @@ impl Database {
         match begun {
             Ok(held) => {
                 let servers = self.servers.clone();
-                Ok(Tx(TxKind::Postgres(Transaction { held, servers, pool: number })))
+                Ok(Tx::new(TxKind::Postgres(Transaction { held, servers, pool: number })))
             }
             // Either every connection is in use, or the server cannot be reached.
             Err(error @ sqlx::Error::PoolTimedOut) => {

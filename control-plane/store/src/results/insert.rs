@@ -4,6 +4,7 @@ use super::{NewMissed, NewResult, Origin};
 use crate::latency::bands;
 use crate::params;
 use crate::{StoreError, Tx, TxKind, series};
+use hyperverge_control_base::clock;
 use hyperverge_control_core::latency::is_unusual;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use uuid::Uuid;
@@ -67,8 +68,8 @@ pub async fn insert_all(
         }
     }
     bands::mark(tx, unusual.into_iter().collect()).await?;
-    let mut stored = HashMap::new();
-    match &mut tx.0 {
+    let (mut stored, began) = (HashMap::new(), clock::monotonic());
+    match &mut tx.kind {
         TxKind::Sqlite(tx) => {
             for checks in checks.chunk_by(|a, b| a.agent == b.agent).collect::<Vec<_>>() {
                 let count = tx.insert_checks(checks).await?;
@@ -77,6 +78,7 @@ pub async fn insert_all(
         }
         TxKind::Postgres(tx) => stored = tx.insert_checks(&checks).await?,
     }
+    tx.measured("INSERT INTO checks", stored.values().sum(), began);
     Ok(agents.iter().map(|agent| stored.get(agent).copied().unwrap_or(0)).collect())
 }
 

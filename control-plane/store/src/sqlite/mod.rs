@@ -101,12 +101,12 @@ impl Database {
     pub(super) async fn begin(&self) -> Result<Tx, StoreError> {
         let turn = self.take_turn().await?;
         let held = Held::begin(self.writer.acquire().await?, "BEGIN IMMEDIATE").await?;
-        Ok(Tx(TxKind::Sqlite(Transaction { held, writing: Some((turn, self.log.clone())) })))
+        Ok(Tx::new(TxKind::Sqlite(Transaction { held, writing: Some((turn, self.log.clone())) })))
     }
 
     pub(super) async fn read(&self) -> Result<Tx, StoreError> {
         let held = Held::begin(self.readers.acquire().await?, "BEGIN").await?;
-        Ok(Tx(TxKind::Sqlite(Transaction { held, writing: None })))
+        Ok(Tx::new(TxKind::Sqlite(Transaction { held, writing: None })))
     }
 
     pub(super) async fn close(&self) {

@@ -28,6 +28,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--monitors", type=int)
     parser.add_argument("--interval", type=int, help="seconds")
     parser.add_argument("--replicas", type=int, help="control planes on PostgreSQL")
+    parser.add_argument("--profile", action="store_true", help="print the costliest transactions and statements of a storm")
     parser.add_argument("--agents", type=int, help="that return at once")
     parser.add_argument("--kills", type=int, help="of a random replica")
     parser.add_argument("--failovers", type=int, help="of PostgreSQL")
@@ -44,7 +45,7 @@ def run(options: argparse.Namespace, database: str) -> list[str]:
     postgres = os.environ["HYPERVERGE_TEST_POSTGRES_URL"] if database == "postgres" else None
     match options.part:
         case "storm":
-            return storm.run(programs, postgres, monitors, interval, options.replicas)
+            return storm.run(programs, postgres, monitors, interval, options.replicas, options.profile)
         case "bulk":
             return bulk.run(programs, postgres, monitors)
         case "api":

@@ -6,7 +6,7 @@ from pathlib import Path
 
 from harness.addresses import free_address
 from harness.installation import Installation, new_installation
-from harness.programs import ControlPlane
+from harness.programs import Config, ControlPlane
 
 
 @contextmanager
@@ -19,10 +19,10 @@ def large_installation(programs: Path, postgres: str | None, regions: tuple[str,
         yield site
 
 
-def start_replicas(site: Installation, count: int) -> list[ControlPlane]:
+def start_replicas(site: Installation, count: int, settings: Config | None = None) -> list[ControlPlane]:
     """Returns the installation's control plane, and more on its database. Agents learn all their addresses."""
     others = [free_address(site.host) for _ in range(count - 1)]
-    shared = {"server.public_url": f"http://{site.address}", "link.advertise": [site.address, *others]}
+    shared = {"server.public_url": f"http://{site.address}", "link.advertise": [site.address, *others], **(settings or {})}
     with site.control_plane_absent(kill=False):
         site.control_plane.configure(shared)
     replicas = [site.new_control_plane(address, shared) for address in others]

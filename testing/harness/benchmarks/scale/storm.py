@@ -13,6 +13,7 @@ from harness.limits import REGIONS, START_DEADLINE
 from .database import number
 from .large import large_installation, start_replicas
 from .meter import Meter
+from .profile import LOG_LEVEL, Profile
 
 HOSTS = 200
 APPLIED_AT_ONCE = 500
@@ -78,12 +79,12 @@ def is_at_rest(site: Installation) -> bool:
     return not number(site, "SELECT (SELECT count(*) FROM outdated_records) + (SELECT count(*) FROM bands WHERE visit_at = 0)")
 
 
-def run(programs: Path, postgres: str | None, count: int, interval: int, planes: int) -> list[str]:
+def run(programs: Path, postgres: str | None, count: int, interval: int, planes: int, is_profiled: bool) -> list[str]:
     """Returns the goals that it missed."""
     with large_installation(programs, postgres, REGIONS) as site, targets(site) as addresses:
-        running = start_replicas(site, planes)
+        running = start_replicas(site, planes, {"log.level": LOG_LEVEL} if is_profiled else {})
         api, notifications = site.api, furnish(site, addresses, count, interval)
-        meter = Meter(site, postgres, running, notifications)
+        meter = Meter(site, postgres, running, notifications, Profile([one.log for one in running]) if is_profiled else None)
 
         def is_named(name: str) -> bool:
             return any(f'"{name}'.encode() in one for one in notifications)

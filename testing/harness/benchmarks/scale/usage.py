@@ -2,7 +2,7 @@
 
 import os
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from pathlib import Path
 
@@ -32,13 +32,28 @@ def stat(pid: str) -> list[str]:
     return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
 
 
-def cpu_seconds(site: Installation, postgres: str | None) -> float:
-    """Of the control plane, and of all processes of a PostgreSQL on this host, also those that have ended."""
-    ticks = 0
+def postgres_processes(postgres: str | None) -> Iterator[str]:
+    """The ids of all processes of a PostgreSQL on this host."""
     if postgres is not None:
         server = stat(query(postgres, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'"))[1]
         for pid in filter(str.isdigit, os.listdir("/proc")):
             with suppress(OSError):
-                fields = stat(pid)
-                ticks += sum(map(int, fields[11:15])) if server in (pid, fields[1]) else 0
+                yield from [pid] if server in (pid, stat(pid)[1]) else []
+
+
+def cpu_seconds(site: Installation, postgres: str | None) -> float:
+    """Of the control plane, and of all processes of PostgreSQL, also those that have ended."""
+    ticks = 0
+    for pid in postgres_processes(postgres):
+        with suppress(OSError):
+            ticks += sum(map(int, stat(pid)[11:15]))
     return site.control_plane.cpu_seconds() + ticks / os.sysconf("SC_CLK_TCK")
+
+
+def written_bytes(programs: Iterable[Program], postgres: str | None) -> int:
+    """What the programs and PostgreSQL have written to the disk, their logs included."""
+    written = 0
+    for pid in [*(str(one.pid) for one in programs), *postgres_processes(postgres)]:
+        with suppress(OSError):
+            written += int(Path(f"/proc/{pid}/io").read_text().partition("write_bytes:")[2].split()[0])
+    return written

@@ -1,0 +1,54 @@
+//! Logs what each transaction costs, if the log level has `transactions=trace`.
+
+use hyperverge_control_base::clock;
+use hyperverge_logging::tracing::{Level, enabled, trace};
+use serde::Serialize;
+use std::panic::Location;
+use std::time::Instant;
+
+/// The costs of one transaction. Dropping it logs them.
+#[derive(Debug)]
+pub(super) struct Profile {
+    caller: &'static Location<'static>,
+    writes: bool,
+    asked: Instant,
+    began: Instant,
+    statements: Vec<Statement>,
+}
+
+#[derive(Debug, Serialize)]
+struct Statement {
+    /// Its values are never logged.
+    sql: &'static str,
+    /// Read or changed.
+    rows: u64,
+    seconds: f64,
+}
+
+impl Profile {
+    /// `caller` asks for a transaction. Returns `None` if nobody reads the result.
+    pub(super) fn start(caller: &'static Location<'static>, writes: bool) -> Option<Box<Self>> {
+        let asked = enabled!(target: "transactions", Level::TRACE).then(clock::monotonic)?;
+        Some(Box::new(Self { caller, writes, asked, began: asked, statements: Vec::new() }))
+    }
+
+    /// The transaction has its connection, and on SQLite the writer's turn.
+    pub(super) fn handle_begun(&mut self) {
+        self.began = clock::monotonic();
+    }
+
+    pub(super) fn add(&mut self, sql: &'static str, rows: u64, began: Instant) {
+        self.statements.push(Statement { sql, rows, seconds: began.elapsed().as_secs_f64() });
+    }
+}
+
+impl Drop for Profile {
+    fn drop(&mut self) {
+        let caller = self.caller.to_string();
+        let waited = (self.began - self.asked).as_secs_f64();
+        let seconds = self.began.elapsed().as_secs_f64();
+        let statements = serde_json::to_string(&self.statements).unwrap_or_default();
+        let writes = self.writes;
+        trace!(target: "transactions", caller, writes, waited, seconds, statements, "transaction");
+    }
+}
