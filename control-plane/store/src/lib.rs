@@ -206,7 +206,16 @@ macro_rules! listed {
 /// A query that returns all its rows as one JSON text, for [`gather`]. With SQLite, thousands of
 /// rows take a third of the time. Columns of bytes and ids come last, as hexadecimal digits.
 /// `gathered!(tx, "c.slot, c.reason", bytes ["c.details"], uuids ["c.burst_id"], "FROM …")`.
+/// The form `…, "FROM … id ", among "$2")` ends with a list of ids. Rows come in any order.
 macro_rules! gathered {
+    ($tx:expr, $columns:literal, bytes $bytes:tt, uuids $uuids:tt, $before:literal, among $list:literal) => {
+        match $tx.dialect() {
+            $crate::Dialect::Sqlite => $crate::gathered!($tx, $columns, bytes $bytes, uuids $uuids,
+                concat!($before, "IN (SELECT unhex(value) FROM json_each(", $list, "))")),
+            $crate::Dialect::Postgres => $crate::gathered!($tx, $columns, bytes $bytes, uuids $uuids,
+                concat!($before, "= ANY(", $list, ")")),
+        }
+    };
     ($tx:expr, $columns:literal, bytes [$($bytes:literal),*], uuids [$($uuid:literal),*], $rest:expr) => {
         match $tx.dialect() {
             $crate::Dialect::Sqlite => concat!(

@@ -12,7 +12,7 @@ pub(super) struct Profile {
     caller: &'static Location<'static>,
     writes: bool,
     asked: Instant,
-    began: Instant,
+    began: Option<Instant>,
     statements: Vec<Statement>,
 }
 
@@ -29,12 +29,12 @@ impl Profile {
     /// `caller` asks for a transaction. Returns `None` if nobody reads the result.
     pub(super) fn start(caller: &'static Location<'static>, writes: bool) -> Option<Box<Self>> {
         let asked = enabled!(target: "transactions", Level::TRACE).then(clock::monotonic)?;
-        Some(Box::new(Self { caller, writes, asked, began: asked, statements: Vec::new() }))
+        Some(Box::new(Self { caller, writes, asked, began: None, statements: Vec::new() }))
     }
 
     /// The transaction has its connection, and on SQLite the writer's turn.
     pub(super) fn handle_begun(&mut self) {
-        self.began = clock::monotonic();
+        self.began = Some(clock::monotonic());
     }
 
     pub(super) fn add(&mut self, sql: &'static str, rows: u64, began: Instant) {
@@ -45,8 +45,8 @@ impl Profile {
 impl Drop for Profile {
     fn drop(&mut self) {
         let caller = self.caller.to_string();
-        let waited = (self.began - self.asked).as_secs_f64();
-        let seconds = self.began.elapsed().as_secs_f64();
+        let began = self.began.unwrap_or_else(clock::monotonic);
+        let (waited, seconds) = ((began - self.asked).as_secs_f64(), began.elapsed().as_secs_f64());
         let statements = serde_json::to_string(&self.statements).unwrap_or_default();
         let writes = self.writes;
         trace!(target: "transactions", caller, writes, waited, seconds, statements, "transaction");

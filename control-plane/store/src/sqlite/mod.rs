@@ -35,6 +35,8 @@ use std::time::Duration;
 use tokio::sync::{Mutex, OwnedMutexGuard};
 
 const READERS: u32 = 8;
+/// 16 MiB. A transaction that changes more pages than the cache holds writes some of them twice.
+const WRITER_CACHE: &str = "-16384";
 const BUSY_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// An open file.
@@ -86,7 +88,8 @@ impl Database {
     async fn connect(options: SqliteConnectOptions) -> Result<Self, StoreError> {
         // A connection to a file cannot break while it is idle, and a test costs two thread switches.
         let pool = |size| SqlitePoolOptions::new().max_connections(size).test_before_acquire(false);
-        let writer = pool(1).connect_with(options.clone()).await.map_err(StoreError::Open)?;
+        let cached = options.clone().pragma("cache_size", WRITER_CACHE);
+        let writer = pool(1).connect_with(cached).await.map_err(StoreError::Open)?;
         let readers = pool(READERS).connect_lazy_with(options.read_only(true));
         let turn = Arc::default();
         let log = Log::new(writer.clone(), Arc::clone(&turn));

@@ -12,7 +12,8 @@ from harness.installation import Installation
 from harness.programs import ControlPlane
 
 from .database import number
-from .usage import cpu_seconds, peak_megabytes, seconds_of
+from .profile import Profile
+from .usage import cpu_seconds, peak_megabytes, seconds_of, written_bytes
 
 READS = ("incidents?state=unresolved", "groups?state=open", "monitors?state=down")
 # The console asks for changes of the board this often.
@@ -25,6 +26,7 @@ class Phase:
     seconds: float
     cores: float
     slowest: float
+    bytes_per_second: float
 
 
 @dataclass
@@ -33,6 +35,7 @@ class Meter:
     postgres: str | None
     replicas: list[ControlPlane]
     notifications: list[bytes]
+    profile: Profile | None = None
     board: str = "board"
 
     def megabytes(self) -> list[int]:
@@ -52,7 +55,8 @@ class Meter:
 
     def ask(self) -> dict[str, float]:
         call, edit = self.site.api.call, {"labels": {"at": str(int(time.time()))}}
-        requests: dict[str, Callable[[], object]] = {"whole board" if self.board == "board" else "board": self.follow_board}
+        requests: dict[str, Callable[[], object]] = {"first page": partial(call, "GET", "board/page?limit=200")}
+        requests["whole board" if self.board == "board" else "board"] = self.follow_board
         requests |= {path.partition("?")[0]: partial(call, "GET", path) for path in READS}
         requests["edit"] = partial(call, "PATCH", "monitors/idle", edit)
         return {name: seconds_of(request) for name, request in requests.items()}
@@ -60,6 +64,7 @@ class Meter:
     def phase(self, name: str, seconds: float, asks: bool = True, until: Callable[[], bool] = bool, pause: float = 0.5) -> Phase:
         """With `asks`, a person opens the console and stays."""
         before, began, self.board = self.cpu_seconds(), time.monotonic(), "board"
+        written = written_bytes(self.replicas, self.postgres)
         waits: dict[str, list[float]] = defaultdict(list)
         while time.monotonic() - began < seconds and not until():
             for request, waited in (self.ask() if asks else {}).items():
@@ -69,7 +74,11 @@ class Meter:
         took = time.monotonic() - began
         cores = [(after - one) / max(took, pause) for one, after in zip(before, self.cpu_seconds(), strict=True)]
         used = f"{sum(cores):.1%} of a core ({' + '.join(f'{one:.1%}' for one in cores)}), {self.megabytes()} MB"
+        rate = (written_bytes(self.replicas, self.postgres) - written) / max(took, pause)
+        used += f", writes {rate / 1000:.0f} KB/s"
         print(f"{name}: {took:.0f} s, {used}, {len(self.notifications)} notifications, {self.lag():.0f} s behind", flush=True)
         if waits:
             print("  median/slowest s:", ", ".join(f"{it} {median(s):.2f}/{max(s):.2f}" for it, s in waits.items()), flush=True)
-        return Phase(took, sum(cores), max(map(max, waits.values()), default=0))
+        if self.profile:
+            print(self.profile.report(), flush=True)
+        return Phase(took, sum(cores), max(map(max, waits.values()), default=0), rate)
