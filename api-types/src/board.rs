@@ -16,12 +16,30 @@ pub struct Board<I = BoardItem> {
     /// The names of all regions, in order.
     pub regions: Vec<String>,
     pub counts: BoardCounts,
+    /// How far results are behind, if that is more than 90 seconds. A monitor without newer ones is not `up`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub behind_seconds: Option<i64>,
     /// Send it as `since` in the next request.
     pub next: i64,
     /// Monitors that were deleted after `since`.
     pub gone: Vec<Uuid>,
     #[cfg_attr(feature = "openapi", schema(value_type = Vec<BoardItem>))]
     pub items: Vec<I>,
+}
+
+/// Some monitors, and the counts of all.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct BoardPage {
+    /// The names of all regions, in order.
+    pub regions: Vec<String>,
+    pub counts: BoardCounts,
+    /// How far results are behind, if that is more than 90 seconds. A monitor without newer ones is not `up`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub behind_seconds: Option<i64>,
+    pub items: Vec<BoardItem>,
+    /// Send it as `cursor` to get the next page. Null on the last page.
+    pub next_cursor: Option<String>,
 }
 
 /// The number of monitors in each state.
@@ -33,6 +51,20 @@ pub struct BoardCounts {
     pub unknown: u32,
     pub up: u32,
     pub disabled: u32,
+}
+
+impl BoardCounts {
+    /// Counts a monitor.
+    pub fn add(&mut self, is_enabled: bool, verdict: Option<Verdict>) {
+        let count = match (is_enabled, verdict) {
+            (false, _) => &mut self.disabled,
+            (_, Some(Verdict::Down)) => &mut self.down,
+            (_, Some(Verdict::Degraded)) => &mut self.degraded,
+            (_, Some(Verdict::Up)) => &mut self.up,
+            _ => &mut self.unknown,
+        };
+        *count += 1;
+    }
 }
 
 /// A monitor with its state in each region.

@@ -3,9 +3,8 @@
 use crate::print::{self, row};
 use crate::session::{Output, client, typed};
 use anyhow::Result;
-use hyperverge_api_types::{Board, BoardCounts, ChannelCoverage, Incident, Page};
+use hyperverge_api_types::{BoardCounts, ChannelCoverage, Incident, Page};
 use serde::Deserialize;
-use serde::de::IgnoredAny;
 use serde_json::{Value, json};
 use std::time::Duration;
 
@@ -25,24 +24,32 @@ pub struct Options {
 #[derive(Deserialize)]
 struct RawCounts {
     counts: Value,
+    behind_seconds: Option<i64>,
 }
 
 pub(crate) async fn run(options: Options) -> Result<()> {
     let client = client()?;
     loop {
-        let board: Value = client.get("board").await?;
+        let board: Value = match client.get("board/page?limit=1").await {
+            Ok(page) => page,
+            // An older control plane has only the whole board.
+            Err(_) => client.get("board").await?,
+        };
         let incidents: Page<Value> = client.get("incidents?state=unresolved&limit=50").await?;
         // An older control plane does not have this.
         let coverage: Option<ChannelCoverage> = client.get("channels/coverage").await.ok();
         if options.watch {
             print::clear();
         }
-        let RawCounts { counts } = typed(&board)?;
+        let RawCounts { counts, behind_seconds } = typed(&board)?;
         if !options.output.printed(
-            &json!({ "counts": counts, "incidents": incidents.items, "coverage": coverage }),
+            &json!({ "counts": counts, "incidents": incidents.items, "coverage": coverage, "behind_seconds": behind_seconds }),
         ) {
             let incidents = incidents.items.iter().map(typed).collect::<Result<Vec<_>>>()?;
-            show(&typed::<Board<IgnoredAny>>(&board)?.counts, &incidents);
+            show(&typed(&counts)?, &incidents);
+            if let Some(seconds) = behind_seconds {
+                print::line(&format!("Warning: results are {seconds} s behind, so newer changes are not shown."));
+            }
             if let Some(warning) = coverage.and_then(|coverage| coverage.warning) {
                 print::line(&format!("Warning: {warning}"));
             }

@@ -57,18 +57,20 @@ impl PageQuery {
         text.strip_prefix(CURSOR_VERSION).map(|key| Some(key.to_owned())).ok_or_else(problem)
     }
 
+    /// The same as [`Self::after`], for a key that `parse` reads.
+    pub fn after_key<K>(&self, parse: impl Fn(&str) -> Option<K>) -> Result<Option<K>, Problem> {
+        let problem = || Problem::field("cursor", "must be the next_cursor of the previous page");
+        self.after()?.map(|key| parse(&key).ok_or_else(problem)).transpose()
+    }
+
     /// The same as [`Self::after`], for lists whose key is an id.
     pub fn after_id(&self) -> Result<Option<Uuid>, Problem> {
-        let Some(key) = self.after()? else { return Ok(None) };
-        let problem = |_| Problem::field("cursor", "must be the next_cursor of the previous page");
-        key.parse().map(Some).map_err(problem)
+        self.after_key(|key| key.parse().ok())
     }
 
     /// The same as [`Self::after`], for lists whose key is a number from 1. 0 for the first page.
     pub fn after_number(&self) -> Result<i64, Problem> {
-        let Some(key) = self.after()? else { return Ok(0) };
-        let problem = |_| Problem::field("cursor", "must be the next_cursor of the previous page");
-        key.parse().map_err(problem)
+        Ok(self.after_key(|key| key.parse().ok())?.unwrap_or(0))
     }
 }
 
@@ -106,17 +108,22 @@ impl<T> Paged<T> {
         let Page { items, next_cursor } = self.0;
         Paged(Page { items: items.into_iter().map(f).collect(), next_cursor })
     }
-}
 
-impl<T: Serialize> IntoResponse for Paged<T> {
-    fn into_response(self) -> Response {
+    /// The answer, with the `body` that is made from the page.
+    pub fn respond<B: Serialize>(self, body: impl FnOnce(Page<T>) -> B) -> Response {
         let next = self.0.next_cursor.clone().map(NextCursor);
-        let mut response = Json(self.0).into_response();
+        let mut response = Json(body(self.0)).into_response();
         if let Some(next) = next {
             // `exchange` adds the path and the other parameters of the request.
             response.extensions_mut().insert(next);
         }
         response
+    }
+}
+
+impl<T: Serialize> IntoResponse for Paged<T> {
+    fn into_response(self) -> Response {
+        self.respond(|page| page)
     }
 }
 

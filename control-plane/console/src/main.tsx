@@ -12,7 +12,7 @@ import "./keys";
 import { Activity, Bell, Columns3, FileText, Globe, KeyRound, LayoutGrid, Megaphone, Search, Settings as Gear, Target, TriangleAlert, Wrench } from "lucide-preact";
 import { type JSX, render } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { live, silentSince } from "./api/board";
+import { behindSeconds, live, silentSince } from "./api/board";
 import { expired, resume, signedIn } from "./api/client";
 import { useLoad } from "./api/load";
 import { Monitors } from "./pages/monitors";
@@ -25,7 +25,7 @@ import { News } from "./parts/news";
 import { Page } from "./parts/page";
 import { Undo } from "./parts/undo";
 import { go, href, path } from "./routes";
-import { clock, plural, showUtc, utc } from "./time";
+import { clock, plural, showUtc, span, utc } from "./time";
 
 const Compare = lazy(async () => (await import("./pages/compare")).Compare);
 const EditPage = lazy(async () => (await import("./pages/edit")).EditPage);
@@ -120,7 +120,9 @@ function Silence(): JSX.Element | null {
   useEffect(() => {
     document.body.classList.toggle("silent", since !== null);
   }, [since]);
-  return since === null ? null : <p class="silence" role="alert">Not live: the control plane does not answer. This page shows the state at {clock(since)}.</p>;
+  if (since !== null) return <p class="silence" role="alert">Not live: the control plane does not answer. This page shows the state at {clock(since)}.</p>;
+  const behind = behindSeconds.value;
+  return behind === null ? null : <p class="silence" role="status">Results are up to {span(behind * 1000)} behind. A monitor without newer ones is not shown as up.</p>;
 }
 
 function App(): JSX.Element | null {

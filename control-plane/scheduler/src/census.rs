@@ -1,11 +1,11 @@
-//! Counts agents by state and open incidents by scope, for `/metrics`.
+//! Counts agents by state and open incidents by scope, and how far results are behind, for `/metrics`.
 //!
 //! The numbers come from the database, so every replica that runs this task shows the same ones. A
 //! dashboard must take their maximum, not their sum.
 
 use hyperverge_control_services::metrics::labels;
 use hyperverge_control_services::shared::Shared;
-use hyperverge_control_store::{StoreError, params};
+use hyperverge_control_store::{StoreError, params, states};
 use prometheus::IntGaugeVec;
 
 /// Counts once.
@@ -16,7 +16,11 @@ pub async fn round(shared: &Shared) -> Result<(), StoreError> {
     const INCIDENTS: &str = "SELECT scope AS word, COUNT(*) AS count FROM incidents
         WHERE resolved_at IS NULL GROUP BY scope";
     show(shared, AGENTS, &shared.metrics.agents, &labels::agent_states()).await?;
-    show(shared, INCIDENTS, &shared.metrics.incidents_open, &labels::scopes()).await
+    show(shared, INCIDENTS, &shared.metrics.incidents_open, &labels::scopes()).await?;
+    let mut tx = shared.store.read().await?;
+    let now = tx.now().await?;
+    shared.metrics.results_behind_seconds.set(states::lag(&mut tx, None, now).await? / 1_000);
+    Ok(())
 }
 
 async fn show(

@@ -68,7 +68,7 @@ pub const CORRELATOR_PAUSE: Duration = Duration::from_secs(2);
 pub const CORRELATOR_PAUSE_BEHIND: Duration = Duration::from_secs(8);
 /// Postponed notifications that one decision reads, and incidents that need none.
 pub const CORRELATED_BYSTANDERS: i64 = 250;
-/// A larger group is not compared in the transaction of the correlator.
+/// The transaction of the correlator compares no larger group, and no more members of known groups together.
 pub const COMPARED_MEMBERS: u32 = 250;
 /// Marked incidents that one transaction compares, each with its group.
 pub const MARKS_AT_ONCE: usize = 200;

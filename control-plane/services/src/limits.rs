@@ -90,7 +90,7 @@ pub const DIFFERING_MONITORS: i64 = 5_000;
 /// See [`DIFFERING_MONITORS`].
 pub const LISTED_DIFFERING_MONITORS: usize = 50;
 
-/// From this many failing monitors on, those that only stay down are not evaluated each second.
+/// If so many monitors are evaluated together, each waits for its next result, or until time changes it.
 pub const LARGE_OUTAGE: usize = 50;
 
 /// How long a secret manager has for one value.

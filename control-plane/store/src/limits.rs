@@ -8,6 +8,8 @@ use std::time::Duration;
 pub const SETTLE_MS: i64 = 10_000;
 /// The same after it was offline, so that an unsteady agent gets none.
 pub const SETTLE_AFTER_LOSS_MS: i64 = 30_000;
+/// Results that are later than this are behind, ms. One check that waits for its timeout delays them less.
+pub const BEHIND_AFTER_MS: i64 = 90_000;
 /// How long a transaction waits for its turn to write to SQLite.
 pub const SQLITE_TURN: Duration = Duration::from_secs(30);
 /// After this many commits, SQLite's log is copied into the file at the next pause.

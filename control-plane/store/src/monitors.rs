@@ -277,7 +277,7 @@ pub async fn replace(
     let (name, enabled) = (&spec.name, spec.enabled);
     let values = params![organisation, id, name, revision, &open, sealed, enabled, now];
     tx.execute(SQL, values).await?;
-    super::states::set_unchanged(tx, organisation, &[(id, 0)]).await?;
+    super::states::reconsider(tx, organisation, vec![id]).await?;
     super::alerts::marks::monitor(tx, organisation, id).await?;
     let revisions = vec![Revision { monitor_id: id, number: revision, open, filled }];
     add_revisions(tx, organisation, revisions, false, now).await

@@ -6,6 +6,7 @@
 
 use super::monitors::{self, Monitor};
 use super::regions::Region;
+use super::states::Behind;
 use super::{Row, StoreError, Tx};
 use crate::limits::MONITORS_SEARCHED;
 use crate::params;
@@ -85,24 +86,33 @@ pub async fn names(
     after: &str,
     wanted: usize,
 ) -> Result<Vec<(Uuid, String)>, StoreError> {
-    const SQL: &str = "SELECT m.id, m.name, m.open_spec
+    const SQL: &str = "SELECT m.id, m.name, m.open_spec, s.verdict
         FROM monitors m JOIN monitor_states s
             ON s.organisation_id = m.organisation_id AND s.monitor_id = m.id
         WHERE m.organisation_id = $1 AND m.name > $2
-            AND ($3 = '' OR ($3 = 'paused' AND NOT m.enabled) OR ($3 = s.verdict AND m.enabled))
+            AND ($3 = '' OR ($3 = 'paused' AND NOT m.enabled) OR (s.verdict IN ($3, $5) AND m.enabled))
         ORDER BY m.name LIMIT $4";
     let state = filter.state.map_or("", State::as_str);
+    let is_affected = matches!(filter.state, Some(State::Up | State::Unknown));
+    let behind = match is_affected {
+        true => Behind::read(tx, organisation, None).await?,
+        false => Behind::default(),
+    };
+    let stored = if behind.is_empty() { state } else { State::Up.as_str() };
     let text = filter.text.as_ref().map(|text| text.to_lowercase());
     let (mut after, mut found) = (after.to_owned(), Vec::new());
     // Without a filter, the first monitors fill the page.
     let mut step = i64::try_from(wanted).unwrap_or(i64::MAX).min(MONITORS_SEARCHED);
     loop {
-        let values = params![organisation, &after, state, step];
+        let values = params![organisation, &after, state, step, stored];
         let rows = tx.fetch_all(SQL, values).await?;
         for row in &rows {
             after = row.get("name")?;
-            if found.len() < wanted && filter.matches(row, &after, text.as_deref())? {
-                found.push((row.get("id")?, after.clone()));
+            let id = row.get("id")?;
+            let (verdict, _) = behind.shown(id, (row.word("verdict")?, 0));
+            let has_state = !is_affected || verdict.as_str() == state;
+            if found.len() < wanted && has_state && filter.matches(row, &after, text.as_deref())? {
+                found.push((id, after.clone()));
             }
         }
         let read = i64::try_from(rows.len()).unwrap_or(i64::MAX);

@@ -1,7 +1,7 @@
 //! Series: the results of one monitor in one region. Result rows refer to series and agents by
 //! number.
 
-use super::{Row, StoreError, Tx, listed_id, rows_text};
+use super::{StoreError, Tx, gather, gathered, listed_id, rows_text};
 use crate::{from_row, params};
 use serde_json::json;
 use std::collections::{BTreeSet, HashMap};
@@ -100,16 +100,15 @@ async fn known(
     region_id: Uuid,
     monitor_ids: &BTreeSet<Uuid>,
 ) -> Result<HashMap<Uuid, KnownSeries>, StoreError> {
-    let sql = crate::among!(tx, "SELECT id, monitor_id, limit_us, certificate_expires_s
-        FROM series s LEFT JOIN bands b ON b.series = s.id
-        WHERE organisation_id = $1 AND region_id = $2 AND monitor_id ", uuids "$3", "");
+    let sql = gathered!(tx, "id, limit_us, certificate_expires_s", bytes [], uuids ["monitor_id"],
+        "FROM series s LEFT JOIN bands b ON b.series = s.id
+        WHERE organisation_id = $1 AND region_id = $2 AND monitor_id ", among "$3");
     let ids: Vec<Uuid> = monitor_ids.iter().copied().collect();
-    let rows = tx.fetch_all(sql, params![organisation_id, region_id, ids]).await?;
-    let read = |row: &Row| {
-        let known = from_row!(row => KnownSeries { get: id, limit_us, certificate_expires_s; });
-        Ok((row.get("monitor_id")?, known))
+    let rows = gather(tx, sql, params![organisation_id, region_id, ids]).await?;
+    let read = |(id, limit_us, certificate_expires_s, monitor_id)| {
+        (monitor_id, KnownSeries { id, limit_us, certificate_expires_s })
     };
-    rows.iter().map(read).collect()
+    Ok(rows.into_iter().map(read).collect())
 }
 
 async fn add(

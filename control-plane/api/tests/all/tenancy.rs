@@ -184,6 +184,7 @@ fn about_outages() -> Vec<Row> {
         row(get.clone(), "/api/v1/region-comparison", Viewer, nothing, 200),
         row(get.clone(), "/api/v1/region-differences", Viewer, nothing, 200),
         row(get.clone(), "/api/v1/board", Viewer, nothing, 200),
+        row(get.clone(), "/api/v1/board/page", Viewer, nothing, 200),
         row(get.clone(), "/api/v1/deliveries", Viewer, nothing, 200),
         row(get.clone(), "/api/v1/capacity", Admin, nothing, 200),
         // The monitors stand in the query; `history.rs` tells of one that is there.

@@ -16,7 +16,16 @@ export interface Live {
   items: Map<string, BoardItem>;
 }
 
+/** Monitors that the start page shows while the others load. */
+const FIRST_PAGE = 200;
+/** A small board has come by then. */
+const FIRST_PAGE_AFTER_MS = 150;
+
 export const live = signal<Live | null>(null);
+/** The worst monitors and all counts, until `live` has all monitors. */
+export const firstPage = signal<Live | null>(null);
+/** How far the results of agents are behind, if that is unusual. */
+export const behindSeconds = signal<number | null>(null);
 /** Since when nothing was heard, by this browser's clock; null while it is live. */
 export const silentSince = signal<number | null>(null);
 
@@ -28,8 +37,23 @@ let answeredAt = 0;
 let failures = 0;
 let timer = 0;
 
+/** Renews the first page until `isDone`. The request for all monitors reports failures. */
+async function followFirstPage(isDone: () => boolean): Promise<void> {
+  if (isDone()) return;
+  const page = await answer(api.GET("/board/page", { params: { query: { limit: FIRST_PAGE } } })).catch(() => null);
+  if (isDone() || !page) return;
+  firstPage.value = { regions: page.regions, counts: page.counts, items: new Map(page.items.map((item) => [item.id, item])) };
+  behindSeconds.value = page.behind_seconds ?? null;
+  window.setTimeout(() => void followFirstPage(isDone), EVERY_MS);
+}
+
 async function ask(): Promise<void> {
-  const board = await answer(api.GET("/board", { params: { query: { since: next ?? undefined } } }));
+  let isDone = live.value !== null;
+  window.setTimeout(() => void followFirstPage(() => isDone || !signedIn.value), FIRST_PAGE_AFTER_MS);
+  const board = await answer(api.GET("/board", { params: { query: { since: next ?? undefined } } })).finally(() => {
+    isDone = true;
+  });
+  behindSeconds.value = board.behind_seconds ?? null;
   const items = new Map(next === null ? [] : live.value?.items);
   for (const id of board.gone) items.delete(id);
   for (const item of board.items) items.set(item.id, item);
@@ -69,6 +93,7 @@ signedIn.subscribe((yes) => {
   else {
     window.clearTimeout(timer);
     live.value = null;
+    firstPage.value = null;
     next = null;
   }
 });

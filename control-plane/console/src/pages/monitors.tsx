@@ -1,7 +1,7 @@
 // All monitors by regions, and what is wrong now.
 import type { JSX } from "preact";
 import { useMemo, useState } from "preact/hooks";
-import { live } from "../api/board";
+import { firstPage, live } from "../api/board";
 import { now } from "../api/client";
 import { useLoad } from "../api/load";
 import { may } from "../api/me";
@@ -24,7 +24,7 @@ import { FirstRun } from "./first";
 const LABELS = 50;
 
 export function Monitors(): JSX.Element {
-  const board = live.value;
+  const board = live.value ?? firstPage.value;
   const of = (name: string): string => query.value.get(name) ?? "";
   const [text, only, group] = [of("text"), of("state") as State | "", of("group")];
   const [folded, setFolded] = useState<ReadonlySet<string>>(new Set());
@@ -40,8 +40,10 @@ export function Monitors(): JSX.Element {
   const fold = (value: string): void => setFolded(new Set(folded.has(value) ? [...folded].filter((one) => one !== value) : [...folded, value]));
   if (board && board.items.size === 0) return <FirstRun />;
   const counts = board?.counts;
+  const total = counts && Object.values(counts).reduce((sum, count) => sum + count, 0);
+  const isPartial = board !== null && board.items.size < (total ?? 0);
   const tabs = [
-    ["", <>All <i>{board?.items.size.toLocaleString()}</i></>],
+    ["", <>All <i>{total?.toLocaleString()}</i></>],
     ...ORDER.map((state) => [
       state,
       <>
@@ -65,12 +67,13 @@ export function Monitors(): JSX.Element {
           </select>
         )}
       </div>}
+      {isPartial && <p role="status"><small>These are the {board.items.size} worst monitors. The others are loading.</small></p>}
       {items.length > 0 && board ? (
         <div onPointerMove={touch} onFocusIn={touch}>
           <Matrix lines={lines} regions={board.regions} differences={differences.data?.items ?? []} fold={fold} />
         </div>
       ) : (
-        <Nothing loaded={board !== null}>
+        <Nothing loaded={board !== null && !isPartial}>
           No monitor matches. <a href={href("/")}>Show all</a>
         </Nothing>
       )}

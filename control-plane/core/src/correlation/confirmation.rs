@@ -71,6 +71,23 @@ pub struct Recent {
     pub of_organisation: u32,
 }
 
+impl Recent {
+    /// The first limit that refuses a confirmation.
+    pub fn reached_limit(self) -> Option<SkipReason> {
+        let limits = [
+            (self.of_origin >= PER_ORIGIN, SkipReason::OriginCap),
+            (self.of_host >= PER_HOST, SkipReason::HostCap),
+            (self.of_organisation >= PER_ORGANISATION, SkipReason::OrganisationCap),
+        ];
+        limits.into_iter().find_map(|(is_reached, limit)| is_reached.then_some(limit))
+    }
+
+    /// A third of each limit is left for first failures.
+    pub fn allows_recheck(self) -> bool {
+        self.of_host < PER_HOST * 2 / 3 && self.of_organisation < PER_ORGANISATION * 2 / 3
+    }
+}
+
 /// Whether to request a confirmation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -194,19 +211,17 @@ fn kept(input: &Input, now: i64) -> Option<SkipReason> {
         (input.last.is_some_and(asked), SkipReason::Asked),
         (input.last.is_some_and(|last| last.active), SkipReason::Active),
         (input.last.as_ref().is_some_and(rests), SkipReason::Rested),
-        (input.recent.of_origin >= PER_ORIGIN, SkipReason::OriginCap),
-        (input.recent.of_host >= PER_HOST, SkipReason::HostCap),
-        (input.recent.of_organisation >= PER_ORGANISATION, SkipReason::OrganisationCap),
     ];
-    rules.into_iter().find_map(|(applies, kept)| applies.then_some(kept))
+    rules
+        .into_iter()
+        .find_map(|(applies, kept)| applies.then_some(kept))
+        .or(input.recent.reached_limit())
 }
 
-/// Whether a round may ask again at `now`. A third of each limit is left for first failures.
+/// Whether a round may ask again at `now`.
 pub fn may_recheck(last: Option<Last>, recent: Recent, now: i64) -> bool {
     let is_busy = |last: Last| last.active || (0..RECHECK_MS / 2).contains(&(now - last.asked_at));
-    !last.is_some_and(is_busy)
-        && recent.of_host < PER_HOST * 2 / 3
-        && recent.of_organisation < PER_ORGANISATION * 2 / 3
+    !last.is_some_and(is_busy) && recent.allows_recheck()
 }
 
 /// How long a confirmation may take, ms: its checks with a second between them, one check that was

@@ -7,7 +7,7 @@
 //! Each new confirmation counts towards the limits of the next. So a batch with a thousand first
 //! failures requests no more confirmations than a thousand batches with one each.
 
-use super::{FailureStreak, MonitorChanges, WatchedMonitor};
+use super::{FailureStreak, MonitorChanges, Rechecks, WatchedMonitor};
 use crate::correlation::Evaluation;
 use crate::correlation::confirmation::{
     Decision, Input, Last, RECHECK_ORIGIN, Recent, SkipReason, ask, lasts_ms, may_recheck,
@@ -112,6 +112,21 @@ pub fn confirm<'a>(
 }
 
 impl ConfirmationBudget {
+    /// Whether the limits allow a round that these `changes` may request. It needs only the field `recent`.
+    pub fn has_room(&self, monitor: &WatchedMonitor, changes: &MonitorChanges) -> bool {
+        let host = monitor.spec.asked_host();
+        changes.streaks.iter().any(|it| self.recent(&it.agent_id, &host).reached_limit().is_none())
+            || (changes.is_recheck_due && self.rechecks(monitor) == Rechecks::Possible)
+    }
+
+    /// It needs only the field `recent`.
+    pub fn rechecks(&self, monitor: &WatchedMonitor) -> Rechecks {
+        match self.recent(RECHECK_ORIGIN, &monitor.spec.asked_host()).allows_recheck() {
+            true => Rechecks::Possible,
+            false => Rechecks::Refused,
+        }
+    }
+
     fn decide(
         &self,
         monitor: &WatchedMonitor,

@@ -1,49 +1,12 @@
-//! Finds outages that only go on. Until their results become too old, only a new result changes them.
+//! Counts the results of an outage that only goes on, without an evaluation.
 
-use super::{Counted, MonitorChanges, MonitorSnapshot, count_reports};
-use crate::correlation::{MonitorRegion, RegionState, SlotReport, StateRow, Thresholds, Verdict};
+use super::{Counted, LONGEST_UNCHANGED_MS, count_reports};
+use crate::correlation::{RegionState, SlotReport, StateRow, Thresholds};
 use crate::failure_rate::RecentChecks;
 use hyperverge_protocol::outcome::Outcome;
 use uuid::Uuid;
 
-/// Each outage is evaluated at least this often, ms.
-pub const LONGEST_UNCHANGED_MS: i64 = 60_000;
-
-/// Until when time alone changes nothing about an evaluated monitor, while its agents report.
-/// `None` unless it is down, each region steadily fails or succeeds, and nothing has changed.
-pub fn unchanged_until(
-    snapshot: &MonitorSnapshot,
-    changes: &MonitorChanges,
-    now: i64,
-) -> Option<i64> {
-    let MonitorSnapshot { monitor, state, incident, .. } = snapshot;
-    let goes_on = (state.verdict, state.settle_until) == (Verdict::Down, None)
-        && incident.as_ref().is_some_and(|open| open.verdict == Verdict::Down)
-        && !monitor.recent.is_watched()
-        && changes.state.is_none()
-        && changes.change.is_none();
-    if !goes_on {
-        return None;
-    }
-    let stale_after_ms = Thresholds::of(&monitor.spec).stale_after_ms;
-    let interval = i64::try_from(monitor.spec.interval.as_millis()).unwrap_or(i64::MAX);
-    let recheck = state.recheck.filter(|it| it.pause_ms < interval).map_or(i64::MAX, |it| it.at);
-    let mut until = recheck.min(now + LONGEST_UNCHANGED_MS);
-    for seat in &monitor.seats {
-        until = until.min(steady_at(seat)?.saturating_add(stale_after_ms));
-    }
-    (until > now).then_some(until)
-}
-
-/// When a region last showed that it keeps failing, or keeps succeeding.
-fn steady_at(seat: &MonitorRegion) -> Option<i64> {
-    let held = seat.held.as_ref().filter(|held| !held.distrusted)?;
-    let Some(row) = &seat.row else { return held.complete_through };
-    let fails = (row.state, row.revision) == (RegionState::Down, held.revision) && row.failures > 0;
-    row.observed_at.filter(|_| fails)
-}
-
-/// An outage for which [`unchanged_until`] has found a time.
+/// A monitor that is down, and for which [`super::unchanged_until`] has found a time.
 #[derive(Debug, Clone)]
 pub struct LastingOutage {
     pub until: i64,

@@ -16,6 +16,7 @@ mod lasting;
 mod recheck;
 mod restart;
 mod state;
+mod unchanged;
 mod vote;
 
 use crate::correlation::{MonitorRegion, Newest, Scope, SlotReport, StateRow, Verdict};
@@ -32,8 +33,9 @@ pub use confirm::{
 };
 pub use count::{Counted, count_for_rate, count_reports};
 pub use evaluate::evaluate;
-pub use lasting::{LONGEST_UNCHANGED_MS, LastingOutage, unchanged_until};
-pub use recheck::{Recheck, plan_recheck};
+pub use lasting::LastingOutage;
+pub use recheck::{Recheck, Rechecks, plan_recheck};
+pub use unchanged::{LONGEST_UNCHANGED_MS, unchanged_until};
 pub use vote::vote;
 
 /// A monitor with the regions that check it.

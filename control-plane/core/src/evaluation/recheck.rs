@@ -26,6 +26,24 @@ pub struct Recheck {
     pub pause_ms: i64,
 }
 
+/// Whether the limits of confirmations leave room for checking a monitor again.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Rechecks {
+    Possible,
+    /// A timer would only end in a refusal. In a large outage, that costs several evaluations of each monitor.
+    Refused,
+}
+
+impl Rechecks {
+    /// Calls [`plan_recheck`], or removes the timer.
+    pub fn plan(self, snapshot: &MonitorSnapshot, changes: &mut MonitorChanges, now: i64) {
+        match self {
+            Self::Possible => plan_recheck(snapshot, changes, now),
+            Self::Refused => set_recheck(snapshot, changes, None),
+        }
+    }
+}
+
 #[derive(Debug, Clone, Copy)]
 enum Pace {
     Doubling,
@@ -57,7 +75,11 @@ pub fn plan_recheck(snapshot: &MonitorSnapshot, changes: &mut MonitorChanges, no
             }
         }
     });
-    if next != before {
+    set_recheck(snapshot, changes, next);
+}
+
+fn set_recheck(snapshot: &MonitorSnapshot, changes: &mut MonitorChanges, next: Option<Recheck>) {
+    if next != snapshot.state.recheck {
         let generation = snapshot.state.generation + 1;
         let state = || MonitorState { generation, ..snapshot.state.clone() };
         changes.state.get_or_insert_with(state).recheck = next;

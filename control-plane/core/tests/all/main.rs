@@ -28,5 +28,6 @@ mod restart;
 mod results;
 mod series;
 mod slow;
+mod unchanged;
 mod uptime;
 mod vantage;

@@ -25,20 +25,22 @@ pub(super) async fn lock_changing(
         if ids.is_empty() {
             continue;
         }
-        let stored = states::rows_in(tx, organisation_id, region_id, ids).await?;
+        let mut stored = states::rows_in(tx, organisation_id, region_id, ids).await?;
         for (&(monitor_id, revision), reports) in reported {
             let Some(outage) = lasting.remove(&monitor_id) else { continue };
             if let Some(counted) =
                 outage.repeat((region_id, revision), stored.get(&monitor_id), reports, now)
             {
-                rows.extend(counted.row.map(|row| (Place { monitor_id, region_id }, row)));
+                let (place, both) =
+                    (Place { monitor_id, region_id }, stored.remove(&monitor_id).zip(counted.row));
+                rows.extend(both.map(|(before, after)| (place, before, after)));
                 lasting.insert(monitor_id, outage);
             }
         }
     }
     // After news from one region, the evaluation counts the reports of all regions.
-    rows.retain(|(place, _)| lasting.contains_key(&place.monitor_id));
-    states::put_rows(tx, organisation_id, &rows).await?;
+    rows.retain(|(place, ..)| lasting.contains_key(&place.monitor_id));
+    states::repeat_rows(tx, organisation_id, rows).await?;
     locked.retain(|state| !lasting.contains_key(&state.monitor_id));
     Ok(locked)
 }

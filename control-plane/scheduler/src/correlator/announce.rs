@@ -53,7 +53,7 @@ pub(super) async fn round(
     Ok((changes, alerts::settle(tx, organisation_id, request, now).await?))
 }
 
-/// A comparison reads a whole group. So large ones are left to the task `follow_ups`, which holds no lock
+/// A comparison reads a whole group. So large ones, and many small ones, are left to the task `follow_ups`, which holds no lock
 /// meanwhile. Returns the other incidents.
 async fn mark_large_groups(
     tx: &mut Tx,
@@ -66,15 +66,20 @@ async fn mark_large_groups(
         true => BTreeMap::new(),
         false => groups::sizes(tx, organisation_id, ids).await?,
     };
-    let (mut large, mut others) = (Vec::new(), Vec::new());
+    let (mut large, mut others, mut compared) = (Vec::new(), Vec::new(), 0);
     for (group, incidents) in &changes.compared {
-        let size = group.and_then(|id| sizes.get(&id));
-        match incidents.first().filter(|_| size.is_some_and(|size| size.members > COMPARED_MEMBERS))
-        {
+        let members = group.and_then(|id| sizes.get(&id)).map_or(0, |size| size.members);
+        // The first message of a small group does not wait for the other groups.
+        let is_new = group.is_none_or(|id| changes.formed.values().any(|formed| formed.id == id));
+        let together = if is_new { members } else { compared + members };
+        match incidents.first().filter(|_| together > COMPARED_MEMBERS) {
             Some(id) => {
                 large.push(Mark { incident_id: *id, due_at: 0, announced_since: Some(now) })
             }
-            None => others.extend(incidents),
+            None => {
+                compared += if is_new { 0 } else { members };
+                others.extend(incidents);
+            }
         }
     }
     marks::insert(tx, organisation_id, &large).await?;

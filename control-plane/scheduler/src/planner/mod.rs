@@ -33,7 +33,7 @@ use uuid::Uuid;
 /// All monitors are planned this often,
 const EVERYTHING_MS: i64 = 60_000;
 /// or less often if there are many: after this long for each monitor.
-const EACH_MONITOR_MS: i64 = 6;
+const EACH_MONITOR_MS: i64 = 30;
 /// An unchanged set is signed again at this age.
 const RENEW_AFTER_MS: i64 = 3_600_000;
 

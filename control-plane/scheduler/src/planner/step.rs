@@ -61,7 +61,10 @@ impl Site<'_> {
         let now = tx.now().await?;
         let plan = plan(input, now);
         write(&mut tx, organisation_id, &plan, now).await?;
-        let signed = self.sign(&mut tx, &touched(&plan), now).await?;
+        let touched = touched(&plan);
+        let signed = self.sign(&mut tx, &touched, now).await?;
+        states::reconsider(&mut tx, organisation_id, touched.into_values().flatten().collect())
+            .await?;
         let without_votes = monitors_without_votes(input, &plan);
         let turned = silence(&mut tx, organisation_id, without_votes, group_wait_ms, now).await?;
         assignments::remove_unplanned(&mut tx, organisation_id, changed).await?;

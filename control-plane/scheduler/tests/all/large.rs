@@ -137,3 +137,59 @@ async fn large_board_shows_each_verdict_and_silence_with_its_next_reading() {
     })
     .await;
 }
+
+#[tokio::test]
+async fn board_pages_have_the_worst_first() {
+    on_both(async |store| {
+        let asked = ApiScene::new(store, 1).await;
+        let all = many(&asked.scene, "edge", 5).await;
+        asked.scene.see(&all[..2], &[]).await;
+        asked.scene.see(&all[3..4], &[0]).await;
+        let whole = asked.get("board").await;
+        let (mut verdicts, mut path) = (Vec::new(), Some("board/page?limit=2".to_owned()));
+        while let Some(next) = path {
+            let page = asked.get(&next).await;
+            assert_eq!((&page["counts"], &page["regions"]), (&whole["counts"], &whole["regions"]));
+            for item in page["items"].as_array().unwrap() {
+                assert!(whole["items"].as_array().unwrap().contains(item), "{item}");
+                verdicts.push(item["verdict"].as_str().unwrap().to_owned());
+            }
+            path = page["next_cursor"].as_str().map(|it| format!("board/page?limit=2&cursor={it}"));
+        }
+        assert_eq!(verdicts, ["down", "unknown", "unknown", "up", "up"]);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn monitor_whose_results_are_behind_is_not_up() {
+    on_both(async |store| {
+        let asked = ApiScene::new(store, 2).await;
+        let all = many(&asked.scene, "edge", 2).await;
+        asked.scene.see(&all[..1], &[]).await;
+        asked.scene.see(&all[1..], &[0, 1]).await;
+        for (region, expected) in [(0, "up"), (1, "unknown")] {
+            let mut tx = asked.scene.begin().await;
+            let now = tx.now().await.unwrap();
+            let sql =
+                "UPDATE agents SET complete_through = $1, last_heartbeat_at = $2 WHERE id = $3";
+            let values =
+                hyperverge_control_store::params![now - 600_000, now, asked.scene.seat(region).1];
+            tx.execute(sql, values).await.unwrap();
+            tx.commit().await.unwrap();
+            let page = asked.get("board/page").await;
+            assert!(page["behind_seconds"].as_i64().unwrap() >= 600);
+            assert_eq!(
+                (&page["counts"][expected], &page["counts"]["down"]),
+                (&json!(1), &json!(1))
+            );
+            assert_eq!(page["items"][1]["verdict"], expected);
+            let found = asked.get(&format!("monitors?state={expected}")).await;
+            assert_eq!(found["items"][0]["name"], "edge-0");
+        }
+        assert_eq!(asked.get("monitors?state=up").await["items"], json!([]));
+        let board = asked.get("board").await;
+        assert_eq!((&board["counts"]["up"], board["behind_seconds"].is_i64()), (&json!(0), true));
+    })
+    .await;
+}

@@ -201,6 +201,28 @@ async fn put_out(fixture: &Fixture, monitor: uuid::Uuid, state: AgentState) {
 }
 
 #[tokio::test]
+async fn revoked_agent_makes_a_lasting_outage_due() {
+    on_both(async |store| {
+        let (fixture, holder) = (Fixture::new(store).await, clock::new_id());
+        let monitor = fixture.monitor("shop").await;
+        planner::round(&fixture.shared, holder).await.unwrap();
+        put_out(&fixture, monitor, AgentState::Revoked).await;
+        let mut tx = fixture.shared.store.begin().await.unwrap();
+        let until = tx.now().await.unwrap() + 500_000;
+        let lasting = "UPDATE monitor_states SET verdict = 'down', unchanged_until = $1";
+        tx.execute(lasting, params![until]).await.unwrap();
+        tx.commit().await.unwrap();
+        planner::round(&fixture.shared, holder).await.unwrap();
+        let (mut tx, all) =
+            (fixture.shared.store.read().await.unwrap(), (uuid::Uuid::nil(), uuid::Uuid::max()));
+        let due =
+            states::due_for_evaluation(&mut tx, fixture.organisation, 0..=until, all, 9).await;
+        assert_eq!(due.unwrap(), [monitor]);
+    })
+    .await;
+}
+
+#[tokio::test]
 async fn what_nobody_may_look_at_any_more_is_unknown() {
     on_both(async |store| {
         let fixture = Fixture::new(store).await;

@@ -1,13 +1,13 @@
 //! Writes the decisions about monitors.
 
+use super::large::OutageSize;
 use super::{EvaluationSummary, LoadedMonitor, load};
 use crate::spans::IncidentEvent;
-use hyperverge_control_core::correlation::Verdict;
-use hyperverge_control_core::evaluation::{evaluate, unchanged_until};
+use hyperverge_control_core::evaluation::evaluate;
 use hyperverge_control_core::incident::{EventKind, Track};
 use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_store::incidents::{self, NewChange, Subject};
-use hyperverge_control_store::states::{self, Place};
+use hyperverge_control_store::states::{self, Outlook, Place};
 use hyperverge_control_store::{StoreError, Tx, record};
 use hyperverge_protocol::monitor::Kind;
 use std::collections::BTreeMap;
@@ -22,12 +22,6 @@ pub async fn apply(
     group_wait_ms: i64,
     now: i64,
 ) -> Result<EvaluationSummary, StoreError> {
-    let changing = monitors.iter().filter(|one| {
-        one.snapshot.state.verdict == Verdict::Down
-            && unchanged_until(&one.snapshot, &one.changes, now).is_none()
-    });
-    let changing: Vec<_> = changing.map(|one| (one.snapshot.state.monitor_id, 0)).collect();
-    states::set_unchanged(tx, organisation_id, &changing).await?;
     let mut summary = write(tx, organisation_id, monitors, now).await?;
     let warning = monitors.iter().filter(|one| one.changes.has_warning_left);
     let ids: Vec<Uuid> = warning.map(|one| one.snapshot.state.monitor_id).collect();
@@ -51,10 +45,13 @@ async fn write(
     let (mut rows, mut steady, mut verdicts) = (Vec::new(), Vec::new(), Vec::new());
     let (mut changes, mut summary) = (Vec::new(), EvaluationSummary::default());
     let (mut outdated, mut resolved, mut opened) = (BTreeMap::new(), Vec::new(), Vec::new());
-    let recent =
-        |one: &mut LoadedMonitor| Some((one.snapshot.state.monitor_id, one.changes.recent.take()?));
-    let recent: Vec<_> = monitors.iter_mut().filter_map(recent).collect();
-    states::set_recent(tx, organisation_id, &recent).await?;
+    let size = OutageSize::read(tx, organisation_id, monitors, now).await?;
+    let outlook = |one: &mut LoadedMonitor| Outlook {
+        monitor_id: one.snapshot.state.monitor_id,
+        unchanged_until: size.unchanged_until(one, now),
+        recent: one.changes.recent.take(),
+    };
+    let outlooks: Vec<Outlook> = monitors.iter_mut().map(outlook).collect();
     for monitor in monitors {
         let state = &monitor.snapshot.state;
         for (region_id, row) in std::mem::take(&mut monitor.changes.rows) {
@@ -92,6 +89,7 @@ async fn write(
     let events = incidents::record_all(tx, organisation_id, &changes, now).await?;
     summary.events = events.into_iter().zip(&changes).filter_map(IncidentEvent::new).collect();
     states::set_verdicts(tx, organisation_id, &verdicts).await?;
+    states::set_outlooks(tx, organisation_id, &outlooks).await?;
     record::mark(tx, organisation_id, &outdated, false, now).await?;
     resolved.retain(|end| outdated.contains_key(&end.monitor_id));
     record::hold_ends(tx, organisation_id, &resolved, now).await?;

@@ -44,13 +44,16 @@ pub async fn ask(
     if ids.is_empty() {
         return Ok(confirmed);
     }
-    organisations::lock(tx, organisation_id).await?;
-    let since = now.saturating_sub(WINDOW_MS);
-    let budget = ConfirmationBudget {
-        recent: confirmations::recent(tx, organisation_id, since).await?,
-        newest: confirmations::newest(tx, organisation_id, ids.clone(), now).await?,
-        targets: confirmations::confirmation_targets(tx, organisation_id, ids).await?,
-    };
+    let mut budget = recent(tx, organisation_id, now).await?;
+    let wanted = began.clone().filter(|one| budget.has_room(&one.snapshot.monitor, &one.changes));
+    let wanted: Vec<Uuid> = wanted.map(|one| one.snapshot.monitor.monitor_id).collect();
+    // In a large outage the limits are mostly reached, and a refusal needs no lock.
+    if !wanted.is_empty() {
+        organisations::lock(tx, organisation_id).await?;
+        budget = recent(tx, organisation_id, now).await?;
+        budget.targets = confirmations::confirmation_targets(tx, organisation_id, wanted).await?;
+    }
+    budget.newest = confirmations::newest(tx, organisation_id, ids, now).await?;
     let evaluated = began.map(|one| (&one.snapshot.monitor, &one.changes));
     let decided = confirm(evaluated, budget, &mut clock::new_id, now);
     for (confirmation, regions) in &decided.asked {
@@ -62,4 +65,14 @@ pub async fn ask(
     }
     confirmations::record_skipped(tx, organisation_id, &decided.skipped, now).await?;
     Ok(confirmed)
+}
+
+/// A budget that has only the counts of recent confirmations.
+pub(super) async fn recent(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    now: i64,
+) -> Result<ConfirmationBudget, StoreError> {
+    let recent = confirmations::recent(tx, organisation_id, now.saturating_sub(WINDOW_MS)).await?;
+    Ok(ConfirmationBudget { recent, ..ConfirmationBudget::default() })
 }

@@ -113,6 +113,9 @@ async fn reset(
     let outdated =
         next.iter().map(|it| (it.monitor_id, Outdated { from: now, is_late: false })).collect();
     record::mark(tx, organisation_id, &outdated, false, now).await?;
-    let recent: Vec<_> = next.iter().map(|it| (it.monitor_id, Default::default())).collect();
-    states::set_recent(tx, organisation_id, &recent).await
+    let outlooks: Vec<_> = next
+        .iter()
+        .map(|it| states::Outlook::with_recent(it.monitor_id, Default::default()))
+        .collect();
+    states::set_outlooks(tx, organisation_id, &outlooks).await
 }

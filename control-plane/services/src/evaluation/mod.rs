@@ -16,10 +16,10 @@ mod channels;
 pub mod confirm;
 mod end;
 mod jobs;
+mod large;
 mod load;
 mod summary;
 
-use crate::limits::LARGE_OUTAGE;
 use futures_util::future::BoxFuture;
 use hyperverge_control_core::evaluation as core;
 use hyperverge_control_store::states::{self, MonitorState};
@@ -74,16 +74,10 @@ pub fn evaluate_and_recheck(
     Box::pin(async move {
         let locked = states::lock(tx, organisation_id, monitor_ids).await?;
         let mut monitors = load(tx, organisation_id, locked).await?;
+        let size = large::OutageSize::read(tx, organisation_id, &monitors, now).await?;
         for monitor in &mut monitors {
             monitor.changes = core::evaluate(&mut monitor.snapshot, &[], group_wait_ms, now);
-            core::plan_recheck(&monitor.snapshot, &mut monitor.changes, now);
-        }
-        if monitors.len() >= LARGE_OUTAGE {
-            let lasting = monitors.iter().filter_map(|one| {
-                let until = core::unchanged_until(&one.snapshot, &one.changes, now)?;
-                Some((one.snapshot.state.monitor_id, until))
-            });
-            states::set_unchanged(tx, organisation_id, &lasting.collect::<Vec<_>>()).await?;
+            size.rechecks(monitor).plan(&monitor.snapshot, &mut monitor.changes, now);
         }
         let summary = apply(tx, organisation_id, &mut monitors, group_wait_ms, now).await?;
         Ok((summary, confirm::ask(tx, organisation_id, &monitors, now).await?.asked))

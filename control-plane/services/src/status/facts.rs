@@ -36,7 +36,7 @@ pub(super) async fn now(
     names.retain(|name| !ids.contains_key(name));
     ids.extend(monitors::deleted_ids_of(tx, organisation, &names, range.start).await?);
     let all: Vec<Uuid> = ids.values().copied().collect();
-    let verdicts = states::verdicts(tx, organisation, all.clone()).await?;
+    let verdicts = states::shown_verdicts(tx, organisation, &all).await?;
     let mut pasts = pasts::read(tx, organisation, &all, &(range.start..now + 1)).await?;
     let open = incidents::open_of_monitors(tx, organisation, &all).await?;
     let failing = verdicts.values().filter(|state| state.verdict.gravity() > 0);

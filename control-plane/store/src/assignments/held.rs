@@ -1,10 +1,10 @@
 //! What ingest needs to know of an agent's assignments. It reads one row for each result, so the
 //! query has only these columns.
 
-use super::slots;
-use crate::{Row, StoreError, Tx};
-use crate::{from_row, params};
+use crate::{StoreError, Tx, gather, gathered, params};
+use hyperverge_control_core::assignment::Slots;
 use hyperverge_control_core::results::AssignedSlots;
+use serde::Deserialize;
 use std::collections::HashMap;
 use uuid::Uuid;
 
@@ -29,24 +29,44 @@ pub async fn held_by(
     if monitor_ids.is_empty() {
         return Ok(held);
     }
-    let sql = crate::among!(tx, "SELECT agent_id, monitor_id, revision, first_slot, last_slot,
-            anchor_ms, interval_ms, first_due_ms, refusal = 'current' AS is_refusal_current,
-            CASE WHEN able_at IS NULL THEN has_refused END AS has_refused
-        FROM assignments WHERE organisation_id = $1 AND region_id = $2 AND monitor_id ", uuids "$3",
-        " ORDER BY monitor_id, revision, agent_id, first_slot");
-    for row in tx.fetch_all(sql, params![organisation_id, region_id, monitor_ids]).await? {
-        held.entry(row.get("agent_id")?).or_default().push(read(&row)?);
+    let sql = gathered!(tx, "agent_id, revision, first_slot, last_slot, anchor_ms, interval_ms, first_due_ms, refusal,
+        CASE WHEN able_at IS NOT NULL THEN NULL WHEN has_refused THEN 1 ELSE 0 END", bytes [], uuids ["monitor_id"],
+        "FROM assignments WHERE organisation_id = $1 AND region_id = $2 AND monitor_id ", among "$3");
+    let mut rows: Vec<HeldRow> =
+        gather(tx, sql, params![organisation_id, region_id, monitor_ids]).await?;
+    rows.sort_unstable_by_key(|row| (row.monitor_id, row.revision, row.first_slot));
+    for row in rows {
+        let HeldRow {
+            monitor_id,
+            revision,
+            first_slot,
+            last_slot,
+            anchor_ms,
+            interval_ms,
+            first_due_ms,
+            ..
+        } = row;
+        let slots = Slots { anchor_ms, interval_ms, first_due_ms };
+        held.entry(row.agent_id).or_default().push(HeldAssignment {
+            assigned: AssignedSlots { monitor_id, revision, first_slot, last_slot, slots },
+            has_refused: row.has_refused.map(|it| it == 1),
+            is_refusal_current: row.refusal.map(|it| it == "current"),
+        });
     }
     Ok(held)
 }
 
-fn read(row: &Row) -> Result<HeldAssignment, StoreError> {
-    let assigned = from_row!(row => AssignedSlots {
-        get: monitor_id, revision, first_slot, last_slot;
-        .. slots: slots(row)?,
-    });
-    Ok(from_row!(row => HeldAssignment {
-        get: has_refused, is_refusal_current;
-        .. assigned: assigned,
-    }))
+/// In the order of the columns.
+#[derive(Deserialize)]
+struct HeldRow {
+    agent_id: String,
+    revision: i64,
+    first_slot: i64,
+    last_slot: Option<i64>,
+    anchor_ms: i64,
+    interval_ms: i64,
+    first_due_ms: Option<i64>,
+    refusal: Option<String>,
+    has_refused: Option<u8>,
+    monitor_id: Uuid,
 }

@@ -46,7 +46,7 @@ pub async fn unsteady(
 /// - the verdict is unknown, but an agent that reports checks the monitor
 ///
 /// A monitor that nobody checks is not included. The planner handles it when its last agent goes.
-/// Neither is an outage that only goes on ([`super::set_unchanged`]), unless one of its agents is late.
+/// Neither is one that time does not change yet ([`super::Outlook`]), unless one of its agents is late.
 pub async fn due_for_evaluation(
     tx: &mut Tx,
     organisation_id: Uuid,

@@ -1,6 +1,6 @@
-//! Marks outages that only go on, which [`super::due_for_evaluation`] then leaves out.
+//! Reads and writes the little that the results of a lasting outage need.
 
-use super::read_row;
+use super::{Place, ROWS, put_rows, read_row};
 use crate::params;
 use crate::{Row, StoreError, Tx, listed_id, rows_text};
 use hyperverge_control_core::correlation::StateRow;
@@ -10,28 +10,38 @@ use serde_json::json;
 use std::collections::BTreeMap;
 use uuid::Uuid;
 
-/// Stores until when time changes nothing about each of these locked monitors.
-pub async fn set_unchanged(
+/// Replaces rows, each given before and after. It writes only four numbers if a failure has repeated.
+pub async fn repeat_rows(
     tx: &mut Tx,
     organisation_id: Uuid,
-    monitors: &[(Uuid, i64)],
+    rows: Vec<(Place, StateRow, StateRow)>,
 ) -> Result<(), StoreError> {
-    if monitors.is_empty() {
-        return Ok(());
+    let sql = crate::listed!(tx, "$2", [monitor uuid, region uuid, count bigint, slot bigint, newest bigint, observed bigint],
+        "UPDATE region_states SET failures = l.count, newest_slot = l.slot, newest_at = l.newest, observed_at = l.observed
+        FROM listed l WHERE organisation_id = $1 AND monitor_id = l.monitor AND region_id = l.region",
+        hint "monitor_id IN (SELECT monitor FROM listed)");
+    let (mut repeated, mut others) = (Vec::new(), Vec::new());
+    for (place, before, after) in rows {
+        let StateRow { failures, newest_slot, newest_at, observed_at, .. } = after;
+        if after != (StateRow { failures, newest_slot, newest_at, observed_at, ..before }) {
+            others.push((place, after));
+            continue;
+        }
+        repeated.push(json!({
+            "monitor": listed_id(place.monitor_id), "region": listed_id(place.region_id),
+            "count": failures, "slot": newest_slot, "newest": newest_at, "observed": observed_at,
+        }));
     }
-    let sql = crate::listed!(tx, "$2", [id uuid, until_at bigint],
-        "UPDATE monitor_states SET unchanged_until = l.until_at FROM listed l
-        WHERE organisation_id = $1 AND monitor_id = l.id AND unchanged_until <> l.until_at",
-        hint "monitor_id IN (SELECT id FROM listed)");
-    let rows =
-        monitors.iter().map(|(id, until)| json!({ "id": listed_id(*id), "until_at": until }));
-    tx.execute(sql, params![organisation_id, rows_text(rows)]).await.map(drop)
+    for some in repeated.chunks(ROWS) {
+        tx.execute(sql, params![organisation_id, rows_text(some.iter().cloned())]).await?;
+    }
+    put_rows(tx, organisation_id, &others).await
 }
 
 /// The outage in a row of `monitor_states`, if it is marked until after `now`.
 pub(super) fn read(row: &Row, now: i64) -> Result<Option<LastingOutage>, StoreError> {
     let until = row.get("unchanged_until")?;
-    if until <= now {
+    if until <= now || row.get::<String>("verdict")? != "down" {
         return Ok(None);
     }
     let recent = match row.get::<Option<String>>("recent_checks")? {

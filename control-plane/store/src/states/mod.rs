@@ -3,6 +3,7 @@
 //! `region_states` has only regions that are not steadily up. `monitor_states` has one row for each
 //! monitor. Lock that row to change the verdict.
 
+mod behind;
 mod delays;
 mod due;
 mod lasting;
@@ -19,13 +20,14 @@ use serde_json::json;
 use std::collections::BTreeMap;
 use uuid::Uuid;
 
+pub use behind::{Behind, lag, shown_verdicts};
 pub use delays::delayed_until;
 pub use due::{due_for_evaluation, nth_after, unsteady};
 pub use hyperverge_control_core::evaluation::{MonitorState, WatchedMonitor};
-pub use lasting::{rows_in, set_unchanged};
+pub use lasting::{repeat_rows, rows_in};
 pub(crate) use overview::phases;
 pub use overview::{MonitorRegions, RegionItem, monitor_regions, overview};
-pub use recent::{recent, set_recent};
+pub use recent::{Outlook, recent, reconsider, set_outlooks};
 pub use regions::specs;
 pub use regions::watched;
 pub use stamps::{Stamp, stamps};

@@ -1,6 +1,6 @@
 //! What people see of monitors: the verdict, and the present state of each region.
 
-use super::{WatchedMonitor, read_monitor, watched};
+use super::{WatchedMonitor, shown_verdicts, watched};
 use crate::params;
 use crate::{Row, StoreError, Tx};
 use hyperverge_control_core::correlation::{
@@ -64,14 +64,7 @@ pub async fn overview(
     now: i64,
 ) -> Result<Vec<MonitorRegions>, StoreError> {
     let mut newest = newest_results(tx, organisation_id, monitor_ids).await?;
-    let sql = crate::among!(tx, "SELECT * FROM monitor_states
-        WHERE organisation_id = $1 AND monitor_id ", uuids "$2", "");
-    let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids.to_vec()]).await?;
-    let mut states = BTreeMap::new();
-    for row in &rows {
-        let state = read_monitor(row)?;
-        states.insert(state.monitor_id, state);
-    }
+    let mut states = shown_verdicts(tx, organisation_id, monitor_ids).await?;
     let monitors = watched(tx, organisation_id, monitor_ids).await?;
     let seen = monitors.into_iter().filter_map(|monitor| {
         let state = states.remove(&monitor.monitor_id)?;

@@ -1,4 +1,4 @@
-//! The recent checks of monitors, for their failure rate. Lock a monitor to change them.
+//! The recent checks of monitors, for their failure rate, and until when they need no evaluation.
 
 use crate::params;
 use crate::{StoreError, Tx, json_text, listed_id, rows_text};
@@ -19,28 +19,71 @@ pub async fn recent(
     rows.iter().map(|row| Ok((row.get("monitor_id")?, row.json("recent_checks")?))).collect()
 }
 
-/// Writes the recent checks of locked monitors.
-pub async fn set_recent(
+/// What the next evaluation of a monitor depends on, besides its verdict.
+#[derive(Debug, Clone)]
+pub struct Outlook {
+    pub monitor_id: Uuid,
+    /// `None` keeps the stored ones.
+    pub recent: Option<RecentChecks>,
+    /// Until then, [`super::due_for_evaluation`] leaves the monitor out.
+    pub unchanged_until: i64,
+}
+
+impl Outlook {
+    pub fn with_recent(monitor_id: Uuid, recent: RecentChecks) -> Self {
+        Self { monitor_id, recent: Some(recent), unchanged_until: 0 }
+    }
+
+    pub fn unchanged(monitor_id: Uuid, until: i64) -> Self {
+        Self { monitor_id, recent: None, unchanged_until: until }
+    }
+}
+
+/// Writes those that differ. The monitors must be locked.
+pub async fn set_outlooks(
     tx: &mut Tx,
     organisation_id: Uuid,
-    monitors: &[(Uuid, RecentChecks)],
+    outlooks: &[Outlook],
 ) -> Result<(), StoreError> {
-    let sql = crate::listed!(tx, "$2", [monitor_id uuid, recent_checks text, is_watched bigint],
-        "UPDATE monitor_states SET recent_checks = l.recent_checks, is_watched = (l.is_watched = 1)
-        FROM listed l WHERE monitor_states.organisation_id = $1
-            AND monitor_states.monitor_id = l.monitor_id",
-        hint "monitor_states.monitor_id IN (SELECT monitor_id FROM listed)");
-    for some in monitors.chunks(super::ROWS) {
+    let sql = crate::listed!(tx, "$2", [id uuid, recent text, watched bigint, until_at bigint],
+        "UPDATE monitor_states SET unchanged_until = l.until_at,
+            recent_checks = CASE WHEN l.watched IS NULL THEN recent_checks ELSE l.recent END,
+            is_watched = COALESCE(l.watched = 1, is_watched)
+        FROM listed l WHERE organisation_id = $1 AND monitor_id = l.id
+            AND (l.watched IS NOT NULL OR unchanged_until <> l.until_at)",
+        hint "monitor_id IN (SELECT id FROM listed)");
+    for some in outlooks.chunks(super::ROWS) {
         let mut rows = Vec::with_capacity(some.len());
-        for (monitor_id, recent) in some {
-            let text = (*recent != RecentChecks::default()).then(|| json_text("recent", recent));
+        for Outlook { monitor_id, recent, unchanged_until } in some {
+            let remembered = recent.as_ref().filter(|it| **it != RecentChecks::default());
             rows.push(json!({
-                "monitor_id": listed_id(*monitor_id),
-                "recent_checks": text.transpose()?,
-                "is_watched": i64::from(recent.is_watched()),
+                "id": listed_id(*monitor_id),
+                "recent": remembered.map(|it| json_text("recent", it)).transpose()?,
+                "watched": recent.as_ref().map(|it| i64::from(it.is_watched())),
+                "until_at": unchanged_until,
             }));
         }
         tx.execute(sql, params![organisation_id, rows_text(rows.into_iter())]).await?;
     }
     Ok(())
+}
+
+/// Makes these monitors due again, after a change that their evaluation depends on.
+pub async fn reconsider(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitor_ids: Vec<Uuid>,
+) -> Result<(), StoreError> {
+    // Another transaction may be giving a long time to one that is down.
+    let sql = crate::among!(tx, "SELECT monitor_id FROM monitor_states WHERE organisation_id = $1
+        AND (verdict = 'down' OR unchanged_until > 0) AND monitor_id ", uuids "$2", "");
+    let ids = tx
+        .fetch_as(sql, params![organisation_id, monitor_ids], |row| row.get("monitor_id"))
+        .await?;
+    if ids.is_empty() {
+        return Ok(());
+    }
+    let locked = super::lock(tx, organisation_id, ids).await?;
+    let due: Vec<_> = locked.iter().map(|it| Outlook::unchanged(it.monitor_id, 0)).collect();
+    set_outlooks(tx, organisation_id, &due).await
 }

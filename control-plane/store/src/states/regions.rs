@@ -3,8 +3,8 @@
 
 use super::rows;
 use crate::params;
-use crate::{StoreError, Tx, assignments, comparisons, heartbeats, votes};
-use hyperverge_control_core::assignment::seat_names;
+use crate::{StoreError, Tx, assignments, comparisons, gather, gathered, heartbeats, votes};
+use hyperverge_control_core::assignment::{Slots, seat_names};
 use hyperverge_control_core::correlation::{
     Ability, MonitorRegion, RegionAssignment, StateRow, without_vote,
 };
@@ -12,6 +12,7 @@ use hyperverge_control_core::evaluation::WatchedMonitor;
 use hyperverge_control_core::heartbeat::{Reported, seat, standing};
 use hyperverge_logging::error;
 use hyperverge_protocol::monitor::{Kind, MonitorSpec};
+use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use uuid::Uuid;
@@ -181,23 +182,54 @@ async fn holders(
     organisation_id: Uuid,
     monitor_ids: &[Uuid],
 ) -> Result<(BTreeMap<Place, RegionAssignment>, BTreeSet<Place>), StoreError> {
-    let sql = crate::among!(tx, "SELECT a.monitor_id, a.region_id, a.revision, a.first_slot,
-            a.anchor_ms, a.interval_ms, a.predecessor_through, g.complete_through,
-            g.discredited_at, a.first_due_ms, a.able_at
-        FROM assignments a JOIN agents g
-            ON g.organisation_id = a.organisation_id AND g.id = a.agent_id
-        WHERE a.organisation_id = $1 AND a.ended_at IS NULL AND a.monitor_id ", uuids "$2", "");
-    let rows = tx.fetch_all(sql, params![organisation_id, monitor_ids.to_vec()]).await?;
+    let sql = gathered!(tx, "a.revision, a.first_slot, a.anchor_ms, a.interval_ms, a.first_due_ms, a.predecessor_through,
+        a.able_at, g.complete_through, g.discredited_at", bytes [], uuids ["a.monitor_id", "a.region_id"],
+        "FROM assignments a JOIN agents g ON g.organisation_id = a.organisation_id AND g.id = a.agent_id
+        WHERE a.organisation_id = $1 AND a.ended_at IS NULL AND a.monitor_id ", among "$2");
+    let rows: Vec<HolderRow> =
+        gather(tx, sql, params![organisation_id, monitor_ids.to_vec()]).await?;
     let (mut held, mut proven) = (BTreeMap::new(), BTreeSet::new());
-    for row in &rows {
-        let place = (row.get("monitor_id")?, row.get("region_id")?);
-        proven.extend(row.get::<Option<i64>>("able_at")?.map(|_| place));
-        let assignment = crate::from_row!(row => RegionAssignment {
-            get: revision, first_slot, predecessor_through, complete_through;
-            .. slots: assignments::slots(row)?,
-            distrusted: row.get::<Option<i64>>("discredited_at")?.is_some(),
-        });
-        held.insert(place, assignment);
+    for row in rows {
+        let HolderRow {
+            revision,
+            first_slot,
+            anchor_ms,
+            interval_ms,
+            first_due_ms,
+            predecessor_through,
+            complete_through,
+            ..
+        } = row;
+        let (place, distrusted) = ((row.monitor_id, row.region_id), row.distrusted_at.is_some());
+        proven.extend(row.able_at.map(|_| place));
+        let slots = Slots { anchor_ms, interval_ms, first_due_ms };
+        held.insert(
+            place,
+            RegionAssignment {
+                revision,
+                first_slot,
+                slots,
+                predecessor_through,
+                complete_through,
+                distrusted,
+            },
+        );
     }
     Ok((held, proven))
+}
+
+/// In the order of the columns.
+#[derive(Deserialize)]
+struct HolderRow {
+    revision: i64,
+    first_slot: i64,
+    anchor_ms: i64,
+    interval_ms: i64,
+    first_due_ms: Option<i64>,
+    predecessor_through: Option<i64>,
+    able_at: Option<i64>,
+    complete_through: Option<i64>,
+    distrusted_at: Option<i64>,
+    monitor_id: Uuid,
+    region_id: Uuid,
 }

@@ -5,10 +5,10 @@
 
 use super::Shown;
 use super::read::{Reading, for_size};
+use crate::Problem;
 use crate::limits::{BOARD_FRESH, BOARD_MONITORS, BOARD_OLDEST, BOARD_REMEMBERED_MS};
-use crate::{Problem, Timestamp};
 use hyperverge_api_types as types;
-use hyperverge_control_core::correlation::{RegionState, Verdict};
+use hyperverge_control_core::correlation::RegionState;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -23,6 +23,7 @@ pub(super) struct Board {
     first: i64,
     regions: Vec<String>,
     counts: types::BoardCounts,
+    behind_seconds: Option<i64>,
     /// Each monitor, with the time at which its last change was noticed.
     items: BTreeMap<Uuid, (i64, Arc<types::BoardItem>)>,
     gone: Vec<(i64, Uuid)>,
@@ -46,14 +47,10 @@ impl Board {
         for_size(BOARD_OLDEST, self.items.len())
     }
 
-    pub(super) fn renew(&mut self, Reading { now, regions, suppressions, items, gone }: Reading) {
-        let held_until = |item: &types::BoardItem| {
-            let held =
-                suppressions.iter().filter(|it| it.matchers.take_monitor(&item.name, &item.labels));
-            held.map(|it| Timestamp(it.ends_at)).max()
-        };
+    pub(super) fn renew(&mut self, Reading { around, items, gone }: Reading) {
+        let now = around.now;
         for mut item in items {
-            item.held_until = held_until(&item);
+            item.held_until = around.held_until(&item);
             // Replicas read a large board in different turns, so a console may have missed this.
             let mut regions = item.seats.iter().flatten();
             let repeats = self.items.len() > BOARD_MONITORS
@@ -70,15 +67,16 @@ impl Board {
         }
         self.counts = types::BoardCounts::default();
         for (changed_at, item) in self.items.values_mut() {
-            count(&mut self.counts, item);
-            let until = held_until(item);
+            self.counts.add(item.enabled, item.verdict.known());
+            let until = around.held_until(item);
             if item.held_until != until {
                 (*changed_at, Arc::make_mut(item).held_until) = (now, until);
             }
         }
         // Monitors that were deleted before the first reading are not known.
         self.first = if self.first == 0 { now } else { self.first.max(forgotten) };
-        (self.regions, self.now) = (regions, now);
+        (self.regions, self.behind_seconds, self.now) =
+            (around.regions, around.behind_seconds, now);
     }
 
     pub(super) fn answer(&self, since: Option<i64>) -> Result<types::Board<Shown>, Problem> {
@@ -93,20 +91,10 @@ impl Board {
         Ok(types::Board {
             regions: self.regions.clone(),
             counts: self.counts.clone(),
+            behind_seconds: self.behind_seconds,
             next: self.now,
             gone: gone.map(|(_, id)| *id).collect(),
             items: changed.map(|(_, item)| Shown(item.clone())).collect(),
         })
     }
-}
-
-fn count(counts: &mut types::BoardCounts, item: &types::BoardItem) {
-    let count = match (item.enabled, item.verdict.known()) {
-        (false, _) => &mut counts.disabled,
-        (_, Some(Verdict::Down)) => &mut counts.down,
-        (_, Some(Verdict::Degraded)) => &mut counts.degraded,
-        (_, Some(Verdict::Up)) => &mut counts.up,
-        _ => &mut counts.unknown,
-    };
-    *count += 1;
 }

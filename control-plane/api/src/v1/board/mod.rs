@@ -2,7 +2,9 @@
 //!
 //! Consoles call it every two seconds. `kept` caches the monitors for all of them.
 
+mod items;
 mod kept;
+mod page;
 mod read;
 mod refresh;
 
@@ -20,7 +22,7 @@ use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 pub(super) fn router() -> OpenApiRouter<Api> {
-    OpenApiRouter::default().routes(routes!(board))
+    OpenApiRouter::default().routes(routes!(board)).routes(routes!(page::page))
 }
 
 /// The time of the client's last answer.

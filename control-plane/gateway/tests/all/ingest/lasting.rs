@@ -3,7 +3,8 @@
 use super::fleet::{Fleet, row};
 use hyperverge_control_core::correlation::Verdict;
 use hyperverge_control_services::evaluation::evaluate_and_recheck;
-use hyperverge_control_store::{monitors, states};
+use hyperverge_control_store::monitors;
+use hyperverge_control_store::states::{self, Outlook};
 use hyperverge_protocol::wire::Outcome;
 use hyperverge_test_servers::back_ends::on_both;
 use uuid::Uuid;
@@ -50,7 +51,7 @@ async fn lasting_outage_is_evaluated_only_when_it_can_change() {
         assert!(sweep(&fleet, HOUR_MS).await.is_empty(), "another failure is no change");
         assert_eq!(sweep(&fleet, 0).await, all, "their agent is late");
 
-        fleet.execute("UPDATE monitor_states SET unchanged_until = unchanged_until + 600000").await;
+        fleet.execute("UPDATE monitor_states SET unchanged_until = unchanged_until + 3600000").await;
         assert_eq!(sweep(&fleet, HOUR_MS).await, all, "the clock was set back");
 
         see(&mut fleet, &all[..1], Outcome::Ok).await;
@@ -65,8 +66,9 @@ async fn lasting_outage_is_evaluated_only_when_it_can_change() {
         fleet.execute("UPDATE region_states SET observed_at = observed_at - 3450000").await;
         sweep(&fleet, 0).await;
         let until_stale = "SELECT COUNT(*) AS n FROM monitor_states m JOIN region_states r
-            ON r.monitor_id = m.monitor_id AND m.unchanged_until = r.observed_at + 3600000";
-        assert_eq!(fleet.count(until_stale).await, 58);
+            ON r.monitor_id = m.monitor_id AND m.unchanged_until BETWEEN 1 AND r.observed_at + 3600000
+            JOIN monitors s ON s.id = m.monitor_id AND s.revision = 1";
+        assert_eq!(fleet.count(until_stale).await, 59, "all but the edited one");
     })
     .await;
 }
@@ -92,9 +94,13 @@ async fn repeated_failures_count_as_in_an_evaluation() {
                 let mut tx = fleet.shared.store.begin().await.unwrap();
                 let until = tx.now().await.unwrap() + 50_000;
                 if time > 2 {
-                    states::set_unchanged(&mut tx, fleet.organisation, &[(pair[0], until)])
-                        .await
-                        .unwrap();
+                    states::set_outlooks(
+                        &mut tx,
+                        fleet.organisation,
+                        &[Outlook::unchanged(pair[0], until)],
+                    )
+                    .await
+                    .unwrap();
                 }
                 tx.commit().await.unwrap();
                 for (region, outcome) in outcomes.into_iter().enumerate() {
@@ -124,7 +130,9 @@ async fn repeated_failure_does_not_read_its_monitor() {
         fleet.execute("UPDATE monitors SET open_spec = '{}'").await;
         let mut tx = fleet.shared.store.begin().await.unwrap();
         let until = tx.now().await.unwrap() + 50_000;
-        states::set_unchanged(&mut tx, fleet.organisation, &[(shop[0], until)]).await.unwrap();
+        states::set_outlooks(&mut tx, fleet.organisation, &[Outlook::unchanged(shop[0], until)])
+            .await
+            .unwrap();
         tx.commit().await.unwrap();
         see(&mut fleet, &shop, Outcome::Fail).await;
         assert_eq!(fleet.count("SELECT failures AS n FROM region_states").await, 6);

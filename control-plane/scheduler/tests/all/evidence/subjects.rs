@@ -79,7 +79,9 @@ async fn fail_a_third(checked: &Checked, now: i64) {
             recent.count(region, &check, &rule);
         }
     }
-    states::set_recent(&mut tx, organisation, &[(monitor, recent)]).await.unwrap();
+    states::set_outlooks(&mut tx, organisation, &[states::Outlook::with_recent(monitor, recent)])
+        .await
+        .unwrap();
     checked.scene.saw(&mut tx, &[monitor], &[]).await;
     tx.commit().await.unwrap();
 }

@@ -68,6 +68,26 @@ async fn after_a_crash_another_sends_the_same_message_under_the_same_id() {
 }
 
 #[tokio::test]
+async fn pause_extends_only_the_leases_that_end_in_it() {
+    on_both(async |store| {
+        let stage = Stage::over(store, "smtp://127.0.0.1:9");
+        let receiver = Receiver::start([Answer::Hang]).await;
+        let (channel, _) = stage.webhook(&receiver.url()).await;
+        let running = stage.run(QUICK);
+        let id = stage.tell_one(channel, &opened(clock::new_id())).await;
+        let until = wait_for(async || stage.lease(id).await).await;
+        drop(running);
+        for (pause, expected) in [(until..until + 9, until), (until - 1..until + 9, until + 9)] {
+            let mut tx = stage.shared.store.begin().await.unwrap();
+            deliveries::extend_leases(&mut tx, pause).await.unwrap();
+            tx.commit().await.unwrap();
+            assert_eq!(stage.lease(id).await, Some(expected));
+        }
+    })
+    .await;
+}
+
+#[tokio::test]
 async fn two_notifiers_send_each_delivery_once_and_in_order() {
     on_both(async |store| {
         let stage = Stage::over(store, "smtp://127.0.0.1:9");

@@ -1,0 +1,83 @@
+//! Reads monitors as the board shows them.
+
+use crate::Timestamp;
+use hyperverge_api_types as types;
+use hyperverge_control_core::notification::suppression::Suppression;
+use hyperverge_control_store::limits::BEHIND_AFTER_MS;
+use hyperverge_control_store::states::{self, MonitorRegions, RegionItem};
+use hyperverge_control_store::{StoreError, Tx, regions, suppressions};
+use uuid::Uuid;
+
+/// What all monitors of a board share.
+pub(super) struct Surroundings {
+    organisation: Uuid,
+    pub(super) now: i64,
+    pub(super) regions: Vec<String>,
+    pub(super) behind_seconds: Option<i64>,
+    suppressions: Vec<Suppression>,
+}
+
+impl Surroundings {
+    pub(super) async fn read(tx: &mut Tx, organisation: Uuid) -> Result<Self, StoreError> {
+        let now = tx.now().await?;
+        let lag = states::lag(tx, Some(organisation), now).await?;
+        Ok(Self {
+            organisation,
+            now,
+            regions: regions::names(tx, organisation).await?,
+            behind_seconds: (lag > BEHIND_AFTER_MS).then_some(lag / 1_000),
+            suppressions: suppressions::active(tx, organisation, now).await?,
+        })
+    }
+
+    /// These monitors in the order of their ids, without `held_until`.
+    pub(super) async fn items(
+        &self,
+        tx: &mut Tx,
+        ids: &[Uuid],
+    ) -> Result<Vec<types::BoardItem>, StoreError> {
+        let seen = states::overview(tx, self.organisation, ids, self.now).await?;
+        Ok(seen.into_iter().map(|seen| item(seen, &self.regions)).collect())
+    }
+
+    pub(super) fn held_until(&self, item: &types::BoardItem) -> Option<Timestamp> {
+        let held = self
+            .suppressions
+            .iter()
+            .filter(|it| it.matchers.take_monitor(&item.name, &item.labels));
+        held.map(|it| Timestamp(it.ends_at)).max()
+    }
+}
+
+fn item(seen: MonitorRegions, regions: &[String]) -> types::BoardItem {
+    let mut seats: Vec<Option<types::BoardRegion>> = regions.iter().map(|_| None).collect();
+    for region in seen.items {
+        if let Ok(place) = regions.binary_search(&region.region) {
+            seats[place] = Some(seat(region));
+        }
+    }
+    let spec = std::sync::Arc::unwrap_or_clone(seen.spec);
+    types::BoardItem {
+        id: seen.monitor_id,
+        name: spec.name,
+        title: spec.title,
+        kind: spec.kind.into(),
+        target: spec.target,
+        labels: spec.labels,
+        enabled: spec.enabled,
+        verdict: seen.verdict.into(),
+        scope: seen.scope.map(Into::into),
+        since: Timestamp(seen.since),
+        held_until: None,
+        seats,
+    }
+}
+
+fn seat(region: RegionItem) -> types::BoardRegion {
+    types::BoardRegion {
+        state: region.state.into(),
+        // Rounded to a tenth of a millisecond.
+        duration: region.phases.map(|phases| (phases.total().as_secs_f64() * 1e4).round() / 10.0),
+        reason: region.reason,
+    }
+}

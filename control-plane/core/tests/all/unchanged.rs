@@ -1,0 +1,73 @@
+//! Until when a monitor needs no evaluation.
+
+#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
+
+use hyperverge_control_core::correlation::{Scope, Verdict};
+use hyperverge_control_core::evaluation::{
+    MonitorSnapshot, MonitorState, Rechecks, WatchedMonitor, evaluate, unchanged_until,
+};
+use hyperverge_protocol::monitor::MonitorSpec;
+use serde_json::{Value, from_value, json};
+use std::sync::Arc;
+use uuid::Uuid;
+
+const NOW: i64 = 3_005_000;
+
+/// A monitor of one region, which checks every 30 s. Its newest result is a failure at `failed_at`.
+fn snapshot(state: &str, failed_at: i64) -> MonitorSnapshot {
+    let spec = br#"{"name": "shop", "target": "https://example.com/", "interval": "30s"}"#;
+    let held = json!({ "revision": 1, "first_slot": 0, "complete_through": NOW,
+        "slots": { "anchor_ms": 0, "interval_ms": 30_000 } });
+    let row = json!({ "revision": 1, "state": state, "since": 1_000, "failures": 1, "successes": 0,
+        "newest_slot": failed_at / 30_000, "observed_at": failed_at, "reason": "status" });
+    let seat = json!({ "region": "east", "held": held, "row": row });
+    let monitor = WatchedMonitor {
+        monitor_id: Uuid::nil(),
+        revision: 1,
+        revised_at: None,
+        spec: Arc::new(MonitorSpec::from_json(spec).unwrap()),
+        seats: vec![from_value(seat).unwrap()],
+        recent: Default::default(),
+    };
+    let is_down = state == "down";
+    let incident = json!({ "verdict": "down", "scope": "global", "started_at": 1_000, "changed_at": 1_000,
+        "paged": true, "opening_waits": false, "widest_down": "global", "cause": "status",
+        "regions": [{ "region": "east", "state": "down", "reason": "status" }] });
+    let incident = from_value(if is_down { incident } else { Value::Null }).unwrap();
+    let state = MonitorState {
+        monitor_id: Uuid::nil(),
+        generation: 1,
+        verdict: if is_down { Verdict::Down } else { Verdict::Up },
+        scope: is_down.then_some(Scope::Global),
+        since: 1_000,
+        turns: Vec::new(),
+        settle_until: None,
+        recovered_at: None,
+        recheck: None,
+    };
+    MonitorSnapshot { monitor, state, incident, delayed_until: None }
+}
+
+fn seconds(mut snapshot: MonitorSnapshot, rechecks: Rechecks) -> Option<i64> {
+    let mut changes = evaluate(&mut snapshot, &[], 0, NOW);
+    assert_eq!(changes.change, None);
+    rechecks.plan(&snapshot, &mut changes, NOW);
+    unchanged_until(&snapshot, &changes, rechecks, NOW).map(|until| (until - NOW) / 1_000)
+}
+
+#[test]
+fn lasting_outage_waits_ten_minutes_unless_it_is_checked_again() {
+    let both = [Rechecks::Refused, Rechecks::Possible];
+    assert_eq!(both.map(|it| seconds(snapshot("down", NOW - 5_000), it)), [Some(600), Some(8)]);
+}
+
+#[test]
+fn outage_with_missed_slots_is_evaluated_before_its_results_are_stale() {
+    let after = |age| seconds(snapshot("down", NOW - age), Rechecks::Refused);
+    assert_eq!([35_000, 75_000, 85_000].map(after), [Some(25), Some(8), None]);
+}
+
+#[test]
+fn first_failure_waits_for_its_next_result() {
+    assert_eq!(seconds(snapshot("up", NOW - 5_000), Rechecks::Possible), Some(60));
+}
