@@ -31,7 +31,7 @@ pub const PASSWORD_HASH_WAIT: Duration = Duration::from_secs(5);
 pub const THROTTLE_ENTRIES: usize = 10_000;
 /// How long a process owns a delivery without renewing its claim. After a crash, the message waits so long.
 pub const DELIVERY_LEASE: Duration = Duration::from_secs(5);
-/// The shortest time between two extensions of all leases, so that a slow database lets them end too.
+/// The shortest time between two extensions of other processes' leases, so that a slow database lets them end too.
 pub const LEASE_EXTENSIONS_APART_MS: i64 = 60_000;
 /// The timeout of one delivery attempt.
 pub const DELIVERY_ATTEMPT: Duration = Duration::from_secs(30);

@@ -214,7 +214,7 @@ impl Notifier {
         let mut tx = self.shared.store.begin().await?;
         let now = tx.now().await?;
         self.pauses.handle_answer(now, self.pace.lease);
-        self.pauses.extend_leases(&mut tx, now).await?;
+        self.pauses.extend_leases(&mut tx, self.holder, now).await?;
         let Some(channel) = self.usable(&mut tx, key, now).await? else {
             return tx.commit().await;
         };

@@ -8,6 +8,7 @@ use hyperverge_control_store::{StoreError, Tx};
 use hyperverge_logging::warn;
 use std::ops::Range;
 use std::time::Duration;
+use uuid::Uuid;
 
 /// Renews the lease of a delivery. Returns when it is finished, or another process has taken it over.
 pub(super) async fn keep(shared: &Shared, claimed: &Claimed, lease: Duration) {
@@ -36,9 +37,12 @@ pub(super) fn milliseconds(lease: Duration) -> i64 {
 #[derive(Debug, Default)]
 pub(super) struct DatabasePauses {
     answered_at: Option<i64>,
+    /// When the leases of all processes were last extended.
     resumed_at: Option<i64>,
     /// Leases that end in this time have yet to be extended to its end.
     to_extend: Option<Range<i64>>,
+    /// Those of other processes are not.
+    is_only_own: bool,
 }
 
 impl DatabasePauses {
@@ -46,18 +50,26 @@ impl DatabasePauses {
     pub(super) fn handle_answer(&mut self, now: i64, lease: Duration) {
         let lease_ms = milliseconds(lease);
         let paused_at = self.answered_at.replace(now).filter(|at| now - at > lease_ms / 2);
-        let is_allowed = self.resumed_at.is_none_or(|at| now - at >= LEASE_EXTENSIONS_APART_MS);
-        if let Some(paused_at) = paused_at.filter(|_| is_allowed) {
+        let Some(paused_at) = paused_at else { return };
+        self.is_only_own = self.resumed_at.is_some_and(|at| now - at < LEASE_EXTENSIONS_APART_MS);
+        if !self.is_only_own {
             self.resumed_at = Some(now);
-            self.to_extend = Some(paused_at..now.saturating_add(lease_ms));
         }
+        let earlier = self.to_extend.take().filter(|span| span.end > paused_at);
+        self.to_extend =
+            Some(earlier.map_or(paused_at, |span| span.start)..now.saturating_add(lease_ms));
     }
 
-    /// Call it in each transaction that claims.
-    pub(super) async fn extend_leases(&mut self, tx: &mut Tx, now: i64) -> Result<(), StoreError> {
+    /// Call it in each transaction in which `holder` claims.
+    pub(super) async fn extend_leases(
+        &mut self,
+        tx: &mut Tx,
+        holder: Uuid,
+        now: i64,
+    ) -> Result<(), StoreError> {
         self.to_extend.take_if(|span| span.end <= now);
         let Some(span) = self.to_extend.clone() else { return Ok(()) };
-        deliveries::extend_leases(tx, span).await
+        deliveries::extend_leases(tx, span, self.is_only_own.then_some(holder)).await
     }
 }
 
@@ -66,12 +78,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_pause_extends_leases_once_a_minute() {
+    fn pauses_extend_the_leases_of_others_once_a_minute() {
         let mut pauses = DatabasePauses::default();
         let spans = [0, 1_000, 21_000, 30_000, 90_000].map(|now| {
             pauses.handle_answer(now, Duration::from_secs(5));
-            pauses.to_extend.take()
+            pauses.to_extend.clone().map(|span| (span, pauses.is_only_own))
         });
-        assert_eq!(spans, [None, None, Some(1_000..26_000), None, Some(30_000..95_000)]);
+        let extended = [(1_000..26_000, false), (1_000..35_000, true), (1_000..95_000, false)];
+        assert_eq!((&spans[..2], &spans[2..]), (&[None, None][..], &extended.map(Some)[..]));
     }
 }

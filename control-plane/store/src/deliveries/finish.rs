@@ -73,11 +73,17 @@ pub async fn renew(tx: &mut Tx, claimed: &Claimed, until: i64) -> Result<bool, S
     Ok(tx.execute(SQL, values).await? == 1)
 }
 
-/// Lets all leases that end within `span` last until its end.
-pub async fn extend_leases(tx: &mut Tx, span: std::ops::Range<i64>) -> Result<(), StoreError> {
+/// Lets the leases that end within `span` last until its end: those of `holder`, or all.
+pub async fn extend_leases(
+    tx: &mut Tx,
+    span: std::ops::Range<i64>,
+    holder: Option<Uuid>,
+) -> Result<(), StoreError> {
     const SQL: &str = "UPDATE deliveries SET lease_until = $2
-        WHERE state = 'pending' AND lease_until > $1 AND lease_until < $2";
-    tx.execute(SQL, params![span.start, span.end]).await.map(drop)
+        WHERE state = 'pending' AND lease_until > $1 AND lease_until < $2 AND ($3 OR lease_holder = $4)";
+    tx.execute(SQL, params![span.start, span.end, holder.is_none(), holder.unwrap_or_default()])
+        .await
+        .map(drop)
 }
 
 /// Releases a delivery that was certainly not sent, as if it had not been claimed.

@@ -77,9 +77,11 @@ async fn pause_extends_only_the_leases_that_end_in_it() {
         let id = stage.tell_one(channel, &opened(clock::new_id())).await;
         let until = wait_for(async || stage.lease(id).await).await;
         drop(running);
-        for (pause, expected) in [(until..until + 9, until), (until - 1..until + 9, until + 9)] {
+        for (from, holder, expected) in
+            [(until, None, until), (0, Some(clock::new_id()), until), (0, None, until + 9)]
+        {
             let mut tx = stage.shared.store.begin().await.unwrap();
-            deliveries::extend_leases(&mut tx, pause).await.unwrap();
+            deliveries::extend_leases(&mut tx, from..until + 9, holder).await.unwrap();
             tx.commit().await.unwrap();
             assert_eq!(stage.lease(id).await, Some(expected));
         }
