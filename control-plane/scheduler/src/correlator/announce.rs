@@ -53,8 +53,8 @@ pub(super) async fn round(
     Ok((changes, alerts::settle(tx, organisation_id, request, now).await?))
 }
 
-/// A comparison reads a whole group. So large ones, and many small ones, are left to the task `follow_ups`, which holds no lock
-/// meanwhile. Returns the other incidents.
+/// A comparison reads a whole group. So large ones, and many small ones, are left to the task `follow_ups`,
+/// which holds no lock meanwhile. Returns the other incidents.
 async fn mark_large_groups(
     tx: &mut Tx,
     organisation_id: Uuid,

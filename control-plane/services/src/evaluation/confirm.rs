@@ -1,7 +1,7 @@
 //! Asks for confirmation checks: reads what the decision needs, and writes its result.
 //!
-//! The caller has locked the monitors. This module also locks the organisation until the commit. So
-//! replicas decide one after the other, and the limits hold for all of them together.
+//! The caller has locked the monitors. If the limits leave room, this module also locks the organisation
+//! until the commit. So replicas decide one after the other, and the limits hold for all of them together.
 
 use super::LoadedMonitor;
 use hyperverge_control_base::clock;

@@ -3,7 +3,6 @@
 use super::{AgentState, Batch};
 use crate::{Row, StoreError, Tx, listed_bytes, listed_id, rows_text};
 use crate::{from_row, params};
-use hyperverge_control_core::record::LATE_AFTER_MS;
 use serde_json::json;
 use std::collections::BTreeMap;
 use uuid::Uuid;
@@ -97,11 +96,4 @@ pub async fn raise_complete_through(
             AND (complete_through IS NULL OR complete_through < l.through OR complete_through > $2)");
     let rows = reported.iter().map(|(id, through)| json!({ "id": id, "through": through }));
     tx.execute(sql, params![rows_text(rows), latest]).await
-}
-
-/// Whether a connected agent's results are late, for example because they wait for the database.
-pub async fn any_behind(tx: &mut Tx, organisation_id: Uuid, now: i64) -> Result<bool, StoreError> {
-    const SQL: &str = "SELECT 1 AS n FROM agents
-        WHERE organisation_id = $1 AND last_heartbeat_at > $2 AND complete_through < $2 LIMIT 1";
-    Ok(tx.fetch_optional(SQL, params![organisation_id, now - LATE_AFTER_MS]).await?.is_some())
 }

@@ -15,7 +15,7 @@ use crate::{from_row, params};
 use hyperverge_control_base::keys::Fingerprints;
 use uuid::Uuid;
 
-pub use batches::{LockedLane, any_behind, insert_batches, lock_lanes, raise_complete_through};
+pub use batches::{LockedLane, insert_batches, lock_lanes, raise_complete_through};
 pub use keys::{
     all_enrolled, announce_key, find_by_key, later_keys, trust, trusted_keys, use_next_key,
 };
