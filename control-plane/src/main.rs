@@ -20,6 +20,10 @@ use std::process::ExitCode;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 
+/// With the allocator of glibc, a quarter of the time in a large outage goes to allocations.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 /// The exit code after a second signal, as shells count a death by SIGINT.
 const KILLED: i32 = 130;
 

@@ -52,8 +52,9 @@ pub const INGEST_QUEUE_BATCHES: usize = 256;
 pub const INGEST_GROUP_BATCHES: usize = 256;
 /// See [`INGEST_GROUP_BATCHES`].
 pub const INGEST_GROUP_ROWS: usize = 12_000;
-/// A row that is no plain success counts as this many, because its monitor is evaluated.
-pub const INGEST_FAILURE_ROWS: usize = 8;
+/// A row that is no plain success counts as this many, because its monitor is evaluated. So a commit takes
+/// no further batch after 500 failures.
+pub const INGEST_FAILURE_ROWS: usize = 24;
 /// About how many rows a commit adds from backlogs, unless it has more live rows. An alert needs
 /// several commits in a row, and on SQLite each waits for the one before.
 pub const INGEST_BACKLOG_ROWS: usize = 1_000;
@@ -69,6 +70,6 @@ pub const CONFIRMATION_ORDERS_READ: i64 = 20_000;
 /// While heartbeats wait this long for the database, no agent is marked lost.
 pub const REPORTS_DELAYED: Duration = Duration::from_secs(8);
 /// If a commit of results takes longer, the next one takes half as many rows.
-pub const INGEST_SLOW_COMMIT: Duration = Duration::from_secs(3);
+pub const INGEST_SLOW_COMMIT: Duration = Duration::from_secs(2);
 /// Slow commits do not lower the limit of rows below this.
 pub const INGEST_FEWEST_ROWS: usize = 3_000;

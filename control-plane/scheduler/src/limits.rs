@@ -68,6 +68,8 @@ pub const CORRELATOR_PAUSE: Duration = Duration::from_secs(2);
 pub const CORRELATOR_PAUSE_BEHIND: Duration = Duration::from_secs(8);
 /// Postponed notifications that one decision reads, and incidents that need none.
 pub const CORRELATED_BYSTANDERS: i64 = 250;
+/// Intents that one decision takes besides outages that are due, and ends. The others wait for the next one.
+pub const CORRELATED_MINOR_INTENTS: i64 = 500;
 /// The transaction of the correlator compares no larger group, and no more members of known groups together.
 pub const COMPARED_MEMBERS: u32 = 250;
 /// Marked incidents that one transaction compares, each with its group.

@@ -107,21 +107,38 @@ pub async fn waiting(
     tx.fetch_as(SQL, params![organisation_id, limit], read_waiting).await
 }
 
-/// All waiting intents of the incidents that a decision at `now` needs: one of them is due, or is an
-/// opening that may share a notification. `with_ends` adds all ends, which keep their groups open.
+/// How many intents one decision takes.
+#[derive(Debug, Clone, Copy)]
+pub struct IntentLimits {
+    /// Outages that are due, and ends. Taking only a part of them would split groups.
+    pub urgent: i64,
+    /// Widenings, outages that are due soon and may share a notification, and then intents of low priority.
+    pub others: i64,
+}
+
+/// All waiting intents of the incidents that a decision at `now` takes. `with_ends` adds the ends
+/// that are not due, which keep their groups open.
 pub async fn pressing(
     tx: &mut Tx,
     organisation_id: Uuid,
     with_ends: bool,
     now: i64,
-    limit: i64,
+    limits: IntentLimits,
 ) -> Result<Vec<Waiting>, StoreError> {
-    const SQL: &str = "SELECT incident_id FROM page_intents
-        WHERE organisation_id = $1 AND settled_at IS NULL AND (due_at <= $2 OR due_at > $3
-            OR (kind = 'opened' AND hold_reason IS NULL) OR (kind = 'resolved' AND $4))
+    const URGENT: &str = "SELECT incident_id FROM page_intents
+        WHERE organisation_id = $1 AND settled_at IS NULL
+            AND (due_at > $3 OR (kind = 'resolved' AND $4)
+                OR (due_at <= $2 AND (kind = 'resolved' OR (kind = 'opened' AND NOT quiet))))
         ORDER BY due_at LIMIT $5";
-    let values = params![organisation_id, now, now + INTENT_WAIT_MS, with_ends, limit];
-    let ids: Vec<Uuid> = tx.fetch_as(SQL, values, |row| row.get("incident_id")).await?;
+    const OTHERS: &str = "SELECT incident_id FROM page_intents
+        WHERE organisation_id = $1 AND settled_at IS NULL
+            AND ((due_at > $2 AND kind = 'opened' AND hold_reason IS NULL)
+                OR (due_at <= $2 AND (kind = 'widened' OR (kind = 'opened' AND quiet))))
+        ORDER BY quiet, due_at LIMIT $3";
+    let read = |row: &Row| row.get::<Uuid>("incident_id");
+    let values = params![organisation_id, now, now + INTENT_WAIT_MS, with_ends, limits.urgent];
+    let mut ids = tx.fetch_as(URGENT, values, read).await?;
+    ids.extend(tx.fetch_as(OTHERS, params![organisation_id, now, limits.others], read).await?);
     let sql = crate::among!(tx, "SELECT * FROM page_intents
         WHERE organisation_id = $1 AND +settled_at IS NULL AND incident_id ", uuids "$2", "");
     tx.fetch_as(sql, params![organisation_id, ids], read_waiting).await

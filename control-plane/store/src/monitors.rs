@@ -362,6 +362,18 @@ pub async fn ids_of(
     rows.iter().map(|row| Ok((row.get("name")?, row.get("id")?))).collect()
 }
 
+/// The id and the revision of these monitors.
+pub async fn revisions_by_name(
+    tx: &mut Tx,
+    organisation: Uuid,
+    ids: Vec<Uuid>,
+) -> Result<Vec<(String, (Uuid, i64))>, StoreError> {
+    let sql = crate::among!(tx, "SELECT name, id, revision FROM monitors
+        WHERE organisation_id = $1 AND id ", uuids "$2", "");
+    let read = |row: &Row| Ok((row.get("name")?, (row.get("id")?, row.get("revision")?)));
+    tx.fetch_as(sql, params![organisation, ids], read).await
+}
+
 /// The ids of the monitors that were last deleted under these names, at `since` or later.
 pub async fn deleted_ids_of(
     tx: &mut Tx,

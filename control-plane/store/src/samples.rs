@@ -16,6 +16,11 @@ pub struct Sample {
     pub weight: u32,
 }
 
+/// Whether the organisation has too many monitors to read all of them.
+pub async fn is_needed(tx: &mut Tx, organisation_id: Uuid) -> Result<bool, StoreError> {
+    Ok(monitors::count(tx, organisation_id).await? > UNSAMPLED_MONITORS)
+}
+
 /// All monitors of a small organisation. Of a large one, each second has another sample.
 pub async fn draw(tx: &mut Tx, organisation_id: Uuid, now: i64) -> Result<Sample, StoreError> {
     let count = monitors::count(tx, organisation_id).await?;

@@ -3,10 +3,12 @@
 //! In a large outage, most incidents are in a group or wait for a parent. They change
 //! no decision about the others, so a round reads only some of them.
 
-use crate::limits::{CORRELATED_BYSTANDERS, CORRELATED_INCIDENTS, CORRELATED_INTENTS};
+use crate::limits::{
+    CORRELATED_BYSTANDERS, CORRELATED_INCIDENTS, CORRELATED_INTENTS, CORRELATED_MINOR_INTENTS,
+};
 use hyperverge_control_core::paging::{MonitorFacts, RECENT_WARNING_MS};
 use hyperverge_control_store::incidents::{self, Incident};
-use hyperverge_control_store::intents::{self, Waiting};
+use hyperverge_control_store::intents::{self, IntentLimits, Waiting};
 use hyperverge_control_store::{StoreError, Tx, groups, monitors};
 use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
@@ -23,7 +25,8 @@ pub(super) async fn intents(
     }
     // A group must not end while the end of a member waits.
     let may_end = !groups::over(tx, organisation_id, 1).await?.is_empty();
-    intents::pressing(tx, organisation_id, may_end, now, CORRELATED_INTENTS).await
+    let limits = IntentLimits { urgent: CORRELATED_INTENTS, others: CORRELATED_MINOR_INTENTS };
+    intents::pressing(tx, organisation_id, may_end, now, limits).await
 }
 
 /// The incidents that wait, and the open ones that may influence their notifications.

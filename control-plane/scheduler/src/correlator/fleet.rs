@@ -19,6 +19,11 @@ pub(super) struct SampledFleet {
 pub(super) struct LazyFleet(Option<SampledFleet>);
 
 impl LazyFleet {
+    /// Whether it has read only some of the monitors.
+    pub(super) fn is_sample(&self) -> bool {
+        self.0.as_ref().is_some_and(|seen| seen.sample.weight > 1)
+    }
+
     pub(super) async fn get(
         &mut self,
         tx: &mut Tx,

@@ -49,6 +49,11 @@ use uuid::Uuid;
 /// always compared.
 const COMPARE_EVERY_MS: (i64, i64) = (1_000, 10_000);
 
+/// The longest such pause in a large organisation, whose comparison reads a thousand monitors, ms.
+const COMPARE_SAMPLE_EVERY_MS: i64 = 30_000;
+/// How long a comparison from before the transaction is valid, ms.
+const FLEET_VALID_MS: i64 = 2_000;
+
 /// What a correlator remembers between rounds.
 #[derive(Debug)]
 pub struct Correlator {
@@ -150,9 +155,13 @@ async fn worth_it(
         return Ok(None);
     }
     let Some(rest) = good_for(last, now) else { return Ok(None) };
-    let compared = trust::compare(&mut tx, organisation_id, &mut LazyFleet::default(), now).await?;
-    let found = !compared.plan.is_empty();
-    let rest = if found { COMPARE_EVERY_MS.0 } else { rest };
+    let mut seen = LazyFleet::default();
+    let found = !trust::compare(&mut tx, organisation_id, &mut seen, now).await?.plan.is_empty();
+    let rest = match found {
+        true => COMPARE_EVERY_MS.0,
+        false if seen.is_sample() && rest == COMPARE_EVERY_MS.1 => COMPARE_SAMPLE_EVERY_MS,
+        false => rest,
+    };
     correlator.compared.insert(organisation_id, (now, rest));
     Ok(found.then_some(true))
 }
@@ -176,13 +185,19 @@ pub async fn settle(
     let began = clock::monotonic();
     let organisation_id = lease.organisation_id;
     let wait = shared.settings().correlator.group_wait_ms();
+    let early = match suspicious {
+        true => trust::compare_early(&shared.store, organisation_id).await?,
+        false => None,
+    };
     let mut tx = shared.store.begin().await?;
     if CORRELATOR.lease_of(&mut tx, organisation_id, lease.holder).await?.is_none() {
         return Ok(Duration::ZERO);
     }
     let now = tx.now().await?;
-    let mut seen = LazyFleet::default();
-    let compared = match suspicious {
+    let early = early.filter(|(at, _)| (*at..at + FLEET_VALID_MS).contains(&now));
+    let must_compare = suspicious && early.is_none();
+    let mut seen = early.map(|(_, seen)| seen).unwrap_or_default();
+    let compared = match must_compare {
         true => trust::compare(&mut tx, organisation_id, &mut seen, now).await?,
         false => TrustChanges::default(),
     };

@@ -8,7 +8,7 @@ use hyperverge_control_core::subject::SubjectKind;
 use hyperverge_control_core::vantage::{FleetSnapshot, Plan, TrustChanges, decide};
 use hyperverge_control_services::evaluation::EvaluationSummary;
 use hyperverge_control_store::incidents::{self, Subject};
-use hyperverge_control_store::{StoreError, Tx, agents, samples, sightings, states};
+use hyperverge_control_store::{Store, StoreError, Tx, agents, samples, sightings, states};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
@@ -34,6 +34,22 @@ pub(super) async fn compare(
         *seen = LazyFleet::default();
     }
     Ok(changes)
+}
+
+/// Compares a sample of a large organisation, before results must wait for the round. Returns the time and the
+/// fleet if it finds nothing. A small organisation is compared within the round.
+pub(super) async fn compare_early(
+    store: &Store,
+    organisation_id: Uuid,
+) -> Result<Option<(i64, LazyFleet)>, StoreError> {
+    let mut tx = store.read().await?;
+    if !samples::is_needed(&mut tx, organisation_id).await? {
+        return Ok(None);
+    }
+    let (now, mut seen) = (tx.now().await?, LazyFleet::default());
+    let fleet = &mut seen.get(&mut tx, organisation_id, now).await?.fleet;
+    let changes = compare_by(&mut tx, organisation_id, fleet, now).await?;
+    Ok(changes.plan.is_empty().then_some((now, seen)))
 }
 
 async fn compare_by(

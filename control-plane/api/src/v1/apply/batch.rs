@@ -5,20 +5,21 @@
 
 use super::one::{self, Work};
 use super::request::Resource;
-use super::{Kind, Put};
+use super::{Kind, Put, unchanged};
 use crate::Problem;
 use crate::limits::BULK_BATCH_BYTES;
 use crate::v1::monitors::{Monitors, NewMonitors};
-use hyperverge_control_store::Tx;
-use hyperverge_control_store::monitors::{self, Monitor};
+use hyperverge_control_store::audit::Changes;
 use hyperverge_control_store::sources::{self, Owner};
-use hyperverge_protocol::names::{is_slug, to_slug};
+use hyperverge_control_store::{Tx, monitors};
+use hyperverge_protocol::names::to_slug;
 use std::collections::BTreeMap;
+use uuid::Uuid;
 
 pub(super) struct Batch<'a> {
     work: Work<'a>,
-    /// By name: a monitor that came from the same files, or `None` if the name is free.
-    known: BTreeMap<String, Option<Monitor>>,
+    /// By name: the id and revision of a monitor that came from the same files, or `None` if the name is free.
+    known: BTreeMap<String, Option<(Uuid, i64)>>,
     new: NewMonitors,
     /// The size of the new monitors in the request.
     bytes: usize,
@@ -42,16 +43,15 @@ impl<'a> Batch<'a> {
             return Ok(());
         }
         let Work { caller, wanted, .. } = self.work;
-        let names = next.iter().map(|one| to_slug(one.name.clone()));
-        let names: Vec<String> = names.filter(|name| is_slug(name)).collect();
+        let names = unchanged::names(next.into_iter());
         let ids = monitors::ids_of(tx, caller.organisation, names.clone()).await?;
         let free = names.into_iter().filter(|name| !ids.contains_key(name));
         self.known.extend(free.map(|name| (name, None)));
         let (resources, owner) = ((kind.as_ref(), ids.into_values().collect()), self.owner());
         let own =
             sources::unmoved(tx, caller.organisation, resources, (&owner, &wanted.paths)).await?;
-        let own = monitors::these(tx, caller.organisation, own).await?;
-        self.known.extend(own.into_iter().map(|it| (it.spec.name.clone(), Some(it))));
+        let own = monitors::revisions_by_name(tx, caller.organisation, own).await?;
+        self.known.extend(own.into_iter().map(|(name, revision)| (name, Some(revision))));
         Ok(())
     }
 
@@ -60,21 +60,24 @@ impl<'a> Batch<'a> {
         &mut self,
         tx: &mut Tx,
         kind: Kind,
+        index: usize,
         resource: &Resource,
     ) -> Result<Put, Problem> {
-        let Work { api, caller, .. } = self.work;
-        if let Some(stored) = self.known.remove(&to_slug(resource.name.clone())) {
-            let draft = Monitors::draft(&resource.body()?)?;
-            let Some(monitor) = stored else {
+        let Work { api, caller, unchanged, .. } = self.work;
+        let name = to_slug(resource.name.clone());
+        match self.known.remove(&name) {
+            Some(None) => {
+                let draft = Monitors::draft(&resource.body()?)?;
                 if self.bytes > BULK_BATCH_BYTES || self.new.has_parent_of(&draft.value) {
                     self.write(tx).await?;
                 }
                 self.bytes += resource.size();
                 return self.new.add(tx, api, caller, draft).await;
-            };
-            if let Some(put) = Monitors::unchanged(api, caller, monitor, draft) {
-                return Ok(put);
             }
+            Some(Some(stored @ (id, _))) if unchanged.get(&index) == Some(&stored) => {
+                return Ok(Put { id: Some(id), name, is_new: false, changes: Changes::new() });
+            }
+            _ => {}
         }
         self.write(tx).await?;
         let put = one::put(tx, self.work, kind, resource).await?;

@@ -9,6 +9,7 @@ mod one;
 mod order;
 mod prune;
 mod request;
+mod unchanged;
 mod work;
 
 use crate::admission::Memory;
@@ -97,8 +98,9 @@ async fn apply(
     let mut answer = Answer::new(memory);
     let sources = resources.iter().filter_map(|one| one.secret_source.clone()).collect();
     let values = super::secrets::fetch(&api, caller, sources).await;
+    let unchanged = &unchanged::find(&api, caller, &resources).await?;
     let (_bulk, mut tx) = api.bulk_writes.begin(&api.shared.store).await?;
-    let work = one::Work { api: &api, caller, wanted: &wanted, values: &values };
+    let work = one::Work { api: &api, caller, wanted: &wanted, values: &values, unchanged };
     work::all(&mut tx, work, &resources, &mut answer).await?;
     let applies = !wanted.dry_run && !answer.is_refused();
     if applies {

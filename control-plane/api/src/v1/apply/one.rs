@@ -1,6 +1,7 @@
 //! Applies one resource, unless another source owns it.
 
 use super::request::Resource;
+use super::unchanged::UnchangedMonitors;
 use super::{ApplyOptions, Kind, Put};
 use crate::{Api, Problem};
 use hyperverge_control_core::people::{Caller, Role};
@@ -18,6 +19,7 @@ pub(super) struct Work<'a> {
     pub(super) wanted: &'a ApplyOptions,
     /// The values of the secrets that come from managers.
     pub(super) values: &'a SourceValues,
+    pub(super) unchanged: &'a UnchangedMonitors,
 }
 
 /// Creates or changes a resource, and makes it one of this source.

@@ -39,7 +39,7 @@ pub(super) async fn all(
                 return Ok(());
             }
             let resource = &resources[index];
-            match batch.put(tx, kind, resource).await {
+            match batch.put(tx, kind, index, resource).await {
                 Ok(put) if put.id.is_none_or(|id| seen.insert((kind, id))) => {
                     let changed = put.id.filter(|_| kind == Kind::Secret && !put.is_new);
                     secrets.extend(changed.map(|id| (index, id, put.changes.clone())));

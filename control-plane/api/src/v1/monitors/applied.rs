@@ -25,18 +25,17 @@ impl Monitors {
         body.copied(&returned::MONITOR)
     }
 
-    /// The answer for a monitor that is already as `draft` says.
-    pub(in crate::v1) fn unchanged(
+    /// Whether the monitor is already as `draft` says.
+    pub(in crate::v1) fn is_unchanged(
         api: &Api,
         caller: Caller,
-        monitor: Monitor,
+        monitor: &Monitor,
         draft: Draft<MonitorSpec>,
-    ) -> Option<Put> {
-        let present = monitor.whole_spec(&api.shared.keys, caller.organisation).ok()?;
-        let draft = judge(draft, Some(&present));
-        let is_same = draft.problems.is_empty() && draft.value == present;
-        let (id, name) = (Some(monitor.id), monitor.spec.name);
-        is_same.then(|| Put { id, name, is_new: false, changes: Changes::new() })
+    ) -> bool {
+        monitor.whole_spec(&api.shared.keys, caller.organisation).is_ok_and(|present| {
+            let draft = judge(draft, Some(&present));
+            draft.problems.is_empty() && draft.value == present
+        })
     }
 }
 
