@@ -27,6 +27,7 @@ use hyperverge_control_store::leases::Lease;
 use hyperverge_control_store::{StoreError, monitors, organisations};
 use pace::Pace;
 use std::collections::BTreeMap;
+use std::time::Duration;
 use step::Site;
 use uuid::Uuid;
 
@@ -36,6 +37,9 @@ const EVERYTHING_MS: i64 = 60_000;
 const EACH_MONITOR_MS: i64 = 30;
 /// An unchanged set is signed again at this age.
 const RENEW_AFTER_MS: i64 = 3_600_000;
+
+/// While it plans all monitors, it renews its lease this often.
+const RENEW_LEASE_AFTER: Duration = Duration::from_secs(5);
 
 /// Why a round failed.
 #[derive(Debug, thiserror::Error)]
@@ -177,7 +181,15 @@ impl Planner {
 async fn everything(site: &Site<'_>, count: i64) -> Result<Option<usize>, PlannerError> {
     let (mut after, mut signed) = (Uuid::nil(), 0);
     let together = usize::try_from(count).unwrap_or(usize::MAX);
+    let mut renewed = clock::monotonic();
     loop {
+        // Steps that change nothing do not renew the lease. Another replica would take it, and begin again.
+        if renewed.elapsed() >= RENEW_LEASE_AFTER {
+            if !site.renew_lease().await? {
+                return Ok(None);
+            }
+            renewed = clock::monotonic();
+        }
         let mut tx = site.shared.store.read().await?;
         let limit = PLANNED_MONITORS as i64;
         let ids = assignments::ids_after(&mut tx, site.organisation_id, after, limit).await?;

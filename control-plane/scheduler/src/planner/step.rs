@@ -86,6 +86,12 @@ impl Site<'_> {
         Ok(Some(signed))
     }
 
+    /// Returns whether this process still has the lease.
+    pub(super) async fn renew_lease(&self) -> Result<bool, StoreError> {
+        let Some(tx) = self.begin().await? else { return Ok(false) };
+        tx.commit().await.map(|()| true)
+    }
+
     /// Begins a transaction and renews the lease in it. Returns `None` if the lease is lost.
     async fn begin(&self) -> Result<Option<Tx>, StoreError> {
         let mut tx = self.shared.store.begin().await?;

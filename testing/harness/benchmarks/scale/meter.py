@@ -26,7 +26,10 @@ class Phase:
     seconds: float
     cores: float
     slowest: float
+    first_page: float
     bytes_per_second: float
+    # At its end, in seconds.
+    lag: float
 
 
 @dataclass
@@ -81,4 +84,4 @@ class Meter:
             print("  median/slowest s:", ", ".join(f"{it} {median(s):.2f}/{max(s):.2f}" for it, s in waits.items()), flush=True)
         if self.profile:
             print(self.profile.report(), flush=True)
-        return Phase(took, sum(cores), max(map(max, waits.values()), default=0), rate)
+        return Phase(took, sum(cores), max(map(max, waits.values()), default=0), max(waits["first page"], default=0), rate, self.lag())

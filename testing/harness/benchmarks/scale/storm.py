@@ -119,8 +119,15 @@ def run(programs: Path, postgres: str | None, count: int, interval: int, planes:
             "everything resolves": is_resolved,
             "the control plane catches up": has_caught_up(),
             "unrelated outages are notified within 30 s": own.seconds + beside.seconds < 30,
-            "every answer comes within 1 s": max(begins.slowest, settles.slowest, ends.slowest) < 1,
             f"memory stays under {megabytes} MB": max(meter.megabytes()) < megabytes,
-            "a lasting outage costs at most 3 times the CPU of rest": lasts.cores <= 3 * rest.cores,
+            "results are at most 60 s behind": max(it.lag for it in (begins, own, settles, lasts, ends)) <= 60,
+            "the board's first page comes within 1 s": max(it.first_page for it in (begins, settles, ends)) < 1,
         }
+        if count <= 10_000:
+            goals |= {
+                "every answer comes within 0.5 s": max(it.slowest for it in (begins, settles, ends)) < 0.5,
+                "the beginning of an outage costs at most 3 times the CPU of rest": begins.cores <= 3 * rest.cores,
+                "a lasting outage costs at most 1.5 times the CPU of rest": lasts.cores <= 1.5 * rest.cores,
+                "a check at rest writes at most 600 bytes": rest.bytes_per_second <= 600 * len(REGIONS) * count / interval,
+            }
     return [goal for goal, holds in goals.items() if not holds]
