@@ -1,9 +1,10 @@
-//! Turns an observation into a row of a batch: adds times and cuts long texts.
+//! Turns an observation into a row of a batch: adds times, cuts long texts, and hides the secrets of the target.
 
 use bytes::Bytes;
 use hyperverge_agent_core::schedule::BurstCheck;
 use hyperverge_protocol::limits::{MESSAGE_BYTES, SAMPLE_BYTES};
 use hyperverge_protocol::outcome::{Observation, Outcome, Phases, Reason};
+use hyperverge_protocol::redaction::redact_row;
 use hyperverge_protocol::trace_context::TraceSeed;
 use hyperverge_protocol::wire::{self, ResultRow};
 use std::fmt::Write;
@@ -34,7 +35,7 @@ pub fn row(timing: Timing, seen: Observation, trace_seed: Option<TraceSeed>) -> 
     if let Some(TraceSeed(seed)) = trace_seed {
         details.get_or_insert_default().trace_seed = seed.get();
     }
-    ResultRow {
+    let mut row = ResultRow {
         monitor_id: Bytes::copy_from_slice(monitor.as_bytes()),
         revision,
         slot,
@@ -54,7 +55,9 @@ pub fn row(timing: Timing, seen: Observation, trace_seed: Option<TraceSeed>) -> 
         redirects: seen.redirects.into(),
         body_bytes: seen.body_bytes,
         details,
-    }
+    };
+    redact_row(&mut row);
+    row
 }
 
 fn outcome(outcome: Outcome) -> wire::Outcome {

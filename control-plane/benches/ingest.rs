@@ -290,7 +290,14 @@ async fn enrol(
     agents::enroll(tx, &new, 1).await.unwrap();
     Agent {
         key,
-        source: Source { organisation_id, agent_id, region_id, public_key, boot: None },
+        source: Source {
+            organisation_id,
+            agent_id,
+            region_id,
+            public_key,
+            boot: None,
+            session_id: None,
+        },
         next_number: 1,
     }
 }

@@ -52,6 +52,7 @@ pub fn serve(
         let _size_limit = signal(SignalKind::from_raw(libc::SIGXFSZ))?;
         let opened = database::open(configured.settings.database.url.expose(), &stop).await;
         let Some(store) = opened.context("database.url")? else { return Ok(()) };
+        store.follow_login(database::url_source(configured.source.clone()));
         let mut app = App::start(configured, store, &roles, hangups).await?;
         let mut tasks = Tasks::new(stop.clone());
         app.spawn(&roles, &mut tasks).await?;

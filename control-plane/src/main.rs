@@ -60,6 +60,9 @@ enum Command {
     /// Write the manual pages into a folder.
     #[command(hide = true)]
     Man { folder: PathBuf },
+    /// Convert one upload for a control plane that runs.
+    #[command(hide = true)]
+    ConvertUpload,
     /// Give the monitors of a new installation a made-up past, for the demo and for benchmarks.
     #[command(hide = true)]
     GeneratePast {
@@ -119,13 +122,13 @@ enum OrganisationCommand {
     },
 }
 
-#[tokio::main]
-async fn main() -> ExitCode {
-    let cli = Cli::parse();
-    match run(cli.command).await {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(error) => complain(&error),
-    }
+fn main() -> ExitCode {
+    let done = match Cli::parse().command {
+        // The stacks of a runtime's threads would count for its limit of memory.
+        Command::ConvertUpload => api::convert_upload().map_err(anyhow::Error::from),
+        command => run(command),
+    };
+    done.map_or_else(|error| complain(&error), |()| ExitCode::SUCCESS)
 }
 
 fn complain(error: &anyhow::Error) -> ExitCode {
@@ -140,11 +143,13 @@ fn print(text: &str) -> anyhow::Result<()> {
     out.write_all(text.as_bytes()).and_then(|()| out.flush()).context("standard output")
 }
 
+#[tokio::main]
 async fn run(command: Command) -> anyhow::Result<()> {
     match command {
         Command::Serve { source, roles } => serve(&source, &roles).await,
         Command::CheckConfig { source, roles } => check_config(&source, &roles).await,
         Command::Openapi => openapi(),
+        Command::ConvertUpload => anyhow::bail!("a conversion needs no runtime"),
         Command::Metrics => metrics(),
         Command::Man { folder } => Ok(clap_mangen::generate_to(Cli::command(), folder)?),
         Command::GeneratePast { source, plan, checks } => {

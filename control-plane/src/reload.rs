@@ -6,7 +6,7 @@
 use crate::limits::CERTIFICATE_LOOK;
 use crate::server::Certificate;
 use crate::startup;
-use hyperverge_control_base::settings::{Bound, Settings, Source};
+use hyperverge_control_base::settings::{Bound, Settings, Source, postgres_urls};
 use hyperverge_control_base::telemetry;
 use hyperverge_control_services::shared::Shared;
 use hyperverge_logging::{error, info, warn};
@@ -98,7 +98,13 @@ impl Reload {
 fn at_run_time(old: &Settings, mut new: Settings) -> Settings {
     new.server.listen.clone_from(&old.server.listen);
     new.link.listen.clone_from(&old.link.listen);
-    new.database.clone_from(&old.database);
+    // The store reads a new login itself, when it needs one.
+    let [before, after] = [old, &new].map(|it| postgres_urls::servers(it.database.url.expose()));
+    let is_same =
+        before.ok().zip(after.ok()).is_some_and(|(a, b)| postgres_urls::are_same_databases(&a, &b));
+    if old.sqlite_file().is_some() || !is_same {
+        new.database.clone_from(&old.database);
+    }
     new.keys.clone_from(&old.keys);
     new.log.format = old.log.format;
     new

@@ -11,6 +11,8 @@ services:
     restart: unless-stopped
     security_opt: ["no-new-privileges:true"]
     environment:
+      # From version 18, the image would choose another folder than that of the volume.
+      PGDATA: /var/lib/postgresql/data
       POSTGRES_USER: hyperverge
       POSTGRES_PASSWORD: ${POSTGRES_PASSWORD:?is not set}
     healthcheck:

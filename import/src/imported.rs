@@ -5,6 +5,7 @@ use super::draft::Draft;
 use super::loose::{self, IsNeutral};
 use super::resource::{self, StatusPage};
 use super::valid;
+use crate::name::UniqueNames;
 pub(super) use crate::name::slug;
 use hyperverge_protocol::limits::TITLE_CHARS;
 use hyperverge_protocol::redaction::excerpt;
@@ -19,8 +20,8 @@ pub struct Imported {
     pub(super) channels: Vec<Channel>,
     /// What could not be converted: the name of its monitor or section, and what it is.
     pub left_out: Vec<(String, String)>,
-    names: BTreeSet<String>,
-    channel_names: BTreeSet<String>,
+    names: UniqueNames,
+    channel_names: UniqueNames,
     /// The notes that the report has already.
     notes: BTreeSet<&'static str>,
     /// The bytes that further monitors and reports may take. Only an upload has this limit.
@@ -140,7 +141,7 @@ impl Imported {
                 self.leave_out(title, format!("{note}. This holds for all such monitors"));
             }
         }
-        let name = unique(&slug(name), '-', &mut self.names);
+        let name = self.names.add(&slug(name), '-');
         draft.spec.name.clone_from(&name);
         self.monitors.push(draft);
         Some(name)
@@ -155,7 +156,7 @@ impl Imported {
     ) -> Option<String> {
         let channel = channel.and_then(|channel| channel.check().map(|()| channel));
         let mut channel = channel.map_err(|why| self.leave_out(title, why)).ok()?;
-        let name = unique(&slug(name), '-', &mut self.channel_names);
+        let name = self.channel_names.add(&slug(name), '-');
         channel.name.clone_from(&name);
         self.channels.push(channel);
         Some(name)
@@ -166,16 +167,6 @@ impl Imported {
 fn free_title(text: &str) -> Option<String> {
     let line = excerpt(text.trim(), TITLE_CHARS - 1);
     (!line.is_empty() && line != slug(text)).then_some(line)
-}
-
-/// Adds `name` to `taken`, with a number after `gap` if it is there already.
-pub fn unique(name: &str, gap: char, taken: &mut BTreeSet<String>) -> String {
-    let (mut unique, mut number) = (name.to_owned(), 1);
-    while !taken.insert(unique.clone()) {
-        number += 1;
-        unique = format!("{name}{gap}{number}");
-    }
-    unique
 }
 
 /// The text at `key`, or else `fallback`. It names an entry even if the rest cannot be read.

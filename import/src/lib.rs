@@ -36,4 +36,4 @@ pub mod variables;
 
 pub use draft::each_text;
 pub use file::yaml_message;
-pub use imported::{Imported, unique};
+pub use imported::Imported;

@@ -1,9 +1,32 @@
 //! Makes names of monitors from other text.
 
+use std::collections::BTreeMap;
+
 /// The longest name, in characters. It leaves room for a number.
 pub const NAME_CHARS: usize = 58;
 /// The characters of a hash, with the hyphen before it.
 const HASH_CHARS: usize = 7;
+
+/// The names that are taken, each with the last number that was tried after it.
+#[derive(Debug, Default)]
+pub struct UniqueNames(BTreeMap<String, usize>);
+
+impl UniqueNames {
+    /// Takes `name`, with a number after `gap` if it is taken already.
+    pub fn add(&mut self, name: &str, gap: char) -> String {
+        let (mut unique, mut number) = (name.to_owned(), self.0.get(name).copied().unwrap_or(1));
+        while self.0.contains_key(&unique) {
+            number += 1;
+            unique = format!("{name}{gap}{number}");
+        }
+        self.0.extend([(unique.clone(), 1), (name.to_owned(), number)]);
+        unique
+    }
+
+    pub(crate) fn count(&self) -> usize {
+        self.0.len()
+    }
+}
 
 /// Converts a name to the form that the control plane accepts.
 pub fn slug(text: &str) -> String {
@@ -32,6 +55,13 @@ fn hash(text: &str) -> u32 {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn taken_name_gets_the_next_free_number() {
+        let mut names = UniqueNames::default();
+        let given = ["a", "a-3", "a", "a", "a-2"].map(|name| names.add(name, '-'));
+        assert_eq!(given, ["a", "a-3", "a-2", "a-4", "a-2-2"]);
+    }
 
     #[test]
     fn names_are_spelt_in_latin_letters() {

@@ -9,6 +9,9 @@ use std::collections::BTreeMap;
 use url::{Position, Url};
 
 const ALGORITHM: &str = "AWS4-HMAC-SHA256";
+/// Takes the place of the body's hash. VPC Lattice accepts nothing else.
+const UNSIGNED: &str = "UNSIGNED-PAYLOAD";
+const LATTICE: &str = "vpc-lattice-svcs";
 const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 const RESERVED_IN_PATH: &AsciiSet = &RESERVED.remove(b'/');
 
@@ -26,11 +29,18 @@ pub struct Request<'a> {
 pub fn sign(keys: &AwsSigv4, request: &Request<'_>, now_ms: i64) -> Vec<(&'static str, String)> {
     let time = format!("{:.0}Z", utc(now_ms)).replace(['-', ':'], "");
     let (day, _) = time.split_once('T').unwrap_or_default();
-    let (is_s3, body_hash) = (keys.service == "s3", hex::encode(Sha256::digest(request.body)));
+    let is_unsigned = |(name, value): &(&str, &str)| {
+        name.eq_ignore_ascii_case("x-amz-content-sha256") && value.trim() == UNSIGNED
+    };
+    let body_hash = match request.headers.iter().any(is_unsigned) || keys.service == LATTICE {
+        true => UNSIGNED.to_owned(),
+        false => hex::encode(Sha256::digest(request.body)),
+    };
+    let is_s3 = keys.service == "s3";
     let mut added = vec![("x-amz-date", time.clone())];
     added.extend(keys.session_token.clone().map(|token| ("x-amz-security-token", token)));
-    // OpenSearch Serverless wants the hash too.
-    if is_s3 || keys.service == "aoss" {
+    // `aoss` is OpenSearch Serverless.
+    if ["s3", "aoss", LATTICE].contains(&keys.service.as_str()) {
         added.push(("x-amz-content-sha256", body_hash.clone()));
     }
 
@@ -90,4 +100,29 @@ fn query(url: &Url) -> String {
 
 fn encoded_once(text: &str) -> String {
     percent_encode(&percent_decode_str(text).collect::<Vec<u8>>(), RESERVED).to_string()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn unsigned_payload_leaves_the_body_out() {
+        let url = Url::parse("https://a.example/").expect("a URL");
+        let signs_body = |service: &str, headers: Vec<_>| {
+            let keys = AwsSigv4 {
+                access_key_id: "a".into(),
+                secret_access_key: "b".into(),
+                session_token: None,
+                region: "eu-west-1".into(),
+                service: service.into(),
+            };
+            let request =
+                |body| Request { method: "PUT", url: &url, headers: headers.clone(), body };
+            sign(&keys, &request(b"one"), 0) != sign(&keys, &request(b"two"), 0)
+        };
+        assert!(signs_body("s3", Vec::new()));
+        assert!(!signs_body("s3", vec![("X-Amz-Content-Sha256", UNSIGNED)]));
+        assert!(!signs_body(LATTICE, Vec::new()));
+    }
 }

@@ -3,7 +3,8 @@
 use crate::print;
 use crate::session::yaml;
 use anyhow::{Context, Result, ensure};
-use hyperverge_import::{Imported, each_text, unique};
+use hyperverge_import::name::UniqueNames;
+use hyperverge_import::{Imported, each_text};
 use std::collections::BTreeSet;
 use std::io::Write;
 use std::path::Path;
@@ -14,12 +15,12 @@ pub(super) fn write(imported: &Imported, folder: Option<&Path>) -> Result<()> {
         report(&format!("not imported: {whose}: {what}"));
     }
     ensure!(imported.has_monitors(), "found no monitor that can be imported");
-    let (mut names, mut variables) = (BTreeSet::new(), BTreeSet::new());
+    let (mut names, mut variables) = (UniqueNames::default(), BTreeSet::new());
     for (name, mut resource) in imported.resources() {
         each_text(&mut resource, &mut |text| variables.extend(required_variables(text)));
         let text = yaml(&resource);
         match folder {
-            Some(folder) => save(folder, &unique(&name, '-', &mut names), &text)?,
+            Some(folder) => save(folder, &names.add(&name, '-'), &text)?,
             None => print::text(&format!("---\n{text}")),
         }
     }

@@ -31,9 +31,10 @@ pub(super) async fn below_base_path(
     let below = without(request.uri(), &base);
     // Proxies hide `/metrics`, so no other path through them may lead there.
     let path = request.uri().path();
-    let is_proxied = super::client::names_client(request.headers());
+    let is_hidden =
+        !shared.settings().server.proxied_metrics && super::client::names_client(request.headers());
     if below.as_ref().is_some_and(|uri| is_metrics(uri.path()))
-        || (is_proxied && path.starts_with("//") && is_metrics(path))
+        || (is_metrics(path) && (is_hidden || path.starts_with("//")))
     {
         return StatusCode::NOT_FOUND.into_response();
     }

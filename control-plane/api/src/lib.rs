@@ -60,6 +60,7 @@ pub use documentation::{openapi, openapi_text};
 pub use front::around;
 pub use hyperverge_api_types::Timestamp;
 pub use problem::Problem;
+pub use v1::convert_upload;
 
 use axum::Router;
 use axum::middleware::from_fn_with_state;
@@ -91,6 +92,7 @@ pub struct Api {
     pub(crate) mails: Arc<Throttle>,
     pub(crate) recent_passwords: Arc<RecentPasswords>,
     boards: Arc<v1::Boards>,
+    converters: Arc<v1::Converters>,
     differences: Arc<v1::DifferenceCache>,
     admission: Arc<admission::Admission>,
     bulk_writes: Arc<BulkWrites>,
@@ -108,6 +110,7 @@ impl Api {
             mails: Arc::default(),
             recent_passwords: Arc::default(),
             boards: Arc::default(),
+            converters: Arc::default(),
             differences: Arc::default(),
             admission: Arc::default(),
             bulk_writes: Arc::default(),

@@ -15,6 +15,7 @@ mod mail;
 mod managed;
 mod oidc;
 mod origin;
+pub mod postgres_tls;
 pub mod postgres_urls;
 mod secret;
 mod secrets;
@@ -83,6 +84,8 @@ pub struct ServerSettings {
     pub cors_origins: Vec<String>,
     /// The host names that status pages may have, each of which serves only its page. Empty: any.
     pub page_hosts: Vec<String>,
+    /// Whether `/metrics` answers requests that a reverse proxy has passed on.
+    pub proxied_metrics: bool,
 }
 
 /// `[link]`: the QUIC listener for agents.
@@ -100,6 +103,8 @@ pub struct LinkSettings {
 pub struct DatabaseSettings {
     /// `sqlite:///path`, or one or several `postgres://` URLs separated by commas.
     pub url: Secret,
+    /// Replaces the password of each PostgreSQL URL. Empty: they keep theirs.
+    pub password: Secret,
 }
 
 /// `[keys]`: this installation's keys. A key that is given as text (normally through `…_FILE`) is
@@ -253,6 +258,7 @@ impl Default for ServerSettings {
             trusted_proxies: Vec::new(),
             cors_origins: Vec::new(),
             page_hosts: Vec::new(),
+            proxied_metrics: true,
         }
     }
 }
@@ -279,7 +285,8 @@ impl Default for LinkSettings {
 
 impl Default for DatabaseSettings {
     fn default() -> Self {
-        Self { url: Secret::new("sqlite:///var/lib/hyperverge/control-plane.db") }
+        let url = Secret::new("sqlite:///var/lib/hyperverge/control-plane.db");
+        Self { url, password: Secret::default() }
     }
 }
 

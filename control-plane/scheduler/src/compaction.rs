@@ -15,6 +15,7 @@ use hyperverge_control_core::uptime::{VerdictChange, rebuild};
 use hyperverge_control_services::shared::Shared;
 use hyperverge_control_store::compaction::{self, PackedChecks};
 use hyperverge_control_store::leases::{self, Lease};
+use hyperverge_control_store::sealing::RedactionStep;
 use hyperverge_control_store::{StoreError, Tx, history, monitors, results, uptime};
 use hyperverge_logging::info;
 use std::sync::{Mutex, PoisonError};
@@ -54,7 +55,23 @@ pub async fn round(
     tx.commit().await?;
     let Some(lease) = lease else { return Ok(false) };
     let packed = compact(shared, &lease).await?;
-    Ok(convert(shared, &lease, progress).await? || packed)
+    Ok(convert(shared, &lease, progress).await? || redact(shared, &lease).await? || packed)
+}
+
+/// Removes the secrets that an older version left in some results.
+async fn redact(shared: &Shared, lease: &Lease) -> Result<bool, StoreError> {
+    let step = RedactionStep::read(&mut shared.store.read().await?).await?;
+    let Some(step) = step else { return Ok(false) };
+    let mut tx = shared.store.begin().await?;
+    if !leases::guard(&mut tx, lease).await? {
+        return Ok(false);
+    }
+    let has_more = step.write(&mut tx).await?;
+    tx.commit().await?;
+    if !has_more {
+        info!("stored results have lost the cookies and tokens of their targets");
+    }
+    Ok(has_more)
 }
 
 /// Packs the series that have waited longest since their last compaction.

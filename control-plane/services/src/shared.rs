@@ -12,6 +12,7 @@ use hyperverge_control_base::settings::Settings;
 use hyperverge_control_store::Store;
 use hyperverge_control_store::status_subscribers::Queue;
 use hyperverge_trust::Roots;
+use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 use tokio::sync::{Notify, watch};
 use uuid::Uuid;
@@ -21,6 +22,8 @@ use uuid::Uuid;
 pub struct Shared {
     /// Identifies this run of the process, as the holder of its leases.
     pub run: Uuid,
+    /// The file of this program, for child processes. It stays valid after an upgrade has replaced the file.
+    pub program: PathBuf,
     pub store: Store,
     pub keys: Keys,
     pub metrics: Metrics,
@@ -41,6 +44,7 @@ impl Shared {
         let (run, status_pages) = (clock::new_id(), PageCache::default());
         Self {
             run,
+            program: PathBuf::from("/proc/self/exe"),
             store,
             keys,
             metrics,

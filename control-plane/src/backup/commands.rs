@@ -94,6 +94,11 @@ pub async fn restore(args: RestoreArgs) -> anyhow::Result<String> {
         }
         text.push("Those with a channel are dead letters: resend what is still true.".into());
     }
+    if settled.has_old_link_key {
+        let advice = "The backup has an old link key. If you have retired it since, agents refuse it: \
+            run `keys retire link --force` again.";
+        text.push(advice.into());
+    }
     text.push("Start the control plane now. Everybody has to sign in again.\n".into());
     Ok(text.join("\n"))
 }

@@ -45,11 +45,15 @@ pub(super) async fn of_postgres(urls: &str) -> Result<Vec<StoredKey>, BackupErro
         "SELECT COUNT(to_regclass('key_fingerprints')) + COUNT(to_regclass('other_keys'))";
     let mut server = postgres::connect(urls).await?;
     let read = async {
-        let tables = sqlx::query_scalar(TABLES).persistent(false).fetch_one(&mut server).await?;
+        // Outside a transaction, a pooler may send each statement to another session.
+        let mut tx = server.begin().await?;
+        sqlx::raw_sql(hyperverge_control_store::FIND_TABLES).execute(&mut *tx).await?;
+        let tables = sqlx::query_scalar(TABLES).persistent(false).fetch_one(&mut *tx).await?;
         let rows = match query(tables) {
-            Some(sql) => sqlx::query_as(sql).persistent(false).fetch_all(&mut server).await?,
+            Some(sql) => sqlx::query_as(sql).persistent(false).fetch_all(&mut *tx).await?,
             None => Vec::new(),
         };
+        tx.commit().await?;
         server.close().await.map(|()| keys(rows))
     };
     read.await.map_err(database_error("database.url"))

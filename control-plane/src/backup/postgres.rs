@@ -66,7 +66,7 @@ pub(super) async fn connect(urls: &str) -> Result<PgConnection, BackupError> {
     let servers = postgres_urls::servers(urls).map_err(failed())?;
     let server = writable_postgres(&servers).await;
     let server = server.map_err(|why| BackupError::Refused(format!("database.url: {why}")))?;
-    PgConnection::connect_with(server).await.map_err(failed())
+    PgConnection::connect_with(&server).await.map_err(failed())
 }
 
 #[cfg(test)]

@@ -67,6 +67,7 @@ pub(super) async fn retire(
         let files = file_names(settings, kind);
         lines.push(format!("The old key is deleted from {files}. Copies of it have no effect."));
     }
+    lines.push("Make a new backup. Earlier ones have the retired key.".into());
     Ok(lines)
 }
 

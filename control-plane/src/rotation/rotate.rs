@@ -68,5 +68,7 @@ fn for_the_configuration(settings: &Settings, kind: KeyKind, seeds: &[Seed]) -> 
 }
 
 fn next_steps(kind: KeyKind) -> String {
-    format!("Then make a new backup. The old key works until you run `keys retire {kind}`.")
+    format!(
+        "The old key works until you run `keys retire {kind}`. Make a new backup now, and another one after that."
+    )
 }

@@ -63,6 +63,7 @@ pub mod names;
 pub mod notices;
 pub mod objectives;
 pub mod organisations;
+pub mod outboxes;
 pub mod pasts;
 pub mod presence;
 pub mod pulse;
@@ -114,7 +115,9 @@ mod value;
 pub use bulk::BulkWrites;
 pub use error::StoreError;
 use futures_util::future::{BoxFuture, LocalBoxFuture};
-pub use postgres::servers::writable as writable_postgres;
+pub use postgres::FIND_TABLES;
+pub use postgres::search::writable as writable_postgres;
+pub use postgres::servers::UrlSource;
 pub use sqlite::Overwritten;
 pub use sqlite::user as sqlite_user;
 use std::time::Duration;
@@ -277,6 +280,13 @@ impl Store {
             };
             Ok(Self { backend })
         })
+    }
+
+    /// When PostgreSQL refuses the login from now on, the store takes a new one from `source`.
+    pub fn follow_login(&self, source: UrlSource) {
+        if let Backend::Postgres(database) = &self.backend {
+            database.follow_login(source);
+        }
     }
 
     /// Which database this is.

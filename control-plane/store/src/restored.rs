@@ -1,23 +1,11 @@
 //! Changes a restored database, because it does not know what happened after the backup.
 //! `backup/settle.rs` has the reasons.
 
-use super::{Row, StoreError, Tx};
+use super::{StoreError, Tx};
 use crate::{from_row, params};
 use hyperverge_control_core::liveness::PAUSE_MS;
 use hyperverge_control_core::subject::SubjectKind;
 use uuid::Uuid;
-
-/// A notification in the backup that was not sent.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Unsent {
-    /// `opened`, `widened` or `resolved`.
-    pub kind: String,
-    /// What the incident is about.
-    pub subject: String,
-    /// Name of the channel and its recipient; `None` if there was no delivery yet.
-    pub to: Option<(String, String)>,
-    pub created_at: i64,
-}
 
 /// An open incident that nobody was notified of.
 #[derive(Debug, Clone)]
@@ -27,38 +15,6 @@ pub struct UnnotifiedIncident {
     pub subject_kind: SubjectKind,
     pub subject_id: String,
     pub subject_name: String,
-}
-
-/// The oldest pending notifications, and how many there are.
-pub async fn unsent(tx: &mut Tx, limit: i64) -> Result<(Vec<Unsent>, i64), StoreError> {
-    const SQL: &str = "SELECT d.kind AS kind, i.subject_name AS subject_name, c.name AS channel,
-            d.recipient AS recipient, d.created_at AS created_at
-        FROM deliveries d
-        JOIN incidents i ON i.organisation_id = d.organisation_id AND i.id = d.incident_id
-        JOIN channels c ON c.organisation_id = d.organisation_id AND c.id = d.channel_id
-        WHERE d.state = 'pending'
-        UNION ALL
-        SELECT p.kind, i.subject_name, NULL, NULL, p.created_at FROM page_intents p
-        JOIN incidents i ON i.organisation_id = p.organisation_id AND i.id = p.incident_id
-        WHERE p.settled_at IS NULL
-        ORDER BY created_at LIMIT $1";
-    const COUNT: &str = "SELECT (SELECT COUNT(*) FROM deliveries WHERE state = 'pending')
-        + (SELECT COUNT(*) FROM page_intents WHERE settled_at IS NULL) AS n";
-    let rows = tx.fetch_all(SQL, params![limit]).await?;
-    let count = tx.fetch_optional(COUNT, params![]).await?;
-    let count = count.map_or(Ok(0), |row| row.get("n"))?;
-    Ok((rows.iter().map(read).collect::<Result<_, _>>()?, count))
-}
-
-fn read(row: &Row) -> Result<Unsent, StoreError> {
-    let channel: Option<String> = row.get("channel")?;
-    let recipient: Option<String> = row.get("recipient")?;
-    Ok(Unsent {
-        kind: row.get("kind")?,
-        subject: row.get("subject_name")?,
-        to: channel.map(|channel| (channel, recipient.unwrap_or_default())),
-        created_at: row.get("created_at")?,
-    })
 }
 
 /// Open incidents whose first notification is pending and reached nobody, neither by itself nor
@@ -111,20 +67,6 @@ pub async fn unpage(
     tx.execute(INCIDENT, params![organisation_id, id]).await?;
     tx.execute(ALERTS, params![organisation_id, id]).await?;
     tx.execute(GROUP, params![organisation_id, id, now]).await.map(drop)
-}
-
-/// Turns pending deliveries into dead letters, and settles intents that have no deliveries.
-pub async fn hold_back(tx: &mut Tx, why: &str, now: i64) -> Result<(), StoreError> {
-    const DELIVERIES: &str = "UPDATE deliveries SET state = 'dead', settled_at = $2,
-            last_error = $1, lease_holder = NULL, lease_until = NULL
-        WHERE state = 'pending'";
-    const FOR_GOOD: &str =
-        "UPDATE deliveries SET revivals = 0 WHERE state = 'dead' AND revivals > 0";
-    const INTENTS: &str =
-        "UPDATE page_intents SET settled_at = $2, outcome = $1 WHERE settled_at IS NULL";
-    tx.execute(DELIVERIES, params![why, now]).await?;
-    tx.execute(FOR_GOOD, params![]).await?;
-    tx.execute(INTENTS, params![why, now]).await.map(drop)
 }
 
 /// Ends sign-ins, links and tokens that may have been used or revoked after the backup. Requests

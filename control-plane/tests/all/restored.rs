@@ -133,3 +133,36 @@ async fn sign_ins_and_enrolment_tokens_of_the_backup_end() {
     })
     .await;
 }
+
+#[tokio::test]
+async fn updates_and_reports_that_waited_are_listed_and_not_sent() {
+    const ROWS: [&str; 5] = [
+        "INSERT INTO status_pages (organisation_id, id, name, title, published, parts, revision, created_at, updated_at)
+            VALUES ($1, $1, 'store', '', TRUE, '[]', 1, 1, 1)",
+        "INSERT INTO status_posts (organisation_id, id, page_id, kind, title, parts, starts_at, updates, revision, created_at, updated_at)
+            VALUES ($1, $1, $1, 'incident', 'Cards fail', '[]', 1, '[]', 1, 1, 1)",
+        "INSERT INTO status_subscribers VALUES ($1, $1, $1, 'webhook', 'a', 1, NULL, FALSE)",
+        "INSERT INTO status_letters (organisation_id, subscriber_id, post_id, page_id, kind, said_at, attempts, next_at)
+            VALUES ($1, $1, $1, $1, 'webhook', 1, 0, 1)",
+        r#"INSERT INTO report_schedules (organisation_id, id, name, spec, revision, created_at, updated_at, due_at)
+            VALUES ($1, $1, 'acme', '{"name":"acme","to":["a@example.com"],"every":"month"}', 1, 1, 1, 1)"#,
+    ];
+    const WAITING: &str = "SELECT next_at FROM status_letters
+        UNION ALL SELECT next_at FROM report_mails WHERE next_at IS NOT NULL";
+    on_both(async |store| {
+        let scene = Scene::new(store, 1).await;
+        let mut tx = scene.begin().await;
+        for sql in ROWS {
+            tx.execute(sql, params![scene.organisation()]).await.unwrap();
+        }
+        let due_at = tx.now().await.unwrap() - 32 * 86_400_000;
+        tx.execute("UPDATE report_schedules SET due_at = $1", params![due_at]).await.unwrap();
+        tx.commit().await.unwrap();
+        let mut listed = restored(&scene).await.unsent;
+        listed.dedup_by_key(|it| it.kind.clone());
+        let listed: Vec<_> = listed.iter().map(|it| (&*it.kind, &*it.subject)).collect();
+        assert_eq!(listed, [("update", "Cards fail"), ("report", "acme")]);
+        assert!(scene.begin().await.fetch_all(WAITING, params![]).await.unwrap().is_empty());
+    })
+    .await;
+}

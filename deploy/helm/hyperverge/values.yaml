@@ -15,6 +15,9 @@ authorities:
   # The key that holds the PEM certificates.
   key: ca.crt
 
+# Whether pods run as user and group 65532: true, false or auto. OpenShift assigns its own ids, and auto detects it.
+fixedIds: auto
+
 controlPlane:
   # false installs only agents, for a control plane that runs elsewhere.
   enabled: true
@@ -45,6 +48,20 @@ controlPlane:
   env: {}
   # Secrets whose keys all become environment variables.
   envSecrets: []
+  serviceAccount:
+    # Creates an account for the control plane. Otherwise `name` must exist.
+    create: false
+    # The release's name and -control-plane if it is created, and else the namespace's default.
+    name: ""
+    # Such as eks.amazonaws.com/role-arn
+    annotations: {}
+    # Mounts its token, which Vault Agent needs.
+    mountToken: false
+  # As in a pod of Kubernetes. The mounts are those of the control plane's container.
+  extraVolumes: []
+  extraVolumeMounts: []
+  extraInitContainers: []
+  extraContainers: []
   # Keeps the replicas on different nodes: preferred, required or none. affinity.podAntiAffinity replaces it.
   antiAffinity: preferred
   # As in a pod of Kubernetes.
@@ -58,6 +75,9 @@ controlPlane:
   # Where agents outside this cluster connect: LoadBalancer, NodePort, or ClusterIP for none.
   link:
     serviceType: ClusterIP
+    # ClientIP or None. The built-in load balancers of AWS need None.
+    sessionAffinity: ClientIP
+    loadBalancerClass: ""
     annotations: {}
   ingress:
     enabled: false

@@ -8,6 +8,10 @@ use std::collections::BTreeMap;
 /// The longest value of a label, in bytes. Each rule could double it.
 const VALUE_BYTES: usize = 16 * 1024;
 
+/// The most labels of a target, and the most `$` or source labels of a rule. Each multiplies a value.
+const LABELS: usize = 256;
+const REPEATS: usize = 64;
+
 pub(super) type Labels = BTreeMap<String, String>;
 
 /// An alias is the name in a resource of the Prometheus Operator.
@@ -58,6 +62,11 @@ impl Rules {
                     *field = Some(String::new());
                 }
             }
+            let texts = [Some(&rule.target_label), rule.replacement.as_ref()].into_iter().flatten();
+            let groups: usize = texts.map(|text| text.matches('$').count()).sum();
+            if groups.max(rule.source_labels.len()) > REPEATS {
+                return Err(format!("there are more than {REPEATS} source labels or groups"));
+            }
             let anchored = format!("^(?s:{})$", rule.regex.as_deref().unwrap_or("(.*)"));
             let regex = Regex::new(&anchored).map_err(|_| "`regex` is no regular expression")?;
             Ok::<_, String>((rule, regex))
@@ -68,11 +77,13 @@ impl Rules {
         each.collect::<Result<_, _>>().map(Self)
     }
 
-    /// `None` if a rule drops the target.
+    /// `None` if a rule drops the target, or gives it too many labels.
     pub(super) fn apply(&self, mut labels: Labels) -> Option<Labels> {
         for (rule, regex) in &self.0 {
             rule.apply(regex, &mut labels).then_some(())?;
-            labels.retain(|_, value| (1..=VALUE_BYTES).contains(&value.len()));
+            let fits = |text: &str| (1..=VALUE_BYTES).contains(&text.len());
+            labels.retain(|name, value| fits(name) && fits(value));
+            (labels.len() <= LABELS).then_some(())?;
         }
         Some(labels)
     }
@@ -84,16 +95,17 @@ impl Rule {
         let value = |name: &String| labels.get(name).map_or("", String::as_str);
         let values: Vec<&str> = self.source_labels.iter().map(value).collect();
         let source = values.join(self.separator.as_deref().unwrap_or(";"));
+        let source = &source[..source.floor_char_boundary(VALUE_BYTES + 1)];
         let replacement = self.replacement.as_deref().unwrap_or("$1");
         let target = || self.target_label.clone();
         match self.action {
-            Action::Keep => return regex.is_match(&source),
-            Action::Drop => return !regex.is_match(&source),
+            Action::Keep => return regex.is_match(source),
+            Action::Drop => return !regex.is_match(source),
             Action::KeepEqual => return source == value(&self.target_label),
             Action::DropEqual => return source != value(&self.target_label),
             Action::Replace => {
-                let name = expanded(regex, &source, &self.target_label);
-                labels.extend(name.zip(expanded(regex, &source, replacement)));
+                let name = expanded(regex, source, &self.target_label);
+                labels.extend(name.zip(expanded(regex, source, replacement)));
             }
             Action::Lowercase => labels.extend([(target(), source.to_lowercase())]),
             Action::Uppercase => labels.extend([(target(), source.to_uppercase())]),

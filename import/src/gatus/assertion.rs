@@ -7,6 +7,9 @@ use super::pattern::{argument, choices, regex};
 use crate::draft::has_variable;
 use serde_json::json;
 
+/// No assertion can have a longer path.
+const PATH_BYTES: usize = 1_024;
+
 /// The left side of a condition.
 struct Operand {
     value: String,
@@ -69,7 +72,8 @@ impl Operand {
     fn in_json(text: &str) -> Option<Self> {
         let fits = |c: char| c.is_ascii_alphanumeric() || "._-[]".contains(c);
         let path = text.strip_prefix("[BODY]").filter(|path| path.starts_with(['.', '[']))?;
-        let mut rest = path.chars().all(fits).then_some(path)?;
+        // Each step repeats those before it.
+        let mut rest = Some(path).filter(|it| it.len() <= PATH_BYTES && it.chars().all(fits))?;
         let (mut value, mut guards) = ("response.json()".to_owned(), Vec::new());
         while !rest.is_empty() {
             let step;

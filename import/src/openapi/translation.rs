@@ -4,7 +4,7 @@
 
 use super::document::{Document, Version, entries, items};
 use super::{composition, keyword};
-use crate::imported::unique;
+use crate::name::UniqueNames;
 use hyperverge_protocol::limits::SCHEMA_BYTES;
 use hyperverge_protocol::schema::is_pattern;
 use serde_json::{Map, Value, json};
@@ -23,7 +23,7 @@ pub(super) struct Translation<'a, 'p> {
     is_lenient: bool,
     /// The name in `$defs` of each reference.
     names: BTreeMap<&'a str, String>,
-    taken: BTreeSet<String>,
+    taken: UniqueNames,
     /// Referenced schemas that are not translated yet.
     pending: Vec<(String, &'a Value)>,
     /// At most the size of the result so far. It stops the work on a schema that is too large.
@@ -175,7 +175,7 @@ impl<'a, 'p> Translation<'a, 'p> {
             let target = self.document.target(reference);
             let report = |why| self.left_out.insert(format!("a part of the schema: {why}"));
             let target = target.map_err(report).ok()?;
-            let name = unique(&definition_name(reference), '_', &mut self.taken);
+            let name = self.taken.add(&definition_name(reference), '_');
             self.pending.push((name.clone(), target));
             self.names.insert(reference, name);
         }

@@ -9,7 +9,7 @@ const MEMORY: usize = 48 * 1024 * 1024;
 /// What one value takes without its text, bytes.
 const VALUE_BYTES: usize = 128;
 
-pub(crate) const TOO_LARGE: &str = "this is too much for an upload; use `hyperverge import`";
+pub const TOO_LARGE: &str = "this is too much for an upload; use `hyperverge import`";
 
 /// The bytes that are left. Its clones share them.
 #[derive(Clone)]

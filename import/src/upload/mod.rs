@@ -2,7 +2,8 @@
 
 mod budget;
 
-pub(crate) use budget::{Budget, TOO_LARGE};
+pub(crate) use budget::Budget;
+pub use budget::TOO_LARGE;
 
 use crate::documents::{Document, Origin};
 use crate::{Imported, blackbox, file, gatus, openapi, openstatus, uptime_kuma, variables};

@@ -11,7 +11,7 @@ mod notification;
 mod tests;
 
 use super::file::document;
-use super::imported::{Imported, slug, title, unique};
+use super::imported::{Imported, slug, title};
 use super::loose;
 use super::resource::{Group, Part, StatusPage};
 use anyhow::{Context, Result};
@@ -138,11 +138,11 @@ fn in_paused_groups(entries: &[Value]) -> BTreeSet<String> {
 
 fn status_page(page: Page, names: &Names) -> StatusPage {
     // The names of a page's parts must differ. One part too many stays, so that `apply` names the limit.
-    let mut taken = BTreeSet::new();
+    let mut taken = crate::name::UniqueNames::default();
     let mut part = |id: &String| {
-        let (title, monitor) = names.get(id).filter(|_| taken.len() <= PARTS)?;
+        let (title, monitor) = names.get(id).filter(|_| taken.count() <= PARTS)?;
         let title: String = title.chars().take(TITLE_CHARS).collect();
-        Some(Part { name: unique(&title, ' ', &mut taken), monitors: vec![monitor.clone()] })
+        Some(Part { name: taken.add(&title, ' '), monitors: vec![monitor.clone()] })
     };
     let group = |PageGroup { name, monitors }| Group {
         name,

@@ -8,14 +8,31 @@
 //! - its beginning before a cut, from [`SHORTEST`] bytes on;
 //! - any other piece of it, from [`PIECE`] bytes on.
 //!
+//! Nobody knows the secrets that a target chooses, such as cookies and tokens. [`redact_row`] finds them by their
+//! names and forms.
+//!
 //! To shorten a text for a message, use [`excerpt`], which marks the cut.
 
+mod answer;
+mod answer_secrets;
 mod encodings;
+pub mod fields;
+mod message;
+mod row;
+
+pub use answer::redact_answer;
+pub use answer_secrets::is_credential;
+pub use message::{ShownValue, redact_message, replace_values};
+pub use row::{redact_row, redact_sample};
 
 use crate::limits::HEADER_BYTES;
 use memchr::memmem;
 use std::ops::Range;
 
+/// Replaces a secret in a result. It is shorter than any secret.
+pub const MASK: &str = "***";
+/// Bytes of the shortest cookie or token whose copies are searched for. Shorter ones are settings, such as `lang=en`.
+pub const SHORTEST_TOKEN: usize = 8;
 /// Bytes of the shortest secret. Shorter ones can be guessed, and would make answers unreadable.
 pub const SHORTEST: usize = 4;
 /// Bytes of the shortest piece from the middle of a secret that is removed.

@@ -97,6 +97,7 @@ fn result_batch() -> ResultBatch {
             last_slot: 29_000_000,
             reason: MissedReason::Overload.into(),
         }],
+        redacted: false,
         undated: true,
     }
 }

@@ -1,4 +1,4 @@
-//! Feeds made-up bytes to our own parsers of what targets and agents send. A panic is a finding.
+//! Feeds made-up bytes to our own parsers of what targets, agents and editors send. A panic is a finding.
 //!
 //! `make campaign NAME=fuzz` runs each target under libFuzzer. Add each finding to the seeds of its
 //! target, because `make test` runs all seeds.
@@ -7,6 +7,8 @@ mod batches;
 mod certificates;
 mod datagrams;
 mod dialogues;
+mod expansions;
+mod imports;
 mod server;
 mod web;
 
@@ -29,8 +31,15 @@ impl std::fmt::Debug for Target {
 
 pub fn targets() -> Vec<Target> {
     let others = vec![batches::target(), certificates::target()];
-    [dialogues::targets(), web::targets(), datagrams::targets(), others]
-        .into_iter()
-        .flatten()
-        .collect()
+    [
+        dialogues::targets(),
+        web::targets(),
+        datagrams::targets(),
+        imports::targets(),
+        expansions::targets(),
+        others,
+    ]
+    .into_iter()
+    .flatten()
+    .collect()
 }

@@ -37,6 +37,31 @@ spec:
   versions:
     - { name: v1, served: true, storage: true, schema: { openAPIV3Schema: { type: object, x-kubernetes-preserve-unknown-fields: true } } }
 """
+VAULT = {"name": "vault", "image": "vault", "volumeMounts": [{"name": "token", "mountPath": "/run/vault"}]}
+HOSTED = {
+    "publicUrl": "https://a.example",
+    "ingress": {"enabled": True},
+    "serviceAccount": {"create": True, "mountToken": True, "annotations": {"eks.amazonaws.com/role-arn": "made-up"}},
+    "extraVolumes": [{"name": "token", "emptyDir": {}}],
+    "extraVolumeMounts": VAULT["volumeMounts"],
+    "extraInitContainers": [VAULT | {"name": "login"}],
+    "extraContainers": [VAULT],
+    "link": {"serviceType": "LoadBalancer", "sessionAffinity": "None", "loadBalancerClass": "service.k8s.aws/nlb"},
+}
+
+
+def chart_is_accepted(cluster: Cluster) -> None:
+    """With the values for secret managers, EKS and OpenShift. The server checks a pod more strictly than its StatefulSet."""
+    cluster.kubectl("create", "namespace", "hosted")
+    values = json.dumps({"controlPlane": HOSTED, "fixedIds": False})
+    command = ["helm", "template", "hosted", str(CHART), "--namespace=hosted", "--values=-"]
+    cluster.kubectl("create", "-f", "-", text=subprocess.check_output(command, input=values, text=True))
+    pod = json.loads(cluster.kubectl("get", "statefulset", "--namespace=hosted", "-o", "json"))["items"][0]["spec"]["template"]["spec"]
+    assert "runAsUser" not in pod["securityContext"] and pod["serviceAccountName"] == "hosted-control-plane"
+    pod["volumes"].append({"name": "data", "emptyDir": {}})
+    cluster.create([{"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "a", "namespace": "hosted"}, "spec": pod}])
+    cluster.kubectl("delete", "ingress", "--all", "--namespace=hosted")
+    print("==> the API server accepts the chart and its pod", flush=True)
 
 
 class Campaign:
@@ -125,6 +150,7 @@ class Campaign:
 def play(discoverer: Discoverer) -> None:
     with closing(Cluster(discoverer.installation.folder)) as cluster:
         cluster.open()
+        chart_is_accepted(cluster)
         campaign = Campaign(discoverer, cluster)
         arguments = campaign.install_chart("all")
         campaign.new_objects_are_checked(arguments)

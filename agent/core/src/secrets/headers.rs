@@ -8,11 +8,9 @@ use super::MASK;
 use super::gather::tells;
 use hyperverge_protocol::limits::DETAIL_TEXT_BYTES;
 use hyperverge_protocol::outcome::AnswerHeader;
-use hyperverge_protocol::redaction::{ELLIPSIS, PIECE};
+use hyperverge_protocol::redaction::fields::names;
+use hyperverge_protocol::redaction::{ELLIPSIS, PIECE, SHORTEST_TOKEN, is_credential};
 
-/// Bytes of the shortest cookie or token that is searched for in other headers. Shorter ones are
-/// settings, such as `lang=en`.
-const SHORTEST_TOKEN: usize = 8;
 /// Ends of names that have a telling word, and yet explain a failure.
 const OPEN_NAMES: [&str; 3] = ["-authenticate", "error-code", "status-code"];
 /// Parts of a value, in lower case, that mean that it has credentials. `eyj` begins a JWT.
@@ -32,6 +30,15 @@ pub fn shown_headers(headers: &[(String, String)]) -> Vec<AnswerHeader> {
     AnswerHeader::bounded(&mut shown)
 }
 
+/// The cookies and tokens of an answer, which its body or a message may repeat.
+pub fn secrets_of_headers(headers: &[(String, String)]) -> impl Iterator<Item = String> {
+    let named = headers.iter().filter(|(name, _)| names::is_secret(name));
+    named
+        .filter_map(|(name, value)| secret(name, value))
+        .filter(|it| is_credential(it))
+        .map(str::to_owned)
+}
+
 fn is_cookie(name: &str) -> bool {
     name.contains("cookie")
 }
@@ -42,11 +49,15 @@ fn has_secret_name(name: &str) -> bool {
 
 /// The beginning of the secret in a header, which another header may repeat.
 fn token<'a>(name: &str, value: &'a str) -> Option<&'a str> {
+    secret(name, value).map(|secret| &secret[..secret.floor_char_boundary(PIECE)])
+}
+
+fn secret<'a>(name: &str, value: &'a str) -> Option<&'a str> {
     let secret = match is_cookie(name) {
         true => value.split(';').next()?.split_once('=')?.1.trim_matches([' ', '"']),
         false => has_secret_name(name).then_some(value)?,
     };
-    (secret.len() >= SHORTEST_TOKEN).then(|| &secret[..secret.floor_char_boundary(PIECE)])
+    (secret.len() >= SHORTEST_TOKEN).then_some(secret)
 }
 
 /// The part of `value` with every token that begins in its first `kept` bytes.

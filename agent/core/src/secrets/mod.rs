@@ -16,19 +16,17 @@ mod preview;
 use hyperverge_protocol::limits::{DETAIL_TEXT_BYTES, MESSAGE_BYTES};
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::{Details, Observation, Outcome};
-use hyperverge_protocol::redaction::{ELLIPSIS, LONGEST, Redactor, SHORTEST};
+use hyperverge_protocol::redaction::{ELLIPSIS, LONGEST, MASK, Redactor, SHORTEST};
 use memchr::memmem;
 use std::sync::OnceLock;
 
-pub use headers::shown_headers;
+pub use headers::{secrets_of_headers, shown_headers};
 pub use preview::{hide_in_preview, previewed};
 
 /// Secrets of one monitor to search for. If there are more, all texts are replaced.
 const SECRETS: usize = 256;
 /// The same for the bytes of all secrets of one check.
 const SECRETS_BYTES: usize = 512 * 1024;
-/// Replaces a secret. Shorter than any secret.
-const MASK: &str = "***";
 
 /// Replaces all texts of a monitor with too many secrets.
 const ALL_REDACTED: &str = "*** (the monitor sends too many secrets to tell what they are not in)";

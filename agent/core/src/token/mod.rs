@@ -5,7 +5,7 @@
 //! | a third of the token's life is left, or a minute | a new one is fetched, and checks go on with the old one |
 //! | the fetch fails | the next one waits 2 s, then twice as long each time, up to 30 s |
 //! | a target refuses the token | a new one is fetched, unless that has just not helped |
-//! | a target goes on refusing | a new one is fetched once the token is a minute old |
+//! | a target goes on refusing | a new one is fetched once the token is a minute old, then twice as late each time |
 
 use serde::Deserialize;
 
@@ -59,6 +59,8 @@ pub struct TokenState<T, E> {
     error: Option<E>,
     is_fetching: bool,
     follows_refusal: bool,
+    /// How old a token must be before a lasting refusal replaces it. Token servers count their tokens.
+    rest_ms: i64,
     pause_ms: i64,
     retry_at: i64,
 }
@@ -66,7 +68,15 @@ pub struct TokenState<T, E> {
 impl<T, E> Default for TokenState<T, E> {
     fn default() -> Self {
         let (token, error) = (None, None);
-        Self { token, error, is_fetching: false, follows_refusal: false, pause_ms: 0, retry_at: 0 }
+        Self {
+            token,
+            error,
+            is_fetching: false,
+            follows_refusal: false,
+            rest_ms: REFUSED_REST_MS,
+            pause_ms: 0,
+            retry_at: 0,
+        }
     }
 }
 
@@ -106,7 +116,7 @@ impl<T: PartialEq, E> TokenState<T, E> {
                     ends_at: end - MARGIN_MS.min(life / 10),
                     kept_until: if self.follows_refusal { now + REFUSED_REST_MS } else { now },
                 };
-                *self = Self { token: Some(token), ..Self::default() };
+                *self = Self { token: Some(token), rest_ms: self.rest_ms, ..Self::default() };
             }
             Err(error) => {
                 self.pause_ms = (self.pause_ms * 2).clamp(RETRY_MS.0, RETRY_MS.1);
@@ -131,9 +141,19 @@ impl<T: PartialEq, E> TokenState<T, E> {
     /// A target that has refused a new token before refuses `sent` too. It may have lost its keys
     /// since, so an old token is replaced.
     pub fn handle_lasting_refusal(&mut self, sent: &T, now: i64) {
-        if self.token.as_ref().is_some_and(|token| token.fetched_at + REFUSED_REST_MS <= now) {
-            self.handle_refusal(sent, now);
+        let is_old =
+            |token: &Token<T>| token.value == *sent && now - token.fetched_at >= self.rest_ms;
+        if self.token.as_ref().is_some_and(is_old)
+            && !self.follows_refusal
+            && self.handle_refusal(sent, now)
+        {
+            self.rest_ms = self.rest_ms.saturating_mul(2);
         }
+    }
+
+    /// A target that has refused tokens accepts one again.
+    pub fn handle_recovery(&mut self) {
+        self.rest_ms = REFUSED_REST_MS;
     }
 
     /// A target has accepted `sent`.

@@ -48,18 +48,19 @@ fn life_is_read_from_numbers_and_texts() {
 }
 
 #[test]
-fn lasting_refusal_replaces_a_token_each_minute() {
+fn lasting_refusal_takes_few_tokens_in_a_day() {
     let (mut state, mut fetched) = (State::default(), Vec::new());
-    for second in 0..150 {
+    for second in 0..86_400 {
         let now = second * 1_000;
         if let Some(&sent) = state.token(now) {
             state.handle_acceptance(&sent);
             state.handle_lasting_refusal(&sent, now);
         }
         if state.begin_fetch(now) {
-            state.handle_fetched(Ok((second, 3_600_000)), now);
+            state.handle_fetched(Ok((second, 86_400_000)), now);
             fetched.push(second);
         }
     }
-    assert_eq!(fetched, [0, 60, 120]);
+    let minutes: Vec<_> = fetched.iter().map(|second| second / 60).collect();
+    assert_eq!(minutes, [0, 1, 3, 7, 15, 31, 63, 127, 255, 511, 1_023]);
 }

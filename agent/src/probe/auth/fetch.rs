@@ -141,6 +141,8 @@ fn error_word(body: &[u8]) -> Option<String> {
 
 fn request(spec: &MonitorSpec, client: &Oauth2, in_body: bool) -> MonitorSpec {
     let mut call = request_to(spec, &client.token_url);
+    // RFC 8705 binds a token to the certificate. A server gets it only if it asks for one.
+    (call.tls.certificate, call.tls.key) = (spec.tls.certificate.clone(), spec.tls.key.clone());
     let scope = client.scopes.join(" ");
     let mut pairs = vec![("grant_type", "client_credentials")];
     pairs.extend((!scope.is_empty()).then_some(("scope", scope.as_str())));
@@ -162,4 +164,23 @@ fn request(spec: &MonitorSpec, client: &Oauth2, in_body: bool) -> MonitorSpec {
     http.body = Some(Serializer::new(String::new()).extend_pairs(pairs).finish());
     call.expect.status = vec![StatusRange { first: 200, last: 599 }];
     call
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn token_server_of_another_host_gets_the_certificate_but_no_pin() {
+        let mut spec = MonitorSpec::http("a", "https://api.example/");
+        (spec.tls.certificate, spec.tls.key) = (Some("chain".into()), Some("key".into()));
+        spec.tls.pins = vec!["00".repeat(32)];
+        let client =
+            r#"{"token_url":"https://login.example/","client_id":"a","client_secret":"b"}"#;
+        let tls = request(&spec, &serde_json::from_str(client).expect("a client"), false).tls;
+        assert_eq!(
+            (tls.certificate, tls.key, tls.pins),
+            (spec.tls.certificate, spec.tls.key, vec![])
+        );
+    }
 }

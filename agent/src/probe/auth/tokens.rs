@@ -93,7 +93,9 @@ impl TokenClient {
 
     /// The target has accepted `sent`.
     pub(super) fn accept(&self, sent: &HeaderValue) {
-        self.is_refused.store(false, Relaxed);
+        if self.is_refused.swap(false, Relaxed) {
+            self.change(TokenState::handle_recovery);
+        }
         self.change(|state| state.handle_acceptance(sent));
     }
 

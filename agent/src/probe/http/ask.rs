@@ -11,7 +11,7 @@ use crate::probe::{CheckId, ProbeContext};
 use ::http::StatusCode;
 use ::http::header::WWW_AUTHENTICATE;
 use ::http::response::Parts;
-use hyperverge_agent_core::secrets::shown_headers;
+use hyperverge_agent_core::secrets::{secrets_of_headers, shown_headers};
 use hyperverge_protocol::outcome::{HttpFacts, Observation, Outcome, Reason};
 
 /// `UNAUTHENTICATED` of gRPC, which comes with the status 200.
@@ -98,6 +98,9 @@ impl HttpProbe {
                     session.jar.take(&hop.target.url, &head.headers);
                 }
                 let judged = self.finish(context, exchange, &head, session, deadline, seen).await;
+                if judged.is_err() {
+                    session.received.extend(secrets_of_headers(&listed(&head)));
+                }
                 return judged.map_err(|it| keep_headers(self.with_node(it, &head), &head, seen));
             };
             if seen.redirects >= self.redirects {

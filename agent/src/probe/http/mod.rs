@@ -142,7 +142,13 @@ impl HttpProbe {
         session: &Session,
     ) -> Result<Box<Aim>, Failure> {
         let now_ms = context.0.time.unix_ms();
-        let RequestText { url, options } = text.filled(|name| session.value(name, now_ms));
+        let value = |name: &str| session.value(name, now_ms);
+        if !text.fits(value) {
+            let most = placeholders::FILLED_BYTES;
+            let message = format!("the values of its placeholders add more than {most} bytes");
+            return Err(Failure::unsupported(Reason::UnsupportedSpec, message));
+        }
+        let RequestText { url, options } = text.filled(value);
         let Aim { first, template } =
             Aim::new(context, Target::parse(context, &url, "its URL")?, &options);
         // Without credentials of its own, it has those of the monitor.

@@ -1,7 +1,10 @@
 //! Fills the placeholders of a request. Each value is escaped for the place where it stands.
 
-use hyperverge_protocol::monitor::HttpOptions;
-use hyperverge_protocol::placeholders::{BodyForm, filled, in_url};
+use hyperverge_protocol::monitor::{Auth, HttpOptions};
+use hyperverge_protocol::placeholders::{BodyForm, filled, in_url, names};
+
+/// What the values of placeholders may add to one request. A whole answer can be sent on a few times.
+pub(super) const FILLED_BYTES: usize = 4 * 1024 * 1024;
 
 /// A request with its placeholders.
 #[derive(Debug, Clone)]
@@ -11,6 +14,15 @@ pub(in crate::probe) struct RequestText {
 }
 
 impl RequestText {
+    /// Whether the values add at most [`FILLED_BYTES`]. It stops counting there.
+    pub(in crate::probe) fn fits(&self, value: impl Fn(&str) -> String) -> bool {
+        let own = &self.options;
+        let texts = own.headers.values().chain(&own.body).chain([&self.url]).map(String::as_str);
+        let texts = texts.chain(own.auth.iter().flat_map(Auth::texts));
+        let take = |room: usize, name| room.checked_sub(value(name).len());
+        texts.flat_map(names).try_fold(FILLED_BYTES, take).is_some()
+    }
+
     #[must_use]
     pub(in crate::probe) fn filled(&self, value: impl Fn(&str) -> String) -> Self {
         // A line end in a value would begin another header.
@@ -39,6 +51,15 @@ impl RequestText {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn large_value_fits_only_a_few_times() {
+        let fits = |times| {
+            let options = HttpOptions { body: Some("{{v}}".repeat(times)), ..Default::default() };
+            RequestText { url: String::new(), options }.fits(|_| "v".repeat(FILLED_BYTES / 4))
+        };
+        assert_eq!([4, 5, 10_000].map(fits), [true, false, false]);
+    }
 
     #[test]
     fn value_stays_what_it_is_wherever_it_goes() {

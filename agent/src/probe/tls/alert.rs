@@ -122,9 +122,9 @@ fn judge(shown: &str, error: &Error, witness: &Witness, offered: &[Vec<u8>]) -> 
         }
         Error::AlertReceived(Alert::HandshakeFailure) if !witness.showed_certificate() => failed(
             Reason::TlsWeak,
-            "found no cipher, group or signature that both sides accept: what it offers is too \
-             old, or this agent does not have it (keys of RSA-PSS, Brainpool and Ed448), or it \
-             has no certificate for this name",
+            "found no cipher, group or signature that both sides accept: this agent does not have it \
+             (keys of RSA-PSS, Brainpool and Ed448, or X25519MLKEM768 alone), or what it offers is \
+             too old, or it has no certificate for this name",
         ),
         Error::AlertReceived(Alert::UnrecognisedName) => {
             failed(Reason::TlsWrongHost, "says that it does not serve this name")

@@ -113,6 +113,7 @@ impl Writer {
             rows: std::mem::take(&mut draft.rows),
             missed: draft.missed.iter().map(to_wire).collect(),
             undated: draft.undated,
+            redacted: true,
         };
         let payload = batch.encode_to_vec();
         // The draft keeps its rows, because they are reported as missed if the disk does not accept

@@ -34,6 +34,7 @@ struct Match {
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
 struct Path {
+    r#type: String,
     value: String,
 }
 
@@ -48,6 +49,7 @@ impl Spec for HttpRoute {
         let is_plain = |parent: &Parent| parent.port == Some(80) || parent.section_name == "http";
         let is_http = !self.parent_refs.is_empty() && self.parent_refs.iter().all(is_plain);
         let matches = self.rules.iter().flat_map(|rule| &rule.matches);
+        let matches = matches.filter(|one| one.path.r#type != "RegularExpression");
         let path = plain_path(matches.map(|one| one.path.value.as_str()));
         let site = |host: &String| Site {
             host: host.clone(),

@@ -3,6 +3,10 @@
 use super::object::{Metadata, Site, Spec, plain_path};
 use crate::discover::endpoint::Scheme;
 use serde::Deserialize;
+use std::collections::BTreeMap;
+
+const AWS_PORTS: &str = "alb.ingress.kubernetes.io/listen-ports";
+const AWS_CERTIFICATE: &str = "alb.ingress.kubernetes.io/certificate-arn";
 
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
@@ -54,10 +58,12 @@ impl Spec for Ingress {
         let site = |Rule { host, .. }: &Rule| {
             let rules = self.rules.iter().filter(|rule| rule.host == *host);
             let has_tls = self.tls.iter().any(|tls| tls.covers(host));
+            let usual = if has_tls { Scheme::Https } else { Scheme::Http };
+            let (scheme, port) = aws_listener(metadata).unwrap_or((usual, None));
             Site {
                 host: host.clone(),
-                scheme: if has_tls { Scheme::Https } else { Scheme::Http },
-                port: metadata.port(None),
+                scheme,
+                port: metadata.port(port),
                 path: plain_path(
                     rules.flat_map(|rule| &rule.http.paths).map(|one| one.path.as_str()),
                 ),
@@ -65,4 +71,18 @@ impl Spec for Ingress {
         };
         self.rules.iter().filter(|rule| !rule.host.is_empty()).map(site).collect()
     }
+}
+
+/// Where a load balancer of AWS listens. It needs no `tls`, and HTTPS is preferred.
+fn aws_listener(metadata: &Metadata) -> Option<(Scheme, Option<u16>)> {
+    let Some(ports) = metadata.annotation(AWS_PORTS) else {
+        return metadata.annotation(AWS_CERTIFICATE).map(|_| (Scheme::Https, None));
+    };
+    let listeners: Vec<BTreeMap<String, u16>> = serde_json::from_str(ports).ok()?;
+    let listener = |(protocol, scheme, usual): (&str, Scheme, u16)| {
+        let ports = listeners.iter().filter_map(|listener| listener.get(protocol).copied());
+        let port = ports.min_by_key(|port| *port != usual)?;
+        Some((scheme, (port != usual).then_some(port)))
+    };
+    [("HTTPS", Scheme::Https, 443), ("HTTP", Scheme::Http, 80)].into_iter().find_map(listener)
 }

@@ -119,8 +119,14 @@ impl<S: Spec> Item<S> {
     }
 }
 
-/// The shortest path that is no pattern, or else `/`.
+/// The shortest path that is no pattern, or else `/`. AWS writes the prefix `/users` as `/users/*`.
 pub(super) fn plain_path<'a>(paths: impl Iterator<Item = &'a str>) -> String {
-    let plain = paths.filter(|path| !path.contains(['*', '(', '[', '{', '^', '$', '|', '?', '\\']));
+    let paths = paths.map(|path| {
+        path.strip_suffix("/*").map_or(path, |it| if it.is_empty() { "/" } else { it })
+    });
+    let is_pattern = |path: &str| {
+        path.contains(['*', '(', '[', '{', '^', '$', '|', '?', '\\']) || path.contains(".+")
+    };
+    let plain = paths.filter(|path| !is_pattern(path));
     plain.min_by_key(|path| (path.len(), *path)).unwrap_or("/").to_owned()
 }

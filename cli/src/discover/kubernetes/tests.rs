@@ -72,3 +72,23 @@ fn service_needs_the_annotation_and_takes_its_first_tcp_port() {
         assert_eq!(endpoints::<Service>(&annotations, spec), [expected]);
     }
 }
+
+#[test]
+fn ingress_of_aws_has_the_listener_of_its_annotations() {
+    let spec = "rules: [{ host: a.test, http: { paths: [{ path: '/api/*' }] } }]";
+    for (annotation, expected) in [
+        ("certificate-arn: 'arn:aws:acm:1'", "https a.test:443/api"),
+        (r#"listen-ports: '[{"HTTP": 80}, {"HTTPS": 443}]'"#, "https a.test:443/api"),
+        (r#"listen-ports: '[{"HTTP": 8080}]'"#, "http a.test:8080/api"),
+    ] {
+        let annotation = format!("alb.ingress.kubernetes.io/{annotation}");
+        assert_eq!(endpoints::<Ingress>(&annotation, spec), [expected]);
+    }
+}
+
+#[test]
+fn regular_expression_of_a_route_is_not_requested() {
+    let spec = "hostnames: [a.test], rules: [{ matches: [{ path: { type: RegularExpression, value: /a. } },
+        { path: { value: /health } }] }]";
+    assert_eq!(endpoints::<HttpRoute>("", spec), ["https a.test:443/health"]);
+}

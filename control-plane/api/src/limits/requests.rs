@@ -50,6 +50,14 @@ pub const CHANGED_MONITORS: usize = 1_000;
 pub const CHANGED_AT_ONCE: usize = 25;
 /// The largest body of `POST /imports`, bytes. Base64 makes files a third larger.
 pub const IMPORT_BYTES: u32 = 32 * 1024 * 1024;
+/// Uploads that are converted at the same time, each by a child process.
+pub const IMPORT_PROCESSES: usize = 2;
+/// The memory of such a process, bytes.
+pub const IMPORT_MEMORY: u64 = 384 * 1024 * 1024;
+/// How long it may take.
+pub const IMPORT_TIME: Duration = Duration::from_secs(20);
+/// The largest result of an import, bytes.
+pub const IMPORT_RESULT_BYTES: u64 = 64 * 1024 * 1024;
 /// Files of one import.
 pub const IMPORT_FILES: usize = 200;
 /// The name of such a file, bytes.

@@ -46,6 +46,8 @@ mod suppressions;
 pub(super) use apply::Put;
 pub(super) use board::Boards;
 pub(super) use comparison::DifferenceCache;
+pub(crate) use imports::Converters;
+pub use imports::convert_upload;
 
 use super::Api;
 use utoipa_axum::router::OpenApiRouter;

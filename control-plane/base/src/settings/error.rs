@@ -5,8 +5,9 @@ use hyperverge_protocol::settings::SettingsError;
 use std::path::PathBuf;
 
 /// Keys whose value may come from a file or a secret manager.
-pub(super) const SECRET_KEYS: [&str; 15] = [
+pub(super) const SECRET_KEYS: [&str; 16] = [
     "database.url",
+    "database.password",
     "keys.link",
     "keys.assignment",
     "keys.session",

@@ -1,7 +1,7 @@
 //! Reads the configuration file and the environment, and remembers where each value came from.
 
 use super::error::{FILE_BYTES, LoadError, SECRET_KEYS};
-use super::{ReadSecret, SettingProblem, Settings, check, managed};
+use super::{ReadSecret, SettingProblem, Settings, check, managed, postgres_urls};
 use hyperverge_protocol::settings::{ENV_PREFIX, Override, SettingsError, lay};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -120,6 +120,7 @@ impl Source {
             settings = lay(&place, text.as_deref(), &overrides).settings;
         }
         trim(&mut settings);
+        postgres_urls::complete(&mut settings);
         settings.certificates.is_set = sources.is_set("certificates.warn");
         let listen_is_given = overrides.iter().any(|over| over.key == "server.listen");
         let port = self.environment.iter().find(|(name, _)| name == "PORT");

@@ -4,8 +4,10 @@
 //! hosts (`postgres://user@a:5432,b/hyperverge`). A comma inside a password belongs to the
 //! password.
 
+use super::{Secret, Settings, postgres_tls};
 use sqlx::postgres::PgConnectOptions;
 use std::str::FromStr;
+use url::Url;
 
 const SCHEMES: [&str; 2] = ["postgres://", "postgresql://"];
 
@@ -13,9 +15,40 @@ const SCHEMES: [&str; 2] = ["postgres://", "postgresql://"];
 pub fn servers(text: &str) -> Result<Vec<PgConnectOptions>, sqlx::Error> {
     let options = |url: String| {
         // Poolers refuse this parameter, and numbers are sent in binary form anyway.
-        Ok(PgConnectOptions::from_str(&url)?.extra_float_digits(None))
+        postgres_tls::as_libpq(PgConnectOptions::from_str(&url)?.extra_float_digits(None), &url)
     };
     urls(text).into_iter().map(options).collect()
+}
+
+/// Whether both name the same databases on the same servers. Their logins may differ.
+pub fn are_same_databases(one: &[PgConnectOptions], other: &[PgConnectOptions]) -> bool {
+    let place = |server: &PgConnectOptions| {
+        let database = server.get_database().unwrap_or(server.get_username()).to_owned();
+        (server.get_host().to_owned(), server.get_port(), server.get_socket().cloned(), database)
+    };
+    one.iter().map(place).eq(other.iter().map(place))
+}
+
+/// Puts `database.password` and `tls.ca_file` into `database.url`, so that every command uses them.
+pub(super) fn complete(settings: &mut Settings) {
+    let (text, password) = (settings.database.url.expose(), settings.database.password.expose());
+    let ca_file = settings.tls.ca_file.as_str();
+    let is_postgres = SCHEMES.iter().any(|scheme| text.starts_with(scheme));
+    if !is_postgres || (password.is_empty() && ca_file.is_empty()) {
+        return;
+    }
+    let complete = |text: String| {
+        let Ok(mut url) = Url::parse(&text) else { return text };
+        if !password.is_empty() {
+            url.query_pairs_mut().append_pair("password", password);
+        }
+        if !ca_file.is_empty() && postgres_tls::lacks_authority(&text) {
+            url.query_pairs_mut().append_pair("sslrootcert", ca_file);
+        }
+        url.into()
+    };
+    let all: Vec<String> = urls(text).into_iter().map(complete).collect();
+    settings.database.url = Secret::new(all.join(","));
 }
 
 /// One URL for each server.
@@ -60,6 +93,17 @@ mod tests {
         let two = [("a".to_owned(), 5432), ("b".to_owned(), 6000)];
         assert_eq!(hosts("postgres://u:p@a/hv, postgresql://u:p@b:6000/hv,"), two);
         assert_eq!(hosts("postgres://u:p@a,b:6000/hv?sslmode=disable"), two);
+    }
+
+    #[test]
+    fn password_and_authority_of_the_settings_reach_every_server() {
+        let mut settings = Settings::default();
+        settings.database.url = Secret::new("postgres://u@a,b/hv?sslmode=verify-full");
+        (settings.database.password, settings.tls.ca_file) = (Secret::new("p,&%"), "/ca".into());
+        complete(&mut settings);
+        let query = "sslmode=verify-full&password=p%2C%26%25&sslrootcert=%2Fca";
+        let expected = ["a", "b"].map(|host| format!("postgres://u@{host}/hv?{query}"));
+        assert_eq!(urls(settings.database.url.expose()), expected);
     }
 
     #[test]

@@ -28,6 +28,11 @@ pub struct SecretsSettings {
     pub aws_access_key_id: String,
     pub aws_secret_access_key: Secret,
     pub aws_session_token: Secret,
+    /// A role to use instead of keys, and the file with the token that may assume it.
+    pub aws_role_arn: String,
+    pub aws_web_identity_token_path: String,
+    /// Empty: the public endpoint of the region's token service.
+    pub aws_sts_url: String,
 }
 
 impl Default for SecretsSettings {
@@ -44,6 +49,9 @@ impl Default for SecretsSettings {
             aws_access_key_id: String::new(),
             aws_secret_access_key: Secret::default(),
             aws_session_token: Secret::default(),
+            aws_role_arn: String::new(),
+            aws_web_identity_token_path: String::new(),
+            aws_sts_url: String::new(),
         }
     }
 }
@@ -64,13 +72,15 @@ impl SecretsSettings {
     pub fn missing(&self, manager: Manager) -> Option<&'static str> {
         let has_token = !self.vault_token.is_empty() || !self.vault_token_path.is_empty();
         let has_keys = !self.aws_access_key_id.is_empty() && !self.aws_secret_access_key.is_empty();
+        let has_role =
+            !self.aws_role_arn.is_empty() && !self.aws_web_identity_token_path.is_empty();
         match manager {
             Manager::Vault if self.vault_url.is_empty() || !has_token => {
                 Some("vault_url, and vault_token or vault_token_path")
             }
-            Manager::Aws if self.aws_region.is_empty() || !has_keys => {
-                Some("aws_region, aws_access_key_id and aws_secret_access_key")
-            }
+            Manager::Aws if self.aws_region.is_empty() || !(has_keys || has_role) => Some(
+                "aws_region, aws_access_key_id and aws_secret_access_key, or aws_region, aws_role_arn and aws_web_identity_token_path",
+            ),
             Manager::File | Manager::Vault | Manager::Aws => None,
         }
     }
@@ -84,9 +94,11 @@ impl SecretsSettings {
         checker.require(self.allow.len() <= SECRET_GRANTS, "secrets.allow", rule);
         let fits = (1..=86_400).contains(&self.refresh.0.as_secs());
         checker.require(fits, "secrets.refresh", "must be between 1s and 24h");
-        for (url, key) in
-            [(&self.vault_url, "secrets.vault_url"), (&self.aws_url, "secrets.aws_url")]
-        {
+        for (url, key) in [
+            (&self.vault_url, "secrets.vault_url"),
+            (&self.aws_url, "secrets.aws_url"),
+            (&self.aws_sts_url, "secrets.aws_sts_url"),
+        ] {
             if !url.is_empty() {
                 checker.judge(parse_url(url), key);
             }

@@ -9,38 +9,24 @@
 //! | with the words of a server after a login | these words, if they are cut |
 
 use super::{MARKER, names};
-use hyperverge_protocol::redaction::ELLIPSIS;
+use hyperverge_protocol::redaction::{ELLIPSIS, ShownValue, replace_values};
 
-/// Comes before the values in the message of an assertion.
-const VALUES: &str = "` is false: ";
-/// Comes before each value that is a text.
-const TEXT: &str = " is \"";
 /// Come before the words of a server.
 const WORDS: [&str; 2] = [" refuses the login: ", " answered: "];
 /// Words of this length may be cut: agents keep 200 characters, and trim them.
 const CUT_WORDS_CHARS: usize = 190;
 
 /// The message without what may be a secret; `None` if it has nothing of that kind.
-pub fn redact_message(message: &str) -> Option<String> {
+pub fn redact_cut_message(message: &str) -> Option<String> {
     flow(message).or_else(|| login(message)).filter(|shown| shown != message)
 }
 
 fn flow(message: &str) -> Option<String> {
-    let (step, values) = message.split_once(VALUES).filter(|(step, _)| step.contains("step "))?;
-    let mut parts = values.split(TEXT);
-    let mut name = parts.next()?;
-    let mut shown = format!("{step}{VALUES}{name}");
-    for part in parts {
-        let cut = part.find(&format!("{ELLIPSIS}\"")).map(|at| at + ELLIPSIS.len());
-        let end = cut.or_else(|| part.find("\", ")).or(part.strip_suffix('"').map(str::len));
-        let (value, rest) = part.split_at(end.unwrap_or(part.len()));
-        let is_redacted = value == ELLIPSIS || value.trim_matches('*').is_empty();
-        let is_named = name.rsplit(", ").next().is_some_and(names::is_secret);
-        let hides = !is_redacted && (cut.is_some() || end.is_none() || is_named);
-        shown.extend([TEXT, if hides { MARKER } else { value }, rest]);
-        name = rest;
-    }
-    Some(shown)
+    message.split_once("` is false: ").filter(|(step, _)| step.contains("step "))?;
+    replace_values(message, |ShownValue { path, text, is_cut }| {
+        let is_redacted = text == ELLIPSIS || text.trim_matches('*').is_empty();
+        if !is_redacted && (is_cut || names::is_secret(path)) { MARKER } else { text }.to_owned()
+    })
 }
 
 fn login(message: &str) -> Option<String> {
@@ -66,16 +52,16 @@ mod tests {
             ("a.token is \"…\", b.token is \"***\", c.token is \"\"", None),
         ] {
             let expected = expected.map(|values| message(&values.replace('#', MARKER)));
-            assert_eq!(redact_message(&message(values)), expected);
-            assert_eq!(expected.and_then(|shown| redact_message(&shown)), None, "{values}");
+            assert_eq!(redact_cut_message(&message(values)), expected);
+            assert_eq!(expected.and_then(|shown| redact_cut_message(&shown)), None, "{values}");
         }
-        assert_eq!(redact_message("`a == b` is false: a is \"a long text…\""), None);
+        assert_eq!(redact_cut_message("`a == b` is false: a is \"a long text…\""), None);
     }
 
     #[test]
     fn cut_words_of_a_server_are_redacted() {
         let message = |words: &str| format!("db.test:6379 refuses the login: {words}");
-        assert_eq!(redact_message(&message(&"x".repeat(200))), Some(message(MARKER)));
-        assert_eq!(redact_message(&message("WRONGPASS invalid password")), None);
+        assert_eq!(redact_cut_message(&message(&"x".repeat(200))), Some(message(MARKER)));
+        assert_eq!(redact_cut_message(&message("WRONGPASS invalid password")), None);
     }
 }

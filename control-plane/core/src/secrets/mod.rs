@@ -7,36 +7,27 @@
 //! keep them. A stored secret is only sent where it was sent before ([`destination`]).
 //! A reference to a [`named`] secret stays readable.
 
-mod answer;
 mod destination;
 mod dialogue;
-mod json;
-mod markup;
 mod messages;
 pub mod named;
-mod names;
-mod pairs;
 mod placeholders;
 mod places;
 pub mod source;
-mod span;
-mod text;
 
-pub use answer::redact_answer;
 use hyperverge_protocol::limits::REQUEST_BODY_BYTES;
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::probes::flow::FlowStep;
 use hyperverge_protocol::problem::FieldProblem;
-pub use messages::redact_message;
+pub use hyperverge_protocol::redaction::fields::MARKER;
+use hyperverge_protocol::redaction::fields::{json, names, pairs, span, text};
+pub use messages::redact_cut_message;
 pub(crate) use names::percent_decoded;
 pub use places::Form;
 use serde_json::Value;
 use span::{Place, Span, redacted, replaced};
 use std::collections::BTreeMap;
 use std::ops::Range;
-
-/// Stands for a secret. It needs no escaping in JSON, YAML, headers and URLs.
-pub const MARKER: &str = "__redacted__";
 
 /// The specification with the marker in place of each secret.
 pub fn redact(spec: &MonitorSpec) -> MonitorSpec {

@@ -4,9 +4,10 @@
 
 use super::placeholders::{only_names_secrets, only_passes_on};
 use super::span::{Place, Span, redacted};
-use super::{MARKER, json, named, names, pairs, text};
+use super::{MARKER, json, named, names, pairs};
 use hyperverge_protocol::monitor::{Auth, MonitorSpec};
 use hyperverge_protocol::probes::flow::FlowStep;
+use hyperverge_protocol::redaction::fields;
 
 /// A part of a path can be a key if it has at least this many bytes.
 pub(super) const PATH_KEY_BYTES: usize = 16;
@@ -138,8 +139,7 @@ impl Form {
             Self::Hook => url(text, |part| part == MARKER || is_key(part)),
             Self::AfterHost => after_host(text).into_iter().collect(),
             Self::Proxy => password(text).into_iter().collect(),
-            Self::Text if pairs::is_form(text) => pairs::spans(text, 0, Place::ROOT),
-            Self::Text => json::spans(text).unwrap_or_else(|| text::spans(text, 0, false)),
+            Self::Text => fields::spans(text),
         }
     }
 

@@ -125,9 +125,13 @@ impl Day {
         }
     }
 
-    /// Replaces each message for which `change` has another. Returns whether there was one.
-    pub fn change_messages(&mut self, change: impl Fn(&str) -> Option<String>) -> bool {
-        self.facts.change_messages(change)
+    /// Replaces each message and sample for which there is another. Returns whether there was one.
+    pub fn change_texts(
+        &mut self,
+        message: impl Fn(&str) -> Option<String>,
+        sample: impl Fn(&[u8]) -> Option<Vec<u8>>,
+    ) -> bool {
+        self.facts.change_texts(message, sample)
     }
 
     /// All checks, in the order in which they were due.

@@ -138,12 +138,19 @@ impl Facts {
         next
     }
 
-    /// Replaces each message for which `change` has another. Returns whether there was one.
-    pub(super) fn change_messages(&mut self, change: impl Fn(&str) -> Option<String>) -> bool {
+    /// See [`super::Day::change_texts`].
+    pub(super) fn change_texts(
+        &mut self,
+        message: impl Fn(&str) -> Option<String>,
+        sample: impl Fn(&[u8]) -> Option<Vec<u8>>,
+    ) -> bool {
         let mut is_changed = false;
-        for message in self.list.iter_mut().filter_map(|fact| fact.message.as_mut()) {
-            if let Some(other) = change(message) {
-                (*message, is_changed) = (other, true);
+        for fact in &mut self.list {
+            if let Some(other) = fact.message.as_deref().and_then(&message) {
+                (fact.message, is_changed) = (Some(other), true);
+            }
+            if let Some(other) = fact.sample.as_deref().and_then(&sample) {
+                (fact.sample, is_changed) = (Some(other), true);
             }
         }
         self.places.clear();

@@ -77,6 +77,10 @@ async fn settle_unless_next(
     if let Some(refusal) = barred(lane.state) {
         return Ok(Some(Settled::Refused(refusal)));
     }
+    // The newer session has learnt the next numbers. An agent without its spool gives them to other batches.
+    if lane.session_id != sealed.source.session_id {
+        return Ok(Some(Settled::Refused(IngestRefusal::busy("the agent has a newer session"))));
+    }
     let number = sealed.stored_number();
     if number < lane.next_number {
         return again(tx, sealed).await.map(Some);

@@ -18,6 +18,7 @@
 //! | the next one | stored and acknowledged |
 //! | already stored | acknowledged again, and not stored twice |
 //! | already stored with other content | refused, and the agent is quarantined |
+//! | any, from a session that a newer one has replaced | refused as busy |
 //! | too high | refused with the expected number |
 //!
 //! If a group fails, it is tried again and then batch by batch, so one bad batch does not delay the
@@ -58,6 +59,8 @@ pub struct Source {
     pub region_id: Uuid,
     pub public_key: VerifyingKey,
     pub boot: Option<Boot>,
+    /// The session in which the batch arrived.
+    pub session_id: Option<Uuid>,
 }
 
 /// A stored batch.

@@ -1,10 +1,11 @@
-//! Redacts the messages of agents that may leave the beginning of a secret in them.
+//! Removes the secrets that older agents leave in their results.
 
 use super::sealed::Sealed;
-use hyperverge_control_core::secrets::redact_message;
+use hyperverge_control_core::secrets::redact_cut_message;
 use hyperverge_control_store::{StoreError, Tx, agents};
 use hyperverge_protocol::REDACTION_CAPABILITY;
 use hyperverge_protocol::limits::MESSAGE_BYTES;
+use hyperverge_protocol::redaction::redact_row;
 use hyperverge_protocol::wire::ResultRow;
 use std::borrow::Cow;
 
@@ -13,18 +14,20 @@ pub(super) async fn redacted<'a>(
     tx: &mut Tx,
     sealed: &'a Sealed,
 ) -> Result<Cow<'a, [ResultRow]>, StoreError> {
-    let mut rows = Cow::from(&sealed.batch.rows);
-    if rows.iter().all(|row| redact_message(&row.message).is_none()) {
-        return Ok(rows);
+    let rows = &sealed.batch.rows;
+    if sealed.batch.redacted {
+        return Ok(Cow::from(rows));
     }
-    let agent = agents::find(tx, &sealed.source.agent_id).await?;
-    if agent.is_some_and(|agent| agent.capabilities.iter().any(|it| it == REDACTION_CAPABILITY)) {
-        return Ok(rows);
+    let mut cuts_first = rows.iter().any(|row| redact_cut_message(&row.message).is_some());
+    if cuts_first && let Some(agent) = agents::find(tx, &sealed.source.agent_id).await? {
+        cuts_first = !agent.capabilities.iter().any(|it| it == REDACTION_CAPABILITY);
     }
-    for row in rows.to_mut() {
-        if let Some(shown) = redact_message(&row.message) {
+    let mut rows = rows.clone();
+    for row in &mut rows {
+        if let Some(shown) = redact_cut_message(&row.message).filter(|_| cuts_first) {
             row.message = shown[..shown.floor_char_boundary(MESSAGE_BYTES)].to_owned();
         }
+        redact_row(row);
     }
-    Ok(rows)
+    Ok(Cow::from(rows))
 }

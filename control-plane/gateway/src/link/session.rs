@@ -212,6 +212,7 @@ impl<'g> Session<'g> {
             region_id: agent.region_id,
             public_key: self.key,
             boot: self.admitted.boot,
+            session_id: Some(self.admitted.session_id),
         };
         let submit: &Submit = &self.gateway.submit;
         self.answers.push_back(submit(source, envelope));

@@ -155,8 +155,11 @@ impl Connector {
         }
         let ips: Vec<IpAddr> = addresses.iter().map(SocketAddr::ip).collect();
         let may_quote = !ips.is_empty() && EgressPolicy::default().judge_all(&ips).is_ok();
+        // The operator means a server on this host, such as Vault Agent. The proxy must not get its token.
+        let is_local =
+            self.owner == Owner::Operator && ips.iter().any(|ip| ip.to_canonical().is_loopback());
         let (stream, proxy_login): (Box<dyn Stream>, _) =
-            match proxy.filter(|_| !self.egress.is_direct(host, &ips)) {
+            match proxy.filter(|_| !is_local && !self.egress.is_direct(host, &ips)) {
                 None => (Box::new(first_that_takes(&addresses).await?), None),
                 Some(proxy) if is_tls => (self.tunnel(&proxy, url).await?, None),
                 Some(proxy) => {

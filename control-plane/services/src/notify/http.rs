@@ -177,6 +177,8 @@ pub async fn fetch_with(
     parts.uri = path(&url).parse().map_err(|_| FetchError("its URL has no path".to_owned()))?;
     let host = host(&url).parse().map_err(|_| FetchError("its URL has no host".to_owned()))?;
     parts.headers.insert(http::header::HOST, host);
+    // Firewalls refuse requests without it.
+    parts.headers.entry(http::header::USER_AGENT).or_insert(http::HeaderValue::from_static(AGENT));
     let asking = async {
         let mut link = connect(connector, &url).await.map_err(FetchError)?;
         let request = http::Request::from_parts(parts, Full::new(Bytes::from(body)));

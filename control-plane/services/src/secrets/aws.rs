@@ -1,7 +1,8 @@
-//! Reads a secret from AWS Secrets Manager, with the keys of the configuration and no others.
+//! Reads a secret from AWS Secrets Manager, with the keys or the role of the configuration and no others.
 
-use super::Managers;
+use super::{Managers, aws_role};
 use hyperverge_control_base::clock;
+use hyperverge_control_base::settings::SecretsSettings;
 use hyperverge_protocol::egress::parse_url;
 use hyperverge_protocol::monitor::AwsSigv4;
 use hyperverge_protocol::redaction::excerpt;
@@ -14,7 +15,7 @@ const HEADERS: [(&str, &str); 2] = [
     ("x-amz-target", "secretsmanager.GetSecretValue"),
 ];
 /// How much of the type of an error is shown.
-const ERROR_CHARS: usize = 100;
+pub(super) const ERROR_CHARS: usize = 100;
 
 #[derive(Default, Deserialize)]
 struct Answer {
@@ -32,13 +33,9 @@ pub(super) async fn read(managers: &Managers, id: &str) -> Result<String, String
         url => parse_url(url),
     };
     let url = url.map_err(|rule| format!("aws_url {rule}"))?;
-    let token = settings.aws_session_token.expose().trim();
-    let keys = AwsSigv4 {
-        access_key_id: settings.aws_access_key_id.trim().to_owned(),
-        secret_access_key: settings.aws_secret_access_key.expose().trim().to_owned(),
-        session_token: (!token.is_empty()).then(|| token.to_owned()),
-        region: settings.aws_region.clone(),
-        service: "secretsmanager".to_owned(),
+    let keys = match settings.aws_role_arn.is_empty() {
+        true => configured_keys(settings),
+        false => managers.role_keys.get_or_init(|| aws_role::assume(managers)).await.clone()?,
     };
     let body = json!({ "SecretId": id }).to_string().into_bytes();
     let signed = sigv4::Request { method: "POST", url: &url, headers: HEADERS.into(), body: &body };
@@ -54,4 +51,15 @@ pub(super) async fn read(managers: &Managers, id: &str) -> Result<String, String
         return Err(format!("AWS answered {} {error}", response.status()).trim_end().to_owned());
     }
     answer.text.ok_or_else(|| "it has no SecretString".to_owned())
+}
+
+pub(super) fn configured_keys(settings: &SecretsSettings) -> AwsSigv4 {
+    let token = settings.aws_session_token.expose().trim();
+    AwsSigv4 {
+        access_key_id: settings.aws_access_key_id.trim().to_owned(),
+        secret_access_key: settings.aws_secret_access_key.expose().trim().to_owned(),
+        session_token: (!token.is_empty()).then(|| token.to_owned()),
+        region: settings.aws_region.clone(),
+        service: "secretsmanager".to_owned(),
+    }
 }

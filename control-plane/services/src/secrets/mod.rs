@@ -3,6 +3,7 @@
 //! `hyperverge_control_core::secrets::named` decides who may get a value.
 
 mod aws;
+mod aws_role;
 mod file;
 mod owners;
 mod settings;
@@ -17,9 +18,11 @@ use futures_util::{StreamExt, stream};
 use hyperverge_control_base::settings::{SecretsSettings, Settings};
 use hyperverge_control_core::secrets::named::normal_value;
 use hyperverge_control_core::secrets::source::{Manager, SecretSource};
+use hyperverge_protocol::monitor::AwsSigv4;
 use hyperverge_trust::Roots;
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use tokio::sync::OnceCell;
 use uuid::Uuid;
 
 /// The value of each source, or why it has none.
@@ -30,13 +33,15 @@ pub type SourceValues = BTreeMap<SecretSource, Result<String, String>>;
 pub struct Managers {
     settings: SecretsSettings,
     connector: Result<Connector, String>,
+    /// They last an hour, so make new managers for each round.
+    role_keys: OnceCell<Result<AwsSigv4, String>>,
 }
 
 impl Managers {
     pub fn new(settings: &Settings, roots: Arc<Roots>) -> Self {
         let connector = Connector::new(Vec::new(), &settings.egress, roots);
         let connector = connector.map(|it| it.for_operators_server()).map_err(|it| it.to_string());
-        Self { settings: settings.secrets.clone(), connector }
+        Self { settings: settings.secrets.clone(), connector, role_keys: OnceCell::new() }
     }
 
     /// Reads the values of an organisation's secrets. After a manager has given no answer in time,

@@ -5,6 +5,7 @@ use http::StatusCode;
 use hyperverge_protocol::placeholders::in_url;
 use serde::Deserialize;
 use serde_json::{Map, Value};
+use url::Url;
 
 #[derive(Deserialize)]
 struct Answer {
@@ -22,13 +23,27 @@ pub(super) async fn read(managers: &Managers, path: &str) -> Result<String, Stri
     };
     let path: Vec<String> = path.split('/').map(in_url).collect();
     let url = format!("{}/v1/{}", settings.vault_url.trim_end_matches('/'), path.join("/"));
-    let mut request = http::Request::get(url).header("x-vault-token", token.trim());
-    if !settings.vault_namespace.is_empty() {
-        request = request.header("x-vault-namespace", &settings.vault_namespace);
+    let get = |url: &str| {
+        let request = http::Request::get(url).header("x-vault-token", token.trim());
+        // A proxy of Vault may require this header.
+        let mut request = request.header("x-vault-request", "true");
+        if !settings.vault_namespace.is_empty() {
+            request = request.header("x-vault-namespace", &settings.vault_namespace);
+        }
+        managers.send(request.body(Vec::new()))
+    };
+    let mut response = get(&url).await?;
+    if let Some(active) = active_server(&url, &response) {
+        response = get(active.as_str()).await?;
     }
-    let response = managers.send(request.body(Vec::new())).await?;
     let advice = match response.status() {
         StatusCode::OK => return fields(response.body()),
+        StatusCode::TEMPORARY_REDIRECT => {
+            "; only one redirect is followed, and none from https to http"
+        }
+        StatusCode::NOT_FOUND if fields(response.body()).is_ok() => {
+            "; the newest version of the secret is deleted or destroyed"
+        }
         StatusCode::NOT_FOUND => {
             "; a path of version 2 has `data` after its mount, as in secret/data/shop"
         }
@@ -37,6 +52,15 @@ pub(super) async fn read(managers: &Managers, path: &str) -> Result<String, Stri
         _ => "",
     };
     Err(format!("Vault answered {}{advice}", response.status()))
+}
+
+/// Where a standby sends its clients. The token never goes from TLS to plain HTTP.
+fn active_server(asked: &str, response: &http::Response<Vec<u8>>) -> Option<Url> {
+    let is_redirect = response.status() == StatusCode::TEMPORARY_REDIRECT;
+    let location = response.headers().get(http::header::LOCATION).filter(|_| is_redirect)?;
+    let asked = Url::parse(asked).ok()?;
+    let active = asked.join(location.to_str().ok()?).ok()?;
+    (active.scheme() == "https" || asked.scheme() == "http").then_some(active)
 }
 
 fn fields(body: &[u8]) -> Result<String, String> {

@@ -16,12 +16,14 @@ pub struct LockedLane {
     pub state: AgentState,
     /// The version of the set that last changed the agent's assignments.
     pub content_version: Option<i64>,
+    /// The newest session of the agent.
+    pub session_id: Option<Uuid>,
 }
 
 macro_rules! lanes {
     ($among:literal, $lock:literal) => {
         concat!(
-            "SELECT a.organisation_id, a.id, a.state, l.lane, l.next_number,
+            "SELECT a.organisation_id, a.id, a.state, a.session_id, l.lane, l.next_number,
                 (SELECT content_version FROM assignment_sets s
                     WHERE s.organisation_id = a.organisation_id AND s.agent_id = a.id) AS content_version
             FROM agents a CROSS JOIN agent_lanes l
@@ -42,7 +44,7 @@ pub async fn lock_lanes(
     );
     let read = |row: &Row| {
         let lane = from_row!(row => LockedLane {
-            get: organisation_id, next_number, content_version;
+            get: organisation_id, next_number, content_version, session_id;
             word: state;
         });
         Ok(((row.get("id")?, row.get("lane")?), lane))

@@ -9,16 +9,21 @@ use sqlx::migrate::MigrateError;
 use sqlx::postgres::PgConnectOptions;
 use sqlx::{ConnectOptions, Connection, PgConnection};
 
+/// sqlx names the statements of a migration, and every start uses the same names. A pooler keeps them in its
+/// session, also those of an older version or of a start that failed.
+const FORGET_NAMES: &str = "DEALLOCATE ALL";
 const TABLES: &str = "SELECT to_regclass('_sqlx_migrations') IS NOT NULL";
 
 /// Applies the missing migrations.
 pub(crate) async fn run(server: &PgConnectOptions) -> Result<(), StoreError> {
     let mut migrations = migrator::postgres();
     migrations.set_locking(false);
-    // Without a cache, statements get no name. Another session of the pooler would not know a name.
+    // Each statement is prepared anew, because another session of the pooler would not know it.
     let server = server.clone().statement_cache_capacity(0);
     let mut connection = server.connect().await?;
     let mut tx = connection.begin().await?;
+    sqlx::raw_sql(FORGET_NAMES).execute(&mut *tx).await?;
+    sqlx::raw_sql(super::FIND_TABLES).execute(&mut *tx).await?;
     let database: String =
         sqlx::query_scalar("SELECT current_database()").fetch_one(&mut *tx).await?;
     sqlx::query("SELECT pg_advisory_xact_lock($1)").bind(lock(&database)).execute(&mut *tx).await?;
@@ -29,6 +34,7 @@ pub(crate) async fn run(server: &PgConnectOptions) -> Result<(), StoreError> {
         MigrateError::Execute(error) => error.into(),
         other => StoreError::Migrate(other),
     })?;
+    sqlx::raw_sql(FORGET_NAMES).execute(&mut *tx).await?;
     tx.commit().await?;
     // The migrations are committed, so an error here does not matter.
     connection.close().await.ok();

@@ -9,6 +9,7 @@
 
 pub(super) mod migrations;
 mod results;
+pub(crate) mod search;
 pub(crate) mod servers;
 
 use super::held::Held;
@@ -18,7 +19,7 @@ use super::{Row, StoreError, Value};
 use crate::limits::POSTGRES_STATEMENT;
 use futures_util::TryStreamExt;
 use hyperverge_control_base::settings::postgres_urls;
-use servers::{Current, Servers};
+use servers::{Current, Servers, UrlSource};
 use sqlx::postgres::PgArguments;
 use sqlx::{Arguments, Executor, Postgres};
 use std::sync::Arc;
@@ -26,6 +27,17 @@ use std::sync::Arc;
 /// The clock of the database, ms.
 pub(super) const NOW: &str =
     "SELECT CAST(extract(epoch FROM clock_timestamp()) * 1000 AS BIGINT) AS now";
+
+/// `pg_dump` and `pg_restore` leave an empty `search_path` in the sessions of a pooler. This resets it for one
+/// transaction.
+macro_rules! find_tables {
+    () => {
+        r#"SELECT set_config('search_path', NULL, TRUE) WHERE current_setting('search_path') IN ('', '""')"#
+    };
+}
+
+/// The first statement of a transaction on a connection that is not the store's own.
+pub const FIND_TABLES: &str = find_tables!();
 
 /// Limits for a client that is slow or gone. They are `LOCAL`, because a pooler reuses the session.
 /// The server ends a statement before the client gives up, and a wait for a lock even earlier.
@@ -39,7 +51,8 @@ macro_rules! begin {
             "; SET LOCAL statement_timeout = '20s'; SET LOCAL lock_timeout = '10s';",
             " SET LOCAL idle_in_transaction_session_timeout = '30s'; SET LOCAL tcp_user_timeout = '30s';",
             " SET LOCAL tcp_keepalives_idle = 10; SET LOCAL tcp_keepalives_interval = 5;",
-            " SET LOCAL tcp_keepalives_count = 3; SET LOCAL jit = off; SET LOCAL random_page_cost = 1.1"
+            " SET LOCAL tcp_keepalives_count = 3; SET LOCAL jit = off; SET LOCAL random_page_cost = 1.1; ",
+            find_tables!()
         )
     };
 }
@@ -81,8 +94,16 @@ impl Database {
     }
 
     async fn begin_with(&self, statement: &'static str) -> Result<Tx, StoreError> {
-        let Current { pool, number, .. } = self.servers.current().await?;
-        let begun = limited(async { Held::begin(pool.acquire().await?, statement).await }).await;
+        let begin = |pool: sqlx::PgPool| {
+            limited(async move { Held::begin(pool.acquire().await?, statement).await })
+        };
+        let Current { mut pool, mut number, .. } = self.servers.current().await?;
+        let mut begun = begin(pool).await;
+        if begun.as_ref().is_err_and(search::is_refused_login) {
+            self.servers.suspect(number);
+            Current { pool, number, .. } = self.servers.current().await?;
+            begun = begin(pool).await;
+        }
         match begun {
             Ok(held) => {
                 let servers = self.servers.clone();
@@ -103,8 +124,12 @@ impl Database {
     }
 
     pub(super) async fn connect_anew(&self) -> Result<Self, StoreError> {
-        let (servers, _) = Servers::find(self.servers.options().to_vec()).await?;
+        let (servers, _) = Servers::find(self.servers.options()).await?;
         Ok(Self { servers: Arc::new(servers) })
+    }
+
+    pub(super) fn follow_login(&self, source: UrlSource) {
+        self.servers.source.get_or_init(|| source);
     }
 
     pub(super) async fn close(&self) {

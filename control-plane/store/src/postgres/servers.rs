@@ -3,28 +3,41 @@
 //! A pool belongs to one server. When a connection breaks or the server refuses writes, the pool
 //! becomes suspected. The next transaction then looks for the first server that accepts writes, and
 //! creates a new pool. This handles a failover, a restart and a changed DNS name. While no server
-//! works, callers learn at once which one fails and why.
+//! works, callers learn at once which one fails and why. After a refused login, the
+//! configuration is read again, because the password may have been rotated.
 
+use super::search::{NoServer, name, search, writable};
 use crate::StoreError;
 use crate::limits::{
-    POSTGRES_ACQUIRE, POSTGRES_CONNECT, POSTGRES_CONNECTIONS, POSTGRES_LOOK, POSTGRES_STATEMENT,
+    POSTGRES_ACQUIRE, POSTGRES_CONNECT, POSTGRES_CONNECTIONS, POSTGRES_LOGIN_READ, POSTGRES_LOOK,
+    POSTGRES_STATEMENT,
 };
-use hyperverge_control_base::{clock, telemetry};
-use hyperverge_logging::{debug, warn};
+use hyperverge_control_base::clock;
+use hyperverge_control_base::settings::postgres_urls;
+use hyperverge_logging::{debug, info, warn};
+use sqlx::Connection;
 use sqlx::postgres::{PgConnectOptions, PgPool, PgPoolOptions};
-use sqlx::{ConnectOptions, Connection, PgConnection};
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{PoisonError, RwLock};
+use std::sync::{Arc, OnceLock, PoisonError, RwLock};
 use std::time::Instant;
 use tokio::sync::Mutex;
 
-const TOO_MANY_CONNECTIONS: &str = "53300";
-/// Unknown user, wrong password, unknown database.
-const REFUSED_LOGIN: [&str; 3] = ["28000", "28P01", "3D000"];
+/// Reads `database.url` from the configuration again. It may block.
+#[derive(Clone)]
+pub struct UrlSource(pub Arc<dyn Fn() -> Option<String> + Send + Sync>);
+
+impl std::fmt::Debug for UrlSource {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("UrlSource")
+    }
+}
 
 #[derive(Debug)]
 pub(super) struct Servers {
-    options: Vec<PgConnectOptions>,
+    options: RwLock<Vec<PgConnectOptions>>,
+    pub(super) source: OnceLock<UrlSource>,
+    /// When `source` was last read.
+    read_at: Mutex<Option<Instant>>,
     current: RwLock<Current>,
     /// The newest suspected pool.
     suspected: AtomicU64,
@@ -48,14 +61,16 @@ impl Servers {
     pub(super) async fn find(
         options: Vec<PgConnectOptions>,
     ) -> Result<(Self, PgConnectOptions), StoreError> {
-        let failed = |(why, is_refused)| match is_refused {
+        let failed = |NoServer { why, refusals }| match refusals == options.len() {
             true => StoreError::Refused(why),
             false => StoreError::NoServer(why),
         };
-        let server = search(&options).await.map_err(failed)?.clone();
+        let server = search(&options).await.map_err(failed)?;
         let current = Current { pool: pool(&server), number: 1, server: server.clone() };
         let servers = Self {
-            options,
+            options: RwLock::new(options),
+            source: OnceLock::new(),
+            read_at: Mutex::default(),
             current: RwLock::new(current),
             suspected: AtomicU64::new(0),
             failed: Mutex::default(),
@@ -64,8 +79,24 @@ impl Servers {
         Ok((servers, server))
     }
 
-    pub(super) fn options(&self) -> &[PgConnectOptions] {
-        &self.options
+    pub(super) fn options(&self) -> Vec<PgConnectOptions> {
+        self.options.read().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    /// Takes the login that the configuration has now. Another database needs a restart.
+    async fn read_login(&self) -> Option<()> {
+        let (UrlSource(source), mut read_at) =
+            (self.source.get()?.clone(), self.read_at.lock().await);
+        if read_at.is_some_and(|at| at.elapsed() < POSTGRES_LOGIN_READ) {
+            return None;
+        }
+        let url = tokio::task::spawn_blocking(move || source()).await;
+        *read_at = Some(clock::monotonic());
+        let new = postgres_urls::servers(&url.ok()??).ok()?;
+        postgres_urls::are_same_databases(&new, &self.options()).then_some(())?;
+        info!("the database refuses the login, so it was read from the configuration again");
+        *self.options.write().unwrap_or_else(PoisonError::into_inner) = new;
+        Some(())
     }
 
     /// The pool from which to take a connection.
@@ -83,12 +114,16 @@ impl Servers {
         {
             return Err(StoreError::NoServer(why.clone()));
         }
-        match writable(&self.options).await {
+        let mut found = search(&self.options()).await;
+        if found.as_ref().is_err_and(|it| it.refusals > 0) && self.read_login().await.is_some() {
+            found = search(&self.options()).await;
+        }
+        match found {
             Ok(server) => {
                 *failed = None;
-                Ok(self.replace(server))
+                Ok(self.replace(&server))
             }
-            Err(why) => {
+            Err(NoServer { why, .. }) => {
                 *failed = Some((clock::monotonic(), why.clone()));
                 Err(StoreError::NoServer(why))
             }
@@ -166,64 +201,6 @@ fn pool(server: &PgConnectOptions) -> PgPool {
             })
         })
         .connect_lazy_with(server.clone())
-}
-
-/// The first server that accepts writes, or the cause for each one.
-pub async fn writable(servers: &[PgConnectOptions]) -> Result<&PgConnectOptions, String> {
-    search(servers).await.map_err(|(why, _)| why)
-}
-
-/// The error also says whether every server has refused the login.
-async fn search(servers: &[PgConnectOptions]) -> Result<&PgConnectOptions, (String, bool)> {
-    let (mut causes, mut full, mut refusals) = (Vec::new(), None, 0);
-    for server in servers {
-        let answer = tokio::time::timeout(POSTGRES_CONNECT, accepts_writes(server)).await;
-        let cause = match answer {
-            Ok(Ok(true)) => return Ok(server),
-            Ok(Ok(false)) => "accepts no writes".to_owned(),
-            Ok(Err(error)) => {
-                match error.as_database_error().and_then(|error| error.code()).as_deref() {
-                    Some(TOO_MANY_CONNECTIONS) => full = full.or(Some(server)),
-                    Some(code) if REFUSED_LOGIN.contains(&code) => refusals += 1,
-                    _ => {}
-                }
-                plain(&error)
-            }
-            Err(_) => format!("no answer within {POSTGRES_CONNECT:?}"),
-        };
-        causes.push(format!("{}: {cause}", name(server)));
-    }
-    // This server works, but has no free connection at the moment.
-    full.ok_or_else(|| (causes.join("; "), refusals == servers.len()))
-}
-
-async fn accepts_writes(server: &PgConnectOptions) -> Result<bool, sqlx::Error> {
-    const SQL: &str =
-        "SELECT NOT pg_is_in_recovery() AND current_setting('transaction_read_only') = 'off'";
-    let mut connection: PgConnection = server.connect().await?;
-    // Outside a transaction, a pooler may send the steps of a statement to different sessions.
-    let mut tx = connection.begin().await?;
-    let writable = sqlx::query_scalar(SQL).persistent(false).fetch_one(&mut *tx).await?;
-    tx.commit().await?;
-    connection.close().await?;
-    Ok(writable)
-}
-
-/// The message of the system or the server, without the driver's text.
-fn plain(error: &sqlx::Error) -> String {
-    match error {
-        sqlx::Error::Io(error) => error.to_string(),
-        sqlx::Error::Database(error) => error.message().to_owned(),
-        other => telemetry::chain(other),
-    }
-}
-
-/// The address of a server, without user and password.
-fn name(server: &PgConnectOptions) -> String {
-    match server.get_socket() {
-        Some(socket) => socket.display().to_string(),
-        None => format!("{}:{}", server.get_host(), server.get_port()),
-    }
 }
 
 /// A statement or a connection that took too long.

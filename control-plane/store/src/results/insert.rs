@@ -3,9 +3,10 @@
 use super::{NewMissed, NewResult, Origin};
 use crate::latency::bands;
 use crate::params;
-use crate::{StoreError, Tx, TxKind, series};
+use crate::{StoreError, Tx, TxKind, listed_id, rows_text, series};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::latency::is_unusual;
+use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use uuid::Uuid;
 
@@ -103,22 +104,22 @@ pub async fn insert_missed(
     origin: &Origin,
     ranges: &[NewMissed],
 ) -> Result<(), StoreError> {
-    const SQL: &str = "INSERT INTO missed_slots (organisation_id, monitor_id, region_id, revision,
-            first_slot, last_slot, agent_id, reason, received_at)
-        VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9) ON CONFLICT DO NOTHING";
-    for range in ranges {
-        let values = params![
-            origin.organisation_id,
-            range.monitor_id,
-            origin.region_id,
-            range.revision,
-            range.first_slot,
-            range.last_slot,
-            &origin.agent_id,
-            range.reason,
-            origin.received_at
-        ];
-        tx.execute(SQL, values).await?;
+    if ranges.is_empty() {
+        return Ok(());
     }
-    Ok(())
+    // Without `WHERE`, SQLite would read `ON` as part of a join.
+    let sql = crate::listed!(tx, "$1", [monitor_id uuid, revision bigint, first_slot bigint,
+            last_slot bigint, reason bigint],
+        "INSERT INTO missed_slots (monitor_id, revision, first_slot, last_slot, reason,
+            organisation_id, region_id, agent_id, received_at)
+        SELECT l.*, $2, $3, $4, $5 FROM listed l WHERE TRUE ON CONFLICT DO NOTHING");
+    let rows = rows_text(ranges.iter().map(|range| {
+        json!({
+            "monitor_id": listed_id(range.monitor_id), "revision": range.revision,
+            "first_slot": range.first_slot, "last_slot": range.last_slot, "reason": range.reason,
+        })
+    }));
+    let Origin { organisation_id, region_id, agent_id, received_at, .. } = origin;
+    let values = params![rows, *organisation_id, *region_id, agent_id, *received_at];
+    tx.execute(sql, values).await.map(drop)
 }

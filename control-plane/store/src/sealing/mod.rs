@@ -9,16 +9,21 @@
 //! | `monitors.rs` | monitors, their revisions, and agents' sets |
 //! | `addresses.rs` | channels, keys of jobs, and subscribers |
 //! | `texts.rs` | copies in notifications, incidents and the audit log |
-//! | `results.rs` | messages of results |
+//! | `results.rs` | messages and samples of results |
+//! | `answers.rs` | the same for every series, in the background |
 
 mod addresses;
+mod answers;
 mod monitors;
 mod results;
 mod texts;
 
+pub use answers::RedactionStep;
+
 use super::{Dialect, Store, StoreError, Tx};
 use crate::params;
 use hyperverge_control_base::keys::Keys;
+use hyperverge_control_core::secrets::redact_cut_message;
 
 /// How many rows are read at once.
 const ROWS: i64 = 500;
@@ -80,7 +85,8 @@ async fn clean(tx: &mut Tx, keys: &Keys) -> Result<u64, StoreError> {
     let audited = texts::audited_steps(tx).await?;
     let jobs = addresses::jobs(tx, keys).await?;
     let subscribers = addresses::subscribers(tx, keys).await?;
-    let (results, copies) = (results::messages(tx).await?, texts::messages(tx).await?);
+    let (results, copies) =
+        (results::messages(tx).await?, texts::messages(tx, redact_cut_message).await?);
     let of_copies = rewritten!("region_states", "incidents", "incident_events", "deliveries");
     Ok(rewrite(tx, specs, rewritten!("monitors", "monitor_revisions")).await?
         + rewrite(tx, audited, rewritten!("audit_log")).await?

@@ -1,10 +1,29 @@
-//! Redacts the messages of stored results, in rows and in packed days.
+//! Redacts the messages and samples of stored results, in rows and in packed days.
 
 use crate::params;
-use crate::segments::{self, PackedDay};
 use crate::{StoreError, Tx};
-use hyperverge_control_core::secrets::redact_message;
+use hyperverge_control_core::secrets::redact_cut_message;
 use hyperverge_control_core::series::Day;
+use hyperverge_protocol::redaction::redact_sample;
+
+/// Returns another text for a message that has a secret.
+pub(super) type Redact = fn(&str) -> Option<String>;
+
+/// The new texts of one series.
+#[derive(Debug, Default)]
+pub(super) struct RedactedSeries {
+    series: i64,
+    rows: Vec<RedactedRow>,
+    days: Vec<(i64, Vec<u8>)>,
+}
+
+#[derive(Debug)]
+struct RedactedRow {
+    /// When it was due, its revision, and its index among confirmation checks.
+    key: [i64; 3],
+    message: Option<String>,
+    sample: Option<Vec<u8>>,
+}
 
 /// Handles the series of every monitor that ever was a flow or had a login.
 pub(super) async fn messages(tx: &mut Tx) -> Result<u64, StoreError> {
@@ -13,37 +32,54 @@ pub(super) async fn messages(tx: &mut Tx) -> Result<u64, StoreError> {
             WHERE open_spec LIKE '%"kind":"flow"%' OR open_spec LIKE '%"login":%"password":%')"#;
     let mut changed = 0;
     for series in tx.fetch_all(SERIES, params![]).await? {
-        let series = series.get("id")?;
-        changed += rows(tx, series).await? + days(tx, series).await?;
+        let redacted = RedactedSeries::read(tx, series.get("id")?, redact_cut_message).await?;
+        changed += redacted.write(tx).await?;
     }
     Ok(changed)
 }
 
-async fn rows(tx: &mut Tx, series: i64) -> Result<u64, StoreError> {
-    const READ: &str =
-        "SELECT due_us, message FROM checks WHERE series = $1 AND message IS NOT NULL";
-    const WRITE: &str =
-        "UPDATE checks SET message = $4 WHERE series = $1 AND due_us = $2 AND message = $3";
-    let mut changed = 0;
-    for row in tx.fetch_all(READ, params![series]).await? {
-        let (due_us, message): (i64, String) = (row.get("due_us")?, row.get("message")?);
-        if let Some(shown) = redact_message(&message) {
-            changed += tx.execute(WRITE, params![series, due_us, message, shown]).await?;
+impl RedactedSeries {
+    /// A damaged day stays as it is, so that the others are still cleaned.
+    pub(super) async fn read(tx: &mut Tx, series: i64, redact: Redact) -> Result<Self, StoreError> {
+        const ROWS: &str = "SELECT due_us, revision, burst_index, message, sample FROM checks
+            WHERE series = $1 AND message IS NOT NULL";
+        const DAYS: &str = "SELECT day, body FROM segments WHERE series = $1";
+        let mut found = Self { series, ..Self::default() };
+        for row in tx.fetch_all(ROWS, params![series]).await? {
+            let message = redact(&row.get::<String>("message")?);
+            let sample = row.get::<Option<Vec<u8>>>("sample")?.as_deref().and_then(redact_sample);
+            if message.is_some() || sample.is_some() {
+                let key = [row.get("due_us")?, row.get("revision")?, row.get("burst_index")?];
+                found.rows.push(RedactedRow { key, message, sample });
+            }
         }
+        for row in tx.fetch_all(DAYS, params![series]).await? {
+            let Ok(mut content) = Day::unpack(&row.get::<Vec<u8>>("body")?) else { continue };
+            if content.change_texts(redact, redact_sample) {
+                found.days.push((row.get("day")?, content.pack()));
+            }
+        }
+        Ok(found)
     }
-    Ok(changed)
-}
 
-/// A damaged day stays as it is, so that the control plane still starts.
-async fn days(tx: &mut Tx, series: i64) -> Result<u64, StoreError> {
-    const READ: &str = "SELECT day, body FROM segments WHERE series = $1";
-    let mut changed = 0;
-    for row in tx.fetch_all(READ, params![series]).await? {
-        let Ok(mut content) = Day::unpack(&row.get::<Vec<u8>>("body")?) else { continue };
-        if content.change_messages(redact_message) {
-            segments::put(tx, series, PackedDay::new(row.get("day")?, &content)).await?;
-            changed += 1;
-        }
+    pub(super) fn len(&self) -> usize {
+        self.rows.len() + self.days.len()
     }
-    Ok(changed)
+
+    /// Returns how many rows it changed.
+    pub(super) async fn write(self, tx: &mut Tx) -> Result<u64, StoreError> {
+        const ROW: &str =
+            "UPDATE checks SET message = COALESCE($5, message), sample = COALESCE($6, sample)
+            WHERE series = $1 AND due_us = $2 AND revision = $3 AND burst_index = $4";
+        const DAY: &str = "UPDATE segments SET body = $3 WHERE series = $1 AND day = $2";
+        let mut changed = 0;
+        for RedactedRow { key: [due_us, revision, index], message, sample } in self.rows {
+            let values = params![self.series, due_us, revision, index, message, sample];
+            changed += tx.execute(ROW, values).await?;
+        }
+        for (day, body) in self.days {
+            changed += tx.execute(DAY, params![self.series, day, body]).await?;
+        }
+        Ok(changed)
+    }
 }

@@ -1,9 +1,10 @@
 //! Removes copies of secrets from notifications, incidents and the audit log.
 
 use super::ROWS;
+use super::results::Redact;
 use crate::params;
 use crate::{StoreError, Tx};
-use hyperverge_control_core::secrets::{redact_message, redact_steps, redact_target};
+use hyperverge_control_core::secrets::{redact_steps, redact_target};
 use hyperverge_protocol::probes::flow::FlowStep;
 use serde_json::Value;
 use uuid::Uuid;
@@ -36,7 +37,7 @@ macro_rules! texts {
 /// A column that may quote the message of a result.
 macro_rules! quoting {
     ($table:literal, $id:literal, $column:literal) => {
-        texts!($table, $id, $column, "%step %is false: %", "%refuses the login: %", "%answered: %")
+        texts!($table, $id, $column, "%is false: %", "%refuses the login: %", "%answered: %")
     };
 }
 
@@ -66,28 +67,29 @@ pub(super) async fn audited_steps(tx: &mut Tx) -> Result<u64, StoreError> {
 }
 
 /// States, incidents and notifications quote the messages of results.
-pub(super) async fn messages(tx: &mut Tx) -> Result<u64, StoreError> {
+pub(super) async fn messages(tx: &mut Tx, redact: Redact) -> Result<u64, StoreError> {
     let states = quoting!("region_states", "monitor_id", "message");
-    let mut changed = change(tx, states, redact_message).await?;
+    let mut changed = change(tx, states, redact).await?;
     for column in [
         quoting!("incidents", "id", "regions"),
         quoting!("incident_events", "incident_id", "evidence"),
         quoting!("deliveries", "id", "notice"),
     ] {
-        changed += change(tx, column, |text| in_json(text, redact_messages)).await?;
+        changed +=
+            change(tx, column, |text| in_json(text, |json| redact_messages(json, redact))).await?;
     }
     Ok(changed)
 }
 
-fn redact_messages(json: &mut Value) {
+fn redact_messages(json: &mut Value, redact: Redact) {
     match json {
         Value::String(text) => {
-            if let Some(shown) = redact_message(text) {
+            if let Some(shown) = redact(text) {
                 *text = shown;
             }
         }
-        Value::Array(items) => items.iter_mut().for_each(redact_messages),
-        Value::Object(fields) => fields.values_mut().for_each(redact_messages),
+        Value::Array(items) => items.iter_mut().for_each(|it| redact_messages(it, redact)),
+        Value::Object(fields) => fields.values_mut().for_each(|it| redact_messages(it, redact)),
         _ => {}
     }
 }

@@ -23,7 +23,7 @@ impl Target {
     pub async fn connect(urls: &str) -> Result<Self, StoreError> {
         let servers = postgres_urls::servers(urls).map_err(StoreError::Open)?;
         let options = writable_postgres(&servers).await;
-        let options = options.map_err(|why| StoreError::NoServer(why.to_string()))?.clone();
+        let options = options.map_err(|why| StoreError::NoServer(why.to_string()))?;
         let mut server = options.connect().await?;
         sqlx::raw_sql("SET statement_timeout = 0").execute(&mut server).await?;
         Ok(Self { options, server })

@@ -61,7 +61,7 @@ fn flow() -> MonitorSpec {
 }
 
 /// Returns the series of the flow.
-async fn plant(tx: &mut Tx, keys: &Keys, fleet: &SmallFleet, id: Uuid) -> i64 {
+async fn plant(tx: &mut Tx, keys: &Keys, fleet: &SmallFleet, id: Uuid, message: &str) -> i64 {
     let (organisation_id, region_id) = (fleet.organisation_id, fleet.regions[0]);
     monitors::insert(tx, keys, organisation_id, id, &flow(), 1).await.unwrap();
     monitors::replace(tx, keys, organisation_id, id, 2, &flow(), 2).await.unwrap();
@@ -72,14 +72,14 @@ async fn plant(tx: &mut Tx, keys: &Keys, fleet: &SmallFleet, id: Uuid) -> i64 {
         tx.execute(sql, params![serde_json::to_string(&flow()).unwrap()]).await.unwrap();
     }
     let steps = json!({ "flow.steps": [null, flow().flow.steps] }).to_string();
-    let quote = &*json!({ "regions": [{ "message": MESSAGE }] }).to_string();
+    let quote = &*json!({ "regions": [{ "message": message }] }).to_string();
     for (sql, text) in [
         (AUDIT, &*steps),
         (JOB, KEY),
         (LOG, KEY),
         (PAGE, "shop"),
         (SUBSCRIBER, HOOK),
-        (STATE, MESSAGE),
+        (STATE, message),
         (INCIDENT, quote),
         (EVENT, quote),
         (DELIVERY, quote),
@@ -87,7 +87,9 @@ async fn plant(tx: &mut Tx, keys: &Keys, fleet: &SmallFleet, id: Uuid) -> i64 {
         tx.execute(sql, params![organisation_id, id, text]).await.unwrap();
     }
     let agent_id = fleet.agents[0].clone();
-    let row = NewResult { monitor_id: id, message: Some(MESSAGE.into()), ..NewResult::default() };
+    let sample = Some(br#"{"token":"pl4nted"}"#.to_vec());
+    let row =
+        NewResult { monitor_id: id, message: Some(message.into()), sample, ..NewResult::default() };
     let mut day = Day::default();
     day.add([StoredCheck {
         agent_id: agent_id.clone(),
@@ -124,7 +126,7 @@ async fn first_start_cleans_every_copy_and_keeps_the_secrets_in_use() {
         let (keys, fleet, id) = (keys(), small_fleet(&store, 1).await, clock::new_id());
         let organisation = fleet.organisation_id;
         let mut tx = store.begin().await.unwrap();
-        let series = plant(&mut tx, &keys, &fleet, id).await;
+        let series = plant(&mut tx, &keys, &fleet, id, MESSAGE).await;
         assert_eq!(texts(&mut tx, series).await, (13, 13));
         tx.commit().await.unwrap();
 
@@ -146,6 +148,31 @@ async fn first_start_cleans_every_copy_and_keeps_the_secrets_in_use() {
         );
         let subscribers = status_subscribers::page(&mut tx, &keys, organisation, None, 9).await;
         assert_eq!(subscribers.unwrap()[0].0.address, HOOK);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn steps_in_the_background_remove_what_targets_answered() {
+    const DUE: &str = "INSERT INTO upkeep (name, position) VALUES ('redact_answers', 0)";
+    on_both(async |store| {
+        let (keys, fleet) = (keys(), small_fleet(&store, 1).await);
+        let mut tx = store.begin().await.unwrap();
+        let message = r#"`a` is false: response.headers["set-cookie"] is "sid=pl4nted""#;
+        let series = plant(&mut tx, &keys, &fleet, clock::new_id(), message).await;
+        tx.execute(DUE, params![]).await.unwrap();
+        while let Some(step) = sealing::RedactionStep::read(&mut tx).await.unwrap() {
+            step.write(&mut tx).await.unwrap();
+        }
+        // Six texts had the message. The others are for the first start.
+        assert_eq!(texts(&mut tx, series).await, (13, 7));
+        let day = segments::get(&mut tx, series, 0).await.unwrap().unwrap();
+        let row = tx.fetch_optional("SELECT sample FROM checks", params![]).await.unwrap().unwrap();
+        for sample in
+            [day.stored(&day.checks()[0], Uuid::nil()).row.sample, row.get("sample").unwrap()]
+        {
+            assert_eq!(sample.unwrap(), br#"{"token":"***"}"#);
+        }
     })
     .await;
 }

@@ -75,4 +75,13 @@ async fn a_pooler_in_transaction_mode_may_stand_between() {
     tokio::join!(write(&first), write(&first), write(&second), write(&second));
     first.close().await;
     second.close().await;
+    // More starts than the pool has connections. Each leaves its session as `pg_dump` does.
+    for _ in 0..8 {
+        let store = Store::open(&url).await.unwrap();
+        write(&store).await;
+        let mut tx = store.begin().await.unwrap();
+        tx.execute("SET search_path = ''", Vec::new()).await.unwrap();
+        tx.commit().await.unwrap();
+        store.close().await;
+    }
 }

@@ -1,5 +1,6 @@
 //! Both back ends have the same tables with the same columns.
 
+use hyperverge_control_store::outboxes::OUTBOXES;
 use hyperverge_control_store::{Dialect, Store, StoreError, params};
 use hyperverge_test_servers::back_ends::on_both;
 use std::sync::Mutex;
@@ -62,6 +63,17 @@ async fn what_is_not_committed_did_not_happen_and_a_taken_key_says_so() {
             .unwrap();
         assert_eq!(row.get::<String>("name").unwrap(), "two");
         assert_eq!(row.get::<i64>("created_at").unwrap(), now);
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn every_table_with_attempts_is_an_outbox() {
+    on_both(async |store| {
+        let columns = columns(&store).await;
+        for (table, _) in columns.iter().filter(|(_, column)| column == "attempts") {
+            assert!(OUTBOXES.iter().any(|outbox| outbox.table == table), "{table}");
+        }
     })
     .await;
 }

@@ -22,9 +22,13 @@ app.kubernetes.io/managed-by: {{ .root.Release.Service }}
 
 {{- define "hyperverge.podSecurity" -}}
 runAsNonRoot: true
+{{- $isOpenShift := .Capabilities.APIVersions.Has "security.openshift.io/v1" }}
+{{- $fixed := toString .Values.fixedIds }}
+{{- if or (eq $fixed "true") (and (ne $fixed "false") (not $isOpenShift)) }}
 runAsUser: 65532
 runAsGroup: 65532
 fsGroup: 65532
+{{- end }}
 # Otherwise each start opens the keys to the group, and they are refused.
 fsGroupChangePolicy: OnRootMismatch
 seccompProfile: { type: RuntimeDefault }

@@ -8,6 +8,22 @@
 {{- fail "controlPlane.database.secret needs controlPlane.keys.secret, or each new pod loses the keys. See docs/kubernetes.md" }}
 {{- end }}
 {{- $authorities := include "hyperverge.authoritiesVolume" . }}
+{{- $account := $plane.serviceAccount | default dict }}
+{{- $accountName := $account.name | default (ternary (print .Release.Name "-control-plane") "" (eq (toString $account.create) "true")) }}
+{{- if $account.create }}
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: {{ $accountName | quote }}
+  namespace: {{ .Release.Namespace | quote }}
+  labels: {{- include "hyperverge.labels" $names | nindent 4 }}
+  {{- with $account.annotations }}
+  annotations: {{- toYaml . | nindent 4 }}
+  {{- end }}
+---
+{{- else if $account.annotations }}
+{{- fail "controlPlane.serviceAccount.annotations needs controlPlane.serviceAccount.create" }}
+{{- end }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -27,7 +43,10 @@ spec:
       annotations: {{- toYaml . | nindent 8 }}
       {{- end }}
     spec:
-      automountServiceAccountToken: false
+      {{- with $accountName }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
+      automountServiceAccountToken: {{ $account.mountToken | default false }}
       # Their variables would begin with HYPERVERGE_ too, and be read as settings.
       enableServiceLinks: false
       terminationGracePeriodSeconds: 60
@@ -35,6 +54,9 @@ spec:
       {{- $apartFrom := include "hyperverge.selector" $names | fromYaml }}
       {{- with include "hyperverge.placement" (dict "root" . "pod" $plane "apartFrom" $apartFrom) | trim }}
       {{- . | nindent 6 }}
+      {{- end }}
+      {{- with $plane.extraInitContainers }}
+      initContainers: {{- toYaml . | nindent 8 }}
       {{- end }}
       containers:
         - name: control-plane
@@ -48,6 +70,11 @@ spec:
               value: {{ prepend ($plane.advertise | default list) (include "hyperverge.linkAddress" .) | join "," | quote }}
             {{- with $plane.trustedProxies }}
             - { name: HYPERVERGE_SERVER__TRUSTED_PROXIES, value: {{ join "," . | quote }} }
+            {{- end }}
+            {{- /* Some controllers skip the ingress's path to nowhere. Versions before 0.4 refuse this setting. */}}
+            {{- $isOlder := regexMatch "^v?0[.][0-3]([.]|$)" (toString .Values.image.tag) }}
+            {{- if and $plane.ingress.enabled (not $plane.ingress.metrics) (not $isOlder) }}
+            - { name: HYPERVERGE_SERVER__PROXIED_METRICS, value: "false" }
             {{- end }}
             {{- with $plane.database.secret }}
             - name: HYPERVERGE_DATABASE__URL
@@ -98,7 +125,16 @@ spec:
             {{- if $authorities }}
             - {{ include "hyperverge.authoritiesMount" . }}
             {{- end }}
+            {{- with $plane.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+        {{- with $plane.extraContainers }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
       volumes:
+        {{- with $plane.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
         {{- with $authorities }}
         - {{ . }}
         {{- end }}

@@ -24,7 +24,13 @@ metadata:
   {{- end }}
 spec:
   type: {{ $plane.link.serviceType }}
-  sessionAffinity: ClientIP
+  sessionAffinity: {{ $plane.link.sessionAffinity | default "ClientIP" }}
+  {{- with $plane.link.loadBalancerClass }}
+  {{- if ne (toString $plane.link.serviceType) "LoadBalancer" }}
+  {{- fail "controlPlane.link.loadBalancerClass needs serviceType: LoadBalancer" }}
+  {{- end }}
+  loadBalancerClass: {{ quote . }}
+  {{- end }}
   selector: {{- include "hyperverge.selector" $names | nindent 4 }}
   ports:
     - { name: link, port: 4433, targetPort: link, protocol: UDP }

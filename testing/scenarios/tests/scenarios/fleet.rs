@@ -58,3 +58,23 @@ fn imported_monitors_agree_with_blackbox_exporter() -> Result<()> {
 fn collector_receives_one_trace_from_check_to_webhook() -> Result<()> {
     run_module(&["harness.fleet", "tracing"])
 }
+
+#[test]
+fn managed_postgres_works_as_with_psql_and_rotates_its_password() -> Result<()> {
+    run_module(&["harness.fleet", "databases"])
+}
+
+#[test]
+fn request_that_grows_does_not_end_the_control_plane() -> Result<()> {
+    run_module(&["harness.fleet", "bounds"])
+}
+
+#[test]
+fn secret_managers_get_what_they_ask_of_clients() -> Result<()> {
+    run_module(&["harness.fleet", "secret_sources"])
+}
+
+#[test]
+fn restore_after_a_key_rotation_keeps_the_agents() -> Result<()> {
+    run_module(&["harness.fleet", "restores"])
+}

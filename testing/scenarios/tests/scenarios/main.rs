@@ -23,6 +23,7 @@ mod leaks;
 mod named_secrets;
 mod outage;
 mod planted;
+mod planted_answers;
 mod planting;
 mod probe_metrics;
 mod released;

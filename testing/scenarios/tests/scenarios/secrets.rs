@@ -1,8 +1,9 @@
-//! What people give to monitors and channels as secrets is in nothing that the control plane
+//! What people give to monitors and channels as secrets, and what targets answer, is in nothing that the control plane
 //! stores, logs, answers or sends.
 
 use crate::leaks::{search_answers, search_files, search_notifications, until_notified};
 use crate::planted::{PLANTED, Targets, secret};
+use crate::planted_answers::plant_answers;
 use crate::planting::{REGION, plant_channels, plant_monitors, plant_webhook};
 use anyhow::{Context, Result, ensure};
 use hyperverge_e2e::{Bed, Setup};
@@ -16,10 +17,11 @@ async fn planted_secrets_are_found_nowhere() -> Result<()> {
     let bed = Bed::raise(Setup { regions: vec![REGION], ..Setup::default() }).await?;
     plant_webhook(&bed, &format!("{PLANTED}-channel")).await?;
     let (targets, secrets) = (Targets::start()?, LENGTHS.map(secret));
-    let (monitors, _) = tokio::try_join!(
+    let (mut monitors, _) = tokio::try_join!(
         plant_monitors(&bed, &targets, &secrets),
         plant_channels(&bed, &targets, &secrets)
     )?;
+    monitors.extend(plant_answers(&bed).await?);
     let keys = job_keys(&bed).await?;
     until_notified(&bed, &monitors).await?;
 

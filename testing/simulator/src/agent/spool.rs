@@ -86,6 +86,7 @@ impl Disk {
             rows,
             missed: missed.iter().map(to_wire).collect(),
             undated: draft.undated,
+            redacted: true,
         };
         self.keep((lane, number), Arc::new(batch), bytes as u64, through, order);
         (Some((lane, number)), Vec::new())

@@ -3,12 +3,12 @@
 use crate::{Api, Problem};
 use hyperverge_api_types as types;
 use hyperverge_control_base::telemetry;
-use hyperverge_control_core::secrets::redact_answer;
 use hyperverge_control_store::trials::previews;
 use hyperverge_logging::warn;
 use hyperverge_protocol::limits::PREVIEW_BYTES;
 use hyperverge_protocol::outcome::{AnswerHeader, Outcome};
 use hyperverge_protocol::probes::flow::STEPS;
+use hyperverge_protocol::redaction::redact_answer;
 use hyperverge_protocol::wire;
 use serde::Deserialize;
 use uuid::Uuid;

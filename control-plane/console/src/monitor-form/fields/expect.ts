@@ -62,10 +62,10 @@ export const MORE_EXPECTED: Option[] = [
 export const EXPIRY: Option[] = withTls([
   { at: "expect.certificate_days", label: "Down below, days", as: "number", example: 7 },
   { at: "expect.certificate_share", label: "Down below, % of lifetime", as: "share", example: "10%" },
-  { at: "warn.certificate_share", label: "Degraded below, % of lifetime", as: "share", example: "25%" },
+  { at: "warn.certificate_share", label: "Degraded below, % of lifetime", as: "share", example: "20%" },
   { at: "expect.chain_days", label: "Chain: down below, days", as: "number", example: 7 },
   { at: "expect.chain_share", label: "Chain: down below, %", as: "share", example: "10%" },
-  { at: "warn.chain_share", label: "Chain: degraded below, %", as: "share", example: "25%" },
+  { at: "warn.chain_share", label: "Chain: degraded below, %", as: "share", example: "20%" },
   { at: "warn.chain_days", label: "Chain: degraded below, days", as: "number", example: 30 },
 ]);
 

@@ -3,7 +3,8 @@
 use super::{ChannelConfig, SecretText};
 use crate::secrets::Form;
 use crate::secrets::named::{
-    NamedSecrets, STAND_IN, filled, filled_url, is_reference, misplaced, names, referring, unfit,
+    FilledSize, NamedSecrets, STAND_IN, filled, filled_url, is_reference, misplaced, names,
+    referring, unfit,
 };
 use hyperverge_protocol::placeholders::BodyForm;
 use hyperverge_protocol::problem::FieldProblem;
@@ -39,7 +40,11 @@ pub fn fill_channel(
     config: &ChannelConfig,
     secrets: &NamedSecrets,
 ) -> Result<ChannelConfig, Vec<FieldProblem>> {
-    let mut whole = config.clone();
+    let (mut whole, mut size) = (config.clone(), FilledSize::default());
+    for secret in whole.secrets() {
+        size.add(&secret.field, secret.text, secrets);
+    }
+    size.check()?;
     for secret in whole.secrets() {
         fill(secret, |name| secrets.get(name).map(|secret| secret.value.clone()));
     }

@@ -22,6 +22,8 @@ use std::collections::BTreeMap;
 pub const VALUE_BYTES: usize = 16 * 1024;
 /// The most secrets that one monitor or channel may use.
 pub const USED: usize = 64;
+/// The values of all references of one monitor or channel, each as often as it is named.
+pub const FILLED_BYTES: usize = 512 * 1024;
 pub const NAME_RULE: &str = "must be 1 to 63 letters, digits, `_`, `-` and `.`";
 /// Takes the place of a value while the other rules are checked.
 pub(crate) const STAND_IN: &str = "value-of-a-secret";
@@ -100,6 +102,29 @@ pub fn names(text: &str) -> impl Iterator<Item = String> {
 /// Whether the whole text is one reference.
 pub fn is_reference(text: &str) -> bool {
     matches!(parts(text).next(), Some(("", Some((written, _)))) if written == text)
+}
+
+/// Counts what the references of a monitor or channel would add, before any of it is made.
+#[derive(Debug, Default)]
+pub(crate) struct FilledSize {
+    bytes: usize,
+    /// The field that has exceeded the limit.
+    field: Option<String>,
+}
+
+impl FilledSize {
+    pub(crate) fn add(&mut self, field: &str, text: &str, secrets: &NamedSecrets) {
+        let length = |name: String| secrets.get(&name).map_or(0, |secret| secret.value.len());
+        self.bytes += names(text).map(length).sum::<usize>();
+        if self.bytes > FILLED_BYTES {
+            self.field.get_or_insert_with(|| field.to_owned());
+        }
+    }
+
+    pub(crate) fn check(self) -> Result<(), Vec<FieldProblem>> {
+        let rule = format!("names secrets too often: their values may add {FILLED_BYTES} bytes");
+        self.field.map_or(Ok(()), |field| Err(vec![FieldProblem::new(field, rule)]))
+    }
 }
 
 /// Replaces each reference for which there is a `value`.

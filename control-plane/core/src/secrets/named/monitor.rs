@@ -1,7 +1,9 @@
 //! Checks and fills the references of a monitor.
 
 use super::slots::{first_receiver, visit};
-use super::{NamedSecrets, STAND_IN, hosts, is_reference, misplaced, names, referring, unfit};
+use super::{
+    FilledSize, NamedSecrets, STAND_IN, hosts, is_reference, misplaced, names, referring, unfit,
+};
 use crate::secrets::destination;
 use crate::secrets::places::PATH_KEY_BYTES;
 use hyperverge_protocol::monitor::MonitorSpec;
@@ -56,6 +58,9 @@ pub fn fill_monitor(
     secrets: &NamedSecrets,
 ) -> Result<MonitorSpec, Vec<FieldProblem>> {
     let (mut whole, mut problems) = (spec.clone(), Vec::new());
+    let mut size = FilledSize::default();
+    visit(&mut whole, |slot| size.add(&slot.field, slot.text, secrets));
+    size.check()?;
     visit(&mut whole, |mut slot| {
         let used: BTreeSet<String> = names(slot.text).collect();
         let used = used.iter().filter_map(|name| secrets.get(name));

@@ -5,16 +5,20 @@ use hyperverge_control_base::telemetry;
 use hyperverge_control_core::trace::Path;
 use hyperverge_control_store::{StoreError, traces, trials};
 use hyperverge_logging::warn;
+use hyperverge_protocol::redaction::redact_row;
+use hyperverge_protocol::wire::ResultRow;
 use hyperverge_protocol::wire::{TraceAnswer, TrialAnswer};
+use prost::Message;
 use uuid::Uuid;
 
 impl Session<'_> {
     pub(super) async fn tried(&mut self, answer: TrialAnswer) {
         let (agent, shared) = (&self.admitted.agent, &self.gateway.shared);
         let Ok(id) = Uuid::from_slice(&answer.trial_id) else { return };
+        let row = redacted(&answer.row);
         let kept = async {
             let mut tx = shared.store.begin().await?;
-            trials::answer(&mut tx, agent.organisation_id, &agent.id, id, &answer.row).await?;
+            trials::answer(&mut tx, agent.organisation_id, &agent.id, id, &row).await?;
             if let Some(preview) = answer.preview.as_ref().filter(|it| !it.answers.is_empty()) {
                 let (keys, organisation) = (&shared.keys, agent.organisation_id);
                 trials::previews::put(&mut tx, keys, organisation, id, &agent.id, preview).await?;
@@ -44,4 +48,11 @@ fn log_loss(order: Uuid, kept: Result<(), StoreError>) {
     if let Err(error) = kept {
         warn!(%order, error = telemetry::chain(&error), "the answer of an agent is lost");
     }
+}
+
+/// Older agents leave the secrets of the target in a row. A malformed one is refused when it is read.
+fn redacted(encoded: &[u8]) -> Vec<u8> {
+    let Ok(mut row) = ResultRow::decode(encoded) else { return encoded.to_vec() };
+    redact_row(&mut row);
+    row.encode_to_vec()
 }

@@ -99,6 +99,7 @@ impl Fleet {
             region_id: region,
             public_key,
             boot: None,
+            session_id: None,
         };
         self.probes.push(Probe { key, source, number: 0 });
     }

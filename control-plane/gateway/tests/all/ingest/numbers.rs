@@ -125,3 +125,18 @@ async fn a_row_nobody_asked_for_is_refused_and_the_rest_stands() {
     })
     .await;
 }
+
+#[tokio::test]
+async fn batch_of_a_replaced_session_leaves_its_number_to_the_new_one() {
+    on_both(async |store| {
+        let mut fleet = Fleet::new(store, 1).await;
+        let (monitor, slot) = (fleet.monitor("shop").await, fleet.slot);
+        let old = fleet.batch(0, vec![row(monitor, slot, Outcome::Ok)]);
+        fleet.execute("UPDATE agents SET session_id = organisation_id").await;
+        assert_eq!(code(&fleet.send(0, &fleet.seal(0, &old)).await), RefusalCode::Busy);
+        fleet.probes[0].source.session_id = Some(fleet.organisation);
+        let new = ResultBatch { rows: vec![row(monitor, slot + 1, Outcome::Ok)], ..old };
+        assert_eq!(fleet.send(0, &fleet.seal(0, &new)).await.unwrap().stored, 1);
+    })
+    .await;
+}

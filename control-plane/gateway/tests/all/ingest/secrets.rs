@@ -1,4 +1,4 @@
-//! Older agents leave the beginning of a long secret in a message.
+//! Older agents leave the secrets of a target in a result, or the beginning of a long secret.
 
 use crate::ingest::fleet::{Fleet, row};
 use hyperverge_protocol::wire::{Outcome, ResultRow};
@@ -19,6 +19,24 @@ async fn cut_value_is_stored_only_from_an_agent_that_redacts_it() {
         fleet.execute("UPDATE agents SET capabilities = '[\"redaction:1\"]'").await;
         fleet.report(0, vec![failed(slot + 1)]).await;
         assert_eq!((fleet.count(CHECKS).await, fleet.count(STATES).await), (1, 1));
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn cookie_and_token_of_a_target_are_not_stored() {
+    on_both(async |store| {
+        let mut fleet = Fleet::new(store, 1).await;
+        let (monitor, slot) = (fleet.monitor("shop").await, fleet.slot);
+        let message = r#"`a` is false: response.headers["set-cookie"] is "sid=7f3a; Path=/""#;
+        let (message, sample) = (message.into(), r#"{"access_token":"7f3a"}"#.into());
+        fleet
+            .report(0, vec![ResultRow { message, sample, ..row(monitor, slot, Outcome::Fail) }])
+            .await;
+        let mut tx = fleet.shared.store.read().await.unwrap();
+        let stored = tx.fetch_all("SELECT message, sample FROM checks", Vec::new()).await.unwrap();
+        assert!(stored[0].get::<String>("message").unwrap().ends_with(r#""sid=***; Path=/""#));
+        assert_eq!(stored[0].get::<Vec<u8>>("sample").unwrap(), br#"{"access_token":"***"}"#);
     })
     .await;
 }

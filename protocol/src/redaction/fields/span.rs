@@ -6,24 +6,24 @@ use std::ops::Range;
 
 /// Where a secret is.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Span {
+pub struct Span {
     /// With its quotes, if it has any.
-    pub(super) range: Range<usize>,
+    pub range: Range<usize>,
     /// It is a whole value of a JSON document.
-    pub(super) json: bool,
+    pub json: bool,
     /// What it belongs to. It can be restored to the same place of a changed text.
-    pub(super) place: Place,
+    pub place: Place,
 }
 
 /// A hash of the names around a secret, because a text can have thousands of long names.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Place([u8; 32]);
+pub struct Place([u8; 32]);
 
 impl Place {
-    pub(super) const ROOT: Self = Self([0; 32]);
+    pub const ROOT: Self = Self([0; 32]);
 
     /// `inner`, seen from outside this place.
-    pub(super) fn around(self, inner: Self) -> Self {
+    pub fn around(self, inner: Self) -> Self {
         let mut hash = Sha256::new();
         hash.update(self.0);
         hash.update(inner.0);
@@ -31,7 +31,7 @@ impl Place {
     }
 
     /// The place `name` within this one.
-    pub(super) fn within(self, name: &str) -> Self {
+    pub fn within(self, name: &str) -> Self {
         let mut hash = Sha256::new();
         hash.update(self.0);
         hash.update(name);
@@ -40,18 +40,18 @@ impl Place {
 }
 
 impl Span {
-    pub(super) fn new(range: Range<usize>, place: Place) -> Self {
+    pub fn new(range: Range<usize>, place: Place) -> Self {
         Self { range, json: false, place }
     }
 }
 
 /// `text` with the marker in place of each of `spans`.
-pub(super) fn redacted(text: &str, spans: &[Span]) -> String {
+pub fn redacted(text: &str, spans: &[Span]) -> String {
     replaced(text, spans, |span| shown(&text[span.range.clone()], span.json))
 }
 
 /// `text` with something else in place of each of `spans`, which are in order.
-pub(super) fn replaced(text: &str, spans: &[Span], with: impl Fn(&Span) -> String) -> String {
+pub fn replaced(text: &str, spans: &[Span], with: impl Fn(&Span) -> String) -> String {
     let mut out = String::with_capacity(text.len());
     let mut done = 0;
     for span in spans {
@@ -78,7 +78,7 @@ fn shown(secret: &str, json: bool) -> String {
 }
 
 /// Sorts `spans` and leaves out what lies within another.
-pub(super) fn in_order(mut spans: Vec<Span>) -> Vec<Span> {
+pub fn in_order(mut spans: Vec<Span>) -> Vec<Span> {
     spans.sort_by_key(|span| (span.range.start, usize::MAX - span.range.end));
     let mut end = 0;
     spans.retain(|span| {

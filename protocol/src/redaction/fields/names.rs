@@ -67,7 +67,7 @@ const PLAIN_KEYS: [&str; 8] =
 const AMOUNT: [&str; 4] = ["max", "min", "num", "total"];
 
 /// Whether the value of a header, field or parameter with this name is a secret.
-pub(super) fn is_secret(name: &str) -> bool {
+pub fn is_secret(name: &str) -> bool {
     let words = words(&percent_decoded(name));
     let is_at = |word: Option<&String>, list: &[&str]| {
         word.is_some_and(|word| words.len() > 1 && list.contains(&word.as_str()))
@@ -111,7 +111,7 @@ fn words(name: &str) -> Vec<String> {
 }
 
 /// Reads `%5B` as `[`, and `+` as a space. Everything else stays, also escapes that are not ASCII.
-pub(crate) fn percent_decoded(text: &str) -> String {
+pub fn percent_decoded(text: &str) -> String {
     let text = text.replace('+', " ");
     let mut parts = text.split('%');
     let mut out = parts.next().unwrap_or_default().to_owned();

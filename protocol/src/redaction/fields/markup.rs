@@ -57,12 +57,14 @@ fn part(text: &str, from: usize) -> Option<Range<usize>> {
     Some(start..start + content[..end].trim_end_matches('\r').len())
 }
 
-/// The value after `from`: the attribute `value`, the element `value`, or the element's own text.
+/// The value after `from`: the attribute `value` or `content`, the element `value`, or the element's own text.
 fn value(text: &str, from: usize) -> Option<Range<usize>> {
     let tag_end = from + text[from..].find('>')?;
     let tag = &text[from..tag_end];
-    if let Some(at) = tag.to_ascii_lowercase().find("value") {
-        let given = tag[at + 5..].trim_start_matches(['=', ' ']);
+    let lower = tag.to_ascii_lowercase();
+    let end_of = |name: &&str| Some(lower.find(name)? + name.len());
+    if let Some(end) = ["value", "content="].iter().find_map(end_of) {
+        let given = tag[end..].trim_start_matches(['=', ' ']);
         let quote = given.chars().next().filter(|c| "\"'".contains(*c))?;
         let start = tag_end - given.len() + 1;
         return Some(start..start + given[1..].find(quote)?);
@@ -78,8 +80,8 @@ fn value(text: &str, from: usize) -> Option<Range<usize>> {
 
 #[cfg(test)]
 mod tests {
-    use crate::secrets::span::redacted;
-    use crate::secrets::text;
+    use crate::redaction::fields::span::redacted;
+    use crate::redaction::fields::text;
 
     #[test]
     fn elements_attributes_and_parts() {

@@ -14,7 +14,7 @@ const TOKEN: usize = 8;
 
 /// The secrets of `text`, whose first byte is at `offset` of the whole text. `escaped`: it is the
 /// content of a JSON string, in which `\n` ends a line.
-pub(super) fn spans(text: &str, offset: usize, escaped: bool) -> Vec<Span> {
+pub fn spans(text: &str, offset: usize, escaped: bool) -> Vec<Span> {
     let scan = Scan { text, escaped };
     let mut found = Vec::new();
     let mut at = 0;
@@ -177,7 +177,7 @@ impl Scan<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::secrets::span::redacted;
+    use crate::redaction::fields::span::redacted;
 
     fn shown(text: &str) -> String {
         redacted(text, &spans(text, 0, false)).replace("__redacted__", "#")

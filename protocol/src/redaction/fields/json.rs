@@ -5,7 +5,7 @@ use super::{names, text};
 use std::ops::Range;
 
 /// The secrets of `text`; `None` when it is neither a JSON document nor several in a row.
-pub(super) fn spans(text: &str) -> Option<Vec<Span>> {
+pub fn spans(text: &str) -> Option<Vec<Span>> {
     if !text.trim_start().starts_with(['{', '[', '"']) {
         return None;
     }

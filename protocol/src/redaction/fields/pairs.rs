@@ -8,7 +8,7 @@ use super::{json, text};
 const DEPTH: u32 = 3;
 
 /// Whether `body` is a form and nothing else.
-pub(super) fn is_form(body: &str) -> bool {
+pub fn is_form(body: &str) -> bool {
     let is_name = |c: char| c.is_ascii_alphanumeric() || "_-.%+~*$[]".contains(c);
     let is_pair = |pair: &str| {
         pair.split_once('=').is_some_and(|(name, _)| !name.is_empty() && name.chars().all(is_name))
@@ -18,7 +18,7 @@ pub(super) fn is_form(body: &str) -> bool {
 }
 
 /// The secrets of `pairs`, whose first byte is at `offset` of the whole text.
-pub(super) fn spans(pairs: &str, offset: usize, place: Place) -> Vec<Span> {
+pub fn spans(pairs: &str, offset: usize, place: Place) -> Vec<Span> {
     look(pairs, offset, place, DEPTH)
 }
 

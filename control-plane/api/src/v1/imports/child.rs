@@ -1,0 +1,79 @@
+//! The child process. It reads one request from standard input, and writes the result or a refusal.
+
+use super::{ImportFile, ImportFormat, ImportOmission, ImportRequest, ImportResult, Refusal};
+use crate::limits::{IMPORT_FILES, IMPORT_MEMORY, IMPORT_NAME_BYTES, IMPORT_TIME};
+use base64::prelude::{BASE64_STANDARD, Engine};
+use hyperverge_import::openapi;
+use hyperverge_import::upload::{self, File, Format};
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+use std::io::{self, BufWriter, Write};
+
+/// Limits this process, and converts the upload on its standard input.
+pub fn convert_upload() -> io::Result<()> {
+    lower(Resource::Data, IMPORT_MEMORY)?;
+    // The parent ends it earlier, unless that was killed.
+    lower(Resource::Cpu, IMPORT_TIME.as_secs() + 1)?;
+    // Uploads have secrets.
+    lower(Resource::Core, 0)?;
+    // If the host lacks memory, this process should be killed first. Not every host allows the request.
+    std::fs::write("/proc/self/oom_score_adj", "1000").ok();
+    let request = serde_json::from_reader(io::stdin().lock())?;
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+    let mut out = BufWriter::new(io::stdout().lock());
+    serde_json::to_writer(&mut out, &runtime.block_on(result(request)))?;
+    out.flush()
+}
+
+fn lower(resource: Resource, most: u64) -> io::Result<()> {
+    let most = Some(getrlimit(resource).current.map_or(most, |present| present.min(most)));
+    Ok(setrlimit(resource, Rlimit { current: most, maximum: most })?)
+}
+
+async fn result(request: ImportRequest) -> Result<ImportResult, Refusal> {
+    let ImportRequest { format, files, variables, base_url, prefix, values } = request;
+    if !(1..=IMPORT_FILES).contains(&files.len()) {
+        return Err(Refusal::new("files", format!("must be 1 to {IMPORT_FILES} files")));
+    }
+    let given =
+        |text: Option<String>| text.map(|it| it.trim().to_owned()).filter(|it| !it.is_empty());
+    let format = match format {
+        ImportFormat::UptimeKuma => Format::UptimeKuma,
+        ImportFormat::Gatus => Format::Gatus,
+        ImportFormat::Openstatus => Format::Openstatus,
+        ImportFormat::Blackbox => Format::Blackbox,
+        ImportFormat::Openapi => {
+            let options = openapi::Options::of_upload(
+                given(base_url).as_deref(),
+                Vec::from_iter(values),
+                given(prefix),
+            );
+            Format::Openapi(
+                options.map_err(|why| Refusal::new("base_url", why.trim_start_matches("it ")))?,
+            )
+        }
+    };
+    let files = files.into_iter().enumerate().map(decode).collect::<Result<_, _>>()?;
+    let done = upload::convert(format, files, &variables).await;
+    let done = done.map_err(|why| Refusal::new("files", format!("cannot be imported: {why:#}")))?;
+    Ok(ImportResult {
+        resources: done.resources,
+        left_out: done
+            .left_out
+            .into_iter()
+            .map(|(name, what)| ImportOmission { name, what })
+            .collect(),
+        variables: Vec::from_iter(done.unset),
+    })
+}
+
+fn decode((index, file): (usize, ImportFile)) -> Result<File, Refusal> {
+    let ImportFile { name, mut content } = file;
+    let refused = |field: &str, rule: &str| Refusal::new(format!("files[{index}].{field}"), rule);
+    if name.len() > IMPORT_NAME_BYTES {
+        return Err(refused("name", &format!("must be at most {IMPORT_NAME_BYTES} bytes")));
+    }
+    content.retain(|c| !c.is_ascii_whitespace());
+    let content =
+        BASE64_STANDARD.decode(content).map_err(|_| refused("content", "must be Base64"))?;
+    Ok(File { name, content })
+}

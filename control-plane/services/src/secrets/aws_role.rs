@@ -1,0 +1,42 @@
+//! Gets the keys of a role from AWS STS, for a token such as that of a service account on EKS.
+
+use super::aws::{ERROR_CHARS, configured_keys};
+use super::{Managers, file};
+use hyperverge_protocol::monitor::AwsSigv4;
+use hyperverge_protocol::redaction::excerpt;
+use url::form_urlencoded::Serializer;
+
+/// The token's file is read each time, because its issuer replaces it.
+pub(super) async fn assume(managers: &Managers) -> Result<AwsSigv4, String> {
+    let settings = &managers.settings;
+    let token = file::read(settings.aws_web_identity_token_path.clone(), None).await;
+    let token = token.map_err(|why| format!("aws_web_identity_token_path: {why}"))?;
+    let url = match settings.aws_sts_url.as_str() {
+        "" => format!("https://sts.{}.amazonaws.com/", settings.aws_region),
+        url => url.to_owned(),
+    };
+    let form = [
+        ("Action", "AssumeRoleWithWebIdentity"),
+        ("Version", "2011-06-15"),
+        ("RoleArn", settings.aws_role_arn.trim()),
+        ("RoleSessionName", "hyperverge"),
+        ("WebIdentityToken", token.trim()),
+    ];
+    let body = Serializer::new(String::new()).extend_pairs(form).finish().into_bytes();
+    let request =
+        http::Request::post(url).header("content-type", "application/x-www-form-urlencoded");
+    let response = managers.send(request.body(body)).await?;
+    let xml = String::from_utf8_lossy(response.body());
+    let keys = ["AccessKeyId", "SecretAccessKey", "SessionToken"].map(|name| element(&xml, name));
+    let [Some(access_key_id), Some(secret_access_key), session_token] = keys else {
+        let code = excerpt(&element(&xml, "Code").unwrap_or_default(), ERROR_CHARS);
+        return Err(format!("AWS STS answered {} {code}", response.status()).trim_end().to_owned());
+    };
+    Ok(AwsSigv4 { access_key_id, secret_access_key, session_token, ..configured_keys(settings) })
+}
+
+/// The text of an element. Keys and codes have no character that XML escapes.
+fn element(xml: &str, name: &str) -> Option<String> {
+    let (_, rest) = xml.split_once(&format!("<{name}>"))?;
+    Some(rest.split_once('<')?.0.split_whitespace().collect())
+}

@@ -1,0 +1,98 @@
+//! Every table in which a message waits. A restore lists them all, and sends none.
+
+use super::{Row, StoreError, Tx};
+use crate::params;
+
+/// A table with messages that wait.
+#[derive(Debug)]
+pub struct Outbox {
+    pub table: &'static str,
+    /// Selects the columns of [`Unsent`] for each message.
+    waiting: &'static str,
+    /// Ends them. It must name `$1`, the time, and `$2`, the reason.
+    end: &'static str,
+}
+
+/// A test requires a row here for each table that counts `attempts`.
+pub const OUTBOXES: [Outbox; 4] = [
+    Outbox {
+        table: "deliveries",
+        waiting: "SELECT d.kind, i.subject_name AS subject, c.name AS channel, d.recipient, d.created_at
+            FROM deliveries d
+            JOIN incidents i ON i.organisation_id = d.organisation_id AND i.id = d.incident_id
+            JOIN channels c ON c.organisation_id = d.organisation_id AND c.id = d.channel_id
+            WHERE d.state = 'pending'",
+        end: "UPDATE deliveries SET state = 'dead', settled_at = $1, last_error = $2,
+            lease_holder = NULL, lease_until = NULL WHERE state = 'pending'",
+    },
+    Outbox {
+        table: "page_intents",
+        waiting: "SELECT p.kind, i.subject_name AS subject, CAST(NULL AS TEXT) AS channel, '' AS recipient,
+                p.created_at
+            FROM page_intents p
+            JOIN incidents i ON i.organisation_id = p.organisation_id AND i.id = p.incident_id
+            WHERE p.settled_at IS NULL",
+        end: "UPDATE page_intents SET settled_at = $1, outcome = $2 WHERE settled_at IS NULL",
+    },
+    Outbox {
+        table: "status_letters",
+        waiting: "SELECT 'update' AS kind, p.title AS subject, 'its status page' AS channel,
+                'subscribers' AS recipient, l.said_at AS created_at
+            FROM status_letters l
+            JOIN status_posts p ON p.organisation_id = l.organisation_id AND p.id = l.post_id
+            GROUP BY p.id, p.title, l.said_at",
+        end: "DELETE FROM status_letters WHERE $1 > 0 AND $2 <> ''",
+    },
+    Outbox {
+        table: "report_mails",
+        waiting: "SELECT 'report' AS kind, s.name AS subject, 'its schedule' AS channel, m.recipient,
+                m.until_at AS created_at
+            FROM report_mails m
+            JOIN report_schedules s ON s.organisation_id = m.organisation_id AND s.id = m.schedule_id
+            WHERE m.next_at IS NOT NULL",
+        end: "UPDATE report_mails SET next_at = NULL, failure = $2 WHERE next_at IS NOT NULL AND $1 > 0",
+    },
+];
+
+/// A message that waits.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Unsent {
+    /// `opened`, `widened` or `resolved` for an incident, `update` for a post, and `report`.
+    pub kind: String,
+    /// What it is about.
+    pub subject: String,
+    /// Its channel and recipient; `None` if there was no delivery yet.
+    pub to: Option<(String, String)>,
+    pub created_at: i64,
+}
+
+/// The messages of all outboxes, the oldest first.
+pub async fn waiting(tx: &mut Tx) -> Result<Vec<Unsent>, StoreError> {
+    let mut all = Vec::new();
+    for outbox in &OUTBOXES {
+        all.extend(tx.fetch_as(outbox.waiting, params![], read).await?);
+    }
+    all.sort_by_key(|unsent| unsent.created_at);
+    Ok(all)
+}
+
+/// Ends every message that waits. Deliveries become dead letters, which only people resend.
+pub async fn end_all(tx: &mut Tx, why: &str, now: i64) -> Result<(), StoreError> {
+    const FOR_GOOD: &str =
+        "UPDATE deliveries SET revivals = 0 WHERE state = 'dead' AND revivals > 0";
+    for outbox in &OUTBOXES {
+        tx.execute(outbox.end, params![now, why]).await?;
+    }
+    tx.execute(FOR_GOOD, params![]).await.map(drop)
+}
+
+fn read(row: &Row) -> Result<Unsent, StoreError> {
+    let (channel, recipient): (Option<String>, String) =
+        (row.get("channel")?, row.get("recipient")?);
+    Ok(Unsent {
+        kind: row.get("kind")?,
+        subject: row.get("subject")?,
+        to: channel.map(|channel| (channel, recipient)),
+        created_at: row.get("created_at")?,
+    })
+}

@@ -1,0 +1,52 @@
+//! Texts with named secrets and placeholders, and answers whose secrets are hidden.
+
+use crate::Target;
+use hyperverge_control_core::secrets::named::{
+    NamedSecret, VALUE_BYTES, check_monitor, fill_monitor,
+};
+use hyperverge_control_core::secrets::redact;
+use hyperverge_protocol::limits::{MESSAGE_BYTES, SAMPLE_BYTES};
+use hyperverge_protocol::monitor::MonitorSpec;
+use hyperverge_protocol::placeholders::{filled, time};
+use hyperverge_protocol::redaction::redact_row;
+use hyperverge_protocol::wire::ResultRow;
+use serde_json::json;
+
+const TEXT: &str = r#"{"key": "{{secret.K}}", "at": "{{now-1h}}", "id": "{{uuid}}"}"#;
+const ANSWERS: [&str; 3] = [
+    r#"{"token": "a1b2c3d4e5", "list": [{"name": "password", "value": "eyJa.b.c"}]}"#,
+    r#"`a` is false: h["set-cookie"] is "a=b; Path=/", b is "c?key=d…""#,
+    "a: Authorization: Bearer a1b2c3d4e5\n<input name=\"csrf\" value='a'><pin>1</pin>",
+];
+
+pub(crate) fn targets() -> Vec<Target> {
+    vec![
+        Target { name: "secrets", seeds: vec![TEXT.into()], run: Box::new(expand) },
+        Target { name: "redaction", seeds: ANSWERS.map(Vec::from).into(), run: Box::new(hide) },
+    ]
+}
+
+/// Uses the text in every step of a flow, with a secret of the largest size.
+fn expand(input: &[u8]) -> bool {
+    let text = String::from_utf8_lossy(input);
+    let step = |n| json!({ "name": format!("s{n}"), "method": "POST", "path": "/", "body": text });
+    let steps: Vec<_> = (0..4).map(step).collect();
+    let flow = json!({ "name": "a", "kind": "flow", "target": "https://a.example", "flow": { "steps": steps } });
+    let Ok(spec) = serde_json::from_value::<MonitorSpec>(flow) else { return false };
+    let (name, hosts) = ("K".to_owned(), vec!["a.example".to_owned()]);
+    let secrets = [("k".to_owned(), NamedSecret { name, hosts, value: "\"".repeat(VALUE_BYTES) })];
+    filled(&text, |name| time(name, 0).unwrap_or_default());
+    check_monitor(&redact(&spec), None, Vec::new());
+    check_monitor(&spec, None, Vec::new()).is_empty()
+        && fill_monitor(&spec, &secrets.into()).is_ok()
+}
+
+fn hide(input: &[u8]) -> bool {
+    let mut message = String::from_utf8_lossy(input).into_owned();
+    message.truncate(message.floor_char_boundary(MESSAGE_BYTES));
+    let sample = input[..input.len().min(SAMPLE_BYTES)].to_vec().into();
+    let mut row = ResultRow { message, sample, ..ResultRow::default() };
+    redact_row(&mut row);
+    assert!(row.message.len() <= MESSAGE_BYTES && row.sample.len() <= SAMPLE_BYTES);
+    row.sample != input
+}
