@@ -27,7 +27,7 @@ pub struct ShownValue<'a> {
 /// The message without secrets. `None` if it has none.
 pub fn redact_message(message: &str) -> Option<String> {
     let shown = replace_values(message, redact_value).unwrap_or_else(|| {
-        // The words of a server come after its address and a sentence of ours.
+        // A message begins with the address and our explanation. The server's answer follows.
         let start = [": ", " ("].iter().filter_map(|lead| message.find(lead)).min();
         let (own, words) = message.split_at(start.unwrap_or(message.len()));
         format!("{own}{}", redact_words(words))
