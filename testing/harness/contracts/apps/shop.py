@@ -1,0 +1,144 @@
+"""A FastAPI application."""
+# mypy: disable-error-code="import-not-found, untyped-decorator"
+
+import os
+from datetime import UTC, date, datetime, timedelta
+from decimal import Decimal
+from typing import Annotated, Literal
+from uuid import UUID
+
+from fastapi import APIRouter, Depends, FastAPI, HTTPException, Path, Query
+from fastapi.responses import PlainTextResponse
+from fastapi.security import HTTPAuthorizationCredentials, HTTPBearer
+from pydantic import BaseModel, Field, HttpUrl
+
+IS_FIRST = os.environ["RELEASE"] == "1"
+CUSTOMER = UUID("3f2b8c1e-5d4a-4e6f-9a7b-1c2d3e4f5a6b")
+logouts: list[datetime] = []
+
+
+class Card(BaseModel):
+    kind: Literal["card"] = "card"
+    expires: date
+
+
+class Invoice(BaseModel):
+    kind: Literal["invoice"] = "invoice"
+    due_in: timedelta
+
+
+class Order(BaseModel):
+    id: int
+    customer: UUID
+    created: datetime
+    total: Decimal
+    payment: Annotated[Card | Invoice, Field(discriminator="kind")]
+    shipped: datetime | None = None
+    note: str | None = None
+
+
+class Customer(BaseModel):
+    id: UUID = CUSTOMER
+    name: str = "Zoë"
+    homepage: HttpUrl | None = HttpUrl("https://example.com/zoe")
+
+
+class Product(BaseModel):
+    sku: str
+    price: float = Field(gt=0)
+    tags: set[str] = set()
+
+
+class Stock(BaseModel):
+    count: int
+
+
+class StockByStore(BaseModel):
+    count: dict[str, int]
+
+
+def signed_in(credentials: Annotated[HTTPAuthorizationCredentials, Depends(HTTPBearer())]) -> None:
+    if credentials.credentials != os.environ["TOKEN"] or logouts:
+        raise HTTPException(401)
+
+
+app = FastAPI(title="Shop")
+private = APIRouter(dependencies=[Depends(signed_in)])
+
+
+def order(number: int) -> Order:
+    payment = Card(expires=date(2040, 1, 31)) if number % 2 else Invoice(due_in=timedelta(days=14))
+    return Order(id=number, customer=CUSTOMER, created=datetime.now(UTC), total=Decimal("19.90"), payment=payment)
+
+
+@app.get("/health")
+def health() -> dict[str, bool]:
+    return {"ok": True}
+
+
+@app.get("/version", response_class=PlainTextResponse)
+def version() -> str:
+    return "1.4.2"
+
+
+@app.get("/products", operation_id="list_products" if IS_FIRST else "browse_products")
+def products(limit: Annotated[int, Query(ge=1, le=100)] = 20) -> list[Product]:
+    return [Product(sku="tea", price=4, tags={"green"})][:limit]
+
+
+@app.get("/products/{sku}")
+def product(sku: Annotated[str, Path(openapi_examples={"tea": {"value": "tea"}})]) -> Product:
+    if sku != "tea":
+        raise HTTPException(404)
+    return Product(sku=sku, price=4.5)
+
+
+@app.get("/search")
+def search(words: Annotated[str, Query(min_length=2, examples=["green tea"])]) -> list[Product]:
+    return [Product(sku="tea", price=4.5)] if words == "green tea" else []
+
+
+@app.get("/stock", operation_id="get_stock", response_model=Stock if IS_FIRST else StockByStore)
+def stock() -> object:
+    return {"count": 3 if IS_FIRST else {"north": 3}}
+
+
+@app.get("/offers" if IS_FIRST else "/coupons", operation_id="list_offers" if IS_FIRST else "list_coupons")
+def offers() -> list[str]:
+    return ["spring"]
+
+
+@app.get("/catalog", deprecated=True)
+def catalog() -> None:
+    raise HTTPException(410)
+
+
+@private.get("/orders")
+def orders() -> list[Order]:
+    return [order(1), order(2)]
+
+
+@private.get("/orders/{number}", operation_id="get_order")
+def one_order(number: Annotated[int, Path(examples=[7])]) -> Order:
+    return order(number)
+
+
+@private.get("/customers/{key}")
+def customer(key: Annotated[UUID, Path(examples=[str(CUSTOMER)])]) -> Customer:
+    if key != CUSTOMER:
+        raise HTTPException(404)
+    return Customer()
+
+
+@private.get("/invoices/{number}", operation_id="get_invoice")
+def invoice(number: Annotated[int, Path(examples=[999])]) -> Invoice:
+    """The example does not exist, as in many documents."""
+    raise HTTPException(404, f"there is no invoice {number}")
+
+
+@private.get("/logout")
+def logout() -> None:
+    logouts.append(datetime.now(UTC))
+
+
+app.include_router(private)

@@ -1,0 +1,32 @@
+"""Checks `http.graphql` against Strawberry."""
+
+import json
+from collections.abc import Iterator
+
+from harness.api import Api
+
+from .command import Site
+
+BY_KEY = "query ($key: String!) { book(key: $key) { title } }"
+# Each request, with the error that its check must show.
+CASES: dict[str, tuple[dict[str, object], str | None]] = {
+    "good": ({"query": '{ book(key: "1") { title } }'}, None),
+    "variables": ({"query": BY_KEY, "variables": {"key": "1"}}, None),
+    "no-data": ({"query": BY_KEY, "variables": {"key": "2"}}, "there is no such book"),
+    "partial-data": ({"query": '{ book(key: "1") { title price } }'}, "the price service is down"),
+    "unknown-field": ({"query": "{ author }"}, "Cannot query field"),
+}
+
+
+def play(site: Site) -> Iterator[str]:
+    address, file = site.uvicorn("books", {}), site.installation.folder / "graphql.json"
+    for name, (request, error) in CASES.items():
+        status, _ = Api(address).exchange("POST", "/", request)
+        monitor = {"kind": "Monitor", "name": name, "target": f"http://{address}/", "http": {"graphql": request}}
+        file.write_text(json.dumps(monitor))
+        result = site.command.test("--file", file)[name]
+        print(f"  {name}: status {status}, {result.verdict} {result.message}".rstrip())
+        if status != 200:
+            yield f"{name}: the server answers {status}, so the case shows nothing"
+        if result.verdict != ("down" if error else "up") or (error or "") not in result.message:
+            yield f"{name} is {result}"
