@@ -23,6 +23,10 @@ pub struct NewTest {
     /// secret of the stored monitor with the same name.
     #[cfg_attr(feature = "openapi", schema(value_type = Vec<Object>))]
     pub specs: Vec<Value>,
+    /// Named secrets for this test, which need not be stored. One without a value or a source of its
+    /// own, or with `__redacted__`, stands for the stored secret of that name.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub secrets: Vec<crate::NewNamedSecret>,
     /// Replaces scheme, host and port of each target that is a URL. Its path comes before theirs.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub base_url: Option<String>,

@@ -45,8 +45,12 @@ pub(crate) async fn run(options: Options) -> Result<()> {
         if !options.output.printed(
             &json!({ "counts": counts, "incidents": incidents.items, "coverage": coverage, "behind_seconds": behind_seconds }),
         ) {
+            let has_more = incidents.next_cursor.is_some();
             let incidents = incidents.items.iter().map(typed).collect::<Result<Vec<_>>>()?;
             show(&typed(&counts)?, &incidents);
+            if has_more {
+                print::line("More incidents are open. `hyperverge incidents list` shows all.");
+            }
             if let Some(seconds) = behind_seconds {
                 print::line(&format!("Warning: results are {seconds} s behind, so newer changes are not shown."));
             }

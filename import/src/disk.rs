@@ -3,6 +3,7 @@
 use crate::documents::{self, Document};
 use crate::{Imported, blackbox, file, gatus, openstatus};
 use anyhow::Result;
+use serde_json::Value;
 use std::path::{Path, PathBuf};
 
 pub use crate::uptime_kuma::read as uptime_kuma;
@@ -17,6 +18,11 @@ pub fn blackbox(paths: &[PathBuf]) -> Result<Imported> {
 
 pub fn openstatus(path: &Path) -> Result<Imported> {
     Ok(openstatus::convert(&file::document(path)?))
+}
+
+/// Reads a file of JSON or YAML.
+pub fn document(path: &Path) -> Result<Value> {
+    file::document(path)
 }
 
 fn convert(paths: &[PathBuf], add: fn(&[Document], &mut Imported)) -> Result<Imported> {

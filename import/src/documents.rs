@@ -89,8 +89,8 @@ fn below(folder: &Path) -> Result<Vec<PathBuf>> {
 
 /// What a program's configuration looks like.
 pub(super) struct Search {
-    /// A text is read as YAML if it has one of these words.
-    pub(super) words: &'static [&'static str],
+    /// A text is read as YAML or JSON if it has one of these keys.
+    pub(super) keys: &'static [&'static str],
     pub(super) is_wanted: fn(&Value) -> bool,
 }
 
@@ -124,7 +124,9 @@ impl Search {
     }
 
     fn may_hold(&self, text: &str) -> bool {
-        self.words.iter().any(|word| text.contains(word))
+        let has_key =
+            |key: &str| text.contains(&format!("{key}:")) || text.contains(&format!("\"{key}\""));
+        self.keys.iter().any(|key| has_key(key))
     }
 }
 

@@ -15,6 +15,10 @@ pub(super) struct Draft {
     pub(super) spec: MonitorSpec,
     /// What could not be converted.
     pub(super) left_out: Vec<String>,
+    /// What was converted, but needs a look.
+    pub(super) warnings: Vec<String>,
+    /// What the source calls it.
+    pub(super) origin: String,
     /// Differences that many monitors share. The report names each once.
     pub(super) notes: Vec<&'static str>,
     /// Whether `${NAME}` in its texts is a variable. Otherwise the file escapes it.
@@ -65,6 +69,8 @@ impl Draft {
         Self {
             spec,
             left_out: Vec::new(),
+            warnings: Vec::new(),
+            origin: String::new(),
             notes: Vec::new(),
             has_variables: false,
             variables: BTreeMap::new(),
@@ -101,14 +107,6 @@ impl Draft {
     /// For a `heartbeat` monitor.
     pub(super) fn note_report_address(&mut self) {
         self.leave_out("its address for reports: the page of the new monitor shows another one");
-    }
-
-    /// Adds a note if the body must not have some text, because a check reads only its beginning.
-    pub(super) fn note_body_limit(&mut self) {
-        let forbids = |source: &String| source.starts_with("!response.body");
-        if self.spec.expect.body_without.is_some() || self.spec.assert.iter().any(forbids) {
-            self.notes.push("the search for a forbidden text after the first 1 MiB of a body");
-        }
     }
 
     /// Sets interval and timeout. The formats read 0 as their default.

@@ -1,4 +1,5 @@
-//! Converts monitors of other programs, OpenAPI documents and curl commands to resources for `apply`.
+//! Converts monitors of other programs, descriptions of APIs, lists of URLs and curl commands to
+//! resources for `apply`.
 //!
 //! | step | module |
 //! |---|---|
@@ -16,6 +17,7 @@ pub mod curl;
 pub mod disk;
 mod documents;
 mod draft;
+mod effects;
 mod file;
 mod gatus;
 mod host;
@@ -26,14 +28,17 @@ pub mod name;
 mod oauth2;
 pub mod openapi;
 mod openstatus;
+pub mod postman;
 mod resource;
 #[cfg(test)]
 mod tests;
 pub mod upload;
 mod uptime_kuma;
+pub mod urls;
 mod valid;
+mod values;
 pub mod variables;
 
 pub use draft::each_text;
-pub use file::yaml_message;
-pub use imported::Imported;
+pub use file::{Json, decoded, yaml_message};
+pub use imported::{Imported, ImportedMonitor};

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 /// Fields that hold the user's own JSON.
-pub const FREE_FORM: [&str; 3] = ["schema", "body", "resolved_body"];
+pub const FREE_FORM: [&str; 4] = ["schema", "body", "resolved_body", "variables"];
 
 /// Removes each field without which `read` gives the same. A resource that it cannot read, such as
 /// one of a newer control plane, stays whole.

@@ -58,8 +58,12 @@ pub const REQUEST_BODY_BYTES: usize = 64 * 1024;
 pub const CREDENTIAL_BYTES: usize = 4 * 1024;
 /// User and password for a proxy each (RFC 1929).
 pub const PROXY_CREDENTIAL_BYTES: usize = 255;
-/// Bytes of an answer's body that are read. The rest is cut off.
+/// Bytes of an answer's body that are read by default. The rest is cut off.
 pub const RESPONSE_BODY_BYTES: usize = 1024 * 1024;
+/// The highest `http.body_limit`.
+pub const LARGE_BODY_BYTES: usize = 16 * 1024 * 1024;
+/// A monitor that raises `http.body_limit` gets this many times the JSON values and the steps.
+pub const LARGE_BODY_FACTOR: u64 = 10;
 /// Source text of a regular expression or substring in `expect`.
 pub const PATTERN_BYTES: usize = 1_024;
 /// Regular expressions of one monitor.

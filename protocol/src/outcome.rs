@@ -90,7 +90,7 @@ pub enum Reason {
     Body,
     BodyTooLarge,
     Header,
-    /// The answer was not the expected one (kind `tcp`).
+    /// The answer was not the expected one, as in a dialogue or a GraphQL query.
     Response,
     IcmpNoReply,
     IcmpUnreachable,

@@ -18,11 +18,13 @@ pub const HEAD_PHASE_BYTES: u64 = 3 * HEAD_BYTES as u64;
 pub const HEADER_LIST_BYTES: u32 = 2 * HEAD_BYTES as u32;
 /// Bytes that are read after the headers of an answer. Bodies are cut off long before. This stops
 /// empty frames, padding and compressed data without content.
-pub const BODY_PHASE_BYTES: u64 = 8 * 1024 * 1024;
+pub const BODY_PHASE_BYTES: u64 = 24 * 1024 * 1024;
 /// Bytes for the bodies of all running checks together: a quarter of the gigabyte that the packaged
 /// unit allows (`MemoryMax=`). The rest is for ten thousand monitors, their connections and the
 /// spool.
 pub const BODIES_BYTES: usize = 256 * 1024 * 1024;
+/// What parsed JSON takes of them for each byte of a large body.
+pub const PARSED_BYTES: usize = 10;
 /// The unit in which they are counted.
 pub const BODIES_STEP: usize = 16 * 1024;
 /// Members of one gzip body. Each needs a decoder, even without content. Servers send one, and
@@ -116,7 +118,7 @@ pub const DNS_UDP_BYTES: usize = 4_096;
 pub const STRAYS: u32 = 1_000;
 /// Bytes that are read from one connection. This is higher than all other limits. It stops data
 /// without content, such as empty TLS records.
-pub const WIRE_BYTES: u64 = 16 * 1024 * 1024;
+pub const WIRE_BYTES: u64 = 32 * 1024 * 1024;
 /// Bytes that the server may send in one conversation.
 pub const CONVERSATION_BYTES: usize = 64 * 1024;
 /// The buffer for each read of a conversation.

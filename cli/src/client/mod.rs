@@ -406,13 +406,16 @@ fn save_tokens(
 /// Connects to the control plane at `base`. Plain HTTP needs no certificate store, which
 /// a minimal container may not have.
 pub(crate) fn connections(base: &str, timeout: Duration) -> reqwest::Result<reqwest::Client> {
-    let builder = reqwest::Client::builder().timeout(timeout).no_proxy();
-    if base.starts_with("http:") {
-        return builder.tls_certs_only([]).build();
-    }
+    builder(base, timeout).no_proxy().build()
+}
+
+/// A client for `base`, with the trusted authorities.
+pub(crate) fn builder(base: &str, timeout: Duration) -> reqwest::ClientBuilder {
+    let builder = reqwest::Client::builder().timeout(timeout);
     match TRUSTED.get() {
-        Some(authorities) => builder.tls_certs_merge(authorities.iter().cloned()).build(),
-        None => builder.build(),
+        _ if base.starts_with("http:") => builder.tls_certs_only([]),
+        Some(authorities) => builder.tls_certs_merge(authorities.iter().cloned()),
+        None => builder,
     }
 }
 

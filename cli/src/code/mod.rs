@@ -4,7 +4,7 @@ mod defaults;
 mod diff;
 mod export;
 pub(crate) mod kind;
-mod parse;
+pub(crate) mod parse;
 mod plan;
 pub(crate) mod read;
 mod remote;

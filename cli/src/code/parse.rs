@@ -1,5 +1,6 @@
 //! Parses the YAML or JSON of one file. Where only text makes sense, `1.10` stays as it is written.
 
+use hyperverge_import::Json;
 use hyperverge_import::minimal::FREE_FORM;
 use serde::de::{Deserialize, DeserializeSeed, Deserializer, MapAccess, SeqAccess, Visitor};
 use serde_json::{Map, Value};
@@ -30,7 +31,7 @@ const TEXTS: [&str; 10] = [
 const TEXT_MAPS: [&str; 3] = ["labels", "headers", "metadata"];
 
 /// Each document, or each item of a document that is a list, with its line.
-pub(super) fn entries(text: &str) -> Result<Vec<(u64, Value)>, serde_saphyr::Error> {
+pub(crate) fn entries(text: &str) -> Result<Vec<(u64, Value)>, serde_saphyr::Error> {
     let options = serde_saphyr::options! {
         // YAML 1.1 reads the country code `no` as false.
         strict_booleans: true,
@@ -128,7 +129,7 @@ impl<'de> Visitor<'de> for NodeReader {
             let value = if self.is_text_map || TEXTS.contains(&name.as_str()) {
                 map.next_value::<Option<String>>()?.into()
             } else if FREE_FORM.contains(&name.as_str()) {
-                map.next_value()?
+                map.next_value::<Json>()?.0
             } else {
                 let is_text_map = TEXT_MAPS.contains(&name.as_str());
                 map.next_value_seed(Self { is_text_map })?.into()

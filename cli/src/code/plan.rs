@@ -1,7 +1,7 @@
 //! Sends the resources of files to `POST /apply`, and prints its answer.
 
-use super::read::Resource;
-use super::{Files, diff, source};
+use super::read::{self, Resource};
+use super::{Files, diff, rules, source};
 use crate::client::{Client, ClientError};
 use crate::session::{Output, invalid, typed};
 use anyhow::Result;
@@ -25,6 +25,10 @@ pub(super) struct Outcome {
 impl Plan {
     pub(super) fn new(files: &Files, resources: Vec<Resource>) -> Result<Self> {
         let paths = &files.paths.file;
+        if files.prune {
+            read::refuse_empty(paths)?;
+        }
+        resources.iter().for_each(rules::warn);
         let options = ApplyRequest {
             source: files.source.clone().map_or_else(|| source::name(paths), Ok)?,
             resources: Vec::new(),

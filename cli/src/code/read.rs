@@ -28,13 +28,57 @@ pub(crate) struct Resource {
 
 /// Reads every resource in these files and folders, sorted by file name.
 pub(crate) fn all(paths: &[PathBuf]) -> Result<Vec<Resource>> {
-    let complete = |(resource, unset): (Resource, Vec<Unset>)| match unset.first() {
+    in_environment(paths, &|name| std::env::var(name).ok())?.into_iter().map(complete).collect()
+}
+
+/// The `new` resources as `apply` would read them from files in `folder`, and the secrets that are there.
+pub(crate) fn as_in_folder(folder: Option<&Path>, new: Vec<Resource>) -> Result<Vec<Resource>> {
+    let environment: Environment<'_> = &|name| std::env::var(name).ok();
+    let defaults = folder.map_or(Ok(Defaults::default()), |it| defaults_of(it, it))?;
+    let present = Vec::from_iter(folder.filter(|it| it.is_dir()).map(Path::to_owned));
+    let mut all = in_environment(&present, environment)?;
+    all.retain(|(one, unset)| Kind::of(&one.fields) == Some(Kind::Secret) && unset.is_empty());
+    for resource in new {
+        all.push(expanded(resource, &defaults, environment)?);
+    }
+    all.into_iter().map(complete).collect()
+}
+
+/// Refuses an empty file. A command that fails after `>` leaves one, and `--prune` would delete what it had.
+pub(super) fn refuse_empty(paths: &[PathBuf]) -> Result<()> {
+    let mut files = Vec::new();
+    paths.iter().try_for_each(|path| find(path, &mut files, FILES))?;
+    let is_empty = |file: &&PathBuf| file.metadata().is_ok_and(|it| it.is_file() && it.len() == 0);
+    match files.iter().find(is_empty) {
+        Some(file) => {
+            let rule = "is empty, as after a command that failed, and --prune would delete what it had. Write it again, or delete it";
+            bail!(Malformed::new(file.display().to_string(), rule))
+        }
+        None => Ok(()),
+    }
+}
+
+fn complete((resource, unset): (Resource, Vec<Unset>)) -> Result<Resource> {
+    match unset.first() {
         Some(Unset { variable, .. }) => {
             bail!("{}: the environment has no variable {variable}", resource.place)
         }
         None => Ok(resource),
-    };
-    in_environment(paths, &|name| std::env::var(name).ok())?.into_iter().map(complete).collect()
+    }
+}
+
+fn expanded(
+    Resource { place, mut fields }: Resource,
+    defaults: &Defaults,
+    environment: Environment<'_>,
+) -> Result<(Resource, Vec<Unset>)> {
+    defaults.give_to(&mut fields);
+    let unset =
+        variables::expand(&mut fields, environment).map_err(|why| Malformed::new(&place, why))?;
+    if let Some(kind) = Kind::of(&fields) {
+        fields["kind"] = kind.name().into();
+    }
+    Ok((Resource { place, fields }, unset))
 }
 
 /// The same, but a variable may lack a value. Pipelines leave a secret empty in a pull request.
@@ -61,7 +105,7 @@ pub(super) fn in_environment(
                     new.insert(folder.map_or(Ok(Defaults::default()), |it| defaults_of(it, path))?)
                 }
             };
-            for Resource { place, mut fields } in entries {
+            for Resource { place, fields } in entries {
                 if is_defaults(&fields) {
                     if defaults::FILES.iter().any(|name| file.ends_with(name)) {
                         continue;
@@ -69,13 +113,7 @@ pub(super) fn in_environment(
                     let rule = format!("defaults must be in a file named {}", defaults::FILES[0]);
                     bail!(Malformed::new(place, rule));
                 }
-                defaults.give_to(&mut fields);
-                let unset = variables::expand(&mut fields, environment)
-                    .map_err(|why| Malformed::new(&place, why))?;
-                if let Some(kind) = Kind::of(&fields) {
-                    fields["kind"] = kind.name().into();
-                }
-                resources.push((Resource { place, fields }, unset));
+                resources.push(expanded(Resource { place, fields }, defaults, environment)?);
             }
         }
     }

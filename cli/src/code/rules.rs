@@ -1,6 +1,8 @@
 //! Checks one resource with the control plane's own rules, as far as they need no database.
 
 use super::kind::{Kind, rename_field};
+use super::read::Resource;
+use crate::print;
 use hyperverge_api_types::{
     NewChannel, NewMaintenanceWindow, NewNamedSecret, StatusPageGroup, StatusPagePart,
 };
@@ -50,14 +52,31 @@ pub(super) struct NewStatusPage {
     embed_in: Vec<String>,
 }
 
-pub(super) fn check(kind: Kind, resource: &Value) -> Problems {
+/// Prints what is valid in a monitor, but probably a mistake.
+pub(super) fn warn(Resource { place, fields }: &Resource) {
+    let has_schema = || fields.to_string().contains("\"schema\"");
+    if Kind::of(fields) == Some(Kind::Monitor) && has_schema() {
+        let draft =
+            document(Kind::Monitor, fields).ok().and_then(|it| it.draft::<MonitorSpec>().ok());
+        for warning in draft.iter().flat_map(|draft| draft.value.warnings()) {
+            print::aside(&format!("Warning: {place}: {warning}"));
+        }
+    }
+}
+
+/// A resource as the API takes it.
+fn document(kind: Kind, resource: &Value) -> Result<Document, FieldProblem> {
     let mut body = resource.clone();
     if let Some(fields) = body.as_object_mut() {
         fields
             .retain(|name, _| !kind.is_read_only(name) && name != "kind" && name != "renamed_from");
     }
     rename_field(&mut body, "type", "kind");
-    let mut document = match Document::parse(body.to_string().as_bytes()) {
+    Document::parse(body.to_string().as_bytes())
+}
+
+pub(super) fn check(kind: Kind, resource: &Value) -> Problems {
+    let mut document = match document(kind, resource) {
         Ok(document) => document,
         Err(problem) => return Problems { form: vec![problem.clone()], all: vec![problem] },
     };

@@ -43,6 +43,7 @@ pub(crate) fn run(Options { paths, output }: &Options) -> Result<()> {
         }
         Ok(found) => {
             unset::warn("checked", &found);
+            found.iter().for_each(|(resource, _)| rules::warn(resource));
             (found.len(), errors(&found))
         }
         Err(error) => {

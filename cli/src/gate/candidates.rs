@@ -2,13 +2,14 @@
 
 use crate::client::{Client, Monitor};
 use crate::code::kind::{Kind, rename_field};
-use crate::code::read::{self, Resource};
+use crate::code::read::Resource;
 use crate::monitors::LabelFilter;
 use crate::session::{not_found, typed};
-use anyhow::{Result, bail};
+use anyhow::{Result, anyhow, bail};
+use hyperverge_api_types::NewNamedSecret;
+use hyperverge_protocol::json::{Document, Draft};
 use serde_json::Value;
 use std::collections::BTreeSet;
-use std::path::PathBuf;
 
 /// A monitor that a test can choose.
 #[derive(Debug)]
@@ -27,8 +28,23 @@ pub(super) async fn stored(client: &Client, labels: &LabelFilter) -> Result<Vec<
     labels.monitors(client).await?.into_iter().map(candidate).collect()
 }
 
-pub(super) fn written(paths: &[PathBuf]) -> Result<Vec<Candidate>> {
-    read::all(paths)?.into_iter().filter_map(|resource| monitor(resource).transpose()).collect()
+/// The monitors and the secrets among the resources of files.
+pub(super) fn among(resources: Vec<Resource>) -> Result<(Vec<Candidate>, Vec<NewNamedSecret>)> {
+    let (secrets, others): (Vec<_>, Vec<_>) =
+        resources.into_iter().partition(|it| Kind::of(&it.fields) == Some(Kind::Secret));
+    let secret = |Resource { place, mut fields }: Resource| {
+        if let Some(fields) = fields.as_object_mut() {
+            fields.retain(|name, _| ["name", "hosts", "value", "source"].contains(&name.as_str()));
+        }
+        let problems = || {
+            anyhow!("{place}: a secret needs `name`, a list of `hosts`, and a `value` in quotes")
+        };
+        let draft =
+            Document::parse(fields.to_string().as_bytes()).ok().and_then(|it| it.draft().ok());
+        draft.and_then(|it: Draft<NewNamedSecret>| it.judge(Vec::new()).ok()).ok_or_else(problems)
+    };
+    let monitors = others.into_iter().filter_map(|resource| monitor(resource).transpose());
+    Ok((monitors.collect::<Result<_>>()?, secrets.into_iter().map(secret).collect::<Result<_>>()?))
 }
 
 /// The monitors with one of the names or with all labels. Without names and labels, all monitors.
@@ -93,7 +109,7 @@ mod tests {
         let owned = |texts: &[&str]| texts.iter().map(ToString::to_string).collect::<Vec<_>>();
         let folder = tempfile::tempdir()?;
         std::fs::write(folder.path().join("all.yaml"), text)?;
-        let all = written(&[folder.path().to_owned()])?;
+        let (all, _) = among(crate::code::read::all(&[folder.path().to_owned()])?)?;
         let found = choose(all, &owned(names), &LabelFilter::parse(&owned(labels))?)?;
         Ok(found.into_iter().map(|one| one.spec).collect())
     }

@@ -9,13 +9,17 @@ mod selection;
 
 use crate::check::exit_code;
 use crate::client::Client;
+use crate::code::read::Resource;
 use crate::session::{Output, client, not_found};
-use anyhow::Result;
+use anyhow::{Result, bail};
+use hyperverge_api_types::TestedMonitor;
+use hyperverge_control_core::correlation::Verdict;
 use hyperverge_protocol::duration::Span;
 use progress::Progress;
-use report::Report;
+use report::{Report, State};
 use selection::Selection;
 use serde_json::json;
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
@@ -67,6 +71,29 @@ pub(crate) async fn run(options: Options) -> Result<ExitCode> {
     ended?;
     options.output.printed(&json!(report));
     Ok(exit_code(report.passed))
+}
+
+/// Checks the monitors among `resources` once. Returns why each one is not up, by its name.
+pub(crate) async fn failures(
+    client: &Client,
+    resources: Vec<Resource>,
+) -> Result<BTreeMap<String, String>> {
+    let (monitors, secrets) = candidates::among(resources)?;
+    let mut items = Vec::new();
+    for request in &Selection::written(monitors, &secrets).requests {
+        round::send(client, request, |item| items.push(item)).await?;
+    }
+    let why = |item: &TestedMonitor| {
+        report::reasons(item).into_iter().next().unwrap_or_else(|| report::word(item))
+    };
+    let is_unknown = |item: &&TestedMonitor| {
+        item.check.as_ref().is_some_and(|it| it.verdict.is(Verdict::Unknown))
+    };
+    if let Some(first) = items.first().filter(|_| items.iter().all(|item| is_unknown(&item))) {
+        bail!("no agent could check the monitors: {}", why(first));
+    }
+    items.retain(|item| State::of(item) == State::Failed);
+    Ok(items.iter().map(|item| (item.name.clone(), why(item))).collect())
 }
 
 async fn test(options: &Options, report: &mut Report) -> Result<()> {

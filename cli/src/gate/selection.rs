@@ -2,10 +2,12 @@
 
 use super::candidates::{self, Candidate};
 use crate::client::Client;
+use crate::code::read;
 use crate::monitors::LabelFilter;
 use anyhow::Result;
-use hyperverge_api_types::{NewTest, TESTED_MONITORS, TestedMonitor};
-use std::collections::BTreeMap;
+use hyperverge_api_types::{NewNamedSecret, NewTest, TESTED_MONITORS, TestedMonitor};
+use hyperverge_control_core::secrets::named;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 /// The bytes of the monitors in one request. The control plane accepts 1 MB.
@@ -48,7 +50,8 @@ impl Selection {
                 candidates::choose(candidates::stored(client, filter).await?, names, &labels)?;
             Self::stored(chosen.into_iter().map(|one| one.name).collect())
         } else {
-            Self::written(candidates::choose(candidates::written(file)?, names, &labels)?)
+            let (monitors, secrets) = candidates::among(read::all(file)?)?;
+            Self::written(candidates::choose(monitors, names, &labels)?, &secrets)
         };
         for request in &mut selection.requests {
             request.base_url = base_url.map(str::to_owned);
@@ -62,7 +65,8 @@ impl Selection {
         Self { requests, count: names.len(), places: BTreeMap::new() }
     }
 
-    fn written(monitors: Vec<Candidate>) -> Self {
+    /// Each request has the `secrets` that its monitors name.
+    pub(super) fn written(monitors: Vec<Candidate>, secrets: &[NewNamedSecret]) -> Self {
         let mut selection = Self { count: monitors.len(), ..Self::default() };
         let mut bytes = 0;
         for Candidate { name, place, spec } in monitors {
@@ -78,6 +82,13 @@ impl Selection {
                     selection.requests.push(NewTest { specs: vec![spec], ..NewTest::default() });
                 }
             }
+        }
+        for request in &mut selection.requests {
+            let texts: Vec<String> = request.specs.iter().map(ToString::to_string).collect();
+            let used: BTreeSet<String> = texts.iter().flat_map(|text| named::names(text)).collect();
+            let is_used =
+                |secret: &&NewNamedSecret| used.contains(&secret.name.trim().to_ascii_lowercase());
+            request.secrets = secrets.iter().filter(is_used).cloned().collect();
         }
         selection
     }
@@ -106,7 +117,7 @@ mod tests {
             let spec = json!({ "http": { "body": "x".repeat(bytes) } });
             let monitor =
                 |_| Candidate { name: String::new(), place: String::new(), spec: spec.clone() };
-            Selection::written((0..count).map(monitor).collect())
+            Selection::written((0..count).map(monitor).collect(), &[])
         };
         assert_eq!(sizes(Selection::stored(vec![String::new(); 2_001])), [1_000, 1_000, 1]);
         assert_eq!(sizes(written(1_001, 1)), [1_000, 1]);

@@ -1,46 +1,128 @@
-//! Writes the files and the report of an import.
+//! Writes the files and the report of an import. The report goes to standard error, so that
+//! `apply -f -` can read the resources.
 
-use crate::print;
+use super::text;
+use crate::print::{self, aside};
 use crate::session::yaml;
 use anyhow::{Context, Result, ensure};
 use hyperverge_import::name::UniqueNames;
 use hyperverge_import::{Imported, each_text};
+use serde_json::Value;
 use std::collections::BTreeSet;
-use std::io::Write;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-/// Writes a file for each resource into `folder`, or else prints them.
-pub(super) fn write(imported: &Imported, folder: Option<&Path>) -> Result<()> {
-    for (whose, what) in &imported.left_out {
-        report(&format!("not imported: {whose}: {what}"));
+/// Begins the comment that says why a monitor is paused.
+const PAUSE: &str = "# Paused by the import, because ";
+
+/// A resource to write.
+#[derive(Debug)]
+pub(super) struct File {
+    /// Without the extension.
+    pub(super) name: String,
+    pub(super) fields: Value,
+    /// The name and the text of the file that it changes.
+    pub(super) old: Option<(String, String)>,
+    pub(super) standing: Standing,
+    /// Why this import pauses it.
+    pub(super) pause: Option<String>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Standing {
+    New,
+    Existing,
+    /// It is paused, because its first check has failed.
+    FailedTry,
+}
+
+impl File {
+    pub(super) fn new(name: String, fields: Value, standing: Standing) -> Self {
+        Self { name, fields, old: None, standing, pause: None }
+    }
+
+    pub(super) fn path(folder: &Path, name: &str) -> PathBuf {
+        // The name may come from an edited file.
+        folder.join(format!("{}.yaml", name.replace('/', "-")))
+    }
+
+    pub(super) fn monitor_name(&self) -> &str {
+        self.fields["name"].as_str().unwrap_or(&self.name)
+    }
+
+    fn text(&self) -> String {
+        let text = self
+            .old
+            .as_ref()
+            .map_or_else(|| yaml(&self.fields), |(_, old)| text::rewritten(old, &self.fields));
+        if self.pause.is_none() && self.fields["enabled"] == false {
+            return text;
+        }
+        let pause = self.pause.iter().map(|why| {
+            format!("{PAUSE}{}\n", print::plain(why).replace(['\n', '\u{2028}', '\u{2029}'], " "))
+        });
+        pause
+            .chain(
+                text.split_inclusive('\n')
+                    .filter(|line| !line.starts_with(PAUSE))
+                    .map(str::to_owned),
+            )
+            .collect()
+    }
+}
+
+/// Prints what was left out. Fails if that is everything.
+pub(super) fn report(imported: &Imported) -> Result<()> {
+    for (word, lines) in [("not imported", &imported.left_out), ("warning", &imported.warnings)] {
+        lines.iter().for_each(|(whose, what)| aside(&format!("{word}: {whose}: {what}")));
     }
     ensure!(imported.has_monitors(), "found no monitor that can be imported");
-    let (mut names, mut variables) = (UniqueNames::default(), BTreeSet::new());
-    for (name, mut resource) in imported.resources() {
-        each_text(&mut resource, &mut |text| variables.extend(required_variables(text)));
-        let text = yaml(&resource);
-        match folder {
-            Some(folder) => save(folder, &names.add(&name, '-'), &text)?,
-            None => print::text(&format!("---\n{text}")),
-        }
-    }
-    for name in variables {
-        report(&format!("set the environment variable {name} for `apply`"));
-    }
-    report(&imported.summary());
     Ok(())
 }
 
-fn save(folder: &Path, name: &str, text: &str) -> Result<()> {
-    let file = folder.join(format!("{name}.yaml"));
-    let differs = std::fs::read(&file).is_ok_and(|old| old != text.as_bytes());
-    std::fs::create_dir_all(folder)
-        .and_then(|()| std::fs::write(&file, text))
-        .with_context(|| format!("writing {}", file.display()))?;
-    if differs {
-        report(&format!("overwritten: {}", file.display()));
+/// The files of an import that replaces those of the last one.
+pub(super) fn files(imported: &Imported, folder: Option<&Path>) -> Vec<File> {
+    let mut names = UniqueNames::default();
+    let file = |(name, fields): (String, Value)| {
+        let name = names.add(&name, '-');
+        let exists = folder.is_some_and(|folder| File::path(folder, &name).exists());
+        File::new(name, fields, if exists { Standing::Existing } else { Standing::New })
+    };
+    imported.resources().map(file).collect()
+}
+
+/// Writes the files into `folder`, or else prints them.
+pub(super) fn write(imported: &Imported, files: &[File], folder: Option<&Path>) -> Result<()> {
+    let mut variables = BTreeSet::new();
+    for file in files {
+        each_text(&mut file.fields.clone(), &mut |text| variables.extend(required_variables(text)));
     }
+    match folder {
+        Some(folder) => files.iter().try_for_each(|file| save(folder, file))?,
+        None => print::text(
+            &files.iter().map(|file| format!("---\n{}", file.text())).collect::<String>(),
+        ),
+    }
+    for name in variables {
+        aside(&format!("set the environment variable {name} for `apply`"));
+    }
+    aside(&imported.summary());
     Ok(())
+}
+
+fn save(folder: &Path, file: &File) -> Result<()> {
+    let (path, text) = (File::path(folder, &file.name), file.text());
+    match std::fs::read(&path) {
+        Ok(present) if present == text.as_bytes() => return Ok(()),
+        Ok(_) if file.old.is_none() => aside(&format!("overwritten: {}", path.display())),
+        _ => {}
+    }
+    let renamed = file.old.as_ref().filter(|(name, _)| *name != file.name);
+    std::fs::create_dir_all(folder)
+        .and_then(|()| std::fs::write(&path, text))
+        .and_then(|()| {
+            renamed.map_or(Ok(()), |(name, _)| std::fs::remove_file(File::path(folder, name)))
+        })
+        .with_context(|| format!("writing {}", path.display()))
 }
 
 /// The names of the variables in a text that have no default.
@@ -48,9 +130,4 @@ fn required_variables(text: &str) -> Vec<String> {
     let begins = text.match_indices("${").filter(|(at, _)| !text[..*at].ends_with('$'));
     let names = begins.filter_map(|(at, _)| Some(text[at + 2..].split_once('}')?.0));
     names.filter(|name| !name.contains(":-")).map(str::to_owned).collect()
-}
-
-/// Writes to standard error, so that `apply -f -` can read the resources from standard output.
-fn report(line: &str) {
-    writeln!(std::io::stderr(), "{}", print::plain(line)).ok();
 }

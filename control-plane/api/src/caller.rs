@@ -6,6 +6,7 @@
 //! their signature: [`Viewer`], [`Editor`] or [`Admin`].
 
 use crate::client::ClientNetwork;
+use crate::limits::TOKEN_USE_WAIT;
 use crate::{Api, Problem};
 use axum::extract::FromRequestParts;
 use http::header::AUTHORIZATION;
@@ -76,8 +77,10 @@ async fn program(api: &Api, token: &str, network: Network) -> Result<Caller, Pro
     let role = token.present_role().ok_or_else(|| {
         Problem::unauthenticated("the person of this API token is suspended or was removed; an admin can take the token over")
     })?;
-    if api_tokens::is_news(&token, now) {
-        let mut tx = api.shared.store.begin().await?;
+    // A read must not wait for a busy writer. A later request stores the use.
+    if api_tokens::is_news(&token, now)
+        && let Ok(Ok(mut tx)) = tokio::time::timeout(TOKEN_USE_WAIT, api.shared.store.begin()).await
+    {
         api_tokens::used(&mut tx, organisation, token.id, now).await?;
         tx.commit().await?;
     }

@@ -51,3 +51,20 @@ test("another kind keeps shared fields and drops the others", () => {
   assert.deepEqual(set(http, "icmp"), { ...shared, kind: "icmp" });
   assert.deepEqual(set(http, "grpc"), { ...shared, kind: "grpc", http: { auth: { bearer: "t" } }, tls: { verify: false } });
 });
+
+const optionAt = (sections, field) => sections.flatMap(({ options }) => options).find(({ at }) => at === field);
+
+test("a taken value alone is the url of a step, and anything around it makes a path", () => {
+  const { set } = optionAt(optionAt(SECTIONS, "flow.steps").steps.sections, "step.path");
+  const link = set({ step: {} }, "{{next}}");
+  assert.deepEqual(link.step, { path: "", url: "{{next}}" });
+  for (const path of ["/{{next}}", "{{next}}/items", "{{a}}{{b}}"]) assert.deepEqual(set(link, path).step, { path });
+});
+
+test("graphql goes with its last value", () => {
+  const [query, variables] = ["query", "variables"].map((name) => optionAt(SECTIONS, `http.graphql.${name}`).set);
+  const both = variables(query({}, "{ a }"), { id: 1 });
+  assert.deepEqual(both.http.graphql, { query: "{ a }", variables: { id: 1 } });
+  assert.deepEqual(query(both, undefined).http.graphql, { query: "", variables: { id: 1 } });
+  assert.deepEqual(variables(query(both, undefined), undefined).http, {});
+});

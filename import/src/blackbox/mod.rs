@@ -23,7 +23,7 @@ use periods::Periods;
 use serde_json::Value;
 
 const MODULES: Search = Search {
-    words: &["prober:"],
+    keys: &["prober"],
     is_wanted: |value| {
         value["modules"]
             .as_object()
@@ -32,7 +32,7 @@ const MODULES: Search = Search {
 };
 
 const JOBS: Search = Search {
-    words: &["job_name:"],
+    keys: &["job_name"],
     is_wanted: |value| {
         let keys = ["scrape_configs", "scrape_config_files", "job_name"];
         keys.iter().any(|key| value.get(key).is_some()) || !kubernetes::jobs(value).is_empty()

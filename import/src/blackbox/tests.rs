@@ -66,8 +66,7 @@ scrape_configs:
   - { job_name: name, params: { module: [name] }, static_configs: [{ targets: [192.0.2.1, 192.0.2.2] }] }
 "#;
     let imported = convert(&yaml(modules), &yaml(jobs));
-    let [(_, limit), (_, empty)] = imported.left_out.as_slice() else { panic!("{imported:?}") };
-    assert!(limit.contains("after the first 1 MiB"), "{limit}");
+    let [(_, empty)] = imported.left_out.as_slice() else { panic!("{imported:?}") };
     assert!(empty.contains("NOERROR without a record"), "{empty}");
 }
 

@@ -49,10 +49,8 @@ const SERVER: [&str; 10] = [
     "web",
 ];
 
-const SEARCH: Search = Search {
-    words: &["conditions:", "external-endpoints:", "alerting:"],
-    is_wanted: is_configuration,
-};
+const SEARCH: Search =
+    Search { keys: &["conditions", "external-endpoints", "alerting"], is_wanted: is_configuration };
 
 /// Kubernetes also has `endpoints`, and Prometheus has `alerting`.
 fn is_configuration(value: &Value) -> bool {

@@ -2,16 +2,19 @@
 //!
 //! The document stays a JSON value, so that a mistake in one operation does not stop the others.
 
-use crate::file;
+use crate::Json;
+use crate::documents::{self, Search};
 use crate::imported::Imported;
-use anyhow::{Result, anyhow, bail};
+pub(super) use crate::values::plain;
+use anyhow::{Result, bail};
 use hyperverge_protocol::egress::percent_decode;
 use serde_json::Value;
 use serde_saphyr::options::{DuplicateKeyPolicy, NonFiniteFloatPolicy};
-use std::path::Path;
 
 /// The most keys and values of a YAML document. Large APIs exceed the parser's default.
-const YAML_NODES: usize = 10_000_000;
+pub(super) const YAML_NODES: usize = 10_000_000;
+/// Has the other files of a document by name. A text says why one is not read.
+pub(super) const FILES_KEY: &str = "x-files";
 /// The most references that lead from one to the next.
 const HOPS: usize = 32;
 const METHODS: [&str; 9] =
@@ -50,9 +53,15 @@ impl Operation<'_> {
     }
 }
 
-pub(super) fn read(path: &Path) -> Result<Value> {
-    parse(&file::text(path)?, YAML_NODES)
-        .map_err(|why| anyhow!("{} is neither YAML nor JSON: {why}", path.display()))
+/// The document itself, or the one that a ConfigMap or the like holds.
+pub(crate) fn embedded(root: Value) -> Value {
+    let is_wanted = |value: &Value| value.get("paths").is_some() && Document::new(value).is_ok();
+    if Document::new(&root).is_ok() {
+        return root;
+    }
+    let outer = documents::Document { value: root, ..Default::default() };
+    let found = Search { keys: &["paths"], is_wanted }.run(&outer, &mut Imported::default());
+    found.into_iter().next().unwrap_or(outer.value)
 }
 
 pub(crate) fn parse(text: &str, nodes: usize) -> Result<Value, String> {
@@ -71,7 +80,8 @@ pub(crate) fn parse(text: &str, nodes: usize) -> Result<Value, String> {
             enforce_alias_anchor_ratio: false,
         },
     };
-    serde_saphyr::from_str_with_options(text, options).map_err(|error| crate::yaml_message(&error))
+    let root = serde_saphyr::from_str_with_options(text, options);
+    root.map(|Json(root)| root).map_err(|error| crate::yaml_message(&error))
 }
 
 /// The items of a list. Anything else has none.
@@ -82,11 +92,6 @@ pub(super) fn items(value: &Value) -> impl Iterator<Item = &Value> {
 /// The keys and values of an object. Anything else has none.
 pub(super) fn entries(value: &Value) -> impl Iterator<Item = (&str, &Value)> {
     value.as_object().into_iter().flatten().map(|(key, value)| (key.as_str(), value))
-}
-
-/// A text without its quotes, or any other value as JSON.
-pub(super) fn plain(value: &Value) -> String {
-    value.as_str().map_or_else(|| value.to_string(), str::to_owned)
 }
 
 impl<'a> Document<'a> {
@@ -106,9 +111,34 @@ impl<'a> Document<'a> {
         let Some(pointer) = reference.strip_prefix('#') else {
             return Err(format!("`{reference}` is in another file, which is not read"));
         };
-        let decoded = percent_decode(pointer).and_then(|pointer| self.root.pointer(&pointer));
-        let target = decoded.or_else(|| self.root.pointer(pointer));
-        target.ok_or_else(|| format!("`{reference}` is not in the document"))
+        let decoded = percent_decode(pointer).and_then(|pointer| self.at(&pointer, &mut 0));
+        let target = decoded.or_else(|| self.at(pointer, &mut 0));
+        let Some(in_file) = pointer.strip_prefix(&format!("/{FILES_KEY}/")) else {
+            return target.ok_or_else(|| format!("`{reference}` is not in the document"));
+        };
+        let (file, part) = in_file.split_once('/').unwrap_or((in_file, ""));
+        let file = unescaped(&file.replace("%25", "%"));
+        match self.root[FILES_KEY][&file].as_str() {
+            Some(why) => Err(format!("`{file}` is not read: {why}")),
+            None => target.ok_or_else(|| format!("`#/{part}` is not in `{file}`")),
+        }
+    }
+
+    /// The value at a JSON pointer. In a document of several files, its way may lead through references.
+    fn at(self, pointer: &str, hops: &mut usize) -> Option<&'a Value> {
+        let mut value = self.root;
+        for step in pointer.strip_prefix('/').map(|steps| steps.split('/')).into_iter().flatten() {
+            let step = unescaped(step);
+            let child =
+                |of: &'a Value| of.get(&step).or_else(|| of.get(step.parse::<usize>().ok()?));
+            while child(value).is_none() && *hops < HOPS {
+                *hops += 1;
+                value =
+                    self.at(&percent_decode(value["$ref"].as_str()?.strip_prefix('#')?)?, hops)?;
+            }
+            value = child(value)?;
+        }
+        (pointer.is_empty() || pointer.starts_with('/')).then_some(value)
     }
 
     /// Follows references to a value that is not a reference.
@@ -123,17 +153,29 @@ impl<'a> Document<'a> {
     /// Lists the operations by path, and reports the paths that cannot be read.
     pub(super) fn operations(self, imported: &mut Imported) -> Vec<Operation<'a>> {
         let mut operations = Vec::new();
-        for (path, item) in entries(&self.root["paths"]) {
-            match self.resolve(item) {
-                _ if path.starts_with("x-") => {}
+        let paths =
+            self.resolve(&self.root["paths"]).map_err(|why| imported.leave_out("paths", why));
+        for (path, item) in entries(paths.unwrap_or(&Value::Null)) {
+            let item = match self.resolve(item) {
+                _ if path.starts_with("x-") => continue,
                 // Other text could continue the host of the base URL.
-                _ if !path.starts_with('/') => imported.leave_out(path, "a path must begin with /"),
-                Err(why) => imported.leave_out(path, why),
-                Ok(item) => operations.extend(METHODS.into_iter().filter_map(|method| {
-                    Some(Operation { method, path, item, fields: item.get(method)? })
-                })),
+                _ if !path.starts_with('/') => Err("a path must begin with /".to_owned()),
+                item => item,
+            };
+            let Ok(item) = item.map_err(|why| imported.leave_out(path, why)) else { continue };
+            for (method, fields) in METHODS.into_iter().filter_map(|it| Some((it, item.get(it)?))) {
+                let operation = Operation { method, path, item, fields };
+                match self.resolve(fields) {
+                    Ok(fields) => operations.push(Operation { fields, ..operation }),
+                    Err(why) => imported.leave_out(&operation.title(), why),
+                }
             }
         }
         operations
     }
+}
+
+/// A step of a JSON pointer as a key.
+fn unescaped(step: &str) -> String {
+    step.replace("~1", "/").replace("~0", "~")
 }

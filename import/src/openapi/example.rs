@@ -15,6 +15,14 @@ pub(super) fn of(document: Document<'_>, parameter: &Value) -> Option<Value> {
     search(document, parameter, DEPTH)
 }
 
+/// Whether the value of a parameter is a default or a choice, which the API must accept.
+pub(super) fn is_fixed(document: Document<'_>, parameter: &Value) -> bool {
+    let schema = document.resolve(&parameter["schema"]).unwrap_or(&Value::Null);
+    let has = |key: &str| parameter.get(key).or_else(|| schema.get(key));
+    has("enum").or(has("const")).is_some()
+        || has("default").is_some_and(|it| of(document, parameter).as_ref() == Some(it))
+}
+
 /// Searches a parameter or a schema. In Swagger 2.0, a parameter is both.
 fn search(document: Document<'_>, fields: &Value, depth: usize) -> Option<Value> {
     let depth = depth.checked_sub(1)?;

@@ -1,25 +1,33 @@
 //! Converts the GET operations of a Swagger 2.0, OpenAPI 3.0 or OpenAPI 3.1 document.
 //!
-//! Only the given file is read. References to other files and URLs are never followed.
+//! It reads no file. For the command line, `bundle` joins a document with its other files first.
 //!
 //! | part of a monitor | module |
 //! |---|---|
+//! | whether there is one | `selection` |
 //! | name | `name` |
 //! | target and headers | `server`, `parameter`, `example`, `style`, `request` |
 //! | credentials | `security` |
-//! | expected status | `response` |
+//! | expected status and content type | `response` |
 //! | schema | `schema`, `translation`, `keyword`, `composition` |
 
+mod bundle;
+#[cfg(test)]
+mod choice_tests;
 mod composition;
+mod dialect;
 mod document;
 mod example;
 mod keyword;
 mod name;
+mod options;
 mod parameter;
 mod request;
 mod response;
 mod schema;
+mod scheme;
 mod security;
+mod selection;
 mod server;
 mod style;
 #[cfg(test)]
@@ -29,105 +37,102 @@ mod translation;
 use super::draft::Draft;
 use super::imported::Imported;
 use anyhow::{Result, ensure};
+use dialect::Dialect;
 use document::{Document, Operation};
 use hyperverge_protocol::monitor::Kind;
 use parameter::Values;
 use request::Request;
+use security::Credentials;
 use serde_json::Value;
 use server::Servers;
-use std::path::PathBuf;
-use translation::Patterns;
 use url::Url;
 
-pub(crate) use document::parse;
+pub use bundle::{BYTES, Bundle};
+pub(crate) use document::{embedded, parse};
+pub use options::{Options, base_url};
 
 /// The most operations of a document.
 const OPERATIONS: usize = 50_000;
 
-/// Options of `import openapi`.
-#[derive(Debug, Default, clap::Args)]
-pub struct Options {
-    /// The document, as JSON or YAML.
-    file: PathBuf,
-    /// Where the API runs. A URL without a path keeps the base path of the document. The default
-    /// is the document's server.
-    #[arg(long, value_name = "URL", value_parser = server::base_url)]
-    base_url: Option<Url>,
-    /// The value of a parameter, such as `id=42`, or `getOrder.id=42` for one operation. Can be
-    /// repeated.
-    #[arg(long = "value", value_name = "NAME=VALUE", value_parser = parameter::pair)]
-    values: Vec<(String, String)>,
-    /// The beginning of each monitor's name. The default is the document's title.
-    #[arg(long, value_name = "NAME")]
-    prefix: Option<String>,
-}
-
-impl Options {
-    /// The options for an uploaded document. The error says what is wrong with `base_url`.
-    pub fn of_upload(
-        base_url: Option<&str>,
-        values: Vec<(String, String)>,
-        prefix: Option<String>,
-    ) -> Result<Self, String> {
-        let base_url = base_url.map(server::base_url).transpose()?;
-        Ok(Self { file: PathBuf::new(), base_url, values, prefix })
-    }
-}
-
 /// What the operations of one document share.
 struct Importer<'a> {
     document: Document<'a>,
+    options: &'a Options,
     servers: Servers,
     values: Values<'a>,
-    patterns: Patterns,
+    dialect: Dialect,
+    credentials: Credentials<'a>,
     prefix: String,
 }
 
-pub fn read(options: &Options) -> Result<Imported> {
-    convert(&document::read(&options.file)?, options)
+pub fn title(root: &Value) -> &str {
+    root["info"]["title"].as_str().unwrap_or("api")
 }
 
-fn convert(root: &Value, options: &Options) -> Result<Imported> {
-    add(root, options, Imported::default())
+/// `location` is the URL of the document, if it has one. A relative server is relative to it.
+pub fn convert(root: &Value, location: Option<&Url>, options: &Options) -> Result<Imported> {
+    add(root, location, options, Imported::default())
 }
 
-pub(crate) fn add(root: &Value, options: &Options, mut imported: Imported) -> Result<Imported> {
+pub(crate) fn add(
+    root: &Value,
+    location: Option<&Url>,
+    options: &Options,
+    mut imported: Imported,
+) -> Result<Imported> {
     let document = Document::new(root)?;
     let operations = document.operations(&mut imported);
     ensure!(operations.len() <= OPERATIONS, "the document has more than {OPERATIONS} operations");
     let (reads, others): (Vec<_>, Vec<_>) = operations.iter().partition(|one| one.method == "get");
-    let title = options.prefix.as_deref().or(root["info"]["title"].as_str());
     let mut importer = Importer {
         document,
-        servers: Servers::new(document, options.base_url.clone(), &reads)?,
+        options,
+        servers: Servers::new(document, (options.base_url.as_deref(), location), &reads)?,
         values: Values::new(&options.values),
-        patterns: Patterns::default(),
-        prefix: name::prefix(title.unwrap_or("api")),
+        dialect: Dialect::new(!options.no_formats),
+        credentials: Credentials::new(document, options.credentials.as_deref())?,
+        prefix: imported.prefix(options.prefix.as_deref(), title(root)),
     };
-    for operation in others {
+    for operation in others.into_iter().filter(|one| selection::is_chosen(options, one)) {
         imported.leave_out(&operation.title(), "only GET operations are imported");
     }
+    // A name must not depend on which others are chosen.
     for (operation, name) in reads.iter().zip(name::all(&importer.prefix, &reads)) {
-        imported.add_as(&name, &operation.title(), importer.monitor(operation));
+        if selection::is_chosen(options, operation) {
+            imported.add_as(&name, &operation.title(), importer.monitor(operation));
+        }
     }
     for name in importer.values.unused() {
         imported.leave_out(&format!("--value {name}"), "no GET operation has this parameter");
     }
+    for choice in selection::unused(options, &operations) {
+        imported.warn(&choice, "it matches no operation");
+    }
+    let warnings = importer.servers.warning().into_iter().map(|what| ("the server", what));
+    let warnings =
+        warnings.chain(importer.credentials.warnings.into_iter().map(|it| ("the credentials", it)));
+    for (whose, what) in warnings.chain(importer.dialect.warning().map(|it| ("the schemas", it))) {
+        imported.warn(whose, what);
+    }
     Ok(imported)
 }
 
-impl Importer<'_> {
-    fn monitor(&mut self, operation: &Operation<'_>) -> Result<Draft, String> {
+impl<'a> Importer<'a> {
+    fn monitor(&mut self, operation: &Operation<'a>) -> Result<Draft, String> {
+        selection::judge(self.options, operation)?;
         let document = self.document;
         let mut request = Request::new(self.servers.of(operation)?, operation.path);
         let mut draft = Draft::new(Kind::Http, "");
-        security::add(document, operation, &self.prefix, &mut request, &mut draft)?;
+        self.credentials.add(operation, &self.prefix, &mut request, &mut draft)?;
         parameter::add(document, operation, &mut self.values, &mut request, &mut draft)?;
         let source = response::add(document, operation, &mut request, &mut draft)?;
+        if self.options.no_content_type {
+            draft.spec.warn.headers.clear();
+        }
         request.add_to(&mut draft);
         security::note_visible_keys(&mut draft);
         if let Some(source) = source {
-            schema::add(document, &source, &mut self.patterns, &mut draft);
+            schema::add(document, &source, &mut self.dialect, &mut draft);
         }
         draft.spec.labels.insert("api".to_owned(), self.prefix.clone());
         Ok(draft)

@@ -3,50 +3,21 @@
 //! `apply` finds a monitor by its name, so a name must not depend on the order of operations.
 
 use super::document::Operation;
-use crate::name::{NAME_CHARS, cut, hashed, slug};
-use std::collections::BTreeMap;
-
-/// The longest prefix, in characters.
-const PREFIX_CHARS: usize = 24;
-
-pub(super) fn prefix(title: &str) -> String {
-    cut(&slug(title), PREFIX_CHARS).to_owned()
-}
+use crate::name::{distinct, words};
 
 /// A name for each operation. A long or shared name ends with a hash of the path.
 pub(super) fn all(prefix: &str, operations: &[&Operation<'_>]) -> Vec<String> {
-    let name = |operation: &&Operation<'_>| match operation.id().unwrap_or(operation.path) {
+    let name = |operation: &Operation<'_>| match operation.id().unwrap_or(operation.path) {
         "/" => format!("{prefix}-root"),
         text => format!("{prefix}-{}", words(text)),
     };
-    let names: Vec<String> = operations.iter().map(name).collect();
-    let mut uses = BTreeMap::<&str, usize>::new();
-    names.iter().for_each(|name| *uses.entry(name).or_default() += 1);
-    let distinct = |(name, operation): (&String, &&Operation<'_>)| {
-        if name.len() <= NAME_CHARS && uses.get(name.as_str()) == Some(&1) {
-            return name.clone();
-        }
-        hashed(name, operation.path)
-    };
-    names.iter().zip(operations).map(distinct).collect()
-}
-
-/// Converts `listOrders` and `list_orders` to `list-orders`.
-pub(super) fn words(text: &str) -> String {
-    let (mut spaced, mut was_lower) = (String::new(), false);
-    for c in text.chars() {
-        if was_lower && c.is_uppercase() {
-            spaced.push(' ');
-        }
-        spaced.push(c);
-        was_lower = c.is_lowercase() || c.is_ascii_digit();
-    }
-    slug(&spaced)
+    distinct(&operations.iter().map(|one| (name(one), one.path)).collect::<Vec<_>>())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::name::NAME_CHARS;
     use serde_json::{Value, json};
     use std::collections::BTreeSet;
 

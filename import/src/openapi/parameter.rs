@@ -4,6 +4,7 @@ use super::document::{Document, Operation, items};
 use super::request::{Place, Request};
 use super::{example, style};
 use crate::draft::Draft;
+use crate::values;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,13 +13,6 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(super) struct Values<'a> {
     given: &'a [(String, String)],
     used: BTreeSet<&'a str>,
-}
-
-/// Reads `--value`.
-pub(super) fn pair(text: &str) -> Result<(String, String), &'static str> {
-    let pair = text.split_once('=').filter(|(name, _)| !name.is_empty());
-    let (name, value) = pair.ok_or("it must be NAME=VALUE, such as id=42")?;
-    Ok((name.to_owned(), value.to_owned()))
 }
 
 impl<'a> Values<'a> {
@@ -37,11 +31,7 @@ impl<'a> Values<'a> {
         let found = [operation.id().and_then(|id| find(&format!("{id}.{name}"))), find(name)];
         self.used.extend(found.iter().flatten().map(|(name, _)| name.as_str()));
         let (_, value) = found.into_iter().flatten().next()?;
-        let is_name = |name: &&str| {
-            !name.is_empty() && name.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'_')
-        };
-        let variable = value.strip_prefix("${").and_then(|rest| rest.strip_suffix('}'));
-        Some(json!(variable.filter(is_name).map_or_else(|| value.clone(), |one| draft.secret(one))))
+        Some(json!(values::text(value, draft)))
     }
 }
 
@@ -54,10 +44,13 @@ pub(super) fn add(
     draft: &mut Draft,
 ) -> Result<(), String> {
     let parameters = declared(document, operation)?;
-    let mut missing = Vec::new();
+    let (mut missing, mut made_up) = (Vec::new(), Vec::new());
     for name in request.placeholders() {
         let parameter = parameters.get(&("path", name.as_str())).copied().unwrap_or(&Value::Null);
         let value = values.take(operation, &name, draft);
+        made_up.extend(
+            (value.is_none() && !example::is_fixed(document, parameter)).then(|| name.clone()),
+        );
         let value = value.or_else(|| example::of(document, parameter));
         // These texts would lead to another path.
         let text = value.map(|value| style::path(parameter, &name, &value));
@@ -79,6 +72,11 @@ pub(super) fn add(
         // An example of credentials is made up.
         let example = || example::of(document, parameter).filter(|_| !is_authorization);
         let value = values.take(operation, name, draft);
+        let is_id =
+            matches!(crate::name::words(name).rsplit('-').next(), Some("id" | "ids" | "uuid"));
+        if value.is_none() && is_required && is_id && !example::is_fixed(document, parameter) {
+            made_up.push(name.to_owned());
+        }
         match value.or_else(|| is_required.then(example).flatten()) {
             Some(value) if place == Place::Query => {
                 for (name, value) in style::query(document.version, parameter, name, &value) {
@@ -93,11 +91,17 @@ pub(super) fn add(
     if needs_body(document, operation, &parameters) {
         return Err("it needs a body, which a GET check does not send".to_owned());
     }
-    if missing.is_empty() {
-        return Ok(());
+    let options = |names: &[String]| {
+        names.iter().map(|name| format!("--value {name}=VALUE")).collect::<Vec<_>>().join(" ")
+    };
+    if !missing.is_empty() {
+        return Err(format!("a required parameter has no known value. Add {}", options(&missing)));
     }
-    let options: Vec<String> = missing.iter().map(|name| format!("--value {name}=VALUE")).collect();
-    Err(format!("a required parameter has no known value. Add {}", options.join(" ")))
+    if !made_up.is_empty() {
+        let what = "it asks for the document's example, which may not exist";
+        draft.warnings.push(format!("{what}. Add {}", options(&made_up)));
+    }
+    Ok(())
 }
 
 /// Parameters by place and name.

@@ -1,10 +1,11 @@
-//! Reads the successful responses of an operation: their statuses, and the schema of their body.
+//! Reads the successful responses of an operation: their statuses, content types and schemas.
 
 use super::document::{Document, Operation, Version, entries, items};
 use super::request::{Place, Request};
 use crate::draft::Draft;
 use hyperverge_protocol::monitor::StatusRange;
 use serde_json::{Value, json};
+use std::collections::BTreeSet;
 
 const REDIRECTS: [u16; 6] = [300, 301, 302, 303, 307, 308];
 
@@ -15,26 +16,40 @@ struct Body<'a> {
     schema: &'a Value,
 }
 
-/// Sets the expected status and `Accept`. Returns the body's schema as the document has it.
+/// Sets the expected status, the content type and `Accept`. Returns the body's schema as the document has it.
 pub(super) fn add(
     document: Document<'_>,
     operation: &Operation<'_>,
     request: &mut Request,
     draft: &mut Draft,
 ) -> Result<Option<Value>, String> {
-    let mut bodies = Vec::new();
-    for response in expect_status(&operation.fields["responses"], draft)? {
+    let (mut bodies, mut types) = (Vec::new(), Some(BTreeSet::new()));
+    for response in expect_status(document.resolve(&operation.fields["responses"])?, draft)? {
         let response = document.resolve(response).unwrap_or_else(|why| {
             draft.leave_out(format!("a response: {why}"));
             &Value::Null
         });
         let forms = forms(document, operation, response);
         if !forms.is_empty() && forms.iter().all(|body| essence(body) == "text/event-stream") {
-            return Err("it answers with a stream of events, which does not end".to_owned());
+            draft.spec.http.stream = true;
+            request.add(Place::Header, "Accept".to_owned(), "text/event-stream".to_owned());
         }
+        // Generators declare JSON for every answer that they know nothing about.
+        let says_little = |body: &Body<'_>| {
+            body.media_type.contains('*')
+                || (essence(body).ends_with("json")
+                    && (crate::loose::is_empty(body.schema) || !is_json(document, body)))
+        };
+        let is_known = !forms.is_empty() && !forms.iter().any(says_little);
+        types = types
+            .filter(|_| is_known)
+            .map(|known| known.into_iter().chain(forms.iter().map(essence)).collect());
         let is_checked = |body: &Body<'_>| body.schema.is_object() && is_json(document, body);
         let forms = forms.into_iter().filter(is_checked);
         bodies.push(forms.min_by_key(|body| essence(body) != "application/json"));
+    }
+    if let Some(types) = types.filter(|types| !types.is_empty()) {
+        draft.spec.warn.headers.insert("Content-Type".to_owned(), pattern(&types));
     }
     let Some(first) = bodies.iter().flatten().next() else { return Ok(None) };
     match request.get(Place::Header, "accept") {
@@ -57,6 +72,15 @@ pub(super) fn add(
         [schema] => schema.clone(),
         _ => json!({ "anyOf": schemas }),
     }))
+}
+
+/// Matches each of these media types, with any parameters.
+fn pattern(types: &BTreeSet<String>) -> String {
+    let escape = |c: char| {
+        if c.is_ascii_punctuation() && !"/-_<>".contains(c) { format!("\\{c}") } else { c.into() }
+    };
+    let types: Vec<String> = types.iter().map(|one| one.chars().map(escape).collect()).collect();
+    format!("(?i)^({}) *(;|$)", types.join("|"))
 }
 
 /// Returns the responses whose body a check may see.

@@ -1,7 +1,8 @@
 //! Cuts the schema of a response out of its document, and gives it to the monitor.
 
+use super::dialect::Dialect;
 use super::document::Document;
-use super::translation::{Patterns, Translation};
+use super::translation::{Loss, Translation};
 use crate::draft::Draft;
 use hyperverge_protocol::schema::Schema;
 use serde_json::Value;
@@ -10,10 +11,10 @@ use serde_json::Value;
 pub(super) fn add(
     document: Document<'_>,
     source: &Value,
-    patterns: &mut Patterns,
+    dialect: &mut Dialect,
     draft: &mut Draft,
 ) {
-    match cut(document, source, patterns) {
+    match cut(document, source, dialect) {
         Ok((schema, left_out)) => {
             draft.left_out.extend(left_out);
             draft.schema =
@@ -27,11 +28,12 @@ pub(super) fn add(
 fn cut(
     document: Document<'_>,
     source: &Value,
-    patterns: &mut Patterns,
+    dialect: &mut Dialect,
 ) -> Result<(Value, Vec<String>), String> {
-    let (mut schema, left_out) = Translation::new(document, patterns, false).run(source)?;
-    if !left_out.is_empty() {
-        (schema, _) = Translation::new(document, patterns, true).run(source)?;
+    let (mut schema, loss, left_out) =
+        Translation::new(document, dialect, Loss::None).run(source)?;
+    if loss > Loss::None {
+        (schema, ..) = Translation::new(document, dialect, loss).run(source)?;
     }
     if schema.is_object() {
         Schema::compile(&schema).map_err(|rule| rule.to_string())?;
@@ -49,7 +51,7 @@ mod tests {
     fn cut_of(version: &str, schemas: Value) -> Result<(Value, Vec<String>), String> {
         let root = json!({ "openapi": version, "definitions": schemas });
         let document = Document::new(&root).expect("a document");
-        cut(document, &root["definitions"]["A"], &mut Patterns::default())
+        cut(document, &root["definitions"]["A"], &mut Dialect::new(true))
     }
 
     #[track_caller]
@@ -75,7 +77,7 @@ Unused: { type: string }
     #[test]
     fn annotations_go_and_properties_of_their_names_stay() {
         let schemas = r#"
-A: { description: a, x-a: 1, format: uuid, $id: a, example: { $ref: a },
+A: { description: a, x-a: 1, format: int64, $id: a, example: { $ref: a },
      properties: { description: { title: a, const: { title: a } }, x-a: {}, $ref: true } }
 "#;
         let expected = "properties: { description: { const: { title: a } }, x-a: {}, $ref: true }";
@@ -102,6 +104,24 @@ A: { oneOf: [{ pattern: "^(?!a)" }, { pattern: "^a" }], not: { $ref: other.yaml 
      patternProperties: { "(?=b)": {} }, additionalProperties: false }
 "#;
         assert_cuts("3.1.0", schemas, r#"anyOf: [{}, { pattern: "^a" }]"#, 3);
+    }
+
+    #[test]
+    fn formats_tell_branches_apart_or_the_choice_may_overlap() {
+        let checked = "oneOf: [{ format: ipv4 }, { format: ipv6 }]";
+        assert_cuts(
+            "3.0.3",
+            &format!("A: {{ {checked} }}"),
+            &format!("{checked}\nx-check-formats: true"),
+            0,
+        );
+        assert_cuts(
+            "3.0.3",
+            "A: { oneOf: [{ format: iban }, { format: bic }] }",
+            "anyOf: [{}, {}]",
+            0,
+        );
+        assert_cuts("3.0.3", "A: { not: { format: iban } }", "{}", 1);
     }
 
     #[test]

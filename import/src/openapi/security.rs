@@ -1,60 +1,137 @@
-//! Converts the security schemes of an operation to credentials.
-//!
-//! Each secret is an environment variable, which `apply` puts in.
+//! Chooses among the security schemes of an operation.
 
-use super::document::{Document, Operation, Version, entries, items, plain};
+use super::document::{Document, Operation, Version, entries, items};
 use super::request::{Place, Request};
-use super::{name, style};
+use super::scheme::{self, Scheme};
 use crate::draft::Draft;
+use crate::name;
+use anyhow::{Result, ensure};
 use hyperverge_control_core::secrets::redact;
-use hyperverge_protocol::monitor::{Auth, Basic, Oauth2};
 use serde_json::{Value, json};
+use std::collections::BTreeSet;
 use url::Url;
 
-const FIXED_TOKEN: &str =
-    "the sign-in of a person: the monitor sends a fixed token, which you must renew";
 const VISIBLE_KEY: &str = "the protection of its key, which viewers can read under this name of a \
     header or parameter: set its variable to `{{secret.NAME}}` of a named secret";
-
-/// A scheme that a monitor can use.
-enum Scheme<'a> {
-    Bearer,
-    Basic,
-    Digest,
-    Key(Place, &'a str),
-    ClientCredentials {
-        token_url: Url,
-        scopes: Vec<String>,
-    },
-    /// A token that only a person can get, by OAuth 2 or OpenID Connect.
-    PersonalToken,
-}
 
 /// The schemes that a request needs together, each with its name.
 type Requirement<'a> = Vec<(&'a str, Scheme<'a>)>;
 
-pub(super) fn add(
-    document: Document<'_>,
-    operation: &Operation<'_>,
-    prefix: &str,
-    request: &mut Request,
-    draft: &mut Draft,
-) -> Result<(), String> {
-    let choices = operation.fields.get("security").unwrap_or(&document.root["security"]);
-    let choices = items(choices).map(|choice| requirement(document, choice, &request.base));
-    // No credentials are best. Then come those that stay valid, in the document's order.
-    let best = choices.min_by_key(|choice| match choice {
-        Ok(schemes) if schemes.is_empty() => 0,
-        Ok(schemes) if !schemes.iter().any(|(_, one)| matches!(one, Scheme::PersonalToken)) => 1,
-        Ok(_) => 2,
-        Err(_) => 3,
-    });
-    for (name, scheme) in best.transpose()?.unwrap_or_default() {
-        // `API_` keeps a document from naming a variable that has another purpose.
-        let stem = format!("API_{prefix}_{}", name::words(name)).replace('-', "_").to_uppercase();
-        add_scheme(scheme, &stem, request, draft);
+pub(super) struct Credentials<'a> {
+    document: Document<'a>,
+    /// The schemes of the document by name.
+    defined: &'a Value,
+    wish: Wish<'a>,
+    pub(super) warnings: BTreeSet<String>,
+}
+
+/// `--credentials`.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Wish<'a> {
+    Best,
+    Anonymous,
+    Scheme(&'a str),
+}
+
+impl<'a> Credentials<'a> {
+    pub(super) fn new(document: Document<'a>, wanted: Option<&str>) -> Result<Self> {
+        let defined = document.target(match document.version {
+            Version::Swagger2 => "#/securityDefinitions",
+            Version::OpenApi30 | Version::OpenApi31 => "#/components/securitySchemes",
+        });
+        let defined = defined.and_then(|it| document.resolve(it)).unwrap_or(&Value::Null);
+        let names: Vec<&str> = entries(defined).map(|(name, _)| name).collect();
+        let wish = match wanted.map(str::trim) {
+            None => Wish::Best,
+            Some(wanted) => {
+                let known = names.iter().copied().find(|name| name.eq_ignore_ascii_case(wanted));
+                let all = [names.as_slice(), &["none"]].concat().join(", ");
+                ensure!(
+                    known.is_some() || wanted.eq_ignore_ascii_case("none"),
+                    "--credentials must be one of {all}"
+                );
+                known.map_or(Wish::Anonymous, Wish::Scheme)
+            }
+        };
+        Ok(Self { document, defined, wish, warnings: BTreeSet::new() })
     }
-    Ok(())
+
+    pub(super) fn add(
+        &mut self,
+        operation: &Operation<'a>,
+        prefix: &str,
+        request: &mut Request,
+        draft: &mut Draft,
+    ) -> Result<(), String> {
+        for (name, scheme) in self.choose(operation, &request.base)? {
+            let stem = name::variable(prefix, name);
+            if matches!(scheme, Scheme::Key(Place::Header, header) if header.eq_ignore_ascii_case("authorization"))
+            {
+                let what = "is the whole header `Authorization`. Its variable needs the first word too, such as `Token abc`";
+                self.warnings.insert(format!("`{name}` {what}"));
+            }
+            scheme::add(scheme, &stem, request, draft);
+        }
+        Ok(())
+    }
+
+    fn choose(&mut self, operation: &Operation<'a>, base: &Url) -> Result<Requirement<'a>, String> {
+        let listed =
+            operation.fields.get("security").or_else(|| self.document.root.get("security"));
+        let mut choices: Vec<_> = match (listed, self.wish) {
+            (_, Wish::Anonymous) | (None, Wish::Best) => Vec::new(),
+            // Many documents define a scheme, and do not say where it is needed.
+            (None, Wish::Scheme(name)) => vec![self.requirement([(name, &Value::Null)], base)],
+            (Some(listed), _) => {
+                items(listed).map(|one| self.requirement(entries(one), base)).collect()
+            }
+        };
+        let names = |choice: &Result<Requirement<'_>, String>| {
+            choice.iter().flatten().map(|(name, _)| *name).collect::<Vec<_>>().join("` with `")
+        };
+        let rank = |choice: &Result<Requirement<'_>, String>| match choice {
+            Ok(schemes) if schemes.iter().any(|(name, _)| self.wish == Wish::Scheme(name)) => None,
+            Ok(schemes) => Some(schemes.iter().map(|(_, one)| one.rank()).max().unwrap_or(0)),
+            Err(_) => Some(u8::MAX),
+        };
+        let Some(best) = (0..choices.len()).min_by_key(|at| rank(&choices[*at])) else {
+            return Ok(Vec::new());
+        };
+        // Version 0.3.0 took the first one that does not need a person.
+        let is_lasting = |it: &&Result<Requirement<'_>, String>| {
+            it.as_ref()
+                .is_ok_and(|all| !all.iter().any(|(_, one)| matches!(one, Scheme::PersonalToken)))
+        };
+        let (chosen, first) = (names(&choices[best]), choices.iter().find(is_lasting).map(names));
+        if let Some(first) =
+            first.filter(|it| self.wish == Wish::Best && !chosen.is_empty() && *it != chosen)
+        {
+            let what = format!(
+                "`{chosen}` is used, although `{first}` comes first. --credentials chooses another"
+            );
+            self.warnings.insert(what);
+        }
+        choices.swap_remove(best)
+    }
+
+    /// `wanted` has the names of schemes, each with its scopes.
+    fn requirement(
+        &self,
+        wanted: impl IntoIterator<Item = (&'a str, &'a Value)>,
+        base: &Url,
+    ) -> Result<Requirement<'a>, String> {
+        let mut schemes = Vec::new();
+        for (name, scopes) in wanted {
+            let refusal = |why: &str| format!("its security scheme `{name}` {why}");
+            let fields = self.defined.get(name).ok_or_else(|| refusal("is not in the document"))?;
+            let scheme = scheme::read(self.document.resolve(fields)?, scopes, base);
+            schemes.push((name, scheme.ok_or_else(|| refusal("cannot be imported"))?));
+        }
+        if schemes.iter().filter(|(_, scheme)| !matches!(scheme, Scheme::Key(..))).count() > 1 {
+            return Err("it needs two schemes for the header `Authorization` at once".to_owned());
+        }
+        Ok(schemes)
+    }
 }
 
 /// Adds a note if the control plane would not hide the value of a variable.
@@ -65,73 +142,4 @@ pub(super) fn note_visible_keys(draft: &mut Draft) {
     if draft.secrets.values().any(|placeholder| shown.contains(placeholder)) {
         draft.notes.push(VISIBLE_KEY);
     }
-}
-
-fn requirement<'a>(
-    document: Document<'a>,
-    choice: &'a Value,
-    base: &Url,
-) -> Result<Requirement<'a>, String> {
-    let defined = match document.version {
-        Version::Swagger2 => &document.root["securityDefinitions"],
-        Version::OpenApi30 | Version::OpenApi31 => &document.root["components"]["securitySchemes"],
-    };
-    let mut schemes = Vec::new();
-    for (name, scopes) in entries(choice) {
-        let refusal = |why: &str| format!("its security scheme `{name}` {why}");
-        let fields = defined.get(name).ok_or_else(|| refusal("is not in the document"))?;
-        let scheme = scheme(document.resolve(fields)?, scopes, base);
-        schemes.push((name, scheme.ok_or_else(|| refusal("cannot be imported"))?));
-    }
-    if schemes.iter().filter(|(_, scheme)| !matches!(scheme, Scheme::Key(..))).count() > 1 {
-        return Err("it needs two schemes for the header `Authorization` at once".to_owned());
-    }
-    Ok(schemes)
-}
-
-fn scheme<'a>(fields: &'a Value, scopes: &Value, base: &Url) -> Option<Scheme<'a>> {
-    let word = |key: &str| fields[key].as_str().unwrap_or_default().to_ascii_lowercase();
-    let token_url = match word("flow").as_str() {
-        "application" => &fields["tokenUrl"],
-        _ => &fields["flows"]["clientCredentials"]["tokenUrl"],
-    };
-    Some(match (word("type").as_str(), word("scheme").as_str(), token_url.as_str()) {
-        ("http", "bearer", _) => Scheme::Bearer,
-        ("http", "basic", _) | ("basic", ..) => Scheme::Basic,
-        ("http", "digest", _) => Scheme::Digest,
-        ("apikey", ..) => Scheme::Key(Place::of(&word("in"))?, fields["name"].as_str()?),
-        ("oauth2", _, Some(url)) => Scheme::ClientCredentials {
-            token_url: base.join(url).ok()?,
-            scopes: items(scopes).map(plain).collect(),
-        },
-        ("oauth2" | "openidconnect", ..) => Scheme::PersonalToken,
-        _ => return None,
-    })
-}
-
-fn add_scheme(scheme: Scheme<'_>, stem: &str, request: &mut Request, draft: &mut Draft) {
-    if matches!(scheme, Scheme::PersonalToken) {
-        draft.notes.push(FIXED_TOKEN);
-    }
-    let mut secret = |ending: &str| {
-        draft.secret(&format!("{}{ending}", stem.strip_suffix(ending).unwrap_or(stem)))
-    };
-    let mut login = || Basic { username: secret("_USERNAME"), password: secret("_PASSWORD") };
-    let auth = match scheme {
-        Scheme::Basic => Auth::Basic(login()),
-        Scheme::Digest => Auth::Digest(login()),
-        Scheme::Bearer | Scheme::PersonalToken => Auth::Bearer(secret("_TOKEN")),
-        Scheme::ClientCredentials { token_url, scopes } => Auth::Oauth2(Oauth2 {
-            token_url: token_url.into(),
-            client_id: secret("_CLIENT_ID"),
-            client_secret: secret("_CLIENT_SECRET"),
-            scopes,
-            audience: None,
-        }),
-        Scheme::Key(place, name) => {
-            let name = if place == Place::Query { style::encoded(name) } else { name.to_owned() };
-            return request.add(place, name, secret("_KEY"));
-        }
-    };
-    draft.spec.http.auth = Some(auth);
 }

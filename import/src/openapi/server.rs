@@ -1,10 +1,10 @@
 //! Chooses the URL below which the path of an operation lies.
 
 use super::document::{Document, Operation, Version, entries, items, plain};
-use anyhow::{Result, ensure};
+use anyhow::{Result, anyhow, ensure};
 use hyperverge_protocol::egress::parse_url;
 use serde_json::Value;
-use url::Url;
+use url::{Host, Url};
 
 /// A server of a document.
 #[derive(Debug, Clone, Default)]
@@ -12,13 +12,20 @@ struct Server {
     /// `None` if the URL is relative, or has a variable without a default.
     url: Option<Url>,
     path: String,
+    /// It is on the machine of a developer.
+    is_local: bool,
+    is_relative: bool,
 }
 
 #[derive(Debug)]
 pub(super) struct Servers {
     /// The value of `--base-url`.
     given: Option<Url>,
+    /// The URL of the document.
+    location: Option<Url>,
     shared: Server,
+    /// The servers of the document differ in what `--base-url` does not replace.
+    has_choice: bool,
 }
 
 /// Reads `--base-url`.
@@ -33,14 +40,28 @@ pub(super) fn base_url(text: &str) -> Result<Url, String> {
 impl Servers {
     pub(super) fn new(
         document: Document<'_>,
-        given: Option<Url>,
+        (given, location): (Option<&str>, Option<&Url>),
         operations: &[&Operation<'_>],
     ) -> Result<Self> {
-        let shared = match document.version {
-            Version::Swagger2 => swagger_server(document.root),
-            Version::OpenApi30 | Version::OpenApi31 => listed(document.root).unwrap_or_default(),
+        let given = given.map(base_url).transpose().map_err(|why| anyhow!("--base-url: {why}"))?;
+        let mut servers = Self {
+            given,
+            location: location.cloned(),
+            shared: Server::default(),
+            has_choice: false,
         };
-        let servers = Self { given, shared };
+        let all = match document.version {
+            Version::Swagger2 => vec![swagger_server(document.root, location)],
+            Version::OpenApi30 | Version::OpenApi31 => listed(document.root),
+        };
+        let relative = || Server { is_relative: true, ..Server::default() };
+        servers.shared = servers.best(&all).unwrap_or_else(relative);
+        servers.has_choice = match &servers.given {
+            Some(given) => {
+                given.path() == "/" && all.iter().any(|one| one.path != servers.shared.path)
+            }
+            None => all.len() > 1,
+        };
         ensure!(
             operations.is_empty() || operations.iter().any(|one| servers.url(one).is_some()),
             "the document names no absolute server. Add --base-url, such as https://api.example.com"
@@ -50,7 +71,7 @@ impl Servers {
 
     /// `Err` says why the operation has no server.
     pub(super) fn of(&self, operation: &Operation<'_>) -> Result<Url, String> {
-        let own = own_server(operation).and_then(|server| server.url);
+        let own = self.own_server(operation).and_then(|server| server.url);
         if let (Some(_), Some(own), Some(shared)) = (&self.given, own, &self.shared.url)
             && own.origin() != shared.origin()
         {
@@ -59,26 +80,64 @@ impl Servers {
         self.url(operation).ok_or_else(|| "it has no absolute server. Add --base-url".to_owned())
     }
 
+    /// Names the server that was chosen among several.
+    pub(super) fn warning(&self) -> Option<String> {
+        let url = self.url_of(self.shared.clone()).filter(|_| self.has_choice)?;
+        Some(format!(
+            "the document has several, and the monitors use {url}. --base-url with a path chooses another"
+        ))
+    }
+
     fn url(&self, operation: &Operation<'_>) -> Option<Url> {
-        let server = own_server(operation).unwrap_or_else(|| self.shared.clone());
+        self.url_of(self.own_server(operation).unwrap_or_else(|| self.shared.clone()))
+    }
+
+    fn url_of(&self, server: Server) -> Option<Url> {
+        let beside = || self.location.as_ref()?.origin().ascii_serialization().parse().ok();
         let mut url = match &self.given {
             Some(given) if given.path() != "/" => return Some(given.clone()),
             Some(given) => given.clone(),
-            None => server.url.or_else(|| self.shared.url.clone())?,
+            None => (server.url.or_else(|| self.shared.url.clone()))
+                .or_else(|| beside().filter(|_| server.is_relative))?,
         };
         url.set_path(&server.path);
         Some(url)
     }
+
+    fn own_server(&self, operation: &Operation<'_>) -> Option<Server> {
+        self.best(&listed(operation.fields)).or_else(|| self.best(&listed(operation.item)))
+    }
+
+    /// The server at the host of `--base-url` or of the document. Else the first one that gives
+    /// what is missing, and is local only if that host is.
+    fn best(&self, servers: &[Server]) -> Option<Server> {
+        let known = self.given.as_ref().or(self.location.as_ref());
+        let rank = |server: &&Server| {
+            let is_there = known
+                .zip(server.url.as_ref())
+                .is_some_and(|(known, url)| known.origin() == url.origin());
+            let lacks_host = server.url.is_none()
+                && self.given.is_none()
+                && !(server.is_relative && known.is_some());
+            let is_elsewhere =
+                !server.is_relative && server.is_local != known.is_some_and(is_local);
+            (!is_there, lacks_host, is_elsewhere, self.given.is_some() && server.path.is_empty())
+        };
+        servers.iter().min_by_key(rank).cloned()
+    }
 }
 
-fn own_server(operation: &Operation<'_>) -> Option<Server> {
-    listed(operation.fields).or_else(|| listed(operation.item))
+fn is_local(url: &Url) -> bool {
+    match url.host() {
+        Some(Host::Domain(name)) => name == "localhost" || name.ends_with(".localhost"),
+        Some(Host::Ipv4(address)) => address.is_loopback() || address.is_unspecified(),
+        Some(Host::Ipv6(address)) => address.is_loopback(),
+        None => false,
+    }
 }
 
-/// The first absolute one of the `servers`, or else the first one.
-fn listed(parent: &Value) -> Option<Server> {
-    let servers = || items(&parent["servers"]).filter_map(server);
-    servers().find(|server| server.url.is_some()).or_else(|| servers().next())
+fn listed(parent: &Value) -> Vec<Server> {
+    items(&parent["servers"]).filter_map(server).collect()
 }
 
 fn server(fields: &Value) -> Option<Server> {
@@ -89,18 +148,39 @@ fn server(fields: &Value) -> Option<Server> {
             text = text.replace(&format!("{{{name}}}"), &default.replace('{', "%7B"));
         }
     }
-    let path = match text.split_once("//") {
-        Some((_, rest)) => rest.find('/').map_or("", |at| &rest[at..]),
-        None if text.starts_with('/') => &text,
-        None => "",
+    // Without a scheme, `localhost:8080/v1` and `api.example.com/v1` still begin with a host.
+    let first = text.split('/').next().unwrap_or_default();
+    let is_host = first == "localhost"
+        || first.contains([':', '{'])
+        || first.contains(|c: char| c.is_ascii_alphabetic())
+            && first
+                .rsplit_once('.')
+                .is_some_and(|(_, end)| end.starts_with(|c: char| c.is_ascii_alphabetic()));
+    let after_scheme =
+        text.split_once("//").map(|(_, rest)| rest).or(is_host.then_some(text.as_str()));
+    let path = match after_scheme {
+        Some(rest) => rest.find('/').map_or("", |at| &rest[at..]),
+        None => text.trim_start_matches('.'),
     };
+    let is_local = after_scheme
+        .and_then(|rest| Url::parse(&format!("http://{rest}")).ok())
+        .is_some_and(|url| is_local(&url));
     let url = base_url(&text).ok().filter(|_| !text.contains('{'));
-    Some(Server { url, path: path.to_owned() })
+    Some(Server {
+        url,
+        path: path.trim_end_matches('/').to_owned(),
+        is_local,
+        is_relative: after_scheme.is_none(),
+    })
 }
 
-fn swagger_server(root: &Value) -> Server {
+fn swagger_server(root: &Value, location: Option<&Url>) -> Server {
     let has = |scheme: &str| items(&root["schemes"]).any(|listed| listed == scheme);
-    let scheme = if has("http") && !has("https") { "http" } else { "https" };
-    let url = root["host"].as_str().and_then(|host| base_url(&format!("{scheme}://{host}")).ok());
-    Server { url, path: root["basePath"].as_str().unwrap_or_default().to_owned() }
+    let is_plain =
+        !has("https") && (has("http") || location.is_some_and(|it| it.scheme() == "http"));
+    let scheme = if is_plain { "http" } else { "https" };
+    let host = root["host"].as_str().filter(|host| !host.is_empty());
+    let url = host.and_then(|host| base_url(&format!("{scheme}://{host}")).ok());
+    let path = root["basePath"].as_str().unwrap_or_default().to_owned();
+    Server { url, path, is_local: false, is_relative: host.is_none() }
 }

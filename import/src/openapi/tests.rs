@@ -7,8 +7,8 @@ use serde_json::json;
 
 fn options(base_url: Option<&str>, values: &[&str]) -> Options {
     Options {
-        base_url: base_url.map(|url| server::base_url(url).expect("a URL")),
-        values: values.iter().map(|one| parameter::pair(one).expect("a pair")).collect(),
+        base_url: base_url.map(str::to_owned),
+        values: values.iter().map(|one| crate::values::pair(one).expect("a pair")).collect(),
         ..Options::default()
     }
 }
@@ -16,7 +16,7 @@ fn options(base_url: Option<&str>, values: &[&str]) -> Options {
 /// Imports an OpenAPI 3.0 document with the title `a`, a server, and these further fields.
 fn import(fields: &str, values: &[&str]) -> Imported {
     let head = "openapi: 3.0.3\ninfo: { title: a }\nservers: [{ url: 'https://a.example' }]";
-    convert(&yaml(&format!("{head}{fields}")), &options(None, values)).expect("imported")
+    convert(&yaml(&format!("{head}{fields}")), None, &options(None, values)).expect("imported")
 }
 
 fn field(imported: &Imported, pointer: &str) -> Value {
@@ -56,13 +56,14 @@ definitions:
       basic: { username: "${API_PET_SHOP_LOGIN_USERNAME}", password: "${API_PET_SHOP_LOGIN_PASSWORD}" }
   expect: { status: ["200"] }
   warn:
+    headers: { Content-Type: "(?i)^(application/json|application/xml) *(;|$)" }
     schema:
       $ref: "#/$defs/Pet"
       $defs: { Pet: { type: object, properties: { name: { type: [string, "null"] } } } }
 - { name: pet-shop-photo, target: "https://pets.example/v2/photo", labels: { api: pet-shop },
     expect: { status: ["200"] } }
 "##;
-    let imported = convert(&yaml(document), &Options::default()).expect("imported");
+    let imported = convert(&yaml(document), None, &Options::default()).expect("imported");
     assert_gives(&imported, monitors, &["DELETE /pets/{id}: only GET operations are imported"]);
 }
 
@@ -71,15 +72,25 @@ fn the_base_url_replaces_the_server() {
     let target = |servers: &str, base_url| {
         let document =
             format!("openapi: 3.1.0\nservers: {servers}\npaths: {{ /a: {{ get: {{}} }} }}");
-        let imported = convert(&yaml(&document), &options(base_url, &[])).ok()?;
+        let imported = convert(&yaml(&document), None, &options(base_url, &[])).ok()?;
         Some(imported.monitors[0].spec.target.clone())
     };
     let with_variable = "[{ url: 'https://{r}.example/v1/', variables: { r: { default: eu } } }]";
+    let local_first = "[{ url: 'http://localhost:8080' }, { url: 'https://c.example/v1' }]";
     for (servers, base_url, expected) in [
         (with_variable, None, Some("https://eu.example/v1/a")),
         (with_variable, Some("http://b.example:81"), Some("http://b.example:81/v1/a")),
         (with_variable, Some("https://b.example/v2/"), Some("https://b.example/v2/a")),
         ("[{ url: /v1 }]", Some("https://b.example"), Some("https://b.example/v1/a")),
+        ("[{ url: v1 }]", Some("https://b.example"), Some("https://b.example/v1/a")),
+        (
+            "[{ url: /v1 }, { url: 'https://c.example' }]",
+            Some("https://b.example"),
+            Some("https://b.example/v1/a"),
+        ),
+        (local_first, Some("https://b.example"), Some("https://b.example/v1/a")),
+        (local_first, Some("http://localhost:1"), Some("http://localhost:1/a")),
+        (local_first, None, Some("https://c.example/v1/a")),
         ("[{ url: /v1 }]", None, None),
         ("[{ url: 'https://{tenant}.example' }]", None, None),
     ] {
@@ -117,8 +128,9 @@ paths:
   /a/{id}: { get: { parameters: [{ name: Authorization, in: header, required: true, example: a }] } }
   /b: { $ref: "https://b.example/paths.yaml" }
   /c: { get: { requestBody: { required: true } } }
-  /d: { get: { responses: { 200: { content: { text/event-stream: {} } } } } }
+  /d: { get: { deprecated: true } }
   /e: { get: { security: [{ unknown: [] }] } }
+  /f.uninstall: { get: { operationId: f } }
 "#;
     let report = [
         ".b.example/: a path must begin with /",
@@ -126,8 +138,10 @@ paths:
         "GET /a/{id}: a required parameter has no known value. \
             Add --value id=VALUE --value Authorization=VALUE",
         "GET /c: it needs a body, which a GET check does not send",
-        "GET /d: it answers with a stream of events, which does not end",
+        "GET /d: it is deprecated. To import it too, add `--path / --operation /d`",
         "GET /e: its security scheme `unknown` is not in the document",
+        "GET /f.uninstall: it seems to uninstall something, and each check would repeat that. \
+            To import it too, add `--path / --operation f`",
         "--value typo: no GET operation has this parameter",
     ];
     assert_gives(&import(paths, &["typo=1"]), "[]", &report);
@@ -193,22 +207,22 @@ paths:
   /a: { get: { responses: { 200: { content: { application/json: { schema: { $ref: "#/x-loop" } } } } } } }
 "##;
     let imported = import(paths, &[]);
-    assert_eq!(field(&imported, "/warn"), json!([null]));
+    assert_eq!(field(&imported, "/warn/schema"), json!([null]));
     assert!(imported.left_out[0].1.starts_with("the schema: it must"), "{:?}", imported.left_out);
 }
 
 #[test]
 fn another_kind_of_file_is_refused() {
     for file in ["a text", "{ openapi: 4.0.0 }", "{ swagger: '1.2' }"] {
-        assert!(convert(&yaml(file), &Options::default()).is_err(), "{file}");
+        assert!(convert(&yaml(file), None, &Options::default()).is_err(), "{file}");
     }
 }
 
 #[test]
 fn our_own_document_imports_with_all_its_schemas() {
-    let file = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/openapi.json").into();
-    let options = Options { file, ..options(Some("https://hyperverge.example"), &[]) };
-    let imported = read(&options).expect("imported");
+    let root = serde_json::from_str(include_str!("../../../docs/openapi.json")).expect("JSON");
+    let options = options(Some("https://hyperverge.example"), &[]);
+    let imported = convert(&root, None, &options).expect("imported");
     let list = imported.monitors.iter().find(|one| one.spec.name == "hyperverge-list-monitors");
     let list = resource::of(list.expect("a monitor"));
     assert_eq!(list["http"]["auth"]["bearer"], "${API_HYPERVERGE_BEARER_TOKEN}");

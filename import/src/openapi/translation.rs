@@ -2,25 +2,35 @@
 //!
 //! Each referenced schema goes into `$defs` once, so recursion needs no special case.
 
+use super::dialect::Dialect;
 use super::document::{Document, Version, entries, items};
 use super::{composition, keyword};
 use crate::name::UniqueNames;
 use hyperverge_protocol::limits::SCHEMA_BYTES;
-use hyperverge_protocol::schema::is_pattern;
+use hyperverge_protocol::schema::CHECK_FORMATS;
 use serde_json::{Map, Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The most nested schemas. Each takes up to four levels of a file, and `apply` reads 128.
 const DEPTH: usize = 28;
 
-/// Whether each pattern compiles. Documents repeat their patterns, and compiling is slow.
-pub(super) type Patterns = BTreeMap<String, bool>;
+/// What a translation has lost. A choice between the rest may then have several answers.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Loss {
+    None,
+    /// Avoids `oneOf`.
+    Formats,
+    /// Also avoids `not` and `if`, where a dropped rule could refuse a good answer.
+    Rules,
+}
 
 pub(super) struct Translation<'a, 'p> {
     document: Document<'a>,
-    patterns: &'p mut Patterns,
-    /// Avoids `oneOf`, `not` and `if`, where a dropped rule could refuse a good answer.
-    is_lenient: bool,
+    dialect: &'p mut Dialect,
+    /// The loss of an earlier try.
+    expected: Loss,
+    has_formats: bool,
+    dropped_formats: usize,
     /// The name in `$defs` of each reference.
     names: BTreeMap<&'a str, String>,
     taken: UniqueNames,
@@ -32,22 +42,37 @@ pub(super) struct Translation<'a, 'p> {
 }
 
 impl<'a, 'p> Translation<'a, 'p> {
-    pub(super) fn new(
-        document: Document<'a>,
-        patterns: &'p mut Patterns,
-        is_lenient: bool,
-    ) -> Self {
-        let (names, taken, pending, left_out) = Default::default();
-        Self { document, patterns, is_lenient, names, taken, pending, bytes: 0, left_out }
+    pub(super) fn new(document: Document<'a>, dialect: &'p mut Dialect, expected: Loss) -> Self {
+        let (names, taken, pending, left_out, has_formats, dropped_formats) = Default::default();
+        Self {
+            document,
+            dialect,
+            expected,
+            has_formats,
+            dropped_formats,
+            names,
+            taken,
+            pending,
+            bytes: 0,
+            left_out,
+        }
     }
 
-    /// Returns the schema and the rules that it lacks. `Err` is the limit that it exceeds.
-    pub(super) fn run(mut self, source: &'a Value) -> Result<(Value, Vec<String>), String> {
+    /// Returns the schema, its loss, and the rules that it lacks. `Err` is the limit that it exceeds.
+    pub(super) fn run(mut self, source: &'a Value) -> Result<(Value, Loss, Vec<String>), String> {
         let mut schema = self.schema(source, &BTreeSet::new(), 0)?;
         while let Some((name, source)) = self.pending.pop() {
             schema["$defs"][name] = self.schema(source, &BTreeSet::new(), 0)?;
         }
-        Ok((schema, self.left_out.into_iter().collect()))
+        if self.has_formats {
+            schema[CHECK_FORMATS] = true.into();
+        }
+        let loss = match (self.left_out.len(), self.dropped_formats) {
+            (0, 0) => Loss::None,
+            (0, _) => Loss::Formats,
+            _ => Loss::Rules,
+        };
+        Ok((schema, loss, self.left_out.into_iter().collect()))
     }
 
     /// `inherited` has the write-only properties of the schemas around it for the same value.
@@ -73,8 +98,14 @@ impl<'a, 'p> Translation<'a, 'p> {
             rules = keyword::rules(fields, &write_only);
             self.bytes += json!(rules).to_string().len() - "{}".len();
             for (keyword, value) in entries(source) {
+                let before = self.dropped_formats;
                 rules.extend(self.nested(source, keyword, value, &write_only, depth + 1)?);
+                if matches!(keyword, "not" | "if") && self.dropped_formats > before {
+                    self.left_out
+                        .insert(format!("`{keyword}` of the schema: its format is not checked"));
+                }
             }
+            self.add_format(source, &mut rules);
             self.add_patterns(source, &mut rules);
         }
         rules.extend(reference.and_then(|one| self.refer(one)).map(|one| ("$ref".into(), one)));
@@ -92,12 +123,12 @@ impl<'a, 'p> Translation<'a, 'p> {
     ) -> Result<Option<(String, Value)>, String> {
         let none = BTreeSet::new();
         // A discriminator chooses the branch, so several may match.
-        let may_overlap = self.is_lenient || parent.get("discriminator").is_some();
+        let may_overlap = self.expected > Loss::None || parent.get("discriminator").is_some();
         let keyword = match keyword {
             "oneOf" if may_overlap && parent.get("anyOf").is_some() => return Ok(None),
             "oneOf" if may_overlap => "anyOf",
             "not" | "if" | "then" | "else" | "unevaluatedItems" | "unevaluatedProperties"
-                if self.is_lenient =>
+                if self.expected == Loss::Rules =>
             {
                 return Ok(None);
             }
@@ -142,6 +173,16 @@ impl<'a, 'p> Translation<'a, 'p> {
         Ok(Some((keyword.to_owned(), translated)))
     }
 
+    fn add_format(&mut self, source: &Value, rules: &mut Map<String, Value>) {
+        let Some(format) = source["format"].as_str() else { return };
+        if self.dialect.has_format(format) {
+            self.has_formats = true;
+            rules.insert("format".to_owned(), json!(format));
+        } else {
+            self.dropped_formats += 1;
+        }
+    }
+
     /// Keeps the patterns that an agent can compile.
     fn add_patterns(&mut self, source: &Value, rules: &mut Map<String, Value>) {
         if let Some(pattern) = source["pattern"].as_str().filter(|one| self.compiles(one)) {
@@ -160,8 +201,7 @@ impl<'a, 'p> Translation<'a, 'p> {
     }
 
     fn compiles(&mut self, pattern: &str) -> bool {
-        let known = self.patterns.entry(pattern.to_owned());
-        let compiles = *known.or_insert_with(|| is_pattern(pattern));
+        let compiles = self.dialect.has_pattern(pattern);
         if !compiles {
             let line = format!("the pattern `{pattern}` of the schema: an agent cannot compile it");
             self.left_out.insert(line);

@@ -6,7 +6,9 @@ pub(crate) use budget::Budget;
 pub use budget::TOO_LARGE;
 
 use crate::documents::{Document, Origin};
-use crate::{Imported, blackbox, file, gatus, openapi, openstatus, uptime_kuma, variables};
+use crate::{
+    Imported, blackbox, file, gatus, openapi, openstatus, postman, uptime_kuma, urls, variables,
+};
 use anyhow::{Context, Result, anyhow, ensure};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
@@ -31,6 +33,9 @@ pub enum Format {
     Openstatus,
     Blackbox,
     Openapi(openapi::Options),
+    /// A collection, and optionally an environment.
+    Postman(postman::Options),
+    Urls,
 }
 
 #[derive(Debug)]
@@ -39,6 +44,8 @@ pub struct Conversion {
     pub resources: Vec<Value>,
     /// The name of a monitor or section, and what was not converted.
     pub left_out: Vec<(String, String)>,
+    /// What was converted, but needs a look, in the same form.
+    pub warnings: Vec<(String, String)>,
     /// The variables without a value.
     pub unset: BTreeSet<String>,
 }
@@ -63,7 +70,7 @@ pub async fn convert(
         resources.push(resource);
     }
     ensure!(!budget.is_spent(), TOO_LARGE);
-    Ok(Conversion { resources, left_out: imported.left_out, unset })
+    Ok(Conversion { resources, left_out: imported.left_out, warnings: imported.warnings, unset })
 }
 
 async fn import(format: Format, files: Vec<File>, budget: &Budget) -> Result<Imported> {
@@ -77,7 +84,21 @@ async fn import(format: Format, files: Vec<File>, budget: &Budget) -> Result<Imp
         }
         Format::Openapi(options) => {
             let parse: Parse = |text, nodes| Ok(vec![openapi::parse(text, nodes)?]);
-            imported = openapi::add(&document(only(files, "file")?, parse)?, &options, imported)?;
+            let root = openapi::embedded(document(only(files, "file")?, parse)?);
+            imported = openapi::add(&root, None, &options, imported)?;
+        }
+        Format::Postman(options) => {
+            let all = files.into_iter().map(|it| document(it, file::parse));
+            let (environments, collections) = all
+                .collect::<Result<Vec<_>>>()?
+                .into_iter()
+                .partition::<Vec<_>, _>(postman::is_environment);
+            imported =
+                postman::add(&only(collections, "collection")?, &environments, &options, imported)?;
+        }
+        Format::Urls => {
+            let file = only(files, "file")?;
+            imported = urls::add(&file::decoded(&file.content), &file.name, imported)?;
         }
         Format::UptimeKuma => {
             let file = only(files, "file")?;

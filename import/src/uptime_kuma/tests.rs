@@ -89,10 +89,7 @@ pages: [{ name: shop, title: "${shop}" }]
     let imported = convert(&yaml(file));
     let monitors =
         r#"[{ name: a, target: "https://a.example", expect: { body_without: "$${price}" } }]"#;
-    let report = [
-        "a: the search for a forbidden text after the first 1 MiB of a body. This holds for all such monitors",
-    ];
-    assert_gives(&imported, monitors, &report);
+    assert_gives(&imported, monitors, &[]);
     assert_eq!(resource::of_page(&imported.pages[0])["title"], "$${shop}");
 }
 

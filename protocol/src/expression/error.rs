@@ -27,9 +27,11 @@ pub(super) enum Error {
     RepeatedKey,
     #[error("the body is not JSON ({0})")]
     NotJson(String),
-    #[error("the body is longer than what was read of it")]
+    #[error("the body is longer than what was read of it; raise `http.body_limit`")]
     Cut,
-    #[error("the body holds more than {0} JSON values")]
+    #[error(
+        "the body holds more than {0} JSON values; `http.body_limit` above 1 MiB allows a million"
+    )]
     JsonTooLarge(usize),
     #[error("a regular expression takes too many steps on this text")]
     Pattern,

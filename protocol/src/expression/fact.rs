@@ -7,7 +7,7 @@ use super::error::Error;
 use super::json;
 use super::value::{List, Map, Text, Value};
 use crate::dns::RecordData;
-use crate::limits::ASSERTION_STEPS;
+use crate::limits::{ASSERTION_STEPS, JSON_VALUES};
 use crate::monitor::{Kind, RecordType};
 use crate::outcome::{DnsFacts, IcmpFacts, Observation, TlsFacts};
 use crate::probes::{self, FactInfo, FactType, FactValue};
@@ -207,6 +207,8 @@ pub struct Facts<'a> {
     cut: bool,
     now_ms: i64,
     values: Option<&'a Values>,
+    /// Multiplies the limits of steps and JSON values.
+    factor: u64,
     steps: Cell<u64>,
     /// Kept, because an expression may read a header 100,000 times.
     joined: OnceCell<Vec<(&'a str, Cow<'a, str>)>>,
@@ -232,6 +234,7 @@ impl<'a> Facts<'a> {
             cut,
             now_ms,
             values: None,
+            factor: 1,
             steps: Cell::new(ASSERTION_STEPS),
             joined: OnceCell::new(),
             text: OnceCell::new(),
@@ -246,9 +249,20 @@ impl<'a> Facts<'a> {
         Self { values, ..self }
     }
 
+    /// Multiplies the limits of steps and JSON values.
+    #[must_use]
+    pub fn with_factor(self, factor: u64) -> Self {
+        Self { factor, steps: Cell::new(factor * ASSERTION_STEPS), ..self }
+    }
+
+    /// What [`Self::with_factor`] has set, or 1.
+    pub fn factor(&self) -> u64 {
+        self.factor
+    }
+
     /// Gives the next expressions a budget of their own.
     pub fn renew_budget(&self) {
-        self.steps.set(ASSERTION_STEPS);
+        self.steps.set(self.factor * ASSERTION_STEPS);
     }
 
     /// The body as JSON, or why it is not JSON. It is parsed only once.
@@ -265,7 +279,7 @@ impl<'a> Facts<'a> {
     pub(super) fn charge(&self, steps: usize) -> Result<(), Error> {
         let left = self.steps.get().checked_sub(steps as u64);
         self.steps.set(left.unwrap_or(0));
-        left.map(|_| ()).ok_or(Error::TooCostly(ASSERTION_STEPS))
+        left.map(|_| ()).ok_or(Error::TooCostly(self.factor * ASSERTION_STEPS))
     }
 
     /// The value of `fact`. `None` if the check has none, such as the duration of a phase that did
@@ -337,7 +351,8 @@ impl<'a> Facts<'a> {
     }
 
     fn json(&self) -> Result<&serde_json::Value, Error> {
-        let read = || if self.cut { Err(Error::Cut) } else { json::read(self.body) };
+        let most = self.factor as usize * JSON_VALUES;
+        let read = || if self.cut { Err(Error::Cut) } else { json::read(self.body, most) };
         self.json.get_or_init(read).as_ref().map_err(Clone::clone)
     }
 

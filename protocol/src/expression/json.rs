@@ -4,16 +4,15 @@
 //! they are created. serde_json limits the depth to 128.
 
 use super::error::Error;
-use crate::limits::JSON_VALUES;
 
 /// Windows and .NET begin texts with this mark. A parser may ignore it (RFC 8259, section 8.1).
 const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 
-pub(super) fn read(body: &[u8]) -> Result<serde_json::Value, Error> {
+pub(super) fn read(body: &[u8], most_values: usize) -> Result<serde_json::Value, Error> {
     let body = body.strip_prefix(BYTE_ORDER_MARK).unwrap_or(body);
     // A short body cannot have too many values.
-    if body.len() >= JSON_VALUES && values(body) > JSON_VALUES {
-        return Err(Error::JsonTooLarge(JSON_VALUES));
+    if body.len() >= most_values && values(body) > most_values {
+        return Err(Error::JsonTooLarge(most_values));
     }
     serde_json::from_slice(body).or_else(|error| {
         // JSON may contain half an emoji (RFC 8259, section 8.2): many programs cut texts there.
@@ -64,9 +63,11 @@ fn values(text: &[u8]) -> usize {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::limits::JSON_VALUES;
 
     #[test]
     fn a_body_is_json_within_its_bounds_or_the_error_says_why() {
+        let read = |body: &[u8]| read(body, JSON_VALUES);
         assert_eq!(read(br#"{"a": [1, "x,[{"]}"#), Ok(serde_json::json!({"a": [1, "x,[{"]})));
         assert_eq!(read(b"\xef\xbb\xbf{}"), Ok(serde_json::json!({})));
         assert!(matches!(read(b"\xef\xbb\xbf\xef\xbb\xbf{}"), Err(Error::NotJson(_))));

@@ -38,7 +38,7 @@ use crate::pattern::{Pattern, PatternRule};
 use error::Error;
 use fact::Fact;
 pub use fact::{Facts, Values};
-use node::Node;
+use node::{Node, Operator};
 use value::Value;
 
 /// Why an expression is refused. The text continues a sentence that begins with the field's name.
@@ -134,6 +134,23 @@ impl Expression {
         let facts = self.facts();
         let any = |wanted: &[Fact]| facts.iter().any(|fact| wanted.contains(fact));
         Uses { body: any(&[Fact::Body, Fact::Json]), headers: any(&[Fact::Headers]) }
+    }
+
+    /// Whether it asks that the body lacks something. A part of the body cannot show that.
+    pub fn denies_body(&self) -> bool {
+        let mut open = vec![(&self.root, false)];
+        while let Some((node, is_denied)) = open.pop() {
+            let turns = match node {
+                Node::Fact(Fact::Body) if is_denied => return true,
+                Node::Not(_) => true,
+                Node::Binary(Operator::Equal, sides) => {
+                    sides.iter().any(|side| matches!(side, Node::Bool(false)))
+                }
+                _ => false,
+            };
+            open.extend(node.children().into_iter().map(|child| (child, is_denied != turns)));
+        }
+        false
     }
 
     /// Checks that the expression is true. Otherwise returns a message with the values that it

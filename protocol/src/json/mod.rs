@@ -10,6 +10,8 @@ mod reader;
 mod trimmed;
 mod unknown;
 
+pub(crate) use unknown::nearest;
+
 use crate::problem::FieldProblem;
 use fault::{Fault, FieldFault};
 use node::{Node, Step};

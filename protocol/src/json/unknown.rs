@@ -28,23 +28,29 @@ const LISTED: usize = 40;
 /// The rule for the field `name`, which is not one of the fields `known`.
 pub(super) fn rule(name: &str, known: &[&str]) -> String {
     const UNKNOWN: &str = "is not a known field";
-    let plain = |name: &str| name.replace(['_', '-', ' '], "").to_ascii_lowercase();
     let sent = plain(name);
     let is_here = |hint: &str| known.contains(&hint.split('.').next().unwrap_or(hint));
     let synonym = SYNONYMS.iter().find(|(other, hint)| *other == sent && is_here(hint));
-    let nearest = || {
-        let distances =
-            known.iter().map(|field| (strsim::damerau_levenshtein(&plain(field), &sent), *field));
-        // Two changes turn a short word into another word.
-        distances.min().filter(|(distance, field)| *distance <= (field.len() / 4).clamp(1, 3))
-    };
-    match synonym.map(|(_, hint)| *hint).or_else(|| nearest().map(|(_, field)| field)) {
+    match synonym.map(|(_, hint)| *hint).or_else(|| nearest(name, known)) {
         Some(hint) => format!("{UNKNOWN}; did you mean `{hint}`?"),
         None if (1..=LISTED).contains(&known.len()) => {
             format!("{UNKNOWN}; the known ones are `{}`", known.join("`, `"))
         }
         None => UNKNOWN.to_owned(),
     }
+}
+
+/// The word of `known` that `name` is probably meant to be.
+pub(crate) fn nearest<'a>(name: &str, known: &[&'a str]) -> Option<&'a str> {
+    let sent = plain(name);
+    let distances = known.iter().map(|it| (strsim::damerau_levenshtein(&plain(it), &sent), *it));
+    let (distance, word) = distances.min()?;
+    // Two changes turn a short word into another word.
+    (distance <= (word.len() / 4).clamp(1, 3)).then_some(word)
+}
+
+fn plain(name: &str) -> String {
+    name.replace(['_', '-', ' '], "").to_ascii_lowercase()
 }
 
 #[cfg(test)]

@@ -21,6 +21,9 @@ pub struct Expect {
     /// The longest time that all phases together may take (icmp: the lookup and the mean round
     /// trip).
     pub latency: Option<Span>,
+    /// http: the longest time from the start of the check to the first byte of the body.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub first_byte: Option<Span>,
     /// http: a substring of the answer's body.
     pub body: Option<String>,
     /// The leaf certificate must be good for at least this many days. A share such as `"25%"` is kept in
@@ -80,6 +83,10 @@ pub struct Expect {
 #[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct Warn {
     pub latency: Option<Span>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub first_byte: Option<Span>,
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub headers: BTreeMap<String, String>,
     pub certificate_days: Option<u32>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub certificate_share: Option<Share>,
@@ -103,6 +110,7 @@ impl Default for Expect {
         Self {
             status: vec![StatusRange { first: 200, last: 299 }],
             latency: None,
+            first_byte: None,
             body: None,
             certificate_days: None,
             certificate_share: None,

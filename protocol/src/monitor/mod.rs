@@ -17,6 +17,7 @@ mod options;
 mod share;
 mod status;
 mod trace;
+mod warnings;
 
 use crate::duration::{Span, seconds, some_seconds};
 use crate::json::{self, Document, Draft, trimmed};
@@ -45,9 +46,9 @@ pub use failure_rate::{FailureRate, FailureShares};
 pub use needs::FEATURES;
 pub(crate) use options::is_default;
 pub use options::{
-    Auth, AwsSigv4, Basic, DnsOptions, DnsTransport, Family, HttpOptions, HttpVersion, IcmpOptions,
-    LoginOptions, Method, NetworkOptions, Oauth2, RecordType, Security, StartTls, Step, TcpOptions,
-    TlsOptions, TlsVersion,
+    Auth, AwsSigv4, Basic, DnsOptions, DnsTransport, Family, Graphql, HttpOptions, HttpVersion,
+    IcmpOptions, LoginOptions, Method, NetworkOptions, Oauth2, RecordType, Security, StartTls,
+    Step, TcpOptions, TlsOptions, TlsVersion,
 };
 pub use share::Share;
 pub use status::StatusRange;
@@ -362,6 +363,11 @@ impl MonitorSpec {
             Auth::Oauth2(client) => Some(client),
             _ => None,
         })
+    }
+
+    /// Whether its results have the time to the first byte of the body.
+    pub fn measures_first_byte(&self) -> bool {
+        self.http.stream || self.expect.first_byte.or(self.warn.first_byte).is_some()
     }
 
     /// Whether certificates must be valid.

@@ -5,6 +5,7 @@
 
 use super::{Aspect, Auth, HttpOptions, Kind, MonitorSpec, RecordType};
 use crate::expression::Expression;
+use crate::schema::checks_formats;
 use std::collections::BTreeSet;
 
 const SHARE: &str = "certificate:share";
@@ -18,10 +19,12 @@ const EACH: &str = "network:each-address";
 const METADATA: &str = "grpc:metadata";
 /// Tokens, signatures, schemas, measurements, placeholders, and what flows and expressions need for them.
 const APIS: &str = "apis:1";
+/// GraphQL, streams, large bodies, formats, the first byte, `warn.headers`, and links and schemas in flows.
+const CONTRACTS: &str = "apis:2";
 
 /// All of these capabilities. An agent of this version has them all.
-pub const FEATURES: [&str; 10] =
-    [APIS, FACTS, SHARE, SERVICES, DIGEST, BODY_HASH, NODE, EACH, METADATA, WITHIN];
+pub const FEATURES: [&str; 11] =
+    [APIS, CONTRACTS, FACTS, SHARE, SERVICES, DIGEST, BODY_HASH, NODE, EACH, METADATA, WITHIN];
 
 impl MonitorSpec {
     /// Those of [`FEATURES`] that an agent needs for this monitor.
@@ -41,7 +44,10 @@ impl MonitorSpec {
             .into_iter()
             .chain([(NODE, self.http.node_header.is_some()), (EACH, self.network.each_address)])
             .chain([(METADATA, !self.grpc.metadata.is_empty()), (APIS, self.needs_apis())])
-            .chain([(WITHIN, self.http.redirects_within.is_some())])
+            .chain([
+                (WITHIN, self.http.redirects_within.is_some()),
+                (CONTRACTS, self.needs_contracts()),
+            ])
             .filter_map(|(word, needed)| needed.then_some(word))
             .collect()
     }
@@ -60,6 +66,15 @@ impl MonitorSpec {
             || !self.measure.is_empty()
             || self.assert.iter().any(|source| needs_apis(source, self.kind))
             || self.flow_needs_apis()
+    }
+
+    fn needs_contracts(&self) -> bool {
+        self.http.graphql.is_some()
+            || self.measures_first_byte()
+            || self.http.takes_large_body()
+            || !self.warn.headers.is_empty()
+            || self.schemas().any(|(_, schema)| checks_formats(schema))
+            || self.flow.steps.iter().any(|it| it.link().is_some() || it.warn.schema.is_some())
     }
 
     fn flow_needs_apis(&self) -> bool {

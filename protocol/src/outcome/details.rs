@@ -63,6 +63,10 @@ pub struct HttpFacts {
     /// SHA-256 of the body, 64 hex digits. Only for monitors that compare bodies.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub body_sha256: String,
+    /// Microseconds from the start of the check to the first byte of the body. Only for streams,
+    /// and for monitors that limit it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub first_byte_us: Option<u64>,
     /// The headers of a failed answer. Cookies are left out, and `***` replaces secrets.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(feature = "openapi", schema(required = false))]
@@ -143,6 +147,7 @@ impl Details {
                 .as_ref()
                 .map(|http| bytes(&http.body_sha256))
                 .unwrap_or_default(),
+            first_byte_us: self.http.as_ref().and_then(|http| http.first_byte_us),
             headers: AnswerHeader::to_wire(self.http.as_ref().map_or(&[], |http| &http.headers)),
             tls: self.tls.as_ref().map(|tls| wire::TlsDetails {
                 version: cut(&tls.version),
@@ -185,6 +190,7 @@ impl Details {
             http: (!details.http_version.is_empty()).then(|| HttpFacts {
                 version: cut(&details.http_version),
                 body_sha256: digits(&details.body_sha256),
+                first_byte_us: details.first_byte_us,
                 headers: AnswerHeader::from_wire(&details.headers),
             }),
             tls: details.tls.as_ref().map(|tls| TlsFacts {

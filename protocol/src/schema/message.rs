@@ -41,13 +41,39 @@ pub(super) fn of(error: &ValidationError<'_, '_>) -> String {
 /// makes the message the same for every check of the same answer.
 fn cause<'e, 's, 'v>(error: &'e ValidationError<'s, 'v>) -> &'e ValidationError<'s, 'v> {
     let depth = |error: &ValidationError<'_, '_>| error.instance_location.tokens.len();
-    let causes = error.causes.iter().filter(|one| !super::rounding::explains(one)).map(cause);
-    let nearest = causes.min_by_key(|one| {
-        (std::cmp::Reverse(depth(one)), matches!(one.kind, ErrorKind::Type { .. }), one.schema_url)
-    });
     let is_choice = matches!(error.kind, ErrorKind::AnyOf | ErrorKind::OneOf(_));
+    let causes = || error.causes.iter().filter(|one| !super::rounding::explains(one));
+    let distance = |one| if is_choice { wrong_tags(one, depth(error) + 1) } else { 0 };
+    let least = causes().map(distance).min();
+    let nearest =
+        causes().filter(|one| Some(distance(one)) == least).map(cause).min_by_key(|one| {
+            (
+                std::cmp::Reverse(depth(one)),
+                matches!(one.kind, ErrorKind::Type { .. }),
+                one.schema_url,
+            )
+        });
     let says_more = |one: &&ValidationError<'_, '_>| {
         !is_choice || depth(one) > depth(error) || !matches!(one.kind, ErrorKind::Type { .. })
     };
     nearest.filter(says_more).unwrap_or(error)
+}
+
+/// Counts the fields at `depth` that differ from their only allowed value, such as a `kind`. They
+/// show that the answer means another branch of a choice.
+fn wrong_tags(error: &ValidationError<'_, '_>, depth: usize) -> usize {
+    let is_tag = match &error.kind {
+        ErrorKind::Const { .. } => true,
+        ErrorKind::Enum { want } => want.len() == 1,
+        _ => false,
+    };
+    let below = error.causes.iter().map(|one| wrong_tags(one, depth));
+    match error.instance_location.tokens.len() {
+        own if own > depth => 0,
+        own if is_tag => usize::from(own == depth),
+        _ if matches!(error.kind, ErrorKind::AnyOf | ErrorKind::OneOf(_)) => {
+            below.min().unwrap_or(0)
+        }
+        _ => below.sum(),
+    }
 }

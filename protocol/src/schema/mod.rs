@@ -2,6 +2,7 @@
 //!
 //! The crate `boon` validates. It has no limit for its work, so `work.rs` counts the steps first.
 
+mod keywords;
 mod message;
 mod patterns;
 mod rounding;
@@ -9,6 +10,7 @@ mod work;
 
 use crate::limits::{SCHEMA_BYTES, SCHEMA_STEPS};
 use boon::{CompileError, Compiler, SchemaIndex, Schemas, SchemeUrlLoader};
+pub(crate) use keywords::unknown_keywords;
 pub use patterns::is_pattern;
 use serde_json::Value;
 use work::{Bound, Graph};
@@ -17,6 +19,13 @@ use work::{Bound, Graph};
 const LOCATION: &str = "urn:hyperverge:schema";
 /// Characters of a part of the schema in a refusal.
 const SHOWN_CHARS: usize = 120;
+
+/// `true` at the root of a schema makes `format` a rule. Since draft 2019-09, it is only a note.
+pub const CHECK_FORMATS: &str = "x-check-formats";
+
+pub(crate) fn checks_formats(source: &Value) -> bool {
+    source[CHECK_FORMATS] == true
+}
 
 /// Why a schema is refused. The text continues a sentence that begins with the field's name.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -66,6 +75,9 @@ impl Schema {
         let (mut compiler, mut compiled) = (Compiler::new(), Schemas::new());
         // The default loader reads files.
         compiler.use_loader(Box::new(SchemeUrlLoader::new()));
+        if checks_formats(source) {
+            compiler.enable_format_assertions();
+        }
         let root = stacker::grow(work::STACK_BYTES, || {
             compiler.add_resource(LOCATION, source.clone()).map_err(invalid)?;
             compiler.compile(LOCATION, &mut compiled).map_err(invalid)
@@ -75,15 +87,16 @@ impl Schema {
 
     /// Checks `answer`. The message names the path and the rule, never the value.
     pub fn judge(&self, answer: &Value) -> Result<(), String> {
-        self.judge_parsed(answer, usize::MAX)
+        self.judge_parsed(answer, usize::MAX, SCHEMA_STEPS)
     }
 
-    /// Like [`Self::judge`], for an answer whose text has at most `bytes`. A short one is faster.
-    pub fn judge_parsed(&self, answer: &Value, bytes: usize) -> Result<(), String> {
+    /// Like [`Self::judge`], within `steps`, for an answer whose text has at most `bytes`. A short
+    /// one is faster.
+    pub fn judge_parsed(&self, answer: &Value, bytes: usize, steps: u64) -> Result<(), String> {
         let depth = self.bound.and_then(|bound| bound.depth_for(bytes));
-        let Some(depth) = depth.or_else(|| self.graph.depth_of(answer)) else {
+        let Some(depth) = depth.or_else(|| self.graph.depth_of(answer, steps)) else {
             return Err(format!(
-                "the answer is too large for the schema: given up after {SCHEMA_STEPS} steps"
+                "the answer is too large for the schema: given up after {steps} steps"
             ));
         };
         stacker::maybe_grow(depth * work::FRAME_BYTES, work::STACK_BYTES, || {

@@ -79,14 +79,14 @@ impl Graph {
             nodes.push(builder.node(schema)?);
         }
         // A loop shows with any value. So does a schema that is too costly for the smallest answer.
-        let (graph, mut walk) = (Self(nodes), Walk::default());
+        let (graph, mut walk) = (Self(nodes), Walk::within(SCHEMA_STEPS));
         let ends = (0..graph.0.len()).try_for_each(|at| walk.visit(&graph, at, &Value::Null, 0));
         ends.map(|()| graph).ok_or(SchemaRule::TooMuchWork)
     }
 
     /// How deep a validation of `value` nests. `None` if it may take too many steps.
-    pub(super) fn depth_of(&self, value: &Value) -> Option<usize> {
-        let mut walk = Walk::default();
+    pub(super) fn depth_of(&self, value: &Value, steps: u64) -> Option<usize> {
+        let mut walk = Walk::within(steps);
         walk.visit(self, 0, value, 0).map(|()| walk.deepest + 1)
     }
 
@@ -198,19 +198,23 @@ fn has_inner_id(value: &Value, keyword: &str) -> bool {
     below.any(|it| is_id(it) || has_inner_id(it, keyword))
 }
 
-#[derive(Default)]
 struct Walk {
     steps: u64,
+    most_steps: u64,
     deepest: usize,
 }
 
 impl Walk {
+    fn within(most_steps: u64) -> Self {
+        Self { steps: 0, most_steps, deepest: 0 }
+    }
+
     fn visit(&mut self, graph: &Graph, at: usize, value: &Value, depth: usize) -> Option<()> {
         let node = &graph.0[at];
         let text = |text: &str| node.text_steps * text.len() as u64 / 32;
         self.steps += node.steps + value.as_str().map_or(0, text);
         self.deepest = self.deepest.max(depth);
-        if self.steps > SCHEMA_STEPS || depth >= SCHEMA_DEPTH {
+        if self.steps > self.most_steps || depth >= SCHEMA_DEPTH {
             return None;
         }
         node.same.iter().try_for_each(|at| self.visit(graph, *at, value, depth + 1))?;
@@ -257,7 +261,7 @@ mod tests {
             let graph = Graph::new(schema).unwrap();
             let bound = graph.bound().unwrap();
             for answer in &answers {
-                let mut walk = Walk::default();
+                let mut walk = Walk::within(SCHEMA_STEPS);
                 walk.visit(&graph, 0, answer, 0).unwrap();
                 let most = bound.steps_per_byte * answer.to_string().len() as u64;
                 assert!(walk.steps <= most && walk.deepest < bound.depth, "{schema} {answer}");

@@ -194,7 +194,10 @@ fn what_cannot_be_evaluated_fails_in_plain_words() {
     let (seen, body) = (seen(), b"{\"a\":");
     let expression = Expression::parse("response.json().a == 1", Kind::Http).expect("good");
     let cut = expression.judge(&Facts::new(&seen, &[], body, true, 0)).expect_err("cut");
-    assert!(cut.ends_with("the body is longer than what was read of it"), "{cut}");
+    assert!(
+        cut.ends_with("the body is longer than what was read of it; raise `http.body_limit`"),
+        "{cut}"
+    );
 }
 
 #[test]

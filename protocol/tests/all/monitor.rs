@@ -75,7 +75,7 @@ fn a_wrong_shape_names_its_dotted_field() {
     refused(
         "http/tags",
         json!(1),
-        "http.tags is not a known field; the known ones are `method`, `headers`, `body`, `redirects`, `redirects_within`, `verify`, `version`, `auth`, `proxy`, `compression`, `body_limit`, `identify`, `node_header`, `placeholders`",
+        "http.tags is not a known field; the known ones are `method`, `headers`, `body`, `graphql`, `redirects`, `redirects_within`, `verify`, `version`, `auth`, `proxy`, `compression`, `body_limit`, `stream`, `identify`, `node_header`, `placeholders`",
     );
     refused("http/metod", json!("GET"), "http.metod is not a known field; did you mean `method`?");
     refused(
@@ -498,14 +498,14 @@ fn a_proxy_is_a_url_without_a_path() {
 
 #[test]
 fn a_body_limit_has_a_ceiling() {
-    for limit in [1, 65_536, 1_048_576] {
+    for limit in [1, 65_536, 1_048_576, 16_777_216] {
         accepted("http", json!({ "body_limit": limit }));
     }
-    for limit in [0, 1_048_577, u32::MAX] {
+    for limit in [0, 16_777_217, u32::MAX] {
         refused(
             "http",
             json!({ "body_limit": limit }),
-            "http.body_limit must be 1 to 1048576 bytes",
+            "http.body_limit must be 1 to 16777216 bytes",
         );
     }
 }

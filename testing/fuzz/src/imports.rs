@@ -24,6 +24,12 @@ const KUMA: &str = r#"{"monitorList": [{"id": 1, "name": "a", "type": "json-quer
  "jsonPath": "a.b[0]", "expectedValue": "c", "headers": "{\"A\": \"b\"}", "accepted_statuscodes": ["200-299"], "tags": [{"name": "t"}]}]}"#;
 const OPENSTATUS: &str = r#"a: {kind: http, frequency: 1m, regions: [ams], request: {url: "https://a.example", headers: {A: b}},
   assertions: [{kind: statusCode, compare: eq, target: 200}, {kind: textBody, compare: contains, target: a}]}"#;
+const POSTMAN: &str = r#"{"variable": [{"key": "b", "value": "https://a.example"}], "auth": {"type": "bearer", "bearer": [{"key": "token", "value": "{{t}}"}]},
+ "item": [{"name": "a", "request": {"method": "POST", "url": "{{b}}/a", "body": {"mode": "urlencoded", "urlencoded": [{"key": "c", "value": "{{$guid}}"}]}},
+   "event": [{"listen": "test", "script": {"exec": ["pm.test('a', () => { var d = pm.response.json(); pm.expect(d.a[0]).to.not.match(/a/i) })",
+     "if (1) { pm.environment.set(`e`, d.id) } tests['b'] = responseCode.code === 200 // c"]}}]},
+  {"item": [{"request": {"url": {"host": ["{{b}}"], "path": [":f"], "variable": [{"key": "f", "value": "{{e}}"}], "query": [{"key": "g"}]}}}]}]}"#;
+const URLS: &str = "name;url;interval;status;tags\n\"a\";https://a.example;1m;200,3xx;b=c\n";
 const CURL: &str = r#"curl -sL -X POST 'https://a.example/a?b=c' -H "A: b" -u a:b --data-urlencode $'a=\n' --max-time 5"#;
 
 pub(crate) fn targets() -> Vec<Target> {
@@ -34,6 +40,8 @@ pub(crate) fn targets() -> Vec<Target> {
         upload("import-openapi", OPENAPI, || Format::Openapi(Options::default())),
         upload("import-uptime-kuma", KUMA, || Format::UptimeKuma),
         upload("import-openstatus", OPENSTATUS, || Format::Openstatus),
+        upload("import-postman", POSTMAN, || Format::Postman(Default::default())),
+        upload("import-urls", URLS, || Format::Urls),
         Target { name: "import-curl", seeds: vec![CURL.into()], run: Box::new(run) },
     ]
 }

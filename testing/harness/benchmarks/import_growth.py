@@ -35,6 +35,8 @@ FORMATS: dict[str, Callable[[int], object]] = {
     "openstatus": lambda count: {f"{URL}{n}": {"kind": "http", "request": {"url": URL}} for n in range(count)},
     "blackbox": blackbox,
     "openapi": openapi,
+    "postman": lambda count: {"item": [{"name": f"{URL}{n}", "request": URL} for n in range(count)]},
+    "urls": lambda count: "".join(f"{URL}/{n}\n" for n in range(count)),
 }
 
 
@@ -43,7 +45,8 @@ def cpu_seconds(program: Path, kind: str, count: int) -> float:
         return sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
 
     with tempfile.NamedTemporaryFile("w", suffix=".json") as file:
-        json.dump(FORMATS[kind](count), file)
+        content = FORMATS[kind](count)
+        file.write(content if isinstance(content, str) else json.dumps(content))
         file.flush()
         before = spent()
         done = subprocess.run([program, "import", kind, file.name], capture_output=True, text=True, check=False)

@@ -1,8 +1,6 @@
 """What a pipeline gets from the command line: the deployment gate, the manual's canary, and true exit codes."""
 
 import json
-import os
-import subprocess
 import threading
 import time
 from collections import Counter
@@ -17,7 +15,8 @@ from harness.api import OWNER
 from harness.clock import wait_for
 from harness.http_servers import PATH, Servers
 
-from .case import DEADLINE, IS_CAMPAIGN, PROGRAMS, FleetCase
+from .case import DEADLINE, IS_CAMPAIGN
+from .shell import ShellCase
 
 MANUAL = Path(__file__).parents[3] / "docs/deployments.md"
 REGIONS = ("eu", "us", "asia")
@@ -60,33 +59,7 @@ class Redirector(BaseHTTPRequestHandler):
         pass
 
 
-class Pipelines(FleetCase):
-    def prepare(self, regions: tuple[str, ...] = ()) -> None:
-        self.open()
-        self.site.connect_agents(regions)
-        self.environment = {
-            "PATH": f"{PROGRAMS}:{os.environ['PATH']}:/usr/sbin",
-            "HOME": str(self.folder),
-            "NGINX_DIR": str(self.folder),
-            "HYPERVERGE_URL": f"http://{self.site.address}",
-            # A token from a file often has a line end.
-            "HYPERVERGE_TOKEN": self.api.call("POST", "api-tokens", {"name": "ci", "role": "admin"})["token"] + "\n",
-        }
-
-    def shell(self, command: str, code: int = 0) -> subprocess.CompletedProcess[str]:
-        done = subprocess.run(
-            ["bash", "-o", "pipefail", "-c", command],
-            cwd=self.folder,
-            env=self.environment,
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-            text=True,
-            check=False,
-            timeout=DEADLINE,
-        )
-        self.assertEqual(done.returncode, code, f"{command}\n{done.stdout}{done.stderr}")
-        return done
-
+class Pipelines(ShellCase):
     def cases(self) -> dict[str, list[str]]:
         cases = ElementTree.parse(self.folder / "gate.xml").iter("testcase")
         return {case.attrib["name"]: [child.tag for child in case] for case in cases}

@@ -1,7 +1,7 @@
-// Monitors an API from the console: a pasted curl command, OAuth 2, and the chart of measurements.
+// Monitors an API from the console: a pasted curl command, OAuth 2, GraphQL, and the chart of measurements.
 import assert from "node:assert/strict";
 import { BASE, WITHIN, finish, inspectBothSizes, open } from "./browser.mjs";
-import { check, createMonitor, fillFields, fillMonitor, refusalOf, removeMonitor, saveMonitor, serve } from "./monitor-form.mjs";
+import { check, createMonitor, fillFields, fillMonitor, refusalOf, removeMonitor, saveMonitor, serve, unfold } from "./monitor-form.mjs";
 
 const CLIENT_SECRET = "secret-of-the-test-client";
 const TOKEN = "token-of-the-test-client";
@@ -69,6 +69,18 @@ async function useOAuth(page) {
   await removeMonitor(page, orders);
 }
 
+async function queryGraphql(page) {
+  const api = await serve(({ body }) => (JSON.parse(body).variables.id === 7 ? { data: { order: 7 } } : null));
+  await fillMonitor(page, { Target: api, Name: "graph" });
+  for (const section of ["GraphQL", "More expectations"]) await unfold(page, section);
+  await fillFields(page, { Query: "{ order }", Variables: '{"id": 7}', "Degraded unless it begins": "3s", "Degraded unless it fits": '{"requried": []}' });
+  await createMonitor(page);
+  await page.getByRole("alert").getByText("did you mean `required`").waitFor(WITHIN);
+  await inspectBothSizes(page, "saved-with-warnings");
+  await page.getByRole("region", { name: "Checks" }).getByRole("button").first().click(WITHIN);
+  await page.getByText("First byte of the body").waitFor(WITHIN);
+}
+
 async function measure(page) {
   const api = await serve(() => ({ waiting: 42 }));
   const numbers = { "Number 1: key": "waiting", "Number 1: value": "response.json().waiting", "Number 2: key": "absent", "Number 2: value": "response.json().absent" };
@@ -86,5 +98,6 @@ async function measure(page) {
 const page = await open();
 await pasteCurl(page);
 await useOAuth(page);
+await queryGraphql(page);
 await measure(page);
 await finish();

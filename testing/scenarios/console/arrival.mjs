@@ -1,4 +1,4 @@
-// Somebody comes from another monitor to an empty installation: registers, names the organisation, and imports a file.
+// Somebody comes from another monitor to an empty installation: registers, names the organisation, and imports files.
 import assert from "node:assert/strict";
 import { BASE, finish, inspectBothSizes, newPage } from "./browser.mjs";
 import { call, list, press, type } from "./steps.mjs";
@@ -38,6 +38,34 @@ async function importKeepsWhatExists(page) {
   assert.deepEqual((await list("/monitors")).map(({ target }) => target).sort(), [`${TARGET}health`, `${TARGET}mine`]);
 }
 
+async function pasteUrls(page) {
+  await page.goto(`${BASE}/ui/import`);
+  await page.getByLabel("Format").selectOption("urls");
+  await page.getByLabel("Or paste URLs").fill(`${TARGET}logout Farewell\nno address`);
+  await press(page, "Preview");
+  await page.locator(".card", { hasText: "Warnings" }).getByText("seems to logout").waitFor();
+  await page.locator(".card", { hasText: "Left out" }).getByText("line 2").waitFor();
+  await press(page, "Import 1 resource");
+  await page.getByText("1 resource imported.").waitFor();
+}
+
+async function importCollection(page) {
+  const file = (name, json) => ({ name, mimeType: "application/json", buffer: Buffer.from(JSON.stringify(json)) });
+  const item = [{ name: "Cart", request: "{{base}}cart" }, { name: "Buy", request: { method: "POST", url: "{{base}}buy" } }, { name: "Old", request: "{{base}}old" }];
+  await page.goto(`${BASE}/ui/import`);
+  await page.getByLabel("Format").selectOption("postman");
+  await page.getByLabel(/^Files/).setInputFiles(file("store.json", { info: { name: "Store" }, item }));
+  await page.getByLabel(/^Environments/).setInputFiles(file("test.json", { values: [{ key: "base", value: TARGET }] }));
+  await type(page, /^Exclude/, "Old");
+  await press(page, "Preview");
+  await page.locator(".imported li", { hasText: "store-buy" }).getByText("paused").waitFor();
+  await inspectBothSizes(page, "import-postman");
+  await press(page, "Import 2 resources");
+  await page.getByText("2 resources imported.").waitFor();
+  const imported = (await list("/monitors")).filter(({ labels }) => labels?.api === "store");
+  assert.deepEqual(imported.map(({ target, enabled }) => [target, enabled]).sort(), [[`${TARGET}buy`, false], [`${TARGET}cart`, true]]);
+}
+
 async function rename(page) {
   await page.goto(`${BASE}/ui/settings?part=organisation`);
   await type(page, "Name", "Shop & Co, Köln");
@@ -54,5 +82,7 @@ async function rename(page) {
 const page = await newPage({ colorScheme: "dark" });
 await register(page);
 await importKeepsWhatExists(page);
+await pasteUrls(page);
+await importCollection(page);
 await rename(page);
 await finish();

@@ -21,7 +21,10 @@ const VALUES = {
   "ssh.host_keys": [`SHA256:${"A".repeat(43)}`], "tls.pins": ["a".repeat(64)], "tls.ca": certificate, "tls.certificate": certificate, "tls.key": key,
 };
 /** Fields that exclude each other. Each variant leaves out one of these lists. */
-const LEFT_OUT = [["http.proxy", "udp.send_hex", "udp.expect_hex", "tcp.tls"], ["network.addresses", "network.each_address", "udp.send", "udp.expect", "tls.starttls"]];
+const LEFT_OUT = [
+  ["http.proxy", "http.graphql.query", "http.graphql.variables", "udp.send_hex", "udp.expect_hex", "tcp.tls"],
+  ["network.addresses", "network.each_address", "http.body", "udp.send", "udp.expect", "tls.starttls"],
+];
 /** Ways to sign in, and actions of a dialogue with a text. */
 const WAYS = 5;
 

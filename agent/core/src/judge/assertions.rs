@@ -55,8 +55,18 @@ impl Assertions {
         })
     }
 
+    /// The first assertion that asks that the body lacks something.
+    pub(super) fn denial(&self) -> Option<usize> {
+        self.expressions.iter().position(Expression::denies_body)
+    }
+
     pub(super) fn must(&self, facts: &Facts<'_>) -> Result<(), Judgement> {
         self.expressions.iter().try_for_each(|expression| expression.judge(facts).map_err(failed))
+    }
+
+    /// Whether the assertions that read the body are true.
+    pub(super) fn hold_for_body(&self, facts: &Facts<'_>) -> bool {
+        self.expressions.iter().all(|it| !it.uses().body || it.judge(facts).is_ok())
     }
 
     /// Fails while the step must be repeated.

@@ -10,15 +10,20 @@ use hyperverge_protocol::monitor::{Aspect, MonitorSpec};
 use hyperverge_protocol::outcome::Reason;
 use hyperverge_protocol::pattern::Pattern;
 use hyperverge_protocol::problem::FieldProblem;
+use hyperverge_protocol::redaction::excerpt;
 use memchr::memmem::Finder;
 use sha2::{Digest, Sha256};
+
+/// Characters of an expected text in a message.
+const TEXT_CHARS: usize = 80;
 
 #[derive(Debug)]
 pub(super) struct Body {
     // A finder has hundreds of bytes, and most monitors have none.
     text: Option<Box<Finder<'static>>>,
     without: Option<Box<Finder<'static>>>,
-    regex: Option<Pattern>,
+    /// With its source, for messages.
+    regex: Option<(Pattern, Box<str>)>,
     /// Whether an assertion needs the whole body.
     whole: bool,
     /// Whether the control plane compares the bodies of regions.
@@ -32,6 +37,7 @@ impl Body {
             |text: &Option<String>| text.as_ref().map(|t| Box::new(Finder::new(t).into_owned()));
         let regex = expect.body_regex.as_ref().map(|source| {
             Pattern::parse(source)
+                .map(|pattern| (pattern, source.as_str().into()))
                 .map_err(|rule| FieldProblem::new("expect.body_regex", rule.to_string()))
         });
         Ok(Self {
@@ -67,32 +73,56 @@ impl Body {
         }
     }
 
-    /// If the body was cut, a missing text may be in the rest, and the message says so. For a text
-    /// that must not be there, only the part that was read counts.
+    /// If the body was cut, a missing text may be in the rest, and the message says so.
     pub(super) fn must(&self, answer: &Answer<'_>) -> Result<(), Judgement> {
-        if self.text.is_some() && !answer.found.text {
-            return Err(missing(answer, "hold the expected text"));
+        if let Some(text) = self.text.as_ref().filter(|_| !answer.found.text) {
+            return Err(missing(answer, &format!("contain {}", quoted(text.needle()))));
         }
-        if self.without.is_some() && answer.found.without {
-            let message = "the body holds a text that it must not hold";
+        if let Some(text) = self.without.as_ref().filter(|_| answer.found.without) {
+            let message = format!("the body contains the forbidden text {}", quoted(text.needle()));
             return Err(Judgement::fail(Reason::Body, message));
         }
-        match self.regex.as_ref().map_or(Ok(true), |regex| regex.is_match(answer.body)) {
+        let Some((regex, source)) = &self.regex else { return Ok(()) };
+        match regex.is_match(answer.body) {
             Ok(true) => Ok(()),
-            Ok(false) => Err(missing(answer, "match the expected pattern")),
+            Ok(false) => Err(missing(answer, &format!("match {}", quoted(source.as_bytes())))),
             Err(_) => {
                 let message = "the body takes too many steps to match with the expected pattern";
                 Err(Judgement::fail(Reason::Body, message))
             }
         }
     }
+
+    /// The rest of a body that was cut may have what is forbidden. `denial` is the position of an
+    /// assertion that forbids something.
+    pub(super) fn should(
+        &self,
+        answer: &Answer<'_>,
+        denial: Option<usize>,
+    ) -> Result<(), Judgement> {
+        let rule = match (&self.without, denial) {
+            _ if !answer.cut => return Ok(()),
+            (Some(text), _) => format!("the forbidden text {}", quoted(text.needle())),
+            (None, Some(index)) => format!("what `assert[{index}]` forbids"),
+            (None, None) => return Ok(()),
+        };
+        let message = format!("the body was cut off, and its rest may contain {rule}{RAISE_LIMIT}");
+        Err(Judgement::degraded(Reason::BodyTooLarge, message))
+    }
+}
+
+const RAISE_LIMIT: &str = "; raise `http.body_limit`";
+
+fn quoted(text: &[u8]) -> String {
+    format!("\"{}\"", excerpt(&String::from_utf8_lossy(text), TEXT_CHARS))
 }
 
 fn missing(answer: &Answer<'_>, what: &str) -> Judgement {
     if !answer.cut {
         return Judgement::fail(Reason::Body, format!("the body does not {what}"));
     }
-    let message = format!("the body, cut off at the limit, does not {what} up to there");
+    let message =
+        format!("the body, cut off at the limit, does not {what} up to there{RAISE_LIMIT}");
     Judgement::fail(Reason::BodyTooLarge, message)
 }
 

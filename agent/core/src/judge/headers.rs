@@ -1,4 +1,4 @@
-//! `expect.headers`: regular expressions for the headers of an http answer.
+//! `expect.headers` and `warn.headers`: regular expressions for the headers of an http answer.
 
 use super::{Answer, Judgement};
 use crate::limits::HEADER_STEPS;
@@ -6,59 +6,90 @@ use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::Reason;
 use hyperverge_protocol::pattern::Pattern;
 use hyperverge_protocol::problem::FieldProblem;
+use hyperverge_protocol::redaction::excerpt;
+use std::collections::BTreeMap;
+
+/// Characters of a content type in a message.
+const TYPE_CHARS: usize = 60;
 
 /// The patterns by header name. Names are lower case and sorted.
+type Patterns = Vec<(String, Pattern)>;
+
 #[derive(Debug)]
-pub(super) struct Headers(Vec<(String, Pattern)>);
+pub(super) struct Headers {
+    expect: Patterns,
+    warn: Patterns,
+}
 
 impl Headers {
     pub(super) fn new(spec: &MonitorSpec) -> Result<Self, FieldProblem> {
-        let compile = |(name, source): (&String, &String)| {
-            let pattern = Pattern::parse(source).map_err(|rule| {
-                FieldProblem::new(format!("expect.headers.{name}"), rule.to_string())
-            })?;
-            Ok((name.to_ascii_lowercase(), pattern))
+        let compile = |field: &str, sources: &BTreeMap<String, String>| {
+            let one = |(name, source): (&String, &String)| {
+                let pattern = Pattern::parse(source).map_err(|rule| {
+                    FieldProblem::new(format!("{field}.{name}"), rule.to_string())
+                })?;
+                Ok((name.to_ascii_lowercase(), pattern))
+            };
+            sources.iter().map(one).collect::<Result<Patterns, FieldProblem>>()
         };
-        Ok(Self(spec.expect.headers.iter().map(compile).collect::<Result<_, FieldProblem>>()?))
+        Ok(Self {
+            expect: compile("expect.headers", &spec.expect.headers)?,
+            warn: compile("warn.headers", &spec.warn.headers)?,
+        })
     }
 
     pub(super) fn is_empty(&self) -> bool {
-        self.0.is_empty()
+        self.expect.is_empty() && self.warn.is_empty()
     }
 
-    /// If a header is repeated, one of its values must match.
     pub(super) fn must(&self, answer: &Answer<'_>) -> Result<(), Judgement> {
-        let mut left = HEADER_STEPS;
-        for (name, pattern) in &self.0 {
-            let mut there = false;
-            let mut costly = false;
-            let mut values = answer.headers.iter().filter(|(other, _)| other == name);
-            let matches = values.any(|(_, value)| {
-                there = true;
-                let steps = pattern.steps(value.len());
-                let searched = if steps <= left {
-                    left -= steps;
-                    pattern.is_match(value.as_bytes()).ok()
-                } else {
-                    None
-                };
-                costly |= searched.is_none();
-                searched.unwrap_or(false)
-            });
-            if matches {
-                continue;
-            }
-            let message = match (there, costly) {
-                (false, _) => format!("the answer has no header {name}"),
-                (_, false) => format!("the header {name} does not match its expected pattern"),
-                (_, true) => {
-                    format!("the header {name} takes too many steps to match with its pattern")
-                }
-            };
-            return Err(Judgement::fail(Reason::Header, message));
-        }
-        Ok(())
+        judge(&self.expect, answer).map_err(|why| Judgement::fail(Reason::Header, why))
     }
+
+    pub(super) fn should(&self, answer: &Answer<'_>) -> Result<(), Judgement> {
+        judge(&self.warn, answer).map_err(|why| Judgement::degraded(Reason::Header, why))
+    }
+}
+
+/// If a header is repeated, one of its values must match.
+fn judge(patterns: &Patterns, answer: &Answer<'_>) -> Result<(), String> {
+    let mut left = HEADER_STEPS;
+    for (name, pattern) in patterns {
+        let mut there = None;
+        let mut costly = false;
+        let mut values = answer.headers.iter().filter(|(other, _)| other == name);
+        let matches = values.any(|(_, value)| {
+            there = Some(value);
+            let steps = pattern.steps(value.len());
+            let searched = if steps <= left {
+                left -= steps;
+                pattern.is_match(value.as_bytes()).ok()
+            } else {
+                None
+            };
+            costly |= searched.is_none();
+            searched.unwrap_or(false)
+        });
+        if matches {
+            continue;
+        }
+        let message = match (there, costly) {
+            (None, _) => format!("the answer has no header {name}"),
+            // Other headers may have secrets.
+            (Some(value), false) if name == "content-type" => {
+                format!(
+                    "the header {name} does not match its expected pattern: it is {}",
+                    excerpt(value, TYPE_CHARS)
+                )
+            }
+            (_, false) => format!("the header {name} does not match its expected pattern"),
+            (_, true) => {
+                format!("the header {name} takes too many steps to match with its pattern")
+            }
+        };
+        return Err(message);
+    }
+    Ok(())
 }
 
 #[cfg(test)]
@@ -67,7 +98,8 @@ mod tests {
 
     fn judged(pattern: &str, values: Vec<String>) -> Result<(), Judgement> {
         let headers: Vec<_> = values.into_iter().map(|value| ("x".to_owned(), value)).collect();
-        let expected = Headers(vec![("x".to_owned(), Pattern::parse(pattern).expect("good"))]);
+        let expect = vec![("x".to_owned(), Pattern::parse(pattern).expect("good"))];
+        let expected = Headers { expect, warn: Vec::new() };
         expected.must(&Answer { headers: &headers, ..Answer::default() })
     }
 

@@ -1,4 +1,4 @@
-//! `latency`: how long the phases of the check took together.
+//! `latency` and `first_byte`: how long the phases of the check took together.
 //!
 //! It is the sum of the phases. The time from start to end would include the agent's own time,
 //! which grows on a busy host.
@@ -7,25 +7,51 @@ use super::Judgement;
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::{Observation, Phases, Reason};
+use std::time::Duration;
 
 #[derive(Debug)]
 pub(super) struct Latency {
-    expect: Option<Span>,
-    warn: Option<Span>,
+    expect: Limits,
+    warn: Limits,
+}
+
+#[derive(Debug)]
+struct Limits {
+    total: Option<Span>,
+    first_byte: Option<Span>,
 }
 
 impl Latency {
     pub(super) fn new(spec: &MonitorSpec) -> Self {
-        Self { expect: spec.expect.latency, warn: spec.warn.latency }
+        Self {
+            expect: Limits { total: spec.expect.latency, first_byte: spec.expect.first_byte },
+            warn: Limits { total: spec.warn.latency, first_byte: spec.warn.first_byte },
+        }
     }
 
     pub(super) fn must(&self, seen: &Observation) -> Result<(), Judgement> {
-        over(seen, self.expect).map_or(Ok(()), |says| Err(Judgement::fail(Reason::Latency, says)))
+        self.expect.judge(seen).map_err(|says| Judgement::fail(Reason::Latency, says))
     }
 
     pub(super) fn should(&self, seen: &Observation) -> Result<(), Judgement> {
-        over(seen, self.warn).map_or(Ok(()), |says| Err(Judgement::degraded(Reason::Latency, says)))
+        self.warn.judge(seen).map_err(|says| Judgement::degraded(Reason::Latency, says))
     }
+}
+
+impl Limits {
+    fn judge(&self, seen: &Observation) -> Result<(), String> {
+        late_body(seen, self.first_byte).or_else(|| over(seen, self.total)).map_or(Ok(()), Err)
+    }
+}
+
+fn late_body(seen: &Observation, limit: Option<Span>) -> Option<String> {
+    let limit = limit?;
+    let took = seen.details.as_ref()?.http.as_ref()?.first_byte_us;
+    let Some(took) = took.map(Duration::from_micros) else {
+        return Some(format!("the body is empty, expected its first byte within {limit}"));
+    };
+    let ms = took.as_millis();
+    (took > limit.0).then(|| format!("the body began after {ms} ms, expected within {limit}"))
 }
 
 fn over(seen: &Observation, limit: Option<Span>) -> Option<String> {
@@ -52,7 +78,6 @@ fn slow_phase(phases: &Phases) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::time::Duration;
 
     #[test]
     fn only_a_phase_with_most_of_the_time_is_named() {

@@ -5,12 +5,12 @@
 //! this order:
 //!
 //! 1. `expect`: status (before the body is read), headers, body (`body`, `body_without`,
-//!    `body_regex`), schema, a name server's answer, certificate, loss, jitter, latency;
+//!    `body_regex`), GraphQL errors, schema, a name server's answer, certificate, loss, jitter, latency;
 //! 2. `assert`, in the order of the monitor;
-//! 3. `warn`: schema, a name server's answer, certificate, loss, jitter, latency.
+//! 3. `warn`: a body that was cut, headers, schema, a name server's answer, certificate, loss, jitter, latency.
 //!
-//! Messages say what was expected and what was found. They never quote the answer's body or the
-//! patterns for it, because both may hold secrets.
+//! Messages say what was expected and what was found. Of the answer's body they quote only a
+//! GraphQL error, because the rest may hold secrets.
 //!
 //! To add a rule, write a type in a file of its own. `new` reads the monitor, `must` fails the
 //! check, and `should` degrades it. Then add it to [`Judge::judge`].
@@ -21,6 +21,7 @@ mod body;
 mod certificate;
 mod charset;
 mod dns;
+mod graphql;
 mod headers;
 mod icmp;
 mod latency;
@@ -30,6 +31,7 @@ mod status;
 pub use addresses::of_addresses;
 pub use body::{BodyReader, Found};
 use hyperverge_protocol::expression::{Facts, Values};
+use hyperverge_protocol::limits::LARGE_BODY_FACTOR;
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::{Measurements, Observation, Outcome, Reason};
 use hyperverge_protocol::problem::FieldProblem;
@@ -119,6 +121,9 @@ pub struct Judge {
     schemas: schema::Schemas,
     dns: dns::Dns,
     wants_headers: bool,
+    is_graphql: bool,
+    /// Multiplies the limits of steps and JSON values.
+    factor: u64,
 }
 
 impl Judge {
@@ -126,12 +131,14 @@ impl Judge {
     pub fn new(spec: &MonitorSpec) -> Result<Self, FieldProblem> {
         let assertions = assertions::Assertions::new(spec)?;
         let (headers, schemas) = (headers::Headers::new(spec)?, schema::Schemas::new(spec)?);
-        let uses = assertions.uses();
+        let (uses, is_graphql) = (assertions.uses(), spec.http.graphql.is_some());
         Ok(Self {
             status: status::Status::new(spec),
             wants_headers: !headers.is_empty() || uses.headers,
             headers,
-            body: body::Body::new(spec, uses.body || !schemas.is_empty())?,
+            body: body::Body::new(spec, uses.body || is_graphql || !schemas.is_empty())?,
+            is_graphql,
+            factor: if spec.http.takes_large_body() { LARGE_BODY_FACTOR } else { 1 },
             schemas,
             latency: latency::Latency::new(spec),
             certificate: certificate::Certificate::new(spec),
@@ -158,12 +165,16 @@ impl Judge {
 
     /// Judges an answer, and takes values and measurements from it. The body is parsed only once.
     pub fn examine(&self, seen: &Observation, answer: &Answer<'_>, now_ms: i64) -> Findings {
-        let (facts, assertions) = (facts(seen, answer, now_ms), &self.assertions);
+        let (facts, assertions) = (self.facts(seen, answer, now_ms), &self.assertions);
         let (until, mut taken) = (assertions.until(&facts), Vec::new());
         let is_pending = until.is_err();
         let mut judged = until.and_then(|()| self.apply(seen, answer, &facts, now_ms));
         for value in assertions.take(&facts) {
-            judged = judged.and(value.map(|value| taken.push(value)));
+            match value {
+                Ok(value) => taken.push(value),
+                Err(_) if judged.as_ref().is_err_and(|it| it.outcome == Outcome::Fail) => {}
+                Err(failure) => judged = Err(failure),
+            }
         }
         Findings { judged, is_pending, taken, measurements: assertions.measure(&facts) }
     }
@@ -175,7 +186,17 @@ impl Judge {
         answer: &Answer<'_>,
         now_ms: i64,
     ) -> Result<(), Judgement> {
-        self.apply(seen, answer, &facts(seen, answer, now_ms), now_ms)
+        self.apply(seen, answer, &self.facts(seen, answer, now_ms), now_ms)
+    }
+
+    /// Whether more of a stream cannot improve the result: the rules about the body hold, or a
+    /// forbidden text has come.
+    pub fn is_decided(&self, seen: &Observation, answer: &Answer<'_>, now_ms: i64) -> bool {
+        let facts = self.facts(seen, answer, now_ms);
+        answer.found.without
+            || (self.body.must(answer).is_ok()
+                && self.schemas.must(&facts).is_ok()
+                && self.assertions.hold_for_body(&facts))
     }
 
     fn apply(
@@ -188,22 +209,28 @@ impl Judge {
         let now_s = now_ms.div_euclid(1_000);
         self.headers.must(answer)?;
         self.body.must(answer)?;
+        if self.is_graphql {
+            graphql::must(facts)?;
+        }
         self.schemas.must(facts)?;
         self.dns.must(seen, answer)?;
         self.certificate.must(seen, now_s)?;
         self.icmp.must(seen)?;
         self.latency.must(seen)?;
         self.assertions.must(facts)?;
+        self.body.should(answer, answer.cut.then(|| self.assertions.denial()).flatten())?;
+        self.headers.should(answer)?;
         self.schemas.should(facts)?;
         self.dns.should(seen)?;
         self.certificate.should(seen, now_s)?;
         self.icmp.should(seen)?;
         self.latency.should(seen)
     }
-}
 
-fn facts<'a>(seen: &'a Observation, answer: &Answer<'a>, now_ms: i64) -> Facts<'a> {
-    Facts::new(seen, answer.headers, answer.body, answer.cut, now_ms).with_values(answer.values)
+    fn facts<'a>(&self, seen: &'a Observation, answer: &Answer<'a>, now_ms: i64) -> Facts<'a> {
+        let facts = Facts::new(seen, answer.headers, answer.body, answer.cut, now_ms);
+        facts.with_values(answer.values).with_factor(self.factor)
+    }
 }
 
 #[cfg(test)]

@@ -2,6 +2,7 @@
 
 use super::Judgement;
 use hyperverge_protocol::expression::Facts;
+use hyperverge_protocol::limits::SCHEMA_STEPS;
 use hyperverge_protocol::monitor::MonitorSpec;
 use hyperverge_protocol::outcome::Reason;
 use hyperverge_protocol::problem::FieldProblem;
@@ -42,5 +43,5 @@ impl Schemas {
 fn judge(schema: Option<&Schema>, facts: &Facts<'_>) -> Result<(), String> {
     let Some(schema) = schema else { return Ok(()) };
     let answer = facts.body_as_json().map_err(|why| format!("the schema cannot apply: {why}"))?;
-    schema.judge_parsed(answer, facts.body_bytes())
+    schema.judge_parsed(answer, facts.body_bytes(), facts.factor() * SCHEMA_STEPS)
 }

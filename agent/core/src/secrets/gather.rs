@@ -54,6 +54,9 @@ pub(super) fn gather(spec: &MonitorSpec) -> Vec<Vec<u8>> {
     if let Some(body) = &spec.http.body {
         found.body(body);
     }
+    if let Some(graphql) = &spec.http.graphql {
+        found.body(&serde_json::json!(graphql.variables).to_string());
+    }
     for step in &spec.tcp.steps {
         match step {
             Step::Send(text) => {

@@ -47,7 +47,7 @@ pub fn hide_in_preview(preview: &mut Preview, spec: &MonitorSpec, given: &[Strin
     let secrets =
         |spec: &MonitorSpec| Secrets::of([gather(spec), found.0.clone()].concat(), usize::MAX);
     let mut bodiless = spec.clone();
-    bodiless.http.body = None;
+    (bodiless.http.body, bodiless.http.graphql) = (None, None);
     bodiless.flow.steps.iter_mut().for_each(|step| step.body = None);
     let (all, in_names) = (secrets(spec), secrets(&bodiless));
     for answer in &mut preview.answers {

@@ -10,7 +10,7 @@ use super::{CheckId, Ended, Probe, ProbeContext, limits};
 use hyperverge_agent_core::judge::{Answer, Judge};
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::monitor::MonitorSpec;
-use hyperverge_protocol::outcome::{Observation, Phases, Reason, StepResult};
+use hyperverge_protocol::outcome::{Observation, Outcome, Phases, Reason, StepResult};
 use hyperverge_protocol::probes::{FactValue, flow};
 use step::Step;
 
@@ -49,6 +49,7 @@ impl FlowProbe {
         seen: &mut Observation,
     ) -> Result<(), Failure> {
         let (mut passed, mut steps, mut ended) = (0, Vec::new(), Ok::<_, Failure>(()));
+        let mut warning = None;
         for (number, step) in self.steps.iter().enumerate() {
             if ended.is_err() && !(step.spec.cleanup && step.has_values(session)) {
                 continue;
@@ -57,6 +58,15 @@ impl FlowProbe {
                 deadline.reserve(limits::CLEANUP);
             }
             let (mut one, went) = step.run(context, check, session, deadline).await;
+            let named =
+                |it: Failure| it.named(&format!("step {}, {}: ", number + 1, step.spec.name));
+            let went = match went {
+                Err(soft) if soft.outcome == Outcome::Degraded => {
+                    warning.get_or_insert((named(soft), std::mem::take(&mut one.sample)));
+                    Ok(())
+                }
+                went => went,
+            };
             let duration_ms = u64::try_from(one.phases.total().as_millis()).unwrap_or(u64::MAX);
             steps.push(StepResult {
                 name: step.spec.name.clone(),
@@ -74,8 +84,7 @@ impl FlowProbe {
                     .followed_by(&format!("; the clean-up {} failed too", step.spec.name));
             } else if ended.is_ok() {
                 merge(seen, one);
-                ended = went
-                    .map_err(|it| it.named(&format!("step {}, {}: ", number + 1, step.spec.name)));
+                ended = went.map_err(named);
                 passed += i64::from(ended.is_ok());
             }
         }
@@ -88,7 +97,14 @@ impl FlowProbe {
         let answer = Answer { values: Some(&session.values), ..Answer::default() };
         let found = self.judge.examine(seen, &answer, context.0.time.unix_ms());
         seen.details_mut().measurements = found.measurements;
-        ended.and(found.judged.map_err(Failure::from))
+        let judged = ended.and(found.judged.map_err(Failure::from));
+        match warning {
+            Some((warning, sample)) if judged.is_ok() => {
+                seen.sample = sample;
+                Err(warning)
+            }
+            _ => judged,
+        }
     }
 }
 
@@ -109,6 +125,8 @@ fn merge(all: &mut Observation, one: Observation) {
         // Only the step that failed has headers.
         kept.http = details.http.filter(|http| !http.headers.is_empty());
     }
+    // Only the step that failed has a sample.
+    all.sample = one.sample;
     all.status = one.status.or(all.status);
     all.address = one.address.or(all.address);
     all.body_bytes = all.body_bytes.saturating_add(one.body_bytes);

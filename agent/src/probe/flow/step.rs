@@ -5,10 +5,12 @@ use crate::probe::deadline::Deadline;
 use crate::probe::failure::Failure;
 use crate::probe::http::{HttpProbe, RequestText, Session, request_to};
 use crate::probe::{CheckId, Probe, ProbeContext};
+use hyperverge_protocol::egress::parse_url;
 use hyperverge_protocol::monitor::{HttpOptions, MonitorSpec};
 use hyperverge_protocol::outcome::{Observation, Outcome, Reason};
 use hyperverge_protocol::placeholders::{filled, is_built_in, names};
 use hyperverge_protocol::probes::flow::FlowStep;
+use url::Origin;
 
 #[derive(Debug)]
 pub(super) struct Step {
@@ -17,6 +19,8 @@ pub(super) struct Step {
     call: HttpProbe,
     /// The request with its placeholders, if it has any.
     text: Option<RequestText>,
+    /// For a link: the origin of the target, which it must not leave.
+    origin: Option<Origin>,
 }
 
 impl Step {
@@ -38,13 +42,15 @@ impl Step {
         call.http = text.filled(unknown).options;
         call.http.auth = call.http.auth.take().or(inherited);
         (call.expect.status, call.assert) = (step.status.clone(), step.assert.clone());
+        call.warn.schema.clone_from(&step.warn.schema);
         if step.status.iter().all(|range| range.first >= 300 && range.last < 400) {
             call.http.redirects = 0;
         }
         // The judge of this step takes the values from the answer.
         call.flow.steps = vec![step.clone()];
         let text = step.placeholders().next().map(|_| text);
-        Ok(Self { spec: step.clone(), call: HttpProbe::prepare(context, &call)?, text })
+        let origin = step.link().and_then(|_| parse_url(&flow.target).ok()).map(|it| it.origin());
+        Ok(Self { spec: step.clone(), call: HttpProbe::prepare(context, &call)?, text, origin })
     }
 
     /// Whether the values that it uses have been taken.
@@ -61,6 +67,24 @@ impl Step {
         Some(Failure::target(Reason::Assertion, message))
     }
 
+    /// The URL of a step that follows a link. An answer must not decide who gets the credentials.
+    fn link(&self, session: &Session) -> Result<Option<String>, Failure> {
+        let Some(name) = self.spec.link() else { return Ok(None) };
+        let refused = |why: String| {
+            Failure::target(Reason::Assertion, format!("not sent, because `{name}` {why}"))
+        };
+        let mut url = session.resolve(name).ok_or_else(|| refused("is no link".to_owned()))?;
+        if Some(url.origin()) != self.origin {
+            let other = url.origin().ascii_serialization();
+            return Err(refused(format!("leads to {other}, not to the origin of the target")));
+        }
+        if !url.username().is_empty() || url.password().is_some() {
+            return Err(refused("has a user or a password".to_owned()));
+        }
+        url.set_fragment(None);
+        Ok(Some(url.into()))
+    }
+
     /// Returns what its last try saw.
     pub(super) async fn run(
         &self,
@@ -69,8 +93,9 @@ impl Step {
         session: &mut Session,
         deadline: &mut Deadline<'_>,
     ) -> (Observation, Result<(), Failure>) {
-        if let Some(failure) = self.lost_path(session) {
-            return (Observation::bare(Outcome::Ok, None, ""), Err(failure));
+        match self.lost_path(session).map_or_else(|| self.link(session), Err) {
+            Ok(link) => session.link = link,
+            Err(failure) => return (Observation::bare(Outcome::Ok, None, ""), Err(failure)),
         }
         let (mut tries, mut pending) = (0, None);
         // What a job makes may be missing or unfinished at first.

@@ -95,7 +95,7 @@ impl HttpProbe {
             };
             let Some(next) = next else {
                 if self.step.is_some() || session.preview.is_some() {
-                    session.jar.take(&hop.target.url, &head.headers);
+                    session.note_answer(&hop.target.url, &head);
                 }
                 let judged = self.finish(context, exchange, &head, session, deadline, seen).await;
                 if judged.is_err() {

@@ -240,6 +240,11 @@ impl<'a> Intake<'a> {
         kept.saturating_add(self.stage.memory())
     }
 
+    /// The reader, with the body so far.
+    pub(super) fn reader(&mut self) -> &BodyReader<'a> {
+        self.stage.outlet().reader()
+    }
+
     /// Returns the reader with the body.
     pub(super) fn into_reader(mut self) -> BodyReader<'a> {
         let reader = self.stage.outlet().reader();

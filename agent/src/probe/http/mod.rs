@@ -4,10 +4,12 @@
 //! sends the request in the negotiated version of HTTP. The body passes through `decode.rs` to the
 //! judge.
 
+mod answer;
 mod ask;
 mod cookies;
 mod decode;
 mod derived;
+mod events;
 mod exchange;
 mod gunzip;
 mod inflate;
@@ -32,17 +34,13 @@ pub(super) use tunnel::Tunnel;
 
 use super::auth::Credentials;
 use super::deadline::{Deadline, timed};
-use super::dial::add;
 use super::failure::Failure;
 use super::{CheckId, Ended, Probe, ProbeContext};
 use ::http::HeaderValue;
 use ::http::response::Parts;
-use decode::Intake;
-use exchange::Exchange;
-use hyperverge_agent_core::judge::{Answer, Judge};
+use hyperverge_agent_core::judge::Judge;
 use hyperverge_protocol::duration::Span;
 use hyperverge_protocol::egress::UrlPrefix;
-use hyperverge_protocol::limits::SAMPLE_BYTES;
 use hyperverge_protocol::monitor::{HttpOptions, MonitorSpec};
 use hyperverge_protocol::outcome::{Observation, Reason, with_node};
 use redirect::Hop;
@@ -63,6 +61,8 @@ pub struct HttpProbe {
     redirects: u8,
     redirects_within: Option<Box<UrlPrefix>>,
     body_limit: usize,
+    is_stream: bool,
+    measures_first_byte: bool,
     credentials: Option<Box<Credentials>>,
     /// Its name, if this is a step of a flow.
     step: Option<Box<str>>,
@@ -85,15 +85,16 @@ impl Aim {
 
 impl Probe for HttpProbe {
     fn prepare(context: &ProbeContext, spec: &MonitorSpec) -> Result<Self, Failure> {
+        let sent = spec.http.as_sent();
         // Credentials have no placeholders: a password may contain `{{`.
-        let options = || HttpOptions { auth: None, ..spec.http.clone() };
+        let options = || HttpOptions { auth: None, ..HttpOptions::clone(&sent) };
         let text = || Box::new(RequestText { url: spec.target.clone(), options: options() });
         let within = spec.http.redirects_within.as_deref().map(str::parse::<UrlPrefix>);
         let within = within.transpose().map_err(|rule| {
             Failure::unsupported(Reason::UnsupportedSpec, format!("http.redirects_within {rule}"))
         })?;
         Ok(Self {
-            own: Aim::new(context, Target::parse(context, &spec.target, "target")?, &spec.http),
+            own: Aim::new(context, Target::parse(context, &spec.target, "target")?, &sent),
             text: spec.http.placeholders.then(text),
             way: Way::new(context, spec)?,
             judge: Judge::new(spec).map_err(|problem| {
@@ -103,6 +104,8 @@ impl Probe for HttpProbe {
             redirects: spec.http.redirects,
             redirects_within: within.map(Box::new),
             body_limit: spec.http.body_limit as usize,
+            is_stream: spec.http.stream,
+            measures_first_byte: spec.measures_first_byte(),
             credentials: Credentials::new(context, spec)?,
             step: spec.flow.steps.first().map(|step| step.name.as_str().into()),
             node_header: spec.http.node_header.clone(),
@@ -149,6 +152,7 @@ impl HttpProbe {
             return Err(Failure::unsupported(Reason::UnsupportedSpec, message));
         }
         let RequestText { url, options } = text.filled(value);
+        let url = session.link.clone().unwrap_or(url);
         let Aim { first, template } =
             Aim::new(context, Target::parse(context, &url, "its URL")?, &options);
         // Without credentials of its own, it has those of the monitor.
@@ -172,70 +176,6 @@ impl HttpProbe {
         let Some(value) = value.filter(|value| !value.is_empty()) else { return failure };
         let message = with_node(&failure.message, &String::from_utf8_lossy(value.as_bytes()));
         Failure { message, ..failure }
-    }
-
-    /// Reads and judges the final answer.
-    async fn finish(
-        &self,
-        context: &ProbeContext,
-        mut exchange: Exchange<'_>,
-        head: &Parts,
-        session: &mut Session,
-        deadline: &mut Deadline<'_>,
-        seen: &mut Observation,
-    ) -> Result<(), Failure> {
-        // Kept until the judge has seen the body.
-        let mut share = context.0.bodies.share();
-        let status = self.judge.judge_status(head.status.as_u16());
-        // A step may have created something all the same, and the clean-up needs its values.
-        if let Err(judgement) = status.clone()
-            && !(self.step.is_some() && head.status.is_success())
-        {
-            seen.sample = exchange.sample(&head.headers, &mut share, deadline).await;
-            session.show(
-                self.step.as_deref(),
-                head,
-                &seen.sample,
-                seen.sample.len() >= SAMPLE_BYTES,
-            );
-            return Err(judgement.into());
-        }
-        let reader = self.judge.body_reader();
-        let is_kept = session.last.is_some() || session.preview.is_some();
-        let reader = if is_kept { reader.keeping_all() } else { reader };
-        let mut intake = Intake::new(&head.headers, reader, self.body_limit);
-        let read = exchange.read(&mut intake, &mut share, deadline).await;
-        add(&mut seen.phases.transfer, exchange.transfer(read.is_ok()));
-        let reader = intake.into_reader();
-        seen.body_bytes = reader.bytes();
-        session.show(
-            self.step.as_deref(),
-            head,
-            reader.answer(&[]).body,
-            reader.cut() || read.is_err(),
-        );
-        if let Some(http) = seen.details.as_mut().and_then(|details| details.http.as_mut()) {
-            http.body_sha256 = reader.sha256();
-        }
-        if let Some(last) = session.last.as_mut().filter(|_| read.is_ok()) {
-            last.body = reader.answer(&[]).body.to_vec();
-            last.fields = head.headers.clone();
-            last.fields.extend(exchange.trailers(deadline).await?);
-        }
-        let judged = read.and_then(|()| {
-            let headers = if self.judge.wants().headers { listed(head) } else { Vec::new() };
-            let answer = Answer { values: Some(&session.values), ..reader.answer(&headers) };
-            let found = self.judge.examine(seen, &answer, context.0.time.unix_ms());
-            seen.details_mut().measurements = found.measurements;
-            session.is_pending = found.is_pending;
-            found.taken.into_iter().for_each(|(name, value)| session.take(name, value));
-            Ok(found.judged?)
-        });
-        let judged = status.map_err(Failure::from).and(judged);
-        if judged.is_err() {
-            seen.sample = reader.into_sample();
-        }
-        judged
     }
 }
 

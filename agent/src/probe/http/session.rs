@@ -11,6 +11,8 @@ use hyperverge_protocol::expression::Values;
 use hyperverge_protocol::placeholders::{UUID, time};
 use hyperverge_protocol::wire::Preview;
 use serde_json::Value;
+use std::collections::BTreeMap;
+use url::Url;
 
 /// The state that the requests of one check share.
 #[derive(Debug, Default)]
@@ -20,6 +22,12 @@ pub(in crate::probe) struct Session {
     pub(in crate::probe) values: Values,
     /// Tokens, and every value that was taken.
     pub(super) received: Vec<String>,
+    /// The URL that has given the last answer of a flow.
+    answered_at: Option<Url>,
+    /// The same for each taken value. A relative link continues there.
+    bases: BTreeMap<String, Url>,
+    /// Replaces the URL of the next request.
+    pub(in crate::probe) link: Option<String>,
     /// `until` of the last step is not true yet.
     pub(in crate::probe) is_pending: bool,
     /// Set if the caller reads the answer itself.
@@ -55,13 +63,26 @@ impl Session {
         }
     }
 
+    /// Keeps the cookies and the URL of a final answer for later steps.
+    pub(super) fn note_answer(&mut self, url: &Url, head: &Parts) {
+        self.jar.take(url, &head.headers);
+        self.answered_at = Some(url.clone());
+    }
+
     /// Keeps a value of an answer for later steps.
     pub(super) fn take(&mut self, name: String, value: Value) {
         let secret = text(&value);
         if !self.received.contains(&secret) {
             self.received.push(secret);
         }
+        self.bases.extend(self.answered_at.clone().map(|url| (name.clone(), url)));
         self.values.insert(name, value);
+    }
+
+    /// Where the taken value `name` leads as a link. `None` if it is none.
+    pub(in crate::probe) fn resolve(&self, name: &str) -> Option<Url> {
+        let link = self.values.get(name)?.as_str().filter(|link| !link.trim().is_empty())?;
+        self.bases.get(name)?.join(link).ok()
     }
 
     /// The text for `{{name}}`. A name that a step has taken wins over a built-in one.

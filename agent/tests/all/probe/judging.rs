@@ -12,11 +12,11 @@ async fn a_body_must_not_hold_a_text_and_must_match_a_pattern() {
     ended(&judged(json!({ "body_regex": "errors: [0-9]+$" })).await, Outcome::Ok, None);
     let held = judged(json!({ "body_without": "errors" })).await;
     failed(&held, Reason::Body);
-    assert_eq!(held.message, "the body holds a text that it must not hold");
+    assert_eq!(held.message, r#"the body contains the forbidden text "errors""#);
     assert_eq!(held.sample, b"state: up, errors: 12");
     let unmatched = judged(json!({ "body_regex": "errors: [0-9]$" })).await;
     failed(&unmatched, Reason::Body);
-    assert_eq!(unmatched.message, "the body does not match the expected pattern");
+    assert_eq!(unmatched.message, r#"the body does not match "errors: [0-9]$""#);
     let other = json!({ "body": "state", "body_without": "down", "body_regex": "^state: (up|ok)" });
     ended(&judged(other).await, Outcome::Ok, None);
 }

@@ -3,6 +3,7 @@
 mod answers;
 mod bodies;
 mod codings;
+mod contracts;
 mod cookies;
 mod datagrams;
 mod digest;
@@ -12,6 +13,7 @@ mod dns_secure;
 mod domain;
 mod each_address;
 mod flow;
+mod flow_links;
 mod flow_steps;
 mod frames;
 mod headers;

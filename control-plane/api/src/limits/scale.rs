@@ -18,3 +18,5 @@ pub const BOARD_OLDEST: Duration = Duration::from_secs(10);
 pub const BOARD_FULL_SPEED: usize = 25_000;
 /// How long a reading waits for the one before it.
 pub const BOARD_QUEUE: Duration = Duration::from_secs(30);
+/// How long a request waits for the writer, to store that its API token was used.
+pub const TOKEN_USE_WAIT: Duration = Duration::from_millis(250);

@@ -18,6 +18,7 @@ import { CodeEditor } from "../monitor-form/typed";
 import { Both, type Change, changes } from "../parts/both";
 import { Action, type Problems, Rest, Tabs, problemsOf } from "../parts/form";
 import { Card, Nothing, Page } from "../parts/page";
+import { keepWarnings } from "../parts/save-warnings";
 import { Try } from "../parts/try";
 import { go, href, query } from "../routes";
 
@@ -105,6 +106,7 @@ function Editor({ id, stored, title, first }: EditorProps): JSX.Element {
     try {
       const body = written();
       const saved = id ? await answer(api.PUT("/monitors/{id}", { ...byId(id, base.revision), body })) : await answer(api.POST("/monitors", { params: { query: { clone_of: stored } }, body }));
+      keepWarnings(saved);
       dropDraft();
       askNow();
       go(`/monitors/${saved.id}`);

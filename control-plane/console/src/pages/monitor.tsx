@@ -17,6 +17,7 @@ import { MeasurementsCard } from "../parts/measurements";
 import { Card, Nothing, Page } from "../parts/page";
 import { Trace } from "../parts/paths";
 import { useNarrow } from "../parts/rows";
+import { SaveWarnings } from "../parts/save-warnings";
 import { Badges, Standing } from "../parts/standing";
 import { DayStrip } from "../parts/strip";
 import { Time } from "../parts/time";
@@ -74,6 +75,7 @@ export function MonitorPage({ id }: { id: string }): JSX.Element {
           <Action needs="editor" act={remove}>Delete</Action>
         </>
       }>
+      <SaveWarnings id={id} />
       <Standing id={id} monitor={monitor} />
       <Uptime id={id} name={monitor.name} state={state} />
       {!isJob && <Latency id={id} interval={monitor.interval ?? "30s"} range={range} />}

@@ -12,6 +12,7 @@ export function CheckFacts({ check }: { check: CheckResult }): JSX.Element {
     ["Time", full(check.started_at)],
     ["Status", check.status?.toString()],
     ["Phases", PHASES.filter((phase) => check.phases[phase]).map((phase) => `${PHASE[phase]} ${millis(check.phases[phase])}`).join(", ")],
+    ["First byte of the body", typeof http?.first_byte_us === "number" ? `after ${millis(http.first_byte_us / 1000)}` : null],
     ["Address", check.address],
     ["Failed addresses", check.details?.failed_addresses?.map((one) => `${one.address} (${reason(one.reason)})`).join(", ")],
     ["HTTP", http && `${http.version}, ${check.body_bytes === 0 && check.outcome === "fail" ? "" : `${bytes(check.body_bytes)}, `}${check.redirects} redirects`],

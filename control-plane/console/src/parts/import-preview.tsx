@@ -4,7 +4,7 @@ import { useState } from "preact/hooks";
 import { askNow } from "../api/board";
 import { answer, api } from "../api/client";
 import { useRead } from "../api/load";
-import type { Came, CameOf, ImportResult } from "../api/types";
+import type { Came, CameOf, ImportOmission, ImportResult } from "../api/types";
 import { go } from "../routes";
 import { plural } from "../time";
 import { Form } from "./form";
@@ -20,6 +20,16 @@ function Effect({ item }: { item: CameOf }): JSX.Element {
   if (item.action === "refused") return <span class="grow rule">{rules(item)}</span>;
   if (item.action === "created") return <small class="grow">new</small>;
   return <span class="grow hint caution">Exists already. Choose it to overwrite: {Object.keys(item.changes).join(", ").replace("applied_by", "source")}</span>;
+}
+
+function Report({ title, entries }: { title: string; entries: ImportOmission[] }): JSX.Element | null {
+  const texts = [...new Set(entries.map(({ name, what }) => `${name}: ${what}`))];
+  if (texts.length === 0) return null;
+  return (
+    <Card title={title} aside={texts.some((text) => text.includes(" --")) && <small>Options such as --value are fields of the form above.</small>}>
+      <ul>{texts.map((text) => <li key={text} class="message">{text}</li>)}</ul>
+    </Card>
+  );
 }
 
 export function ImportPreview({ source, result }: { source: string; result: ImportResult }): JSX.Element {
@@ -38,10 +48,11 @@ export function ImportPreview({ source, result }: { source: string; result: Impo
     askNow();
     go("/");
   };
-  const omissions = [...new Set(result.left_out.map(({ name, what }) => `${name}: ${what}`))];
+  const isPaused = ({ index }: CameOf): boolean => typeof index === "number" && result.resources[index]?.enabled === false;
   return (
     <>
-      {omissions.length > 0 && <Card title="Left out"><ul>{omissions.map((text) => <li key={text} class="message">{text}</li>)}</ul></Card>}
+      <Report title="Warnings" entries={result.warnings} />
+      <Report title="Left out" entries={result.left_out} />
       <Card title="What to import" aside={plan.unchanged > 0 && <small>{plan.unchanged} imported before and unchanged</small>}>
         {plan.truncated && <p class="refusal">The preview stopped after too many errors. Resources that it does not list are not imported.</p>}
         <ul class="lines imported">
@@ -49,7 +60,7 @@ export function ImportPreview({ source, result }: { source: string; result: Impo
             <li key={item.index} class="channel">
               <span class="grow">
                 {item.action === "refused" ? item.name : <CheckField label={item.name} value={isChosen(item)} change={(isOn) => setChoices(new Map(choices).set(item, isOn))} />}
-                {" "}<small>{item.kind}</small>
+                {" "}<small>{item.kind}{isPaused(item) && <b>, paused</b>}</small>
               </span>
               <Effect item={item} />
             </li>

@@ -12,6 +12,12 @@ export const TextField = ({ value, change, example, ...field }: PickerProps<stri
   </Field>
 );
 
+export const LinesField = ({ value, change, rows = 2, ...field }: PickerProps<string> & { rows?: number }): JSX.Element => (
+  <Field {...field}>
+    <textarea rows={rows} spellcheck={false} autocapitalize="off" value={value} onInput={(event) => change(event.currentTarget.value)} />
+  </Field>
+);
+
 export const TimeField = ({ value, change, ...field }: PickerProps<string>): JSX.Element => (
   <Field {...field}>
     <input type="datetime-local" value={value} onInput={(event) => change(event.currentTarget.value)} />

@@ -23,6 +23,7 @@ export default {
   ChannelConfig: { reason: "A test compares the table of each kind with it." },
   NewChannel: { without: { enabled: "A saved channel has the button Disable.", templates: "A saved channel has Title and text." } },
   ChannelChange: { in: ["parts/channel-form.tsx", "parts/channel-line.tsx", "parts/templates.tsx"] },
+  ImportRequest: { in: ["import-request.ts"] },
   NewNamedSecret: { in: ["secrets.ts"] },
   SecretChange: { in: ["secrets.ts"] },
   RefreshRequest: { reason: "A browser has its refresh token in a cookie." },

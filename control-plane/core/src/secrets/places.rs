@@ -8,6 +8,7 @@ use super::{MARKER, json, named, names, pairs};
 use hyperverge_protocol::monitor::{Auth, MonitorSpec};
 use hyperverge_protocol::probes::flow::FlowStep;
 use hyperverge_protocol::redaction::fields;
+use serde_json::{Map, Value};
 
 /// A part of a path can be a key if it has at least this many bytes.
 pub(super) const PATH_KEY_BYTES: usize = 16;
@@ -44,6 +45,9 @@ pub(super) fn visit(spec: &mut MonitorSpec, mut see: impl FnMut(String, Form, &m
         }
     }
     visit_steps(&mut spec.flow.steps, &mut see);
+    if let Some(graphql) = &mut spec.http.graphql {
+        visit_json(&mut graphql.variables, "http.graphql.variables", false, &mut see);
+    }
     for (field, form, text) in [
         ("http.body", Form::Text, &mut spec.http.body),
         ("http.proxy", Form::Proxy, &mut spec.http.proxy),
@@ -55,6 +59,34 @@ pub(super) fn visit(spec: &mut MonitorSpec, mut see: impl FnMut(String, Form, &m
     ] {
         if let Some(text) = text {
             see(field.into(), form, text);
+        }
+    }
+}
+
+/// Visits each text of an object. All of it is secret if a name above it says so.
+fn visit_json(
+    fields: &mut Map<String, Value>,
+    at: &str,
+    is_secret: bool,
+    see: &mut impl FnMut(String, Form, &mut String),
+) {
+    for (name, value) in fields {
+        let is_secret = is_secret || names::is_secret(name);
+        let mut open = vec![(format!("{at}.{name}"), value)];
+        while let Some((field, value)) = open.pop() {
+            match value {
+                Value::String(text) => {
+                    see(field, if is_secret { Form::Secret } else { Form::Text }, text);
+                }
+                Value::Object(inner) => visit_json(inner, &field, is_secret, see),
+                Value::Array(items) => open.extend(
+                    items
+                        .iter_mut()
+                        .enumerate()
+                        .map(|(index, it)| (format!("{field}[{index}]"), it)),
+                ),
+                Value::Null | Value::Bool(_) | Value::Number(_) => {}
+            }
         }
     }
 }

@@ -239,3 +239,16 @@ fn header_in_the_form_of_an_older_export_keeps_its_key() {
     let stored = flow_with("Bearer SEC123456{{a}}");
     assert_eq!(restore(flow_with("Bearer __redacted__{{a}}"), Some(&stored)), Ok(stored));
 }
+
+#[test]
+fn graphql_variables_hide_and_keep_their_secrets() {
+    let variables =
+        json!({ "id": "7", "input": [{ "password": "s3cret" }], "key": "{{secret.A}}" });
+    let whole =
+        spec(json!({ "http": { "graphql": { "query": "{ a }", "variables": variables } } }));
+    let shown = redact(&whole);
+    let expected = json!({ "id": "7", "input": [{ "password": MARKER }], "key": "{{secret.A}}" });
+    assert_eq!(json!(shown)["http"]["graphql"]["variables"], expected);
+    assert_eq!(named::monitor_names(&whole).len(), 1);
+    assert_eq!(restore(shown, Some(&whole)), Ok(whole));
+}

@@ -13,8 +13,8 @@ pub fn move_monitor(spec: &mut MonitorSpec, base: &UrlPrefix) -> bool {
     let moved = |url: &str| format!("{prefix}{}", split(url).1);
     let before = spec.target.clone();
     let is_at_target = |url: &str| service(url) == service(&before);
-    let mut urls = spec.flow.steps.iter().map(|step| step.url.as_deref().unwrap_or(&before));
-    if spec.kind == Kind::Flow && !urls.any(is_at_target) {
+    let mut urls = spec.flow.steps.iter().map(|step| step.address(&before));
+    if spec.kind == Kind::Flow && !urls.any(|url| is_at_target(&url)) {
         return false;
     }
     spec.target = moved(&before);

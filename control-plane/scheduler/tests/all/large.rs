@@ -172,9 +172,9 @@ async fn monitor_whose_results_are_behind_is_not_up() {
             let mut tx = asked.scene.begin().await;
             let now = tx.now().await.unwrap();
             let sql =
-                "UPDATE agents SET complete_through = $1, last_heartbeat_at = $2 WHERE id = $3";
+                "UPDATE agents SET complete_through = $1, last_heartbeat_at = $1 WHERE id = $2";
             let values =
-                hyperverge_control_store::params![now - 600_000, now, asked.scene.seat(region).1];
+                hyperverge_control_store::params![now - 600_000, asked.scene.seat(region).1];
             tx.execute(sql, values).await.unwrap();
             tx.commit().await.unwrap();
             let page = asked.get("board/page").await;
@@ -186,6 +186,8 @@ async fn monitor_whose_results_are_behind_is_not_up() {
             assert_eq!(page["items"][1]["verdict"], expected);
             let found = asked.get(&format!("monitors?state={expected}")).await;
             assert_eq!(found["items"][0]["name"], "edge-0");
+            assert_eq!(found["items"][0]["state"]["verdict"], expected);
+            assert_eq!(asked.get("monitors/edge-0").await["state"]["verdict"], expected);
         }
         assert_eq!(asked.get("monitors?state=up").await["items"], json!([]));
         let board = asked.get("board").await;

@@ -4,17 +4,20 @@
 
 use super::{MonitorState, verdicts};
 use crate::limits::BEHIND_AFTER_MS;
+use crate::monitors::Monitor;
 use crate::{Row, StoreError, Tx, params};
 use hyperverge_control_core::correlation::Verdict;
 use std::collections::BTreeMap;
 use uuid::Uuid;
 
-/// How far the results of the slowest connected agent are behind, ms. `None` asks for all organisations.
+/// How far the results of the slowest agent that is not offline are behind, ms. `None` asks for all organisations.
+///
+/// An agent without heartbeats counts too: they wait for the same database as its results.
 pub async fn lag(tx: &mut Tx, organisation_id: Option<Uuid>, now: i64) -> Result<i64, StoreError> {
     const SQL: &str = "SELECT MIN(complete_through) AS through FROM agents
-        WHERE ($1 OR organisation_id = $2) AND state = 'enrolled' AND lost_at IS NULL AND last_heartbeat_at > $3";
+        WHERE ($1 OR organisation_id = $2) AND state = 'enrolled' AND lost_at IS NULL";
     let (is_all, id) = (organisation_id.is_none(), organisation_id.unwrap_or_default());
-    let row = tx.fetch_optional(SQL, params![is_all, id, now - BEHIND_AFTER_MS]).await?;
+    let row = tx.fetch_optional(SQL, params![is_all, id]).await?;
     let through: Option<i64> = row.map_or(Ok(None), |row| row.get("through"))?;
     Ok(through.map_or(0, |through| (now - through).max(0)))
 }
@@ -86,4 +89,18 @@ pub async fn shown_verdicts(
         (state.verdict, state.since) = behind.shown(*id, (state.verdict, state.since));
     }
     Ok(states)
+}
+
+/// Gives monitors the verdict that people see.
+pub async fn show(
+    tx: &mut Tx,
+    organisation_id: Uuid,
+    monitors: &mut [Monitor],
+) -> Result<(), StoreError> {
+    let ids: Vec<Uuid> = monitors.iter().map(|monitor| monitor.id).collect();
+    let behind = Behind::read(tx, organisation_id, Some(&ids)).await?;
+    for monitor in monitors.iter_mut().filter(|it| it.verdict == Verdict::Up.as_str()) {
+        behind.shown(monitor.id, (Verdict::Up, 0)).0.as_str().clone_into(&mut monitor.verdict);
+    }
+    Ok(())
 }

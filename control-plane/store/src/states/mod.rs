@@ -20,7 +20,7 @@ use serde_json::json;
 use std::collections::BTreeMap;
 use uuid::Uuid;
 
-pub use behind::{Behind, lag, shown_verdicts};
+pub use behind::{Behind, lag, show, shown_verdicts};
 pub use delays::delayed_until;
 pub use due::{due_for_evaluation, nth_after, unsteady};
 pub use hyperverge_control_core::evaluation::{MonitorState, WatchedMonitor};

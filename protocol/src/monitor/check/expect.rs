@@ -5,6 +5,7 @@ use super::{Problems, tls};
 use crate::limits;
 use crate::monitor::{Expect, Kind, Method, MonitorSpec, Share, StatusRange};
 use crate::schema::Schema;
+use std::collections::BTreeMap;
 
 const NO_BODY: &str = "must be absent with HEAD, whose answer has no body";
 const HTTP: &[Kind] = &[Kind::Http];
@@ -18,7 +19,8 @@ pub(super) fn check(spec: &MonitorSpec, found: &mut Problems) {
     if spec.kind == Kind::Http {
         check_status(&spec.expect.status, found);
         check_body(spec, found);
-        check_headers(&spec.expect, found);
+        check_headers("expect.headers", &spec.expect.headers, found);
+        check_headers("warn.headers", &spec.warn.headers, found);
         check_schemas(spec, found);
     }
 }
@@ -33,7 +35,10 @@ fn check_kinds(spec: &MonitorSpec, found: &mut Problems) {
         ("expect.body_regex", expect.body_regex.is_some(), HTTP),
         ("expect.headers", !expect.headers.is_empty(), HTTP),
         ("expect.schema", expect.schema.is_some(), HTTP),
+        ("expect.first_byte", expect.first_byte.is_some(), HTTP),
         ("warn.schema", warn.schema.is_some(), HTTP),
+        ("warn.headers", !warn.headers.is_empty(), HTTP),
+        ("warn.first_byte", warn.first_byte.is_some(), HTTP),
         ("expect.loss", expect.loss.is_some(), ICMP),
         ("expect.jitter", expect.jitter.is_some(), ICMP),
         ("expect.rcode", !expect.rcode.is_empty(), DNS),
@@ -56,9 +61,12 @@ fn check_kinds(spec: &MonitorSpec, found: &mut Problems) {
 }
 
 fn check_latency(spec: &MonitorSpec, found: &mut Problems) {
-    for (field, latency) in
-        [("expect.latency", spec.expect.latency), ("warn.latency", spec.warn.latency)]
-    {
+    for (field, latency) in [
+        ("expect.latency", spec.expect.latency),
+        ("warn.latency", spec.warn.latency),
+        ("expect.first_byte", spec.expect.first_byte),
+        ("warn.first_byte", spec.warn.first_byte),
+    ] {
         let Some(latency) = latency else { continue };
         found.unless(!latency.0.is_zero(), field, "must be more than 0");
         found.unless(
@@ -129,17 +137,16 @@ fn check_schemas(spec: &MonitorSpec, found: &mut Problems) {
     }
 }
 
-fn check_headers(expect: &Expect, found: &mut Problems) {
-    let field = "expect.headers";
-    if expect.headers.len() > limits::HEADERS {
+fn check_headers(field: &str, headers: &BTreeMap<String, String>, found: &mut Problems) {
+    if headers.len() > limits::HEADERS {
         return found.unless(false, field, "must be at most 64 headers");
     }
-    let bytes: usize = expect.headers.iter().map(|(name, value)| name.len() + value.len()).sum();
+    let bytes: usize = headers.iter().map(|(name, value)| name.len() + value.len()).sum();
     if bytes > limits::HEADER_BYTES {
         return found.unless(false, field, "must be at most 16384 bytes together");
     }
-    let mut names: Vec<String> = Vec::with_capacity(expect.headers.len());
-    for (name, pattern) in &expect.headers {
+    let mut names: Vec<String> = Vec::with_capacity(headers.len());
+    for (name, pattern) in headers {
         let field = format!("{field}.{name}");
         found.unless(
             super::http::is_header_name(name),

@@ -16,10 +16,11 @@ pub(crate) fn check(spec: &MonitorSpec, found: &mut Problems) {
     check_headers(http, found);
     check_version(spec, found);
     check_placeholders(spec, found);
+    check_graphql(http, found);
     found.unless(
-        (1..=limits::RESPONSE_BODY_BYTES).contains(&(http.body_limit as usize)),
+        (1..=limits::LARGE_BODY_BYTES).contains(&(http.body_limit as usize)),
         "http.body_limit",
-        "must be 1 to 1048576 bytes",
+        "must be 1 to 16777216 bytes",
     );
     if let Some(body) = &http.body {
         found.unless(
@@ -57,6 +58,16 @@ pub(super) fn check_shared(spec: &MonitorSpec, found: &mut Problems) {
             found.unless(false, field, rule);
         }
     }
+}
+
+fn check_graphql(http: &HttpOptions, found: &mut Problems) {
+    let Some(graphql) = &http.graphql else { return };
+    found.unless(!graphql.query.trim().is_empty(), "http.graphql.query", "must not be empty");
+    let fits = graphql.body().len() <= limits::REQUEST_BODY_BYTES;
+    found.unless(fits, "http.graphql", "must be at most 65536 bytes as JSON");
+    found.unless(http.body.is_none(), "http.graphql", "must be absent beside `http.body`");
+    let is_post = matches!(http.method, Method::Get | Method::Post);
+    found.unless(is_post, "http.method", "must be POST or absent beside `http.graphql`");
 }
 
 fn check_placeholders(spec: &MonitorSpec, found: &mut Problems) {

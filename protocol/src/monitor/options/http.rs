@@ -1,6 +1,6 @@
 //! Section `http`.
 
-use super::{Auth, is_default};
+use super::{Auth, Graphql, is_default};
 use crate::json::trimmed;
 use crate::limits::RESPONSE_BODY_BYTES;
 use serde::{Deserialize, Serialize};
@@ -14,6 +14,9 @@ pub struct HttpOptions {
     pub method: Method,
     pub headers: BTreeMap<String, String>,
     pub body: Option<String>,
+    /// Sends a GraphQL query as a POST. The check fails if the answer has `errors`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub graphql: Option<Box<Graphql>>,
     /// Redirects to follow; 0 checks the first answer.
     pub redirects: u8,
     /// A redirect fails the check unless it leads to this URL or below its path. Also for `flow`.
@@ -33,9 +36,12 @@ pub struct HttpOptions {
     /// Ask for a compressed answer (gzip, br, zstd). Compressed answers are always decoded.
     #[serde(skip_serializing_if = "is_default")]
     pub compression: bool,
-    /// Bytes of the decoded body to read; the rest is cut off. At most 1 MiB, which is the default.
+    /// Bytes of the decoded body to read; the rest is cut off. The default is 1 MiB, and the most 16 MiB.
     #[serde(skip_serializing_if = "is_whole")]
     pub body_limit: u32,
+    /// The answer does not end, as with server-sent events. The check ends when its expectations hold.
+    #[serde(skip_serializing_if = "is_default")]
+    pub stream: bool,
     /// Whether to name the check in the header `X-Hyperverge-Check`.
     #[serde(skip_serializing_if = "is_true")]
     pub identify: bool,
@@ -108,7 +114,13 @@ impl HttpOptions {
     /// The names between double braces in a request with these options to `url`.
     pub fn placeholders_in<'a>(&'a self, url: &'a str) -> impl Iterator<Item = &'a str> {
         let texts = self.headers.values().chain(&self.body).map(String::as_str).chain([url]);
-        texts.flat_map(crate::placeholders::names)
+        let variables = self.graphql.iter().flat_map(|it| it.variable_texts());
+        texts.chain(variables).flat_map(crate::placeholders::names)
+    }
+
+    /// Whether the monitor reads more of a body than the default.
+    pub fn takes_large_body(&self) -> bool {
+        self.body_limit as usize > RESPONSE_BODY_BYTES
     }
 }
 
@@ -118,6 +130,7 @@ impl Default for HttpOptions {
             method: Method::default(),
             headers: BTreeMap::new(),
             body: None,
+            graphql: None,
             redirects: 5,
             redirects_within: None,
             verify: true,
@@ -126,6 +139,7 @@ impl Default for HttpOptions {
             proxy: None,
             compression: false,
             body_limit: RESPONSE_BODY_BYTES as u32,
+            stream: false,
             identify: true,
             node_header: None,
             placeholders: false,

@@ -6,6 +6,7 @@
 
 mod auth;
 mod dns;
+mod graphql;
 mod http;
 mod icmp;
 mod login;
@@ -15,6 +16,7 @@ mod tls;
 
 pub use auth::{Auth, AwsSigv4, Basic, Oauth2};
 pub use dns::{DnsOptions, DnsTransport, RecordType};
+pub use graphql::Graphql;
 pub use http::{HttpOptions, HttpVersion, Method};
 pub use icmp::IcmpOptions;
 pub use login::{LoginOptions, Security};

@@ -8,6 +8,7 @@ use crate::limits::{
 use crate::monitor::check::{assert, auth, http, target};
 use crate::monitor::{Kind, MonitorSpec, Problems};
 use crate::placeholders::{UUID, filled, is_built_in};
+use crate::schema::Schema;
 use std::collections::BTreeSet;
 
 pub(super) fn check(spec: &MonitorSpec, found: &mut Problems) {
@@ -29,6 +30,9 @@ pub(super) fn check(spec: &MonitorSpec, found: &mut Problems) {
         check_request(step, &at, found);
         check_repetition(spec, step, &at, found);
         check_expressions(step, &at, &taken, found);
+        if let Some(Err(rule)) = step.warn.schema.as_ref().map(Schema::compile) {
+            found.unless(false, &format!("{at}.warn.schema"), rule.to_string());
+        }
         taken.extend(step.take.keys().map(String::as_str));
     }
 }
@@ -42,8 +46,8 @@ fn check_address(spec: &MonitorSpec, step: &FlowStep, at: &str, found: &mut Prob
     };
     found.unless(step.path.is_empty(), &format!("{at}.path"), "must be absent beside `url`");
     // An answer must not decide who gets the credentials of the step.
-    let rule = "must name its host itself: placeholders may stand in its path and query";
-    found.unless(!origin(url).contains("{{"), &format!("{at}.url"), rule);
+    let rule = "must name its host itself, or be one taken value such as {{next}}";
+    found.unless(step.link().is_some() || !origin(url).contains("{{"), &format!("{at}.url"), rule);
     target::judge_url(&address, &format!("{at}.url"), found);
 }
 

@@ -6,7 +6,7 @@ use super::{FactInfo, FactType, ProbeKind, Target};
 use crate::duration::{Span, some_seconds};
 use crate::json::trimmed;
 use crate::monitor::{Auth, Expect, Method, MonitorSpec, StatusRange, is_default, status_ranges};
-use crate::placeholders::names;
+use crate::placeholders::{is_built_in, names, pieces};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -57,7 +57,8 @@ pub struct FlowStep {
     #[serde(default)]
     #[cfg_attr(feature = "openapi", schema(required = true))]
     pub path: String,
-    /// A whole URL instead of `path`, for another host.
+    /// A whole URL instead of `path`, for another host. One taken value, such as `{{next}}`, is a
+    /// link: the step asks it unchanged, if it leads to the origin of the target.
     #[serde(default, deserialize_with = "trimmed", skip_serializing_if = "Option::is_none")]
     pub url: Option<String>,
     /// Credentials for this step. By default, steps at the target's origin use `http.auth`.
@@ -74,6 +75,8 @@ pub struct FlowStep {
     /// Expressions about this answer, each of which must be true.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub assert: Vec<String>,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub warn: StepWarn,
     /// Values for later steps by name, each an expression such as `response.json().token`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub take: BTreeMap<String, String>,
@@ -88,14 +91,33 @@ pub struct FlowStep {
     pub cleanup: bool,
 }
 
+/// Soft limits of a step. If it exceeds one, the flow goes on, and is `degraded`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct StepWarn {
+    /// A JSON Schema that the body should satisfy.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(value_type = Option<Object>))]
+    pub schema: Option<serde_json::Value>,
+}
+
 fn usual_status() -> Vec<StatusRange> {
     Expect::default().status
 }
 
 impl FlowStep {
-    /// The URL of the step, with its placeholders.
+    /// The URL of the step, with its placeholders. For a link, the origin that it must stay at.
     pub fn address(&self, target: &str) -> String {
-        self.url.clone().unwrap_or_else(|| format!("{}{}", origin(target), self.path))
+        let own = self.url.clone().filter(|_| self.link().is_none());
+        own.unwrap_or_else(|| format!("{}{}", origin(target), self.path))
+    }
+
+    /// The name of the taken value that is its whole `url`.
+    pub fn link(&self) -> Option<&str> {
+        let url = self.url.as_deref()?;
+        let is_whole = pieces(url).map(|(text, _)| text).eq(["", ""]);
+        names(url).next().filter(|name| is_whole && !is_built_in(name))
     }
 
     /// The names of the values that its request uses.

@@ -45,6 +45,11 @@ fn gate_rolls_a_canary_back_and_scripts_get_true_answers() -> Result<()> {
 }
 
 #[test]
+fn import_is_tried_and_follows_its_api() -> Result<()> {
+    run_module(&["harness.fleet", "api_files"])
+}
+
+#[test]
 fn files_apply_again_and_sources_keep_their_resources() -> Result<()> {
     run_module(&["harness.fleet", "files"])
 }

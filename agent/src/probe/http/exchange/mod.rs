@@ -98,13 +98,13 @@ impl<'a> Exchange<'a> {
         deadline: &mut Deadline<'_>,
     ) -> Result<(), Failure> {
         while let Some(chunk) = self.chunk(deadline).await? {
-            let more = intake.take(&chunk).map_err(|_| self.fault().encoding())?;
+            let more = intake.take(&chunk).map_err(|_| self.undecodable())?;
             share.cover(intake.memory())?;
             if !more {
                 return Ok(());
             }
         }
-        intake.finish().map_err(|_| self.fault().encoding())
+        intake.finish().map_err(|_| self.undecodable())
     }
 
     /// The beginning of the body of an answer that has failed already, if it arrives soon.
@@ -137,6 +137,11 @@ impl<'a> Exchange<'a> {
             Self::Http2(exchange) => exchange.transfer(over),
             Self::Http3(exchange) => exchange.transfer(over),
         }
+    }
+
+    /// The failure for a body that breaks its `Content-Encoding`.
+    pub(super) fn undecodable(&self) -> Failure {
+        self.fault().encoding()
     }
 
     fn fault(&self) -> Fault<'_> {

@@ -3,10 +3,11 @@
 use super::{ImportFile, ImportFormat, ImportOmission, ImportRequest, ImportResult, Refusal};
 use crate::limits::{IMPORT_FILES, IMPORT_MEMORY, IMPORT_NAME_BYTES, IMPORT_TIME};
 use base64::prelude::{BASE64_STANDARD, Engine};
-use hyperverge_import::openapi;
 use hyperverge_import::upload::{self, File, Format};
+use hyperverge_import::{openapi, postman};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use std::io::{self, BufWriter, Write};
+use std::mem::take;
 
 /// Limits this process, and converts the upload on its standard input.
 pub fn convert_upload() -> io::Result<()> {
@@ -29,40 +30,71 @@ fn lower(resource: Resource, most: u64) -> io::Result<()> {
     Ok(setrlimit(resource, Rlimit { current: most, maximum: most })?)
 }
 
-async fn result(request: ImportRequest) -> Result<ImportResult, Refusal> {
-    let ImportRequest { format, files, variables, base_url, prefix, values } = request;
+async fn result(mut request: ImportRequest) -> Result<ImportResult, Refusal> {
+    let (files, variables) = (take(&mut request.files), take(&mut request.variables));
     if !(1..=IMPORT_FILES).contains(&files.len()) {
         return Err(Refusal::new("files", format!("must be 1 to {IMPORT_FILES} files")));
     }
+    let format = format(request)?;
+    let files = files.into_iter().enumerate().map(decode).collect::<Result<_, _>>()?;
+    let done = upload::convert(format, files, &variables).await;
+    let done = done.map_err(|why| Refusal::new("files", format!("cannot be imported: {why:#}")))?;
+    let listed = |lines: Vec<_>| {
+        lines.into_iter().map(|(name, what)| ImportOmission { name, what }).collect()
+    };
+    Ok(ImportResult {
+        resources: done.resources,
+        left_out: listed(done.left_out),
+        warnings: listed(done.warnings),
+        variables: Vec::from_iter(done.unset),
+    })
+}
+
+fn format(request: ImportRequest) -> Result<Format, Refusal> {
     let given =
         |text: Option<String>| text.map(|it| it.trim().to_owned()).filter(|it| !it.is_empty());
-    let format = match format {
+    let ImportRequest {
+        tags,
+        paths,
+        operations,
+        exclude,
+        no_formats,
+        no_content_type,
+        all_methods,
+        ..
+    } = request;
+    let (values, prefix) = (Vec::from_iter(request.values), given(request.prefix));
+    Ok(match request.format {
         ImportFormat::UptimeKuma => Format::UptimeKuma,
         ImportFormat::Gatus => Format::Gatus,
         ImportFormat::Openstatus => Format::Openstatus,
         ImportFormat::Blackbox => Format::Blackbox,
+        ImportFormat::Urls => Format::Urls,
+        ImportFormat::Postman => Format::Postman(postman::Options {
+            environments: Vec::new(),
+            values,
+            prefix,
+            exclude,
+            all_methods,
+        }),
         ImportFormat::Openapi => {
-            let options = openapi::Options::of_upload(
-                given(base_url).as_deref(),
-                Vec::from_iter(values),
-                given(prefix),
-            );
-            Format::Openapi(
-                options.map_err(|why| Refusal::new("base_url", why.trim_start_matches("it ")))?,
-            )
+            let base_url = given(request.base_url).as_deref().map(openapi::base_url).transpose();
+            let base_url =
+                base_url.map_err(|why| Refusal::new("base_url", why.trim_start_matches("it ")))?;
+            let credentials = given(request.credentials);
+            Format::Openapi(openapi::Options {
+                base_url,
+                values,
+                prefix,
+                tags,
+                paths,
+                operations,
+                exclude,
+                credentials,
+                no_formats,
+                no_content_type,
+            })
         }
-    };
-    let files = files.into_iter().enumerate().map(decode).collect::<Result<_, _>>()?;
-    let done = upload::convert(format, files, &variables).await;
-    let done = done.map_err(|why| Refusal::new("files", format!("cannot be imported: {why:#}")))?;
-    Ok(ImportResult {
-        resources: done.resources,
-        left_out: done
-            .left_out
-            .into_iter()
-            .map(|(name, what)| ImportOmission { name, what })
-            .collect(),
-        variables: Vec::from_iter(done.unset),
     })
 }
 

@@ -31,7 +31,7 @@ pub(super) fn router() -> OpenApiRouter<Api> {
 #[serde(deny_unknown_fields)]
 struct ImportRequest {
     format: ImportFormat,
-    /// One file. `gatus` and `blackbox` take several. Together they have less than 24 MiB.
+    /// One file. `gatus` and `blackbox` take several, and `postman` also environments. Together they have less than 24 MiB.
     #[schema(min_items = 1, max_items = 200)]
     files: Vec<ImportFile>,
     /// The values of the environment variables that the files use.
@@ -39,11 +39,34 @@ struct ImportRequest {
     variables: BTreeMap<String, String>,
     /// For `openapi`: where the API runs. The default is the document's server.
     base_url: Option<String>,
-    /// For `openapi`: the beginning of each monitor's name. The default is the document's title.
+    /// For `openapi` and `postman`: the beginning of each monitor's name. The default is the document's title.
     prefix: Option<String>,
-    /// For `openapi`: the values of parameters.
+    /// For `openapi` and `postman`: the values of parameters and variables.
     #[serde(default)]
     values: BTreeMap<String, String>,
+    /// For `openapi`: the tags of the operations to import. Without tags, paths and operations, all are.
+    #[serde(default)]
+    tags: Vec<String>,
+    /// For `openapi`: also the operations at these paths and below them.
+    #[serde(default)]
+    paths: Vec<String>,
+    /// For `openapi`: also those with these ids, even if they are deprecated or seem to change something.
+    #[serde(default)]
+    operations: Vec<String>,
+    /// For `openapi`: tags, paths and ids to leave out. For `postman`: names of folders and requests.
+    #[serde(default)]
+    exclude: Vec<String>,
+    /// For `openapi`: the name of the security scheme to use, or `none`.
+    credentials: Option<String>,
+    /// For `openapi`: do not check formats such as `date-time`.
+    #[serde(default)]
+    no_formats: bool,
+    /// For `openapi`: do not check the content type.
+    #[serde(default)]
+    no_content_type: bool,
+    /// For `postman`: do not pause requests that may change something.
+    #[serde(default)]
+    all_methods: bool,
 }
 
 /// The program or standard that the files come from.
@@ -55,6 +78,8 @@ enum ImportFormat {
     Openstatus,
     Blackbox,
     Openapi,
+    Postman,
+    Urls,
 }
 
 /// A file.
@@ -75,11 +100,13 @@ struct ImportResult {
     #[schema(value_type = Vec<Object>)]
     resources: Vec<Value>,
     left_out: Vec<ImportOmission>,
+    /// What was converted, but needs a look.
+    warnings: Vec<ImportOmission>,
     /// The variables without a value. Convert the files again with them before you apply the resources.
     variables: Vec<String>,
 }
 
-/// Something that was not converted.
+/// Something that was not converted, or needs a look.
 #[derive(Serialize, utoipa::ToSchema)]
 struct ImportOmission {
     /// Its monitor or section.

@@ -54,10 +54,11 @@ impl MonitorsQuery {
             state: named::word("state", self.state.as_deref(), &State::ALL)?,
             region: named::region(tx, organisation, self.region.as_deref()).await?,
         };
-        let found = match filter.is_empty() {
+        let mut found = match filter.is_empty() {
             true => monitors::page(tx, organisation, &after, rows).await?,
             false => monitors_found::page(tx, organisation, &filter, &after, rows).await?,
         };
+        hyperverge_control_store::states::show(tx, organisation, &mut found).await?;
         Ok((page, found))
     }
 }

@@ -9,7 +9,7 @@ use axum::extract::State;
 use axum::response::{IntoResponse, Response};
 use http::header::ETAG;
 use hyperverge_api_types as types;
-use hyperverge_control_store::monitors;
+use hyperverge_control_store::{monitors, states};
 
 /// Returns a monitor.
 #[utoipa::path(get, path = "/monitors/{id}", tag = "monitors", operation_id = "get_monitor",
@@ -21,9 +21,10 @@ pub(super) async fn get(
     Id(id): Id,
 ) -> Result<Response, Problem> {
     let mut tx = api.shared.store.read().await?;
-    let monitor = monitors::get(&mut tx, caller.organisation, id)
+    let mut monitor = monitors::get(&mut tx, caller.organisation, id)
         .await?
         .ok_or_else(|| Problem::not_found("monitor"))?;
+    states::show(&mut tx, caller.organisation, std::slice::from_mut(&mut monitor)).await?;
     let view = types::Monitor::from_stored(monitor);
     Ok(([(ETAG, super::etag_of(&view))], Json(view)).into_response())
 }

@@ -62,7 +62,13 @@ pub(super) async fn replace(
         .ok_or_else(|| Problem::not_found("monitor"))?;
     preconditions.require(monitor.revision)?;
     seen.require(monitor.revision)?;
-    let revised = revise(&mut tx, api, caller, monitor, change).await?;
+    let mut revised = revise(&mut tx, api, caller, monitor, change).await?;
+    hyperverge_control_store::states::show(
+        &mut tx,
+        organisation,
+        std::slice::from_mut(&mut revised.monitor),
+    )
+    .await?;
     if revised.is_new {
         tx.commit().await?;
         wake(api);

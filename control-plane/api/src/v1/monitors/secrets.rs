@@ -4,7 +4,9 @@ use crate::v1::secrets::{Used, used};
 use crate::{Api, Problem};
 use hyperverge_control_base::feasible;
 use hyperverge_control_core::people::{Caller, Role};
-use hyperverge_control_core::secrets::named::{fill_monitor, monitor_names, needs_admin};
+use hyperverge_control_core::secrets::named::{
+    NamedSecrets, fill_monitor, monitor_names, needs_admin,
+};
 use hyperverge_control_store::Tx;
 use hyperverge_protocol::monitor::MonitorSpec;
 use uuid::Uuid;
@@ -25,9 +27,25 @@ pub(super) async fn require(
     spec: &MonitorSpec,
     stored: Option<(Uuid, &MonitorSpec)>,
 ) -> Result<Filled, Problem> {
+    require_with(tx, api, caller, spec, (stored, &NamedSecrets::new())).await
+}
+
+/// Like [`require`]. The `given` secrets take the place of stored ones.
+pub(super) async fn require_with(
+    tx: &mut Tx,
+    api: &Api,
+    caller: Caller,
+    spec: &MonitorSpec,
+    (stored, given): (Option<(Uuid, &MonitorSpec)>, &NamedSecrets),
+) -> Result<Filled, Problem> {
     let before = stored.map(|(id, spec)| (id, monitor_names(spec)));
-    let Used { ids, secrets, problems } =
-        used(tx, &api.shared.keys, caller.organisation, &monitor_names(spec), before).await?;
+    let (own, others) =
+        monitor_names(spec).into_iter().partition(|(_, name)| given.contains_key(name));
+    let Used { ids, mut secrets, problems } =
+        used(tx, &api.shared.keys, caller.organisation, &others, before).await?;
+    secrets.extend(
+        own.into_iter().filter_map(|(_, name)| Some((name.clone(), given.get(&name)?.clone()))),
+    );
     if !problems.is_empty() {
         return Err(Problem::invalid(problems));
     }

@@ -7,10 +7,12 @@ mod delete;
 mod read;
 mod references;
 mod revision;
+mod unstored;
 
 pub(super) use applied::Secrets;
 pub(super) use references::{Used, used};
 pub(super) use revision::pass_on;
+pub(super) use unstored::unstored;
 
 use crate::limits::LISTED_USES;
 use crate::precondition::{digest, etag_in_state};

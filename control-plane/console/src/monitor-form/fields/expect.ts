@@ -4,7 +4,7 @@ import { type Option, choicesOf, only } from "../option";
 import { withTls } from "./connection";
 import { CHECKED, EXAMPLES, OVER_TLS } from "./kinds";
 
-const SCHEMA = { required: ["id"] };
+export const SCHEMA = { required: ["id"] };
 const SEEN_BY: Record<Aspect, Kind[]> = { answers: ["dns"], certificate: OVER_TLS, body: ["http"], http_version: ["http"] };
 
 export const UP: Option[] = [
@@ -44,6 +44,9 @@ export const MORE_EXPECTED: Option[] = [
     { at: "expect.body_without", label: "The body does not contain", as: "text", example: "Fatal error" },
     { at: "expect.body_regex", label: "The body matches", as: "text", example: "in stock: [1-9]" },
     { at: "expect.headers", label: "Expected header", as: "pairs", example: { "Content-Type": "^application/json" }, hint: "The value is a regular expression." },
+    { at: "warn.headers", label: "Degraded without header", as: "pairs", example: { "Cache-Control": "max-age" }, hint: "The value is a regular expression." },
+    { at: "expect.first_byte", label: "Down unless the body begins within", example: "2s" },
+    { at: "warn.first_byte", label: "Degraded unless it begins within", example: "500ms" },
     { at: "expect.schema", label: "Down unless it fits this JSON Schema", as: "json", example: SCHEMA },
     { at: "warn.schema", label: "Degraded unless it fits this JSON Schema", as: "json", example: SCHEMA },
   ]),

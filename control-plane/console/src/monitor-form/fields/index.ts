@@ -8,7 +8,7 @@ import { NETWORK, TLS } from "./connection";
 import { DEGRADED, EXPIRY, MEASURED, MORE_EXPECTED, UP } from "./expect";
 import { CHECKED, EXAMPLES, OVER_HTTP } from "./kinds";
 import { POLICY, REGIONS } from "./policy";
-import { JOB, MORE_REQUEST, REQUEST } from "./request";
+import { GRAPHQL, JOB, MORE_REQUEST, REQUEST } from "./request";
 import { FLOW } from "./steps";
 
 /** Registries refuse frequent questions, and few jobs run twice a minute. */
@@ -56,6 +56,7 @@ export const SECTIONS: Section[] = [
   { title: "What", options: WHAT },
   { title: "Request", options: REQUEST },
   { title: "Authentication", isFolded: true, options: only(OVER_HTTP, authOptions("http.auth", "nothing")) },
+  { title: "GraphQL", isFolded: true, options: GRAPHQL },
   { title: "When the job reports", options: JOB },
   { title: "Up when", options: UP },
   { title: "Degraded when", options: DEGRADED },

@@ -1,6 +1,6 @@
 // What a check sends.
 import { type Kind, type Security, dnsTransportValues, httpVersionValues, methodValues, recordTypeValues, securityValues, startTlsValues } from "../../api/types";
-import { type Option, choicesOf, only, valueAt } from "../option";
+import { type Option, type Scope, choicesOf, only, valueAt, withValue } from "../option";
 import { withBody, withScheme } from "../ordinary";
 import { LOGIN } from "./kinds";
 import { DIALOGUE, FLOW, takesBody } from "./steps";
@@ -44,6 +44,23 @@ export const REQUEST: Option[] = [
   { at: "udp.send_hex", label: "Or send bytes, in hexadecimal", kinds: ["udp"], example: "ffffffff54" },
 ];
 
+/** The API refuses `graphql` without a query, so it goes with its last value. */
+function withGraphql(spec: Scope, query: unknown, variables: unknown): Scope {
+  return withValue(spec, "http.graphql", query || variables !== undefined ? { query: query ?? "", variables } : undefined);
+}
+
+export const GRAPHQL: Option[] = only(["http"], [
+  {
+    at: "http.graphql.query", label: "Query", as: "code", example: "query ($id: ID!) { order(id: $id) { state } }",
+    hint: "It is sent as a POST, instead of a body. The check fails if the answer has errors.",
+    set: (spec, query) => withGraphql(spec, query, valueAt(spec, "http.graphql.variables")),
+  },
+  {
+    at: "http.graphql.variables", label: "Variables", as: "json", example: { id: "42" },
+    set: (spec, variables) => withGraphql(spec, valueAt(spec, "http.graphql.query"), variables),
+  },
+]);
+
 export const MORE_REQUEST: Option[] = [
   { at: "http.redirects_within", label: "Redirects stay within", kinds: ["http", "flow"], example: "https://example.com/shop/", isWide: true, complete: withScheme },
   ...only(["http"], [
@@ -51,6 +68,7 @@ export const MORE_REQUEST: Option[] = [
     { at: "http.version", label: "HTTP version", as: "choice", choices: choicesOf(httpVersionValues), usual: "auto" },
     { at: "http.body_limit", label: "Bytes to read at most", as: "number", usual: 1_048_576 },
     { at: "http.node_header", label: "Header that tells servers apart", example: "X-Served-By" },
+    { at: "http.stream", label: "The answer is a stream: stop when the expectations hold", as: "yes" },
     { at: "http.compression", label: "Ask for a compressed answer", as: "yes" },
     { at: "http.identify", label: "Send X-Hyperverge-Check", as: "yes", usual: true },
     { at: "http.placeholders", label: "Fill in {{uuid}} and {{now}}", as: "yes" },

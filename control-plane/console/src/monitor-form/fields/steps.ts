@@ -2,20 +2,22 @@
 import { methodValues } from "../../api/types";
 import { type Option, type Scope, choicesOf, isScope, valueAt, withValue } from "../option";
 import { authOptions } from "./auth";
+import { SCHEMA } from "./expect";
 
 const MAX_FLOW_STEPS = 20;
 const MAX_DIALOGUE_STEPS = 16;
 
 export const takesBody = (method: unknown = "GET"): boolean => method !== "GET" && method !== "HEAD";
 
-const isUrl = (address: unknown): boolean => /^https?:/i.test(String(address));
+/** One taken value alone, such as {{next}}, is a link. */
+const isUrl = (address: unknown): boolean => /^(https?:|\{\{[^{}]+\}\}$)/i.test(String(address));
 
 const REQUEST: Option[] = [
   { at: "step.name", label: "Step name", example: "sign in", isRequired: true },
   { at: "step.method", label: "Method", as: "choice", choices: choicesOf(methodValues), usual: "GET" },
   { at: "step.status", label: "Status", as: "list", usual: ["200-299"] },
   {
-    at: "step.path", also: ["step.url"], label: "Path or URL", example: "/orders", isWide: true,
+    at: "step.path", also: ["step.url"], label: "Path or URL", example: "/orders", isWide: true, hint: "A taken value alone, such as {{next}}, is followed as a link.",
     get: (scope) => valueAt(scope, "step.url") ?? valueAt(scope, "step.path"),
     set: (scope, address = "") => withValue(withValue(scope, "step.path", isUrl(address) ? "" : address), "step.url", isUrl(address) ? address : undefined),
     // With a dot in its first part, it may as well be a host.
@@ -34,6 +36,8 @@ const MORE: Option[] = [
   { at: "step.cleanup", label: "Clean up: also run after a failure", as: "yes" },
 ];
 
+const SHAPE: Option[] = [{ at: "step.warn.schema", label: "Degraded unless it fits this JSON Schema", as: "json", example: SCHEMA }];
+
 function freshName(steps: unknown[], number = steps.length + 1): string {
   return steps.some((step) => valueAt(step, "name") === `step ${number}`) ? freshName(steps, number + 1) : `step ${number}`;
 }
@@ -41,7 +45,11 @@ function freshName(steps: unknown[], number = steps.length + 1): string {
 export const FLOW: Option = {
   at: "flow.steps", label: "Step", as: "steps", kinds: ["flow"],
   steps: {
-    sections: [{ title: "", options: REQUEST }, { title: "Headers, credentials and repetition", isFolded: true, options: MORE }],
+    sections: [
+      { title: "", options: REQUEST },
+      { title: "Headers, credentials and repetition", isFolded: true, options: MORE },
+      { title: "Schema of the answer", isFolded: true, options: SHAPE },
+    ],
     most: MAX_FLOW_STEPS,
     fresh: (steps) => ({ name: freshName(steps), path: "" }),
   },

@@ -3,6 +3,7 @@
 //! Each monitor is a trial. An agent takes only a few of those at once, so they wait for their turn
 //! (`store/src/trials/orders.rs`).
 
+mod advice;
 mod progress;
 mod selection;
 
@@ -12,6 +13,7 @@ use super::{judge, secrets};
 use crate::caller::Editor;
 use crate::input::JsonBody;
 use crate::limits::{TEST_QUEUE, TESTED_A_MINUTE, TRIAL_GRACE};
+use crate::v1::secrets::unstored;
 use crate::{Api, Problem};
 use axum::Json;
 use axum::extract::State;
@@ -21,6 +23,7 @@ use http::header::CONTENT_TYPE;
 use hyperverge_api_types::{NewTest, TestResult, TestedMonitor};
 use hyperverge_control_base::clock;
 use hyperverge_control_core::people::Caller;
+use hyperverge_control_core::secrets::named::NamedSecrets;
 use hyperverge_control_core::secrets::redact_target;
 use hyperverge_control_core::trial::move_monitor;
 use hyperverge_control_store::trials::{self, NewTrial};
@@ -43,10 +46,11 @@ pub(super) async fn test(
     headers: HeaderMap,
     body: JsonBody,
 ) -> Result<Response, Problem> {
-    let wanted: NewTest = body.read()?;
+    let mut wanted: NewTest = body.read()?;
     let base = wanted.base_url.as_deref().map(str::parse::<UrlPrefix>).transpose();
     let base = base.map_err(|rule| Problem::field("base_url", rule))?;
     let (organisation, test_id) = (caller.organisation, clock::new_id());
+    let given = unstored(&api, caller, std::mem::take(&mut wanted.secrets)).await?;
     let (_bulk, mut tx) = api.bulk_writes.begin(&api.shared.store).await?;
     let selected = select(&mut tx, &api, organisation, wanted).await?;
     let (now, total) = (tx.now().await?, selected.len());
@@ -58,7 +62,7 @@ pub(super) async fn test(
     let fleet = assignments::fleet(&mut tx, organisation).await?;
     let (mut ended, mut waiting) = (Vec::new(), Vec::new());
     for one in selected {
-        let (item, spec) = prepare(&mut tx, &api, caller, one, base.as_ref()).await?;
+        let (item, spec) = prepare(&mut tx, &api, caller, one, (base.as_ref(), &given)).await?;
         let Some(spec) = spec else {
             ended.push(item);
             continue;
@@ -98,7 +102,7 @@ async fn prepare(
     api: &Api,
     caller: Caller,
     Selected { name, draft, stored }: Selected,
-    base: Option<&UrlPrefix>,
+    (base, given): (Option<&UrlPrefix>, &NamedSecrets),
 ) -> Result<(TestedMonitor, Option<MonitorSpec>), Problem> {
     let mut item = TestedMonitor {
         name,
@@ -124,11 +128,14 @@ async fn prepare(
     }
     let stored = stored.as_ref().map(|(id, spec)| (*id, spec));
     let filled = match judge(draft, stored.map(|(_, spec)| spec)).judge(Vec::new()) {
-        Ok(spec) => secrets::require(tx, api, caller, &spec, stored).await,
+        Ok(spec) => secrets::require_with(tx, api, caller, &spec, (stored, given)).await,
         Err(problems) => Err(Problem::invalid(problems)),
     };
     Ok(match filled {
         Ok(filled) => (item, Some(filled.spec)),
-        Err(problem) => (TestedMonitor { errors: problem.into_errors()?, ..item }, None),
+        Err(problem) => {
+            let errors = problem.into_errors()?.into_iter().map(advice::added).collect();
+            (TestedMonitor { errors, ..item }, None)
+        }
     })
 }

@@ -1,5 +1,9 @@
 //! Reads the file of another program.
 
+mod json;
+
+pub use json::Json;
+
 use anyhow::{Context, Result};
 use serde_json::Value;
 use serde_saphyr::UserMessageFormatter;
@@ -43,8 +47,10 @@ pub(super) fn parse(text: &str, nodes: usize) -> Result<Vec<Value>, String> {
         },
     };
     // A JSON value cannot hold bytes, so they stay base64 text with a mark.
-    serde_saphyr::from_multiple_with_options(&text.replace("!!binary ", BINARY), options)
-        .map_err(|error| yaml_message(&error))
+    let documents: Vec<Json> =
+        serde_saphyr::from_multiple_with_options(&text.replace("!!binary ", BINARY), options)
+            .map_err(|error| yaml_message(&error))?;
+    Ok(documents.into_iter().map(|Json(value)| value).collect())
 }
 
 /// The message of a YAML error. The library's default one has advice for programmers.
@@ -60,19 +66,13 @@ pub(super) fn text(path: &Path) -> Result<String> {
     Ok(decoded(&std::fs::read(path).with_context(|| format!("reading {name}"))?))
 }
 
-/// Decodes UTF-8, or UTF-16 with a byte order mark, as some Windows programs write it.
-pub(super) fn decoded(bytes: &[u8]) -> String {
-    let wide = |read: fn([u8; 2]) -> u16| {
-        let units: Vec<u16> =
-            bytes[2..].chunks_exact(2).map(|pair| read([pair[0], pair[1]])).collect();
-        String::from_utf16_lossy(&units)
-    };
-    match bytes {
-        [0xff, 0xfe, ..] => wide(u16::from_le_bytes),
-        [0xfe, 0xff, ..] => wide(u16::from_be_bytes),
-        [0xef, 0xbb, 0xbf, rest @ ..] => String::from_utf8_lossy(rest).into_owned(),
-        _ => String::from_utf8_lossy(bytes).into_owned(),
-    }
+/// Decodes UTF-8, and what Windows programs write: UTF-16 with a byte order mark, and Windows-1252.
+pub fn decoded(bytes: &[u8]) -> String {
+    // Text in Windows-1252 is almost never valid UTF-8 in its parts beyond ASCII.
+    let has_utf8 = || bytes.utf8_chunks().any(|chunk| !chunk.valid().is_ascii());
+    let is_utf8 = std::str::from_utf8(bytes).is_ok() || has_utf8();
+    let unmarked = if is_utf8 { encoding_rs::UTF_8 } else { encoding_rs::WINDOWS_1252 };
+    unmarked.decode(bytes).0.into_owned()
 }
 
 #[cfg(test)]
@@ -85,5 +85,12 @@ mod tests {
         let wide: Vec<u8> = yaml.encode_utf16().flat_map(u16::to_le_bytes).collect();
         assert_eq!(decoded(&[&[0xff, 0xfe], wide.as_slice()].concat()), yaml);
         assert_eq!(decoded(&[b"\xef\xbb\xbf", yaml.as_bytes()].concat()), yaml);
+        assert_eq!(decoded(b"a: \"\xfc\"\r\n"), yaml);
+    }
+
+    #[test]
+    fn number_beyond_64_bits_is_rounded_as_in_json() {
+        let numbers = "[18446744073709552000, -9223372036854776000]";
+        assert_eq!(parse(&format!("# YAML\n{numbers}"), NODES), parse(numbers, NODES));
     }
 }

@@ -1,0 +1,82 @@
+//! Reads and judges the final answer of a request.
+
+use super::decode::Intake;
+use super::exchange::Exchange;
+use super::{HttpProbe, Session, events, listed};
+use crate::probe::deadline::Deadline;
+use crate::probe::dial::add;
+use crate::probe::failure::Failure;
+use crate::probe::{ProbeContext, limits};
+use ::http::response::Parts;
+use hyperverge_agent_core::judge::Answer;
+use hyperverge_protocol::limits::{RESPONSE_BODY_BYTES, SAMPLE_BYTES};
+use hyperverge_protocol::outcome::Observation;
+
+impl HttpProbe {
+    pub(super) async fn finish(
+        &self,
+        context: &ProbeContext,
+        mut exchange: Exchange<'_>,
+        head: &Parts,
+        session: &mut Session,
+        deadline: &mut Deadline<'_>,
+        seen: &mut Observation,
+    ) -> Result<(), Failure> {
+        // Kept until the judge has seen the body.
+        let mut share = context.0.bodies.share();
+        let (step, status) = (self.step.as_deref(), self.judge.judge_status(head.status.as_u16()));
+        // A step may have created something all the same, and the clean-up needs its values.
+        if let Err(judgement) = status.clone()
+            && !(step.is_some() && head.status.is_success())
+        {
+            seen.sample = exchange.sample(&head.headers, &mut share, deadline).await;
+            session.show(step, head, &seen.sample, seen.sample.len() >= SAMPLE_BYTES);
+            return Err(judgement.into());
+        }
+        let reader = self.judge.body_reader();
+        let is_kept = session.last.is_some() || session.preview.is_some();
+        let reader = if is_kept { reader.keeping_all() } else { reader };
+        let mut intake = Intake::new(&head.headers, reader, self.body_limit);
+        let headers = if self.judge.wants().headers { listed(head) } else { Vec::new() };
+        let read = if self.measures_first_byte {
+            let body = (&mut intake, &mut share);
+            let known = (
+                context,
+                Answer { headers: &headers, values: Some(&session.values), ..Answer::default() },
+            );
+            Box::pin(self.read_watching(&mut exchange, body, known, deadline, seen)).await
+        } else {
+            exchange.read(&mut intake, &mut share, deadline).await
+        };
+        add(&mut seen.phases.transfer, exchange.transfer(read.is_ok()));
+        let read = read.map_err(|failure| events::with_advice(failure, head, self));
+        let reader = intake.into_reader();
+        seen.body_bytes = reader.bytes();
+        let body = reader.answer(&[]).body;
+        session.show(step, head, body, reader.cut() || read.is_err());
+        if let Some(http) = seen.details.as_mut().and_then(|details| details.http.as_mut()) {
+            http.body_sha256 = reader.sha256();
+        }
+        if let Some(last) = session.last.as_mut().filter(|_| read.is_ok()) {
+            last.body = body.to_vec();
+            last.fields = head.headers.clone();
+            last.fields.extend(exchange.trailers(deadline).await?);
+        }
+        let judged = read.and_then(|()| {
+            if body.len() > RESPONSE_BODY_BYTES {
+                share.cover(body.len() * limits::PARSED_BYTES)?;
+            }
+            let answer = Answer { values: Some(&session.values), ..reader.answer(&headers) };
+            let found = self.judge.examine(seen, &answer, context.0.time.unix_ms());
+            seen.details_mut().measurements = found.measurements;
+            session.is_pending = found.is_pending;
+            found.taken.into_iter().for_each(|(name, value)| session.take(name, value));
+            Ok(found.judged?)
+        });
+        let judged = status.map_err(Failure::from).and(judged);
+        if judged.is_err() {
+            seen.sample = reader.into_sample();
+        }
+        judged
+    }
+}

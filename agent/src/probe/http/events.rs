@@ -1,0 +1,101 @@
+//! Reads a body whose beginning matters: it measures the first byte, and ends a stream early.
+
+use super::HttpProbe;
+use super::decode::Intake;
+use super::exchange::Exchange;
+use crate::probe::ProbeContext;
+use crate::probe::budget::Share;
+use crate::probe::deadline::Deadline;
+use crate::probe::failure::Failure;
+use ::http::header::CONTENT_TYPE;
+use ::http::response::Parts;
+use hyperverge_agent_core::judge::{Answer, WantsBody};
+use hyperverge_protocol::outcome::{Observation, Reason};
+
+/// A stream is judged after each chunk, until this many bytes were judged in total. Then it is
+/// judged when it has doubled. Otherwise a stream of tiny chunks would take quadratic time.
+const EAGER_BYTES: usize = 8 * 1024 * 1024;
+const STREAM_TYPES: [&str; 4] =
+    ["text/event-stream", "application/x-ndjson", "application/jsonl", "application/stream+json"];
+
+impl HttpProbe {
+    /// Like [`Exchange::read`]. `known` has the parts of the answer besides its body.
+    pub(super) async fn read_watching(
+        &self,
+        exchange: &mut Exchange<'_>,
+        (intake, share): (&mut Intake<'_>, &mut Share<'_>),
+        (context, known): (&ProbeContext, Answer<'_>),
+        deadline: &mut Deadline<'_>,
+        seen: &mut Observation,
+    ) -> Result<(), Failure> {
+        let (mut spent, mut last_judged) = (0, 0);
+        loop {
+            let chunk = match exchange.chunk(deadline).await {
+                Ok(Some(chunk)) if chunk.is_empty() => continue,
+                Ok(Some(chunk)) => chunk,
+                Ok(None) => return intake.finish().map_err(|_| exchange.undecodable()),
+                Err(failure) if self.is_stream && failure.reason == Reason::TimeoutTransfer => {
+                    return self.at_timeout(failure, intake, (context, known), seen);
+                }
+                Err(failure) => return Err(failure),
+            };
+            let took = seen.phases.total() + exchange.transfer(true).unwrap_or_default();
+            if let Some(http) = &mut seen.details_mut().http {
+                http.first_byte_us
+                    .get_or_insert(u64::try_from(took.as_micros()).unwrap_or(u64::MAX));
+            }
+            let has_room = intake.take(&chunk).map_err(|_| exchange.undecodable())?;
+            share.cover(intake.memory())?;
+            if !has_room {
+                return Ok(());
+            }
+            let answer = Answer { values: known.values, ..intake.reader().answer(known.headers) };
+            let bytes = answer.body.len();
+            let is_whole = self.judge.wants().body == WantsBody::Whole;
+            if !self.is_stream || (is_whole && spent > EAGER_BYTES && bytes < 2 * last_judged) {
+                continue;
+            }
+            (spent, last_judged) = (spent + bytes, bytes);
+            if self.judge.is_decided(seen, &answer, context.0.time.unix_ms()) {
+                return Ok(());
+            }
+        }
+    }
+
+    /// Says what a stream has not sent in time.
+    fn at_timeout(
+        &self,
+        timeout: Failure,
+        intake: &mut Intake<'_>,
+        (context, known): (&ProbeContext, Answer<'_>),
+        seen: &Observation,
+    ) -> Result<(), Failure> {
+        let (reader, now_ms) = (intake.reader(), context.0.time.unix_ms());
+        let answer = Answer { values: known.values, ..reader.answer(known.headers) };
+        if reader.bytes() == 0 {
+            let message = format!("the stream has sent nothing within {}", self.timeout);
+            return Err(Failure { message, ..timeout });
+        }
+        if self.judge.is_decided(seen, &answer, now_ms) {
+            return Ok(());
+        }
+        let judged = self.judge.judge(seen, &answer, now_ms);
+        judged.map_err(|it| {
+            Failure::from(it).named(&format!("after {} of the stream, ", self.timeout))
+        })
+    }
+}
+
+/// Names the option for streams, if a check has waited for the end of one.
+pub(super) fn with_advice(failure: Failure, head: &Parts, probe: &HttpProbe) -> Failure {
+    let declared = head.headers.get(CONTENT_TYPE).and_then(|it| it.to_str().ok());
+    let declared = declared.unwrap_or_default().to_ascii_lowercase();
+    let is_stream = STREAM_TYPES.iter().any(|it| declared.starts_with(it));
+    let can_be_set = !probe.is_stream && probe.step.is_none();
+    match failure.reason {
+        Reason::TimeoutTransfer if is_stream && can_be_set => {
+            failure.followed_by("; for a stream that does not end, set `http.stream`")
+        }
+        _ => failure,
+    }
+}

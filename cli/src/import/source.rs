@@ -1,0 +1,110 @@
+//! Reads a document from a file or a URL, with the files that it names.
+
+use crate::client;
+use anyhow::{Context, Result, anyhow, bail, ensure};
+use hyperverge_import::openapi::{BYTES, Bundle};
+use serde_json::Value;
+use std::io::Read;
+use std::path::Path;
+use std::time::Duration;
+use url::Url;
+
+/// The longest time of one download.
+const TIMEOUT: Duration = Duration::from_secs(60);
+const REDIRECTS: usize = 5;
+
+/// The content of a file. `-` is standard input.
+pub(super) fn bytes(path: &Path) -> Result<Vec<u8>> {
+    let (mut bytes, most) = (Vec::new(), BYTES as u64 + 1);
+    let read = match path.to_str() {
+        Some("-") => std::io::stdin().take(most).read_to_end(&mut bytes),
+        _ => std::fs::File::open(path).and_then(|it| it.take(most).read_to_end(&mut bytes)),
+    };
+    let length = read.with_context(|| format!("reading {}", path.display()))?;
+    ensure!(length <= BYTES, "{} is longer than {BYTES} bytes", path.display());
+    Ok(bytes)
+}
+
+/// The whole document, and its URL if it has one.
+pub(super) async fn document(source: &str) -> Result<(Value, Option<Url>)> {
+    let Some(url) = Url::parse(source).ok().filter(|url| matches!(url.scheme(), "http" | "https"))
+    else {
+        return Ok((from_disk(Path::new(source)).with_context(|| source.to_owned())?, None));
+    };
+    let shown = super::state::short_source(source);
+    let http = client::builder(url.as_str(), TIMEOUT)
+        .redirect(reqwest::redirect::Policy::none())
+        .build()?;
+    let (content, url) = download(&http, url).await.with_context(|| format!("reading {shown}"))?;
+    let mut bundle = Bundle::new(&content, url.clone()).context(shown)?;
+    while let Some(file) = bundle.next_file() {
+        // A file that fails only today would change the monitors.
+        let content = match download(&http, file.clone()).await {
+            Err(error) if error.is::<Missing>() => Err(error.to_string()),
+            other => Ok(other.with_context(|| format!("reading {}", file.path()))?.0),
+        };
+        bundle.add(&file, content)?;
+    }
+    Ok((bundle.into_document(), Some(url)))
+}
+
+fn from_disk(path: &Path) -> Result<Value> {
+    let (content, whole) = (bytes(path)?, std::path::absolute(path)?);
+    let folder = whole.parent().unwrap_or(&whole).canonicalize()?;
+    let location = Url::from_file_path(folder.join(whole.file_name().unwrap_or_default()));
+    let mut bundle =
+        Bundle::new(&content, location.map_err(|()| anyhow!("it has no absolute path"))?)?;
+    while let Some(file) = bundle.next_file() {
+        // A symbolic link may lead out of the folder.
+        let content = match file.to_file_path().ok().and_then(|path| path.canonicalize().ok()) {
+            None => Err("it does not exist".to_owned()),
+            Some(real) if real.starts_with(&folder) && real.is_file() => Ok(bytes(&real)?),
+            Some(_) => Err("it is not a file below the folder of the document".to_owned()),
+        };
+        bundle.add(&file, content)?;
+    }
+    Ok(bundle.into_document())
+}
+
+/// A file that is not at the origin of the document.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+struct Missing(String);
+
+/// Returns the content, and the URL after redirects. They stay at the origin.
+async fn download(http: &reqwest::Client, mut url: Url) -> Result<(Vec<u8>, Url)> {
+    for _ in 0..=REDIRECTS {
+        let request =
+            http.get(url.clone()).header("accept", "application/json, application/yaml, */*");
+        // A URL can hold a password.
+        let mut response = request.send().await.map_err(reqwest::Error::without_url)?;
+        let status = response.status();
+        let location =
+            response.headers().get("location").and_then(|it| url.join(it.to_str().ok()?).ok());
+        match location.filter(|_| status.is_redirection()) {
+            Some(next) if next.origin() == url.origin() => url = next,
+            Some(next) => bail!(Missing(format!(
+                "it redirects to another origin, {}",
+                next.origin().ascii_serialization()
+            ))),
+            None if matches!(status.as_u16(), 404 | 410) => {
+                bail!(Missing(format!("the server answered {status}")))
+            }
+            None if !status.is_success() => bail!("the server answered {status}"),
+            None => {
+                let mut content = Vec::new();
+                while let Some(chunk) =
+                    response.chunk().await.map_err(reqwest::Error::without_url)?
+                {
+                    ensure!(
+                        content.len() + chunk.len() <= BYTES,
+                        "it is longer than {BYTES} bytes"
+                    );
+                    content.extend_from_slice(&chunk);
+                }
+                return Ok((content, url));
+            }
+        }
+    }
+    bail!("it redirects more than {REDIRECTS} times")
+}

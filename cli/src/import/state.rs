@@ -1,0 +1,194 @@
+//! `.import-PREFIX.yaml`: the choices of an import, and what it has written. `apply` skips hidden files.
+
+use super::output::{File, Standing};
+use crate::print;
+use crate::session::yaml;
+use anyhow::{Context, Result, bail, ensure};
+use hyperverge_import::{Imported, disk, name};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value, json};
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+use url::Url;
+
+const START: &str = ".import-";
+const COMMENT: &str = "# The next `hyperverge import` into this folder reads this file. Commit it, and edit only `choices`.\n";
+
+/// What tells one API from another.
+#[derive(Debug)]
+pub(super) struct Identity {
+    format: &'static str,
+    title: String,
+    source: String,
+    /// `--prefix`.
+    prefix: Option<String>,
+}
+
+#[derive(Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct State {
+    #[serde(skip)]
+    path: PathBuf,
+    #[serde(skip)]
+    pub(super) prefix: String,
+    /// The options of the command.
+    choices: Map<String, Value>,
+    format: String,
+    title: String,
+    source: String,
+    /// The origins and token URLs that get the credentials.
+    servers: BTreeSet<String>,
+    pub(super) monitors: BTreeMap<String, Written>,
+}
+
+/// A monitor as the import has made it, before any edit.
+#[derive(Debug, Default, Clone, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct Written {
+    /// What the source calls it.
+    pub(super) from: String,
+    /// See [`super::merge::fingerprints`].
+    pub(super) fields: String,
+    /// `--try` has paused it.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(super) failed_try: bool,
+}
+
+impl Identity {
+    pub(super) fn new(
+        format: &'static str,
+        title: &str,
+        source: &str,
+        prefix: Option<String>,
+    ) -> Self {
+        Self { format, title: title.to_owned(), source: short_source(source), prefix }
+    }
+}
+
+/// The name of a file, or a URL without what may be secret.
+pub(super) fn short_source(source: &str) -> String {
+    match Url::parse(source).ok().filter(Url::has_host) {
+        Some(url) => format!("{}{}", url.origin().ascii_serialization(), url.path()),
+        None => source.rsplit('/').next().unwrap_or(source).to_owned(),
+    }
+}
+
+impl State {
+    /// The state of the import with this prefix, or else of the one with this title and source.
+    pub(super) fn read(folder: &Path, api: &Identity) -> Result<Self> {
+        let prefix = name::prefix(api.prefix.as_ref().unwrap_or(&api.title));
+        let mut others = Vec::new();
+        for entry in std::fs::read_dir(folder).into_iter().flatten().flatten() {
+            let (path, file) = (entry.path(), entry.file_name().to_string_lossy().into_owned());
+            let Some(own) = file.strip_prefix(START).and_then(|it| it.strip_suffix(".yaml")) else {
+                continue;
+            };
+            let read: Self = serde_json::from_value(disk::document(&path)?)
+                .with_context(|| format!("reading {}", path.display()))?;
+            let state = Self { path, prefix: own.to_owned(), ..read };
+            if state.prefix == prefix {
+                return Ok(state);
+            }
+            others.extend((api.prefix.is_none() && state.source == api.source).then_some(state));
+        }
+        let (same, retitled): (Vec<_>, Vec<_>) =
+            others.into_iter().partition(|it| it.title == api.title);
+        ensure!(
+            same.len() < 2,
+            "{} has several imports of this document. Choose one with --prefix",
+            folder.display()
+        );
+        for Self { title, prefix, .. } in retitled.iter().filter(|_| same.is_empty()) {
+            print::aside(&format!(
+                "warning: the title: if this API was called \"{title}\", add --prefix {prefix} to keep its monitors"
+            ));
+        }
+        let new = || Self {
+            path: folder.join(format!("{START}{prefix}.yaml")),
+            prefix,
+            ..Self::default()
+        };
+        Ok(same.into_iter().next().unwrap_or_else(new))
+    }
+
+    /// Adds the `given` options to the kept ones, and returns all.
+    pub(super) fn choose<T: Serialize + DeserializeOwned>(&mut self, given: &T) -> Result<T> {
+        let is_set =
+            |value: &Value| ![json!(null), json!(false), json!([]), json!({})].contains(value);
+        for (name, value) in
+            json!(given).as_object().into_iter().flatten().filter(|(_, it)| is_set(it))
+        {
+            match (self.choices.get_mut(name), value) {
+                (Some(Value::Object(kept)), Value::Object(more)) => kept.extend(more.clone()),
+                _ => drop(self.choices.insert(name.clone(), value.clone())),
+            }
+        }
+        T::deserialize(json!(self.choices))
+            .with_context(|| format!("reading the choices in {}", self.path.display()))
+    }
+
+    /// Takes the new title and servers. Refuses another API, and servers that are not `confirmed`.
+    pub(super) fn follow(
+        &mut self,
+        api: Identity,
+        imported: &Imported,
+        confirmed: &[String],
+    ) -> Result<()> {
+        let (servers, path) = (imported.receivers(), self.path.display());
+        if !self.monitors.is_empty() {
+            ensure!(
+                self.format == api.format,
+                "{path} belongs to an import of {}. Choose another --prefix",
+                self.format
+            );
+            let known: BTreeSet<&String> =
+                self.monitors.iter().flat_map(|(name, it)| [name, &it.from]).collect();
+            let shared = imported
+                .monitors()
+                .filter(|it| known.contains(&it.name) || known.contains(&it.origin))
+                .count();
+            let (is_retitled, is_moved) =
+                (self.title != api.title, self.servers.is_disjoint(&servers));
+            let is_unlike = (is_retitled || is_moved || self.source != api.source)
+                && 2 * shared < self.monitors.len();
+            if api.prefix.is_none() && (is_unlike || (is_retitled && is_moved)) {
+                let (title, prefix) = (&self.title, &self.prefix);
+                bail!(
+                    "{path} belongs to \"{title}\" from {}. For another API, choose a --prefix of its own. For the same, add --prefix {prefix}",
+                    self.source
+                );
+            }
+            let names = |text: &String, server: &str| {
+                text.trim() == server
+                    || Url::parse(text)
+                        .is_ok_and(|url| url.origin().ascii_serialization() == server)
+            };
+            let new = servers
+                .difference(&self.servers)
+                .filter(|server| !confirmed.iter().any(|it| names(it, server)));
+            let flags: Vec<String> = new.map(|server| format!("--confirm {server}")).collect();
+            ensure!(
+                flags.is_empty(),
+                "nothing was written, because the monitors would send their credentials to a new server or token URL. If that is right, add {}",
+                flags.join(" ")
+            );
+        }
+        (self.format, self.title, self.source, self.servers) =
+            (api.format.to_owned(), api.title, api.source, servers);
+        Ok(())
+    }
+
+    pub(super) fn note_trials(&mut self, files: &[File]) {
+        for file in files {
+            if let Some(written) = self.monitors.get_mut(&file.name) {
+                written.failed_try = file.standing == Standing::FailedTry;
+            }
+        }
+    }
+
+    pub(super) fn write(&self) -> Result<()> {
+        std::fs::write(&self.path, format!("{COMMENT}{}", yaml(&json!(self))))
+            .with_context(|| format!("writing {}", self.path.display()))
+    }
+}

@@ -1,0 +1,39 @@
+//! Secrets that hold only for one request, such as those in the files of a test.
+
+use super::fetch;
+use crate::{Api, Problem, limits};
+use hyperverge_api_types::NewNamedSecret;
+use hyperverge_control_core::people::Caller;
+use hyperverge_control_core::secrets::MARKER;
+use hyperverge_control_core::secrets::named::{
+    NamedSecret, NamedSecrets, normal_hosts, normal_value,
+};
+use hyperverge_protocol::problem::FieldProblem;
+
+/// Those of `given` that bring their value. So nobody can choose new hosts for a stored value.
+pub(in crate::v1) async fn unstored(
+    api: &Api,
+    caller: Caller,
+    given: Vec<NewNamedSecret>,
+) -> Result<NamedSecrets, Problem> {
+    if i64::try_from(given.len()).is_ok_and(|count| count > limits::SECRETS) {
+        return Err(Problem::field("secrets", format!("must be at most {}", limits::SECRETS)));
+    }
+    let read = fetch(api, caller, given.iter().filter_map(|it| it.source.clone()).collect()).await;
+    let mut secrets = NamedSecrets::new();
+    for (index, NewNamedSecret { name, hosts, value, source }) in given.into_iter().enumerate() {
+        let refused = |field: &str, rule: String| {
+            Problem::field(format!("secrets[{index}].{field}"), format!("of {name:.63} {rule}"))
+        };
+        let fetched = source.and_then(|it| read.get(&it.parse().ok()?).cloned()).transpose();
+        let fetched = fetched.map_err(|why| refused("source", format!("cannot be read: {why}")))?;
+        let Some(value) = value.filter(|value| value != MARKER).or(fetched) else { continue };
+        let value = normal_value(&value).map_err(|rule| refused("value", rule))?;
+        let first =
+            |problems: Vec<FieldProblem>| problems.into_iter().take(1).map(|it| it.rule).collect();
+        let hosts = normal_hosts(&hosts).map_err(|problems| refused("hosts", first(problems)))?;
+        let name = name.trim().to_owned();
+        secrets.insert(name.to_ascii_lowercase(), NamedSecret { name, hosts, value });
+    }
+    Ok(secrets)
+}

@@ -1,0 +1,101 @@
+//! Which operations, credentials and files an import takes.
+
+use super::*;
+use crate::resource;
+use crate::tests::yaml;
+use serde_json::json;
+
+const SHOP: &str = r#"
+openapi: 3.0.3
+info: { title: a }
+security: [{ cookie: [] }, { login: [] }, { token: [] }]
+components:
+  securitySchemes:
+    cookie: { type: apiKey, in: cookie, name: sid }
+    login: { type: http, scheme: basic }
+    token: { type: http, scheme: bearer }
+paths:
+  /events: { get: { tags: [Live], responses: { 200: { content: { text/event-stream: {} } } } } }
+  /logout: { get: { operationId: bye } }
+  /orders: { get: { tags: [Shop] } }
+  /orders/{id}: { get: { tags: [Shop], parameters: [{ name: id, in: path, example: 1 }] } }
+"#;
+
+fn import(root: &Value, options: &str) -> Imported {
+    let options = serde_json::from_value(yaml(options)).expect("options");
+    convert(root, Some(&"https://a.example/openapi.json".parse().expect("a URL")), &options)
+        .expect("imported")
+}
+
+#[test]
+fn tags_paths_and_ids_choose_operations() {
+    for (options, expected) in [
+        ("{}", "events orders orders-id"),
+        ("tags: [shop]", "orders orders-id"),
+        ("{ paths: ['/orders/*'], operations: [bye] }", "bye orders-id"),
+        ("exclude: [live, '/orders/{id}']", "orders"),
+    ] {
+        let names: Vec<_> =
+            import(&yaml(SHOP), options).monitors().map(|it| it.name[2..].to_owned()).collect();
+        assert_eq!(names.join(" "), expected, "{options}");
+    }
+}
+
+#[test]
+fn token_is_preferred_unless_a_scheme_is_chosen() {
+    let http = |options| resource::of(&import(&yaml(SHOP), options).monitors[1])["http"].clone();
+    assert_eq!(http("{}"), json!({ "auth": { "bearer": "${API_A_TOKEN}" } }));
+    assert_eq!(
+        http("credentials: Cookie"),
+        json!({ "headers": { "Cookie": "sid=${API_A_COOKIE_KEY}" } })
+    );
+    assert_eq!(http("credentials: none"), Value::Null);
+}
+
+#[test]
+fn warnings_name_examples_unused_choices_and_the_credentials() {
+    let imported = import(&yaml(SHOP), "exclude: [typo]");
+    let about: Vec<_> = imported.warnings.iter().map(|(whose, _)| whose.as_str()).collect();
+    assert_eq!(about, ["GET /orders/{id}", "--exclude typo", "the credentials"]);
+    assert!(imported.monitors[0].spec.http.stream);
+}
+
+#[test]
+fn document_in_a_config_map_is_found() {
+    let map = json!({ "kind": "ConfigMap", "data": { "api.json": yaml(SHOP).to_string() } });
+    assert_eq!(embedded(map), yaml(SHOP));
+    let gatus =
+        json!({ "endpoints": [{ "url": "https://a.example", "conditions": ["[STATUS] == 200"] }] });
+    assert!(
+        crate::tests::from_gatus(&json!({ "data": { "a": gatus.to_string() } })).has_monitors()
+    );
+}
+
+#[test]
+fn references_lead_through_files() {
+    let root = "{ openapi: 3.0.3, paths: { /a: { get: { $ref: 'parts/a b.yaml' } }, /b: { $ref: gone.yaml } }, components: { $ref: parts/all.yaml } }";
+    let mut bundle =
+        Bundle::new(root.as_bytes(), "https://a.example/api.yaml".parse().expect("a URL"))
+            .expect("read");
+    while let Some(file) = bundle.next_file() {
+        let content = match file.path() {
+            "/parts/a%20b.yaml" => Ok(
+                "responses: { 200: { content: { application/json: { schema: { $ref: '../api.yaml#/components/schemas/A' } } } } }",
+            ),
+            "/parts/all.yaml" => {
+                Ok("schemas: { A: { items: { $ref: '#/schemas/B' } }, B: { type: string } }")
+            }
+            _ => Err("it does not exist".to_owned()),
+        };
+        bundle.add(&file, content.map(Vec::from)).expect("added");
+    }
+    let imported = import(&bundle.into_document(), "prefix: a");
+    assert_eq!(
+        imported.monitors[0].schema.as_ref().expect("a schema")["$defs"]["B"],
+        json!({ "type": "string" })
+    );
+    assert_eq!(
+        imported.left_out,
+        [("/b".to_owned(), "`gone.yaml` is not read: it does not exist".to_owned())]
+    );
+}

@@ -1,0 +1,83 @@
+//! The authentication of a request.
+
+use super::collection::text;
+use super::variables::Variables;
+use crate::documents::items;
+use crate::draft::Draft;
+use hyperverge_protocol::monitor::{Auth, AwsSigv4, Basic, Oauth2};
+use hyperverge_protocol::probes::flow::FlowStep;
+use serde_json::Value;
+
+const FIXED_TOKEN: &str =
+    "the sign-in of a person: the monitor sends a fixed token, which you must renew";
+
+/// Sets the credentials of `step`, which has its URL and its headers.
+pub(super) fn add(
+    auth: &Value,
+    step: &mut FlowStep,
+    variables: &mut Variables<'_>,
+    draft: &mut Draft,
+) -> Result<(), String> {
+    let kind = auth["type"].as_str().unwrap_or("noauth");
+    // Version 2.1 has a list of keys and values, and 2.0 an object.
+    let written = |key: &str| {
+        let listed = items(&auth[kind]).iter().find(|one| one["key"] == key);
+        text(listed.map_or(&auth[kind][key], |one| &one["value"]))
+    };
+    let is_client = written("grant_type") == "client_credentials";
+    draft.notes.extend((kind == "oauth2" && !is_client).then_some(FIXED_TOKEN));
+    let mut field = |key: &str| variables.fill_as(&written(key), true, draft);
+    let optional = |text: String| Some(text).filter(|it| !it.is_empty());
+    let or = |text: String, default: &str| optional(text).unwrap_or_else(|| default.to_owned());
+    let auth = match kind {
+        "noauth" => return Ok(()),
+        "bearer" => Auth::Bearer(field("token")?),
+        "basic" => {
+            Auth::Basic(Basic { username: field("username")?, password: field("password")? })
+        }
+        "digest" => {
+            Auth::Digest(Basic { username: field("username")?, password: field("password")? })
+        }
+        "oauth2" if is_client => Auth::Oauth2(Oauth2 {
+            client_id: field("clientId")?,
+            client_secret: field("clientSecret")?,
+            scopes: field("scope")?.split_whitespace().map(str::to_owned).collect(),
+            audience: None,
+            token_url: variables.fill(&written("accessTokenUrl"), draft)?,
+        }),
+        "oauth2" => Auth::Bearer(variables.fill_as(
+            &or(written("accessToken"), "{{accessToken}}"),
+            true,
+            draft,
+        )?),
+        "awsv4" => Auth::AwsSigv4(AwsSigv4 {
+            access_key_id: field("accessKey")?,
+            secret_access_key: field("secretKey")?,
+            session_token: optional(field("sessionToken")?),
+            region: or(field("region")?, "us-east-1"),
+            service: or(field("service")?, "execute-api"),
+        }),
+        "apikey" => {
+            let (name, value) = (field("key")?, field("value")?);
+            match &mut step.url {
+                _ if name.is_empty() => {}
+                Some(url) if written("in") == "query" => {
+                    url.push(if url.contains('?') { '&' } else { '?' });
+                    url.push_str(&format!("{name}={value}"));
+                }
+                _ => {
+                    step.headers.retain(|other, _| !other.eq_ignore_ascii_case(&name));
+                    step.headers.insert(name, value);
+                }
+            }
+            return Ok(());
+        }
+        other => return Err(format!("a check cannot use the authentication `{other}`")),
+    };
+    // Postman sends no header for an empty token.
+    if auth != Auth::Bearer(String::new()) {
+        step.headers.retain(|name, _| !name.eq_ignore_ascii_case("authorization"));
+        step.auth = Some(auth);
+    }
+    Ok(())
+}

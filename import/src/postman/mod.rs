@@ -1,0 +1,121 @@
+//! Converts a Postman collection of version 2.0 or 2.1. Its scripts are read, and never run.
+//!
+//! | step | module |
+//! |---|---|
+//! | list the requests, each with what its folders give it | `collection` |
+//! | convert one, with the variables that are known by then | `request`, `address`, `body`, `auth`, `variables` |
+//! | read its tests, and what they set | `script` |
+//! | make a monitor of it, or a flow of those that pass values on | `chains` |
+
+mod address;
+mod auth;
+mod body;
+mod chains;
+mod collection;
+mod request;
+mod script;
+#[cfg(test)]
+mod tests;
+mod variables;
+
+use crate::imported::Imported;
+use crate::name::{distinct, slug};
+use crate::values;
+use anyhow::{Result, ensure};
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+use variables::Variables;
+
+/// The choices of `import postman`. An import into a folder keeps them for the next one.
+#[derive(Debug, Default, Clone, Serialize, Deserialize, clap::Args)]
+#[serde(default, deny_unknown_fields)]
+pub struct Options {
+    /// An exported environment, or the globals. If it repeats, the last one wins.
+    #[arg(short, long = "environment", value_name = "FILE")]
+    pub environments: Vec<PathBuf>,
+    /// The value of a variable, such as `baseUrl=https://api.example.com`. Can be repeated.
+    #[arg(long = "value", value_name = "NAME=VALUE", value_parser = values::pair)]
+    #[serde(with = "values")]
+    pub values: Vec<(String, String)>,
+    /// The beginning of each monitor's name. The default is the name of the collection.
+    #[arg(long, value_name = "NAME")]
+    pub prefix: Option<String>,
+    /// Leave out the folder or the request with this name. Can be repeated.
+    #[arg(long, value_name = "NAME")]
+    pub exclude: Vec<String>,
+    /// Do not pause requests that may change something, such as a POST. Each check repeats them.
+    #[arg(long)]
+    pub all_methods: bool,
+}
+
+/// Postman's API wraps a collection, and an environment, in a field.
+fn unwrapped<'a>(root: &'a Value, field: &str) -> &'a Value {
+    root.get(field).filter(|inner| inner.is_object()).unwrap_or(root)
+}
+
+pub fn title(root: &Value) -> &str {
+    unwrapped(root, "collection")["info"]["name"].as_str().unwrap_or("api")
+}
+
+pub fn is_environment(root: &Value) -> bool {
+    unwrapped(root, "environment")["values"].is_array()
+}
+
+/// `environments` has the content of the files that `options` names.
+pub fn convert(root: &Value, environments: &[Value], options: &Options) -> Result<Imported> {
+    add(root, environments, options, Imported::default())
+}
+
+pub(crate) fn add(
+    root: &Value,
+    environments: &[Value],
+    options: &Options,
+    mut imported: Imported,
+) -> Result<Imported> {
+    ensure!(
+        environments.iter().all(is_environment),
+        "the environment must be one that Postman has exported, with `values`"
+    );
+    let prefix = imported.prefix(options.prefix.as_deref(), title(root));
+    let root = unwrapped(root, "collection");
+    ensure!(
+        root["item"].is_array(),
+        "it is no Postman collection of version 2.1; export it as that"
+    );
+    let environments = environments.iter().map(|one| &unwrapped(one, "environment")["values"]);
+    let mut variables = Variables::new(
+        &prefix,
+        [&root["variable"]].into_iter().chain(environments),
+        &options.values,
+    );
+    let entries = collection::entries(root, &options.exclude)?;
+    let names: Vec<_> = entries
+        .iter()
+        .map(|it| (format!("{prefix}-{}", slug(&it.name)), it.title.as_str()))
+        .collect();
+    let (mut requests, mut reported) = (Vec::new(), BTreeSet::new());
+    for (entry, name) in entries.iter().zip(distinct(&names)) {
+        let mut lost = Vec::new();
+        match request::convert(entry, (requests.len(), name), &mut variables, &mut lost) {
+            Ok(request) => requests.push(request),
+            Err(why) => imported.leave_out(&entry.title, why),
+        }
+        // The script of a folder belongs to all its requests.
+        for (whose, what) in lost.into_iter().filter(|line| reported.insert(line.clone())) {
+            imported.leave_out(&whose, what);
+        }
+    }
+    for (main, draft) in chains::monitors(&requests, options.all_methods) {
+        let draft = draft.map(|mut draft| {
+            draft.spec.labels.insert("api".to_owned(), prefix.clone());
+            draft
+        });
+        imported.add_as(&main.name, &main.title, draft);
+    }
+    for name in variables.unused() {
+        imported.leave_out(&format!("--value {name}"), "no request uses this variable");
+    }
+    Ok(imported)
+}

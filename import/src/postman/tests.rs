@@ -1,0 +1,167 @@
+//! Whole collections, and the monitors and reports that they give.
+
+use super::*;
+use crate::tests::{assert_gives, yaml};
+use serde_json::json;
+
+fn import(items: &str, options: &Options) -> Imported {
+    let head = "info: { name: a }\nvariable: [{ key: base, value: 'https://old.example' }]";
+    let environment = yaml(
+        "values: [{ key: base, value: 'https://a.example' }, { key: pin, value: '1234', type: secret }]",
+    );
+    convert(&yaml(&format!("{head}{items}")), &[environment], options).expect("imported")
+}
+
+/// The statuses, assertions and lost lines of a test script.
+fn tested(script: &str) -> (Value, Vec<String>, Vec<String>) {
+    let event = json!([{ "listen": "test", "script": { "exec": script } }]);
+    let root = json!({ "item": [{ "name": "a", "request": "https://a.example", "event": event }] });
+    let Imported { monitors, left_out, .. } =
+        convert(&root, &[], &Options::default()).expect("imported");
+    let spec = &monitors[0].spec;
+    (
+        json!(spec.expect.status),
+        spec.assert.clone(),
+        left_out.into_iter().map(|(_, what)| what).collect(),
+    )
+}
+
+#[test]
+fn requests_get_variables_and_the_authentication_of_their_folder() {
+    let items = r#"
+item:
+  - name: Shop
+    auth: { type: bearer, bearer: [{ key: token, value: "{{jwt}}" }] }
+    item:
+      - name: Order
+        request:
+          header: [{ key: X-Pin, value: "{{pin}}" }, { key: X-Off, value: "{{none}}", disabled: true }]
+          url: { host: ["{{base}}"], path: [orders, ":id"], variable: [{ key: id, value: "7" }],
+                 query: [{ key: q, value: "a b&c" }, { key: at, value: "{{$timestamp}}" }] }
+      - { name: Buy, request: { method: POST, url: "{{base}}/buy", auth: { type: noauth },
+          body: { mode: urlencoded, urlencoded: [{ key: a, value: "b c" }] } } }
+      - { name: User, request: "{{base}}/users/{{user}}" }
+      - { name: Old, request: { url: "{{base}}", auth: { type: ntlm } } }
+"#;
+    let monitors = r#"
+- { name: a-order, title: Shop / Order, labels: { api: a }, target: "https://a.example/orders/7?q=a%20b%26c&at={{unix}}",
+    http: { placeholders: true, headers: { X-Pin: "${API_A_PIN}" }, auth: { bearer: "${API_A_JWT}" } } }
+- { name: a-buy, title: Shop / Buy, labels: { api: a }, target: "https://a.example/buy", enabled: false,
+    http: { method: POST, body: a=b+c, headers: { Content-Type: application/x-www-form-urlencoded } } }
+"#;
+    let report = [
+        "Shop / User: the variable `user` has no value. Add --environment, or --value user=VALUE",
+        "Shop / Old: a check cannot use the authentication `ntlm`",
+    ];
+    assert_gives(&import(items, &Options::default()), monitors, &report);
+}
+
+#[test]
+fn requests_that_pass_values_on_become_a_flow() {
+    let items = r#"
+item:
+  - name: Create
+    request: { method: POST, url: "{{base}}/orders" }
+    event: [{ listen: test, script: { exec: ["const body = pm.response.json()",
+      "if (body.id) { pm.environment.set('order.id', body.id) }", "pm.globals.set('unused', body.x)"] } }]
+  - { name: Health, request: "{{base}}/health" }
+  - { name: Cancel, request: { method: DELETE, url: "{{base}}/orders/{{order.id}}" } }
+"#;
+    let monitors = r#"
+- name: a-create
+  title: Create
+  type: flow
+  target: https://a.example
+  timeout: 30s
+  labels: { api: a }
+  flow:
+    steps:
+      - { name: Create, method: POST, path: /orders, take: { order_id: response.json().id } }
+      - { name: Cancel, method: DELETE, path: "/orders/{{order_id}}", cleanup: true }
+- { name: a-health, title: Health, target: "https://a.example/health", labels: { api: a } }
+"#;
+    assert_gives(
+        &import(items, &Options { all_methods: true, ..Options::default() }),
+        monitors,
+        &[],
+    );
+    let paused = import(items, &Options::default());
+    assert_eq!(
+        paused.monitors.iter().map(|one| one.spec.enabled).collect::<Vec<_>>(),
+        [false, true]
+    );
+}
+
+#[test]
+fn usual_tests_become_statuses_and_assertions() {
+    let script = r#"
+pm.test("status; of it", function () { pm.expect(pm.response.code).to.be.oneOf([200, 201, 404]); });
+pm.test('body', () => {
+    var data = JSON.parse(responseBody) // a comment
+    pm.response.to.not.be.error
+    pm.expect(data.items[0]["a-b"]).to.eql('it\'s')
+    pm.expect(data.items.length).to.be.at.least(1)
+    pm.expect(pm.response.text()).to.not.include("Fatal")
+});
+pm.test("time", () => pm.expect(pm.response.responseTime).to.be.below(200));
+tests["old"] = responseBody.has("ok");"#;
+    let assertions = [
+        r#"response.json().items[0]["a-b"] == "it's""#,
+        "size(response.json().items) >= 1",
+        r#"!response.body.contains("Fatal")"#,
+        "phases.total < 200",
+        r#"response.body.contains("ok")"#,
+    ];
+    assert_eq!(
+        tested(script),
+        (json!(["200-201"]), assertions.map(String::from).into(), Vec::new())
+    );
+}
+
+#[test]
+fn comparisons_keep_the_meaning_of_javascript() {
+    let script = r#"var data = pm.response.json();
+pm.expect([400, 404]).to.include(pm.response.code);
+pm.expect(data.name).to.not.eql("Rum");
+pm.expect(data.name).to.match(/^\w+$/);
+tests["id"] = data.id == 42;"#;
+    let assertions = [
+        r#"!(has(response.json().name) && response.json().name == "Rum")"#,
+        r#"response.json().name.matches("^[[:word:]]+$")"#,
+        r#"string(response.json().id) == "42""#,
+    ];
+    assert_eq!(
+        tested(script),
+        (json!(["400", "404"]), assertions.map(String::from).into(), Vec::new())
+    );
+}
+
+#[test]
+fn other_statements_are_reported_without_their_texts() {
+    let script = "pm.sendRequest('https://b.example/?key=secret', function (error, answer) {
+    pm.expect(answer.code).to.eql(500);
+});
+if (pm.response.code === 404) { pm.response.to.have.status(404) }
+pm.response.to.have.status(204)";
+    let lost = [
+        "line 1 of its test script: `pm.sendRequest(`",
+        "line 4 of its test script: `pm.response.to.have.status(404) }`",
+    ];
+    assert_eq!(tested(script), (json!(["204"]), Vec::new(), lost.map(String::from).into()));
+}
+
+#[test]
+fn variables_that_multiply_or_loop_are_refused() {
+    let variable = json!([{ "key": "a", "value": "{{a}}" }, { "key": "b", "value": "{{c}}".repeat(999) }, { "key": "c", "value": "c".repeat(999) }]);
+    let item = ["a", "b"].map(
+        |name| json!({ "name": name, "request": format!("https://a.example/{{{{{name}}}}}") }),
+    );
+    let imported =
+        convert(&json!({ "variable": variable, "item": item }), &[], &Options::default())
+            .expect("read");
+    assert_gives(
+        &imported,
+        "[]",
+        &["a: the variable `a` refers to itself", "b: a part of it has more than 65536 bytes"],
+    );
+}

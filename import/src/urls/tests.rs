@@ -1,0 +1,48 @@
+//! Lists in their usual forms.
+
+use super::*;
+use crate::tests::assert_gives;
+
+const MONITORS: &str = r#"
+- { name: my-shop, title: My Shop, target: "https://a.example/x?ids=1,2" }
+- { name: b-example, target: "https://b.example" }
+"#;
+
+#[test]
+fn every_form_of_a_list_gives_the_same_monitors() {
+    for (file, text) in [
+        ("a.txt", "# ours\n\nhttps://a.example/x?ids=1,2 My Shop\r\n  b.example # old\r\n"),
+        ("a.txt", "My Shop\thttps://a.example/x?ids=1,2\n\tb.example"),
+        ("a.csv", "Name,URL\nMy Shop,\"https://a.example/x?ids=1,2\"\n,b.example\n,\n"),
+        (
+            "a.csv",
+            "sep=;\nOur sites;\n\n Site URL ; Site name\rhttps://a.example/x?ids=1,2;My Shop\rb.example;",
+        ),
+        ("a.csv", "\"https://a.example/x?ids=1,2\",My Shop\nb.example,"),
+    ] {
+        assert_gives(&convert(text, file).expect("read"), MONITORS, &[]);
+    }
+}
+
+#[test]
+fn columns_set_fields_and_each_loss_names_its_line() {
+    let text = "url,interval,status,keyword,tags,owner
+https://a.example,5 m,\"200, 3xx\",ok,team=shop; paid,Ada
+
+https://b.example,1.200
+https://a.example
+total
+https://c.example/?a=1,2,3,4,5,6,7";
+    let monitors = r#"
+- { name: a-example, target: "https://a.example", interval: 5m, labels: { team: shop, paid: "true" },
+    expect: { status: ["200", "300-399"], body: ok } }
+"#;
+    let report = [
+        "the header: the column `owner`",
+        "line 7: it has more cells than the header; put quotes around a cell with the delimiter",
+        "line 4: its interval `1.200` must be a duration, such as 30s or 5m",
+        "line 5: an earlier line has the same URL",
+        "line 6: it has no URL such as https://example.com/health",
+    ];
+    assert_gives(&convert(text, "a.csv").expect("read"), monitors, &report);
+}

@@ -1,0 +1,37 @@
+//! `--value NAME=VALUE`. A file of choices has them as keys and values.
+
+use crate::draft::Draft;
+use serde::{Deserialize, Deserializer, Serializer};
+use serde_json::Value;
+use std::collections::BTreeMap;
+
+pub(crate) type Pairs = Vec<(String, String)>;
+
+pub(crate) fn pair(text: &str) -> Result<(String, String), &'static str> {
+    let pair = text.split_once('=').filter(|(name, _)| !name.is_empty());
+    let (name, value) = pair.ok_or("it must be NAME=VALUE, such as id=42")?;
+    Ok((name.to_owned(), value.to_owned()))
+}
+
+/// The text of a value for `draft`. `${NAME}` stays a variable.
+pub(crate) fn text(value: &str, draft: &mut Draft) -> String {
+    let is_name = |name: &&str| {
+        !name.is_empty() && name.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'_')
+    };
+    let variable = value.strip_prefix("${").and_then(|rest| rest.strip_suffix('}'));
+    variable.filter(is_name).map_or_else(|| value.to_owned(), |name| draft.secret(name))
+}
+
+/// A text without its quotes, or any other value as JSON.
+pub(crate) fn plain(value: &Value) -> String {
+    value.as_str().map_or_else(|| value.to_string(), str::to_owned)
+}
+
+pub(crate) fn serialize<S: Serializer>(pairs: &Pairs, serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.collect_map(pairs.iter().map(|(name, value)| (name, value)))
+}
+
+pub(crate) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Pairs, D::Error> {
+    let pairs = BTreeMap::<String, Value>::deserialize(deserializer)?;
+    Ok(pairs.into_iter().map(|(name, value)| (name, plain(&value))).collect())
+}

@@ -1,0 +1,71 @@
+//! Section `http.graphql`.
+
+use super::{HttpOptions, Method};
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value, json};
+use std::borrow::Cow;
+
+/// A GraphQL request.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
+pub struct Graphql {
+    /// Such as `query ($id: ID!) { order(id: $id) { state } }`.
+    pub query: String,
+    #[serde(default, skip_serializing_if = "Map::is_empty")]
+    #[cfg_attr(feature = "openapi", schema(value_type = Object, required = false))]
+    pub variables: Map<String, Value>,
+}
+
+impl Graphql {
+    /// The body of its request.
+    pub fn body(&self) -> String {
+        // `{{` would begin a placeholder. JSON can spell the query without it.
+        let query = json!(self.query).to_string().replace("{{", "{\\u007b");
+        match self.variables.is_empty() {
+            true => format!(r#"{{"query":{query}}}"#),
+            false => format!(r#"{{"query":{query},"variables":{}}}"#, json!(self.variables)),
+        }
+    }
+
+    /// The texts among the values of its variables.
+    pub(super) fn variable_texts(&self) -> impl Iterator<Item = &str> {
+        let mut open: Vec<&Value> = self.variables.values().collect();
+        std::iter::from_fn(move || {
+            loop {
+                match open.pop()? {
+                    Value::String(text) => return Some(text.as_str()),
+                    Value::Array(items) => open.extend(items),
+                    Value::Object(fields) => open.extend(fields.values()),
+                    Value::Null | Value::Bool(_) | Value::Number(_) => {}
+                }
+            }
+        })
+    }
+}
+
+impl HttpOptions {
+    /// The options with `graphql` spelt out as method, header and body.
+    pub fn as_sent(&self) -> Cow<'_, Self> {
+        let Some(graphql) = &self.graphql else { return Cow::Borrowed(self) };
+        let body = Some(graphql.body());
+        let mut sent = Self { method: Method::Post, body, graphql: None, ..self.clone() };
+        if !sent.headers.keys().any(|name| name.eq_ignore_ascii_case("content-type")) {
+            sent.headers.insert("content-type".to_owned(), "application/json".to_owned());
+        }
+        Cow::Owned(sent)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn body_is_json_whose_query_has_no_placeholder() {
+        let request = json!({ "query": "{ a(b: \"{{c}}\") }", "variables": { "d": ["{{uuid}}"] } });
+        let graphql = Graphql::deserialize(&request).expect("a request");
+        assert_eq!(serde_json::from_str::<Value>(&graphql.body()).expect("JSON"), request);
+        assert_eq!(crate::placeholders::names(&graphql.body()).collect::<Vec<_>>(), ["uuid"]);
+    }
+}

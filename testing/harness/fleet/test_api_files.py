@@ -1,0 +1,104 @@
+"""From an API's document to monitors: the first try, later imports, and what guards a pipeline."""
+
+import json
+from collections.abc import Mapping
+
+from harness.http_servers import PATH
+
+from .shell import ShellCase
+
+IMPORT = "hyperverge import openapi api.json --into m"
+APPLY = "hyperverge apply -f m --yes --prune --source shop"
+
+
+class ApiFiles(ShellCase):
+    async def answer(self, headers: Mapping[str, str], _body: bytes) -> int:
+        self.checks.append((headers[PATH], headers.get("authorization", "")))
+        return 404 if headers[PATH] in {"/orders/1", *self.failing} else 200
+
+    def describe(self, operations: dict[str, str], server: str = "", title: str = "Shop") -> None:
+        parameters = [{"name": "id", "in": "path", "example": 1}]
+        paths = {path: {"get": {"operationId": name, "parameters": parameters}} for path, name in operations.items()}
+        document = {"openapi": "3.0.3", "info": {"title": title}, "servers": [{"url": server or f"http://{self.target}"}], "paths": paths}
+        (self.folder / "api.json").write_text(json.dumps(document))
+
+    def stored(self) -> dict[str, bool]:
+        self.shell(APPLY)
+        return {one["name"]: one["enabled"] for one in self.api.items("monitors")}
+
+    def test_try_pauses_only_new_monitors_that_fail(self) -> None:
+        self.prepare(("eu",))
+        self.describe({"/health": "health", "/orders/{id}": "order", "/logout": "bye"})
+        self.assertIn("paused: shop-order: eu: fail", self.shell(f"{IMPORT} --try").stderr)
+        self.assertEqual(sorted(path for path, _ in self.checks), ["/health", "/orders/1"])
+        self.assertIn("404", (self.folder / "m/shop-order.yaml").read_text().splitlines()[0])
+        self.shell(IMPORT)
+        self.assertEqual(self.stored(), {"shop-health": True, "shop-order": False})
+        self.failing.add("/health")
+        self.assertIn("resumed: shop-order", self.shell(f"{IMPORT} --try --value id=2").stderr)
+        self.assertNotIn("#", (self.folder / "m/shop-order.yaml").read_text())
+        self.assertEqual(self.stored(), {"shop-health": True, "shop-order": True})
+        self.assertNotIn("enabled", self.shell("hyperverge import openapi api.json --try").stdout)
+
+    def test_second_import_keeps_choices_and_edits_and_follows_the_api(self) -> None:
+        self.prepare()
+        self.describe({"/a/{id}": "one", "/b": "two", "/c": "three", "/d": "four", "/own": "own"})
+        self.shell(f"{IMPORT} --value id=7 --exclude /own --prefix s && rm m/s-four.yaml")
+        self.shell("echo 'interval: 5m # It is slow.' >> m/s-one.yaml")
+        self.stored()
+        before = self.api.call("GET", "monitors/s-one")["id"]
+        self.describe({"/a/{id}": "first", "/v2/b": "two", "/d": "four", "/e": "five", "/own": "own"})
+        report = self.shell(IMPORT).stderr
+        for line in ("renamed: s-one to s-first", "changed: s-two: target", "removed: s-three", "added: s-five"):
+            self.assertIn(line, report)
+        self.assertEqual(self.stored(), {"s-first": True, "s-two": True, "s-three": False, "s-five": True})
+        renamed = self.api.call("GET", "monitors/s-first")
+        self.assertEqual((renamed["id"], renamed["interval"], renamed["target"]), (before, "5m", f"http://{self.target}/a/7"))
+        self.assertIn("# It is slow.", (self.folder / "m/s-first.yaml").read_text())
+        self.shell(f"cp -r m before && {IMPORT} && diff -r m before")
+        self.describe({"/a/{id}": "first", "/c": "three", "/e": "five"})
+        self.shell(IMPORT)
+        self.assertTrue(self.stored()["s-three"])
+
+    def test_second_import_refuses_another_server_and_another_api(self) -> None:
+        self.prepare()
+        self.describe({"/a": "one"})
+        self.shell(f"{IMPORT} && cp -r m before")
+        self.describe({"/a": "one"}, "https://other.invalid")
+        self.assertIn("--confirm https://other.invalid", self.shell(IMPORT, 1).stderr)
+        self.describe({"/b": "two"})
+        self.assertIn("--prefix", self.shell(f"{IMPORT} --base-url https://other.invalid", 1).stderr)
+        self.shell("diff -r m before")
+        self.describe({"/a": "one"}, "https://other.invalid")
+        self.shell(f"{IMPORT} --confirm https://other.invalid && grep other.invalid m/shop-one.yaml")
+
+    def test_prune_refuses_the_empty_file_of_a_failed_import(self) -> None:
+        self.prepare()
+        self.describe({"/a": "one"})
+        self.shell(f"{IMPORT} && hyperverge import openapi api.json --prefix b > m/b.yaml && {APPLY}")
+        self.assertIn("b.yaml", self.shell(f"hyperverge import openapi gone.json > m/b.yaml; ! {APPLY}").stderr)
+        self.assertEqual(len(self.api.items("monitors")), 2)
+
+    def test_gate_takes_a_secret_of_its_files_and_stores_nothing(self) -> None:
+        self.prepare(("eu",))
+        monitor = {"kind": "Monitor", "name": "a", "target": f"http://{self.target}/", "http": {"auth": {"bearer": "{{secret.KEY}}"}}}
+        secret = {"kind": "Secret", "name": "KEY", "hosts": ["other.invalid"], "value": "made-up-value"}
+
+        def refusal(*resources: object, code: int = 8) -> str:
+            (self.folder / "a.json").write_text(json.dumps(resources))
+            return self.shell("hyperverge test -f a.json", code).stdout
+
+        self.assertIn("`kind: Secret`", refusal(monitor))
+        self.assertIn("its `hosts`", refusal(monitor, secret))
+        refusal(monitor, secret | {"hosts": [self.target]}, code=0)
+        self.assertEqual((self.checks, self.api.items("secrets")), ([("/", "Bearer made-up-value")], []))
+        self.api.create("secrets", {"name": "KEY", "hosts": ["other.invalid"], "value": "stored-value"})
+        self.assertIn("its `hosts`", refusal(monitor, secret | {"hosts": [self.target], "value": "__redacted__"}))
+
+    def test_misspelt_keyword_gets_a_warning(self) -> None:
+        self.prepare()
+        monitor = {"name": "a", "target": f"http://{self.target}/", "warn": {"schema": {"requried": ["id"]}}}
+        self.assertIn("did you mean `required`?", self.api.call("POST", "monitors", monitor)["warnings"][0])
+        (self.folder / "a.json").write_text(json.dumps(monitor | {"kind": "Monitor"}))
+        for command in ("validate -f a.json", "apply -f a.json --yes --source a"):
+            self.assertIn("`requried`", self.shell(f"hyperverge {command}").stderr)
