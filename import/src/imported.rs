@@ -7,13 +7,11 @@ use super::resource::{self, StatusPage};
 use super::valid;
 use crate::name::UniqueNames;
 pub(super) use crate::name::slug;
-use hyperverge_control_core::secrets::redact_target;
 use hyperverge_protocol::limits::TITLE_CHARS;
 use hyperverge_protocol::redaction::excerpt;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
-use url::Url;
 
 #[derive(Debug, Default)]
 pub struct Imported {
@@ -30,15 +28,6 @@ pub struct Imported {
     notes: BTreeSet<&'static str>,
     /// The bytes that further monitors and reports may take. Only an upload has this limit.
     room: Option<usize>,
-}
-
-/// A monitor as its file has it.
-#[derive(Debug)]
-pub struct ImportedMonitor {
-    pub name: String,
-    /// What the source calls it, such as `GET /orders`.
-    pub origin: String,
-    pub resource: Value,
 }
 
 impl Imported {
@@ -58,26 +47,6 @@ impl Imported {
 
     pub fn has_monitors(&self) -> bool {
         !self.monitors.is_empty()
-    }
-
-    pub fn monitors(&self) -> impl Iterator<Item = ImportedMonitor> {
-        self.monitors.iter().map(|one| ImportedMonitor {
-            name: one.spec.name.clone(),
-            origin: one.origin.clone(),
-            resource: resource::of(one),
-        })
-    }
-
-    /// Who gets the credentials of the monitors: the origins of their requests, and their token URLs.
-    pub fn receivers(&self) -> BTreeSet<String> {
-        let mut receivers = BTreeSet::new();
-        for Draft { spec, .. } in &self.monitors {
-            let steps = spec.flow.steps.iter().map(|step| step.address(&spec.target));
-            let urls = steps.chain([spec.target.clone()]).filter_map(|it| Url::parse(&it).ok());
-            receivers.extend(urls.map(|url| url.origin().ascii_serialization()));
-            receivers.extend(spec.oauth2_clients().map(|client| redact_target(&client.token_url)));
-        }
-        receivers
     }
 
     /// Each resource, with the name of its file.
@@ -120,22 +89,6 @@ impl Imported {
         if self.takes(|| whose.len() + what.len()) {
             self.warnings.push((whose.to_owned(), what));
         }
-    }
-
-    /// The beginning of the names and variables of an API. Warns if other APIs may have the same.
-    pub(super) fn prefix(&mut self, given: Option<&str>, title: &str) -> String {
-        const COMMON: [&str; 6] =
-            ["api", "fastapi", "monitor", "new-collection", "openapi-definition", "swagger"];
-        let prefix = crate::name::prefix(given.unwrap_or(title));
-        let is_cut = prefix != slug(given.unwrap_or(title));
-        if is_cut || (given.is_none() && COMMON.contains(&prefix.as_str())) {
-            let what = format!(
-                "names and variables begin with `{prefix}`. Another API with a similar title would share \
-                them, and get the credentials of this one. Choose a short --prefix for each API"
-            );
-            self.warn("the title", what);
-        }
-        prefix
     }
 
     /// Reads a section of a file. Reports its error, or the keys that are left over.

@@ -11,6 +11,7 @@
 //!
 //! To convert one more option, add its field to the format's struct, and use it.
 
+mod api;
 mod blackbox;
 mod channel;
 pub mod curl;
@@ -39,6 +40,7 @@ mod valid;
 mod values;
 pub mod variables;
 
+pub use api::ImportedMonitor;
 pub use draft::each_text;
 pub use file::{Json, decoded, yaml_message};
-pub use imported::{Imported, ImportedMonitor};
+pub use imported::Imported;

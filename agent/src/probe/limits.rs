@@ -16,9 +16,9 @@ pub const HEAD_PHASE_BYTES: u64 = 3 * HEAD_BYTES as u64;
 /// Headers of an answer in HTTP/2 or 3, uncompressed. Each counts 32 bytes more than its text (RFC
 /// 9113, section 6.5.2).
 pub const HEADER_LIST_BYTES: u32 = 2 * HEAD_BYTES as u32;
-/// Bytes that are read after the headers of an answer. Bodies are cut off long before. This stops
-/// empty frames, padding and compressed data without content.
-pub const BODY_PHASE_BYTES: u64 = 24 * 1024 * 1024;
+/// Bytes that are read after the headers of an answer, besides what a monitor adds to its
+/// `body_limit`. This stops empty frames, padding and compressed data without content.
+pub const BODY_PHASE_BYTES: u64 = 8 * 1024 * 1024;
 /// Bytes for the bodies of all running checks together: a quarter of the gigabyte that the packaged
 /// unit allows (`MemoryMax=`). The rest is for ten thousand monitors, their connections and the
 /// spool.

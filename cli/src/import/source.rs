@@ -31,7 +31,7 @@ pub(super) async fn document(source: &str) -> Result<(Value, Option<Url>)> {
     else {
         return Ok((from_disk(Path::new(source)).with_context(|| source.to_owned())?, None));
     };
-    let shown = super::state::short_source(source);
+    let shown = super::identity::without_secrets(&url);
     let http = client::builder(url.as_str(), TIMEOUT)
         .redirect(reqwest::redirect::Policy::none())
         .build()?;

@@ -1,5 +1,6 @@
 //! `.import-PREFIX.yaml`: the choices of an import, and what it has written. `apply` skips hidden files.
 
+use super::identity::Identity;
 use super::output::{File, Standing};
 use crate::print;
 use crate::session::yaml;
@@ -14,16 +15,6 @@ use url::Url;
 
 const START: &str = ".import-";
 const COMMENT: &str = "# The next `hyperverge import` into this folder reads this file. Commit it, and edit only `choices`.\n";
-
-/// What tells one API from another.
-#[derive(Debug)]
-pub(super) struct Identity {
-    format: &'static str,
-    title: String,
-    source: String,
-    /// `--prefix`.
-    prefix: Option<String>,
-}
 
 #[derive(Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
@@ -53,25 +44,6 @@ pub(super) struct Written {
     /// `--try` has paused it.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(super) failed_try: bool,
-}
-
-impl Identity {
-    pub(super) fn new(
-        format: &'static str,
-        title: &str,
-        source: &str,
-        prefix: Option<String>,
-    ) -> Self {
-        Self { format, title: title.to_owned(), source: short_source(source), prefix }
-    }
-}
-
-/// The name of a file, or a URL without what may be secret.
-pub(super) fn short_source(source: &str) -> String {
-    match Url::parse(source).ok().filter(Url::has_host) {
-        Some(url) => format!("{}{}", url.origin().ascii_serialization(), url.path()),
-        None => source.rsplit('/').next().unwrap_or(source).to_owned(),
-    }
 }
 
 impl State {
@@ -151,7 +123,7 @@ impl State {
             let (is_retitled, is_moved) =
                 (self.title != api.title, self.servers.is_disjoint(&servers));
             let is_unlike = (is_retitled || is_moved || self.source != api.source)
-                && 2 * shared < self.monitors.len();
+                && 2 * shared <= self.monitors.len();
             if api.prefix.is_none() && (is_unlike || (is_retitled && is_moved)) {
                 let (title, prefix) = (&self.title, &self.prefix);
                 bail!(

@@ -20,19 +20,23 @@ pub(super) fn files(folder: &Path, state: &mut State, imported: &Imported) -> Ve
     let (monitors, is_repeated) = (imported.monitors().collect::<Vec<_>>(), !earlier.is_empty());
     let names: BTreeSet<String> = monitors.iter().map(|one| one.name.clone()).collect();
     let lost = earlier.iter().filter(|(name, _)| !names.contains(*name));
+    let origins: BTreeSet<String> = monitors.iter().map(|one| one.origin.clone()).collect();
+    // A monitor with a new name has the same origin, or else the same request.
+    let key = |it: &Written| {
+        if origins.contains(&it.from) { it.from.clone() } else { request(&it.fields) }
+    };
     let mut former: BTreeMap<String, String> =
-        lost.map(|(name, it)| (it.from.clone(), name.clone())).collect();
+        lost.map(|(name, it)| (key(it), name.clone())).collect();
     let mut files = Vec::new();
     for monitor in monitors {
-        let known = earlier
-            .remove_entry(&monitor.name)
-            .or_else(|| earlier.remove_entry(&former.remove(&monitor.origin)?));
+        let fields = fingerprints(&monitor.resource);
+        let known = earlier.remove_entry(&monitor.name).or_else(|| {
+            let name =
+                former.remove(&monitor.origin).or_else(|| former.remove(&request(&fields)))?;
+            earlier.remove_entry(&name)
+        });
         let failed_try = known.as_ref().is_some_and(|(_, it)| it.failed_try);
-        let written = Written {
-            from: monitor.origin.clone(),
-            fields: fingerprints(&monitor.resource),
-            failed_try,
-        };
+        let written = Written { from: monitor.origin.clone(), fields, failed_try };
         let name = monitor.name.clone();
         match updated(folder, monitor, known.as_ref(), is_repeated) {
             Some(file) => {
@@ -52,6 +56,16 @@ pub(super) fn files(folder: &Path, state: &mut State, imported: &Imported) -> Ve
     files
 }
 
+/// Those of the [`fingerprints`] that say what a monitor asks.
+fn request(fields: &str) -> String {
+    let is_request = |it: &&str| {
+        ["target=", "http.method=", "http.body=", "http.graphql.", "flow.steps="]
+            .iter()
+            .any(|name| it.starts_with(name))
+    };
+    fields.split(' ').filter(is_request).collect()
+}
+
 /// `None` if the file stays as it is, or stays deleted.
 fn updated(
     folder: &Path,
@@ -66,7 +80,7 @@ fn updated(
         (Ok(old), _) => String::from_utf8_lossy(&old).into_owned(),
         (Err(_), Some(_)) => {
             aside(&format!(
-                "not written: {name}: its file was deleted. To get it back, remove it from `monitors` in the folder's .import file"
+                "not written: {name}: its file was deleted or moved, so it does not follow the source. To get it back, remove it from `monitors` in the folder's .import file"
             ));
             return None;
         }
@@ -78,14 +92,26 @@ fn updated(
         }
     };
     let Some(present) = text::resource(&old) else {
-        aside(&format!("not written: {}: it does not hold exactly one resource", path.display()));
+        aside(&format!("not written: {}: it must be valid YAML with one resource", path.display()));
         return None;
     };
+    if known.is_none() && present["labels"]["api"] != resource["labels"]["api"] {
+        aside(&format!(
+            "not written: {name}: {} belongs to something else. Choose another --prefix, or rename that file and its monitor",
+            path.display()
+        ));
+        return None;
+    }
     let mut merged = merge(known.map(|(_, it)| it.fields.as_str()), &present, &resource);
     if merged.fields["name"] != present["name"] {
         merged.fields["renamed_from"] = present["name"].clone();
         merged.changed.retain(|field| field != "name");
         aside(&format!("renamed: {old_name} to {name}"));
+        if let Some(first) = present["renamed_from"].as_str() {
+            aside(&format!(
+                "warning: {name}: if the stored monitor is still called {first}, write `renamed_from: {first}` to keep its history"
+            ));
+        }
     }
     if !merged.changed.is_empty() {
         let word = if known.is_some() { "changed" } else { "overwritten" };
@@ -96,6 +122,11 @@ fn updated(
             "kept your edit: {name}: the source has changed {} too",
             merged.conflicts.join(", ")
         ));
+    }
+    if let Some(target) =
+        resource["target"].as_str().filter(|_| merged.conflicts.iter().any(|it| it == "target"))
+    {
+        aside(&format!("warning: {name}: its edited target stays, but the source has {target}"));
     }
     let is_paused = merged.fields["enabled"] == false;
     let standing = if is_paused && known.is_some_and(|(_, it)| it.failed_try) {

@@ -10,6 +10,8 @@ pub const SETTLE_MS: i64 = 10_000;
 pub const SETTLE_AFTER_LOSS_MS: i64 = 30_000;
 /// Results that are later than this are behind, ms. One check that waits for its timeout delays them less.
 pub const BEHIND_AFTER_MS: i64 = 90_000;
+/// An agent without a heartbeat for this long is not behind, ms. No scheduler has run, as in a copy of the database.
+pub const BEHIND_AT_MOST_MS: i64 = 6 * 3_600_000;
 /// While PostgreSQL refuses the login, the configuration is read again this often.
 pub const POSTGRES_LOGIN_READ: Duration = Duration::from_secs(5);
 /// How long a transaction waits for its turn to write to SQLite.

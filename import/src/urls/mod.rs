@@ -6,7 +6,7 @@ mod tests;
 
 use crate::draft::{Draft, Period};
 use crate::imported::{Imported, free_title};
-use crate::name::{distinct, slug, words};
+use crate::name::{distinct, hashed, slug, words};
 use crate::{effects, loose};
 use anyhow::{Result, ensure};
 use hyperverge_protocol::monitor::{Kind, StatusRange};
@@ -66,6 +66,10 @@ fn monitor(row: &Row) -> Result<Draft, String> {
     let mut draft = Draft::new(Kind::Http, &target);
     let address = format!("{} {}", url.host_str().unwrap_or_default(), url.path());
     draft.spec.name = slug(row.get(Column::Name).unwrap_or(&address));
+    if url.query().is_some() && row.get(Column::Name).is_none() {
+        // Its name must stay when a line with another query is added.
+        draft.spec.name = hashed(&draft.spec.name, &target);
+    }
     draft.spec.title = row.get(Column::Name).and_then(free_title);
     let period = |column, name: &str| match row.get(column) {
         None => Ok(None),

@@ -143,8 +143,9 @@ impl Expression {
             let turns = match node {
                 Node::Fact(Fact::Body) if is_denied => return true,
                 Node::Not(_) => true,
-                Node::Binary(Operator::Equal, sides) => {
-                    sides.iter().any(|side| matches!(side, Node::Bool(false)))
+                Node::Binary(operator @ (Operator::Equal | Operator::NotEqual), sides) => {
+                    let denies = *operator == Operator::NotEqual;
+                    sides.iter().any(|side| matches!(side, Node::Bool(it) if *it == denies))
                 }
                 _ => false,
             };

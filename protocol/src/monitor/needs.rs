@@ -72,6 +72,8 @@ impl MonitorSpec {
         self.http.graphql.is_some()
             || self.measures_first_byte()
             || self.http.takes_large_body()
+            || (self.kind == Kind::Flow
+                && self.http.body_limit != HttpOptions::default().body_limit)
             || !self.warn.headers.is_empty()
             || self.schemas().any(|(_, schema)| checks_formats(schema))
             || self.flow.steps.iter().any(|it| it.link().is_some() || it.warn.schema.is_some())

@@ -1,12 +1,15 @@
 //! `kind: http`: one request, and the redirects that follow.
 
 use super::{Kind, ProbeKind, Target};
-use crate::monitor::check;
+use crate::monitor::{HttpOptions, check};
 
 pub(super) static PROBE: ProbeKind = ProbeKind {
     target: Target::Url,
     has_options: |spec| match spec.kind {
-        Kind::Flow | Kind::Websocket | Kind::Grpc => spec.http != spec.http.shared(),
+        Kind::Flow => {
+            spec.http != HttpOptions { body_limit: spec.http.body_limit, ..spec.http.shared() }
+        }
+        Kind::Websocket | Kind::Grpc => spec.http != spec.http.shared(),
         _ => spec.http != Default::default(),
     },
     // An `http://` target may redirect to https.

@@ -72,6 +72,25 @@ class ApiFiles(ShellCase):
         self.describe({"/a": "one"}, "https://other.invalid")
         self.shell(f"{IMPORT} --confirm https://other.invalid && grep other.invalid m/shop-one.yaml")
 
+    def test_import_takes_no_file_of_another_api(self) -> None:
+        self.prepare()
+        self.describe({"/a": "adminUsers"}, title="Billing")
+        self.shell(f"{IMPORT} && cp m/billing-admin-users.yaml before")
+        self.describe({"/b": "users"}, title="Billing Admin")
+        self.assertIn("belongs to something else", self.shell(f"{IMPORT} && diff before m/billing-admin-users.yaml").stderr)
+        self.shell(f"{IMPORT} --prefix one && mkdir other")
+        self.describe({"/c": "third"}, title="Billing Admin")
+        self.assertNotIn("one-users", self.shell("mv api.json other && hyperverge import openapi other/api.json --into m").stderr)
+
+    def test_renamed_request_keeps_its_edits(self) -> None:
+        self.prepare()
+        for name in ("Old", "New"):
+            collection = {"info": {"name": "a"}, "item": [{"name": name, "request": f"http://{self.target}/a"}]}
+            (self.folder / "a.json").write_text(json.dumps(collection))
+            self.shell("hyperverge import postman a.json --into m && if [ -f m/a-old.yaml ]; then echo 'interval: 5m' >> m/a-old.yaml; fi")
+        self.assertEqual(self.stored(), {"a-new": True})
+        self.assertEqual(self.api.call("GET", "monitors/a-new")["interval"], "5m")
+
     def test_prune_refuses_the_empty_file_of_a_failed_import(self) -> None:
         self.prepare()
         self.describe({"/a": "one"})

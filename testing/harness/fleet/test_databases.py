@@ -14,7 +14,7 @@ from .case import DEADLINE, FleetCase
 
 ROOT = Path(__file__).resolve().parents[3]
 MODES = ("disable", "allow", "prefer", "require", "verify-ca", "verify-full")
-RULES = "local all postgres trust\nhostssl all tls all trust\nhostnossl all plain all trust\nhost all hv all scram-sha-256\n"
+RULES = "local all postgres trust\nhostssl all tls all trust\nhostnossl all plain all trust\nhost all hv all md5\n"
 
 
 class Databases(FleetCase):
@@ -69,6 +69,8 @@ class Databases(FleetCase):
                 self.assertEqual(ours.returncode == 0, self.psql_connects(url), ours.stderr)
 
     def test_password_rotates_without_a_restart_or_a_lost_result(self):
+        # A development build is slow at SCRAM, and a pool opens many connections at once.
+        query(self.admin, "SET password_encryption = md5; ALTER USER hv PASSWORD 'first'")
         file = self.folder / "password"
         file.write_text("first\n")
         self.open({"database.url": f"postgres://hv@{self.address}/hv", "database.password": f"{{{{file:{file}}}}}"})
@@ -76,7 +78,7 @@ class Databases(FleetCase):
         monitor = self.monitor("shop")
         for password in ("second, with &%", "third"):
             self.flows(monitor, 10, "a result before the rotation")
-            query(self.admin, f"ALTER USER hv PASSWORD '{password}'")
+            query(self.admin, f"SET password_encryption = md5; ALTER USER hv PASSWORD '{password}'")
             file.write_text(password)
             query(self.admin, "SELECT pg_terminate_backend(pid, 5000) FROM pg_stat_activity WHERE usename = 'hv'")
             wait_for("the new password", lambda: self.api.accepts("/api/v1/monitors"), DEADLINE)

@@ -82,7 +82,7 @@ async function rename(page) {
 const page = await newPage({ colorScheme: "dark" });
 await register(page);
 await importKeepsWhatExists(page);
+await rename(page);
 await pasteUrls(page);
 await importCollection(page);
-await rename(page);
 await finish();

@@ -31,6 +31,7 @@ impl Step {
     ) -> Result<Self, Failure> {
         let (url, unknown) = (step.address(&flow.target), |_: &str| "x".to_owned());
         let mut call = request_to(flow, &filled(&url, unknown));
+        call.http.body_limit = flow.http.body_limit;
         let has_header = step.headers.keys().any(|name| name.eq_ignore_ascii_case("authorization"));
         let (method, headers, body) = (step.method, step.headers.clone(), step.body.clone());
         let options =

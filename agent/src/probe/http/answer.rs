@@ -33,6 +33,7 @@ impl HttpProbe {
             session.show(step, head, &seen.sample, seen.sample.len() >= SAMPLE_BYTES);
             return Err(judgement.into());
         }
+        exchange.allow(self.body_limit.saturating_sub(RESPONSE_BODY_BYTES) as u64);
         let reader = self.judge.body_reader();
         let is_kept = session.last.is_some() || session.preview.is_some();
         let reader = if is_kept { reader.keeping_all() } else { reader };

@@ -27,6 +27,7 @@ pub(super) struct Meter {
     last_byte: AtomicU64,
     head_bytes: AtomicU64,
     body_bytes: AtomicU64,
+    most_body_bytes: AtomicU64,
     head_done: AtomicBool,
     http1: AtomicBool,
     error: Mutex<Option<io::Error>>,
@@ -52,6 +53,7 @@ impl Meter {
             last_byte: AtomicU64::new(0),
             head_bytes: AtomicU64::new(0),
             body_bytes: AtomicU64::new(0),
+            most_body_bytes: AtomicU64::new(limits::BODY_PHASE_BYTES),
             head_done: AtomicBool::new(false),
             http1: AtomicBool::new(false),
             error: Mutex::new(None),
@@ -70,6 +72,11 @@ impl Meter {
     /// The headers are complete, and the body begins.
     pub(super) fn end_head(&self) {
         self.head_done.store(true, Relaxed);
+    }
+
+    /// Allows more bytes after the headers.
+    pub(super) fn allow(&self, bytes: u64) {
+        self.most_body_bytes.fetch_add(bytes, Relaxed);
     }
 
     /// Whether any byte of the answer has arrived.
@@ -142,7 +149,7 @@ impl Meter {
             Stands::Between => self.first_byte.store(0, Relaxed),
         }
         let (count, most, endless) = if self.head_done.load(Relaxed) {
-            (&self.body_bytes, limits::BODY_PHASE_BYTES, Endless::Body)
+            (&self.body_bytes, self.most_body_bytes.load(Relaxed), Endless::Body)
         } else {
             (&self.head_bytes, limits::HEAD_PHASE_BYTES, Endless::Head)
         };

@@ -79,6 +79,7 @@ async fn cut_body_cannot_show_that_a_text_is_absent() {
     for monitor in [
         json!({ "expect": { "body_without": "Fatal" } }),
         json!({ "assert": ["!response.body.contains('Fatal')"] }),
+        json!({ "assert": ["response.body.contains('Fatal') != true"] }),
     ] {
         ended(&cut(monitor).await, Outcome::Degraded, Some(Reason::BodyTooLarge));
     }
@@ -92,7 +93,17 @@ async fn large_list_is_judged_with_a_raised_limit() {
         json!({ "timeout": "60s", "warn": { "schema": { "items": { "required": ["id"] } } } });
     assert!(judged(&list, monitor.clone()).await.message.ends_with("raise `http.body_limit`"));
     monitor["http"] = json!({ "body_limit": 2_000_000 });
-    ended(&judged(&list, monitor).await, Outcome::Ok, None);
+    ended(&judged(&list, monitor.clone()).await, Outcome::Ok, None);
+    let step = json!({ "name": "list", "path": "/", "warn": monitor["warn"] });
+    let flow = json!({ "kind": "flow", "timeout": "60s", "http": monitor["http"], "flow": { "steps": [step] } });
+    ended(&judged(&list, flow).await, Outcome::Ok, None);
+}
+
+#[tokio::test]
+async fn body_is_read_up_to_the_highest_limit() {
+    let body = "a".repeat(16 * 1024 * 1024 - 1) + "z";
+    let monitor = json!({ "timeout": "60s", "http": { "body_limit": body.len() }, "expect": { "body": "z" } });
+    ended(&judged(&body, monitor).await, Outcome::Ok, None);
 }
 
 #[tokio::test]

@@ -78,8 +78,8 @@ async fn rules_are_judged_in_their_order() {
     let reasons = [
         ("status", json!(["204"]), Reason::Status, "answered 500, expected 204"),
         ("status", json!(["500"]), Reason::Header, "the header server"),
-        ("headers", json!({}), Reason::Body, "the body does not hold"),
-        ("body", json!("text"), Reason::Body, "the body holds a text"),
+        ("headers", json!({}), Reason::Body, "the body does not contain"),
+        ("body", json!("text"), Reason::Body, "the body contains the forbidden text"),
         ("body_without", json!("other"), Reason::Body, "the body does not match"),
         ("body_regex", json!("text"), Reason::Assertion, "`1 == 2` is false"),
     ];

@@ -3,7 +3,7 @@
 //! Under overload, the task that stores `unknown` is late too. So whatever shows a verdict asks here.
 
 use super::{MonitorState, verdicts};
-use crate::limits::BEHIND_AFTER_MS;
+use crate::limits::{BEHIND_AFTER_MS, BEHIND_AT_MOST_MS};
 use crate::monitors::Monitor;
 use crate::{Row, StoreError, Tx, params};
 use hyperverge_control_core::correlation::Verdict;
@@ -12,12 +12,12 @@ use uuid::Uuid;
 
 /// How far the results of the slowest agent that is not offline are behind, ms. `None` asks for all organisations.
 ///
-/// An agent without heartbeats counts too: they wait for the same database as its results.
+/// An agent whose heartbeats are late counts too: they wait for the same database as its results.
 pub async fn lag(tx: &mut Tx, organisation_id: Option<Uuid>, now: i64) -> Result<i64, StoreError> {
     const SQL: &str = "SELECT MIN(complete_through) AS through FROM agents
-        WHERE ($1 OR organisation_id = $2) AND state = 'enrolled' AND lost_at IS NULL";
+        WHERE ($1 OR organisation_id = $2) AND state = 'enrolled' AND lost_at IS NULL AND last_heartbeat_at > $3";
     let (is_all, id) = (organisation_id.is_none(), organisation_id.unwrap_or_default());
-    let row = tx.fetch_optional(SQL, params![is_all, id]).await?;
+    let row = tx.fetch_optional(SQL, params![is_all, id, now - BEHIND_AT_MOST_MS]).await?;
     let through: Option<i64> = row.map_or(Ok(None), |row| row.get("through"))?;
     Ok(through.map_or(0, |through| (now - through).max(0)))
 }

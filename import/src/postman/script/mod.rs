@@ -2,6 +2,7 @@
 
 mod expectation;
 mod matcher;
+mod parser;
 mod syntax;
 mod term;
 mod tokens;

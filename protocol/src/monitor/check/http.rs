@@ -17,11 +17,6 @@ pub(crate) fn check(spec: &MonitorSpec, found: &mut Problems) {
     check_version(spec, found);
     check_placeholders(spec, found);
     check_graphql(http, found);
-    found.unless(
-        (1..=limits::LARGE_BODY_BYTES).contains(&(http.body_limit as usize)),
-        "http.body_limit",
-        "must be 1 to 16777216 bytes",
-    );
     if let Some(body) = &http.body {
         found.unless(
             body.len() <= limits::REQUEST_BODY_BYTES,
@@ -44,6 +39,11 @@ pub(super) fn check_shared(spec: &MonitorSpec, found: &mut Problems) {
         Kind::Grpc => ("grpc.metadata", &spec.grpc.metadata),
         _ => return,
     };
+    found.unless(
+        (1..=limits::LARGE_BODY_BYTES).contains(&(spec.http.body_limit as usize)),
+        "http.body_limit",
+        "must be 1 to 16777216 bytes",
+    );
     if let Some(given) = &spec.http.auth {
         auth::check(given, "http.auth", headers, found);
     }

@@ -14,19 +14,13 @@ const PROGRAMS: [(&str, &[&str], usize, &[&str]); 6] = [
         "openstatus",
         &["openstatus.yaml"],
         2,
-        &["textBody not_empty", "its regions", "`description`", "the first 1 MiB"],
+        &["textBody not_empty", "its regions", "`description`"],
     ),
     (
         "blackbox",
         &["blackbox.yml", "prometheus.yml"],
         5,
-        &[
-            "the first 1 MiB",
-            "`Host`",
-            "parts of what it received",
-            "`more.yml`",
-            "NOERROR without a record",
-        ],
+        &["`Host`", "parts of what it received", "`more.yml`", "NOERROR without a record"],
     ),
     ("uptime-kuma", &["uptime-kuma.json"], 6, &["a notification", "a group", "`docker`"]),
 ];

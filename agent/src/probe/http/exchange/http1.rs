@@ -80,6 +80,10 @@ impl<'a> Exchange<'a> {
         Ok(None)
     }
 
+    pub(super) fn allow(&self, bytes: u64) {
+        self.meter.allow(bytes);
+    }
+
     pub(super) fn processing(&self) -> Option<Duration> {
         self.meter.processing()
     }

@@ -124,6 +124,10 @@ impl<'a> Exchange<'a> {
         Ok(trailers.map_err(|error| self.judge(&error))?.unwrap_or_default())
     }
 
+    pub(super) fn allow(&self, bytes: u64) {
+        self.meter.allow(bytes);
+    }
+
     pub(super) fn processing(&self) -> Option<Duration> {
         let asked = self.asked?;
         let took = self.answered.map(|at| at.saturating_duration_since(asked));

@@ -100,9 +100,7 @@ impl<'a> Exchange<'a> {
         };
         self.answered = Some(clock::monotonic());
         self.last = self.answered;
-        if let Some(driver) = &mut self.connection {
-            driver.most = driver.most.saturating_add(limits::BODY_PHASE_BYTES);
-        }
+        self.allow(limits::BODY_PHASE_BYTES);
         self.missing = Missing::announced(&method, &head);
         // Some servers send a body anyway. It is ignored.
         self.bodiless = method == Method::HEAD;
@@ -161,6 +159,12 @@ impl<'a> Exchange<'a> {
             return Err(self.fault().ended("ended the request"));
         }
         Ok(chunk)
+    }
+
+    pub(super) fn allow(&mut self, bytes: u64) {
+        if let Some(driver) = &mut self.connection {
+            driver.most = driver.most.saturating_add(bytes);
+        }
     }
 
     pub(super) fn processing(&self) -> Option<Duration> {

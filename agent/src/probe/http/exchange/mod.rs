@@ -66,6 +66,15 @@ impl<'a> Exchange<'a> {
         }
     }
 
+    /// Allows more bytes after the headers than usual.
+    pub(super) fn allow(&mut self, bytes: u64) {
+        match self {
+            Self::Http1(exchange) => exchange.allow(bytes),
+            Self::Http2(exchange) => exchange.allow(bytes),
+            Self::Http3(exchange) => exchange.allow(bytes),
+        }
+    }
+
     /// The next chunk of the body. `None` at its end.
     pub(super) async fn chunk(
         &mut self,

@@ -66,7 +66,7 @@ export const MORE_REQUEST: Option[] = [
   ...only(["http"], [
     { at: "http.redirects", label: "Redirects at most", as: "number", usual: 5 },
     { at: "http.version", label: "HTTP version", as: "choice", choices: choicesOf(httpVersionValues), usual: "auto" },
-    { at: "http.body_limit", label: "Bytes to read at most", as: "number", usual: 1_048_576 },
+    { at: "http.body_limit", label: "Bytes to read at most", kinds: ["http", "flow"], as: "number", usual: 1_048_576 },
     { at: "http.node_header", label: "Header that tells servers apart", example: "X-Served-By" },
     { at: "http.stream", label: "The answer is a stream: stop when the expectations hold", as: "yes" },
     { at: "http.compression", label: "Ask for a compressed answer", as: "yes" },
