@@ -7,9 +7,10 @@ mod audit_log;
 mod channels;
 mod comparison;
 mod corrections;
+mod dead_letters;
 mod deliveries;
+mod new_route;
 mod newest;
-mod notifications;
 mod objectives;
 mod organisation;
 mod page_appearance;
@@ -19,6 +20,7 @@ mod repeats;
 mod report;
 mod report_schedules;
 mod resource;
+mod routes;
 mod secrets;
 mod status_pages;
 mod suppressions;
@@ -27,8 +29,8 @@ pub use agents::AgentsCommand;
 pub use audit_log::AuditLogCommand;
 pub use channels::ChannelsCommand;
 pub use corrections::CorrectionsCommand;
+pub use dead_letters::DeadLettersCommand;
 pub use deliveries::DeliveriesCommand;
-pub use notifications::{DeadLettersCommand, RoutesCommand};
 pub use objectives::ObjectivesCommand;
 pub use organisation::OrganisationCommand;
 pub use page_appearance::AppearanceOptions;
@@ -38,6 +40,7 @@ pub use repeats::{Once, RepeatOptions};
 pub use report::ReportOptions;
 pub use report_schedules::ReportSchedulesCommand;
 pub(crate) use resource::Resource;
+pub use routes::RoutesCommand;
 pub use secrets::SecretsCommand;
 pub use status_pages::StatusPagesCommand;
 pub use suppressions::SuppressionsCommand;
@@ -69,12 +72,17 @@ pub struct Selected {
 
 impl Selected {
     fn labels(&self) -> Result<Labels> {
-        let labels = labels(&self.label)?;
-        if labels.len() < self.label.len() {
-            bail!("--label must name each label once, because a monitor must match all of them");
-        }
-        Ok(labels)
+        required_labels(&self.label)
     }
+}
+
+/// Reads the labels that a monitor must all have.
+fn required_labels(pairs: &[String]) -> Result<Labels> {
+    let labels = labels(pairs)?;
+    if labels.len() < pairs.len() {
+        bail!("--label must name each label once, because a monitor must match all of them");
+    }
+    Ok(labels)
 }
 
 /// Reads labels such as `name=value` or `name:value`.

@@ -1,7 +1,8 @@
 //! `hyperverge incidents comment`.
 
+use super::named::Named;
 use crate::print;
-use crate::session::{Output, client, in_path};
+use crate::session::Output;
 use anyhow::Result;
 use hyperverge_api_types::NewComment;
 use serde_json::Value;
@@ -9,8 +10,8 @@ use serde_json::Value;
 /// The comment, and its incident.
 #[derive(Debug, clap::Args)]
 pub struct Options {
-    /// The incident's id.
-    id: String,
+    #[command(flatten)]
+    incident: Named,
     /// Plain text of up to 4000 characters.
     text: String,
     #[command(flatten)]
@@ -18,8 +19,9 @@ pub struct Options {
 }
 
 pub(super) async fn run(options: Options) -> Result<()> {
-    let path = format!("incidents/{}/comments", in_path(&options.id)?);
-    let answer: Value = client()?.post(&path, &NewComment { text: options.text }).await?;
+    let (client, incident) = options.incident.find().await?;
+    let path = format!("{incident}/comments");
+    let answer: Value = client.post(&path, &NewComment { text: options.text }).await?;
     if !options.output.printed(&answer) {
         print::line("Comment added.");
     }

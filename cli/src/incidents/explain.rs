@@ -3,13 +3,13 @@
 use super::One;
 use crate::explained::{checks, confirmation, group, notices, vote};
 use crate::print;
-use crate::session::{client, in_path};
 use anyhow::Result;
 use hyperverge_api_types::{ExplainedDecision, IncidentExplanation};
 
 pub(super) async fn run(one: One) -> Result<()> {
-    let path = format!("incidents/{}/explain", in_path(&one.id)?);
-    one.output.print(&client()?.get(&path).await?, show)
+    let (client, incident) = one.incident.find().await?;
+    let path = format!("{incident}/explain");
+    one.output.print(&client.get(&path).await?, show)
 }
 
 fn show(answer: &IncidentExplanation) {

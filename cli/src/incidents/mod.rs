@@ -5,6 +5,7 @@ mod comment;
 mod evidence;
 mod explain;
 mod list;
+mod named;
 mod post_mortem;
 mod show;
 mod timeline;
@@ -37,8 +38,8 @@ pub enum Command {
 /// One incident.
 #[derive(Debug, clap::Args)]
 pub struct One {
-    /// The incident's id.
-    id: String,
+    #[command(flatten)]
+    incident: named::Named,
     #[command(flatten)]
     output: Output,
 }

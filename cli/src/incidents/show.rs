@@ -2,13 +2,12 @@
 
 use super::One;
 use crate::print::{self, optional};
-use crate::session::{client, in_path};
 use anyhow::Result;
 use hyperverge_api_types::{Incident, IncidentEnd, IncidentRegion};
 
 pub(super) async fn run(one: One) -> Result<()> {
-    let path = format!("incidents/{}", in_path(&one.id)?);
-    one.output.print(&client()?.get(&path).await?, show)
+    let (client, incident) = one.incident.find().await?;
+    one.output.print(&client.get(&incident).await?, show)
 }
 
 /// Prints an incident, with a line for each field.

@@ -2,13 +2,13 @@
 
 use super::One;
 use crate::print::{self, row};
-use crate::session::{client, in_path};
 use anyhow::Result;
 use hyperverge_api_types::{IncidentEvent, Page};
 
 pub(super) async fn run(one: One) -> Result<()> {
-    let path = format!("incidents/{}/timeline?limit=200", in_path(&one.id)?);
-    one.output.print(&client()?.get(&path).await?, show)
+    let (client, incident) = one.incident.find().await?;
+    let path = format!("{incident}/timeline?limit=200");
+    one.output.print(&client.get(&path).await?, show)
 }
 
 fn show(page: &Page<IncidentEvent>) {

@@ -22,7 +22,7 @@ pub(crate) use labels::LabelFilter;
 pub enum Command {
     /// List monitors with their verdicts.
     List(list::Options),
-    /// Show a monitor, its source, and its state in each region.
+    /// Show a monitor's verdict, its state in each region, and its settings.
     Show(show::Options),
     /// List the newest checks of a monitor.
     Results(results::Options),

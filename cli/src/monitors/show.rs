@@ -4,7 +4,7 @@ use crate::client::Monitor;
 use crate::print::{self, optional, row};
 use crate::session::{Output, client, monitor_id, typed, yaml};
 use anyhow::Result;
-use hyperverge_api_types::{Heartbeat, JobReport, RegionState};
+use hyperverge_api_types::{Heartbeat, JobReport, MonitorOutline, MonitorRegions, RegionState};
 use hyperverge_protocol::monitor::Kind;
 use serde_json::Value;
 
@@ -24,15 +24,32 @@ pub(super) async fn run(options: Options) -> Result<()> {
     if options.output.printed(&monitor) {
         return Ok(());
     }
-    print::text(&yaml(&monitor));
+    let Monitor { spec, .. } = typed(&monitor)?;
+    let regions = client.monitor_regions(&id).await?;
+    print::line(&verdict(&spec, &regions));
     print::line("");
-    if typed::<Monitor>(&monitor)?.spec.kind.is(Kind::Heartbeat) {
+    if spec.kind.is(Kind::Heartbeat) {
         show_job(&client.get(&format!("monitors/{id}/heartbeat")).await?);
-        return Ok(());
+    } else {
+        let rows: Vec<_> = regions.items.iter().map(region_row).collect();
+        print::table(&["REGION", "STATE", "REASON", "LAST CHECK", "MESSAGE"], &rows);
     }
-    let rows: Vec<_> = client.monitor_regions(&id).await?.items.iter().map(region_row).collect();
-    print::table(&["REGION", "STATE", "REASON", "LAST CHECK", "MESSAGE"], &rows);
+    print::line("");
+    print::text(&yaml(&monitor));
     Ok(())
+}
+
+/// `shop is down since 2026-01-31T12:00:00.000Z (1 of 3 regions up)`.
+fn verdict(spec: &MonitorOutline, regions: &MonitorRegions) -> String {
+    if !spec.enabled {
+        return format!("{} is paused", spec.name);
+    }
+    let verdict = format!("{} is {} since {}", spec.name, regions.verdict, regions.since);
+    if spec.kind.is(Kind::Heartbeat) {
+        return verdict;
+    }
+    let up = regions.items.iter().filter(|item| item.state == "up").count();
+    format!("{verdict} ({up} of {} regions up)", regions.items.len())
 }
 
 fn region_row(item: &RegionState) -> Vec<String> {

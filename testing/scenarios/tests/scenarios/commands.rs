@@ -3,7 +3,7 @@
 
 use crate::shell::Shell;
 use anyhow::{Context, Result, ensure};
-use hyperverge_cli::client::{Client, Login};
+use hyperverge_cli::client::{Client, Incident, Login, Page};
 use hyperverge_cli::demo::target::{Switch, Target};
 use hyperverge_cli::fleet::{Agent, Binaries, ControlPlane, Place};
 use hyperverge_cli::wait::{Seen, until_answer};
@@ -38,6 +38,8 @@ async fn an_outage_is_explained_at_the_command_line() -> Result<()> {
     sign_in(&shell, &control_plane.url(), folder.path()).await?;
     incident(&shell, &client).await?;
     new_key(&shell, &client).await?;
+    incident_by_name(&shell, &client).await?;
+    new_route(&shell, &client).await?;
 
     ensure!(agent.terminate().await?, "the agent had to be killed");
     ensure!(control_plane.terminate().await?, "the control plane had to be killed");
@@ -73,6 +75,9 @@ async fn new_key(shell: &Shell, client: &Client) -> Result<()> {
     client.create_monitor(&job).await?;
     let url = shell.tell(&["monitors", "new-key", "backup"]).await?;
     let shown = shell.tell(&["monitors", "show", "backup"]).await?;
+    ensure!(shown.starts_with("backup is "), "{shown}");
+    shell.tell(&["monitors", "pause", "backup"]).await?;
+    ensure!(shell.tell(&["monitors", "show", "backup"]).await?.starts_with("backup is paused\n"));
     ensure!(url.contains("/ping/") && shown.contains(url.trim()), "{url} is not in {shown}");
     Ok(())
 }
@@ -91,6 +96,7 @@ async fn incident(shell: &Shell, client: &Client) -> Result<()> {
     .await?;
     let well = shell.tell(&["monitors", "explain", "checkout"]).await?;
     ensure!(well.contains("No notification: checkout was up in 1 of 1 regions"), "{well}");
+    shell.fails(&["incidents", "ack", "checkout"], 4, &["checkout has no open incident"]).await?;
 
     target.set(Switch::BrokenForAll);
     let found = until_answer(
@@ -108,8 +114,10 @@ async fn incident(shell: &Shell, client: &Client) -> Result<()> {
     let list = shell.json(&["incidents", "list", "--monitor", "checkout"]).await?;
     ensure!(list["items"][0]["id"] == id, "{list}");
     ensure!(shell.tell(&["incidents", "list"]).await?.contains("checkout is down in 1 of 1"));
-    shell.tell(&["incidents", "ack", id]).await?;
-    shell.tell(&["incidents", "comment", id, "the disk is full"]).await?;
+    let shown = shell.tell(&["monitors", "show", "checkout"]).await?;
+    ensure!(shown.starts_with("checkout is down since "), "{shown}");
+    shell.tell(&["incidents", "ack", "checkout"]).await?;
+    shell.tell(&["incidents", "comment", "checkout", "the disk is full"]).await?;
     let show = shell.json(&["incidents", "show", id]).await?;
     ensure!(show["state"] == "acknowledged", "{show}");
     ensure!(shell.tell(&["incidents", "timeline", id]).await?.contains("opened"));
@@ -136,4 +144,61 @@ async fn incident(shell: &Shell, client: &Client) -> Result<()> {
     shell.fails(&nobody, 4, &["Not found"]).await?;
     shell.fails(&["incidents", "show", "../monitors"], 4, &["Not found"]).await?;
     shell.fails(&["incidents", "shwo"], 2, &["shwo"]).await
+}
+
+/// An outage during an acknowledged warning is a second incident of the monitor.
+async fn incident_by_name(shell: &Shell, client: &Client) -> Result<()> {
+    let target = Target::start().await?;
+    let spec = json!({ "name": "basket", "target": target.url(), "interval": "1s", "timeout": "1s",
+        "warn": { "headers": { "X-Missing": "." } } });
+    let path =
+        format!("incidents?state=unresolved&monitor={}", client.create_monitor(&spec).await?);
+    let open = async |count: usize| {
+        let list = async || client.get::<Page<Incident>>(&path).await;
+        until_answer("its incidents", WITHIN, list, |page| {
+            let ids: Vec<_> = page.items.iter().map(|one| one.id.to_string()).collect();
+            Ok(if ids.len() == count { Seen::Yes(ids) } else { Seen::NotYet(format!("{ids:?}")) })
+        })
+        .await
+    };
+    let warning = open(1).await?;
+    for command in ["timeline", "explain", "evidence", "post-mortem", "ack"] {
+        shell.tell(&["incidents", command, "basket"]).await?;
+    }
+    ensure!(shell.json(&["incidents", "show", "basket"]).await?["id"] == warning[0]);
+
+    target.set(Switch::BrokenForAll);
+    let both = open(2).await?;
+    let ack = ["incidents", "ack", "basket"];
+    shell.fails(&ack, 1, &["basket has 2 open incidents", &both[0], &both[1]]).await?;
+    shell.tell(&["monitors", "pause", "basket"]).await?;
+    open(0).await?;
+    shell.fails(&ack, 4, &["basket has no open incident; its newest one is "]).await?;
+    shell.fails(&["incidents", "ack", "baskte"], 4, &["nor a monitor's name"]).await
+}
+
+async fn new_route(shell: &Shell, client: &Client) -> Result<()> {
+    for name in ["chat", "sms", "call"] {
+        let config = json!({ "to": [EMAIL] });
+        let channel = json!({ "name": name, "kind": "email", "config": config, "enabled": false });
+        client.create_channel(&channel).await?;
+    }
+    let words = |line: &'static str| line.split(' ').collect::<Vec<_>>();
+    let mut create = words(
+        "routes create nights --channel chat --label team=shop --severity critical \
+         --escalate 10m=sms --escalate 20m=sms,call --set",
+    );
+    create.push("hours=[{on: [saturday, sunday], time_zone: Europe/Berlin}]");
+    ensure!(shell.tell(&create).await?.contains("nights"));
+    let route = &client.get::<Value>("routes").await?["items"][0];
+    let steps = json!([{ "after": "10m", "channels": ["sms"] },
+        { "after": "20m", "channels": ["sms", "call"] }]);
+    ensure!(route["channels"] == json!(["chat"]) && route["escalate"] == steps, "{route}");
+    ensure!(route["match"]["labels"] == json!({ "team": "shop" }), "{route}");
+    ensure!(route["match"]["severity"] == json!(["critical"]), "{route}");
+    ensure!(route["hours"][0]["on"] == json!(["saturday", "sunday"]), "{route}");
+
+    shell.fails(&create, 5, &["name"]).await?;
+    shell.fails(&words("routes create days --channel chta"), 5, &["channels"]).await?;
+    shell.fails(&words("routes create days --channel chat --escalate sms"), 2, &["10m="]).await
 }

@@ -1,13 +1,12 @@
-//! Commands for notifications: `hyperverge routes` and `dead-letters`.
+//! `hyperverge routes`.
 
+use super::new_route::NewRouteOptions;
 use super::{Named, Resource, act, labels, list};
 use crate::print::{self, optional, row};
 use crate::session::{Output, client, optional_argument};
 use anyhow::Result;
 use clap::Subcommand;
-use hyperverge_api_types::{
-    DeadLetter, Page, ResendRequest, ResendResult, Route, RouteTest, RouteTestResult,
-};
+use hyperverge_api_types::{Page, Route, RouteTest, RouteTestResult};
 use serde_json::{Value, json};
 
 impl Resource for Route {
@@ -30,25 +29,6 @@ impl Resource for Route {
     }
 }
 
-impl Resource for DeadLetter {
-    type List = Page<Self>;
-    const PATH: &str = "dead-letters";
-    const NOUN: &str = "dead letter";
-    const HEAD: &[&str] = &["ID", "CHANNEL", "RECIPIENT", "SUMMARY", "LAST ERROR"];
-
-    fn id(&self) -> String {
-        self.id.to_string()
-    }
-
-    fn name(&self) -> String {
-        self.id()
-    }
-
-    fn row(&self) -> Vec<String> {
-        row![self.id, self.channel, self.recipient, self.summary, optional(&self.last_error)]
-    }
-}
-
 /// Each field of an object as `name:value`, including those that this version does not know.
 fn fields(object: &Value) -> String {
     let fields = object.as_object().into_iter().flatten();
@@ -65,6 +45,13 @@ fn items(list: &Value) -> String {
 pub enum RoutesCommand {
     /// List all routes.
     List(Output),
+    /// Create a route.
+    Create {
+        #[command(flatten)]
+        route: NewRouteOptions,
+        #[command(flatten)]
+        output: Output,
+    },
     /// Show who would be notified of an incident.
     Test {
         /// Name of the monitor that fails.
@@ -89,27 +76,15 @@ pub enum RoutesCommand {
     Delete(Named),
 }
 
-/// Commands for dead letters.
-#[derive(Debug, Subcommand)]
-pub enum DeadLettersCommand {
-    /// List notifications that could not be delivered.
-    List(Output),
-    /// Resend a notification.
-    Resend(Named),
-    /// Resend all notifications.
-    ResendAll {
-        /// Only notifications of this channel.
-        #[arg(long)]
-        channel: Option<String>,
-    },
-    /// Discard a notification.
-    Discard(Named),
-}
-
 impl RoutesCommand {
     pub(crate) async fn run(self) -> Result<()> {
         match self {
             Self::List(output) => list::<Route>(output).await,
+            Self::Create { route, output } => {
+                let body = route.body()?;
+                let answer = client()?.post(Route::PATH, &body).await?;
+                output.print(&answer, |route: &Route| print::table(Route::HEAD, &[route.row()]))
+            }
             Self::Test { monitor, label, severity, subject, at, output } => {
                 let test = RouteTest {
                     monitor,
@@ -133,24 +108,5 @@ fn notified(result: &RouteTestResult) -> String {
     match result.channels.is_empty() {
         true => format!("Nobody would be notified: {}", optional(&result.why)),
         false => result.channels.join(", "),
-    }
-}
-
-impl DeadLettersCommand {
-    pub(crate) async fn run(self) -> Result<()> {
-        match self {
-            Self::List(output) => list::<DeadLetter>(output).await,
-            Self::Resend(named) => act::<DeadLetter>(&named, Some("replay"), "resent").await,
-            Self::ResendAll { channel } => {
-                let body = ResendRequest { channel, from: None, to: None };
-                let sent: ResendResult = client()?.post("dead-letters/replay", &body).await?;
-                print::line(&format!("{} resent", sent.replayed));
-                for name in sent.disabled_channels {
-                    print::line(&format!("The channel {name} is disabled. Enable it first"));
-                }
-                Ok(())
-            }
-            Self::Discard(named) => act::<DeadLetter>(&named, Some("discard"), "discarded").await,
-        }
     }
 }

@@ -1,0 +1,63 @@
+//! `hyperverge dead-letters`.
+
+use super::{Named, Resource, act, list};
+use crate::print::{self, optional, row};
+use crate::session::{Output, client};
+use anyhow::Result;
+use clap::Subcommand;
+use hyperverge_api_types::{DeadLetter, Page, ResendRequest, ResendResult};
+
+impl Resource for DeadLetter {
+    type List = Page<Self>;
+    const PATH: &str = "dead-letters";
+    const NOUN: &str = "dead letter";
+    const HEAD: &[&str] = &["ID", "CHANNEL", "RECIPIENT", "SUMMARY", "LAST ERROR"];
+
+    fn id(&self) -> String {
+        self.id.to_string()
+    }
+
+    fn name(&self) -> String {
+        self.id()
+    }
+
+    fn row(&self) -> Vec<String> {
+        row![self.id, self.channel, self.recipient, self.summary, optional(&self.last_error)]
+    }
+}
+
+/// Commands for dead letters.
+#[derive(Debug, Subcommand)]
+pub enum DeadLettersCommand {
+    /// List notifications that could not be delivered.
+    List(Output),
+    /// Resend a notification.
+    Resend(Named),
+    /// Resend all notifications.
+    ResendAll {
+        /// Only notifications of this channel.
+        #[arg(long)]
+        channel: Option<String>,
+    },
+    /// Discard a notification.
+    Discard(Named),
+}
+
+impl DeadLettersCommand {
+    pub(crate) async fn run(self) -> Result<()> {
+        match self {
+            Self::List(output) => list::<DeadLetter>(output).await,
+            Self::Resend(named) => act::<DeadLetter>(&named, Some("replay"), "resent").await,
+            Self::ResendAll { channel } => {
+                let body = ResendRequest { channel, from: None, to: None };
+                let sent: ResendResult = client()?.post("dead-letters/replay", &body).await?;
+                print::line(&format!("{} resent", sent.replayed));
+                for name in sent.disabled_channels {
+                    print::line(&format!("The channel {name} is disabled. Enable it first"));
+                }
+                Ok(())
+            }
+            Self::Discard(named) => act::<DeadLetter>(&named, Some("discard"), "discarded").await,
+        }
+    }
+}
