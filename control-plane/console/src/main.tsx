@@ -12,7 +12,7 @@ import "./keys";
 import { Activity, Bell, Columns3, FileText, Globe, KeyRound, LayoutGrid, Megaphone, Search, Settings as Gear, Target, TriangleAlert, Wrench } from "lucide-preact";
 import { type JSX, render } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { behindSeconds, live, silentSince } from "./api/board";
+import { behindSeconds, isEmpty, live, silentSince } from "./api/board";
 import { expired, resume, signedIn } from "./api/client";
 import { useLoad } from "./api/load";
 import { Monitors } from "./pages/monitors";
@@ -42,6 +42,7 @@ const Regions = lazy(async () => (await import("./pages/regions")).Regions);
 const Reports = lazy(async () => (await import("./pages/reports")).Reports);
 const Secrets = lazy(async () => (await import("./pages/secrets")).Secrets);
 const Settings = lazy(async () => (await import("./pages/settings")).Settings);
+const Start = lazy(async () => (await import("./pages/start")).Start);
 const StatusPages = lazy(async () => (await import("./pages/status-pages")).StatusPages);
 const WhatIf = lazy(async () => (await import("./pages/what-if")).WhatIf);
 
@@ -64,6 +65,8 @@ const PHONE: string[] = ["/", "/incidents", "/compare"];
 
 function Content(): JSX.Element {
   const [, place = "", id, act, time = ""] = path.value.split("/");
+  // One element for both addresses, so that the guided start keeps its state when it creates the first monitor.
+  if (place === "start" || (isEmpty.value && ["", "monitors"].includes(place) && id === undefined)) return <Start />;
   switch (place) {
     case "": return <Monitors />;
     case "monitors":
@@ -91,7 +94,7 @@ function Content(): JSX.Element {
 function Navigation(): JSX.Element {
   const open = useLoad("/incidents", { query: { state: "unresolved", limit: 100 } }, 5).data?.items;
   const count = open?.length ?? 0;
-  const here = `/${path.value.split("/")[1]?.replace("monitors", "") ?? ""}`;
+  const here = `/${path.value.split("/")[1]?.replace(/^(monitors|start)$/, "") ?? ""}`;
   const regions = live.value?.regions.length ?? 0;
   return (
     <nav aria-label="Pages">

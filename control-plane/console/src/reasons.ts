@@ -44,6 +44,7 @@ const REASONS: Record<string, readonly [string, string?]> = {
   domain_ends: ["domain expires soon"],
   domain_not_registered: ["domain not registered", "not registered"],
   ntp_unsynchronised: ["clock not synchronised"],
+  policy_address: ["address not allowed"],
   unsupported_kind: ["kind not supported"],
   unsupported_spec: ["option not supported"],
   unsupported_permission: ["no permission"],

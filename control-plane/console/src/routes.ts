@@ -36,11 +36,14 @@ export function go(to: string): void {
   document.getElementById("content")?.focus({ preventScroll: true });
 }
 
-/** Changes the query of the present page, without a step in the browser's history. */
-export function narrow(changes: Record<string, string | null>): void {
-  history.replaceState(null, "", changedHref(changes));
+/** Gives the present page another address, without a step in the browser's history. */
+export function readdress(address: string): void {
+  history.replaceState(null, "", address);
   read();
 }
+
+/** Changes the query of the present page. */
+export const narrow = (changes: Record<string, string | null>): void => readdress(changedHref(changes));
 
 window.addEventListener("popstate", read);
 document.addEventListener("click", (event) => {

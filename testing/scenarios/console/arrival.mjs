@@ -16,6 +16,15 @@ async function register(page) {
   await page.getByRole("heading", { name: "Welcome" }).waitFor();
 }
 
+/** Without a host's own agent, and without packages to serve. */
+async function startShowsCommands(page) {
+  await page.getByPlaceholder("eu-west").fill("office");
+  await press(page, "Show the commands");
+  await page.getByText("Waiting for an agent in office").waitFor();
+  await page.getByText("hyperverge-agent enroll").waitFor();
+  await inspectBothSizes(page, "start-commands");
+}
+
 async function preview(page, text) {
   await page.getByLabel(/^Files/).setInputFiles({ name: "config.yaml", mimeType: "text/yaml", buffer: Buffer.from(text) });
   await press(page, "Preview");
@@ -81,6 +90,7 @@ async function rename(page) {
 
 const page = await newPage({ colorScheme: "dark" });
 await register(page);
+await startShowsCommands(page);
 await importKeepsWhatExists(page);
 await rename(page);
 await pasteUrls(page);

@@ -9,7 +9,7 @@ const require = createRequire(join(MODULES, "x.js"));
 const AXE = readFileSync(require.resolve("axe-core/axe.min.js"), "utf8");
 const RULES = ["wcag2a", "wcag2aa", "wcag21aa", "wcag22aa"];
 /** A browser logs each refused request. The tests cause these on purpose. */
-const REFUSALS = ["401", "409", "412", "422"];
+export const REFUSALS = ["401", "409", "412", "422"];
 /** It also logs this for plain HTTP on any address but loopback, as in a network namespace. */
 const PLAIN_HTTP = "The Cross-Origin-Opener-Policy header has been ignored";
 const WIDE = { width: 1440, height: 900 };

@@ -10,7 +10,7 @@ const { EMAIL, PASSWORD, TARGET, WEBHOOK, SECRET_FILE } = process.env;
 /** From the first sign-in to an incident that is over. Answers the addresses of its pages. */
 async function firstRun(page) {
   await page.getByRole("heading", { name: "Welcome" }).waitFor(WITHIN);
-  await page.getByRole("link", { name: "Add a channel" }).click();
+  await page.getByRole("link", { name: "Notifications" }).click();
   await page.getByText("Add a channel").click();
   await page.getByRole("button", { name: "Webhook", exact: true }).click();
   await page.getByLabel("Name").fill("on-call");
@@ -155,7 +155,7 @@ const pages = {
   moment: `${monitor}/at/${new Date().toISOString()}`, new: "/ui/monitors/new", incidents: "/ui/incidents", incident,
   compare: "/ui/compare", region: "/ui/regions/eu-west", regions: "/ui/regions", notifications: "/ui/notifications", maintenance: "/ui/maintenance", "status-pages": "/ui/status-pages", status: "/status/acme", subscribe: "/status/acme/subscribe", settings: "/ui/settings",
   secrets: "/ui/secrets", people: "/ui/settings?part=people", tokens: "/ui/settings?part=tokens", audit: "/ui/settings?part=audit", join: "/ui/join#x",
-  import: "/ui/import", organisation: "/ui/settings?part=organisation",
+  start: "/ui/start", import: "/ui/import", organisation: "/ui/settings?part=organisation",
 };
 for (const [size, width, height] of [["wide", 1440, 900], ["narrow", 390, 844]]) {
   for (const colorScheme of ["light", "dark"]) {

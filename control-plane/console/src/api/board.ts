@@ -1,5 +1,5 @@
 // All monitors, live: asked for at once, then only what changed.
-import { signal } from "@preact/signals";
+import { computed, signal } from "@preact/signals";
 import { Refused, answer, api, signedIn } from "./client";
 import type { Board, BoardItem } from "./types";
 
@@ -29,6 +29,18 @@ export const behindSeconds = signal<number | null>(null);
 /** Since when nothing was heard, by this browser's clock; null while it is live. */
 export const silentSince = signal<number | null>(null);
 
+/** Whether the board is known, and has no monitor. */
+export const isEmpty = computed(() => (live.value ?? firstPage.value)?.items.size === 0);
+
+/** A `Subject` that changes with the regions. */
+export const regionNames = computed(() => live.value?.regions.join() ?? "");
+
+/** A `Subject` that changes with a monitor's verdict, and with its state in each region. */
+export function stateOfMonitor(id: string): string {
+  const item = live.value?.items.get(id);
+  return item ? JSON.stringify([item.enabled, item.verdict, item.since, item.seats.map((seat) => [seat?.state, seat?.reason])]) : "";
+}
+
 /** What people call a monitor, for answers that have only its name. */
 export const titleOf = (id: string, name: string): string => live.value?.items.get(id)?.title ?? name;
 
@@ -57,7 +69,8 @@ async function ask(): Promise<void> {
   const items = new Map(next === null ? [] : live.value?.items);
   for (const id of board.gone) items.delete(id);
   for (const item of board.items) items.set(item.id, item);
-  const isSame = live.value !== null && board.items.length === 0 && board.gone.length === 0;
+  // Regions come and go, and are renamed, without a change of any monitor.
+  const isSame = board.items.length === 0 && board.gone.length === 0 && items.size === live.value?.items.size && board.regions.join() === live.value.regions.join();
   if (!isSame) live.value = { regions: board.regions, counts: board.counts, items };
   next = board.next;
 }
@@ -75,6 +88,7 @@ async function poll(): Promise<void> {
     if (Date.now() - answeredAt > STALE_MS) silentSince.value = answeredAt || Date.now();
   }
   const wait = failures > 0 ? AGAIN_MS[Math.min(failures, AGAIN_MS.length) - 1] : document.hidden ? HIDDEN_MS : EVERY_MS;
+  window.clearTimeout(timer);
   timer = window.setTimeout(poll, wait);
 }
 

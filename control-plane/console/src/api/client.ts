@@ -112,9 +112,13 @@ export async function lines<T>(request: Promise<{ response: Response }>, each: (
   }
 }
 
-export async function signIn(email: string, password: string, isNew: boolean, code: string): Promise<void> {
+export async function register(email: string, password: string, setupCode: string): Promise<void> {
   access = null;
-  if (isNew) await api.POST("/auth/register", { body: { email, password } });
+  await api.POST("/auth/register", { body: { email, password, setup_code: setupCode || undefined } });
+}
+
+export async function signIn(email: string, password: string, code: string): Promise<void> {
+  access = null;
   keep(await answer(api.POST("/auth/login", { body: { email, password, code, cookie: true } })));
 }
 

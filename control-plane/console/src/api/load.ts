@@ -1,6 +1,7 @@
 // Data of a page: loaded when it opens, and again now and then.
 import type { ClientPathsWithMethod, MethodResponse } from "openapi-fetch";
-import { useEffect, useRef, useState } from "preact/hooks";
+import { createContext } from "preact";
+import { useContext, useEffect, useRef, useState } from "preact/hooks";
 import { type ApiPaths, answer, api } from "./client";
 
 /** The most that the API lists at once. */
@@ -12,15 +13,21 @@ export type Params<P extends Path> = ApiPaths[P]["get"]["parameters"];
 type Data<P extends Path> = MethodResponse<typeof api, "get", P>;
 type Item<P extends Path> = Data<P> extends { items: (infer T)[] } ? T : never;
 
+/** The live state of what a page shows. When it changes, all parts load again, so that none contradicts another. */
+export const Subject = createContext("");
+
 export interface Loaded<T> {
   data: T | undefined;
+  /** Whether `data` was read after the last change of the `Subject`. Only then may a part say that there is nothing. */
+  isCurrent: boolean;
   error: string;
   reload: () => void;
 }
 
-/** Calls `read` when `key` changes, and again every `seconds`. Without a key it waits. */
+/** Calls `read` when `key` or the `Subject` changes, and again every `seconds`. Without a key it waits. */
 export function useRead<T>(key: string | null, read: () => Promise<T>, seconds = 0): Loaded<T> {
-  const [state, setState] = useState<{ key: string | null; data?: T; error: string }>({ key: null, error: "" });
+  const subject = useContext(Subject);
+  const [state, setState] = useState<{ key: string | null; subject?: string; data?: T; error: string }>({ key: null, error: "" });
   const asked = useRef(0);
   const load = useRef(async () => {});
   load.current = async () => {
@@ -29,7 +36,7 @@ export function useRead<T>(key: string | null, read: () => Promise<T>, seconds =
     const mine = asked.current;
     try {
       const data = await read();
-      if (mine === asked.current) setState({ key, data, error: "" });
+      if (mine === asked.current) setState({ key, subject, data, error: "" });
     } catch (error) {
       if (mine === asked.current) setState((before) => ({ key, data: before.key === key ? before.data : undefined, error: (error as Error).message }));
     }
@@ -40,9 +47,11 @@ export function useRead<T>(key: string | null, read: () => Promise<T>, seconds =
     if (seconds === 0) return undefined;
     const timer = window.setInterval(() => document.hidden || void load.current(), seconds * 1000);
     return () => window.clearInterval(timer);
-  }, [key, seconds]);
+  }, [key, subject, seconds]);
+  const reload = (): void => void load.current();
   // What belongs to another key is not shown.
-  return { data: state.key === key ? state.data : undefined, error: state.key === key ? state.error : "", reload: () => void load.current() };
+  if (state.key !== key) return { data: undefined, isCurrent: false, error: "", reload };
+  return { data: state.data, isCurrent: state.subject === subject, error: state.error, reload };
 }
 
 // The compiler cannot match parameters to a path that is still generic. The callers' signatures do that.

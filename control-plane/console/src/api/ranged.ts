@@ -9,6 +9,7 @@ const REFRESH_SECONDS = 15;
 
 interface Ranged<T> {
   data: T | undefined;
+  isCurrent: boolean;
   error: string;
   /** True while `data` is that of the previous range or filter. */
   isBusy: boolean;
@@ -22,10 +23,10 @@ function times(range: Range): { from: string; to?: string } {
 
 /** Keeps the previous data until the next arrives, so that a chart keeps the focus while it zooms. */
 function useKept<T>(key: unknown[], read: () => Promise<T>): Ranged<T> {
-  const { data, error } = useRead(JSON.stringify(key), read, REFRESH_SECONDS);
+  const { data, isCurrent, error } = useRead(JSON.stringify(key), read, REFRESH_SECONDS);
   const kept = useRef<T | undefined>(undefined);
   if (data || error) kept.current = error ? undefined : data;
-  return { data: kept.current, error, isBusy: !data && !error };
+  return { data: kept.current, isCurrent, error, isBusy: !data && !error };
 }
 
 export const useComparison = (range: Range, filters: Params<"/region-comparison">["query"]): Ranged<PageMonitorComparison> =>

@@ -17,8 +17,9 @@ function useRegions({ regions }: Spec): { all: string[]; open: string[]; chosen:
   return { all: [...new Set([...present, ...chosen])], open, chosen };
 }
 
-export function Regions(props: ControlProps): JSX.Element {
+export function Regions(props: ControlProps): JSX.Element | null {
   const { all, open, chosen } = useRegions(props.scope);
+  if (!live.value) return null;
   if (all.length === 0) return <p class="hint">There is no region yet. <a href={href("/regions")}>Add one with its agent</a>.</p>;
   const change = (ticked: unknown): void => {
     const next = all.filter((name) => (ticked as string[]).includes(name));

@@ -2,9 +2,9 @@
 import { computed } from "@preact/signals";
 import type { JSX } from "preact";
 import { useLayoutEffect, useState } from "preact/hooks";
-import { askNow, live } from "../api/board";
+import { askNow, live, regionNames } from "../api/board";
 import { Refused, answer, api, byId, signedIn } from "../api/client";
-import { useRead } from "../api/load";
+import { Subject, useRead } from "../api/load";
 import { may, me } from "../api/me";
 import type { MonitorSpec } from "../api/types";
 import { Answers } from "../monitor-form/answers";
@@ -56,7 +56,11 @@ export function EditPage({ id }: { id: string | null }): JSX.Element {
   // The name of a clone depends on the names that exist.
   if (stored && !(data && (id || hasBoard.value))) return <Page title={title}><Nothing error={error} loaded={false}> </Nothing></Page>;
   const fresh: Spec = data ? copyOf(data.spec) : { kind: "http", target: query.value.get("target") ?? "", interval: firstInterval("http") };
-  return <Editor key={stored} id={id} stored={stored} title={title} first={id && data ? data : { spec: fresh }} />;
+  return (
+    <Subject.Provider value={regionNames.value}>
+      <Editor key={stored} id={id} stored={stored} title={title} first={id && data ? data : { spec: fresh }} />
+    </Subject.Provider>
+  );
 }
 
 function parse(text: string): Spec {

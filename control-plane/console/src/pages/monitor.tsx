@@ -1,9 +1,8 @@
 // One monitor: how it stands, its uptime, latency by region, its checks and incidents.
 import type { JSX } from "preact";
-import { useEffect, useRef } from "preact/hooks";
-import { askNow, live } from "../api/board";
+import { askNow, live, stateOfMonitor } from "../api/board";
 import { answer, api, byId, now } from "../api/client";
-import { useLoad } from "../api/load";
+import { Subject, useLoad } from "../api/load";
 import { may } from "../api/me";
 import { silence } from "../api/silence";
 import type { Monitor } from "../api/types";
@@ -27,14 +26,17 @@ import { When } from "../parts/when";
 import { type Preset, rangeOf } from "../range";
 import { MonitorCorrections } from "../reports/corrections";
 import { go, href, query } from "../routes";
+import { BackToStart } from "../start/back";
 import { lasted, milliseconds, percent } from "../time";
-import { type State, deletionQuestion } from "../words";
+import { deletionQuestion } from "../words";
 import { momentOf } from "./moment";
 
 /** A young monitor would fill only a corner of a day's chart. */
 const usualRange = ({ created_at }: Monitor): Preset => (["15m", "1h"] as const).find((preset) => now() - Date.parse(created_at) < milliseconds(preset)) ?? "24h";
 
-export function MonitorPage({ id }: { id: string }): JSX.Element {
+export const MonitorPage = ({ id }: { id: string }): JSX.Element => <Subject.Provider value={stateOfMonitor(id)}><Parts id={id} /></Subject.Provider>;
+
+function Parts({ id }: { id: string }): JSX.Element {
   const { data: monitor, error, reload } = useLoad("/monitors/{id}", { path: { id } }, 15);
   if (!monitor) return <Page title="Monitor"><Nothing error={error} loaded={false}> </Nothing></Page>;
   const state = toState(live.value?.items.get(monitor.id)?.verdict ?? monitor.state.verdict, monitor.enabled);
@@ -75,9 +77,10 @@ export function MonitorPage({ id }: { id: string }): JSX.Element {
           <Action needs="editor" act={remove}>Delete</Action>
         </>
       }>
+      <BackToStart />
       <SaveWarnings id={id} />
       <Standing id={id} monitor={monitor} />
-      <Uptime id={id} name={monitor.name} state={state} />
+      <Uptime id={id} name={monitor.name} />
       {!isJob && <Latency id={id} interval={monitor.interval ?? "30s"} range={range} />}
       {monitor.measure && <MeasurementsCard id={id} names={Object.keys(monitor.measure)} interval={monitor.interval ?? "30s"} />}
       <div class="two">
@@ -92,13 +95,8 @@ export function MonitorPage({ id }: { id: string }): JSX.Element {
   );
 }
 
-function Uptime({ id, name, state }: { id: string; name: string; state: State }): JSX.Element {
-  const { data, error, reload } = useLoad("/history", { query: { monitor: id } }, 60);
-  const loadedIn = useRef(state);
-  useEffect(() => {
-    if (loadedIn.current !== state) reload();
-    loadedIn.current = state;
-  }, [state, reload]);
+function Uptime({ id, name }: { id: string; name: string }): JSX.Element {
+  const { data, isCurrent, error, reload } = useLoad("/history", { query: { monitor: id } }, 60);
   const item = data?.items[0];
   const isNarrow = useNarrow();
   const shares = [["24 h", "1"], ["7 days", "7"], ["30 days", "30"], ["90 days", "90"]] as const;
@@ -121,13 +119,13 @@ function Uptime({ id, name, state }: { id: string; name: string; state: State })
           <div class="ends"><span>{isNarrow ? 45 : 90} days ago</span><span>today</span></div>
           <MonitorCorrections name={name} corrections={item.corrections ?? []} reload={reload} />
         </>
-      ) : <Nothing error={error} loaded={data !== undefined}>It was never checked.</Nothing>}
+      ) : <Nothing error={error} loaded={isCurrent}>It was never checked.</Nothing>}
     </Card>
   );
 }
 
 function Incidents({ id }: { id: string }): JSX.Element {
-  const { data, error } = useLoad("/incidents", { query: { monitor: id, limit: 10 } }, 10);
+  const { data, isCurrent, error } = useLoad("/incidents", { query: { monitor: id, limit: 10 } }, 10);
   return (
     <Card title="Incidents" aside={<a href={href(`/incidents?monitor=${id}`)}>All</a>}>
       {data && data.items.length > 0 ? (
@@ -143,7 +141,7 @@ function Incidents({ id }: { id: string }): JSX.Element {
             </li>
           ))}
         </ul>
-      ) : <Nothing error={error} loaded={data !== undefined}>None so far.</Nothing>}
+      ) : <Nothing error={error} loaded={isCurrent}>None so far.</Nothing>}
       <div class="sunken">
         <b>Why was I not notified?</b>
         <p>Choose a time to see what each region said then, and who was notified.</p>

@@ -18,7 +18,6 @@ import { Nothing, Page } from "../parts/page";
 import { href, narrow, query } from "../routes";
 import { lasted } from "../time";
 import { ORDER, STATE, type State } from "../words";
-import { FirstRun } from "./first";
 
 /** Labels that can group the list. */
 const LABELS = 50;
@@ -38,7 +37,6 @@ export function Monitors(): JSX.Element {
   const labels = useMemo(() => [...new Set([...(board?.items.values() ?? [])].flatMap((item) => Object.keys(item.labels)))].sort().slice(0, LABELS), [board]);
   const differences = useDifferences();
   const fold = (value: string): void => setFolded(new Set(folded.has(value) ? [...folded].filter((one) => one !== value) : [...folded, value]));
-  if (board && board.items.size === 0) return <FirstRun />;
   const counts = board?.counts;
   const total = counts && Object.values(counts).reduce((sum, count) => sum + count, 0);
   const isPartial = board !== null && board.items.size < (total ?? 0);

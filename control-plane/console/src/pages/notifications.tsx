@@ -3,9 +3,9 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { now } from "../api/client";
 import { useAll, useLoad } from "../api/load";
-import type { Channel } from "../api/types";
+import type { Channel, CreatedChannel } from "../api/types";
 import { may } from "../api/me";
-import { ChannelForm } from "../parts/channel-form";
+import { ChannelForm, NewSecret } from "../parts/channel-form";
 import { ChannelLine } from "../parts/channel-line";
 import { DeadLetters } from "../parts/dead-letters";
 import { Glyph } from "../parts/glyph";
@@ -17,9 +17,9 @@ import { href } from "../routes";
 export function Notifications(): JSX.Element {
   const { data, error, reload } = useAll("/channels", 5);
   const [isAdding, setAdding] = useState(false);
-  const [secret, setSecret] = useState("");
-  const added = (made?: string | null): void => {
-    setSecret(made ?? "");
+  const [made, setMade] = useState<CreatedChannel>();
+  const added = (channel?: CreatedChannel): void => {
+    setMade(channel);
     setAdding(false);
     reload();
   };
@@ -27,7 +27,7 @@ export function Notifications(): JSX.Element {
     <Page title="Notifications">
       <Card title="Channels" aside={may("editor") && !isAdding && <button type="button" class="button" onClick={() => setAdding(true)}>Add a channel</button>}>
         {isAdding && <div class="sunken whole"><ChannelForm close={added} /></div>}
-        {secret && <p role="status" class="message">The webhook's secret, which is shown only now: <code>{secret}</code></p>}
+        <NewSecret of={made} />
         {data?.length ? (
           <ul class="lines">{data.map((channel) => <ChannelLine key={channel.id} channel={channel} reload={reload} />)}</ul>
         ) : <Nothing error={error} loaded={data !== undefined}>No channel yet: nobody is notified.</Nothing>}

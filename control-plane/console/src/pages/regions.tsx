@@ -1,6 +1,7 @@
 // Regions and their agents.
 import type { JSX } from "preact";
 import { useLoad } from "../api/load";
+import { may } from "../api/me";
 import { Agents } from "../parts/agents";
 import { Enrol } from "../parts/enrol";
 import { Card, Nothing, Page } from "../parts/page";
@@ -12,7 +13,7 @@ export function Regions(): JSX.Element {
   const regions = useLoad("/regions", { query: { limit: 200 } }, 5);
   return (
     <Page title="Regions" actions={<a class="button" href={href("/compare")}>Compare regions</a>}>
-      <Enrol reload={regions.reload} regions={regions.data?.items.map((region) => region.name) ?? []} />
+      {may("admin") && <Card title="Place an agent"><Enrol reload={regions.reload} regions={regions.data?.items.map((region) => region.name) ?? []} /></Card>}
       <Versions />
       {regions.data?.items.map((region) => (
         <Card key={region.id} title={region.private ? `${region.name} (private)` : region.name} aside={<a href={regionHref(region.name)}>Monitors and differences</a>}>

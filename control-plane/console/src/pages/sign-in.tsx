@@ -1,13 +1,15 @@
 import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { asksForPassword } from "../access";
-import { api, join, signIn } from "../api/client";
+import { Refused, api, join, register, signIn } from "../api/client";
 import { useLoad } from "../api/load";
 import type { SignInMethods } from "../api/types";
 import { Action, Field, type Problems, Rest, problemsOf } from "../parts/form";
 import { Undo, did } from "../parts/undo";
 import { go, query } from "../routes";
 import { BASE_PATH } from "../base";
+import { typedCode } from "../setup-code";
+import { ownAgent, setupCode } from "../start/one-host";
 
 /** Enter presses the first button. */
 const WAYS_IN = [["login", "Sign in"], ["register", "Register"]];
@@ -29,12 +31,25 @@ export const SignIn = (): JSX.Element => <main class="entrance"><Entrance /></ma
 const ProviderButton = ({ methods }: { methods: SignInMethods | undefined }): JSX.Element | null =>
   methods?.provider ? <p><a class="button" href={`${BASE_PATH}/api/v1/auth/oidc/begin`}>{methods.provider}</a></p> : null;
 
+/** Registers with the code of a one-host installation. After a refusal, the form asks for it. */
+async function registerWithCode(email: string, password: string, code: string): Promise<void> {
+  try {
+    await register(email, password, code);
+  } catch (refused) {
+    if (!(refused instanceof Refused) || refused.status !== 403) throw refused;
+    setupCode.value = "";
+    throw new Refused(403, refused.message, [{ field: "setup_code", rule: refused.message }]);
+  }
+  ownAgent.value = "yes";
+}
+
 function Entrance(): JSX.Element {
   const [problems, setProblems] = useState<Problems>({});
   const [busy, setBusy] = useState(false);
   const [needsCode, setNeedsCode] = useState(false);
   const methods = useLoad("/auth/methods").data;
   const isFirst = methods?.first_user === true;
+  const needsSetupCode = methods?.needs_setup_code === true;
   const refusal = query.value.get("refused");
   const [email, setEmail] = useState("");
   const forgot = async (): Promise<void> => {
@@ -46,7 +61,11 @@ function Entrance(): JSX.Element {
     const form = new FormData(event.currentTarget as HTMLFormElement, event.submitter);
     setBusy(true);
     try {
-      await signIn(String(form.get("email")), String(form.get("password")), form.get("action") === "register", String(form.get("code") ?? ""));
+      const text = (name: string): string => String(form.get(name) ?? "");
+      const account = [text("email"), text("password")] as const;
+      if (text("action") === "register") await (needsSetupCode ? registerWithCode(...account, setupCode.value || typedCode(text("setup_code"))) : register(...account, ""));
+      await signIn(...account, text("code"));
+      setupCode.value = "";
     } catch (refused) {
       const found = problemsOf(refused);
       setProblems(found);
@@ -75,12 +94,17 @@ function Entrance(): JSX.Element {
       <Field label="Password" name="password" problems={problems}>
         <input name="password" type="password" autocomplete={isFirst ? "new-password" : "current-password"} required minLength={8} />
       </Field>
+      {needsSetupCode && !setupCode.value && (
+        <Field label="Setup code" name="setup_code" problems={problems} hint="The installation printed an address with #setup=. Paste that address, or its code.">
+          <input name="setup_code" autocomplete="off" spellcheck={false} />
+        </Field>
+      )}
       {needsCode && (
         <Field label="Code of your authenticator, or a recovery code" name="code" problems={problems}>
           <input name="code" autocomplete="one-time-code" autofocus />
         </Field>
       )}
-      <Rest problems={problems} shown={["email", "password", "code"]} />
+      <Rest problems={problems} shown={["email", "password", "setup_code", "code"]} />
       <div class="inline">
         {(isFirst ? WAYS_IN.toReversed() : WAYS_IN).map(([action, text], index) => (
           <button key={action} class={index === 0 ? "button main" : "button"} type="submit" name="action" value={action} disabled={busy}>{text}</button>

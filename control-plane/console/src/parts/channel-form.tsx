@@ -2,7 +2,7 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { answer, api, byId } from "../api/client";
-import { type Channel, type ChannelKind, channelKindValues } from "../api/types";
+import { type Channel, type ChannelKind, type CreatedChannel, channelKindValues } from "../api/types";
 import { ENTRIES, type Entry, KINDS, configOf, textsOf } from "./channel-kinds";
 import { Field, Form, Tabs } from "./form";
 import { CheckField, TextField, ZoneField } from "./inputs";
@@ -18,14 +18,17 @@ function Setting({ entry, value, change }: { entry: Entry; value: string; change
 
 interface ChannelFormProps {
   channel?: Channel;
-  /** Gets the signing secret of a new webhook. */
-  close: (secret?: string | null) => void;
+  /** For the first channel: it has a name already, and no options. Its caller sends a test message. */
+  isFirst?: boolean;
+  /** Gets a new channel, with the signing secret of a webhook. */
+  close: (made?: CreatedChannel) => void;
 }
 
-export function ChannelForm({ channel, close }: ChannelFormProps): JSX.Element {
+export function ChannelForm({ channel, isFirst, close }: ChannelFormProps): JSX.Element {
   const [opened, setOpened] = useState(channel);
-  const [kind, setKind] = useState<ChannelKind>(channelKindValues.find((one) => one === channel?.kind) ?? "email");
-  const [name, setName] = useState(channel?.name ?? "");
+  // A new installation may have no mail server yet.
+  const [kind, setKind] = useState<ChannelKind>(channelKindValues.find((one) => one === channel?.kind) ?? (isFirst ? "webhook" : "email"));
+  const [name, setName] = useState(channel?.name ?? (isFirst ? "on-call" : ""));
   const [typed, setTyped] = useState(() => textsOf(channel?.config ?? {}));
   const [every, setEvery] = useState(channel?.remind_every ?? "");
   const [zone, setZone] = useState(channel?.time_zone ?? "");
@@ -35,13 +38,14 @@ export function ChannelForm({ channel, close }: ChannelFormProps): JSX.Element {
   if (channel?.revision !== opened?.revision && edited(channel) === edited(opened)) setOpened(channel);
   const send = async (): Promise<void> => {
     const body = { name, config: configOf(kind, typed), remind_every: every.trim() || null, time_zone: zone.trim() || null, default: isDefault };
-    if (!opened) return close((await answer(api.POST("/channels", { body: { ...body, kind } }))).secret);
+    if (!opened) return close(await answer(api.POST("/channels", { body: { ...body, kind } })));
     await api.PATCH("/channels/{id}", { ...byId(opened.id, opened.revision), body });
     close();
   };
   const entries = ENTRIES[kind];
   return (
-    <Form send={send} submit={channel ? "Save" : "Add"} cancel={() => close()} shown={["name", "remind_every", "time_zone", ...entries.map((entry) => `config.${entry.name}`)]}>
+    <Form send={send} submit={channel ? "Save" : isFirst ? "Add and send a test" : "Add"} cancel={isFirst && !channel ? undefined : () => close()}
+      shown={["name", "remind_every", "time_zone", ...entries.map((entry) => `config.${entry.name}`)]}>
       {(problems) => (
         <>
           <SourceNote source={channel?.source} />
@@ -56,14 +60,21 @@ export function ChannelForm({ channel, close }: ChannelFormProps): JSX.Element {
               </Field>
             ))}
           </div>
-          {entries.some((entry) => entry.isSecret) && <SecretHint fields="Tokens, keys and the URL of a webhook" />}
-          <div class="columns">
-            <TextField label="Remind every" name="remind_every" problems={problems} example="15m" hint="While nobody acknowledges an outage. Empty is never." value={every} change={setEvery} />
-            <ZoneField label="Time zone" name="time_zone" problems={problems} hint="Of the times in its messages. Empty is UTC." value={zone} change={setZone} />
-          </div>
-          <CheckField label="Default: notify it when no monitor or route chooses a channel" value={isDefault} change={setDefault} />
+          {!isFirst && (
+            <>
+              {entries.some((entry) => entry.isSecret) && <SecretHint fields="Tokens, keys and the URL of a webhook" />}
+              <div class="columns">
+                <TextField label="Remind every" name="remind_every" problems={problems} example="15m" hint="While nobody acknowledges an outage. Empty is never." value={every} change={setEvery} />
+                <ZoneField label="Time zone" name="time_zone" problems={problems} hint="Of the times in its messages. Empty is UTC." value={zone} change={setZone} />
+              </div>
+              <CheckField label="Default: notify it when no monitor or route chooses a channel" value={isDefault} change={setDefault} />
+            </>
+          )}
         </>
       )}
     </Form>
   );
 }
+
+export const NewSecret = ({ of }: { of?: CreatedChannel }): JSX.Element | null =>
+  of?.secret ? <p role="status" class="message">The webhook's secret, which is shown only now: <code>{of.secret}</code></p> : null;

@@ -2,12 +2,13 @@
 import type { JSX } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { answer, api, byId, now } from "../api/client";
-import type { Channel } from "../api/types";
+import type { Channel, ChannelTest } from "../api/types";
 import { may } from "../api/me";
 import { query } from "../routes";
 import { span } from "../time";
 import { NAMES } from "./channel-kinds";
 import { ChannelForm } from "./channel-form";
+import { TestAnswers, sendTest } from "./channel-test";
 import { Action } from "./form";
 import { Glyph } from "./glyph";
 import { Words } from "./templates";
@@ -20,6 +21,7 @@ const shown = (value: unknown): string => String(value).replace(/^__redacted__$/
 
 export function ChannelLine({ channel, reload }: { channel: Channel; reload: () => void }): JSX.Element {
   const [said, setSaid] = useState("");
+  const [tested, setTested] = useState<ChannelTest | null>(null);
   const [isOpen, setOpen] = useState(false);
   const line = useRef<HTMLLIElement>(null);
   const isLinked = query.value.get("channel") === channel.id;
@@ -27,9 +29,8 @@ export function ChannelLine({ channel, reload }: { channel: Channel; reload: () 
     if (isLinked) line.current?.scrollIntoView({ block: "center" });
   }, [isLinked]);
   const test = async (): Promise<void> => {
-    setSaid("");
-    const body = await answer(api.POST("/channels/{id}/test", byId(channel.id)));
-    setSaid(body.results.map((one) => `${one.recipient || channel.name}: ${one.accepted ? "received" : (one.error ?? "refused")}`).join("; "));
+    setTested(null);
+    setTested(await sendTest(channel.id));
   };
   const change = async (body: object): Promise<void> => {
     await api.PATCH("/channels/{id}", { ...byId(channel.id), body });
@@ -43,7 +44,7 @@ export function ChannelLine({ channel, reload }: { channel: Channel; reload: () 
   const trouble = channel.enabled ? (channel.failing_since ? `failing for ${span(now() - Date.parse(channel.failing_since))}` : "") : (channel.disabled_reason ?? "disabled");
   return (
     <li ref={line} class="channel" aria-current={isLinked || undefined}>
-      <Glyph state={!channel.enabled ? "paused" : channel.failing_since ? "down" : "up"} label />
+      <Glyph state={!channel.enabled ? "paused" : channel.failing_since || tested?.accepted === false ? "down" : "up"} label />
       <span class="grow">
         <b>{channel.name}</b> {NAMES[channel.kind] ?? channel.kind} <small>{valuesOf(channel).map(shown).filter(Boolean).join(", ")}</small>
         {trouble && <span class="rule">{trouble}</span>}
@@ -59,9 +60,10 @@ export function ChannelLine({ channel, reload }: { channel: Channel; reload: () 
           <Action class="button small" sure={`Delete ${channel.name}?`} act={async () => { await api.DELETE("/channels/{id}", byId(channel.id)); reload(); }}>Delete</Action>
         </span>
       )}
+      {tested && <TestAnswers name={channel.name} test={tested} />}
       {isOpen && (
         <div class="sunken whole">
-          <ChannelForm channel={channel} close={() => { setOpen(false); reload(); }} />
+          <ChannelForm channel={channel} close={() => { setOpen(false); setTested(null); reload(); }} />
           <Words channel={channel} save={change} />
         </div>
       )}

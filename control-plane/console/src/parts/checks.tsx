@@ -39,10 +39,10 @@ export function Checks({ id, from, to }: ChecksProps): JSX.Element {
   const setPages = (cursors: string[]): void => setVisited({ list, cursors });
   const [open, setOpen] = useState("");
   const cursor = pages.at(-1);
-  const { data, error } = useRead(`${list}${cursor}`, () => firstResults({ path: { id }, query: { ...asked, cursor } }), cursor ? 0 : outcome ? 60 : 10);
+  const { data, isCurrent, error } = useRead(`${list}${cursor}`, () => firstResults({ path: { id }, query: { ...asked, cursor } }), cursor ? 0 : outcome ? 60 : 10);
   const scale = Math.max(1, ...(data?.items.map((check) => total(check.phases)) ?? []));
   const isFiltered = Boolean(region || outcome || range.from || range.to);
-  const none = data?.next_cursor ? "None in the time searched so far." : cursor ? "There are no older ones." : isFiltered ? "No check matches." : "No check yet. The first one comes within seconds.";
+  const none = data?.next_cursor ? "None in the time searched so far." : cursor ? "There are no older ones." : isFiltered ? "No check matches." : "No check yet.";
   const filter = (
     <div class="inline">
       <Tabs label="Outcome" value={outcome} options={OUTCOMES} choose={setOutcome} />
@@ -67,7 +67,7 @@ export function Checks({ id, from, to }: ChecksProps): JSX.Element {
             </tbody>
           </table>
         </div>
-      ) : <Nothing error={error} loaded={data !== undefined}>{none}</Nothing>}
+      ) : <Nothing error={error} loaded={isCurrent}>{none}</Nothing>}
       <div class="inline">
         {cursor && <button type="button" class="button small" onClick={() => setPages(pages.slice(0, -1))}>Newer</button>}
         {data?.next_cursor && <button type="button" class="button small" onClick={() => setPages([...pages, data.next_cursor ?? ""])}>Older</button>}

@@ -3,45 +3,19 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { answer, api } from "../api/client";
 import type { MadeEnrollmentToken } from "../api/types";
-import { may } from "../api/me";
 import { EnrolmentTokens } from "./enrolment-tokens";
-import { Action, Field, type Problems, Rest, Tabs, problemsOf } from "./form";
+import { Action, Field, type Problems, Rest, problemsOf } from "./form";
 import { TextField } from "./inputs";
-import { Card } from "./page";
-
-const WAYS = [["deb", "Debian, Ubuntu"], ["rpm", "Fedora, RHEL"], ["container", "Container"], ["kubernetes", "Kubernetes"]] as const;
-type Way = (typeof WAYS)[number][0];
+import { Install } from "./install";
 
 const ONE_AGENT = { uses: "1", expires_in: "1h", ephemeral: false };
 const AUTOSCALING = { uses: "10000", expires_in: "365d", ephemeral: true };
 
-function commands(way: Way, token: string, region: string): string {
-  const enrol = `hyperverge-agent enroll ${token} --config /etc/hyperverge/agent.toml`;
-  if (way === "kubernetes") {
-    const secret = `hyperverge-${region}`;
-    return [
-      `kubectl --namespace hyperverge create secret generic ${secret} --from-literal=token=${token}`,
-      `helm upgrade hyperverge deploy/helm/hyperverge --namespace hyperverge --reuse-values --set agents.${region}.tokenSecret=${secret}`,
-    ].join("\n");
-  }
-  if (way === "container") {
-    return [
-      "podman run --rm --volume hyperverge-agent:/var/lib/hyperverge-agent hyperverge-agent \\",
-      `    enroll ${token} --config /etc/hyperverge/agent.toml`,
-      "podman run --detach --restart always --volume hyperverge-agent:/var/lib/hyperverge-agent \\",
-      "    --sysctl net.ipv4.ping_group_range='65532 65532' hyperverge-agent",
-    ].join("\n");
-  }
-  const install = way === "deb" ? "apt install ./hyperverge-agent_*.deb" : "dnf install ./hyperverge-agent-*.rpm";
-  return [install, `runuser -u hyperverge-agent -- ${enrol}`, "systemctl enable --now hyperverge-agent"].join("\n");
-}
-
-export function Enrol({ regions, reload }: { regions: string[]; reload: () => void }): JSX.Element | null {
+export function Enrol({ regions, reload }: { regions: string[]; reload: () => void }): JSX.Element {
   const [region, setRegion] = useState("");
   const [isPrivate, setPrivate] = useState(false);
   const [terms, setTerms] = useState(ONE_AGENT);
   const [made, setMade] = useState<MadeEnrollmentToken | null>(null);
-  const [way, setWay] = useState<Way>("deb");
   const [problems, setProblems] = useState<Problems>({});
   const make = async (): Promise<void> => {
     try {
@@ -57,10 +31,8 @@ export function Enrol({ regions, reload }: { regions: string[]; reload: () => vo
     await api.POST("/regions", { body: { name: region, private: isPrivate } });
     reload();
   };
-  if (!may("admin")) return null;
-  const text = made ? commands(way, made.token, made.region) : "";
   return (
-    <Card title="Place an agent">
+    <>
       <div class="inline">
         <Field label="Region" name="region" problems={problems}>
           <input list="regions" placeholder="eu-west" value={region} onInput={(event) => setRegion(event.currentTarget.value)} />
@@ -82,15 +54,8 @@ export function Enrol({ regions, reload }: { regions: string[]; reload: () => vo
         </div>
       </details>
       <Rest problems={problems} shown={["region", "uses", "expires_in"]} />
-      {made && (
-        <>
-          <Tabs label="Way" value={way} options={WAYS} choose={setWay} />
-          <pre class="commands">{text}</pre>
-          <Action act={() => navigator.clipboard.writeText(text)}>Copy</Action>
-          <p class="hint">Run them {way === "kubernetes" ? "where you manage the cluster" : "as root on the agent's host"}. The token is good for {made.uses === 1 ? "one agent" : `${made.uses} agents`}, until {new Date(made.expires_at).toLocaleString()}.</p>
-        </>
-      )}
+      {made && <Install made={made} />}
       <EnrolmentTokens key={made?.token} />
-    </Card>
+    </>
   );
 }

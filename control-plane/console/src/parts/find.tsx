@@ -38,7 +38,7 @@ function find(text: string): Found[] {
     .map((item): Found => ({ text: item.title ? `${item.title} (${item.name})` : item.name, to: `/monitors/${item.id}`, state: toState(item.verdict, item.enabled) }))
     .filter((item) => words.length > 0 || (item.state !== "up" && item.state !== "paused"))
     .sort((a, b) => ORDER.indexOf(a.state ?? "up") - ORDER.indexOf(b.state ?? "up") || a.text.localeCompare(b.text));
-  const places = [...PLACES.map(([, name, to]): Found => ({ text: name, to })), ...(may("editor") ? [{ text: "New monitor", to: "/monitors/new" }] : [])];
+  const places = [...PLACES.map(([, name, to]): Found => ({ text: name, to })), ...(may("editor") ? [{ text: "New monitor", to: "/monitors/new" }, { text: "Guided start", to: "/start" }] : [])];
   const regions = words.length > 0 ? (live.value?.regions ?? []).map((name): Found => ({ text: `Region ${name}`, to: `/regions/${name}` })) : [];
   return [...places, ...monitors, ...regions].filter((one) => words.every((word) => one.text.toLowerCase().includes(word))).slice(0, MOST);
 }

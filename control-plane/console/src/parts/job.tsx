@@ -4,6 +4,7 @@ import { api, byId, now } from "../api/client";
 import { useLoad } from "../api/load";
 import type { Monitor } from "../api/types";
 import { full } from "../time";
+import { Command } from "./command";
 import { Action } from "./form";
 import { Glyph } from "./glyph";
 import { Card, Nothing } from "./page";
@@ -20,7 +21,7 @@ function fields(interval: string): string {
 }
 
 export function Job({ id, monitor }: { id: string; monitor: Monitor }): JSX.Element {
-  const { data, error, reload } = useLoad("/monitors/{id}/heartbeat", { path: { id } }, 10);
+  const { data, isCurrent, error, reload } = useLoad("/monitors/{id}/heartbeat", { path: { id } }, 10);
   const { data: seen } = useLoad("/monitors/{id}/regions", { path: { id } }, 10);
   const curl = "curl -fsS -m 10 -o /dev/null";
   // The job does not wait for us, and its end is reported for as long as we may be away.
@@ -36,9 +37,9 @@ export function Job({ id, monitor }: { id: string; monitor: Monitor }): JSX.Elem
   return (
     <>
       {data?.url && (
-        <Card title="Let the job report" aside={<Action class="button small" act={() => navigator.clipboard.writeText(line)}>Copy</Action>}>
+        <Card title="Let the job report">
           <p>Put this line into the crontab, with your command:</p>
-          <pre class="commands">{line}</pre>
+          <Command text={line} />
           <p>
             Everybody who knows this address can report for the job.{" "}
             <Action class="button small" sure={`Give ${monitor.name} a new address? The old one stops working at once.`} act={renew}>New key</Action>
@@ -60,7 +61,7 @@ export function Job({ id, monitor }: { id: string; monitor: Monitor }): JSX.Elem
               </li>
             ))}
           </ul>
-        ) : <Nothing error={error} loaded={data !== undefined}>The job has not reported yet.</Nothing>}
+        ) : <Nothing error={error} loaded={isCurrent}>The job has not reported yet.</Nothing>}
       </Card>
     </>
   );

@@ -47,7 +47,7 @@ export function Latency({ id, interval, range }: LatencyProps): JSX.Element {
             <Slowdowns figures={figures} />
             <Numbers regions={checked.regions} quantile={quantile} />
           </>
-        ) : <Nothing error={series.error || comparison.error} loaded={series.data !== undefined && comparison.data !== undefined}>No region checked it in this time.</Nothing>}
+        ) : <Nothing error={series.error || comparison.error} loaded={series.isCurrent && comparison.isCurrent}>No region checked it in this time.</Nothing>}
       </Card>
       {figures.length > 0 && <Card title="Regions in this time"><RegionTable figures={figures} series={series.data?.regions ?? []} /></Card>}
       {checked && chosen && (

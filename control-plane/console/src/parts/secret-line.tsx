@@ -4,6 +4,7 @@ import { useState } from "preact/hooks";
 import { isAdmin, mayRotate } from "../access";
 import { api, byId, now } from "../api/client";
 import type { Me, Secret, SecretUse } from "../api/types";
+import { copy } from "../clipboard";
 import { href } from "../routes";
 import { reference } from "../secrets";
 import { span } from "../time";
@@ -32,10 +33,8 @@ export function SecretLine({ secret, me, reload }: SecretLineProps): JSX.Element
     setStatus(message);
     reload();
   };
-  const copy = async (): Promise<void> => {
-    // Browsers offer the clipboard only over HTTPS and on localhost.
-    if (!navigator.clipboard) throw new Error(`This browser allows no copying here. Type ${reference(secret.name)}.`);
-    await navigator.clipboard.writeText(reference(secret.name));
+  const copyReference = async (): Promise<void> => {
+    await copy(reference(secret.name));
     setStatus(`Copied ${reference(secret.name)}`);
   };
   const remove = async (): Promise<void> => {
@@ -51,7 +50,7 @@ export function SecretLine({ secret, me, reload }: SecretLineProps): JSX.Element
         <span role="status">{status}</span>
       </div>
       <div class="inline">
-        <Action class="button small" act={copy}>Copy reference</Action>
+        <Action class="button small" act={copyReference}>Copy reference</Action>
         {mayRotate(me, secret) && <button type="button" class="button small" aria-expanded={form === "rotate"} onClick={toggle("rotate")}>Rotate</button>}
         {isAdmin(me) && <button type="button" class="button small" aria-expanded={form === "change"} onClick={toggle("change")}>Change</button>}
         {isAdmin(me) && <Action class="button small" sure={`Delete ${secret.name}? Its value cannot be restored.`} act={remove}>Delete</Action>}

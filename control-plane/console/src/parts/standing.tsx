@@ -9,6 +9,7 @@ import { href } from "../routes";
 import { standing } from "../standing";
 import { full, stamp } from "../time";
 import { KIND, type State } from "../words";
+import { AllowTarget } from "./allow";
 import { MonitorDifferences } from "./differences";
 import { Badge } from "./glyph";
 
@@ -55,12 +56,13 @@ export function Standing({ id, monitor }: { id: string; monitor: Monitor }): JSX
 }
 
 function RegionStates({ id, interval }: { id: string; interval: string }): JSX.Element {
-  const { data, error } = useLoad("/monitors/{id}/regions", { path: { id } }, REFRESH_SECONDS);
+  const { data, isCurrent, error } = useLoad("/monitors/{id}/regions", { path: { id } }, REFRESH_SECONDS);
   return (
     <>
-      <p>{error ? `The state of the regions could not be loaded: ${error}.` : data ? standing(data.items, interval, now()).join(" ") : "\u00a0"}</p>
+      <p>{error ? `The state of the regions could not be loaded: ${error}.` : data && isCurrent ? standing(data.items, interval, now()).join(" ") : "\u00a0"}</p>
       <MonitorDifferences id={id} />
       {data?.items.filter((item) => item.no_vote).map((item) => <p key={item.region} class="hint"><b>{item.region}</b> has no vote: {item.no_vote}</p>)}
+      <AllowTarget results={data?.items ?? []} />
     </>
   );
 }

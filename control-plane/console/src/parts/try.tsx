@@ -5,6 +5,7 @@ import { STREAMED, answer, api, byId, lines } from "../api/client";
 import type { Check, CheckResult, MonitorSpec } from "../api/types";
 import { millis } from "../time";
 import { reason } from "../words";
+import { AllowTarget } from "./allow";
 import { Action, type Problems, problemsOf } from "./form";
 import { Glyph, toState } from "./glyph";
 import { Card } from "./page";
@@ -70,6 +71,7 @@ export function Try({ saved, monitor, refuse, draft, answers }: TryProps): JSX.E
           <PhaseLegend />
         </div>
       ) : <p class="hint">{saved ? "Each region checks it once more. The results count like all others." : "Each region checks it once. Nothing is stored and nobody is notified."}</p>}
+      {seen && isDone && !saved && <AllowTarget results={seen.items} />}
       {seen && isDone && answers?.(seen)}
     </Card>
   );

@@ -1,6 +1,6 @@
 //! A person at a browser: from the first sign-in to an outage that is over, and then every page.
 
-use anyhow::{Result, ensure};
+use anyhow::{Context, Result, ensure};
 use hyperverge_cli::fleet::ReservedPort;
 use hyperverge_cli::wait::{Seen, until};
 use hyperverge_e2e::database::Database;
@@ -22,6 +22,27 @@ async fn a_person_gets_from_nothing_to_an_alert_and_every_page_is_in_order() -> 
     walk.env("TARGET", bed.target.url())
         .env("WEBHOOK", bed.receiver()?.webhook_url("on-call"))
         .env("SECRET_FILE", bed.receiver()?.secret_file("on-call"));
+    succeed(walk).await?;
+    bed.finish().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn guided_start_leads_to_an_alert_within_twelve_clicks() -> Result<()> {
+    let env = vec![("HYPERVERGE_CORRELATOR__GROUP_WAIT", "1s")];
+    let setup = Setup { without_owner: true, control_plane_env: env, ..Setup::default() };
+    let mut bed = Bed::raise(setup).await?;
+    // It starts again as its package would start it: as one host, with no private address allowed.
+    bed.control_plane.terminate().await?;
+    let data = bed.control_plane.database().with_file_name("");
+    let config = data.join("control-plane.toml");
+    std::fs::write(&config, std::fs::read_to_string(&config)?.replace("[\"127.0.0.0/8\"]", "[]"))?;
+    std::fs::create_dir(data.join("one-host"))?;
+    std::fs::write(data.join("hyperverge-agent_0.3.0-1_amd64.deb"), "nobody installs it")?;
+    bed.control_plane.set_variable("HYPERVERGE_SERVER__AGENT_PACKAGES", &data.to_string_lossy());
+    bed.control_plane.start().await?;
+    let pid = bed.control_plane.process().and_then(|process| process.id()).context("no process")?;
+    let mut walk = script("start.mjs", &bed);
+    walk.env("DATA_DIR", data).env("CONTROL_PLANE_PID", pid.to_string());
     succeed(walk).await?;
     bed.finish().await
 }

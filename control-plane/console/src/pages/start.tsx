@@ -1,0 +1,53 @@
+// Three steps from an empty installation to a test message that arrived. Each ticks itself off.
+import type { JSX } from "preact";
+import { useEffect, useState } from "preact/hooks";
+import { live } from "../api/board";
+import { useLoad } from "../api/load";
+import type { ChannelTest } from "../api/types";
+import { Page } from "../parts/page";
+import { href } from "../routes";
+import { AgentStep } from "../start/agent";
+import { isStarting } from "../start/back";
+import { ChannelStep } from "../start/channel";
+import { TargetStep } from "../start/target";
+import "../start/start.css";
+
+const REFRESH_SECONDS = 2;
+
+export function Start(): JSX.Element {
+  const agents = useLoad("/agents", { query: { limit: 200, state: "enrolled" } }, REFRESH_SECONDS);
+  const online = agents.data?.items.filter((agent) => agent.last_heartbeat_at && !agent.lost_at);
+  /** The board has a new monitor only after a moment. */
+  const [created, setCreated] = useState<string>();
+  const monitor = live.value?.items.get(created ?? "") ?? live.value?.items.values().next().value;
+  const [tested, setTested] = useState<ChannelTest | null>(null);
+  const isChecked = monitor?.enabled === true && monitor.verdict !== "unknown";
+  const isReady = Boolean(online?.length) && isChecked && tested?.accepted === true;
+  useEffect(() => {
+    isStarting.value = !isReady;
+  }, [isReady]);
+  return (
+    <Page title="Welcome">
+      <div class="start">
+        <p class="lead">Three steps, and HyperVerge tells you when your service is down.</p>
+        <ol class="card">
+          <AgentStep online={online} error={agents.error} />
+          <TargetStep id={monitor?.id ?? created} isDone={isChecked} created={setCreated} />
+          <ChannelStep tested={tested} setTested={setTested} />
+        </ol>
+        <div role="status">
+          {isReady && (
+            <div class="card ready">
+              <h2>You are set up</h2>
+              <p>HyperVerge watches <b>{monitor.title ?? monitor.name}</b>. Alerts go where the test message went, unless a monitor or a route names other channels.</p>
+              <div class="inline">
+                <a class="button main" href={href("/")}>See your monitors</a>
+                <a class="button" href={href("/regions")}>Add a region</a>
+              </div>
+            </div>
+          )}
+        </div>
+      </div>
+    </Page>
+  );
+}
